@@ -9,16 +9,15 @@ pub(crate) fn with_advice(mut error: clap::Error, program: &str) -> clap::Error 
     let wrong = match error.kind() {
         ErrorKind::InvalidSubcommand => context(ContextKind::InvalidSubcommand),
         ErrorKind::UnknownArgument => context(ContextKind::InvalidArg),
-        ErrorKind::TooManyValues => "too many".to_owned(),
         _ => return error,
     };
     let is_preview = context(ContextKind::Usage).contains(&format!("{program} preview"));
     let advice = match wrong.as_str() {
-        "too many" => "name one object, as TYPE/NAME",
         "delete" => "kubectl gc deletes no objects; to see what a deletion would remove, use preview delete",
         "get" | "describe" | "explain" => "use why or tree",
-        "--for" => "leave it out; this command waits until the object is gone",
-        "-l" | "--selector" | "--field-selector" => "name the object; this command has no selectors",
+        "-l" | "--selector" | "--field-selector" => {
+            "this command has no selectors; use -n, or a command such as why"
+        }
         _ if is_preview && error.kind() == ErrorKind::InvalidSubcommand => "use preview delete TYPE/NAME",
         object if object.contains('/') => "to find out why an object is not deleted, use why TYPE/NAME",
         _ => "",

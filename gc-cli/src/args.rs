@@ -1,16 +1,14 @@
 //! The command line.
 
 use std::ffi::OsString;
-use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{ArgGroup, Args as ClapArgs, Parser, Subcommand, ValueEnum};
 use gc_core::Propagation;
 
+use crate::connection::Connection;
 use crate::values::{FALSE, OptionalValue, TRUE, parse_boolean, parse_timeout};
-
-pub(crate) use crate::connection::Connection;
 
 /// Find out why objects are not deleted, and what a deletion would remove.
 ///

@@ -42,6 +42,7 @@ pub(crate) fn change(
     out.print(cluster)?;
     if confirmation.dry_run != DryRun::Client {
         plans.iter().try_for_each(|(target, plan)| send(cluster, target, plan, "&dryRun=All"))?;
+        show_warnings(cluster, out)?;
     }
     let digest = digest_of(&plans);
     if confirmation.expect.as_ref().is_some_and(|expected| *expected != digest) {
@@ -112,6 +113,18 @@ fn require_complete(cluster: &Cluster) -> Result<(), Failure> {
     }
 }
 
+/// Shows the server's warnings about the dry run. With `--warnings-as-errors`, they prevent the change.
+fn show_warnings(cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
+    let warnings = cluster.client.take_warnings();
+    let is_error = cluster.warnings_are_errors && !warnings.is_empty();
+    warnings.into_iter().for_each(|warning| out.warn(warning));
+    out.print(cluster)?;
+    if is_error {
+        return Err(Failure::Other("nothing was changed, because of --warnings-as-errors".into()));
+    }
+    Ok(())
+}
+
 /// The digest for `--expect`. It does not depend on the order of the objects.
 fn digest_of(plans: &[(Target, Plan)]) -> String {
     let mut digests: Vec<String> = plans.iter().map(|(_, plan)| plan.digest()).collect();
@@ -131,7 +144,7 @@ fn ask(
         ));
     };
     let objects = if count == 1 { "it".to_owned() } else { format!("these {count} objects") };
-    write!(out, "\nDo you want to change {objects} in {}? [y/N] ", printable(&cluster.describe_server()))?;
+    write!(out, "\nDo you want to change {objects} in {}? [y/N] ", printable(&cluster.server))?;
     out.print(cluster)?;
     let mut answer = String::new();
     // A read error counts as "no".

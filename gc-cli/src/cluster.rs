@@ -13,7 +13,7 @@ use gc_core::{Kinds, Target};
 use gc_graph::{Coordinate, OwnerState, Uid};
 use serde_json::Value;
 
-use crate::args::Connection;
+use crate::connection::Connection;
 use crate::daemon::Daemon;
 use crate::failure::Failure;
 use crate::progress::{Progress, Scan};
@@ -35,8 +35,12 @@ pub(crate) struct Cluster {
     pub(crate) discovery: Discovery,
     pub(crate) kinds: Kinds,
     pub(crate) types: Types,
-    /// The context and the server, for the question before a change.
-    server: String,
+    /// Where a change would go, for example `context prod, server https://10.0.0.1`.
+    pub(crate) server: String,
+    /// The end of a command that the user may paste, so that it goes to the same cluster.
+    pub(crate) cluster_flags: String,
+    /// Whether `--warnings-as-errors` was given.
+    pub(crate) warnings_are_errors: bool,
     /// The value of `--namespace`, or else the namespace of the kubeconfig context.
     pub(crate) namespace: String,
     /// Whether `--namespace` was given. If so, searches cover only that namespace instead of the whole cluster.
@@ -81,7 +85,6 @@ impl Cluster {
         let client = Client::new(&config, &Options { user_agent, ..Options::default() }).map_err(other)?;
         let of_context = if config.namespace().is_empty() { "default" } else { config.namespace() };
         let (discovery, types) = Types::discover(&client)?;
-        let context = connection.context.as_ref().map(|name| format!("context {name}, ")).unwrap_or_default();
         // Measure the clock skew with the `Date` header of a cheap request.
         let response = client.send(&Request::get("/version", "application/json"));
         let server_time_ms = response.ok().and_then(|response| response.server_time_ms());
@@ -89,7 +92,9 @@ impl Cluster {
             kinds: Kinds::new(discovery.resources.iter().cloned()),
             discovery,
             types,
-            server: format!("{context}server {}", config.server()),
+            server: connection.describe(&config),
+            cluster_flags: connection.cluster_flags(),
+            warnings_are_errors: connection.warnings_as_errors,
             client,
             is_namespace_given: connection.namespace.is_some(),
             is_all_namespaces: connection.all_namespaces,
@@ -109,11 +114,6 @@ impl Cluster {
             unread: BTreeSet::new(),
             clock_skew_s: server_time_ms.map_or(0, |time_ms| time_ms / 1_000 - local_time_s()),
         })
-    }
-
-    /// Names the cluster that a change would go to, for example `context prod, server https://10.0.0.1`.
-    pub(crate) fn describe_server(&self) -> String {
-        self.server.clone()
     }
 
     /// Finds the resource that kubectl means by `word`, such as `deploy`, `Deployment.apps` or `deployments.v1.apps`.

@@ -5,9 +5,12 @@ use std::io::Write;
 
 use clap::{Arg, Args as _, Command, CommandFactory, FromArgMatches};
 
-use crate::args::{Args, Connection};
+use crate::args::Args;
 use crate::cluster::Cluster;
+use crate::connection::Connection;
 use crate::failure::Failure;
+
+const FILE_FLAGS: [&str; 5] = ["-f", "--filename", "-k", "--kustomize", "--kubeconfig"];
 
 /// Prints the completions of the last word, followed by `:4`, the Cobra directive that disables file name completion.
 pub(crate) fn complete(
@@ -23,6 +26,10 @@ pub(crate) fn complete(
     let is_namespace = before
         .last()
         .is_some_and(|flag| ["-n", "--namespace", "--daemon-namespace"].contains(&flag.as_str()));
+    // The directive 0 lets the shell complete file names.
+    if before.last().is_some_and(|flag| FILE_FLAGS.contains(&flag.as_str())) {
+        return Ok(writeln!(out, ":0")?);
+    }
     let mut before = before.iter();
     while let Some(word) = before.next() {
         match word.as_str() {

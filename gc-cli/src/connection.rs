@@ -5,14 +5,14 @@ use std::io::Write;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::builder::{BoolishValueParser, OsStringValueParser, TypedValueParser};
-use clap::{ArgAction, Args};
+use clap::Args;
+use clap::builder::{OsStringValueParser, TypedValueParser};
 use gc_client::{Config, KubectlFlags};
-use jiff::SignedDuration;
 use log::{Level, LevelFilter};
 
 use crate::failure::Failure;
 use crate::text::printable;
+use crate::values::{OptionalValue, parse_boolean, parse_timeout};
 
 /// The verbosity from which kubectl logs each request.
 const REQUEST_VERBOSITY: u32 = 6;
@@ -34,9 +34,8 @@ pub(crate) struct Connection {
     pub(crate) namespace: Option<String>,
 
     /// Search all namespaces. This is already the default for stuck, orphans, lint and jobs.
-    #[arg(short = 'A', long, global = true, action = ArgAction::Set, num_args = 0..=1, require_equals = true)]
-    #[arg(default_value_t = false, default_missing_value = "true", value_parser = BoolishValueParser::new())]
-    #[arg(value_name = "BOOL", hide_default_value = true, hide_possible_values = true)]
+    #[arg(short = 'A', long, global = true, value_name = "BOOL")]
+    #[arg(value_parser = parse_boolean, optional_value = "true")]
     pub(crate) all_namespaces: bool,
 
     /// The namespace in which ui and why search for gc-daemon.
@@ -56,9 +55,8 @@ pub(crate) struct Connection {
     tls_server_name: Option<String>,
     #[arg(long, global = true, hide = true, value_name = "FILE")]
     certificate_authority: Option<String>,
-    #[arg(long, global = true, hide = true, num_args = 0..=1, require_equals = true)]
-    #[arg(default_missing_value = "true", value_parser = BoolishValueParser::new(), value_name = "BOOL")]
-    insecure_skip_tls_verify: Option<bool>,
+    #[arg(long, global = true, hide = true, value_parser = parse_boolean, optional_value = "true")]
+    insecure_skip_tls_verify: bool,
     #[arg(long, global = true, hide = true, value_name = "FILE")]
     client_certificate: Option<String>,
     #[arg(long, global = true, hide = true, value_name = "FILE")]
@@ -79,14 +77,12 @@ pub(crate) struct Connection {
     as_user_extra: Vec<(String, String)>,
     #[arg(long, global = true, hide = true, value_name = "TIME", value_parser = parse_request_timeout)]
     request_timeout: Option<Duration>,
-    #[arg(long, global = true, hide = true, num_args = 0..=1, require_equals = true)]
-    #[arg(default_missing_value = "true", value_parser = BoolishValueParser::new(), value_name = "BOOL")]
-    disable_compression: Option<bool>,
+    #[arg(long, global = true, hide = true, value_parser = parse_boolean, optional_value = "true")]
+    disable_compression: bool,
     #[arg(short = 'v', long = "v", global = true, hide = true, value_name = "LEVEL")]
     verbosity: Option<u32>,
-    #[arg(long, global = true, hide = true, num_args = 0..=1, require_equals = true)]
-    #[arg(default_missing_value = "true", value_parser = BoolishValueParser::new(), value_name = "BOOL")]
-    pub(crate) warnings_as_errors: Option<bool>,
+    #[arg(long, global = true, hide = true, value_parser = parse_boolean, optional_value = "true")]
+    pub(crate) warnings_as_errors: bool,
 
     // The following flags concern kubectl's own cache, log, profiler and version. They have no effect.
     #[arg(long, global = true, hide = true)]
@@ -99,9 +95,8 @@ pub(crate) struct Connection {
     profile: Option<String>,
     #[arg(long, global = true, hide = true)]
     profile_output: Option<OsString>,
-    #[arg(long, global = true, hide = true, num_args = 0..=1, require_equals = true)]
-    #[arg(default_missing_value = "true", value_parser = BoolishValueParser::new(), value_name = "BOOL")]
-    match_server_version: Option<bool>,
+    #[arg(long, global = true, hide = true, value_parser = parse_boolean, optional_value = "true")]
+    match_server_version: bool,
 
     /// Keeps exec plugins from asking the user, during shell completion.
     #[arg(skip)]
@@ -126,7 +121,7 @@ impl Connection {
         flags.server = text(&self.server);
         flags.tls_server_name = text(&self.tls_server_name);
         flags.certificate_authority = text(&self.certificate_authority);
-        flags.insecure_skip_tls_verify = self.insecure_skip_tls_verify.unwrap_or_default();
+        flags.insecure_skip_tls_verify = self.insecure_skip_tls_verify;
         flags.client_certificate = text(&self.client_certificate);
         flags.client_key = text(&self.client_key);
         flags.token = text(&self.token);
@@ -137,7 +132,7 @@ impl Connection {
         flags.as_groups.clone_from(&self.as_group);
         flags.as_user_extra.clone_from(&self.as_user_extra);
         flags.request_timeout = self.request_timeout.unwrap_or_default();
-        flags.disable_compression = self.disable_compression.unwrap_or_default();
+        flags.disable_compression = self.disable_compression;
         flags.never_prompt = self.never_prompt;
         let config = Config::load_like_kubectl(&flags).map_err(|error| Failure::Other(error.to_string()))?;
         log::info!("using {}", self.describe(&config));
@@ -152,7 +147,28 @@ impl Connection {
             format!("context {}", config.context())
         };
         let user = self.as_user.iter().filter(|it| !it.is_empty()).map(|user| format!(", as {user}"));
-        printable(&format!("{context}, server {}{}", config.server(), user.collect::<String>())).to_string()
+        format!("{context}, server {}{}", config.server(), user.collect::<String>())
+    }
+
+    /// The flags that select the cluster, each after a space and quoted for a shell. They contain no secrets.
+    pub(crate) fn cluster_flags(&self) -> String {
+        let kubeconfig = self.kubeconfig.as_ref().map(|file| file.display().to_string());
+        let flags = [
+            ("kubeconfig", &kubeconfig),
+            ("context", &self.context),
+            ("cluster", &self.cluster),
+            ("server", &self.server),
+        ];
+        let word = |(flag, value): (&str, &Option<String>)| {
+            let value = value.as_deref().filter(|value| !value.is_empty())?;
+            let is_plain = value.chars().all(|it| it.is_ascii_alphanumeric() || "-_./:@".contains(it));
+            Some(if is_plain {
+                format!(" --{flag}={value}")
+            } else {
+                format!(" --{flag}='{}'", value.replace('\'', r"'\''"))
+            })
+        };
+        flags.into_iter().filter_map(word).collect()
     }
 
     /// The arguments that make a kubectl process use the same server and credentials.
@@ -180,9 +196,7 @@ impl Connection {
         values.extend(
             self.as_user_extra.iter().map(|(key, value)| ("as-user-extra", format!("{key}={value}").into())),
         );
-        values.extend(
-            self.insecure_skip_tls_verify.map(|it| ("insecure-skip-tls-verify", it.to_string().into())),
-        );
+        values.extend(self.insecure_skip_tls_verify.then(|| ("insecure-skip-tls-verify", "true".into())));
         let argument =
             |(flag, value): (&str, OsString)| OsString::from_iter([format!("--{flag}=").into(), value]);
         values.into_iter().filter(|(_, value)| !value.is_empty()).map(argument).collect()
@@ -223,8 +237,7 @@ fn parse_pair(text: &str) -> Result<(String, String), &'static str> {
 /// Parses a duration, or a number of seconds. Zero and the empty text mean no limit.
 fn parse_request_timeout(text: &str) -> Result<Duration, &'static str> {
     let seconds = if text.is_empty() { Some(0) } else { text.parse::<u32>().ok() };
-    let duration = || Duration::try_from(text.parse::<SignedDuration>().ok()?).ok();
-    let timeout = seconds.map(|seconds| Duration::from_secs(seconds.into())).or_else(duration);
+    let timeout = seconds.map(|seconds| Duration::from_secs(seconds.into())).or(parse_timeout(text).ok());
     // Much longer times would overflow the clock.
     let timeout = timeout.map(|it| it.min(Duration::from_secs(u32::MAX.into())));
     timeout.ok_or("must be a duration such as 30s or 5m, or a number of seconds")

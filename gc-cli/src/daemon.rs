@@ -9,8 +9,8 @@ use gc_graph::Coordinate;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::args::Connection;
 use crate::cluster::Cluster;
+use crate::connection::Connection;
 use crate::failure::Failure;
 
 /// The default port of gc-daemon's `--metrics-bind-address`, where it also serves the web UI and the journal.

@@ -7,8 +7,9 @@ use gc_core::api::escape_into;
 use gc_core::journal::{ActionName, DeletionRecord, ReasonName, Record};
 use serde_json::json;
 
-use crate::args::{Connection, Format};
+use crate::args::Format;
 use crate::cluster::Cluster;
+use crate::connection::Connection;
 use crate::daemon::{Daemon, PortForward};
 use crate::failure::Failure;
 use crate::report::Report;

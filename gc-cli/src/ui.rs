@@ -10,8 +10,9 @@ use std::time::Duration;
 
 use gc_daemon::flags::Flags;
 
-use crate::args::{Connection, Ui};
+use crate::args::Ui;
 use crate::cluster::Cluster;
+use crate::connection::Connection;
 use crate::daemon::PortForward;
 use crate::failure::Failure;
 use crate::text::printable;

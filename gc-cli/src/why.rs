@@ -10,8 +10,9 @@ use gc_core::explain::{
 use gc_graph::{Node, Uid};
 use serde_json::{Value, json};
 
-use crate::args::{Connection, Format, Objects};
+use crate::args::{Format, Objects};
 use crate::cluster::{Cluster, NOT_FOUND};
+use crate::connection::Connection;
 use crate::evidence::{kubelet, last_warning, read_evidence};
 use crate::failure::Failure;
 use crate::journal::Deleted;
@@ -430,7 +431,8 @@ fn missing_version(cluster: &Cluster, version: &str, reason: &str) -> Section {
     if let (Some(namespace), Some(name)) = (text("/spec/service/namespace"), text("/spec/service/name")) {
         rows.push((Label::SERVED_BY, format!("service/{name} -n {namespace}")));
     }
-    let fix = format!("repair it; if it was uninstalled, run kubectl delete apiservice {name}");
+    let command = format!("kubectl delete apiservice {name}{}", cluster.cluster_flags);
+    let fix = format!("repair it; if it was uninstalled, run {command}");
     rows.push((Label::FIX, fix));
     Section {
         cause: "MissingApi",

@@ -14,8 +14,9 @@ use crate::gate::{Gate, Permit};
 use crate::outages::Outages;
 use crate::retry::Retry;
 use crate::session::{self, Agents, Session, Snapshot};
+use crate::warnings::Warnings;
 use crate::wire::Format;
-use crate::{Error, Status, parse_status};
+use crate::{Error, RequestCounts, Status, parse_status};
 
 /// The size limit for a body that is not streamed. An object has a few megabytes at most, and the discovery document
 /// for a thousand custom resources has about 10 MB.
@@ -142,6 +143,8 @@ struct Inner {
     gate: Gate,
     session: Session,
     outages: Outages,
+    counts: RequestCounts,
+    warnings: Warnings,
     /// The limit for [`Client::with_response_timeout`].
     response_timeout_max: Duration,
     /// See [`Config::is_command`].
@@ -160,9 +163,16 @@ impl Client {
         session::warn_of_risks(config);
         let (base, outages) = (config.server().to_owned(), Outages::default());
         let response_timeout = options.response_timeout.max(config.request_timeout.unwrap_or_default());
-        let is_command = config.is_command;
-        let inner =
-            Inner { base, gate, session, outages, response_timeout_max: response_timeout, is_command };
+        let inner = Inner {
+            base,
+            gate,
+            session,
+            outages,
+            counts: RequestCounts::default(),
+            warnings: Warnings::default(),
+            response_timeout_max: response_timeout,
+            is_command: config.is_command,
+        };
         Ok(Client { inner: Arc::new(inner), response_timeout })
     }
 
@@ -359,9 +369,19 @@ impl Client {
         self.inner.is_command.then_some(self.response_timeout)
     }
 
-    /// Sleeps, unless the client shuts down.
-    pub(crate) fn pause(&self, duration: Duration) -> Result<(), Error> {
-        self.inner.gate.pause(duration)
+    /// Returns the server's warnings about changes since the last call, for example those of an admission policy. Only
+    /// a client with a configuration from [`Config::load_like_kubectl`] keeps them.
+    pub fn take_warnings(&self) -> Vec<String> {
+        self.inner.warnings.take()
+    }
+
+    /// The counters of this client's HTTP requests.
+    pub fn request_counts(&self) -> RequestCounts {
+        self.inner.counts.clone()
+    }
+
+    pub(crate) fn gate(&self) -> &Gate {
+        &self.inner.gate
     }
 
     pub(crate) fn list_permit(&self) -> Result<Permit<'_>, Error> {
@@ -464,6 +484,7 @@ impl Inner {
         } else {
             run(agent, builder.body(request.body).map_err(invalid_header)?, within)
         };
+        self.counts.add(&request.method, sent.as_ref().ok().map(Head::status));
         let head = sent.map_err(|error| self.failure(request, &error));
         if log::log_enabled!(log::Level::Trace) {
             let ms = started.elapsed().as_millis();
@@ -501,6 +522,10 @@ impl Inner {
 
     /// Reads the whole body, so that the connection can be reused.
     fn finish(&self, response: Head, request: &Request<'_>) -> Result<Response, Failure> {
+        // Warnings about reads concern deprecated APIs, which a search through all resources cannot avoid.
+        if self.is_command && request.method != Method::GET {
+            self.warnings.add(response.headers());
+        }
         let code = response.status().as_u16();
         let content_type = header(&response, http::header::CONTENT_TYPE);
         let retry_after = retry_after(&header(&response, http::header::RETRY_AFTER));

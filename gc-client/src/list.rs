@@ -185,7 +185,7 @@ impl Client {
                 _ => None,
             };
             let Some(wait) = wait else { return end };
-            self.pause(wait)?;
+            self.gate().pause(wait)?;
         }
     }
 

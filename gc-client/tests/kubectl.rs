@@ -66,6 +66,18 @@ fn x6_writes_of_a_plugin_are_never_retried() {
     }
 }
 
+#[test]
+fn x9_warnings_about_changes_are_kept_once() {
+    let server = Server::plain(|_| json(200, "Warning: 299 - \"keep \\\"db\\\"\"\r\n", LIST));
+    let client = plugin_client(&server, |_| {});
+    server_version(&client).unwrap();
+    assert!(client.take_warnings().is_empty());
+    for _ in 0..2 {
+        Writer::new(client.clone()).send(&Request::json(Method::PATCH, "/x", b"{}")).unwrap();
+    }
+    assert_eq!([client.take_warnings(), client.take_warnings()], [vec![r#"keep "db""#], vec![]]);
+}
+
 /// Compresses the list if the client asks for that, and leaves out the last `cut` bytes of the compressed data.
 fn compressed(seen: &Seen, cut: usize) -> Reply {
     if seen.header("accept-encoding") != "gzip" {

@@ -38,6 +38,10 @@ const NEVER_IGNORED: [&str; 2] =
 /// a wrapper script and its caller set one of them, the last value must not win silently.
 const ONLY_ONCE: [&str; 6] = ["config", "kubeconfig", "context", "ttl_config", "journal_file", "record"];
 
+/// Flags without a default whose empty value in the `--config` file is refused. It may come from an unset variable, and
+/// ignoring it could select the wrong cluster.
+const NEVER_EMPTY: [&str; 2] = ["kubeconfig", "context"];
+
 /// Flags of other programs, such as kubectl and kube-controller-manager, each with the closest gc-daemon flag. The
 /// error for an unknown flag uses this table to suggest a replacement.
 const OTHER_NAMES: [(&str, &str); 9] = [
@@ -77,7 +81,7 @@ const IGNORED_RESOURCES_MAX: usize = 1_000;
 /// The upper bound for duration flags: ten years. For an unlimited wait, `--orphan-wait-limit` accepts 0.
 const DURATION_MAX: Duration = Duration::from_secs(10 * 365 * 86_400);
 /// The upper bound for `-v`: the highest log level that Kubernetes components use.
-const VERBOSITY_MAX: u8 = 10;
+pub(crate) const VERBOSITY_MAX: u8 = 10;
 /// An error message quotes at most this many characters of a flag's value.
 const SHOWN_VALUE_MAX: usize = 80;
 /// Error messages from clap are cut to this many characters, because they may quote a long value.
@@ -295,6 +299,9 @@ pub struct Flags {
     pub dry_run: bool,
 
     /// How long the Lease must go without renewal before another instance takes over.
+    ///
+    /// A Lease stores whole seconds. The duration is rounded up, and is at least a second longer than
+    /// --leader-elect-renew-deadline.
     #[arg(long, value_name = "DURATION", help_heading = "Operation", default_value = "15s", allow_negative_numbers = true, value_parser = duration)]
     pub(crate) leader_elect_lease_duration: Duration,
 
@@ -383,7 +390,7 @@ pub struct Flags {
     /// The format of the log: text or json.
     ///
     /// The log is written to standard error. In the format json, each line is an object with ts, level, target and msg.
-    #[arg(long, value_name = "FORMAT", help_heading = "Logging", default_value = "text", value_parser = log_format)]
+    #[arg(long, visible_alias = "logging-format", value_name = "FORMAT", help_heading = "Logging", default_value = "text", value_parser = log_format)]
     pub log_format: LogFormat,
 
     /// A YAML file that sets flags, as in `concurrent-gc-syncs: 50`.
@@ -465,9 +472,19 @@ impl Flags {
             if name == "config" {
                 return Err("config: a file cannot name another one; remove it".into());
             }
-            let flag = command.get_arguments().find(|arg| arg.get_long() == Some(name));
+            let flag = command.get_arguments().find(|arg| long_names(arg).any(|it| it == name));
+            if let Some(other) =
+                flag.and_then(Arg::get_long).filter(|it| it != name && contents.contains_key(*it))
+            {
+                return Err(format!("{name}: is another name of {other}; remove one"));
+            }
             let is_switch = flag.and_then(Arg::get_num_args).is_some_and(|values| values.max_values() == 0);
+            let may_be_empty = |it: &Arg| {
+                !is_switch && it.get_default_values().is_empty() && !NEVER_EMPTY.contains(&name.as_str())
+            };
             let arg = match value.as_str() {
+                "" if flag.is_some_and(may_be_empty) => continue,
+                "" if flag.is_some() => return Err(format!("{name}: needs a value")),
                 "false" if is_switch => continue,
                 "true" if is_switch => format!("--{name}"),
                 _ => format!("--{name}={value}"),
@@ -624,6 +641,11 @@ impl Flags {
     }
 }
 
+/// The names of a flag without the hyphens, including its aliases.
+fn long_names(flag: &Arg) -> impl Iterator<Item = &str> {
+    flag.get_long_and_visible_aliases().into_iter().flatten()
+}
+
 fn values(matches: &ArgMatches) -> BTreeMap<String, String> {
     let command = Flags::command();
     let flags = command.get_arguments().filter_map(|flag| {
@@ -670,7 +692,7 @@ impl Exit {
             return None;
         }
         let command = Flags::command();
-        let flags: Vec<&str> = command.get_arguments().filter_map(Arg::get_long).collect();
+        let flags: Vec<&str> = command.get_arguments().flat_map(long_names).collect();
         args.iter().skip(1).find_map(|arg| {
             let arg = arg.to_str()?;
             let rest = arg.trim_start_matches(['-', '–', '—']);
@@ -713,7 +735,7 @@ impl Exit {
             }
             ErrorKind::UnknownArgument => {
                 let value = shown(&argument);
-                let is_flag = Flags::command().get_opts().any(|flag| flag.get_long() == Some(&value));
+                let is_flag = Flags::command().get_opts().flat_map(long_names).any(|name| name == value);
                 let advice = match value.as_str() {
                     "help" | "version" => format!("write --{value}"),
                     "why" | "tree" | "stuck" | "orphans" => {

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use expect_test::expect;
-use gc_daemon::flags::Flags;
+use gc_daemon::flags::{Flags, LogFormat};
 use gc_tests::http::Front;
 use gc_tests::sim::{ApiServer, Effect, FaultRule, Method};
 
@@ -78,6 +78,7 @@ fn r2_metrics_have_kube_controller_managers_names() {
         process_resident_memory_bytes gauge
         process_start_time_seconds gauge
         rest_client_request_duration_seconds histogram
+        rest_client_requests_total counter
         workqueue_adds_total counter
         workqueue_depth gauge
         workqueue_longest_running_processor_seconds gauge
@@ -209,6 +210,62 @@ fn r1_command_line_takes_precedence_over_the_configuration_file() {
 }
 
 #[test]
+fn r1_logging_format_is_a_name_of_log_format() {
+    for (file, args, format) in [
+        ("v: 0", &["--logging-format=json"][..], LogFormat::Json),
+        ("v: 0", &["--log-format=json", "--logging-format", "text"], LogFormat::Text),
+        ("logging-format: json", &[], LogFormat::Json),
+        ("log-format: json", &[], LogFormat::Json),
+        ("logging-format: json", &["--log-format=text"], LogFormat::Text),
+        ("log-format: text", &["--logging-format=json"], LogFormat::Json),
+    ] {
+        assert_eq!(with_config(file, args).map(|flags| flags.log_format), Ok(format), "{file} {args:?}");
+    }
+    let both = with_config("log-format: text\nlogging-format: json", &[]).unwrap_err();
+    expect!["gc-daemon: --config FILE: logging-format: is another name of log-format; remove one"]
+        .assert_eq(&both);
+    let one_hyphen = with_config("v: 0", &["-logging-format=json"]).unwrap_err();
+    expect!["gc-daemon: -logging-format: flags begin with two hyphens; write --logging-format"]
+        .assert_eq(&one_hyphen);
+}
+
+#[test]
+fn r1_empty_values_in_the_file_mean_none() {
+    let lists = ["cascade-limit", "gc-ignored-resources", "ttl-allowed-resources"];
+    let paths = ["ttl-config", "journal-file", "record", "tls-cert-file", "tls-private-key-file"];
+    for key in lists.into_iter().chain(paths) {
+        for empty in ["[]", "\"\"", "", "null", "\n# - pods"] {
+            let flags = with_config(&format!("{key}: {empty}"), &[]);
+            assert_eq!(flags.map(|flags| flags.values[key].clone()), Ok(String::new()), "{key}: {empty}");
+        }
+    }
+    let flags = with_config("cascade-limit: []", &["--cascade-limit=5"]).unwrap();
+    assert_eq!(flags.values["cascade-limit"], "5");
+}
+
+/// A default instead of these values could select another cluster, or delete objects although the user wants no writes.
+#[test]
+fn r7_empty_values_that_could_mislead_are_refused() {
+    let files = [
+        "dry-run:",
+        "controllers: []",
+        "context: ''",
+        "v: []",
+        "cascade-limt: []",
+        "cascade-limit: {pods: 1}",
+    ];
+    let errors: Vec<String> = files.iter().map(|file| with_config(file, &[]).unwrap_err()).collect();
+    expect![[r#"
+        gc-daemon: --config FILE: dry-run: needs a value
+        gc-daemon: --config FILE: controllers: needs a value
+        gc-daemon: --config FILE: context: needs a value
+        gc-daemon: --config FILE: v: needs a value
+        gc-daemon: --config FILE: --cascade-limt: no such flag; did you mean --cascade-limit?
+        gc-daemon: --config FILE: cascade-limit: must be a value as on the command line, or a list of such values"#]]
+    .assert_eq(&errors.join("\n"));
+}
+
+#[test]
 fn r7_mistakes_in_the_configuration_file_are_explained() {
     let files = [
         "concurent-gc-syncs: 50",
@@ -235,6 +292,16 @@ fn r7_mistakes_in_the_configuration_file_are_explained() {
 fn r2_verbosity_changes_without_a_restart() {
     let world = World::new("cm/owner @ns\nsecret/child @ns owners=[cm/owner]");
     assert_eq!(world.daemon.send("PUT", "/debug/flags/v?to=5").0, 200);
+    world.delete("cm/owner @ns", "Background");
+    world.daemon.wait_for_log(" TRACE ");
+}
+
+#[test]
+fn r2_verbosity_can_be_in_the_body() {
+    let world = World::new("cm/owner @ns\nsecret/child @ns owners=[cm/owner]");
+    let answer = world.daemon.put("/debug/flags/v", "5");
+    assert_eq!(answer, (200, "successfully set klog.logging.verbosity to 5\n".into()));
+    assert!(world.daemon.page("/flagz").1.contains("\nv=5\n"));
     world.delete("cm/owner @ns", "Background");
     world.daemon.wait_for_log(" TRACE ");
 }
