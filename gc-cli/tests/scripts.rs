@@ -200,6 +200,19 @@ fn x5_completion_of_commands_flags_types_and_names() {
         > deploy/web
         > :4
         > exit status 0
+        $ __complete -- why --namespace=other --all deploy/w
+        > :4
+        > exit status 0
+        $ __complete -- why --context=other deploy/w
+        > :4
+        > exit status 0
+        $ __complete -- why -nshop --ignore-not-found deploy w
+        > web
+        > :4
+        > exit status 0
+        $ __complete -- why -f dep
+        > :0
+        > exit status 0
         $ __complete -- why -n shop deploy w
         > web
         > :4

@@ -123,3 +123,16 @@ fn r7_wrong_objects_get_advice() {
         > exit status 1
     "#]]);
 }
+
+#[test]
+fn x9_global_flags_of_kubectl_are_accepted() {
+    check(&expect![[r#"
+        cm/a @shop finalizers=[example.com/hold] deleting
+        cm/b @other finalizers=[example.com/hold] deleting
+        $ stuck -o name -n '' --context '' --cluster '' --user '' --token '' --as '' -s '' --request-timeout ''
+        $ stuck -o name -n shop -A
+        $ stuck -o name -n shop -n other -A=false --request-timeout 30 --disable-compression --cache-dir /none
+        $ stuck --context other
+        $ stuck --request-timeout soon
+    "#]]);
+}

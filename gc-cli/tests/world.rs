@@ -156,8 +156,11 @@ pub fn run_on(front: &Front, args: &str, terminal: Terminal<'_>) -> (String, Str
         &mut err,
     );
     fs::remove_file(&file).unwrap();
-    let text = |bytes| String::from_utf8(bytes).unwrap().replace(&front.url().to_string(), "URL");
-    let out = text(out).replace("context test, server URL", "CLUSTER").replace("server URL", "CLUSTER");
+    let text = |bytes| {
+        let text = String::from_utf8(bytes).unwrap().replace(&front.url().to_string(), "URL");
+        text.replace(&file.display().to_string(), "KUBECONFIG")
+    };
+    let out = text(out).replace("context test, server URL", "CLUSTER");
     (format!("{out}{}exit status {status}\n", text(err)), out)
 }
 

@@ -8,6 +8,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::Sender;
+use gc_client::RateToken;
 use gc_client::wire::Parts;
 use gc_core::journal::Reason;
 use gc_core::recording::{AttemptId, AttemptStep, Entry};
@@ -325,7 +326,18 @@ impl Shared {
         self.read(item, parts)
     }
 
+    /// Whether the request goes to the API server. The writes of a dry run do not.
+    fn is_sent(&self, request: &Request) -> bool {
+        matches!(request, Request::Read(_)) || self.context.writer.is_some()
+    }
+
     fn send(&self, request: &Request, reason: Reason<'_>, parts: Parts<'_>) -> Reply {
+        // Wait for the rate limit before taking a permit. Otherwise the circuit breaker would count the wait as the
+        // server's response time.
+        let Ok(_token) = self.is_sent(request).then(|| self.context.client.wait_for_token()).transpose()
+        else {
+            return Reply::Failed("not sent: the program stops".into());
+        };
         let permit = match self.sources.permits.acquire(request) {
             Ok(permit) => permit,
             Err(not_sent) => return not_sent,
@@ -440,6 +452,27 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid, polls_owner: &mut bool) -> Opti
     if !shared.context.leadership.inherited_cascades().is_empty() {
         return Some(Outcome::RetryAfter(INHERIT_DELAY, "the held cascades are not known yet".into()));
     }
+    let mut turn = None;
+    // With a rate limit, the first request can wait for many seconds. A trial step shows whether there is a request.
+    // The real attempt begins after the wait, so that its decision is fresh (S7).
+    if 0.0 < shared.context.flags.kube_api_qps {
+        let trial = |state: &mut State, now, reply| DeleteAttempt::new(uid.clone()).step(state, now, reply);
+        match shared.step(AttemptStep::first(AttemptId::Delete(uid.clone())), None, trial) {
+            Step::Done(outcome) => return Some(outcome),
+            Step::Call(request) if !shared.is_sent(&request) => {}
+            Step::Call(_) => turn = Some(shared.context.client.wait_for_turn().ok()?),
+        }
+    }
+    run_delete(shared, uid, turn, polls_owner)
+}
+
+/// Runs a delete attempt. Its first request spends `turn`.
+fn run_delete(
+    shared: &Shared,
+    uid: &Uid,
+    mut turn: Option<RateToken<'_>>,
+    polls_owner: &mut bool,
+) -> Option<Outcome> {
     let mut attempt = DeleteAttempt::new(uid.clone());
     let (mut reply, mut reading, mut has_waited) = (None, None, false);
     let (mut budget, mut conflicts) = (ReadBudget::default(), 0);
@@ -471,6 +504,8 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid, polls_owner: &mut bool) -> Opti
         {
             if let Some(slot) = &mut budget.slot {
                 if !read_ahead.contains_key(owner) {
+                    // Other threads may send all of these reads, so do not keep other attempts waiting for the turn.
+                    drop(turn.take());
                     match prefetch(shared, &attempt, slot) {
                         Ok(replies) => read_ahead = replies,
                         Err(outcome) => return Some(outcome),

@@ -23,6 +23,7 @@ mod leader_election;
 mod limits;
 mod malformed;
 mod namespaces;
+mod rate_limit;
 mod recording;
 mod reload;
 mod request_counts;
