@@ -19,7 +19,7 @@ fn x1_namespace_while_an_aggregated_api_is_down() {
         >
         > API metrics.k8s.io/v1beta1 is not available, so nobody knows whether it has objects here
         >   Reason   endpoints for service/metrics-server in "kube-system" have no addresses
-        >   Fix      repair it; if it was uninstalled, run kubectl delete apiservice v1beta1.metrics.k8s.io
+        >   Fix      repair it; if it was uninstalled, run kubectl delete apiservice v1beta1.metrics.k8s.io --kubeconfig=KUBECONFIG
         >
         > Finalizer example.com/hold on configmap/settings
         >   Holds        namespace/shop

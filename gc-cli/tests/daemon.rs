@@ -100,7 +100,7 @@ fn x8_x1b_port_of_the_leader_is_forwarded() {
     expect![[r#"
         Forwarding to pod/b.
         The page is at URL/ui until you press Ctrl-C.
-        kubectl port-forward --address=127.0.0.1 --namespace kube-system pod/b 0:10262 --context test --kubeconfig FILE
+        kubectl port-forward --address=127.0.0.1 --namespace kube-system pod/b 0:10262 --kubeconfig=FILE --context=test
         error: lost the connection to pod/b; run the command again
     "#]].assert_eq(&output("ui --no-browser"));
     eventually("configmap/old was deleted at ", || output("why cm/old"));

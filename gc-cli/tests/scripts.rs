@@ -185,6 +185,7 @@ fn x5_completion_of_commands_flags_types_and_names() {
         > :4
         > exit status 0
         $ __complete -- preview delete --ca
+        > --cache-dir
         > --cascade
         > :4
         > exit status 0

@@ -54,7 +54,7 @@ fn r7_unknown_flags_and_values_get_advice() {
         $ stuck -l app=web
         > error: unexpected argument '-l' found
         >
-        >   tip: name the object; this command has no selectors
+        >   tip: this command has no selectors; use -n, or a command such as why
         >
         > Usage: kubectl gc stuck [OPTIONS]
         >
@@ -130,9 +130,23 @@ fn x9_global_flags_of_kubectl_are_accepted() {
         cm/a @shop finalizers=[example.com/hold] deleting
         cm/b @other finalizers=[example.com/hold] deleting
         $ stuck -o name -n '' --context '' --cluster '' --user '' --token '' --as '' -s '' --request-timeout ''
+        > configmap/a
+        > configmap/b -n other
+        > exit status 2
         $ stuck -o name -n shop -A
+        > configmap/a
+        > configmap/b -n other
+        > exit status 2
         $ stuck -o name -n shop -n other -A=false --request-timeout 30 --disable-compression --cache-dir /none
+        > configmap/b -n other
+        > exit status 2
         $ stuck --context other
+        > error: KUBECONFIG: --context: there is no context "other"; the file defines the contexts test
+        > exit status 1
         $ stuck --request-timeout soon
+        > error: invalid value 'soon' for '--request-timeout <TIME>': must be a duration such as 30s or 5m, or a number of seconds
+        >
+        > For more information, try '--help'.
+        > exit status 1
     "#]]);
 }
