@@ -43,7 +43,7 @@ pub enum Command {
     Assumptions(Assumptions),
     /// Measure gc-daemon and the garbage collector of kube-controller-manager on the same real API server
     Bench(Bench),
-    /// Measure `kubectl gc why` on a real API server with 200 kinds, with and without gc-daemon
+    /// Measure `kubectl gc why` on a real API server with 200 kinds, and `kubectl gc stuck` over a slow link
     BenchWhy(BenchWhy),
     /// Send damaged input to every parser of external data
     Fuzz(Fuzz),
@@ -218,7 +218,10 @@ pub struct Assumptions {
 /// `cargo xtask bench-why`
 #[derive(Args, Debug)]
 pub struct BenchWhy {
-    /// The number of objects
+    /// Measure only this command
+    #[arg(long, value_enum, value_name = "COMMAND")]
+    pub only: Option<MeasuredCommand>,
+    /// The number of objects for `why`
     #[arg(long, default_value_t = 100_000)]
     pub objects: usize,
     /// Use this gc-daemon instead of building one in release mode
@@ -227,6 +230,15 @@ pub struct BenchWhy {
     /// Use this kubectl-gc instead of building one in release mode
     #[arg(long, value_name = "FILE")]
     pub cli: Option<PathBuf>,
+}
+
+/// A command that `cargo xtask bench-why` measures.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum MeasuredCommand {
+    /// `kubectl gc why`, with and without gc-daemon
+    Why,
+    /// `kubectl gc stuck` with 5,000 pods, at 2 Mbit/s and a round trip of 100 ms
+    Stuck,
 }
 
 /// `cargo xtask bench`

@@ -13,7 +13,7 @@ use crate::interrupt;
 use crate::rig::{Binaries, Extras, Rig};
 
 /// An audit policy that logs nothing, because logging would slow down each request.
-const NO_AUDIT: &str =
+pub const NO_AUDIT: &str =
     r#"{ "apiVersion": "audit.k8s.io/v1", "kind": "Policy", "rules": [{ "level": "None" }] }"#;
 
 /// A collector is idle if it uses at most this much CPU time per `POLL_INTERVAL`, twice in a row.

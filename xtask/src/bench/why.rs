@@ -1,6 +1,7 @@
 //! `cargo xtask bench-why`: how long `kubectl gc why` takes on a real API server, with and without gc-daemon (X1c).
 //!
 //! This is the worst case: all objects are custom resources in one namespace, so any of them can affect the answer.
+//! The command also measures `kubectl gc stuck` over a slow link, see [`crate::bench::stuck`].
 
 use std::path::Path;
 use std::process::Command;
@@ -10,12 +11,13 @@ use gc_client::Propagation;
 use serde_json::json;
 
 use crate::bench::load::CONNECTIONS;
-use crate::bench::median;
 use crate::bench::scale::resource;
 use crate::bench::testbed::{Contender, Daemons, Testbed};
+use crate::bench::{median, stuck};
 use crate::cargo::{build_release_cli, build_release_daemon};
 use crate::dirs::RunDir;
 use crate::failure::{Doing, Failure, Result};
+use crate::flags::MeasuredCommand;
 use crate::json::ValueExt;
 use crate::threads::in_parallel;
 use crate::{flags, kinds, rig};
@@ -25,11 +27,23 @@ const NAMESPACE: &str = "shop";
 const ROUNDS: usize = 5;
 const GOAL_S: f64 = 3.0;
 const GOAL_WITH_DAEMON_S: f64 = 0.2;
+const GOAL_SLOW_LINK_S: f64 = 15.0;
 
 /// Prints the times. Returns whether all medians meet their goals.
 pub fn run(flags: &flags::BenchWhy) -> Result<bool> {
-    let daemon = flags.daemon.clone().map_or_else(build_release_daemon, Ok)?;
     let cli = flags.cli.clone().map_or_else(build_release_cli, Ok)?;
+    let mut is_met = true;
+    if flags.only != Some(MeasuredCommand::Stuck) {
+        is_met &= measure_why(flags, &cli)?;
+    }
+    if flags.only != Some(MeasuredCommand::Why) {
+        is_met &= measure_stuck(&cli)?;
+    }
+    Ok(is_met)
+}
+
+fn measure_why(flags: &flags::BenchWhy, cli: &Path) -> Result<bool> {
+    let daemon = flags.daemon.clone().map_or_else(build_release_daemon, Ok)?;
     let dir = RunDir::new("gc-bench-why")?;
     let mut testbed = Testbed::new(rig::binaries()?, Daemons { ours: &daemon, baseline: None }, dir.path())?;
     eprintln!("creating {} objects of {KINDS} kinds", flags.objects);
@@ -41,7 +55,7 @@ pub fn run(flags: &flags::BenchWhy) -> Result<bool> {
     let all = format!(" and {} more", flags.objects.saturating_sub(3));
     let kubeconfig = testbed.rig.admin_kubeconfig();
     let mut is_met = true;
-    println!("{:<24}{:<11}{:>8}{:>9}{:>7}", "why", "gc-daemon", "median", "slowest", "goal");
+    print_heading("why");
     for (name, object, expected) in [
         ("foreground deletion", "cm/owner", held),
         ("the same by UID", uid.as_str(), held),
@@ -53,16 +67,30 @@ pub fn run(flags: &flags::BenchWhy) -> Result<bool> {
         // The case `cm/gone` runs only with gc-daemon, because nothing else remembers deleted objects.
         for (mode, more, goal) in modes.into_iter().skip(usize::from(object == "cm/gone")) {
             let args = [&["why", object, "-n", NAMESPACE], more].concat();
-            let times = (0..ROUNDS).map(|_| time(&cli, &kubeconfig, &args, expected));
-            let times = times.collect::<Result<Vec<f64>>>()?;
-            let (median, slowest) =
-                (median(&times).unwrap_or(f64::MAX), times.into_iter().fold(0.0, f64::max));
-            let verdict = if median <= goal { "met" } else { "MISSED" };
-            println!("{name:<24}{mode:<11}{median:>6.2} s{slowest:>7.2} s{goal:>5.1} s  {verdict}");
-            is_met &= median <= goal;
+            is_met &= measure(name, mode, goal, || time(cli, &kubeconfig, &args, expected))?;
         }
     }
     Ok(is_met)
+}
+
+fn measure_stuck(cli: &Path) -> Result<bool> {
+    let cluster = stuck::Cluster::start()?;
+    print_heading("stuck");
+    let run = || time(cli, &cluster.kubeconfig, &["stuck"], stuck::EXPECTED);
+    measure("5,000 pods, slow link", "no", GOAL_SLOW_LINK_S, run)
+}
+
+fn print_heading(command: &str) {
+    println!("{command:<24}{:<11}{:>8}{:>9}{:>7}", "gc-daemon", "median", "slowest", "goal");
+}
+
+/// Calls `time` in each round, and prints a row. Returns whether the median meets `goal`, in seconds.
+fn measure(name: &str, mode: &str, goal: f64, time: impl Fn() -> Result<f64>) -> Result<bool> {
+    let times = (0..ROUNDS).map(|_| time()).collect::<Result<Vec<f64>>>()?;
+    let (median, slowest) = (median(&times).unwrap_or(f64::MAX), times.into_iter().fold(0.0, f64::max));
+    let verdict = if median <= goal { "met" } else { "MISSED" };
+    println!("{name:<24}{mode:<11}{median:>6.2} s{slowest:>7.2} s{goal:>5.1} s  {verdict}");
+    Ok(median <= goal)
 }
 
 /// Creates `objects` custom objects and three ConfigMaps: `gone`, `owner`, and its dependent `held`. Then deletes
@@ -100,7 +128,10 @@ fn time(cli: &Path, kubeconfig: &Path, args: &[&str], expected: &str) -> Result<
     let output = output.doing(|| format!("cannot run {}", cli.display()))?;
     let [text, errors] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
     if !text.contains(expected) || !errors.is_empty() {
-        return Err(Failure::new(format!("{}: expected {expected:?}\n{text}{errors}", args.join(" "))));
+        return Err(Failure::new(format!(
+            "{}, after {seconds:.1} s: expected {expected:?}\n{text}{errors}",
+            args.join(" ")
+        )));
     }
     Ok(seconds)
 }
