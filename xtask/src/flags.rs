@@ -25,7 +25,7 @@ pub struct Xtask {
 /// The subcommands.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Build kube-apiserver, its storage and kube-controller-manager from Go modules into target/rig
+    /// Build kube-apiserver, its storage, kube-controller-manager and kubectl from Go modules into target/rig
     Rig(Rig),
     /// Run the end-to-end tests against a real API server
     E2e(E2e),
@@ -69,7 +69,7 @@ pub struct Rig {
 /// The flags that choose the servers of the rig.
 #[derive(Args, Clone, Debug, Default)]
 pub struct Servers {
-    /// The Kubernetes version: 1.34, 1.35, 1.36 (the default), 1.37, or a full version such as 1.36.1
+    /// The Kubernetes version: 1.29, 1.32, 1.34, 1.35, 1.36 (the default), 1.37, or a full version such as 1.36.1
     #[arg(long, value_name = "VERSION")]
     pub kubernetes: Option<Release>,
     /// Where kube-apiserver stores objects; etcd is the default
@@ -108,6 +108,12 @@ pub struct Suite {
 pub struct E2e {
     #[command(flatten)]
     pub suite: Suite,
+    /// Test this kubectl-gc instead of building one
+    #[arg(long, value_name = "FILE")]
+    pub cli: Option<PathBuf>,
+    /// Run only the rows of the comparison with kubectl whose name contains this; may be given several times
+    #[arg(long, value_name = "TEXT")]
+    pub row: Vec<String>,
     /// The garbage collector to test; use `reference` (kube-controller-manager) to check that the scenarios are correct
     #[arg(long, value_enum, default_value = "daemon", hide = true)]
     pub collector: CollectorKind,

@@ -11,7 +11,7 @@ use crate::rig::{Program, Rig, binaries_of};
 /// Builds the servers. With `--run`, starts them and waits for Ctrl-C or SIGTERM.
 pub fn run(flags: &flags::Rig) -> Result<bool> {
     if !flags.run {
-        let binaries = binaries_of(&flags.servers, &[Program::KubeControllerManager])?;
+        let binaries = binaries_of(&flags.servers, &[Program::KubeControllerManager, Program::Kubectl])?;
         println!("{}", binaries.dir().display());
         return Ok(true);
     }

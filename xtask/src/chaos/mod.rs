@@ -90,6 +90,7 @@ pub fn run(flags: &flags::Chaos) -> Result<bool> {
         audit_policy: Some(AUDIT_POLICY),
         apiserver_flags: pki.apiserver_flags(),
         authority: Some(pki.both_authorities()),
+        ..Extras::default()
     };
     let mut rig = Rig::start_with(binaries_of(&flags.suite.servers, &[])?, extras)?;
     let api = rig.api().clone();

@@ -11,6 +11,7 @@ use crate::api::Api;
 use crate::collector::{Collector, Duty, Settings, Supervisor};
 use crate::e2e::object::{Draft, Object, State};
 use crate::failure::{Failure, Result, ensure};
+use crate::flags::E2e;
 use crate::kinds;
 use crate::poll::{self, Poll};
 use crate::rig::{Audit, Rig};
@@ -23,6 +24,7 @@ pub const DEADLINE: Duration = Duration::from_secs(60);
 
 /// The environment of a scenario.
 pub struct World<'s> {
+    flags: &'s E2e,
     rig: &'s Rig,
     supervisor: &'s mut Supervisor,
     namespace: String,
@@ -36,10 +38,15 @@ pub struct World<'s> {
 
 impl<'s> World<'s> {
     /// Creates the environment and its namespace.
-    pub fn new(rig: &'s Rig, supervisor: &'s mut Supervisor, namespace: String) -> Result<World<'s>> {
+    pub fn new(
+        flags: &'s E2e,
+        rig: &'s Rig,
+        supervisor: &'s mut Supervisor,
+        namespace: String,
+    ) -> Result<World<'s>> {
         rig.api().create_namespace(&namespace)?;
         let (leftovers, other_namespaces) = (Vec::new(), Vec::new());
-        Ok(World { rig, supervisor, namespace, canaries: 0, leftovers, other_namespaces })
+        Ok(World { flags, rig, supervisor, namespace, canaries: 0, leftovers, other_namespaces })
     }
 
     /// Creates a second namespace, for owner references between namespaces.
@@ -58,6 +65,11 @@ impl<'s> World<'s> {
     /// The kubeconfig of an administrator.
     pub fn kubeconfig(&self) -> PathBuf {
         self.rig.admin_kubeconfig()
+    }
+
+    /// The command line of the suite.
+    pub fn flags(&self) -> &E2e {
+        self.flags
     }
 
     /// The DELETE requests of all collectors since the start of the suite, including those of earlier scenarios.

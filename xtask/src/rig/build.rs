@@ -20,8 +20,8 @@ use crate::process::{Process, is_installed, output, tied};
 
 /// The patch release that is built for each minor version. `docs/compatibility.md` has the test results for these
 /// releases.
-const RELEASES: [&str; 4] = ["v1.34.4", "v1.35.4", "v1.36.3", "v1.37.2"];
-pub const DEFAULT_RELEASE: &str = RELEASES[2];
+const RELEASES: [&str; 6] = ["v1.29.4", "v1.32.3", "v1.34.4", "v1.35.4", DEFAULT_RELEASE, "v1.37.2"];
+pub const DEFAULT_RELEASE: &str = "v1.36.3";
 const KUBERNETES: &str = "k8s.io/kubernetes";
 const KINE_VERSION: &str = "v0.17.6";
 
@@ -70,6 +70,7 @@ pub enum Program {
     Kine,
     KubeApiserver,
     KubeControllerManager,
+    Kubectl,
     /// Kubernetes' own end-to-end tests of API machinery.
     E2eTest,
 }
@@ -81,6 +82,7 @@ impl Program {
             Program::Kine => "kine",
             Program::KubeApiserver => "kube-apiserver",
             Program::KubeControllerManager => "kube-controller-manager",
+            Program::Kubectl => "kubectl",
             Program::E2eTest => "e2e.test",
         }
     }
@@ -91,6 +93,7 @@ impl Program {
             Program::Kine => "github.com/k3s-io/kine",
             Program::KubeApiserver => "k8s.io/kubernetes/cmd/kube-apiserver",
             Program::KubeControllerManager => "k8s.io/kubernetes/cmd/kube-controller-manager",
+            Program::Kubectl => "k8s.io/kubernetes/cmd/kubectl",
             Program::E2eTest => "./e2e",
         }
     }
@@ -109,6 +112,11 @@ impl Binaries {
     /// The directory of this release, for example `target/rig/v1.36.3`.
     pub fn dir(&self) -> PathBuf {
         self.module(Program::KubeApiserver).dir()
+    }
+
+    /// For example 36 for `v1.36.3`.
+    pub fn minor_version(&self) -> u32 {
+        self.version.split('.').nth(1).and_then(|minor| minor.parse().ok()).unwrap_or_default()
     }
 
     /// The path of a program, which may not have been built yet.
@@ -153,7 +161,9 @@ impl Binaries {
             Program::Kine => return Module { path: program.package(), version: KINE_VERSION },
             Program::KubeApiserver => &self.version,
             // These programs work with every API server release, so only their default release is built.
-            Program::Etcd | Program::KubeControllerManager | Program::E2eTest => DEFAULT_RELEASE,
+            Program::Etcd | Program::KubeControllerManager | Program::Kubectl | Program::E2eTest => {
+                DEFAULT_RELEASE
+            }
         };
         Module { path: KUBERNETES, version }
     }

@@ -52,6 +52,8 @@ pub struct Extras {
     pub apiserver_flags: Vec<String>,
     /// The CA that clients must trust, if `apiserver_flags` sets a custom serving certificate.
     pub authority: Option<PathBuf>,
+    /// Additional users, as lines of kube-apiserver's token file.
+    pub users: String,
 }
 
 /// A running API server. Dropping it kills the servers and removes their files.
@@ -206,7 +208,7 @@ impl ServerConfig {
             "{admin},admin,admin,system:masters\n\
              {daemon},{DAEMON_USER},gc-daemon,\"system:serviceaccounts,system:serviceaccounts:kube-system\"\n"
         );
-        self.dir.write("tokens.csv", &tokens)?;
+        self.dir.write("tokens.csv", &(tokens + &self.extras.users))?;
         let key = rcgen::KeyPair::generate().doing(|| "cannot generate the service-account key".into())?;
         self.dir.write("service-account.key", &key.serialize_pem())?;
         self.dir.write("service-account.pub", &key.public_key_pem())?;

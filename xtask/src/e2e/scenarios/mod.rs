@@ -8,6 +8,7 @@ mod dry_run;
 mod hostile;
 mod input;
 mod journal;
+pub mod kubectl;
 mod leader_election;
 mod limits;
 mod malformed;
@@ -24,6 +25,7 @@ mod ttl;
 
 use crate::e2e::world::World;
 use crate::failure::Result;
+use crate::rig::{Binaries, DEFAULT_RELEASE};
 
 /// An end-to-end scenario.
 pub struct Scenario {
@@ -38,6 +40,8 @@ pub struct Scenario {
     /// Whether the scenario runs only with the default Kubernetes release, because it compares responses verbatim with
     /// recordings from that release.
     pub needs_default_release: bool,
+    /// A feature of the API server that the scenario needs, and the first minor version of Kubernetes that has it.
+    pub needs_feature: Option<(&'static str, u32)>,
 }
 
 type Run = fn(&mut World<'_>) -> Result<()>;
@@ -66,7 +70,9 @@ pub const ALL: &[Scenario] = &[
     own("broken_conversion_webhook", trouble::broken_conversion_webhook),
     // This scenario breaks the watch of the preferred version, and kube-controller-manager watches no other version.
     own("unconvertible_object", trouble::unconvertible_object).not_for_reference(),
-    own("busy_object_during_outage", trouble::busy_object_during_outage).not_for_reference(),
+    own("busy_object_during_outage", trouble::busy_object_during_outage)
+        .not_for_reference()
+        .needs("ValidatingAdmissionPolicy", 30),
     own("aggregated_api_down", trouble::aggregated_api_down),
     // The next two scenarios test flags and log lines that only gc-daemon has.
     own("ttl_for_namespaces", input::ttl_for_namespaces).not_for_reference(),
@@ -118,7 +124,14 @@ pub const ALL: &[Scenario] = &[
 ];
 
 const fn shared(name: &'static str, run: Run) -> Scenario {
-    Scenario { name, run, shares_collector: true, suits_reference: true, needs_default_release: false }
+    Scenario {
+        name,
+        run,
+        shares_collector: true,
+        suits_reference: true,
+        needs_default_release: false,
+        needs_feature: None,
+    }
 }
 
 const fn own(name: &'static str, run: Run) -> Scenario {
@@ -126,6 +139,19 @@ const fn own(name: &'static str, run: Run) -> Scenario {
 }
 
 impl Scenario {
+    /// What the scenario needs and the API server lacks.
+    pub fn unmet_need(&self, server: &Binaries) -> Option<String> {
+        if self.needs_default_release && server.version != DEFAULT_RELEASE {
+            return Some(format!("Kubernetes {DEFAULT_RELEASE}"));
+        }
+        let (feature, minor) = self.needs_feature.filter(|(_, minor)| server.minor_version() < *minor)?;
+        Some(format!("{feature}, which came with Kubernetes 1.{minor}"))
+    }
+
+    const fn needs(self, feature: &'static str, minor_version: u32) -> Scenario {
+        Scenario { needs_feature: Some((feature, minor_version)), ..self }
+    }
+
     const fn not_for_reference(self) -> Scenario {
         Scenario { suits_reference: false, ..self }
     }

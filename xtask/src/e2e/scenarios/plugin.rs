@@ -1,30 +1,24 @@
-//! Runs kubectl-gc through the installed kubectl, as the plugin `kubectl gc` (X5, X7).
+//! Runs kubectl-gc through kubectl, as the plugin `kubectl gc` (X5, X7).
 
-use std::path::Path;
 use std::process::Command;
 
 use gc_client::Propagation;
 
-use crate::cargo::build_cli;
 use crate::dirs::workspace;
 use crate::e2e::scenarios::chains::Chain;
+use crate::e2e::scenarios::kubectl::Programs;
 use crate::e2e::world::World;
 use crate::failure::{Doing, Result, ensure};
 use crate::kinds;
-use crate::process::is_installed;
 
 /// Checks that the plugin's commands and its shell completion work through kubectl.
 pub fn of_kubectl(world: &mut World<'_>) -> Result<()> {
-    if !is_installed("kubectl") {
-        eprintln!("SKIPPED: kubectl is not installed");
-        return Ok(());
-    }
-    let program = build_cli()?;
+    let programs = Programs::find(world.flags())?;
     let chain = Chain::create_held(world, "web")?;
     let shop = world.second_namespace()?;
     let held = world.config_map("held").in_namespace(&shop).held().create()?;
     let expect = |world: &World<'_>, status: i32, command: &str, expected: &str| {
-        check(world, &program, status, command, expected)
+        check(world, &programs, status, command, expected)
     };
     expect(world, 0, "gc tree rs/web", "   └─ pod/web")?;
     let deleted = ["deployment.apps", "pod", "replicaset.apps"];
@@ -44,12 +38,13 @@ pub fn of_kubectl(world: &mut World<'_>) -> Result<()> {
 
 /// Runs `kubectl COMMAND` in the scenario's namespace. Checks that kubectl exits with `status` and that its output
 /// contains `expected`.
-fn check(world: &World<'_>, program: &Path, status: i32, command: &str, expected: &str) -> Result<()> {
+fn check(world: &World<'_>, programs: &Programs, status: i32, command: &str, expected: &str) -> Result<()> {
     let path = std::env::var_os("PATH").unwrap_or_default();
-    let plugins = program.parent().map(Path::to_owned).into_iter().chain([workspace().join("deploy")]);
+    let plugins = [programs.dir().to_owned(), workspace().join("deploy")].into_iter();
     let path = std::env::join_paths(plugins.chain(std::env::split_paths(&path)));
-    let mut kubectl = Command::new("kubectl");
+    let mut kubectl = Command::new(programs.dir().join("kubectl"));
     kubectl.env("PATH", path.doing(|| "PATH".into())?).env("KUBECONFIG", world.kubeconfig());
+    kubectl.env("HOME", programs.dir());
     // Put the flags after `gc`, because kubectl forwards only the arguments that follow the plugin's name.
     let (plugin, arguments) = command.split_once("gc ").unwrap_or_default();
     kubectl.args(plugin.split_whitespace()).args(["gc", "--namespace", world.namespace(), "--context", "it"]);
