@@ -9,7 +9,7 @@ const DIRECTORY: &str = "mkdir -p d/sub; manifest a > d/a.yml; json b > d/b.json
 const KUSTOMIZATION: &str = "mkdir k; manifest a > k/a.yaml; \
                              echo '{namespace: depot, resources: [a.yaml]}' > k/kustomization.yaml";
 const LARGE_LIST: &str = r#"
-    labels=$(seq -s ' ' -f '"label-%g": "value",' 100)
+    labels=$(seq -s '' -f '"l%g":"v",' 200)
     { repeat 800 json "\"labels\": {$labels \"a\": \"b\"}"; json last "$ORPHAN"; } | list > f
     test $(wc -c < f) -gt 1500000"#;
 
@@ -86,7 +86,9 @@ pub const ROWS: &[Row] = &[
         .outcomes(Exits(0, "configmap/last"), Exits(0, "no mistakes")),
     lint("lint: only replicas: 2", "echo 'replicas: 2' > f").refused("kind", "kind|apiVersion"),
     lint("lint: an empty file", ": > f").refused("no objects", "no object|no manifest"),
-    lint("lint: damaged YAML", r"printf 'kind: ConfigMap\nmetadata: {name: [\n' > f").refused("line", "line"),
+    lint("lint: damaged YAML", r"printf 'kind: ConfigMap\nmetadata: {name: [\n' > f")
+        .refused("line", "line")
+        .check("! grep '<input>' err"),
 ];
 
 const fn file(name: &'static str, setup: &'static str) -> Row {
