@@ -120,7 +120,10 @@ pub const ALL: &[Scenario] = &[
     own("odd_name_ends_a_page", hostile::odd_name_ends_a_page).not_for_reference(),
     // Runs last, because it leaves an object behind that the API server cannot decode or delete.
     // kube-controller-manager stops collecting that object's kind.
-    own("undecodable_object", hostile::undecodable_object).not_for_reference(),
+    // Older API servers leave watches without an answer while their watch cache cannot be filled.
+    own("undecodable_object", hostile::undecodable_object)
+        .not_for_reference()
+        .needs("ResilientWatchCacheInitialization", 31),
 ];
 
 const fn shared(name: &'static str, run: Run) -> Scenario {
