@@ -216,9 +216,11 @@ impl Client {
     }
 
     /// Like [`send_ok`](Client::send_ok), but returns a 429 or 503 at once instead of waiting and retrying. Meant for
-    /// callers that have other work to do.
+    /// callers that have other work to do. A command has none, so with a configuration from
+    /// [`Config::load_like_kubectl`] this is the same as `send_ok`.
     pub fn send_without_waiting(&self, request: &Request<'_>) -> Result<Response, Error> {
-        require_success(self.send_with(request, Retry::without_waiting(), &reads_only)?)
+        let retry = if self.inner.is_command { Retry::like_kubectl() } else { Retry::without_waiting() };
+        require_success(self.send_with(request, retry, &reads_only)?)
     }
 
     /// Sends a request, with retries for GETs. For any other method, calls `permission` right before sending, and does

@@ -40,7 +40,11 @@ fn x9_reads_are_retried_as_by_kubectl() {
     let cases = [(429, again, 10, 11), (500, again, 1, 2), (504, again, 1, 2), (429, again, 11, 11)];
     let never = [(429, "", 1, 1), (500, "", 1, 1), (403, again, 1, 1)];
     for (code, header, failures, requests) in cases.into_iter().chain(never) {
-        let reads: [fn(&Client) -> bool; 2] = [|it| names(it).is_ok(), |it| server_version(it).is_ok()];
+        let reads: [fn(&Client) -> bool; 3] = [
+            |it| names(it).is_ok(),
+            |it| server_version(it).is_ok(),
+            |it| it.read_object(&config_maps(), "shop", "a").is_ok(),
+        ];
         for read in reads {
             let server = failing(failures, move || json(code, header, "{}"));
             let is_ok = read(&plugin_client(&server, |_| {}));

@@ -1,3 +1,4 @@
+# shellcheck shell=bash
 # Creates keys and certificates in the working directory. It uses openssl, because rcgen cannot create
 # version 1 certificates, RSA keys or P-521 keys.
 
@@ -15,9 +16,11 @@ issue() {
     shift 4
     serial=$((serial + 1))
     printf '%s\n' "$@" > extensions
+    # shellcheck disable=SC2086 # The variable has several arguments.
     openssl genpkey $key -out "$name.key"
     openssl req -new -key "$name.key" -subj "/CN=$name/O=staff" -out "$name.csr"
     if [ "$issuer" = self ]; then signer="-signkey $name.key"; else signer="-CA $issuer.crt -CAkey $issuer.key"; fi
+    # shellcheck disable=SC2086 # The variable has several arguments.
     openssl x509 -req -in "$name.csr" $signer -set_serial $serial -days "$days" -extfile extensions -out "$name.crt"
 }
 

@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2034 # The rows use the variables.
 # Functions for the rows.
 
 # The fields of an exec plugin, without interactiveMode.
@@ -76,6 +77,7 @@ repeat() {
 # Makes the file descriptor 4 a pipe whose reader has exited.
 close_pipe() {
     mkfifo pipe
+    # shellcheck disable=SC2094 # The first descriptor only keeps the second from blocking.
     exec 3<> pipe 4> pipe 3<&-
 }
 
@@ -93,6 +95,7 @@ enter_pod() {
 # knows_flags COMMAND...: fails unless the command accepts each of the flags on standard input. With --help, it
 # parses the flags and does nothing else.
 knows_flags() {
-    kuberc > 1
+    kuberc > ./1
+    # shellcheck disable=SC2046 # Each line is a flag.
     "$@" $(sed -E 's/$/=1/; s/(timeout|frequency)=1/&s/; s/(vmodule|extra)=/&a=/; s/profile=1/profile=none/') --help
 }
