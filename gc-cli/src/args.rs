@@ -49,8 +49,8 @@ pub(crate) struct SelectorFlags {
     #[arg(short = 'R', long, value_name = "BOOL", value_parser = parse_boolean, optional_value = "true")]
     pub(crate) recursive: bool,
     /// The objects that kubectl kustomize builds from this directory.
-    #[arg(short, long, value_name = "DIRECTORY", default_value = "", hide_default_value = true)]
-    pub(crate) kustomize: OsString,
+    #[arg(short, long, value_name = "DIRECTORY")]
+    pub(crate) kustomize: Option<OsString>,
     /// Only objects with these labels, for example app=web,tier!=cache.
     #[arg(short = 'l', long, value_name = "LABELS", default_value = "", hide_default_value = true)]
     pub(crate) selector: String,

@@ -26,7 +26,7 @@ pub(crate) fn change(
     input: Option<&mut dyn BufRead>,
     out: &mut Report<'_>,
 ) -> Result<(), Failure> {
-    let mut planner = Planner::new(edit);
+    let mut planner = Planner::new(edit, !objects.flags.has_filter() && !objects.flags.has_manifests());
     let found = select(cluster, objects, out)?.existing(out);
     let plans = plan_all(cluster, &mut planner, found, out)?;
     if out.has_failed() {
@@ -88,9 +88,9 @@ fn plan_all(
     if found.len() < selected {
         let which = planner.unconcerned();
         if found.is_empty() {
-            return Err(Failure::Other(format!("nothing to change: all selected objects are {which}")));
+            return Err(Failure::Other(format!("nothing to change: all selected objects {which}")));
         }
-        out.warn(format!("skipping {} of {selected} objects: those {which}", selected - found.len()));
+        out.warn(format!("skipping {} of {selected} objects: those that {which}", selected - found.len()));
     }
     let mut plans = Vec::new();
     for Selected { target, .. } in found {
@@ -168,8 +168,10 @@ fn apply<'p>(
             require_complete(cluster)?;
             if now.metadata == plan.metadata {
                 send(cluster, target, plan, "")
+            } else if now.metadata["resourceVersion"] == plan.metadata["resourceVersion"] {
+                Err(changed(&format!("the new owner of {}", cluster.target_name(target))))
             } else {
-                Err(changed(cluster, target))
+                Err(changed(&cluster.target_name(target)))
             }
         });
         let Err(failure) = sent else {
@@ -191,7 +193,7 @@ fn apply<'p>(
         }
     }
     if 1 < plans.len() && applied.len() < plans.len() {
-        out.fail(Failure::Refused(format!("only {} of {} changes were made", applied.len(), plans.len())));
+        out.fail(Failure::Refused(format!("{} of {} changes were made", applied.len(), plans.len())));
     }
     applied
 }
@@ -208,14 +210,11 @@ fn send(cluster: &Cluster, target: &Target, plan: &Plan, dry_run: &str) -> Resul
     });
     match sent {
         Ok(_) => Ok(()),
-        Err(Error::Status(status)) if status.code == 409 => Err(changed(cluster, target)),
+        Err(Error::Status(status)) if status.code == 409 => Err(changed(&cluster.target_name(target))),
         Err(error) => Err(error.into()),
     }
 }
 
-fn changed(cluster: &Cluster, target: &Target) -> Failure {
-    Failure::Refused(format!(
-        "{} has changed in the meantime; run the command again",
-        cluster.target_name(target)
-    ))
+fn changed(what: &str) -> Failure {
+    Failure::Refused(format!("{what} has changed in the meantime; run the command again"))
 }

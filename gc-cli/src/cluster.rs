@@ -468,6 +468,14 @@ impl Cluster {
         failures
     }
 
+    /// Runs `read` without counting its failed requests. Its result must be safe whatever they would have returned.
+    pub(crate) fn tolerating_failures<T>(&self, read: impl FnOnce() -> T) -> T {
+        let before = lock(&self.failed_reads).clone();
+        let result = read();
+        *lock(&self.failed_reads) = before;
+        result
+    }
+
     /// Returns warnings that name the resources and owners that were not read, and so are missing from the result.
     pub(crate) fn footer(&self) -> Vec<String> {
         let forbidden = self.forbidden.iter().map(String::as_str).collect();

@@ -22,7 +22,7 @@ pub(crate) fn complete(
     let args = Args::command();
     let (mut command, mut objects) = (&args, Vec::new());
     let connection_flags = Connection::augment_args(Command::new("")).no_binary_name(true);
-    let mut connection_words = Vec::new();
+    let (mut connection_words, mut is_flag_value) = (Vec::new(), false);
     let is_namespace = before
         .last()
         .is_some_and(|flag| ["-n", "--namespace", "--daemon-namespace"].contains(&flag.as_str()));
@@ -44,6 +44,7 @@ pub(crate) fn complete(
                 let value = if !has_value && found.is_some_and(needs_value) { before.next() } else { None };
                 // The last flag may still lack its value, which is the word to complete.
                 let is_complete = has_value || value.is_some() || !found.is_some_and(needs_value);
+                is_flag_value = !is_complete && name != "owner";
                 if is_complete && connection_flags.get_arguments().any(|it| is_it(&it)) {
                     connection_words.extend([word].into_iter().chain(value));
                 }
@@ -58,6 +59,8 @@ pub(crate) fn complete(
     let connect = || Cluster::connect(connection.as_ref()?).ok();
     let values: Vec<String> = if is_namespace {
         connect().and_then(|it| types_or_names(&it, &["namespaces"], word)).unwrap_or_default()
+    } else if is_flag_value {
+        Vec::new()
     } else if word.starts_with('-') {
         flags(&args).chain(flags(command)).collect()
     } else if command.has_subcommands() {

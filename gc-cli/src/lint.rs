@@ -46,6 +46,12 @@ pub(crate) fn lint(
             linted.extend(uid.map(|uid| (uid, manifest.source)));
         }
     } else if words.is_empty() && !flags.has_filter() {
+        // Do not check the cluster instead of a file whose name is an unset shell variable.
+        if !flags.filename.is_empty() || flags.kustomize.is_some() {
+            return Err(Failure::Other(
+                "the file name is empty; name a file, or none to check the cluster".into(),
+            ));
+        }
         cluster.list_all()?;
         let nodes = cluster.inventory.graph().nodes().filter(|node| !node.is_virtual());
         linted.extend(nodes.map(|node| (node.uid(), String::new())));

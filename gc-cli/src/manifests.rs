@@ -54,12 +54,12 @@ impl Manifest {
 /// Reads all objects of `-f` or `-k`, in the order in which kubectl reads them. Lists are replaced with their items.
 pub(crate) fn read(flags: &SelectorFlags) -> Result<Vec<Manifest>, Failure> {
     let arguments: Vec<&OsStr> = flags.filename.iter().flat_map(|it| split_at_commas(it)).collect();
-    if !flags.kustomize.is_empty() {
+    if let Some(directory) = flags.kustomize.as_ref().filter(|it| !it.is_empty()) {
         if !arguments.is_empty() || flags.recursive {
             return Err(Failure::Other("-k cannot be combined with -f or -R".into()));
         }
-        let source = flags.kustomize.display().to_string();
-        return manifests_in(&source, kustomize(&flags.kustomize));
+        let source = directory.display().to_string();
+        return manifests_in(&source, kustomize(directory));
     }
     if 1 < arguments.iter().filter(|it| **it == "-").count() {
         return Err(Failure::Other("the standard input (-) can be read only once".into()));

@@ -43,13 +43,15 @@ impl Plan {
 /// Plans one edit for any number of objects.
 pub(crate) struct Planner<'a> {
     edit: &'a Edit<'a>,
+    /// Whether the user has named each object, instead of selecting objects by a filter or a manifest.
+    are_named: bool,
     /// The evidence about the finalizer's controller. It is the same for all objects, and takes lists to collect.
     evidence: Option<ControllerEvidence>,
 }
 
 impl<'a> Planner<'a> {
-    pub(crate) fn new(edit: &'a Edit<'a>) -> Planner<'a> {
-        Planner { edit, evidence: None }
+    pub(crate) fn new(edit: &'a Edit<'a>, are_named: bool) -> Planner<'a> {
+        Planner { edit, are_named, evidence: None }
     }
 
     /// Whether the edit concerns an object: it has the finalizer or the owner to remove, or is not the new owner.
@@ -64,16 +66,24 @@ impl<'a> Planner<'a> {
                     place(&owner) != place(target)
                 }
                 Edit::RemoveOwner(owner) => !references_to(cluster, meta, owner).is_empty(),
-                Edit::RemoveFinalizer(finalizer) => meta.has_finalizer(finalizer),
+                // `pvc --all` is meant to free the stuck claims, not to take the protection from those in use.
+                Edit::RemoveFinalizer(finalizer) => {
+                    meta.has_finalizer(finalizer) && (meta.being_deleted || self.are_named)
+                }
             }
     }
 
-    /// Describes the objects that the edit does not concern.
+    /// Says why the edit does not concern some objects, as a sentence without its subject.
     pub(crate) fn unconcerned(&self) -> String {
         match self.edit {
-            Edit::AddOwner { .. } => "identical to the new owner".into(),
-            Edit::RemoveOwner(owner) => format!("without the owner {owner}"),
-            Edit::RemoveFinalizer(finalizer) => format!("without the finalizer {finalizer}"),
+            Edit::AddOwner { .. } => "are the new owner".into(),
+            Edit::RemoveOwner(owner) => format!("lack the owner {owner}"),
+            Edit::RemoveFinalizer(finalizer) if self.are_named => {
+                format!("lack the finalizer {finalizer}")
+            }
+            Edit::RemoveFinalizer(finalizer) => {
+                format!("lack the finalizer {finalizer} or are not being deleted")
+            }
         }
     }
 
@@ -129,6 +139,14 @@ fn remove_finalizer(
         )));
     }
     let target = cluster.target_name(target);
+    let in_spec =
+        object["spec"]["finalizers"].as_array().is_some_and(|all| all.iter().any(|it| it == finalizer));
+    if in_spec && object["kind"] == "Namespace" && !meta.has_finalizer(finalizer) {
+        return Err(Failure::Refused(format!(
+            "release does not remove the finalizer {finalizer} from the spec of {target}, because the objects in it \
+             would stay in etcd; find out what blocks them with why {target}"
+        )));
+    }
     if !meta.has_finalizer(finalizer) {
         let present = match meta.finalizers.join(", ") {
             present if present.is_empty() => "it has none".to_owned(),
@@ -139,9 +157,16 @@ fn remove_finalizer(
     let evidence = evidence.get_or_insert_with(|| read_evidence(cluster, [finalizer]));
     let health = evidence.health(finalizer, &ObjectHistory::new(object));
     let others: Value = meta.finalizers.iter().filter(|it| *it != finalizer).map(String::as_str).collect();
+    let mut rows: Vec<(Label, String)> = finalizer_rows(finalizer, &health).into();
+    if !meta.being_deleted {
+        rows.push((
+            Label::EFFECT,
+            "it is not being deleted; a later deletion does not wait for this finalizer".into(),
+        ));
+    }
     Ok(Plan {
         title: format!("Remove the finalizer {finalizer} from {target}"),
-        rows: finalizer_rows(finalizer, &health).into(),
+        rows,
         metadata: json!({ "finalizers": others }),
     })
 }
@@ -177,11 +202,12 @@ fn remove_owner(
     };
     let mut after = meta.clone();
     after.owner_references.retain(|it| it.uid != removed.uid);
-    let (others, verdict) = judge(cluster, &after);
+    // An owner that cannot be read is shown as unknown, and never counts as keeping the object.
+    let (others, verdict) = cluster.tolerating_failures(|| judge(cluster, &after));
     let states = others.iter().map(|(it, (_, state))| format!("{} ({state})", shown(it)));
     let states = states.collect::<Vec<_>>().join(", ");
-    // An owner that cannot be read counts as existing, which only makes the checks stricter. An object can therefore be
-    // released from an owner whose API is gone for good.
+    // If the removed owner cannot be read, it counts as existing, which only makes the checks stricter. An object
+    // can therefore be released from an owner whose API is gone for good.
     let is_gone = is_known_gone(cluster, removed, meta);
     let mut effect = match verdict {
         _ if others.is_empty() => {

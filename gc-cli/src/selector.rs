@@ -47,7 +47,7 @@ impl Selection {
 
 impl SelectorFlags {
     pub(crate) fn has_manifests(&self) -> bool {
-        self.filename.iter().chain([&self.kustomize]).any(|it| !it.is_empty())
+        self.filename.iter().chain(&self.kustomize).any(|it| !it.is_empty())
     }
 
     /// Whether objects are selected with `-l`, `--field-selector` or `--all`.
@@ -192,7 +192,11 @@ fn resources(cluster: &Cluster, types: &str, out: &mut Report<'_>) -> Result<Vec
     for word in types.split(',') {
         let members = cluster.types.category(word);
         // An API that is not available may have more resources in the category.
-        cluster.note_unavailable(|_| members.is_some());
+        if cluster.note_unavailable(|_| members.is_some()) {
+            out.warn(format!(
+                "an unavailable API may have types in the category {word}; name the types instead"
+            ));
+        }
         for name in members.unwrap_or_else(|| vec![word.to_owned()]) {
             let resource = resource(cluster, &name, out)?;
             if !resources.contains(&resource) {

@@ -121,6 +121,7 @@ fn poll(
         let meta = match reply {
             Ok((meta, _)) => Some(meta).filter(|meta| Uid::new(&meta.uid) == *uid),
             Err(Error::Status(status)) if status.proves_absent(&target.resource, &target.name) => None,
+            Err(Error::Status(status)) if status.code == 404 && is_definition_gone(cluster, target) => None,
             Err(error) => return Err(error.into()),
         };
         let Some(meta) = meta else {
@@ -148,6 +149,18 @@ fn poll(
         remaining.push(object);
     }
     Ok(remaining)
+}
+
+/// Whether the CustomResourceDefinition of `target` is gone. The server then no longer knows the path of the object.
+fn is_definition_gone(cluster: &Cluster, target: &Target) -> bool {
+    let Some(definitions) = cluster.built_in("apiextensions.k8s.io", "customresourcedefinitions") else {
+        return false;
+    };
+    // The group of a custom resource has a dot.
+    let (name, can_be_custom) = (target.resource.to_string(), target.resource.group.contains('.'));
+    let is_absent =
+        |error| matches!(error, Error::Status(status) if status.proves_absent(definitions, &name));
+    can_be_custom && cluster.client.read(definitions, "", &name).is_err_and(is_absent)
 }
 
 /// Writes one line about `target`. `start` is when the wait began.

@@ -345,3 +345,63 @@ fn x6_s9_malformed_object_is_not_changed() {
     let output = run_with(&front, "release cm/child --owner cm/gone --yes", None).0;
     assert!(output.contains("is malformed"), "{output}");
 }
+
+#[test]
+fn x6_unreadable_owner_does_not_prevent_a_safe_release() {
+    check(&expect![[r#"
+        cm/owner @shop
+        cm/other @shop
+        cm/unreadable @shop
+        cm/child @shop owners=[cm/owner, cm/other, cm/unreadable]
+        failing 500 */configmaps/unreadable
+        $ release cm/child --owner cm/owner
+        > Remove the owner configmap/owner from configmap/child
+        >   Effect   it is deleted when its other owners are gone: configmap/other (exists), configmap/unreadable (unknown: the server answered 500 Failure: error 500)
+        >
+        > Do you want to change it in CLUSTER? [y/N] configmap/child was changed.
+        > exit status 0
+        > owners ["other", "unreadable"], finalizers null
+        $ release cm/child --owner cm/other
+        > error: without this owner, the garbage collector may delete configmap/child, whose other owners are [configmap/unreadable (unknown: the server answered 500 Failure: error 500)]; first release it from the owners that are gone, unknown or waiting for their dependents
+        > exit status 3
+        > owners ["other", "unreadable"], finalizers null
+    "#]]);
+}
+
+#[test]
+fn x6_selector_leaves_finalizers_of_live_objects() {
+    check(&expect![[r#"
+        cm/child @shop finalizers=[example.com/hold]
+        cm/stuck @shop finalizers=[example.com/hold] deleting
+        $ release cm --all --finalizer example.com/hold --yes -o name
+        > configmap/stuck
+        > Warning: skipping 1 of 2 objects: those that lack the finalizer example.com/hold or are not being deleted
+        > exit status 0
+        > owners [], finalizers ["example.com/hold"]
+        $ release cm --all --finalizer example.com/hold --yes -o name
+        > error: nothing to change: all selected objects lack the finalizer example.com/hold or are not being deleted
+        > exit status 1
+        > owners [], finalizers ["example.com/hold"]
+        $ release cm/child --finalizer example.com/hold
+        > Remove the finalizer example.com/hold from configmap/child
+        >   Controller   unknown; nothing shows who has added the finalizer
+        >   Fix          find the controller that uses this finalizer, and start it or look at its log
+        >   If removed   whatever the controller would have cleaned up stays
+        >   Effect       it is not being deleted; a later deletion does not wait for this finalizer
+        >
+        > Do you want to change it in CLUSTER? [y/N] configmap/child was changed.
+        > exit status 0
+        > owners [], finalizers null
+    "#]]);
+}
+
+#[test]
+fn x6_finalizer_in_the_spec_of_a_namespace() {
+    check(&expect![[r#"
+        cm/child @shop
+        $ release ns/shop --finalizer kubernetes
+        > error: release does not remove the finalizer kubernetes from the spec of namespace/shop, because the objects in it would stay in etcd; find out what blocks them with why namespace/shop
+        > exit status 3
+        > owners [], finalizers null
+    "#]]);
+}

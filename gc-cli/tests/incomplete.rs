@@ -115,7 +115,7 @@ fn x3_unavailable_api_matters_only_where_needed() {
         cm/b @shop
         down example.com/v1
         $ why cm/a
-        > This answer is incomplete, because requests failed for example.com/v1 (the server knows only a stale state of it)
+        > This answer is incomplete, because requests failed for example.com/v1 (the API server cannot reach this API)
         >
         > configmap/a is not being deleted. It stays only if an owner exists whose state is unknown.
         >
@@ -129,15 +129,17 @@ fn x3_unavailable_api_matters_only_where_needed() {
         > No mistakes were found.
         > exit status 0
         $ why all --all
-        > This answer is incomplete, because requests failed for example.com/v1 (the server knows only a stale state of it)
+        > This answer is incomplete, because requests failed for example.com/v1 (the API server cannot reach this API)
+        > Warning: an unavailable API may have types in the category all; name the types instead
         > exit status 1
         $ wait all --all
-        > error: the selection is incomplete, because requests failed for example.com/v1 (the server knows only a stale state of it)
+        > Warning: an unavailable API may have types in the category all; name the types instead
+        > error: the selection is incomplete, because requests failed for example.com/v1 (the API server cannot reach this API)
         > exit status 1
         ---
         down batch/v1
         $ jobs
-        > This answer is incomplete, because requests failed for batch/v1 (the server knows only a stale state of it)
+        > This answer is incomplete, because requests failed for batch/v1 (the API server cannot reach this API)
         >
         > There are no finished jobs.
         > exit status 1

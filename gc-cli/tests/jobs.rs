@@ -129,6 +129,27 @@ fn x2_wait_shows_each_change() {
     .assert_eq(&without_times(&output));
 }
 
+/// An uninstall deletes the definition too. The server then answers with a 404 that does not name the object.
+#[test]
+fn x2_wait_succeeds_if_the_definition_goes_too() {
+    let (front, _) = start("define Challenge challenges.acme.cert-manager.io\nchallenge/a @shop");
+    let output = thread::scope(|scope| {
+        let waits = thread::Builder::new().spawn_scoped(scope, || run(&front, "wait challenge/a")).unwrap();
+        while front.with(|server| server.requests().filter(|it| it.target.ends_with("/challenges/a")).count())
+            < 2
+        {
+            thread::yield_now();
+        }
+        let path = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/challenges.acme.cert-manager.io";
+        front.with(|server| {
+            assert_eq!(server.handle(Timestamp::now(), &Request::delete(path)).code, 200);
+            server.settle(Timestamp::now());
+        });
+        waits.join().unwrap().0
+    });
+    assert!(output.ends_with("/a is gone\nexit status 0\n"), "{output}");
+}
+
 #[test]
 fn x2_wait_ends_at_its_timeout() {
     let world = "cm/a @shop finalizers=[example.com/hold] deleting";

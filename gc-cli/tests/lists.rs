@@ -179,7 +179,7 @@ fn x2_owners_in_an_unavailable_api_are_unknown() {
         cm/a @shop owners=[widget/w]
         down example.com/v1
         $ orphans
-        > This answer is incomplete, because requests failed for example.com/v1 (the server knows only a stale state of it)
+        > This answer is incomplete, because requests failed for example.com/v1 (the API server cannot reach this API)
         >
         > No missing owners were found.
         >
@@ -188,15 +188,15 @@ fn x2_owners_in_an_unavailable_api_are_unknown() {
         $ lint -o json
         > {
         >   "incomplete": [
-        >     {"reason":"the server knows only a stale state of it","resource":"example.com/v1"}
+        >     {"reason":"the API server cannot reach this API","resource":"example.com/v1"}
         >   ],
         >   "notIncluded": ["example.com/v1"],
         >   "problems": []
         > }
-        > This answer is incomplete, because requests failed for example.com/v1 (the server knows only a stale state of it)
+        > This answer is incomplete, because requests failed for example.com/v1 (the API server cannot reach this API)
         > exit status 1
         $ preview delete cm/a
-        > This answer is incomplete, because requests failed for example.com/v1 (the server knows only a stale state of it)
+        > This answer is incomplete, because requests failed for example.com/v1 (the API server cannot reach this API)
         >
         > DELETED      COUNT   OBJECTS
         > configmaps   1       configmap/a

@@ -138,7 +138,7 @@ fn x2_preview_reports_possible_deletions_for_unserved_owners() {
         cm/kept @shop owners=[cm/owner, widget/w, cm/other]
         down example.com/v1
         $ preview delete cm/owner
-        > This answer is incomplete, because requests failed for example.com/v1 (the server knows only a stale state of it)
+        > This answer is incomplete, because requests failed for example.com/v1 (the API server cannot reach this API)
         >
         > DELETED      COUNT   OBJECTS
         > configmaps   1       configmap/owner

@@ -211,6 +211,9 @@ fn x5_completion_of_commands_flags_types_and_names() {
         > web
         > :4
         > exit status 0
+        $ __complete -- release cm/child --finalizer dep
+        > :4
+        > exit status 0
         $ __complete -- why -f dep
         > :0
         > exit status 0

@@ -254,12 +254,14 @@ fn check_changes(script: &Expect) {
 #[test]
 fn x6_several_changes_need_one_answer() {
     check_changes(&expect![[r#"
-        cm/a @shop finalizers=[example.com/hold]
-        cm/b @other finalizers=[example.com/hold]
+        cm/a @shop finalizers=[example.com/hold] deleting
+        cm/b @other finalizers=[example.com/hold] deleting
+        cm/c @shop
+        cm/d @other
         cm/owner @shop
         cm/owner @other
         $ release cm --all -A --finalizer example.com/typo
-        > error: nothing to change: all selected objects are without the finalizer example.com/typo
+        > error: nothing to change: all selected objects lack the finalizer example.com/typo or are not being deleted
         > exit status 1
         $ release cm --all -A --finalizer example.com/hold
         > Remove the finalizer example.com/hold from configmap/b -n other
@@ -273,35 +275,35 @@ fn x6_several_changes_need_one_answer() {
         >
         > Do you want to change these 2 objects in CLUSTER? [y/N] configmap/b -n other was changed.
         > configmap/a -n shop was changed.
-        > Warning: skipping 2 of 4 objects: those without the finalizer example.com/hold
+        > Warning: skipping 4 of 6 objects: those that lack the finalizer example.com/hold or are not being deleted
         > exit status 0
         > PATCH /api/v1/namespaces/other/configmaps/b?&dryRun=All
         > PATCH /api/v1/namespaces/shop/configmaps/a?&dryRun=All
         > PATCH /api/v1/namespaces/other/configmaps/b?
         > PATCH /api/v1/namespaces/shop/configmaps/a?
         $ adopt cm --all -A --owner cm/owner
-        > Make configmap/owner an owner of configmap/b -n other
+        > Make configmap/owner an owner of configmap/d -n other
         >   Effect   it is deleted when all of its owners are gone
-        > Make configmap/owner an owner of configmap/a -n shop
+        > Make configmap/owner an owner of configmap/c -n shop
         >   Effect   it is deleted when all of its owners are gone
         >
-        > Do you want to change these 2 objects in CLUSTER? [y/N] configmap/b -n other was changed.
-        > configmap/a -n shop was changed.
-        > Warning: skipping 2 of 4 objects: those identical to the new owner
+        > Do you want to change these 2 objects in CLUSTER? [y/N] configmap/d -n other was changed.
+        > configmap/c -n shop was changed.
+        > Warning: skipping 2 of 4 objects: those that are the new owner
         > exit status 0
-        > PATCH /api/v1/namespaces/other/configmaps/b?&dryRun=All
-        > PATCH /api/v1/namespaces/shop/configmaps/a?&dryRun=All
-        > PATCH /api/v1/namespaces/other/configmaps/b?
-        > PATCH /api/v1/namespaces/shop/configmaps/a?
+        > PATCH /api/v1/namespaces/other/configmaps/d?&dryRun=All
+        > PATCH /api/v1/namespaces/shop/configmaps/c?&dryRun=All
+        > PATCH /api/v1/namespaces/other/configmaps/d?
+        > PATCH /api/v1/namespaces/shop/configmaps/c?
         $ release cm --all -A --owner cm/owner --yes -o name
-        > configmap/a
-        > configmap/b -n other
-        > Warning: skipping 2 of 4 objects: those without the owner cm/owner
+        > configmap/c
+        > configmap/d -n other
+        > Warning: skipping 2 of 4 objects: those that lack the owner cm/owner
         > exit status 0
-        > PATCH /api/v1/namespaces/other/configmaps/b?&dryRun=All
-        > PATCH /api/v1/namespaces/shop/configmaps/a?&dryRun=All
-        > PATCH /api/v1/namespaces/other/configmaps/b?
-        > PATCH /api/v1/namespaces/shop/configmaps/a?
+        > PATCH /api/v1/namespaces/other/configmaps/d?&dryRun=All
+        > PATCH /api/v1/namespaces/shop/configmaps/c?&dryRun=All
+        > PATCH /api/v1/namespaces/other/configmaps/d?
+        > PATCH /api/v1/namespaces/shop/configmaps/c?
     "#]]);
 }
 
@@ -356,7 +358,7 @@ fn x6_dry_run_modes_of_kubectl() {
 #[test]
 fn x6_digest_covers_all_selected_objects() {
     let (front, _) = start(
-        "cm/a @shop finalizers=[x.io/y]\ncm/b @shop finalizers=[x.io/y]\ncm/c @shop finalizers=[x.io/y]",
+        &["a", "b", "c"].map(|name| format!("cm/{name} @shop finalizers=[x.io/y] deleting\n")).concat(),
     );
     let release = |args: &str| run(&front, &format!("release --finalizer x.io/y --yes cm {args}"));
     let digest = release("a b --dry-run").1.split_whitespace().last().unwrap().to_owned();
@@ -380,11 +382,11 @@ impl Read for RacingInput<'_> {
 fn x6_object_changed_during_the_question_is_skipped() {
     let (front, _) = start("cm/a @shop finalizers=[x.io/y]\ncm/b @shop finalizers=[x.io/y]");
     let input = &mut BufReader::new(RacingInput(&front));
-    let output = run_with(&front, "release cm --all --finalizer x.io/y", Some(input)).0;
+    let output = run_with(&front, "release cm a b --finalizer x.io/y", Some(input)).0;
     expect![[r#"
         Do you want to change these 2 objects in CLUSTER? [y/N] configmap/b was changed.
         error: configmap/a has changed in the meantime; run the command again
-        error: only 1 of 2 changes were made
+        error: 1 of 2 changes were made
         exit status 3
     "#]]
     .assert_eq(output.split_once("\n\n").unwrap().1);

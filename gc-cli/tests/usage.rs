@@ -82,6 +82,15 @@ fn r7_unknown_flags_and_values_get_advice() {
         $ lint -f missing.yaml
         > error: missing.yaml: no such file; check the path
         > exit status 1
+        $ lint ''
+        > error: the file name is empty; name a file, or none to check the cluster
+        > exit status 1
+        $ lint -f ''
+        > error: the file name is empty; name a file, or none to check the cluster
+        > exit status 1
+        $ lint -k ''
+        > error: the file name is empty; name a file, or none to check the cluster
+        > exit status 1
         $ lint missing.yaml
         > error: missing.yaml: no such file; check the path
         > exit status 1

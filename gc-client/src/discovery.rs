@@ -217,7 +217,7 @@ fn take_resources(
         }
         fetch_resources(get, &group.name, &version.name).map_err(|error| error.to_string())?
     } else if version.is_stale() {
-        return Err("the server knows only a stale state of it".into());
+        return Err("the API server cannot reach this API".into());
     } else {
         version.resources.take().unwrap_or_default()
     };

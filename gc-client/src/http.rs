@@ -491,7 +491,15 @@ impl Inner {
         if log::log_enabled!(log::Level::Trace) {
             let ms = started.elapsed().as_millis();
             match &head {
-                Ok(head) => log::trace!("{}: {} after {ms} ms", request.label(), head.status().as_u16()),
+                // With the query, which shows selectors and whether a write is a dry run.
+                Ok(head) => {
+                    log::trace!(
+                        "{} {}: {} after {ms} ms",
+                        request.method,
+                        request.path,
+                        head.status().as_u16()
+                    );
+                }
                 Err(failure) => log::trace!("{} after {ms} ms", failure.error),
             }
         }

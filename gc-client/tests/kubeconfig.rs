@@ -136,7 +136,7 @@ fn r7_ureq_1077_user_errors_name_field_and_fix() {
         config: users[dev].user.exec.command: it is not set; set it to the command that prints the credentials
         config: users[dev].user.exec.apiVersion: "client.authentication.k8s.io/v1alpha1" is not supported; use client.authentication.k8s.io/v1, and update the plugin if it does not support that
         config: users[dev].user.exec.interactiveMode: the plugin needs a terminal, which this program does not have; run kubectl gc with a terminal as its standard input, or use a plugin that needs none
-        config: users[dev].user.as: it is not set, but other fields of impersonation are; set it, or --as, to the name of a user
+        config: users[dev].user.as: it is not set, but other fields of impersonation are; set it to the name of a user
         config: users[dev].user.as: an HTTP header cannot contain it; remove control characters
     "#]].assert_eq(&cases.map(|user| error(SERVER, &user)).concat());
 }

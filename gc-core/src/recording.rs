@@ -328,6 +328,8 @@ impl Replay {
     fn step(&mut self, state: &mut State, step: AttemptStep) {
         let (attempt, is_new, recorded) = (step.attempt.clone(), step.is_new, step.decision.clone());
         let answer = step.reply.as_ref().map(describe_reply);
+        let is_restarted =
+            is_new && matches!(&attempt, AttemptId::Delete(uid) if self.deletes.contains_key(uid));
         let replayed = self.repeat(state, step);
         let what = match &attempt {
             AttemptId::Delete(uid) => format!("gc-daemon checks whether to delete {}", name_of(state, uid)),
@@ -339,6 +341,9 @@ impl Replay {
             }
         };
         if self.concerns(state, &attempt) {
+            if is_restarted {
+                self.tell("  gc-daemon has put off that request, for example because of --kube-api-qps");
+            }
             if is_new {
                 self.tell(&what);
             }

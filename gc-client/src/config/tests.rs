@@ -290,7 +290,7 @@ fn x9_flags_override_the_kubeconfig() {
         https://two "b" Bearer t3
         https://one "a" Bearer t1 impersonate-user="joe" impersonate-group="y" impersonate-group="z" impersonate-extra-k="v" impersonate-extra-l="w"
         https://one "a" Bearer t1 impersonate-user="joe" impersonate-group="x" impersonate-extra-k="u" impersonate-extra-l="w"
-        ROOT/b: users[b].user.as: it is not set, but other fields of impersonation are; set it, or --as, to the name of a user
+        the command line: --as: it is not set, but other fields of impersonation are; set it to the name of a user
         the command line: --user: there is no user "c"; the file defines the users b, a
         the command line: --certificate-authority: missing.crt: no such file; check the path
         the command line: --token: an HTTP header cannot contain the token; write the token on one line, without control characters

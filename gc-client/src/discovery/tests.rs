@@ -94,8 +94,8 @@ fn s3_stale_version_fails_and_next_is_preferred() {
     let empty = aggregated(&json!([]));
     expect![[r#"
         * metrics.example/v1 things Thing cluster delete,list,watch
-        failed metrics.example/v2: the server knows only a stale state of it
-        failed down.example/v1: the server knows only a stale state of it
+        failed metrics.example/v2: the API server cannot reach this API
+        failed down.example/v1: the API server cannot reach this API
     "#]]
     .assert_eq(&discovered(&[("/api", ok(AGGREGATED, &empty)), ("/apis", ok(other_order, &named))]));
 }

@@ -135,6 +135,9 @@ impl Entry<User> {
         if let Some(name) = self.note("as", "--as", &flags.as_user) {
             self.value.impersonate = Some(name);
         }
+        if !flags.as_uid.is_empty() || !flags.as_groups.is_empty() || !flags.as_user_extra.is_empty() {
+            self.flags.push(("as", "--as"));
+        }
         if let Some(uid) = self.note("as-uid", "--as-uid", &flags.as_uid) {
             self.value.as_uid = Some(uid);
         }

@@ -166,7 +166,7 @@ pub(super) fn impersonation(user: &Entry<User>) -> Result<Vec<(HeaderName, Heade
         let has_extra = value.as_user_extra.iter().flatten().next().is_some();
         if non_empty(&value.as_uid).is_some() || has_groups || has_extra {
             let cause = "it is not set, but other fields of impersonation are";
-            return Err(user.error("as", cause, "set it, or --as, to the name of a user"));
+            return Err(user.error("as", cause, "set it to the name of a user"));
         }
         return Ok(Vec::new());
     };

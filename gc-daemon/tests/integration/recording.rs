@@ -49,9 +49,13 @@ impl Drop for Dir {
 
 /// Records a background, a foreground and an orphan deletion.
 fn record(name: &str) -> Dir {
+    record_with(name, &[])
+}
+
+fn record_with(name: &str, flags: &[&str]) -> Dir {
     let dir = Dir::new(name);
     let secret = json!({"metadata": {"name": "s"}, "data": {"password": "aHVudGVyMg=="}});
-    let world = World::with(OBJECTS, &["--record", dir.path()], |server| {
+    let world = World::with(OBJECTS, &[&["--record", dir.path()], flags].concat(), |server| {
         write(server, &Request::post("/api/v1/namespaces/ns/secrets", &secret));
     });
     world.delete("cm/top @ns", "Background");
@@ -92,6 +96,14 @@ fn r5d_replay_repeats_all_decisions() {
     assert!(story.contains("patch configmaps ns/stays"), "{story}");
     let text = fs::read_to_string(dir.file()).unwrap();
     assert!(text.contains(r#""name":"s""#) && !text.contains("aHVudGVyMg"), "only metadata is recorded");
+}
+
+#[test]
+fn r5d_replay_shows_waits_for_the_rate_limit() {
+    let (story, error) =
+        record_with("rate", &["--kube-api-qps=50"]).replay(&["--namespace=ns", "--name=bottom"]);
+    assert_eq!(error, None, "{story}");
+    assert!(story.contains("has put off that request"), "{story}");
 }
 
 #[test]

@@ -123,10 +123,10 @@ pub const ALL: &[Scenario] = &[
     own("odd_name_ends_a_page", hostile::odd_name_ends_a_page).not_for_reference(),
     // Runs last, because it leaves an object behind that the API server cannot decode or delete.
     // kube-controller-manager stops collecting that object's kind.
-    // Older API servers leave watches without an answer while their watch cache cannot be filled.
+    // Older API servers do not end their watches at such an object; see docs/compatibility.md.
     own("undecodable_object", hostile::undecodable_object)
         .not_for_reference()
-        .needs("ResilientWatchCacheInitialization", 31),
+        .needs("watches that end at an undecodable object", 34),
 ];
 
 const fn shared(name: &'static str, run: Run) -> Scenario {
@@ -151,7 +151,7 @@ impl Scenario {
             return Some(format!("Kubernetes {DEFAULT_RELEASE}"));
         }
         let (feature, minor) = self.needs_feature.filter(|(_, minor)| server.minor_version() < *minor)?;
-        Some(format!("{feature}, which came with Kubernetes 1.{minor}"))
+        Some(format!("{feature}, as in Kubernetes 1.{minor}"))
     }
 
     const fn needs(self, feature: &'static str, minor_version: u32) -> Scenario {

@@ -27,7 +27,8 @@ pub fn broken_conversion_webhook(world: &mut World<'_>) -> Result<()> {
     let mut broken = kinds::conversion_webhook(NO_WEBHOOK);
     broken["spec"]["versions"][0]["served"] = false.into();
     world.api().merge_patch(&path, &broken)?;
-    let preferred = "/apis/gc-e2e-broken.example/v2/gadgets";
+    // Kubernetes 1.32 answers a list without a limit with 429 for as long as the webhook is down.
+    let preferred = "/apis/gc-e2e-broken.example/v2/gadgets?limit=500";
     world.eventually("lists of the preferred version fail", |api| {
         // Match the error message, because the HTTP status varies: first 404, then 429 (storage is initializing) or
         // 500, depending on the server's version.
