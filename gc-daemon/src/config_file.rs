@@ -39,10 +39,15 @@ fn parse(text: &str) -> Result<Contents, String> {
             Value::String(text) => Ok(text.clone()),
             Value::Bool(_) | Value::Number(_) => Ok(value.to_string()),
         };
+        let is_empty_list = value.as_array().is_some_and(Vec::is_empty);
         let value = match &value {
             Value::Array(values) => values.iter().map(one).collect::<Result<Vec<_>, _>>()?.join(","),
             value => one(value)?,
         };
+        // An unset variable in a template, or a file that was cut off, must not remove the limit.
+        if name == "cascade-limit" && value.is_empty() && !is_empty_list {
+            return Err(format!("{name}: needs a value; for no limit, write []"));
+        }
         if name == "apiVersion" && value != API_VERSION {
             return Err(format!(
                 "apiVersion {value:?}: is unknown; write {API_VERSION}, or use a newer gc-daemon"

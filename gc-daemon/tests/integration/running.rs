@@ -236,7 +236,13 @@ fn r1_empty_values_in_the_file_mean_none() {
     for key in lists.into_iter().chain(paths) {
         for empty in ["[]", "\"\"", "", "null", "\n# - pods"] {
             let flags = with_config(&format!("{key}: {empty}"), &[]);
-            assert_eq!(flags.map(|flags| flags.values[key].clone()), Ok(String::new()), "{key}: {empty}");
+            let expected = if key == "cascade-limit" && empty != "[]" {
+                Err("gc-daemon: --config FILE: cascade-limit: needs a value; for no limit, write []"
+                    .to_owned())
+            } else {
+                Ok(String::new())
+            };
+            assert_eq!(flags.map(|flags| flags.values[key].clone()), expected, "{key}: {empty}");
         }
     }
     let flags = with_config("cascade-limit: []", &["--cascade-limit=5"]).unwrap();
