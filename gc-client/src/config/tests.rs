@@ -233,7 +233,7 @@ fn x9_plugin_prefers_the_kubeconfig_to_the_pod() {
     );
     // The pod's token must not go to another server.
     let elsewhere = |flags: &mut KubectlFlags| {
-        (flags.server, flags.insecure_skip_tls_verify) = ("https://other".into(), true)
+        (flags.server, flags.insecure_skip_tls_verify) = ("https://other".into(), true);
     };
     assert_eq!(world.found_by_plugin(elsewhere), r#"https://other "ci" "#);
 
