@@ -31,6 +31,7 @@ mod running;
 mod secure_port;
 #[cfg(target_os = "linux")]
 mod signals;
+mod stored;
 mod survival;
 mod ttl;
 mod watching;
