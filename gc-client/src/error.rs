@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::time::Duration;
 
-use gc_core::api::{NAME_BYTES_MAX, Status};
+use gc_api::{NAME_BYTES_MAX, Status};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -115,7 +115,7 @@ pub(crate) fn shorten(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use gc_core::api::ApiResource;
+    use gc_api::ApiResource;
 
     use super::*;
 

@@ -44,7 +44,7 @@ pub use config::{Config, ConfigError, file_error, read_file};
 pub use discovery::{Get, ResourceNames, discover, discover_with};
 pub use error::parse_status;
 pub use fields::Fields;
-pub use gc_core::api::{
+pub use gc_api::{
     ApiResource, Discovery, Error, Field, Malformed, MetaRef, ObjectFields, ObjectMeta, OwnerReference,
     OwnerReferenceRef, PatchType, Propagation, Status, WatchEvent,
 };

@@ -7,7 +7,7 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use crossbeam_channel::{Receiver, never};
-use gc_core::api::escape_into;
+use gc_api::escape_into;
 
 use crate::api::{ACCEPT_JSON, ACCEPT_METADATA_LIST};
 use crate::http::format_of;

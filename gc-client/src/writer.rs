@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gc_core::api::escape_into;
+use gc_api::escape_into;
 use serde_json::{Value, json};
 
 use crate::api::{ACCEPT_JSON, ACCEPT_METADATA, check_segment, decode, decode_object, object_path};

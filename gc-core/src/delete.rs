@@ -7,17 +7,17 @@ use gc_graph::{Coordinate, Node, Uid, quoted};
 use crate::blocking_cycle::owners_in_a_cycle;
 use crate::cascades::DefinitionRead;
 use crate::classify::Known;
-use crate::evidence::{EVIDENCE_EXPIRED, EVIDENCE_VOID, Evidence};
 use crate::journal::{FactSource, OwnerFact, Reason};
 use crate::orphan::CHECKED_OWNERS_MAX;
 use crate::owner_cache::CONFIRM_DELAY;
 use crate::patch::{Edit, edit_references};
 use crate::patch_attempt::{Change, PatchAttempt};
 use crate::state::State;
+use crate::step::{EVIDENCE_EXPIRED, EVIDENCE_VOID, forget, require_uid, retry, unprocessed};
 use crate::watch_progress::Wait;
 use crate::{
-    Class, FOREGROUND_FINALIZER, Facts, Finding, ObjectMeta, Outcome, OwnerReference, Propagation, Reply,
-    Request, Step, Target, Verdict, Why, forget, policy_of_finalizers, retry, verdict,
+    Class, Evidence, FOREGROUND_FINALIZER, Facts, Finding, ObjectMeta, Outcome, OwnerReference, Propagation,
+    Reply, Request, Step, Target, Verdict, Why, policy_of_finalizers, verdict,
 };
 
 /// The maximum number of owner references that [`DeleteAttempt::next_owner_reads`] scans under the state lock.
@@ -235,13 +235,13 @@ impl DeleteAttempt {
     /// with the same origin for all attempts on this state.
     pub fn step(&mut self, state: &mut State, now: Duration, reply: Option<Reply>) -> Step {
         state.begin_step(now, reply.as_ref());
-        if let Some(outcome) = Reply::unprocessed(reply.as_ref()) {
+        if let Some(outcome) = unprocessed(reply.as_ref()) {
             self.stage = Stage::Done(outcome.clone());
             return Step::Done(outcome);
         }
         let stage = std::mem::take(&mut self.stage);
         self.update_evidence(state, &stage, reply.is_some());
-        let step = match (stage, Reply::require_uid(reply)) {
+        let step = match (stage, require_uid(reply)) {
             (Stage::Done(outcome), _) => Step::Done(outcome),
             _ if state.clock.is_void(self.evidence) => retry(EVIDENCE_VOID),
             (Stage::Start, _) => self.start(state),

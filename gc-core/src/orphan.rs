@@ -16,13 +16,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::classify::{Known, is_orphaning_in, is_possible_name};
 use crate::delete::is_solid_owner;
-use crate::evidence::{EVIDENCE_VOID, Evidence};
 use crate::patch::OrphaningOwners;
 use crate::patch_attempt::{Change, PatchAttempt};
+use crate::step::{EVIDENCE_VOID, forget, retry, unprocessed};
 use crate::watch_progress::Wait;
 use crate::{
-    ApiResource, Class, DeleteAttempt, ORPHAN_FINALIZER, Outcome, OwnerReference, Reply, Request, State,
-    Step, Target, Why, forget, retry,
+    ApiResource, Class, DeleteAttempt, Evidence, ORPHAN_FINALIZER, Outcome, OwnerReference, Reply, Request,
+    State, Step, Target, Why,
 };
 
 /// The maximum number of dependents in one batch of releases, and in one search result. The limit bounds memory: an
@@ -204,7 +204,7 @@ impl OrphanAttempt {
             // O2: the finalizer stays until every dependent has been released.
             return self.after_failure(state, failure).into();
         }
-        if let Some(outcome) = Reply::unprocessed(reply.as_ref()) {
+        if let Some(outcome) = unprocessed(reply.as_ref()) {
             return OrphanStep::Done(outcome);
         }
         let step = match self.removal.take() {
@@ -546,7 +546,7 @@ impl ReleaseAttempt {
         if !self.is_owner_orphaning(state) && !state.owners.is_uid_orphaned(&self.owner) {
             return retry(POLICY_CHANGED);
         }
-        if let Some(outcome) = Reply::unprocessed(reply.as_ref()) {
+        if let Some(outcome) = unprocessed(reply.as_ref()) {
             return Step::Done(outcome);
         }
         if state.graph().get(self.uid()).is_some_and(Node::is_malformed)

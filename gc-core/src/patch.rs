@@ -1,5 +1,5 @@
-//! Patches of an object's metadata (D12, D13). Each has the object's UID as a precondition, so that it cannot change a
-//! recreated object with the same name.
+//! Patches of an object's owner references (D12). Each has the object's UID as a precondition, so that it cannot change
+//! a recreated object with the same name.
 //!
 //! Dependents get strategic merge patches if possible, because these leave the rest of the object as it is stored. For
 //! a JSON patch, the API server converts the object to JSON and back. If a ConfigMap has binary data in a text field,
@@ -7,8 +7,8 @@
 
 use std::collections::BTreeSet;
 
+use gc_api::json_patch::{EDITS_MAX, json_array, json_patch, remove, replace, test};
 use gc_graph::{Coordinate, Node, OwnerState, Uid};
-use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::classify::is_orphaning_in;
@@ -17,10 +17,6 @@ use crate::{ObjectMeta, OwnerReference, PatchType, PatchedField, Request, State,
 /// An object with more owner references than this gets JSON patches. To apply any strategic merge patch, the API server
 /// compares all references with each other, which takes half a minute for 10,000 references.
 const STRATEGIC_REFERENCES_MAX: usize = 500;
-/// The maximum number of owner references or finalizers that a JSON patch edits one by one. For more edits, the whole
-/// list is replaced. API servers accept at most 10,000 operations, and copy the list for each operation.
-const EDITS_MAX: usize = 1_000;
-
 /// A change of an owner reference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Edit {
@@ -162,50 +158,4 @@ pub(crate) fn remove_owners(
         [test(&path, &owner.to_string()), edit_one(i, Edit::Remove)]
     });
     Some(json_patch(target, dependent.clone(), version.as_deref(), PatchedField::OwnerReferences, operations))
-}
-
-/// Removes one finalizer at the version that was read, and keeps the order of the others (D13).
-pub(crate) fn remove_finalizer(target: &Target, live: &ObjectMeta, finalizer: &str) -> Request {
-    let places = live.finalizers.iter().enumerate().filter(|(_, held)| *held == finalizer);
-    let removals = places.map(|(i, _)| remove(&format!("/metadata/finalizers/{i}")));
-    let mut operations: Vec<String> = removals.rev().take(EDITS_MAX + 1).collect();
-    if EDITS_MAX < operations.len() {
-        // Replace the whole list. A tenant can add the same finalizer so many times that removing each copy would
-        // exceed the server's limit on patch operations.
-        let others: Vec<&String> = live.finalizers.iter().filter(|held| *held != finalizer).collect();
-        operations = vec![replace("/metadata/finalizers", others)];
-    }
-    let (uid, version) = (Uid::new(&live.uid), Some(live.resource_version.as_str()));
-    json_patch(target, uid, version, PatchedField::Finalizers, operations)
-}
-
-/// Creates a JSON patch. `version` is an optional resourceVersion precondition: if it is stale, the server answers 409,
-/// or 422 if the patch no longer applies.
-fn json_patch(
-    target: &Target,
-    uid: Uid,
-    version: Option<&str>,
-    change: PatchedField,
-    operations: impl IntoIterator<Item = String>,
-) -> Request {
-    let mut preconditions = vec![test("/metadata/uid", &uid.to_string())];
-    preconditions.extend(version.map(|version| replace("/metadata/resourceVersion", version)));
-    let body = json_array(preconditions.into_iter().chain(operations));
-    Request::Patch { target: target.clone(), uid, change, kind: PatchType::Json, body }
-}
-
-fn json_array(elements: impl Iterator<Item = String>) -> String {
-    format!("[{}]", elements.collect::<Vec<_>>().join(","))
-}
-
-fn replace(path: &str, value: impl Serialize) -> String {
-    json!({"op": "replace", "path": path, "value": value}).to_string()
-}
-
-fn remove(path: &str) -> String {
-    json!({"op": "remove", "path": path}).to_string()
-}
-
-fn test(path: &str, value: &str) -> String {
-    json!({"op": "test", "path": path, "value": value}).to_string()
 }

@@ -1,13 +1,14 @@
 //! Changes the metadata of one object: reads it, patches the version that was read, and does both again after a
 //! conflict.
 
+use gc_api::Evidence;
+use gc_api::json_patch;
 use gc_graph::{Coordinate, Uid};
 
-use crate::evidence::Evidence;
 use crate::patch::{self, Edit, OrphaningOwners};
+use crate::step::{forget, require_uid, retry};
 use crate::{
-    ORPHAN_FINALIZER, ObjectMeta, Outcome, OwnerReference, Reply, Request, State, Step, Target, Why, forget,
-    retry,
+    ORPHAN_FINALIZER, ObjectMeta, Outcome, OwnerReference, Reply, Request, State, Step, Target, Why,
 };
 
 /// How many times an attempt starts again after a rejected patch. The next rejection ends the attempt with a retry.
@@ -65,7 +66,7 @@ impl PatchAttempt {
         keeps_finalizer: impl FnOnce(&mut State) -> Option<Outcome>,
         reply: Option<Reply>,
     ) -> Step {
-        match (self.sent, Reply::require_uid(reply)) {
+        match (self.sent, require_uid(reply)) {
             (Sent::Read, Some(Reply::NotFound { proof: true })) => {
                 Step::Done(state.gone(&self.object, &self.target, request_evidence))
             }
@@ -154,7 +155,7 @@ impl PatchAttempt {
         if finalizer == ORPHAN_FINALIZER {
             state.owners.record_orphaned(self.object.clone(), &live.resource_version);
         }
-        self.send_patch(patch::remove_finalizer(&self.target, live, finalizer))
+        self.send_patch(json_patch::remove_finalizer(&self.target, live, finalizer))
     }
 
     fn edit(&self, reference: &OwnerReference) -> Option<Edit> {

@@ -34,8 +34,8 @@ use crate::journal::{FactSource, OwnerFact, Reason};
 use crate::watches::{GraphBuilder, MonitorId, Notice, Output};
 use crate::{
     Class, DeleteAttempt, FOREGROUND_FINALIZER, Finding, FoundDependents, HeldCascade, ORPHAN_FINALIZER,
-    ObjectMeta, Options, OrphanAttempt, OrphanStep, PROOF_AGE_MAX, ReleaseAttempt, Reply, Request, State,
-    Step, namespaces, ttl,
+    ObjectMeta, Options, OrphanAttempt, OrphanStep, PROOF_AGE_MAX, ReleaseAttempt, Reply, State, Step,
+    namespaces, ttl,
 };
 
 pub use controllers::ControllerInput;
@@ -570,30 +570,6 @@ fn describe_reply(reply: &Reply) -> String {
         Reply::Object(meta) => format!("it exists: {}", describe_meta(meta)),
         Reply::Deleted => "accepted".into(),
         other => Reply::describe(Some(other.clone())),
-    }
-}
-
-impl fmt::Display for Request {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Request::Read(target) => write!(f, "read {target}"),
-            Request::Delete { target, uid, resource_version, policy } => {
-                write!(
-                    f,
-                    "delete {target} if it has UID {uid} and version {resource_version}, policy {policy}"
-                )
-            }
-            Request::Patch { target, body, .. } => write!(f, "patch {target}: {body}"),
-        }
-    }
-}
-
-impl<T: fmt::Display> fmt::Display for Step<T> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Step::Call(request) => request.fmt(f),
-            Step::Done(outcome) => write!(f, "result: {outcome}"),
-        }
     }
 }
 

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use gc_api::{Clock, Evidence};
 use gc_graph::{Coordinate, Effect, Graph, Node, Observation, SourceId, Uid};
 use hashbrown::HashSet;
 use serde::{Deserialize, Serialize};
 
 use crate::cascades::Cascades;
 use crate::classify::is_orphaning_in;
-use crate::evidence::{Clock, Evidence};
 use crate::kind_queue::KindQueue;
 use crate::owner_cache::{CONFIRM_DELAY, OwnerCache};
 use crate::terminating::Terminating;

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Propagation};
+use crate::Propagation;
 
 /// The state of the owner that an owner reference points to (D5). The serialized names appear in the journal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,7 +32,7 @@ pub struct Facts<'a> {
     pub has_dependents: bool,
     /// Whether a dependent of the object is in foreground deletion. The two may then be in an ownership cycle (D9).
     pub has_dependent_in_foreground_deletion: bool,
-    /// The propagation policy that the finalizers of the live object imply ([`policy_of_finalizers`]).
+    /// The propagation policy that the finalizers of the live object imply ([`crate::policy_of_finalizers`]).
     pub finalizer_policy: Propagation,
 }
 
@@ -86,20 +86,6 @@ pub fn verdict(facts: &Facts<'_>) -> Verdict {
         };
     }
     Verdict::Delete { policy: facts.finalizer_policy, unblock: false }
-}
-
-/// The propagation policy that an object's finalizers imply (D10). `has` tests for one finalizer by name.
-///
-/// An object whose only finalizer is `orphan` or `foregroundDeletion` cannot be deleted with Background: API servers
-/// answer 409 although the resourceVersion is the current one (`background-delete-refused` in docs/assumptions.md).
-pub fn policy_of_finalizers(has: impl Fn(&str) -> bool) -> Propagation {
-    if has(ORPHAN_FINALIZER) {
-        Propagation::Orphan
-    } else if has(FOREGROUND_FINALIZER) {
-        Propagation::Foreground
-    } else {
-        Propagation::Background
-    }
 }
 
 #[cfg(test)]

@@ -24,13 +24,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use gc_api::expected::Defines;
 use gc_graph::{Graph, SourceId, Uid, group_of};
 use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
 
 use crate::ApiResource;
 use crate::tables::shrink;
-use crate::watches::expected::Defines;
 
 /// The code assumes that a new watch replays all missed events within this time, and that no event takes longer to
 /// arrive.

@@ -2,7 +2,6 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
 #![allow(clippy::needless_pass_by_value, reason = "an `Expect` is written in place, by value")]
 
-mod api;
 mod attempts;
 mod breaker;
 mod leader_election;

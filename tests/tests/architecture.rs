@@ -36,8 +36,18 @@ fn rust_files(folder: &str) -> Vec<(String, String)> {
     files
 }
 
-const CRATES: [&str; 9] =
-    ["gc-core", "gc-graph", "gc-queue", "gc-client", "gc-daemon", "gc-cli", "playground", "tests", "xtask"];
+const CRATES: [&str; 10] = [
+    "gc-api",
+    "gc-core",
+    "gc-graph",
+    "gc-queue",
+    "gc-client",
+    "gc-daemon",
+    "gc-cli",
+    "playground",
+    "tests",
+    "xtask",
+];
 
 /// The dependencies in a section of a Cargo.toml file.
 fn dependencies(manifest: &str, section: &str) -> BTreeSet<String> {
@@ -57,8 +67,9 @@ fn crates_depend_in_one_direction() {
     let allowed: BTreeMap<&str, &[&str]> = BTreeMap::from([
         ("gc-graph", &[] as &[&str]),
         ("gc-queue", &[]),
-        ("gc-core", &["gc-graph"]),
-        ("gc-client", &["gc-core"]),
+        ("gc-api", &["gc-graph"]),
+        ("gc-core", &["gc-api", "gc-graph"]),
+        ("gc-client", &["gc-api"]),
         ("gc-daemon", &["gc-client", "gc-core", "gc-graph", "gc-queue"]),
         ("gc-cli", &["gc-client", "gc-core", "gc-daemon", "gc-graph"]),
         ("tests", &["gc-client", "gc-core", "gc-graph", "gc-queue"]),
@@ -149,7 +160,7 @@ fn pure_crates_do_no_io() {
         "Mutex",
         "RwLock",
     ];
-    for name in ["gc-graph", "gc-core"] {
+    for name in ["gc-graph", "gc-api", "gc-core"] {
         for (file, source) in rust_files(&format!("{name}/src")) {
             // Tests may use clocks and files.
             let code = source.split("#[cfg(test)]").next().unwrap();

@@ -16,7 +16,7 @@ use crate::failure::{Doing, Failure};
 use crate::flags::Mutants;
 
 /// The crates in which a bug can delete the wrong object or leave garbage behind.
-const CRATES: [&str; 3] = ["gc-queue", "gc-core", "gc-graph"];
+const CRATES: [&str; 4] = ["gc-queue", "gc-api", "gc-core", "gc-graph"];
 /// The file that lists the known surviving mutants, each with a reason.
 const LIST: &str = "tests/mutants.md";
 /// The minimum share of a crate's mutants that the tests must catch. Mutants that do not compile are not counted.
@@ -83,7 +83,14 @@ fn test(name: &str, args: &[String]) -> Result<(usize, Vec<String>), Failure> {
         let mut slow = mutants(name, &out)?;
         slow.args(["--no-config", "--cap-lints", "true", "--timeout", SLOW_TIMEOUT_S]);
         slow.args(["--test-package", package(name), "--test-package", "gc-tests"]);
-        slow.args(["--test-package", "gc-client", "--test-package", "gc-cli"]);
+        slow.args([
+            "--test-package",
+            "gc-client",
+            "--test-package",
+            "gc-cli",
+            "--test-package",
+            "gc-decisions",
+        ]);
         slow.args(["--cargo-arg=--lib", "--cargo-arg=--tests"]);
         slow.args(missed.iter().map(|mutant| format!("--re=^{}$", escaped(mutant))));
         finish(slow)?;

@@ -177,7 +177,7 @@ pub(super) fn impersonation(user: &Entry<User>) -> Result<Vec<(HeaderName, Heade
     }
     for (key, values) in value.as_user_extra.iter().flatten() {
         let mut name = String::from("Impersonate-Extra-");
-        gc_core::api::escape_into(&mut name, key);
+        gc_api::escape_into(&mut name, key);
         texts.extend(values.iter().map(|text| ("as-user-extra", name.clone(), text.as_str())));
     }
     let header = |(field, name, text): (&str, String, &str)| {

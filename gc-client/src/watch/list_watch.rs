@@ -6,7 +6,7 @@
 use std::ops::ControlFlow;
 use std::time::Duration;
 
-use gc_core::api::escape_into;
+use gc_api::escape_into;
 
 use super::ReflectorOptions;
 use super::random::Random;

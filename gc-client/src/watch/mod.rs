@@ -13,7 +13,7 @@ use std::ops::{ControlFlow, RangeInclusive};
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, RecvTimeoutError};
-use gc_core::api::escape_into;
+use gc_api::escape_into;
 
 use crate::api::ACCEPT_METADATA_LIST;
 use crate::gate::Permit;

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::io::Read;
 use std::ops::Range;
 
-use gc_core::api::{NAME_BYTES_MAX, append};
+use gc_api::{NAME_BYTES_MAX, append};
 
 use super::source::Source;
 use super::{ItemSink, Parts, WireError};

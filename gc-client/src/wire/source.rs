@@ -2,7 +2,7 @@
 
 use std::io::{self, Read};
 
-use gc_core::api::append;
+use gc_api::append;
 
 use super::WireError;
 

@@ -5,13 +5,13 @@
 use std::fmt;
 use std::time::Duration;
 
+use gc_api::expected::Defines;
 use gc_graph::{Coordinate, Effect, Graph, Node, SourceId, Uid, group_of};
 use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
 use super::definitions::Definitions;
 use super::{CascadeContext, Cascades, Root};
-use crate::watches::expected::Defines;
 use crate::{ApiResource, Kinds};
 
 /// The minimum time between two searches for the owners of a kind, because each reads all nodes of the graph.

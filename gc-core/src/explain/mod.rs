@@ -32,6 +32,7 @@ mod remaining;
 
 pub use causes::{Cause, FoundCause};
 pub use finalizers::{FoundBy, KnownFinalizer};
+pub use gc_api::NAMESPACE_FINALIZER;
 pub use health::{ControllerEvidence, FieldManager, Health, LeaseStatus, ObjectHistory, Outlook, age};
 pub use inventory::{Inventory, Scope};
 pub use preview::Preview;
@@ -44,6 +45,3 @@ pub const DEFINITION_FINALIZER: &str = "customresourcecleanup.apiextensions.k8s.
 pub const CLAIM_FINALIZER: &str = "kubernetes.io/pvc-protection";
 /// Blocks the deletion of a PersistentVolume while a claim is bound to it.
 pub const VOLUME_FINALIZER: &str = "kubernetes.io/pv-protection";
-/// Blocks the deletion of a namespace until everything in it is gone. It is in the namespace's `spec.finalizers`, not
-/// in its metadata.
-pub const NAMESPACE_FINALIZER: &str = "kubernetes";

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
+use gc_api::expected::{Defines, ExpectedKinds, may_have_stored_objects};
 use hashbrown::HashSet;
 use serde::{Deserialize, Serialize};
 
 use crate::api::{ApiResource, Discovery};
-use crate::watches::expected::{Defines, ExpectedKinds, may_have_stored_objects};
 
 /// The kinds that can have objects in a namespace, according to discovery, CRDs and APIServices. All three sources must
 /// be read after the deletion of the namespace began.

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use gc_api::json_patch::remove_finalizer;
 use gc_graph::Uid;
 use serde::{Deserialize, Serialize};
 
 use crate::api::MetaRef;
-use crate::patch::remove_finalizer;
 use crate::{ApiResource, FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Request, Target, policy_of_finalizers};
 
 /// The maximum number of requests that are created from one list. The remaining objects are deleted after a later list.

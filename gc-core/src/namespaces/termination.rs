@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use gc_api::valid_until;
 use gc_graph::Uid;
 use serde::{Deserialize, Serialize};
 
 use super::conditions::{conditions, merge};
 use super::{Listing, Namespace, NamespacedKinds};
-use crate::evidence::valid_until;
 use crate::{ApiResource, Request};
 
 /// The namespace is read again before more deletions if the last read is older than this.

@@ -15,7 +15,7 @@ use crate::{Reply, Request, Step, Target, policy_of_finalizers};
 const READS_MAX: u32 = 4;
 /// A read that took longer than this is repeated, because the server may have been restored from a backup during the
 /// read. A restored server can reuse a resourceVersion for a different state of the object (S7).
-const READ_AGE_MAX_MS: i64 = crate::evidence::PROOF_AGE_MAX.as_secs().cast_signed() * 1_000;
+const READ_AGE_MAX_MS: i64 = crate::PROOF_AGE_MAX.as_secs().cast_signed() * 1_000;
 /// The maximum delay before rereading a job that is due by our clock but not by the server's (T6). The server's clock
 /// may have been wrong only briefly: for example, it can show 1970 during a boot.
 const SKEWED_CLOCK_RECHECK_MS: i64 = 60_000;

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use gc_api::expected::Defines;
 use gc_graph::{Node, Observation, Uid};
 use hashbrown::HashSet;
 use serde::{Deserialize, Serialize};
 
-use super::expected::Defines;
 use super::monitors::{Monitor, MonitorId, Monitors};
 use super::{DiscoveryTrigger, Notice, Output};
 use crate::State;

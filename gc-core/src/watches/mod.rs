@@ -32,7 +32,6 @@
 //! assert!(builder.is_collecting());
 //! ```
 
-pub(crate) mod expected;
 mod graph_builder;
 mod monitors;
 mod schedule;

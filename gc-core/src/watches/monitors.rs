@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use gc_api::expected::{Defines, ExpectedKinds, may_have_stored_objects};
 use gc_graph::{Observation, SourceId};
 use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
-use super::expected::{Defines, ExpectedKinds, may_have_stored_objects};
 use super::stored_versions::StoredVersions;
 use super::{DiscoveryTrigger, Notice};
 use crate::Kinds;

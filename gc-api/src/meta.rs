@@ -126,7 +126,7 @@ pub struct ObjectFields {
     pub server_time_ms: Option<i64>,
 }
 
-/// Metadata that is borrowed from a decoder's buffer or from a [`MetaBatch`](super::MetaBatch). It is valid only during
+/// Metadata that is borrowed from a decoder's buffer or from a [`MetaBatch`](crate::MetaBatch). It is valid only during
 /// the callback that receives it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct MetaRef<'a> {

@@ -7,8 +7,8 @@ use std::time::Duration;
 use gc_graph::Uid;
 use serde::{Deserialize, Serialize};
 
-use crate::api::{ApiResource, Error, ObjectFields, ObjectMeta, PatchType, Propagation};
-use crate::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Outcome, Why};
+use crate::{ApiResource, Error, ObjectFields, ObjectMeta, PatchType, Propagation};
+use crate::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
 
 /// The object that a request reads or changes.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -91,6 +91,22 @@ impl Request {
     }
 }
 
+/// Recordings store this text, and a replay compares it.
+impl fmt::Display for Request {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Request::Read(target) => write!(f, "read {target}"),
+            Request::Delete { target, uid, resource_version, policy } => {
+                write!(
+                    f,
+                    "delete {target} if it has UID {uid} and version {resource_version}, policy {policy}"
+                )
+            }
+            Request::Patch { target, body, .. } => write!(f, "patch {target}: {body}"),
+        }
+    }
+}
+
 /// The API server's answer, reduced to the parts that affect decisions.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -141,7 +157,7 @@ const RETRY_AFTER_DEFAULT: Duration = Duration::from_secs(1);
 
 impl Reply {
     /// Converts an error to a reply. A 404 proves that the object does not exist only if it names the object
-    /// ([`Status::proves_absent`](crate::api::Status::proves_absent), D16).
+    /// ([`Status::proves_absent`](crate::Status::proves_absent), D16).
     pub fn from_error(target: &Target, error: &Error) -> Reply {
         let status = match error {
             Error::Status(status) => status,
@@ -168,10 +184,10 @@ impl Reply {
     }
 
     /// Drops the object's owner references and the finalizers of other controllers, which can take megabytes (F3). A
-    /// [`DeleteAttempt`](crate::DeleteAttempt) does not need them when it reads an owner.
+    /// `DeleteAttempt` does not need them when it reads an owner.
     ///
     /// ```
-    /// use gc_core::{ObjectMeta, Reply};
+    /// use gc_api::{ObjectMeta, Reply};
     ///
     /// let owner = |finalizers: &[&str], owner_references| {
     ///     let finalizers = finalizers.iter().map(|it| it.to_string()).collect();
@@ -190,32 +206,8 @@ impl Reply {
         self
     }
 
-    /// Turns a reply whose object has no UID into an error. Otherwise the empty UID would differ from the expected one,
-    /// which would count as proof that the requested object is absent (D16). Such replies come from a proxy, or from an
-    /// aggregated API server that sets no UIDs.
-    pub(crate) fn require_uid(reply: Option<Reply>) -> Option<Reply> {
-        match reply {
-            Some(Reply::Object(live) | Reply::Malformed(live)) if live.uid.is_empty() => {
-                Some(Reply::Failed("the answer is an object without a UID, which proves nothing".into()))
-            }
-            reply => reply,
-        }
-    }
-
-    /// Returns the attempt's outcome if its request was not processed, because the server is overloaded or this is a
-    /// dry run. `None` for all other replies.
-    pub(crate) fn unprocessed(reply: Option<&Reply>) -> Option<Outcome> {
-        match reply? {
-            Reply::TooManyRequests { retry_after, message } => {
-                Some(Outcome::RetryAfter(*retry_after, message.clone()))
-            }
-            Reply::DryRun => Some(Outcome::Forget(Why::DryRun)),
-            _ => None,
-        }
-    }
-
     /// Describes an unexpected reply, as the reason for a retry.
-    pub(crate) fn describe(reply: Option<Reply>) -> String {
+    pub fn describe(reply: Option<Reply>) -> String {
         let Some(reply) = reply else { return "no answer".into() };
         match reply {
             Reply::Failed(reason) | Reply::Refused(reason) => reason,

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::ApiResource;
+use crate::ApiResource;
 
 /// Why a request failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -82,7 +82,7 @@ impl Status {
     /// `details.kind` holds either the kind or the resource name.
     ///
     /// ```
-    /// use gc_core::api::{ApiResource, Status};
+    /// use gc_api::{ApiResource, Status};
     ///
     /// let pods = ApiResource { resource: "pods".into(), kind: "Pod".into(), ..ApiResource::default() };
     /// let not_found = Status {

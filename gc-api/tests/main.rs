@@ -1,6 +1,7 @@
-//! Tests of the data types in `gc_core::api`.
+//! Tests of the data types.
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use gc_core::api::{MetaBatch, MetaRef, Status, WatchEvent};
+use gc_api::{MetaBatch, MetaRef, Status, WatchEvent};
 
 #[test]
 fn kubernetes_83520_code_or_reason_requires_a_relist() {

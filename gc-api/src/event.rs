@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::Error;
+use crate::Error;
 
 /// An event of the reflector that lists and watches one resource.
 ///
-/// `O` is the metadata of the objects that the event is about: a [`MetaRef`](super::MetaRef) on the reflector's thread,
-/// or a [`MetaBatch`](super::MetaBatch) when the event is sent to another thread.
+/// `O` is the metadata of the objects that the event is about: a [`MetaRef`](crate::MetaRef) on the reflector's thread,
+/// or a [`MetaBatch`](crate::MetaBatch) when the event is sent to another thread.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum WatchEvent<O> {

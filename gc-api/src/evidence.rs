@@ -21,14 +21,9 @@ pub const PROOF_AGE_MAX: Duration = Duration::from_secs(5);
 pub const WAITING_AGE_MAX: Duration = Duration::from_millis(50);
 
 /// The time until which a fact that was established at `since` stays valid (S7).
-pub(crate) fn valid_until(since: Duration) -> Duration {
+pub fn valid_until(since: Duration) -> Duration {
     since.saturating_add(PROOF_AGE_MAX)
 }
-
-/// The reason for a retry if an attempt's evidence has expired.
-pub(crate) const EVIDENCE_EXPIRED: &str = "the server answers so slowly that earlier reads have expired";
-/// The reason for a retry if an attempt's evidence is from an earlier epoch.
-pub(crate) const EVIDENCE_VOID: &str = "the server was restored from a backup: earlier reads no longer count";
 
 /// The age of one or several facts about the objects on the API server, and the epoch to which they belong.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,7 +35,7 @@ pub struct Evidence {
 
 impl Evidence {
     /// Adds a fact of the same epoch. The evidence is as old as its oldest fact.
-    pub(crate) fn include(&mut self, since: Duration) {
+    pub fn include(&mut self, since: Duration) {
         self.since = self.since.min(since);
     }
 
@@ -48,13 +43,13 @@ impl Evidence {
     /// the result takes both. The result is marked as expired if `self` has expired, or is now older than
     /// [`PROOF_AGE_MAX`].
     #[must_use]
-    pub(crate) fn followed_by(self, answer: Evidence, clock: &Clock) -> Evidence {
+    pub fn followed_by(self, answer: Evidence, clock: &Clock) -> Evidence {
         let has_expired = self.has_expired || !clock.is_recent(self.since);
         Evidence { has_expired, ..answer }
     }
 
     /// Whether the server may have been restored between two of the facts.
-    pub(crate) fn has_expired(self) -> bool {
+    pub fn has_expired(self) -> bool {
         self.has_expired
     }
 
@@ -67,7 +62,7 @@ impl Evidence {
 
 /// The current time, and the epoch of the API server's data.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Clock {
+pub struct Clock {
     now: Duration,
     /// When the watch event that is being applied was received. Never later than `now`.
     received_at: Duration,
@@ -76,49 +71,53 @@ pub(crate) struct Clock {
 
 impl Clock {
     /// Advances the clock. An earlier time is ignored, because calls from different threads can arrive out of order.
-    pub(crate) fn set_now(&mut self, now: Duration) {
+    pub fn set_now(&mut self, now: Duration) {
         self.now = self.now.max(now);
         self.received_at = self.now;
     }
 
-    pub(crate) fn set_received_at(&mut self, received_at: Duration) {
+    /// Sets the time at which the watch event that is being applied was received.
+    pub fn set_received_at(&mut self, received_at: Duration) {
         self.received_at = self.now.min(received_at);
     }
 
-    pub(crate) fn now(&self) -> Duration {
+    /// The current time.
+    pub fn now(&self) -> Duration {
         self.now
     }
 
-    pub(crate) fn received_at(&self) -> Duration {
+    /// When the watch event that is being applied was received.
+    pub fn received_at(&self) -> Duration {
         self.received_at
     }
 
-    #[cfg(any(test, feature = "fixture"))]
-    pub(crate) fn epoch(&self) -> u64 {
+    /// The number of restores that were noticed.
+    pub fn epoch(&self) -> u64 {
         self.epoch
     }
 
-    pub(crate) fn begin_epoch(&mut self) {
+    /// Makes all earlier evidence void, after a restore from a backup.
+    pub fn begin_epoch(&mut self) {
         self.epoch += 1;
     }
 
     /// New evidence with the current time and epoch.
-    pub(crate) fn evidence(&self) -> Evidence {
+    pub fn evidence(&self) -> Evidence {
         Evidence { epoch: self.epoch, since: self.now, has_expired: false }
     }
 
     /// Whether the server was restored after the evidence was collected.
-    pub(crate) fn is_void(&self, evidence: Evidence) -> bool {
+    pub fn is_void(&self, evidence: Evidence) -> bool {
         evidence.epoch != self.epoch
     }
 
     /// Whether a fact that was established at `since` is still valid.
-    pub(crate) fn is_recent(&self, since: Duration) -> bool {
+    pub fn is_recent(&self, since: Duration) -> bool {
         self.now <= valid_until(since)
     }
 
     /// Whether a read at `since` that found an owner in foreground deletion is still trusted.
-    pub(crate) fn is_waiting_recent(&self, since: Duration) -> bool {
+    pub fn is_waiting_recent(&self, since: Duration) -> bool {
         self.now.saturating_sub(since) <= WAITING_AGE_MAX
     }
 }

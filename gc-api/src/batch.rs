@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{Malformed, MetaRef, ObjectMeta, OwnerReference};
+use crate::{Malformed, MetaRef, ObjectMeta, OwnerReference};
 
 /// The owned metadata of several objects.
 ///
@@ -12,7 +12,7 @@ use super::{Malformed, MetaRef, ObjectMeta, OwnerReference};
 /// # Example
 ///
 /// ```
-/// use gc_core::api::{MetaBatch, MetaRef};
+/// use gc_api::{MetaBatch, MetaRef};
 ///
 /// let mut batch = MetaBatch::default();
 /// for name in ["web-0", "web-1"] {

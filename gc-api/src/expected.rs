@@ -7,23 +7,24 @@
 
 use std::collections::BTreeMap;
 
-use crate::api::{ApiResource, Discovery};
 use gc_graph::group_of;
 use hashbrown::HashSet;
 use serde::{Deserialize, Serialize};
+
+use crate::{ApiResource, Discovery};
 
 /// Aggregated APIs that compute their objects for each request. They store no objects that could have owners.
 const WITHOUT_STORED_OBJECTS: [&str; 3] =
     ["metrics.k8s.io", "custom.metrics.k8s.io", "external.metrics.k8s.io"];
 
 /// Whether this group version may store objects, which could have owners. It is false only for the metrics APIs.
-pub(crate) fn may_have_stored_objects(group_version: &str) -> bool {
+pub fn may_have_stored_objects(group_version: &str) -> bool {
     !WITHOUT_STORED_OBJECTS.contains(&group_of(group_version))
 }
 
 /// The types of objects that define other kinds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Defines {
+pub enum Defines {
     /// CustomResourceDefinitions. They are named `PLURAL.GROUP`.
     Resources,
     /// APIServices. They are named `VERSION.GROUP`, or `VERSION.` for the core group.
@@ -31,7 +32,8 @@ pub(crate) enum Defines {
 }
 
 impl Defines {
-    pub(crate) fn of(resource: &ApiResource) -> Option<Defines> {
+    /// What the objects of `resource` define. `None` for all other resources.
+    pub fn of(resource: &ApiResource) -> Option<Defines> {
         match (resource.group.as_str(), resource.resource.as_str()) {
             ("apiextensions.k8s.io", "customresourcedefinitions") => Some(Defines::Resources),
             ("apiregistration.k8s.io", "apiservices") => Some(Defines::GroupVersions),
@@ -42,7 +44,7 @@ impl Defines {
 
 /// The CRDs and APIServices that exist, by name.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct ExpectedKinds {
+pub struct ExpectedKinds {
     definitions: BTreeMap<String, Definition>,
     api_services: BTreeMap<String, Definition>,
 }
@@ -84,44 +86,46 @@ impl ExpectedKinds {
     }
 
     /// Begins a list of CRDs or APIServices. The known objects are kept until the list is complete.
-    pub(crate) fn begin_list(&mut self, defines: Defines) {
+    pub fn begin_list(&mut self, defines: Defines) {
         self.objects(defines).values_mut().for_each(|object| object.is_listed = false);
     }
 
-    pub(crate) fn end_list(&mut self, defines: Defines) {
+    /// Ends a complete list, and forgets the objects that it did not contain.
+    pub fn end_list(&mut self, defines: Defines) {
         self.objects(defines).retain(|_, object| object.is_listed);
     }
 
     /// Adds or updates a CRD or APIService. Returns whether it is new or has changed.
-    pub(crate) fn observe(&mut self, defines: Defines, name: &str, resource_version: &str) -> bool {
+    pub fn observe(&mut self, defines: Defines, name: &str, resource_version: &str) -> bool {
         let object = self.objects(defines).entry(name.into()).or_default();
         object.is_listed = true;
         std::mem::replace(&mut object.resource_version, resource_version.into()) != resource_version
     }
 
-    pub(crate) fn delete(&mut self, defines: Defines, name: &str) {
+    /// Forgets a CRD or APIService that was deleted.
+    pub fn delete(&mut self, defines: Defines, name: &str) {
         self.objects(defines).remove(name);
     }
 
     /// Forgets all CRDs or all APIServices, because that resource is no longer served.
-    pub(crate) fn clear(&mut self, defines: Defines) {
+    pub fn clear(&mut self, defines: Defines) {
         self.objects(defines).clear();
     }
 
     /// Records whether the resource of the CRD `name` is served, as of `resource_version`.
-    pub(crate) fn record_served(&mut self, name: &str, resource_version: &str, is_served: bool) {
+    pub fn record_served(&mut self, name: &str, resource_version: &str, is_served: bool) {
         if let Some(definition) = self.definitions.get_mut(name) {
             definition.status = Some((is_served, resource_version.into()));
         }
     }
 
     /// Whether the CRD `name` must be read, because its status is unknown for its current resourceVersion.
-    pub(crate) fn needs_read(&self, name: &str) -> bool {
+    pub fn needs_read(&self, name: &str) -> bool {
         self.definitions.get(name).is_some_and(|definition| !definition.is_status_known())
     }
 
     /// Records whether an APIService is served by an aggregated API server.
-    pub(crate) fn record_aggregated(&mut self, api_service: &str, is_aggregated: bool) {
+    pub fn record_aggregated(&mut self, api_service: &str, is_aggregated: bool) {
         if let Some(api_service) = self.api_services.get_mut(api_service) {
             // The APIService may have changed since it was read, so the flag may be stale. In that case the server soon
             // updates the APIService's status, and that event triggers another read.
@@ -130,13 +134,13 @@ impl ExpectedKinds {
     }
 
     /// Whether the APIServices must be read, because one of them is new or has changed.
-    pub(crate) fn needs_api_services(&self) -> bool {
+    pub fn needs_api_services(&self) -> bool {
         !self.api_services.values().all(Definition::is_status_known)
     }
 
     /// Whether any APIService has not yet been classified as local or aggregated. APIServices of groups with a CRD are
     /// skipped, because kube-apiserver usually serves them.
-    pub(crate) fn needs_aggregated(&self) -> bool {
+    pub fn needs_aggregated(&self) -> bool {
         let names = self.definitions.keys().filter_map(|name| name.split_once('.'));
         let defined: HashSet<&str> = names.map(|(_, group)| group).collect();
         let is_defined = |name: &str| name.split_once('.').is_some_and(|(_, group)| defined.contains(group));
@@ -144,28 +148,28 @@ impl ExpectedKinds {
     }
 
     /// Whether a CRD exists for `resource` in `group`, and the resource may have objects.
-    pub(crate) fn has_definition(&self, group: &str, resource: &str) -> bool {
+    pub fn has_definition(&self, group: &str, resource: &str) -> bool {
         self.definitions.get(&format!("{resource}.{group}")).is_some_and(Definition::may_have_objects)
     }
 
     /// Whether an APIService exists for this group and version.
-    pub(crate) fn has_api_service(&self, group: &str, version: &str) -> bool {
+    pub fn has_api_service(&self, group: &str, version: &str) -> bool {
         self.api_services.contains_key(&format!("{version}.{group}"))
     }
 
     /// Whether `group`/`version` is served by an aggregated API server, which has its own storage.
-    pub(crate) fn is_aggregated(&self, group: &str, version: &str) -> bool {
+    pub fn is_aggregated(&self, group: &str, version: &str) -> bool {
         self.api_services.get(&format!("{version}.{group}")).is_some_and(Definition::is_aggregated)
     }
 
     /// The resource and group of each CRD that may have objects.
-    pub(crate) fn defined(&self) -> impl Iterator<Item = (&str, &str)> {
+    pub fn defined(&self) -> impl Iterator<Item = (&str, &str)> {
         let definitions = self.definitions.iter().filter(|(_, definition)| definition.may_have_objects());
         definitions.filter_map(|(name, _)| name.split_once('.'))
     }
 
     /// The aggregated group versions that may have stored objects.
-    pub(crate) fn aggregated(&self) -> impl Iterator<Item = String> {
+    pub fn aggregated(&self) -> impl Iterator<Item = String> {
         let api_services = self.api_services.iter().filter(|(_, api_service)| api_service.is_aggregated());
         let names = api_services.filter_map(|(name, _)| name.split_once('.'));
         let group_versions = names.map(|(version, group)| format!("{group}/{version}"));
@@ -174,7 +178,7 @@ impl ExpectedKinds {
 
     /// The group versions that have an APIService, but whose whole group is missing from the discovery response. Their
     /// absence does not prove that they were removed.
-    pub(crate) fn absent_groups(&self, answer: &Discovery) -> Vec<String> {
+    pub fn absent_groups(&self, answer: &Discovery) -> Vec<String> {
         let failed = answer.failed.iter().map(|(group_version, _)| group_version);
         let versions = failed.chain(&answer.without_resources);
         let groups = versions.map(|group_version| group_of(group_version));

@@ -1,0 +1,25 @@
+//! The finalizers that the API server adds when an object is deleted.
+
+use crate::Propagation;
+
+/// The finalizer that the API server adds for a foreground deletion.
+pub const FOREGROUND_FINALIZER: &str = "foregroundDeletion";
+/// The finalizer that the API server adds for an orphaning deletion.
+pub const ORPHAN_FINALIZER: &str = "orphan";
+/// Blocks the deletion of a namespace until everything in it is gone. It is in the namespace's `spec.finalizers`, not
+/// in its metadata.
+pub const NAMESPACE_FINALIZER: &str = "kubernetes";
+
+/// The propagation policy that an object's finalizers imply (D10). `has` tests for one finalizer by name.
+///
+/// An object whose only finalizer is `orphan` or `foregroundDeletion` cannot be deleted with Background: API servers
+/// answer 409 although the resourceVersion is the current one (`background-delete-refused` in docs/assumptions.md).
+pub fn policy_of_finalizers(has: impl Fn(&str) -> bool) -> Propagation {
+    if has(ORPHAN_FINALIZER) {
+        Propagation::Orphan
+    } else if has(FOREGROUND_FINALIZER) {
+        Propagation::Foreground
+    } else {
+        Propagation::Background
+    }
+}

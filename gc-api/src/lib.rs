@@ -1,0 +1,31 @@
+#![forbid(unsafe_code)]
+#![doc = include_str!("../README.md")]
+
+mod batch;
+mod error;
+mod event;
+mod evidence;
+pub mod expected;
+mod finalizers;
+pub mod json_patch;
+mod meta;
+mod outcome;
+mod request;
+mod resource;
+mod step;
+mod write;
+
+pub use batch::MetaBatch;
+#[doc(hidden)]
+pub use batch::append;
+pub use error::{Error, Status};
+pub use event::WatchEvent;
+pub use evidence::{Clock, Evidence, PROOF_AGE_MAX, WAITING_AGE_MAX, valid_until};
+pub use finalizers::{FOREGROUND_FINALIZER, NAMESPACE_FINALIZER, ORPHAN_FINALIZER, policy_of_finalizers};
+pub use gc_graph::{OwnerReference, OwnerReferenceRef};
+pub use meta::{Field, Malformed, MetaRef, ObjectFields, ObjectMeta};
+pub use outcome::{Finding, Outcome, Why};
+pub use request::{PatchedField, RETRY_AFTER_MAX, Reply, Request, Target};
+pub use resource::{ApiResource, Discovery, NAME_BYTES_MAX, escape_into};
+pub use step::Step;
+pub use write::{PatchType, Propagation};

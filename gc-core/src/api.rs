@@ -1,0 +1,8 @@
+//! The data that API servers exchange with clients, as plain types. They are defined in the crate `gc-api`.
+
+#[doc(hidden)]
+pub use gc_api::append;
+pub use gc_api::{
+    ApiResource, Discovery, Error, Field, Malformed, MetaBatch, MetaRef, NAME_BYTES_MAX, ObjectFields,
+    ObjectMeta, OwnerReference, OwnerReferenceRef, PatchType, Propagation, Status, WatchEvent, escape_into,
+};
