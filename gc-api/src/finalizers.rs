@@ -13,7 +13,7 @@ pub const NAMESPACE_FINALIZER: &str = "kubernetes";
 /// The propagation policy that an object's finalizers imply (D10). `has` tests for one finalizer by name.
 ///
 /// An object whose only finalizer is `orphan` or `foregroundDeletion` cannot be deleted with Background: API servers
-/// answer 409 although the resourceVersion is the current one (`background-delete-refused` in docs/assumptions.md).
+/// answer 409 although the resourceVersion is the current one (`background-delete-refused` in docs/dev/assumptions.md).
 pub fn policy_of_finalizers(has: impl Fn(&str) -> bool) -> Propagation {
     if has(ORPHAN_FINALIZER) {
         Propagation::Orphan

@@ -248,7 +248,7 @@ fn variants(enumeration: &str) -> BTreeSet<String> {
     found
 }
 
-/// Whether a test suite has a check, mistake or scenario called `name`. `way` is the suite's name in SAFETY.md.
+/// Whether a test suite has a check, mistake or scenario called `name`. `way` is its name in docs/dev/hazards.md.
 fn is_tried_by(way: &str, name: &str) -> bool {
     let (of, variant) = name.split_once("::").unwrap_or(("", name));
     let is_variant = || variants(of).contains(variant);
@@ -282,8 +282,7 @@ fn is_tried_by(way: &str, name: &str) -> bool {
 #[test]
 fn safety_page_names_existing_tests_and_code() {
     let sources: String = CRATES.iter().flat_map(|name| rust_files(name)).map(|(_, source)| source).collect();
-    let safety = read("SAFETY.md");
-    let hazards = safety.split_once("## Hazards").expect("a section on hazards").1;
+    let hazards = read("docs/dev/hazards.md");
     let rows: Vec<Vec<&str>> = hazards
         .lines()
         .filter(|line| line.starts_with("| ") && !line.starts_with("| hazard"))
@@ -328,7 +327,7 @@ fn each_assumption_about_servers_has_a_check() {
     let checks: BTreeSet<&str> = names.collect();
     assert!(20 < checks.len(), "the list of checks is not where this test looks for it");
 
-    let page = read("docs/assumptions.md");
+    let page = read("docs/dev/assumptions.md");
     let is_row = |line: &&str| line.starts_with("| ") && !line.ends_with("| Check |");
     let mut named = BTreeSet::new();
     for row in page.lines().filter(is_row) {
@@ -339,10 +338,13 @@ fn each_assumption_about_servers_has_a_check() {
         // The first table is the only one with three columns. Its second column has paths and identifiers.
         let places = if cells.len() == 3 { cells[1] } else { "" };
         for place in quoted(places) {
-            assert!(exists(place, &sources), "docs/assumptions.md: there is no {place}");
+            assert!(exists(place, &sources), "docs/dev/assumptions.md: there is no {place}");
         }
     }
-    assert_eq!(named, checks, "docs/assumptions.md and `cargo xtask assumptions` must have the same checks");
+    assert_eq!(
+        named, checks,
+        "docs/dev/assumptions.md and `cargo xtask assumptions` must have the same checks"
+    );
 }
 
 /// Whether a word is the ID of a requirement, such as `S3` or `G5b`.
@@ -362,7 +364,7 @@ fn requirements_of_test(name: &str) -> impl Iterator<Item = String> {
 
 #[test]
 fn every_requirement_is_defined_and_tested() {
-    let page = read("docs/requirements.md");
+    let page = read("docs/dev/requirements.md");
     let definitions = page.lines().filter_map(|line| line.strip_prefix("**")?.split_once(". "));
     let definitions: BTreeMap<&str, &str> = definitions.filter(|(id, _)| is_requirement_id(id)).collect();
     let mut tested = BTreeSet::new();
@@ -370,7 +372,10 @@ fn every_requirement_is_defined_and_tested() {
         for comment in source.lines().filter_map(|line| Some(line.split_once("// ")?.1)) {
             let words = comment.split(|c: char| !c.is_ascii_alphanumeric());
             for id in words.filter(|word| is_requirement_id(word)) {
-                assert!(definitions.contains_key(id), "{file}: docs/requirements.md does not define {id}");
+                assert!(
+                    definitions.contains_key(id),
+                    "{file}: docs/dev/requirements.md does not define {id}"
+                );
             }
         }
         let functions = source.lines().filter_map(|line| line.trim_start().strip_prefix("fn "));
@@ -450,9 +455,11 @@ fn time_series() -> BTreeSet<String> {
 fn r11_alerts_dashboard_and_docs_use_existing_metrics() {
     let known = time_series();
     let prefixes: BTreeSet<&str> = known.iter().filter_map(|name| name.split('_').next()).collect();
-    let files = ["docs", "docs/kubectl-gc", "deploy/monitoring"]
+    let files = ["docs", "docs/dev", "docs/kubectl-gc", "deploy/monitoring"]
         .map(|folder| fs::read_dir(root().join(folder)).unwrap());
     let paths = files.into_iter().flatten().map(|entry| entry.unwrap().path()).filter(|path| path.is_file());
+    // The hazards name tests and modules, some of which begin like metrics.
+    let paths = paths.filter(|path| !path.ends_with("hazards.md"));
     for path in paths.filter(|path| path.extension().is_none_or(|extension| extension != "png")) {
         let text = fs::read_to_string(&path).unwrap();
         let words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');

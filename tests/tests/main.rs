@@ -5,6 +5,7 @@ mod encode;
 mod experiment;
 mod fuzz;
 mod linear;
+mod links;
 mod restore;
 mod simulation;
 mod simulator;

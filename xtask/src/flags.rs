@@ -39,7 +39,7 @@ pub enum Command {
     Chaos(Chaos),
     /// Run gc-daemon under load for an hour, and check that its memory, threads and open files do not grow
     Soak(Soak),
-    /// Check gc-daemon's assumptions about API servers (docs/assumptions.md) against real servers
+    /// Check gc-daemon's assumptions about API servers (docs/dev/assumptions.md) against real servers
     Assumptions(Assumptions),
     /// Measure gc-daemon and the garbage collector of kube-controller-manager on the same real API server
     Bench(Bench),

@@ -1,5 +1,5 @@
 //! `cargo xtask mutants`: runs cargo-mutants on the crates that decide what is deleted, and compares the surviving
-//! mutants with the list in `tests/mutants.md`.
+//! mutants with the list in `docs/dev/mutants.md`.
 //!
 //! Each mutant is first tested with the fast tests of its own crate, which `.cargo/mutants.toml` selects. The surviving
 //! mutants are tested again with all tests of the crate, of gc-tests (the simulation), and of gc-client and gc-cli,
@@ -18,7 +18,7 @@ use crate::flags::Mutants;
 /// The crates in which a bug can delete the wrong object or leave garbage behind.
 const CRATES: [&str; 4] = ["gc-queue", "gc-api", "gc-core", "gc-graph"];
 /// The file that lists the known surviving mutants, each with a reason.
-const LIST: &str = "tests/mutants.md";
+const LIST: &str = "docs/dev/mutants.md";
 /// The minimum share of a crate's mutants that the tests must catch. Mutants that do not compile are not counted.
 const CAUGHT_MIN: f64 = 0.95;
 /// The timeout of a crate's fast tests. They take a second or two, unless a mutant causes an endless loop.
@@ -30,7 +30,7 @@ const SLOW_TIMEOUT_S: &str = "300";
 const FAST_PROPTEST_CASES: &str = "32";
 
 /// Runs cargo-mutants on each crate and prints the results. Returns whether the tests catch enough mutants and every
-/// survivor is listed in `tests/mutants.md`.
+/// survivor is listed in `docs/dev/mutants.md`.
 pub fn run(flags: &Mutants) -> Result<bool, Failure> {
     if !cargo::run(cargo(&["mutants", "--version"]))?.success() {
         return Err(Failure::new(
@@ -128,7 +128,7 @@ fn lines(path: &Path) -> Result<Vec<String>, Failure> {
     Ok(text.lines().map(Into::into).collect())
 }
 
-/// Parses `tests/mutants.md`, and returns the number of listed mutants per description. A list item has the form
+/// Parses `docs/dev/mutants.md`, and returns the number of listed mutants per description. A list item has the form
 /// ``- `FILE: DESCRIPTION`: reason``, or ``- 2 × `…`: reason`` if two mutants have the same description. Items have no
 /// line numbers, so they stay valid when the code moves.
 fn listed(lines: &[String]) -> BTreeMap<String, usize> {

@@ -55,7 +55,7 @@ fn volcano_3604_aborted_jobs_stay_by_default() {
 }
 
 /// The API server refuses a Background deletion if the object's only finalizers are `orphan` or `foregroundDeletion`.
-/// See `background-delete-refused` in docs/assumptions.md.
+/// See `background-delete-refused` in docs/dev/assumptions.md.
 #[test]
 fn t2_finalizers_override_the_background_policy() {
     let background = |spec: &mut ProfileSpec| spec.propagation = Some("Background".into());

@@ -1,4 +1,4 @@
-//! `cargo xtask assumptions`: tests every assumption in `docs/assumptions.md` against real API servers.
+//! `cargo xtask assumptions`: tests every assumption in `docs/dev/assumptions.md` against real API servers.
 //!
 //! All checks share two kube-apiservers with one etcd. Some checks run continuously through all phases: the second
 //! server starts, its watch cache becomes stale, etcd is paused, and the second server stops.
@@ -30,7 +30,7 @@ use crate::rig::{Replica, Rig, binaries_of};
 use crate::suite::{self, Tally};
 use crate::threads;
 
-const PAGE: &str = include_str!("../../../docs/assumptions.md");
+const PAGE: &str = include_str!("../../../docs/dev/assumptions.md");
 /// How many times etcd is paused, and for how long. A pause is shorter than kube-apiserver's timeouts for etcd, which
 /// are at least 2 s.
 const ETCD_PAUSES: (usize, Duration) = (3, Duration::from_millis(1500));
@@ -38,7 +38,7 @@ const ETCD_PAUSES: (usize, Duration) = (3, Duration::from_millis(1500));
 /// A check of one assumption about the API server. Some checks confirm a guarantee, and others confirm that a guarantee
 /// is missing.
 struct Check {
-    /// The name used in `docs/assumptions.md`.
+    /// The name used in `docs/dev/assumptions.md`.
     name: &'static str,
     run: Run,
 }

@@ -1,0 +1,101 @@
+//! Checks that links in the documentation, and the pages that code and manifests name, exist.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+fn root() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap()
+}
+
+/// The path and the contents of every text file in the repository.
+fn text_files() -> Vec<(PathBuf, String)> {
+    let mut files = Vec::new();
+    let mut folders = vec![root().to_owned()];
+    while let Some(folder) = folders.pop() {
+        for entry in fs::read_dir(folder).unwrap().map(Result::unwrap) {
+            let name = entry.file_name().to_string_lossy().into_owned();
+            let is_hidden = name.starts_with('.') && ![".cargo", ".ci", ".github"].contains(&name.as_str());
+            if is_hidden || ["target", "node_modules"].contains(&name.as_str()) {
+                continue;
+            }
+            if entry.file_type().unwrap().is_dir() {
+                folders.push(entry.path());
+            } else if let Ok(text) = fs::read_to_string(entry.path()) {
+                files.push((entry.path(), text));
+            }
+        }
+    }
+    files
+}
+
+fn is_markdown(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| extension == "md")
+}
+
+/// The lines of a page that are outside of code blocks.
+fn prose(page: &str) -> impl Iterator<Item = &str> {
+    let mut is_code = false;
+    page.lines().filter(move |line| {
+        let is_fence = line.trim_start().starts_with("```");
+        is_code ^= is_fence;
+        !is_code && !is_fence
+    })
+}
+
+/// The anchors that GitHub creates for the headings of a page.
+fn anchors(page: &str) -> impl Iterator<Item = String> {
+    prose(page).filter(|line| line.starts_with('#')).map(|heading| {
+        let title = heading.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
+        title.chars().filter(|&c| c.is_alphanumeric() || c == '-' || c == '_').collect()
+    })
+}
+
+/// The targets of the links in a page, except for URLs and rustdoc's links to Rust items.
+fn relative_links(page: &str) -> impl Iterator<Item = &str> {
+    let text = prose(page).flat_map(|line| line.split('`').step_by(2));
+    let targets = text.flat_map(|text| text.split("](").skip(1)).filter_map(|rest| rest.split(')').next());
+    targets.filter(|target| !target.contains(':'))
+}
+
+/// The paths of pages in `docs` that a text names, with their anchors.
+fn named_pages(text: &str) -> impl Iterator<Item = &str> {
+    text.match_indices("docs/").filter_map(|(start, _)| {
+        let path = text[start..].split(|c: char| !c.is_alphanumeric() && !"/.-_#".contains(c)).next()?;
+        let path = path.trim_end_matches('.');
+        is_markdown(Path::new(path.split('#').next()?)).then_some(path)
+    })
+}
+
+/// Whether `link` names an existing file and, if it has an anchor, a heading in that file.
+fn resolves(link: &str, folder: &Path, own_page: &Path) -> bool {
+    let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
+    let target = if file.is_empty() { own_page.to_owned() } else { folder.join(file) };
+    if anchor.is_empty() {
+        return target.exists();
+    }
+    fs::read_to_string(target).is_ok_and(|page| anchors(&page).any(|it| it == anchor))
+}
+
+#[test]
+fn links_and_named_pages_exist() {
+    let (mut checked, mut broken) = (0, Vec::new());
+    for (path, text) in text_files() {
+        let mut links: Vec<_> = named_pages(&text).map(|link| (link, root())).collect();
+        if is_markdown(&path) {
+            links.extend(relative_links(&text).map(|link| (link, path.parent().unwrap())));
+        }
+        checked += links.len();
+        let missing = links.into_iter().filter(|(link, folder)| !resolves(link, folder, &path));
+        broken.extend(missing.map(|(link, _)| format!("{}: {link}", path.display())));
+    }
+    assert!(100 < checked, "only {checked} links were found");
+    assert!(broken.is_empty(), "these links lead nowhere: {broken:#?}");
+}
+
+#[test]
+fn missing_files_and_anchors_are_noticed() {
+    let page = "[a](README.md#gc-daemon) [b](#none) `[c](code)` [`d`](none.md) [e](https://example.com)";
+    let readme = root().join("README.md");
+    let results: Vec<_> = relative_links(page).map(|link| (link, resolves(link, root(), &readme))).collect();
+    assert_eq!(results, [("README.md#gc-daemon", true), ("#none", false), ("none.md", false)]);
+}
