@@ -12,8 +12,6 @@ pub mod explain;
 pub mod journal;
 mod kind_queue;
 mod kinds;
-pub mod leader_election;
-pub mod namespaces;
 mod orphan;
 pub mod owner;
 mod owner_cache;
@@ -24,7 +22,6 @@ mod state;
 mod step;
 mod tables;
 mod terminating;
-pub mod ttl;
 mod verdict;
 mod virtual_delete;
 mod watch_progress;
@@ -40,6 +37,12 @@ pub use gc_api::{
     Evidence, FOREGROUND_FINALIZER, Finding, ORPHAN_FINALIZER, Outcome, PROOF_AGE_MAX, PatchedField,
     RETRY_AFTER_MAX, Reply, Request, Step, Target, WAITING_AGE_MAX, Why, policy_of_finalizers,
 };
+#[doc(inline)]
+pub use gc_election as leader_election;
+#[doc(inline)]
+pub use gc_namespaces as namespaces;
+#[doc(inline)]
+pub use gc_ttl as ttl;
 pub use kinds::Kinds;
 pub use orphan::{DependentSearch, FoundDependents, OrphanAttempt, OrphanStep, ReleaseAttempt};
 pub use state::{Options, State};

@@ -36,8 +36,11 @@ fn rust_files(folder: &str) -> Vec<(String, String)> {
     files
 }
 
-const CRATES: [&str; 10] = [
+const CRATES: [&str; 13] = [
     "gc-api",
+    "gc-election",
+    "gc-namespaces",
+    "gc-ttl",
     "gc-core",
     "gc-graph",
     "gc-queue",
@@ -68,7 +71,10 @@ fn crates_depend_in_one_direction() {
         ("gc-graph", &[] as &[&str]),
         ("gc-queue", &[]),
         ("gc-api", &["gc-graph"]),
-        ("gc-core", &["gc-api", "gc-graph"]),
+        ("gc-election", &[]),
+        ("gc-namespaces", &["gc-api", "gc-graph"]),
+        ("gc-ttl", &["gc-api", "gc-graph"]),
+        ("gc-core", &["gc-api", "gc-election", "gc-graph", "gc-namespaces", "gc-ttl"]),
         ("gc-client", &["gc-api"]),
         ("gc-daemon", &["gc-client", "gc-core", "gc-graph", "gc-queue"]),
         ("gc-cli", &["gc-client", "gc-core", "gc-daemon", "gc-graph"]),
@@ -160,7 +166,7 @@ fn pure_crates_do_no_io() {
         "Mutex",
         "RwLock",
     ];
-    for name in ["gc-graph", "gc-api", "gc-core"] {
+    for name in ["gc-graph", "gc-api", "gc-election", "gc-namespaces", "gc-ttl", "gc-core"] {
         for (file, source) in rust_files(&format!("{name}/src")) {
             // Tests may use clocks and files.
             let code = source.split("#[cfg(test)]").next().unwrap();

@@ -1,17 +1,15 @@
 //! Records and replays the decisions of the TTL controllers and the namespace controller, which do not use the graph.
 
-use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
 use gc_graph::Uid;
-use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::{Replay, describe_reply};
 use crate::api::Field;
 use crate::namespaces::{self, Termination};
-use crate::ttl::{self, Job, Profile, Verdict};
+use crate::ttl::{self, Job, Profile};
 use crate::{ApiResource, ObjectMeta, Reply, Request, Step};
 
 /// The input of a decision of the TTL controller or the namespace controller.
@@ -118,60 +116,5 @@ impl Replay {
             self.terminations.insert(uid, termination);
         }
         step.to_string()
-    }
-}
-
-fn time(unix_ms: i64) -> Timestamp {
-    Timestamp::from_millisecond(unix_ms).unwrap_or(Timestamp::MAX)
-}
-
-impl fmt::Display for Verdict {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Verdict::BeingDeleted => f.write_str("it is being deleted"),
-            Verdict::NotFinished => f.write_str("it has not finished"),
-            Verdict::Protected => f.write_str("an annotation protects it"),
-            Verdict::NoTtl => f.write_str("it has no TTL"),
-            Verdict::Invalid(why) | Verdict::NoFinishTime(why) => write!(f, "it stays: {why}"),
-            Verdict::DueAt { due_ms, finished_ms } => {
-                write!(f, "it finished at {}, and its TTL expires at {}", time(*finished_ms), time(*due_ms))
-            }
-        }
-    }
-}
-
-impl fmt::Display for ttl::Outcome {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Deleted { .. } => f.write_str("deleted"),
-            Self::NotDue { again_ms, .. } => {
-                write!(f, "not expired; the next check is at {}", time(*again_ms))
-            }
-            Self::NotWaiting(verdict) => verdict.fmt(f),
-            Self::BeingDeleted => Verdict::BeingDeleted.fmt(f),
-            Self::Gone(_) => f.write_str("it does not exist any more"),
-            Self::NoFinishTime(why)
-            | Self::Refused(why)
-            | Self::Failed(why)
-            | Self::Busy { message: why, .. } => write!(f, "not deleted: {why}"),
-        }
-    }
-}
-
-impl fmt::Display for namespaces::Step {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Read => f.write_str("read it"),
-            Self::FindKinds => f.write_str("find the kinds that it can contain"),
-            Self::List(resources) => write!(f, "list {} resources", resources.len()),
-            Self::Delete(requests, _) => {
-                f.write_str(&requests.iter().map(Request::to_string).collect::<Vec<_>>().join("; "))
-            }
-            Self::UpdateStatus(_) => f.write_str("update its conditions"),
-            Self::Finalize(_) => f.write_str("remove its finalizer"),
-            Self::Done(namespaces::Outcome::Finalized) => f.write_str("result: finalized"),
-            Self::Done(namespaces::Outcome::NotTerminating) => f.write_str("result: it is not terminating"),
-            Self::Done(namespaces::Outcome::Wait(_, reason)) => write!(f, "result: it stays: {reason}"),
-        }
     }
 }
