@@ -10,6 +10,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use gc_telemetry::text::yaml_problem;
 use serde_json::Value;
 
 /// The version of the configuration file format. A file without the key `apiVersion` is assumed to have this version.
@@ -28,7 +29,8 @@ pub(crate) fn read(file: &Path) -> Result<Contents, String> {
 }
 
 fn parse(text: &str) -> Result<Contents, String> {
-    let flags: BTreeMap<String, Value> = serde_saphyr::from_str(text).map_err(|error| one_line(&error))?;
+    let flags: BTreeMap<String, Value> =
+        serde_saphyr::from_str(text).map_err(|error| yaml_problem(&error.without_snippet()))?;
     let mut contents = Contents::new();
     for (name, value) in flags {
         let one = |value: &Value| match value {
@@ -63,14 +65,4 @@ pub(crate) fn with_flags(mut values: BTreeMap<String, String>) -> Contents {
     values.retain(|name, value| name != "config" && !value.is_empty());
     values.insert("apiVersion".into(), API_VERSION.into());
     values
-}
-
-/// Formats a YAML parser error as one line, with the key and its position.
-pub(crate) fn one_line(error: &serde_saphyr::Error) -> String {
-    let words = error.without_snippet().to_string();
-    let words = words.lines().next().unwrap_or_default();
-    words
-        .replace(", set DuplicateKeyPolicy in Options if acceptable", "")
-        .replace("mapping start", "a mapping")
-        .replace("sequence start", "a list")
 }

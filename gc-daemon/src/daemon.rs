@@ -8,24 +8,21 @@ use std::time::{Duration, Instant};
 
 use crossbeam_channel::Receiver;
 use gc_client::{Client, Config, Options, Writer};
-use gc_core::State;
-use gc_core::ttl::Profile;
+use gc_controllers::{
+    Context, Controllers, Election, Leadership, NAMESPACE_REQUESTS_IN_PARALLEL, Settings,
+    THREADS_STOP_WITHIN, initial_state, open_files, run,
+};
+use gc_serve::{Access, Certificate, Files, Pages, SECURE_CONNECTIONS_MAX, Security, Server};
+use gc_telemetry::FLUSH_WITHIN;
+use gc_telemetry::events::Recorder;
+use gc_telemetry::metrics::Metrics;
+use gc_telemetry::recording::Recording;
 use log::{info, warn};
 use serde_json::json;
 
-use crate::backlog::FLUSH_WITHIN;
-use crate::controller::{Context, Controllers, THREADS_STOP_WITHIN};
-use crate::events::Recorder;
 use crate::flags::{Controller, Flags};
-use crate::leader_election::{Election, Leadership};
-use crate::metrics::{Metrics, Sources};
-use crate::recording::Recording;
-use crate::run::run;
-use crate::serve::access::Access;
-use crate::serve::certificate::{Certificate, Files};
-use crate::serve::{self, Pages, Security, Server};
-use crate::threads;
-use crate::{namespaces, open_files, reload, ttl};
+use crate::settings::settings;
+use crate::{config_file, reload, threads};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
@@ -64,21 +61,22 @@ pub fn daemon_with_config(flags: &Flags, config: &Config, stop: &Receiver<()>) -
 
 fn run_daemon(flags: &Flags, config: Option<Config>, stop: &Receiver<()>) -> Result<(), String> {
     flags.warnings.iter().for_each(|line| warn!("{line}"));
-    let profiles = ttl::enabled_profiles(flags)?;
-    let options = client_options(flags, &profiles);
-    let secure_connections = if flags.secure_port == 0 { 0 } else { serve::SECURE_CONNECTIONS_MAX };
+    let settings = settings(flags)?;
+    let options = client_options(flags, &settings);
+    let secure_connections = if flags.secure_port == 0 { 0 } else { SECURE_CONNECTIONS_MAX };
     let watches_max =
         open_files::watches_max(open_files::limit(), options.max_in_flight + secure_connections)?;
     let load = || Config::load(flags.kubeconfig.as_deref(), flags.context.as_deref());
     let config = config.map_or_else(load, Ok).map_err(|e| e.to_string())?;
     let client = Client::new(&config, &options).map_err(|e| e.to_string())?;
-    let sources = Sources::new(State::new(flags.options()), flags.concurrent_gc_syncs);
+    let (sources, scheduling) = initial_state(&settings);
     if let Some(path) = &flags.journal_file {
-        sources.journal.write_to(path.clone())?;
+        sources.journal.write_to(path.clone()).map_err(|e| e.to_string())?;
     }
     let metrics = Arc::new(Metrics::new(sources.clone()));
     metrics.add_client(config.server(), client.request_counts());
-    let pages = Pages::new(sources.clone(), metrics.clone(), flags);
+    let values = Arc::new(flags.values.clone().into());
+    let pages = Pages::new(sources.clone(), metrics.clone(), flags.lease(), values, config_file::with_flags);
     let (reloads, _stop_reloads) = reload::start(flags, pages.flags.clone(), metrics.clone())?;
     let secure_server = serve_securely(flags, &pages, &config, &options)?;
     let server = serve(flags, pages)?;
@@ -91,10 +89,10 @@ fn run_daemon(flags: &Flags, config: Option<Config>, stop: &Receiver<()>) -> Res
     let permission = leadership.clone();
     let writer =
         (!flags.dry_run).then(|| Writer::with_permission(client.clone(), move || permission.permission()));
-    let recorder = Recorder::start(writer.clone(), metrics.clone())?;
+    let recorder = Recorder::start(writer.clone(), metrics.clone()).map_err(|e| e.to_string())?;
     let journal = sources.journal.clone();
     let context = Arc::new(Context {
-        flags: flags.clone(),
+        settings,
         client,
         writer,
         metrics: metrics.clone(),
@@ -110,11 +108,19 @@ fn run_daemon(flags: &Flags, config: Option<Config>, stop: &Receiver<()>) -> Res
     if flags.dry_run {
         info!("this is a dry run: nothing is changed");
     }
-    let controllers = Controllers::start(profiles, &context, &sources.namespaces)?;
-    let outcome = run(sources, context.clone(), watches_max, &reloads, controllers, election.as_ref(), stop);
+    let controllers = Controllers::start(&context, &sources.namespaces)?;
+    let outcome = run(
+        (sources, scheduling),
+        context.clone(),
+        watches_max,
+        &reloads,
+        controllers,
+        election.as_ref(),
+        stop,
+    );
     if let Some(election) = election {
         // This instance has stopped writing, so release the Lease for another instance.
-        threads::join_within(vec![election.stop()], Instant::now() + RELEASE_WITHIN);
+        gc_threads::join_within(vec![election.stop()], Instant::now() + RELEASE_WITHIN);
     }
     metrics.deletion_log.flush(&journal);
     journal.flush();
@@ -123,12 +129,10 @@ fn run_daemon(flags: &Flags, config: Option<Config>, stop: &Receiver<()>) -> Res
     outcome
 }
 
-fn client_options(flags: &Flags, profiles: &[Profile]) -> Options {
+fn client_options(flags: &Flags, settings: &Settings) -> Options {
     let mut max_in_flight = flags.concurrent_gc_syncs * IN_FLIGHT_PER_WORKER;
-    max_in_flight += profiles.iter().map(|profile| ttl::workers(flags, profile)).sum::<usize>();
-    if flags.runs(Controller::Namespace) {
-        max_in_flight += flags.concurrent_namespace_syncs * namespaces::REQUESTS_IN_PARALLEL;
-    }
+    max_in_flight += settings.ttl.iter().map(|ttl| ttl.workers).sum::<usize>();
+    max_in_flight += settings.namespaces.map_or(0, |it| it.workers * NAMESPACE_REQUESTS_IN_PARALLEL);
     Options {
         max_in_flight,
         qps: flags.kube_api_qps,
@@ -196,7 +200,7 @@ mod tests {
     fn r1_burst_is_the_rate_by_default() {
         let burst = |flags: &str| {
             let flags = Flags::from_args(std::iter::once("gc-daemon").chain(flags.split(' '))).unwrap();
-            client_options(&flags, &[]).burst
+            client_options(&flags, &settings(&flags).unwrap()).burst
         };
         assert_eq!(burst("--kube-api-qps=20"), 20);
         assert_eq!(burst("--kube-api-qps=0.5"), 1);
@@ -208,7 +212,7 @@ mod tests {
         let problem = |controllers: &str| {
             let controllers = format!("--controllers={controllers}");
             let args = ["gc-daemon", "--gc-ignored-resources=pods,jobs.batch", &controllers];
-            ttl::enabled_profiles(&Flags::from_args(args).unwrap()).err()
+            settings(&Flags::from_args(args).unwrap()).err()
         };
         assert!(problem("*").unwrap().starts_with("--gc-ignored-resources jobs.batch: "));
         assert_eq!(problem("garbage-collector-controller"), None);

@@ -19,15 +19,12 @@ use clap::{Arg, ArgAction, ArgMatches, CommandFactory, FromArgMatches, Parser};
 use gc_core::leader_election::Timing;
 use gc_core::{CASCADE_LIMIT_MAX, CascadeLimit, RESTORED};
 use gc_graph::Coordinate;
-use hashbrown::HashSet;
+use gc_telemetry::logging::VERBOSITY_MAX;
+use gc_telemetry::text::{DNS_SUBDOMAIN_BYTES_MAX, is_dns_subdomain};
 use jiff::SignedDuration;
 
 use crate::config_file::{self, Contents};
-use crate::text::{DNS_SUBDOMAIN_BYTES_MAX, is_dns_subdomain};
-
-/// Resources that are never watched, whatever the flags say (S1). Events are numerous, expire by themselves and own
-/// nothing.
-const ALWAYS_IGNORED: [&str; 2] = ["events", "events.events.k8s.io"];
+pub use gc_telemetry::logging::LogFormat;
 
 /// Resources that cannot be ignored, because they define which other resources exist (S8). Without their watches, the
 /// collector could not tell a removed resource from one that is briefly missing from discovery.
@@ -80,8 +77,6 @@ const QPS_MIN: f32 = 0.1;
 const IGNORED_RESOURCES_MAX: usize = 1_000;
 /// The upper bound for duration flags: ten years. For an unlimited wait, `--orphan-wait-limit` accepts 0.
 const DURATION_MAX: Duration = Duration::from_secs(10 * 365 * 86_400);
-/// The upper bound for `-v`: the highest log level that Kubernetes components use.
-pub(crate) const VERBOSITY_MAX: u8 = 10;
 /// An error message quotes at most this many characters of a flag's value.
 const SHOWN_VALUE_MAX: usize = 80;
 /// Error messages from clap are cut to this many characters, because they may quote a long value.
@@ -518,17 +513,6 @@ impl Flags {
         named.or(all).is_some_and(|choice| choice.runs)
     }
 
-    /// The resources in `--gc-ignored-resources` and in `--cascade-limit`. The event loop warns about those that
-    /// discovery does not return, because they are probably typos.
-    pub(crate) fn named_resources(&self) -> Vec<(&'static str, Vec<String>)> {
-        let limited = self.cascade_limit.iter().filter_map(|limit| limit.resource.clone());
-        let limited = limited.filter(|resource| resource != RESTORED);
-        vec![
-            ("--gc-ignored-resources", self.gc_ignored_resources.clone()),
-            ("--cascade-limit", limited.collect()),
-        ]
-    }
-
     fn check_combinations(&self) -> Result<(), String> {
         for controller in Controller::ALL {
             let name = controller.name();
@@ -581,22 +565,6 @@ impl Flags {
             (Some(_), None, _) => Some("--tls-cert-file: needs --tls-private-key-file".into()),
             (None, Some(_), _) => Some("--tls-private-key-file: needs --tls-cert-file".into()),
             _ => None,
-        }
-    }
-
-    /// The resources that are not watched, as (group, resource).
-    pub(crate) fn ignored_resources(&self) -> HashSet<(String, String)> {
-        let names = self.gc_ignored_resources.iter().map(String::as_str).chain(ALWAYS_IGNORED);
-        let parts = names.map(|name| name.split_once('.').unwrap_or((name, "")));
-        parts.map(|(resource, group)| (group.to_owned(), resource.to_owned())).collect()
-    }
-
-    /// The options for `gc_core::State`.
-    pub(crate) fn options(&self) -> gc_core::Options {
-        gc_core::Options {
-            orphan_wait_limit: Some(self.orphan_wait_limit).filter(|limit| !limit.is_zero()),
-            cascade_limits: self.cascade_limit.clone(),
-            ..gc_core::Options::default()
         }
     }
 
@@ -816,15 +784,6 @@ pub(crate) struct ControllerChoice {
 /// treat a plain `Option` as "the flag is absent".
 pub(crate) type MetricsBindAddress = Option<SocketAddr>;
 
-/// The format of the log.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum LogFormat {
-    /// Readable text: `2026-11-30T03:15:00.123Z INFO gc_daemon::deletion_log deleted …`.
-    Text,
-    /// One JSON object per line.
-    Json,
-}
-
 fn path(text: &str) -> Result<PathBuf, String> {
     // An empty path may come from an unset shell variable. Ignoring the flag, as kubectl does, could then select the
     // wrong cluster.
@@ -904,7 +863,7 @@ fn burst(text: &str) -> Result<u32, String> {
     whole_number(text, 0, REQUESTS_MAX)
 }
 
-pub(crate) fn verbosity(text: &str) -> Result<u8, String> {
+fn verbosity(text: &str) -> Result<u8, String> {
     whole_number(text, 0, VERBOSITY_MAX)
 }
 

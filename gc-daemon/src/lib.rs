@@ -1,54 +1,36 @@
 #![forbid(unsafe_code)]
 #![warn(unreachable_pub)]
-//! The garbage collector as a program: flags, threads, the event loop, health checks and metrics.
+//! The garbage collector as a program: its flags, and the code that starts and stops its parts.
 //!
-//! This crate does not decide what to delete. `gc-core` does that, and `gc-client` sends the requests. Other programs
-//! can call [`daemon::daemon`] to run the garbage collector in their own process.
+//! `gc-controllers` runs the controllers, `gc-telemetry` reports what they do, and `gc-serve` serves the pages. Other
+//! programs can call [`daemon::daemon`] to run the garbage collector in their own process.
 
-mod backlog;
-mod cascades;
 mod config_file;
-mod controller;
 pub mod daemon;
-mod deletion_log;
-mod discovery;
-mod events;
-#[cfg(test)]
-mod fixture;
 pub mod flags;
 #[cfg(test)]
 mod fuzz;
-mod health;
-mod journal;
-mod journal_file;
-mod lag;
-mod leader_election;
-pub mod logging;
-mod metrics;
-mod namespaces;
-pub mod open_files;
-mod os;
-mod permits;
-mod readers;
-mod reads;
-mod recording;
 mod reload;
 pub mod replay;
-mod requests;
-mod run;
 #[cfg(test)]
 #[path = "../../gc-core/tests/script.rs"]
 mod script;
-mod searches;
-mod serve;
-mod similar;
-mod status;
-mod text;
+mod settings;
 pub mod threads;
-mod ttl;
-mod workers;
+mod ttl_list;
 
-pub use ttl::list::list_ttls;
+pub use ttl_list::list_ttls;
+
+/// The log on standard error.
+pub mod logging {
+    pub use gc_telemetry::logging::{init, log_panics};
+}
+
+/// The limit on open files (F4).
+pub mod open_files {
+    #[cfg(unix)]
+    pub use gc_controllers::open_files::raise_limit;
+}
 
 // The example in the README runs as a test.
 #[cfg(doctest)]

@@ -4,16 +4,20 @@
 //! instead of the modification time, because the kubelet updates a mounted ConfigMap by replacing a symbolic link.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::io;
+use std::sync::Arc;
 use std::time::Duration;
 
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, bounded, never};
+use gc_controllers::Reloadable;
+use gc_serve::FlagValues;
+use gc_telemetry::logging;
+use gc_telemetry::metrics::Metrics;
+use gc_threads::lock;
 use log::{info, warn};
 
 use crate::flags::Flags;
-use crate::metrics::Metrics;
-use crate::threads::{self, lock};
-use crate::{config_file, logging, os};
+use crate::{config_file, settings, threads};
 
 /// The flags that can change while the program runs.
 const RELOADABLE: [&str; 3] = ["cascade-limit", "orphan-wait-limit", "v"];
@@ -21,10 +25,7 @@ const RELOADABLE: [&str; 3] = ["cascade-limit", "orphan-wait-limit", "v"];
 /// writing the file.
 const READ_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The effective value of each flag, by name.
-pub(crate) type FlagValues = Arc<Mutex<BTreeMap<String, String>>>;
-
-/// Starts the thread `config` if there is a configuration file. Returns a receiver that gets the new flags after each
+/// Starts the thread `config` if there is a configuration file. Returns a receiver that gets the new settings after each
 /// change, and a sender. Dropping the sender stops the thread.
 ///
 /// # Errors
@@ -34,11 +35,11 @@ pub(crate) fn start(
     flags: &Flags,
     values: FlagValues,
     metrics: Arc<Metrics>,
-) -> Result<(Receiver<Box<Flags>>, Sender<()>), String> {
+) -> Result<(Receiver<Box<Reloadable>>, Sender<()>), String> {
     let (stop, stopped) = bounded(0);
     // Only regular files are polled, because a pipe can be read only once.
     let Some(file) = flags.config.clone().filter(|file| file.is_file()) else { return Ok((never(), stop)) };
-    let mut has_sighup = os::watch_sighup().map_err(|error| format!("cannot wait for SIGHUP: {error}"))?;
+    let mut has_sighup = watch_sighup().map_err(|error| format!("cannot wait for SIGHUP: {error}"))?;
     let (changes, reloads) = bounded(0);
     let (flags, mut previous) = (flags.clone(), Ok(flags.from_file.clone()));
     threads::spawn("config", move || {
@@ -50,7 +51,7 @@ pub(crate) fn start(
             let current = config_file::read(&file);
             if current == previous && applied.as_ref() != Some(&current) {
                 match flags.with_file(current.clone()) {
-                    Ok(flags) => apply(flags, &values, &metrics, &changes),
+                    Ok(flags) => apply(&flags, &values, &metrics, &changes),
                     Err(exit) => {
                         metrics.config_outdated.set(1);
                         warn!("{}; the previous settings stay in effect", exit.problem());
@@ -65,7 +66,7 @@ pub(crate) fn start(
 }
 
 /// Applies the flags that can be reloaded, and warns about changes of the others.
-fn apply(flags: Flags, values: &FlagValues, metrics: &Metrics, changes: &Sender<Box<Flags>>) {
+fn apply(flags: &Flags, values: &FlagValues, metrics: &Metrics, changes: &Sender<Box<Reloadable>>) {
     let before = lock(values).clone();
     let changed = flags.values.clone().into_iter().filter(|(name, value)| before.get(name) != Some(value));
     let (applied, others): (BTreeMap<_, _>, _) =
@@ -74,10 +75,21 @@ fn apply(flags: Flags, values: &FlagValues, metrics: &Metrics, changes: &Sender<
         logging::set_verbosity(flags.verbosity);
     }
     // Sending fails only if the daemon is stopping and has dropped the receiver.
-    _ = changes.send(Box::new(flags));
+    _ = changes.send(Box::new(settings::reloadable(flags)));
     metrics.config_outdated.set((!others.is_empty()).into());
     lock(values).extend(applied.clone());
     others.keys().for_each(|name| warn!("--config: {name} has changed; restart gc-daemon to apply it"));
     let applied: String = applied.iter().map(|(name, value)| format!("; {name}={value}")).collect();
     info!("read the configuration file again{applied}");
+}
+
+/// Returns a closure that reports whether the process has received SIGHUP since the closure was last called.
+fn watch_sighup() -> io::Result<impl FnMut() -> bool> {
+    #[cfg(unix)]
+    {
+        let mut signals = signal_hook::iterator::Signals::new([signal_hook::consts::SIGHUP])?;
+        Ok(move || 0 < signals.pending().count())
+    }
+    #[cfg(not(unix))]
+    Ok(|| false)
 }

@@ -6,8 +6,7 @@ use std::path::PathBuf;
 
 use clap::Parser;
 use gc_core::recording::{Replay, Subject};
-
-use crate::recording::files_in;
+use gc_telemetry::recording::files_in;
 
 /// Replay the decisions that `gc-daemon --record DIR` has recorded.
 ///

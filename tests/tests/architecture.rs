@@ -36,7 +36,7 @@ fn rust_files(folder: &str) -> Vec<(String, String)> {
     files
 }
 
-const CRATES: [&str; 13] = [
+const CRATES: [&str; 17] = [
     "gc-api",
     "gc-election",
     "gc-namespaces",
@@ -45,6 +45,10 @@ const CRATES: [&str; 13] = [
     "gc-graph",
     "gc-queue",
     "gc-client",
+    "gc-threads",
+    "gc-telemetry",
+    "gc-controllers",
+    "gc-serve",
     "gc-daemon",
     "gc-cli",
     "playground",
@@ -77,6 +81,16 @@ fn crates_depend_in_one_direction() {
         ("gc-core", &["gc-api", "gc-election", "gc-graph", "gc-namespaces", "gc-ttl"]),
         ("gc-client", &["gc-api"]),
         ("gc-daemon", &["gc-client", "gc-core", "gc-graph", "gc-queue"]),
+        ("gc-core", &["gc-graph"]),
+        ("gc-client", &["gc-core"]),
+        ("gc-threads", &[]),
+        ("gc-telemetry", &["gc-client", "gc-core", "gc-graph", "gc-queue", "gc-threads"]),
+        ("gc-controllers", &["gc-client", "gc-core", "gc-graph", "gc-queue", "gc-telemetry", "gc-threads"]),
+        ("gc-serve", &["gc-client", "gc-core", "gc-graph", "gc-telemetry", "gc-threads"]),
+        (
+            "gc-daemon",
+            &["gc-client", "gc-controllers", "gc-core", "gc-graph", "gc-serve", "gc-telemetry", "gc-threads"],
+        ),
         ("gc-cli", &["gc-client", "gc-core", "gc-daemon", "gc-graph"]),
         ("tests", &["gc-client", "gc-core", "gc-graph", "gc-queue"]),
         ("playground", &["gc-client", "gc-graph", "gc-tests"]),
@@ -446,7 +460,7 @@ fn r10c_chart_and_manifests_have_the_current_version() {
 
 /// The names of all time series in the snapshot of gc-daemon's metrics, including the series of each histogram.
 fn time_series() -> BTreeSet<String> {
-    let page = read("gc-daemon/tests/metrics.prometheus.txt");
+    let page = read("gc-telemetry/tests/metrics.prometheus.txt");
     let types = page.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split_once(' '));
     types
         .flat_map(|(name, kind)| {

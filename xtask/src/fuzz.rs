@@ -13,8 +13,10 @@ use crate::random::Random;
 
 /// The tests of the client's parsers, as arguments of `cargo test`.
 const CLIENT: &[&str] = &["--package", "gc-tests", "--test", "suite", "fuzz::"];
-/// The tests of gc-daemon's parsers, which read flags, the TTL configuration and HTTP requests.
+/// The tests of gc-daemon's parsers, which read flags and the TTL configuration.
 const DAEMON: &[&str] = &["--package", "gc-daemon", "--lib", "fuzz::"];
+/// The test of the parser of HTTP requests.
+const SERVER: &[&str] = &["--package", "gc-serve", "--lib", "fuzz::"];
 
 /// Runs the fuzz tests.
 pub fn run(flags: &Fuzz) -> Result<bool> {
@@ -30,8 +32,9 @@ pub fn run(flags: &Fuzz) -> Result<bool> {
         }
     }
     let places = match &flags.target {
-        None => vec![CLIENT, DAEMON],
+        None => vec![CLIENT, DAEMON, SERVER],
         Some(name) if TARGETS.iter().any(|target| target.name == name) => vec![CLIENT],
+        Some(name) if name == "http-head" => vec![SERVER],
         Some(_) => vec![DAEMON],
     };
     let mut has_passed = true;

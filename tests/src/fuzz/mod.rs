@@ -57,7 +57,7 @@ impl Memory {
     }
 }
 
-/// All targets of this package. The targets for gc-daemon's own parsers are in gc-daemon/src/fuzz.rs.
+/// All targets of this package. gc-daemon and gc-serve have their own in src/fuzz.rs.
 pub const TARGETS: &[Target] = &[
     wire::LIST,
     wire::WATCH,

@@ -1,0 +1,41 @@
+#![forbid(unsafe_code)]
+#![warn(unreachable_pub)]
+//! The controllers of gc-daemon: the event loop and the workers of the garbage collector, the TTL controllers, the
+//! namespace controller, and their leader election.
+//!
+//! `gc-core` decides what to delete, and `gc-client` sends the requests. This crate connects them with threads and
+//! queues.
+
+mod clock;
+mod controller;
+mod discovery;
+mod held_annotation;
+mod leader_election;
+mod namespaces;
+pub mod open_files;
+mod permits;
+mod readers;
+mod reads;
+mod requests;
+mod run;
+mod scheduling;
+#[cfg(test)]
+#[path = "../../gc-core/tests/script.rs"]
+mod script;
+mod searches;
+mod settings;
+mod similar;
+pub mod ttl;
+mod workers;
+
+pub use controller::{Context, Controllers, THREADS_STOP_WITHIN};
+pub use leader_election::{Election, Leadership};
+pub use namespaces::REQUESTS_IN_PARALLEL as NAMESPACE_REQUESTS_IN_PARALLEL;
+pub use run::run;
+pub use scheduling::{Scheduling, initial_state};
+pub use settings::{NamespaceSettings, Reloadable, Settings, TtlSettings};
+
+// The example in the README runs as a test.
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct Readme;

@@ -1,0 +1,145 @@
+//! Deletes terminating namespaces (N1 to N5). One thread watches namespaces, and workers run the attempts.
+//!
+//! ```text
+//! watch ─terminating namespace─▶ queue ─▶ workers (gc_core::namespaces) ─▶ API server
+//! ```
+//!
+//! `gc_core::namespaces` decides what is deleted, and when a namespace is finalized. Its decisions use only reads and
+//! lists from the API server, so a stale watch can only delay a deletion.
+
+mod kinds;
+mod worker;
+
+use std::ops::ControlFlow;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+use gc_client::{ApiResource, MetaRef, ReflectorOptions, WatchEvent, Writer};
+use gc_core::namespaces::Termination;
+use gc_graph::Uid;
+use gc_queue::Queue;
+use gc_threads::lock;
+use hashbrown::{HashMap, HashSet};
+use log::{debug, warn};
+
+use crate::controller::{Context, WatchStatus};
+use crate::readers::Watch;
+use kinds::KindsCache;
+pub use worker::REQUESTS_IN_PARALLEL;
+
+/// The state that the watch and the workers share.
+#[derive(Debug)]
+pub(crate) struct NamespaceController {
+    context: Arc<Context>,
+    writer: Writer,
+    finalize_delay: Duration,
+    queue: Queue<Uid>,
+    /// The state of each terminating namespace. A worker removes the entry when it has finished with the namespace, and
+    /// the watch removes it when the namespace is deleted.
+    terminations: Mutex<HashMap<Uid, Termination>>,
+    kinds: KindsCache,
+    status: Mutex<WatchStatus>,
+    /// The wall-clock time at `start`. `now()` counts on from this value with a monotonic clock, because gc-core needs
+    /// a time that never goes backwards and also serves as the timestamp of status conditions.
+    start_since_epoch: Duration,
+    start: Instant,
+}
+
+/// The `v1` `namespaces` resource, which every API server serves.
+fn namespaces() -> ApiResource {
+    ApiResource::new("", "v1", "namespaces", "Namespace")
+}
+
+impl NamespaceController {
+    /// Creates the controller. The caller starts its workers and its watch.
+    ///
+    /// # Errors
+    ///
+    /// Returns a one-line message in dry-run mode, which this controller does not support.
+    pub(crate) fn new(
+        context: &Arc<Context>,
+        finalize_delay: Duration,
+        queue: Queue<Uid>,
+    ) -> Result<NamespaceController, String> {
+        Ok(NamespaceController {
+            context: Arc::clone(context),
+            writer: context.writer.clone().ok_or("the namespace controller cannot run dry")?,
+            finalize_delay,
+            queue,
+            terminations: Mutex::default(),
+            kinds: KindsCache::default(),
+            status: Mutex::default(),
+            start_since_epoch: SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default(),
+            start: Instant::now(),
+        })
+    }
+
+    /// Starts the watch of namespaces.
+    ///
+    /// # Errors
+    ///
+    /// A one-line message if the thread could not be started.
+    pub(crate) fn watch(self: &Arc<Self>) -> Result<Watch, String> {
+        let controller = Arc::clone(self);
+        let mut unlisted = HashSet::new();
+        Watch::start(&self.context.client, &namespaces(), ReflectorOptions::default(), move |event| {
+            controller.observe(&event, &mut unlisted);
+            ControlFlow::Continue(())
+        })
+    }
+
+    /// Whether namespaces have been listed, and their watch is healthy or has only been failing briefly; see
+    /// [`WatchStatus::works`].
+    pub(crate) fn is_watched(&self) -> bool {
+        lock(&self.status).works()
+    }
+
+    /// Drops the queue items of namespaces that no longer exist (F3). Otherwise, the queue would grow without limit on
+    /// a standby instance, whose workers process nothing.
+    pub(crate) fn drop_stale_items(&self) {
+        let terminations = lock(&self.terminations);
+        self.queue.retain(|uid| terminations.contains_key(uid));
+    }
+
+    /// Shuts down the queue, so that the workers exit.
+    pub(crate) fn stop(&self) {
+        self.queue.shut_down();
+    }
+
+    /// Handles an event of the namespace watch. During a relist, `unlisted` contains the known terminating namespaces
+    /// that the list has not returned yet.
+    fn observe(&self, event: &WatchEvent<MetaRef<'_>>, unlisted: &mut HashSet<Uid>) {
+        lock(&self.status).update(event);
+        match event {
+            WatchEvent::ListStarted => *unlisted = lock(&self.terminations).keys().cloned().collect(),
+            // Namespaces that are missing from the list have been deleted, and the watch missed the event. Remove their
+            // entries here, because no worker does so on a standby instance (F3).
+            WatchEvent::ListDone(_) => lock(&self.terminations).retain(|uid, _| !unlisted.contains(uid)),
+            WatchEvent::Listed(meta) | WatchEvent::Applied(meta) if meta.being_deleted => {
+                let uid = Uid::new(meta.uid);
+                unlisted.remove(&uid);
+                let mut terminations = lock(&self.terminations);
+                // Queue each namespace only once. Later events, for example from this controller's status updates, can
+                // be ignored, because each attempt rereads the namespace.
+                if !terminations.contains_key(&uid) {
+                    debug!("namespace {} is being deleted", meta.name);
+                    let delay = self.finalize_delay;
+                    terminations.insert(uid.clone(), Termination::new(meta.name, uid.clone(), delay));
+                    self.queue.add(uid);
+                }
+            }
+            WatchEvent::Deleted(meta) => _ = lock(&self.terminations).remove(&Uid::new(meta.uid)),
+            WatchEvent::Failed(error) if !self.is_watched() => {
+                warn!("namespaces cannot be listed; will retry: {error}");
+            }
+            WatchEvent::Failed(error) => {
+                debug!("the watch of terminating namespaces failed and will be tried again: {error}");
+            }
+            _ => {}
+        }
+    }
+
+    fn now(&self) -> Duration {
+        self.start_since_epoch + self.start.elapsed()
+    }
+}

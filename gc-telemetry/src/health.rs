@@ -1,0 +1,414 @@
+//! The health checks. They report whether the event loop makes progress, whether garbage collection is running, and
+//! which kinds have not been listed yet.
+//!
+//! The event loop calls [`Health::beat`], and the HTTP server calls [`Health::livez`] and [`Health::readyz`]. Locks are
+//! held only for microseconds, so the event loop and the HTTP server do not delay each other.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::sync::{Mutex, MutexGuard};
+use std::time::{Duration, Instant};
+
+use gc_client::ApiResource;
+use gc_threads::lock;
+
+use crate::problems::{Problem, Problems, current_time};
+use crate::text::list_names;
+
+/// After this time without a heartbeat, the event loop is considered stuck, and `/livez` and `/readyz` fail. The loop
+/// normally sends a heartbeat every second, and restarting the process loses no work (S6).
+const BEAT_LIMIT: Duration = Duration::from_secs(60);
+
+/// The maximum number of kind names in a response, to keep probe messages short. If all aggregated APIs are down,
+/// hundreds of kinds can fail to list.
+const NAMED_KINDS_MAX: usize = 20;
+
+/// The health state of one daemon, shared between its threads.
+#[derive(Debug)]
+pub struct Health {
+    last_beat: Mutex<Instant>,
+    state: Mutex<State>,
+}
+
+/// The health information that the event loop maintains.
+#[derive(Debug, Default)]
+pub struct State {
+    /// Why the daemon is not collecting garbage, or `None` if it is collecting.
+    pub not_ready: Option<String>,
+    /// Describes a shortage of threads or file descriptors that leaves some kinds unwatched. A shortage makes the
+    /// daemon unready, because only the operator can fix it (F4).
+    pub shortage: Option<String>,
+    /// The watched kinds by `resource.group`.
+    kinds: BTreeMap<String, Kind>,
+    /// Kinds that are defined (for example by a CRD) but not served, each with the time when this was first noticed.
+    missing: Vec<(String, String)>,
+    /// The number of owners whose Orphan deletion is blocked, and the kinds that must be listed to unblock them (O3).
+    pub waiting_owners: (usize, Vec<String>),
+    /// The number of malformed objects, and the names of some of them. They are never deleted (S9).
+    pub malformed: (usize, Vec<String>),
+    /// A message that says who the leader is, or `Err` if there is no leader. `None` without leader election. A
+    /// standby instance is ready, because it can take over (R3).
+    pub leader: Option<Result<String, String>>,
+}
+
+/// The health fields of `/status`.
+pub(crate) struct Summary {
+    pub not_ready: String,
+    pub leader: Option<String>,
+    pub failing_kinds: Problems,
+    pub malformed_objects: Problems,
+}
+
+/// A watched kind.
+#[derive(Debug)]
+struct Kind {
+    resource: ApiResource,
+    /// Whether the initial list of the kind has completed.
+    is_listed: bool,
+    /// When `is_listed` was last set, or when the watch last began to fail or recovered.
+    since: String,
+    /// Why the kind cannot be listed or watched. Empty if no error is known.
+    error: String,
+}
+
+impl Health {
+    /// Creates the initial health state: alive, but not ready.
+    pub fn new(now: Instant) -> Health {
+        let state = State { not_ready: Some("starting".to_owned()), ..State::default() };
+        Health { last_beat: Mutex::new(now), state: Mutex::new(state) }
+    }
+
+    /// Locks the state, to read or set its fields.
+    pub fn state(&self) -> MutexGuard<'_, State> {
+        lock(&self.state)
+    }
+
+    /// Records a heartbeat. The event loop calls this at least once a second, even when it is idle.
+    pub fn beat(&self, now: Instant) {
+        let mut last = lock(&self.last_beat);
+        *last = now.max(*last);
+    }
+
+    /// Records that garbage collection has started or resumed (S4).
+    pub fn set_ready(&self) {
+        self.state().not_ready = None;
+    }
+
+    /// Records why the daemon is not collecting garbage, such as `waiting for the first lists` or `stopping`.
+    pub fn set_not_ready(&self, reason: &str) {
+        self.state().not_ready = Some(reason.to_owned());
+    }
+
+    /// Records whether the objects of a watched kind have been listed. Until they are, the daemon is degraded: it
+    /// collects garbage only among the other kinds (S3).
+    pub fn set_kind_listed(&self, resource: &ApiResource, is_listed: bool) {
+        let kind =
+            Kind { resource: resource.clone(), is_listed, since: current_time(), error: String::new() };
+        self.state().kinds.insert(resource.to_string(), kind);
+    }
+
+    /// Records why a kind, given as `resource.group`, cannot be listed.
+    pub fn set_kind_error(&self, kind: &str, error: &str) {
+        if let Some(kind) = self.state().kinds.get_mut(kind) {
+            error.clone_into(&mut kind.error);
+        }
+    }
+
+    /// The watched kinds, and whether their objects have been listed.
+    pub(crate) fn kinds(&self) -> Vec<(ApiResource, bool)> {
+        self.state().kinds.values().map(|kind| (kind.resource.clone(), kind.is_listed)).collect()
+    }
+
+    /// Removes a kind, given as `resource.group`, that is no longer served.
+    pub fn forget_kind(&self, kind: &str) {
+        self.state().kinds.remove(kind);
+    }
+
+    /// Sets the kinds, given as `resource.group`, that are defined but not served. `/readyz` reports them as not listed
+    /// (S8).
+    pub fn set_missing_kinds(&self, kinds: &[String]) {
+        let mut state = self.state();
+        if state.missing.iter().map(|(kind, _)| kind).ne(kinds) {
+            let before = std::mem::take(&mut state.missing);
+            let since =
+                |kind| before.iter().find(|(it, _)| it == kind).map_or_else(current_time, |it| it.1.clone());
+            state.missing = kinds.iter().map(|kind| (kind.clone(), since(kind))).collect();
+        }
+    }
+
+    /// Sets or clears the watch error of each kind that has been listed. `errors` is keyed by `resource.group`.
+    /// `/readyz` ignores watch errors, because all watches fail briefly when the API server restarts.
+    pub fn set_watch_errors(&self, errors: &BTreeMap<String, String>) {
+        for (name, kind) in self.state().kinds.iter_mut().filter(|(_, kind)| kind.is_listed) {
+            let error = errors.get(name).cloned().unwrap_or_default();
+            if kind.error.is_empty() != error.is_empty() {
+                kind.since = current_time();
+            }
+            kind.error = error;
+        }
+    }
+
+    /// The response of `/livez` and the older `/healthz`. If it fails, the process should be restarted.
+    pub fn livez(&self, now: Instant) -> Report {
+        let silence = now.saturating_duration_since(*lock(&self.last_beat));
+        let stuck = format!("no progress for {} s", silence.as_secs());
+        let result = if silence < BEAT_LIMIT { Ok(String::new()) } else { Err(stuck) };
+        // `ping` always succeeds. kube-controller-manager has it, too.
+        let ping = Check { name: "ping", result: Ok(String::new()) };
+        Report { checks: vec![ping, Check { name: "event-loop", result }], failed_code: 500 }
+    }
+
+    /// The response of `/readyz`. It fails if the event loop is stuck, garbage collection is not running, the process
+    /// lacks threads or file descriptors, more than half of the kinds are unlisted, or there is no leader.
+    pub fn readyz(&self, now: Instant) -> Report {
+        let state = self.state();
+        let result = match (&state.not_ready, &state.shortage) {
+            (Some(reason), _) | (None, Some(reason)) => Err(reason.clone()),
+            (None, None) => check_kinds(&state),
+        };
+        let mut checks = self.livez(now).checks;
+        checks.push(Check { name: "collecting", result });
+        checks.extend(state.leader.clone().map(|result| Check { name: "leader-election", result }));
+        if let (count @ 1.., names) = &state.malformed {
+            let objects = if *count == 1 { "object is" } else { "objects are" };
+            let names = list_names(names, *count, names.len());
+            let result = Ok(format!("{count} {objects} malformed and never deleted: {names}"));
+            checks.push(Check { name: "objects", result });
+        }
+        Report { checks, failed_code: 503 }
+    }
+
+    /// The health fields of `/status`.
+    pub(crate) fn status(&self, now: Instant) -> Summary {
+        let failed = self.readyz(now).checks.into_iter().find_map(|check| check.result.err());
+        let state = self.state();
+        let failing = state.kinds.iter().filter(|(_, kind)| !kind.is_listed || !kind.error.is_empty());
+        let failing = failing.map(|(name, kind)| {
+            let message = match (kind.is_listed, &kind.error) {
+                (true, error) => format!("has been listed, but changes are not received: {error}"),
+                (false, error) if error.is_empty() => "is being listed".to_owned(),
+                (false, error) => error.clone(),
+            };
+            Problem { since: kind.since.clone(), ..Problem::of(name, message) }
+        });
+        let missing = state.missing.iter().map(|(name, since)| {
+            let message = "is defined, but the API server does not serve it".to_owned();
+            Problem { since: since.clone(), ..Problem::of(name, message) }
+        });
+        let failing: Vec<Problem> = failing.chain(missing).collect();
+        let message = "is never deleted, because its metadata cannot be read in full";
+        let (malformed_count, names) = &state.malformed;
+        let malformed = names.iter().map(|name| Problem::of(name, message.into()));
+        Summary {
+            not_ready: failed.unwrap_or_default(),
+            leader: state.leader.clone().map(|leader| leader.unwrap_or_else(|nobody| nobody)),
+            failing_kinds: Problems::new(failing.len(), failing),
+            malformed_objects: Problems::new(*malformed_count, malformed),
+        }
+    }
+}
+
+/// Reports the kinds that have not been listed, and the owners that wait for these lists. Fails if more than half of
+/// all kinds are unlisted.
+fn check_kinds(state: &State) -> Result<String, String> {
+    let mut kinds: BTreeMap<&str, bool> =
+        state.kinds.iter().map(|(name, kind)| (name.as_str(), kind.is_listed)).collect();
+    kinds.extend(state.missing.iter().map(|(kind, _)| (kind.as_str(), false)));
+    let not_listed: Vec<&str> =
+        kinds.iter().filter(|(_, is_listed)| !**is_listed).map(|(kind, _)| *kind).collect();
+    let count = not_listed.len();
+    let named = list_names(not_listed, count, NAMED_KINDS_MAX);
+    if 0 < count && kinds.len() < 2 * count {
+        return Err(format!("{count} of {} kinds are not listed: {named}", kinds.len()));
+    }
+    let (owners, awaited) = &state.waiting_owners;
+    let awaited = awaited.join(" and ");
+    let waiting = match owners {
+        0 => None,
+        1 => Some(format!("1 owner being orphaned waits for {awaited}")),
+        _ => Some(format!("{owners} owners being orphaned wait for {awaited}")),
+    };
+    let plural = if count == 1 { "" } else { "s" };
+    let degraded = (0 < count).then(|| format!("degraded: {count} kind{plural} not listed: {named}"));
+    Ok(waiting.into_iter().chain(degraded).collect::<Vec<_>>().join(", "))
+}
+
+/// The response to a health check.
+pub struct Report {
+    checks: Vec<Check>,
+    failed_code: u16,
+}
+
+struct Check {
+    name: &'static str,
+    /// `Ok` with a remark, which is often empty, or `Err` with the reason of the failure.
+    result: Result<String, String>,
+}
+
+impl Report {
+    /// The HTTP status: 200 if all checks pass. Otherwise 500 for liveness (restart the process) or 503 for readiness.
+    pub fn code(&self) -> u16 {
+        if self.checks.iter().all(|check| check.result.is_ok()) { 200 } else { self.failed_code }
+    }
+
+    /// Removes remarks and failure reasons, which can contain object names. On the secure port, clients can read the
+    /// health checks without authentication (R13).
+    #[must_use]
+    pub fn without_reasons(mut self) -> Report {
+        for Check { result, .. } in &mut self.checks {
+            *result = if result.is_ok() { Ok(String::new()) } else { Err("reason withheld".to_owned()) };
+        }
+        self
+    }
+
+    /// The response body: `ok` followed by any remarks, or one line per check if a check fails or the request has
+    /// `?verbose`. The lines look like those of kube-controller-manager, but include the reason for each failure.
+    pub fn body(&self, endpoint: &str, verbose: bool) -> String {
+        let passed = self.code() == 200;
+        if passed && !verbose {
+            let remarks = self.checks.iter().filter_map(|check| check.result.as_ref().ok());
+            let remarks = remarks.filter(|remark| !remark.is_empty());
+            return std::iter::once("ok").chain(remarks.map(String::as_str)).collect::<Vec<_>>().join(", ");
+        }
+        let mut body = String::new();
+        for Check { name, result } in &self.checks {
+            let _ = match result {
+                Ok(remark) if remark.is_empty() => writeln!(body, "[+]{name} ok"),
+                Ok(remark) => writeln!(body, "[+]{name} ok, {remark}"),
+                Err(reason) => writeln!(body, "[-]{name} failed: {reason}"),
+            };
+        }
+        body + endpoint + " check " + if passed { "passed\n" } else { "failed\n" }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use expect_test::expect;
+
+    fn kind(name: &str) -> ApiResource {
+        let (resource, group) = name.split_once('.').unwrap_or((name, ""));
+        ApiResource { resource: resource.into(), group: group.into(), ..ApiResource::default() }
+    }
+
+    /// A `Health` that is ready and watches these kinds. Each `bool` says whether the kind has been listed.
+    fn ready(kinds: &[(&str, bool)]) -> Health {
+        let health = Health::new(Instant::now());
+        health.set_ready();
+        kinds.iter().for_each(|(name, is_listed)| health.set_kind_listed(&kind(name), *is_listed));
+        health
+    }
+
+    /// The responses of `/livez` and `/readyz`, with and without `?verbose`.
+    fn responses(health: &Health, now: Instant) -> String {
+        let mut actual = String::new();
+        for (endpoint, report) in [("livez", health.livez(now)), ("readyz", health.readyz(now))] {
+            let [brief, verbose] =
+                [false, true].map(|verbose| report.body(endpoint, verbose).trim_end().replace('\n', " | "));
+            actual += &format!("/{endpoint} {}: {brief}\n/{endpoint}?verbose: {verbose}\n", report.code());
+        }
+        actual
+    }
+
+    #[test]
+    fn o3_readyz_names_kinds_that_orphaned_owners_wait_for() {
+        let health = ready(&[("pods", true)]);
+        health.set_missing_kinds(&["gadgets.example.com".to_owned()]);
+        health.state().waiting_owners = (2, vec!["gadgets.example.com".to_owned()]);
+        expect!["ok, 2 owners being orphaned wait for gadgets.example.com, degraded: 1 kind not listed: gadgets.example.com"]
+            .assert_eq(&health.readyz(Instant::now()).body("readyz", false));
+    }
+
+    #[test]
+    fn r2_live_but_not_ready_during_start() {
+        let start = Instant::now();
+        let health = Health::new(start);
+        health.set_not_ready("waiting for the first lists of 3 kinds");
+        expect![[r#"
+            /livez 200: ok
+            /livez?verbose: [+]ping ok | [+]event-loop ok | livez check passed
+            /readyz 503: [+]ping ok | [+]event-loop ok | [-]collecting failed: waiting for the first lists of 3 kinds | readyz check failed
+            /readyz?verbose: [+]ping ok | [+]event-loop ok | [-]collecting failed: waiting for the first lists of 3 kinds | readyz check failed
+        "#]].assert_eq(&responses(&health, start + Duration::from_secs(59)));
+    }
+
+    #[test]
+    fn s4_ready_after_collection_starts() {
+        expect![[r#"
+            /livez 200: ok
+            /livez?verbose: [+]ping ok | [+]event-loop ok | livez check passed
+            /readyz 200: ok
+            /readyz?verbose: [+]ping ok | [+]event-loop ok | [+]collecting ok | readyz check passed
+        "#]]
+        .assert_eq(&responses(&ready(&[]), Instant::now()));
+    }
+
+    #[test]
+    fn s3_readyz_names_degraded_kinds() {
+        let health =
+            ready(&[("widgets.example.com", false), ("pods", false), ("jobs.batch", false), ("pods", true)]);
+        // This leaves two kinds, one of them unlisted. The daemon stays ready, because that is not more than half.
+        health.forget_kind("jobs.batch");
+        expect![[r#"
+            /livez 200: ok
+            /livez?verbose: [+]ping ok | [+]event-loop ok | livez check passed
+            /readyz 200: ok, degraded: 1 kind not listed: widgets.example.com
+            /readyz?verbose: [+]ping ok | [+]event-loop ok | [+]collecting ok, degraded: 1 kind not listed: widgets.example.com | readyz check passed
+        "#]].assert_eq(&responses(&health, Instant::now()));
+    }
+
+    #[test]
+    fn s3_many_degraded_kinds_are_counted() {
+        let health = ready(&[]);
+        (10..40).for_each(|n| health.set_kind_listed(&kind(&format!("kind{n}.x")), false));
+        (10..40).for_each(|n| health.set_kind_listed(&kind(&format!("listed{n}.x")), true));
+        expect!["ok, degraded: 30 kinds not listed: kind10.x, kind11.x, kind12.x, kind13.x, kind14.x, kind15.x, kind16.x, kind17.x, kind18.x, kind19.x, kind20.x, kind21.x, kind22.x, kind23.x, kind24.x, kind25.x, kind26.x, kind27.x, kind28.x, kind29.x and 10 more"].assert_eq(&health.readyz(Instant::now()).body("readyz", false));
+    }
+
+    #[test]
+    fn f4_not_ready_when_most_kinds_are_not_listed() {
+        let health = ready(&[("pods", true), ("jobs.batch", false), ("widgets.example.com", false)]);
+        let report = health.readyz(Instant::now());
+        assert_eq!(report.code(), 503);
+        let body = report.body("readyz", false);
+        assert!(
+            body.contains("failed: 2 of 3 kinds are not listed: jobs.batch, widgets.example.com"),
+            "{body}"
+        );
+    }
+
+    #[test]
+    fn f4_not_ready_while_threads_or_descriptors_are_missing() {
+        let health = ready(&[]);
+        health.state().shortage = Some("1 of 300 kinds is not watched: no more threads".into());
+        assert_eq!((health.readyz(Instant::now()).code(), health.livez(Instant::now()).code()), (503, 200));
+        health.state().shortage = None;
+        assert_eq!(health.readyz(Instant::now()).code(), 200);
+    }
+
+    #[test]
+    fn r2_livez_fails_after_60_s_without_progress() {
+        let (health, start) = (ready(&[]), Instant::now());
+        health.beat(start + Duration::from_secs(10));
+        health.beat(start);
+        expect![[r#"
+            /livez 500: [+]ping ok | [-]event-loop failed: no progress for 60 s | livez check failed
+            /livez?verbose: [+]ping ok | [-]event-loop failed: no progress for 60 s | livez check failed
+            /readyz 503: [+]ping ok | [-]event-loop failed: no progress for 60 s | [+]collecting ok | readyz check failed
+            /readyz?verbose: [+]ping ok | [-]event-loop failed: no progress for 60 s | [+]collecting ok | readyz check failed
+        "#]].assert_eq(&responses(&health, start + Duration::from_secs(70)));
+    }
+
+    #[test]
+    fn r2_livez_passes_with_progress_every_minute() {
+        let start = Instant::now();
+        let health = Health::new(start);
+        health.beat(start + Duration::from_secs(3_600));
+        assert_eq!(health.livez(start + Duration::from_secs(3_659)).code(), 200);
+        assert_eq!(health.livez(start + Duration::from_secs(3_660)).code(), 500);
+        // The check must also pass for a time before the last heartbeat, because a heartbeat can arrive just after a
+        // probe has read the clock.
+        assert_eq!(health.livez(start).code(), 200);
+    }
+}

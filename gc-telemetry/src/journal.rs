@@ -1,0 +1,201 @@
+//! The journal (R5b), a log of why objects were deleted or patched. The workers and the event loop append to it, and
+//! `/debug/journal` serves it.
+
+use std::hash::{BuildHasher, RandomState};
+use std::path::PathBuf;
+use std::sync::{Mutex, OnceLock};
+use std::time::{Duration, Instant};
+
+use gc_client::WatchEvent;
+use gc_core::api::MetaBatch;
+use gc_core::journal::{
+    ActionName, Journal, PastCascade, Query, RECORDS_MAX, Reason, Record, SIZES_KEPT, Summary,
+};
+use gc_core::{Reply, Request, RequestEnd, State};
+use gc_graph::{Coordinate, SourceId};
+use gc_threads::{ThreadError, lock};
+use jiff::Timestamp;
+
+use crate::journal_file::JournalFile;
+
+/// The journal's memory limit, enough for about 13,000 entries. Memory is allocated as entries are added.
+const BYTES_MAX: usize = 4 << 20;
+/// The query parameters of [`SharedJournal::find`], for error messages.
+const PARAMETERS: &str = "uid, resource, namespace, name or auditID";
+
+/// A thread-safe journal, with the clock that timestamps its entries.
+#[derive(Debug)]
+pub struct SharedJournal {
+    start: Instant,
+    journal: Mutex<Journal>,
+    /// The file that also receives the entries. Unset without `--journal-file` (R5c).
+    file: OnceLock<JournalFile>,
+}
+
+impl Default for SharedJournal {
+    fn default() -> SharedJournal {
+        // `instance` is the prefix of all audit IDs. It is random, so that different processes use different IDs.
+        let random = RandomState::new().hash_one(0) as u32;
+        let instance = format!("gc-daemon-{random:08x}");
+        let journal = Mutex::new(Journal::new(instance, Timestamp::now(), BYTES_MAX));
+        SharedJournal { start: Instant::now(), journal, file: OnceLock::new() }
+    }
+}
+
+impl SharedJournal {
+    /// The instant from which journal times are measured. The times in an attempt's evidence must use the same origin.
+    pub fn start(&self) -> Instant {
+        self.start
+    }
+
+    /// From now on, writes each new entry to the file `path` as well as to memory.
+    ///
+    /// # Errors
+    ///
+    /// The thread that writes the file could not be started.
+    pub fn write_to(&self, path: PathBuf) -> Result<(), ThreadError> {
+        let file = JournalFile::start(path).map_err(|error| ThreadError::cannot_start("journal", &error))?;
+        // `set` cannot fail, because this function is called only once.
+        let _ = self.file.set(file);
+        Ok(())
+    }
+
+    /// Waits, with a short timeout, until all queued entries are written to the file.
+    pub fn flush(&self) {
+        self.file.get().into_iter().for_each(JournalFile::flush);
+    }
+
+    /// The number of entries that could not be written to the file.
+    pub(crate) fn lost_count(&self) -> u64 {
+        self.file.get().map_or(0, JournalFile::lost_count)
+    }
+
+    /// The time since [`SharedJournal::start`].
+    pub fn now(&self) -> Duration {
+        self.start.elapsed()
+    }
+
+    /// Resynchronizes with the system clock, so that timestamps match the API server's audit log. Call this every
+    /// second.
+    pub fn tick(&self) {
+        lock(&self.journal).set_system_time(self.now(), Timestamp::now());
+    }
+
+    /// Calls `send` with an audit ID for `request`, and records the request and its reply. Reads are not recorded, and
+    /// get an empty audit ID.
+    pub fn record(
+        &self,
+        request: &Request,
+        reason: Reason<'_>,
+        send: impl FnOnce(&str) -> (Reply, RequestEnd),
+    ) -> (Reply, RequestEnd) {
+        let mut journal = lock(&self.journal);
+        let number = journal.record(self.now(), request, reason);
+        let audit_id = number.map(|number| journal.audit_id(number)).unwrap_or_default();
+        drop(journal);
+        let (reply, end) = send(&audit_id);
+        let Some(number) = number else { return (reply, end) };
+        let mut journal = lock(&self.journal);
+        let first_new = journal.next_number();
+        match &reply {
+            // The request was never sent, for example because another instance is the leader. Record it as refused,
+            // because `Failed` would mean that the server may have applied it.
+            Reply::Failed(why) if end == RequestEnd::NotSent => {
+                journal.answered(number, &Reply::Refused(why.clone()));
+            }
+            reply => journal.answered(number, reply),
+        }
+        if let Some(file) = self.file.get() {
+            let numbers = [number].into_iter().chain(first_new..journal.next_number());
+            let records: Vec<_> = numbers.map(|it| journal.record_at(it)).collect();
+            drop(journal);
+            records.into_iter().for_each(|record| file.add(record));
+        }
+        (reply, end)
+    }
+
+    /// Records the deletions in a watch event. Must be called before the event is applied to the state.
+    pub fn observe(&self, state: &State, source: SourceId, event: &WatchEvent<MetaBatch>) {
+        // Most events are not deletions, so check before taking the lock.
+        let shows_deletion = match event {
+            WatchEvent::Deleted(_) => true,
+            WatchEvent::Applied(objects) => objects.any_being_deleted(),
+            _ => false,
+        };
+        if shows_deletion {
+            let mut journal = lock(&self.journal);
+            let first = journal.next_number();
+            journal.observe(self.now(), state, source, event);
+            if let Some(file) = self.file.get() {
+                (first..journal.next_number()).for_each(|number| file.add(journal.record_at(number)));
+            }
+        }
+    }
+
+    /// Summarizes the deletions of the last hour.
+    pub fn summary(&self) -> Summary {
+        // Summarize a copy, to hold the journal lock only briefly. The event loop waits for the journal lock while it
+        // holds the state lock, so a long wait would also block the workers.
+        let journal = lock(&self.journal).clone();
+        journal.summary(self.now())
+    }
+
+    /// The number of seconds since a direct or indirect dependent of `target` was last removed. If `target` is a
+    /// namespace or a CRD, the objects in that namespace or of that kind count as dependents.
+    pub fn last_gone_seconds(&self, target: &Coordinate) -> Option<u64> {
+        let journal = lock(&self.journal).clone();
+        journal.last_gone(target).map(|at| self.now().saturating_sub(at).as_secs())
+    }
+
+    /// The cascading deletions that have deleted an object recently, largest first. `within` is how far to look back.
+    pub(crate) fn cascades(&self, within: Duration) -> Vec<PastCascade> {
+        lock(&self.journal).cascades(self.now(), within)
+    }
+
+    /// The cascading deletions of the past seven days, largest first (R5h). Namespace deletions are excluded, because
+    /// `--cascade-limit` does not apply to them.
+    pub(crate) fn cascades_of_owners(&self) -> Vec<PastCascade> {
+        let mut cascades = self.cascades(SIZES_KEPT);
+        cascades.retain(|it| (it.owner.api_version.as_str(), it.owner.kind.as_str()) != ("v1", "Namespace"));
+        cascades
+    }
+
+    /// The number of entries in memory.
+    pub(crate) fn entry_count(&self) -> usize {
+        lock(&self.journal).entry_count()
+    }
+
+    /// The entries that match these URL query parameters, newest first. Older entries may come from the journal file.
+    ///
+    /// # Errors
+    ///
+    /// A parameter is unknown.
+    pub fn find(&self, parameters: &[(String, String)]) -> Result<Vec<Record>, String> {
+        let mut query = Query::default();
+        for (key, value) in parameters {
+            let field = match key.as_str() {
+                "uid" => &mut query.uid,
+                "resource" => &mut query.resource,
+                "namespace" => &mut query.namespace,
+                "name" => &mut query.name,
+                "auditID" => &mut query.audit_id,
+                _ => return Err(format!("unknown parameter {key:?}; use {PARAMETERS}")),
+            };
+            value.clone_into(field);
+        }
+        let mut found = lock(&self.journal).find(&query);
+        let is_own_deletion =
+            |record: &Record| matches!(record.action, ActionName::Delete | ActionName::WouldDelete);
+        // If none of the entries found in memory is a deletion by gc-daemon, search the file too. The entry for the
+        // deletion may have been evicted from memory, or written before a restart.
+        if let Some(file) = self.file.get()
+            && !found.iter().any(is_own_deletion)
+        {
+            let is_new = |old: &Record| found.iter().all(|it| (&it.time, &it.uid) != (&old.time, &old.uid));
+            let earlier: Vec<Record> = file.find(&query).filter(is_new).collect();
+            found.extend(earlier);
+            found.truncate(RECORDS_MAX);
+        }
+        Ok(found)
+    }
+}

@@ -1,0 +1,93 @@
+//! The shared data that `/metrics` and the other pages read at each request.
+
+use std::fmt::Debug;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::Instant;
+
+use gc_core::State;
+use gc_graph::Uid;
+use gc_queue::{Queue, Snapshot};
+use gc_threads::lock;
+
+use crate::failures::Failures;
+use crate::health::Health;
+use crate::journal::SharedJournal;
+
+/// The state that the daemon's threads share and that each scrape reads. Clones refer to the same data.
+#[derive(Clone, Debug)]
+pub struct Sources {
+    /// The graph and the caches.
+    pub state: Arc<Mutex<State>>,
+    /// The attempt-to-delete queue.
+    pub to_delete: Queue<Uid>,
+    /// The attempt-to-orphan queue.
+    pub to_orphan: Queue<Uid>,
+    /// The queue of terminating namespaces.
+    pub namespaces: Queue<Uid>,
+    /// Limits requests and searches. Without it, its counts are 0.
+    pub scheduler: Option<Arc<dyn Scheduler>>,
+    /// Metrics of the queue between the watches and the graph.
+    pub changes: Arc<GraphChanges>,
+    /// The health state, including the watched kinds.
+    pub health: Arc<Health>,
+    /// The journal, which records why objects were deleted or changed.
+    pub journal: Arc<SharedJournal>,
+    /// The objects whose attempts keep failing.
+    pub failures: Arc<Failures>,
+}
+
+impl Sources {
+    /// Creates the initial shared data, with default queues and without a scheduler.
+    pub fn new(state: State) -> Sources {
+        Sources {
+            state: Arc::new(Mutex::new(state)),
+            to_delete: Queue::default(),
+            to_orphan: Queue::default(),
+            namespaces: Queue::default(),
+            scheduler: None,
+            changes: Arc::default(),
+            health: Arc::new(Health::new(Instant::now())),
+            journal: Arc::default(),
+            failures: Arc::default(),
+        }
+    }
+
+    /// The metrics of each queue, under the name that the queue has in kube-controller-manager.
+    pub(crate) fn queues(&self) -> [(&'static str, Snapshot); 4] {
+        [
+            ("garbage_collector_attempt_to_delete", self.to_delete.metrics()),
+            ("garbage_collector_attempt_to_orphan", self.to_orphan.metrics()),
+            ("garbage_collector_graph_changes", self.changes.metrics()),
+            ("namespace", self.namespaces.metrics()),
+        ]
+    }
+}
+
+/// The counts that `/metrics` reads from the code that schedules requests and searches.
+pub trait Scheduler: Debug + Send + Sync {
+    /// The number of owners that are deleted with the Orphan policy and wait until their dependents have been listed.
+    fn owners_waiting_for_search(&self) -> usize;
+    /// The number of resources whose requests are not answered in time.
+    fn unanswering_resources(&self) -> usize;
+}
+
+/// Work queue metrics for the channel between the watches and the graph.
+#[derive(Debug, Default)]
+pub struct GraphChanges {
+    /// The number of objects that readers have sent or are waiting to send. An event without objects counts as one.
+    pub sent: AtomicU64,
+    /// The count and the timings of the objects that the event loop has applied to the graph.
+    pub received: Mutex<Snapshot>,
+}
+
+impl GraphChanges {
+    /// The current metrics. The depth is the number of objects that were sent but have not been applied yet.
+    pub(crate) fn metrics(&self) -> Snapshot {
+        let mut metrics = lock(&self.received).clone();
+        // Read `sent` last, so that it is never smaller than the number of received objects.
+        let received = std::mem::replace(&mut metrics.adds_total, self.sent.load(Ordering::Relaxed));
+        metrics.depth = metrics.adds_total.saturating_sub(received) as usize;
+        metrics
+    }
+}

@@ -1,0 +1,228 @@
+//! The page `/status` (R2b): what keeps objects from being deleted, as JSON or as text.
+//!
+//! The page is plain text and not HTML, because it contains names and messages that tenants choose.
+
+use std::fmt::{self, Write as _};
+use std::time::Instant;
+
+use gc_core::journal::PastCascade;
+use gc_graph::{Coordinate, printable};
+use gc_threads::lock;
+use serde::Serialize;
+
+use crate::cascades;
+use crate::problems::{NAMED_MAX, Problem, Problems};
+use crate::sources::Sources;
+
+/// The content of `/status`.
+#[derive(Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Status {
+    version: &'static str,
+    /// Why `/readyz` fails; empty if it succeeds.
+    not_ready: String,
+    /// Who the leader is; `None` without leader election.
+    leader: Option<String>,
+    failing_kinds: Problems,
+    /// Kinds that the API server does not serve, and that some objects need before they can be processed.
+    unserved_kinds: Problems,
+    failing_objects: Problems,
+    waiting_orphaned_owners: Problems,
+    held_cascades: Problems,
+    malformed_objects: Problems,
+    /// The large cascading deletions of the last week. They are reported even without `--cascade-limit`.
+    large_cascades: Problems,
+    queues: Vec<QueueStatus>,
+}
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct QueueStatus {
+    name: &'static str,
+    /// The number of objects that wait for a worker, including those that were requeued while being processed.
+    ready: usize,
+    /// The number of objects that wait for a delayed retry.
+    delayed: usize,
+    processing: usize,
+    /// How long the slowest worker has been processing its object.
+    longest_seconds: f64,
+    /// The longest time that an object has been waiting for a worker. Only the next object of each namespace counts.
+    wait_seconds: f64,
+}
+
+impl Status {
+    /// Reads the current status. `lease` is the Lease of the leader election, if there is one.
+    pub fn new(sources: &Sources, lease: Option<&Coordinate>) -> Status {
+        let health = sources.health.status(Instant::now());
+        let queues = sources.queues().into_iter().map(|(name, queue)| QueueStatus {
+            name,
+            ready: queue.depth + queue.pending_again,
+            delayed: queue.waiting,
+            processing: queue.processing,
+            longest_seconds: queue.longest_running_processor_seconds,
+            wait_seconds: queue.longest_wait_seconds,
+        });
+        let large_cascades = large_cascades(sources);
+        let failures = sources.failures.problems();
+        let state = lock(&sources.state);
+        let graph = state.graph();
+        let failing = failures.into_iter().filter_map(|(uid, problem)| {
+            Some(Problem { name: graph.get(&uid)?.coordinate().to_string(), ..problem })
+        });
+        let failing: Vec<Problem> = failing.collect();
+        let unserved = state.awaited_kinds(NAMED_MAX).into_iter().map(|(kind, count)| {
+            Problem::of(&kind, format!("{count} objects wait until this kind is served"))
+        });
+        let waits_for = format!("waits for {}", state.watches().waited_for().join(", "));
+        let owners = state.waiting_orphaning(NAMED_MAX).into_iter();
+        let owners = owners.map(|owner| Problem::of(&owner, waits_for.clone()));
+        let cascades = state.cascades().held().take(NAMED_MAX);
+        let cascades = cascades.map(|it| Problem {
+            command: cascades::release_command(it, lease).unwrap_or_default(),
+            name: cascades::name(it),
+            message: cascades::describe(it, lease),
+            ..Problem::default()
+        });
+        Status {
+            version: env!("CARGO_PKG_VERSION"),
+            unserved_kinds: Problems::new(state.waiting_for_kind_len().1, unserved),
+            failing_objects: Problems::new(failing.len(), failing),
+            waiting_orphaned_owners: Problems::new(state.watches().orphaning_len(), owners),
+            held_cascades: Problems::new(state.cascades().held().len(), cascades),
+            large_cascades,
+            queues: queues.collect(),
+            not_ready: health.not_ready,
+            leader: health.leader,
+            failing_kinds: health.failing_kinds,
+            malformed_objects: health.malformed_objects,
+        }
+    }
+}
+
+fn large_cascades(sources: &Sources) -> Problems {
+    let mut cascades = sources.journal.cascades_of_owners();
+    cascades.retain(|it| cascades::LARGE[0] < it.objects);
+    let describe = |it: &PastCascade| {
+        Problem::of(&it.owner, format!("took {} objects along at {}", it.objects, it.time))
+    };
+    Problems::new(cascades.len(), cascades.iter().map(describe))
+}
+
+impl fmt::Display for Status {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let ready = if self.not_ready.is_empty() { "yes" } else { &self.not_ready };
+        writeln!(f, "gc-daemon {}\nready: {}", self.version, printable(ready))?;
+        self.leader.iter().try_for_each(|leader| writeln!(f, "leader: {}", printable(leader)))?;
+        for (title, problems) in [
+            ("kinds that cannot be listed or watched", &self.failing_kinds),
+            ("kinds that are not served", &self.unserved_kinds),
+            ("objects that fail again and again", &self.failing_objects),
+            ("orphaned owners that wait", &self.waiting_orphaned_owners),
+            ("deletions that are held", &self.held_cascades),
+            ("malformed objects", &self.malformed_objects),
+            ("large deletions of the last week", &self.large_cascades),
+        ] {
+            writeln!(f, "\n{title}: {}", problems.count)?;
+            for Problem { name, since, message, .. } in &problems.items {
+                let since = if since.is_empty() { String::new() } else { format!(" since {since}") };
+                writeln!(f, "  {}{since}: {}", printable(name), printable(message))?;
+            }
+        }
+        writeln!(f, "\nqueues")?;
+        for QueueStatus { name, ready, delayed, processing, longest_seconds, wait_seconds } in &self.queues {
+            let mut line = format!("  {name}: {ready} ready, {delayed} delayed, {processing} in process");
+            if 0 < *processing {
+                write!(line, ", the longest for {longest_seconds:.0} s")?;
+            }
+            if 1.0 <= *wait_seconds {
+                write!(line, "; the next ones have waited for {wait_seconds:.0} s")?;
+            }
+            writeln!(f, "{line}")?;
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use expect_test::expect;
+    use gc_core::api::MetaRef;
+    use gc_core::{ApiResource, State};
+    use gc_graph::{SourceId, Uid};
+    use gc_queue::{Clock, Config, Queue};
+
+    use super::*;
+    use crate::failures::FAILURES_MIN;
+
+    #[test]
+    fn r2b_status_escapes_names_and_messages() {
+        let sources = Sources::new(State::new(gc_core::Options::default()));
+        sources.health.set_ready();
+        sources.health.state().leader = Some(Ok("a leads".into()));
+        let resource = ApiResource { resource: "widgets".into(), ..ApiResource::default() };
+        sources.health.set_kind_listed(&resource, false);
+        sources.health.set_kind_error("widgets", "<script>\n\u{1b}[31m");
+        let object = MetaRef { uid: "u", namespace: "ns", name: "a\nready: no", ..MetaRef::default() };
+        lock(&sources.state).observe(&object.observation(SourceId(0), "v1", "Pod"), &mut Vec::new());
+        sources.failures.record(&Uid::new("u"), FAILURES_MIN - 1, Some("not yet"));
+        sources.failures.record(&Uid::new("u"), FAILURES_MIN, Some("refused"));
+        let status = |sources| {
+            let page = Status::new(sources, None).to_string();
+            // Remove the timestamp, which differs in each run.
+            let line = |line: &str| match line.split_once(" since ") {
+                Some((name, rest)) => format!("{name} since {}\n", rest.split_once("Z: ").unwrap().1),
+                None => format!("{line}\n"),
+            };
+            page.lines().map(line).collect::<String>()
+        };
+        expect![[r#"
+            gc-daemon 0.1.0
+            ready: 1 of 1 kinds are not listed: widgets
+            leader: a leads
+
+            kinds that cannot be listed or watched: 1
+              widgets since <script>\n\u{1b}[31m
+
+            kinds that are not served: 0
+
+            objects that fail again and again: 1
+              Pod.v1 ns/"a\nready: no" (u) since has failed 8 times and will be tried again: refused
+
+            orphaned owners that wait: 0
+
+            deletions that are held: 0
+
+            malformed objects: 0
+
+            large deletions of the last week: 0
+
+            queues
+              garbage_collector_attempt_to_delete: 0 ready, 0 delayed, 0 in process
+              garbage_collector_attempt_to_orphan: 0 ready, 0 delayed, 0 in process
+              garbage_collector_graph_changes: 0 ready, 0 delayed, 0 in process
+              namespace: 0 ready, 0 delayed, 0 in process
+        "#]]
+        .assert_eq(&status(&sources));
+        sources.failures.record(&Uid::new("u"), FAILURES_MIN, None);
+        assert!(status(&sources).contains("fail again and again: 0"));
+    }
+
+    #[test]
+    fn r2b_status_has_the_age_of_a_queue() {
+        let mut sources = Sources::new(State::new(gc_core::Options::default()));
+        sources.to_delete = Queue::new(Config { clock: Clock::Manual, ..Config::default() });
+        for (uid, flow) in [("old", 1), ("new", 2)] {
+            sources.to_delete.add_to_flow(Uid::new(uid), flow);
+            sources.to_delete.advance(std::time::Duration::from_secs(4));
+        }
+        assert!(Status::new(&sources, None).to_string().contains("have waited for 8 s"));
+    }
+
+    #[test]
+    fn r14_status_is_json() {
+        let sources = Sources::new(State::new(gc_core::Options::default()));
+        sources.health.set_ready();
+        let status = Status { queues: Vec::new(), ..Status::new(&sources, None) };
+        expect![[r#"{"version":"0.1.0","notReady":"","leader":null,"failingKinds":{"count":0,"items":[]},"unservedKinds":{"count":0,"items":[]},"failingObjects":{"count":0,"items":[]},"waitingOrphanedOwners":{"count":0,"items":[]},"heldCascades":{"count":0,"items":[]},"malformedObjects":{"count":0,"items":[]},"largeCascades":{"count":0,"items":[]},"queues":[]}"#]].assert_eq(&serde_json::to_string(&status).unwrap());
+    }
+}

@@ -1,0 +1,14 @@
+#![forbid(unsafe_code)]
+#![warn(unreachable_pub)]
+//! Starts and joins the threads of gc-daemon, and locks its mutexes.
+
+mod error;
+mod threads;
+
+pub use error::ThreadError;
+pub use threads::{STACK_BYTES, first_ended, in_parallel, join_within, lock, spawn, wait_for};
+
+// The example in the README runs as a test.
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct Readme;
