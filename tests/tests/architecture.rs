@@ -44,6 +44,7 @@ const CRATES: [&str; 17] = [
     "gc-core",
     "gc-graph",
     "gc-queue",
+    "gc-fair",
     "gc-client",
     "gc-threads",
     "gc-telemetry",
