@@ -3,7 +3,6 @@
 
 pub mod api;
 mod blocking_cycle;
-mod breaker;
 mod cascades;
 mod classify;
 mod coordinate_cache;
@@ -28,7 +27,6 @@ mod watch_progress;
 pub mod watches;
 
 pub use api::{ApiResource, ObjectMeta, OwnerReference, PatchType, Propagation};
-pub use breaker::{Admission, CircuitBreaker, LATE_AFTER, Postponed, RequestEnd};
 pub use cascades::{
     CASCADE_LIMIT_MAX, CascadeCause, CascadeLimit, CascadeSize, Cascades, GroupKind, HeldCascade, RESTORED,
 };
@@ -39,6 +37,7 @@ pub use gc_api::{
 };
 #[doc(inline)]
 pub use gc_election as leader_election;
+pub use gc_fair::{Admission, CircuitBreaker, LATE_AFTER, Postponed, RequestEnd};
 #[doc(inline)]
 pub use gc_namespaces as namespaces;
 #[doc(inline)]

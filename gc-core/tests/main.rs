@@ -3,7 +3,6 @@
 #![allow(clippy::needless_pass_by_value, reason = "an `Expect` is written in place, by value")]
 
 mod attempts;
-mod breaker;
 mod helpers;
 mod live_page;
 mod owner;

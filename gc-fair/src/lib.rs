@@ -1,10 +1,12 @@
 #![forbid(unsafe_code)]
 #![doc = include_str!("../README.md")]
 
+mod breaker;
 mod limits;
 mod postponed;
 mod slots;
 
+pub use breaker::{Admission, CircuitBreaker, LATE_AFTER, RequestEnd};
 pub use limits::Class;
 pub use postponed::Postponed;
 pub use slots::{Slot, Slots};

@@ -1,4 +1,5 @@
 //! Tests of gc-fair. They run in virtual time.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
 
+mod breaker;
 mod slots;

@@ -36,7 +36,7 @@ fn rust_files(folder: &str) -> Vec<(String, String)> {
     files
 }
 
-const CRATES: [&str; 17] = [
+const CRATES: [&str; 18] = [
     "gc-api",
     "gc-election",
     "gc-namespaces",
@@ -79,14 +79,15 @@ fn crates_depend_in_one_direction() {
         ("gc-election", &[]),
         ("gc-namespaces", &["gc-api", "gc-graph"]),
         ("gc-ttl", &["gc-api", "gc-graph"]),
-        ("gc-core", &["gc-api", "gc-election", "gc-graph", "gc-namespaces", "gc-ttl"]),
+        ("gc-fair", &["gc-api"]),
+        ("gc-core", &["gc-api", "gc-election", "gc-fair", "gc-graph", "gc-namespaces", "gc-ttl"]),
         ("gc-client", &["gc-api"]),
-        ("gc-daemon", &["gc-client", "gc-core", "gc-graph", "gc-queue"]),
-        ("gc-core", &["gc-graph"]),
-        ("gc-client", &["gc-core"]),
         ("gc-threads", &[]),
         ("gc-telemetry", &["gc-client", "gc-core", "gc-graph", "gc-queue", "gc-threads"]),
-        ("gc-controllers", &["gc-client", "gc-core", "gc-graph", "gc-queue", "gc-telemetry", "gc-threads"]),
+        (
+            "gc-controllers",
+            &["gc-client", "gc-core", "gc-fair", "gc-graph", "gc-queue", "gc-telemetry", "gc-threads"],
+        ),
         ("gc-serve", &["gc-client", "gc-core", "gc-graph", "gc-telemetry", "gc-threads"]),
         (
             "gc-daemon",
@@ -181,7 +182,7 @@ fn pure_crates_do_no_io() {
         "Mutex",
         "RwLock",
     ];
-    for name in ["gc-graph", "gc-api", "gc-election", "gc-namespaces", "gc-ttl", "gc-core"] {
+    for name in ["gc-graph", "gc-api", "gc-election", "gc-fair", "gc-namespaces", "gc-ttl", "gc-core"] {
         for (file, source) in rust_files(&format!("{name}/src")) {
             // Tests may use clocks and files.
             let code = source.split("#[cfg(test)]").next().unwrap();

@@ -16,8 +16,8 @@ use crate::failure::{Doing, Failure};
 use crate::flags::Mutants;
 
 /// The crates in which a bug can delete the wrong object or leave garbage behind.
-const CRATES: [&str; 7] =
-    ["gc-queue", "gc-api", "gc-election", "gc-namespaces", "gc-ttl", "gc-core", "gc-graph"];
+const CRATES: [&str; 8] =
+    ["gc-queue", "gc-api", "gc-election", "gc-fair", "gc-namespaces", "gc-ttl", "gc-core", "gc-graph"];
 /// The file that lists the known surviving mutants, each with a reason.
 const LIST: &str = "docs/dev/mutants.md";
 /// The minimum share of a crate's mutants that the tests must catch. Mutants that do not compile are not counted.

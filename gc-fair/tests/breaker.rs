@@ -3,13 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use gc_core::{Admission, CircuitBreaker, RequestEnd, Target};
+use gc_api::{ApiResource, Target};
+use gc_fair::{Admission, CircuitBreaker, RequestEnd};
 
 const WORKERS: usize = 20;
 
 /// A request target in the resource `name`.
 fn resource(name: &str) -> Target {
-    let resource = Arc::new(crate::resource("example.com", name, name));
+    let resource =
+        Arc::new(ApiResource { namespaced: true, ..ApiResource::new("example.com", "v1", name, name) });
     Target { resource, namespace: "ns".into(), name: "object".into() }
 }
 

@@ -3,9 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use gc_api::{ApiResource, Target};
 use hashbrown::{HashMap, HashSet};
 
-use crate::{ApiResource, Target};
+use crate::postponed::Postponed;
 
 /// A request counts as late after this time. API servers answer within milliseconds, but a webhook that does not
 /// respond delays each request by ten seconds or more.
@@ -35,8 +36,6 @@ const FAILURES_MAX: u32 = 50;
 const DELAY_MIN: Duration = Duration::from_millis(200);
 /// The spacing between the retries of postponed items.
 const DELAY_STEP: Duration = Duration::from_millis(1);
-/// The window over which the retries of postponed items are spread. It caps the delay if there are many items.
-const DELAY_SPREAD: Duration = Duration::from_secs(10);
 /// The minimum time between two warnings about the same resource.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 /// The maximum number of circuits (one per resource), which no real cluster reaches. Tenants cannot add circuits,
@@ -78,7 +77,8 @@ const SLOW_AFTER: Duration = Duration::from_millis(750);
 /// it occupies all workers. If many resources hang at once, one thread is reserved for healthy resources.
 ///
 /// ```
-/// use gc_core::{Admission, CircuitBreaker, RequestEnd, ApiResource, Target};
+/// use gc_api::{ApiResource, Target};
+/// use gc_fair::{Admission, CircuitBreaker, RequestEnd};
 /// use std::{sync::Arc, time::Duration};
 ///
 /// let pods = ApiResource {
@@ -188,29 +188,6 @@ struct ResponseTime {
     postponed: Postponed,
 }
 
-/// Spreads out the times at which postponed items are retried. If a hundred thousand items were retried at the same
-/// time, they would keep a CPU busy only to be postponed again.
-#[derive(Clone, Debug, Default)]
-pub struct Postponed {
-    /// The retry time of the most recently postponed item.
-    last: Duration,
-}
-
-impl Postponed {
-    /// Returns the retry time of the next item: `step` after the previous item, and not before `earliest`. If that
-    /// would be ten seconds or more after `earliest`, the times start again at `earliest`.
-    pub fn next(&mut self, earliest: Duration, step: Duration) -> Duration {
-        let next = earliest.max(self.last + step);
-        self.last = if next < earliest + DELAY_SPREAD { next } else { earliest };
-        self.last
-    }
-
-    fn postpone(&mut self, now: Duration) -> Admission {
-        let delay = self.next(now + DELAY_MIN, DELAY_STEP).saturating_sub(now);
-        Admission::Postpone { delay, should_warn: false }
-    }
-}
-
 impl CircuitBreaker {
     /// Creates a circuit breaker for this number of workers.
     pub fn new(workers: usize) -> CircuitBreaker {
@@ -223,7 +200,7 @@ impl CircuitBreaker {
     /// owner references. So only one such read may be in flight per namespace and resource (F2).
     pub fn admit_read(&mut self, target: &Target, now: Duration) -> Admission {
         if let Some(slow) = self.slow_object(target).filter(|slow| slow.read_sent_at.is_some()) {
-            return slow.postponed.postpone(now);
+            return postpone_quietly(&mut slow.postponed, now);
         }
         let admission = self.admit(target, now);
         if let Some(slow) = self.slow_object(target).filter(|_| admission == Admission::Send) {
@@ -247,7 +224,7 @@ impl CircuitBreaker {
             && !self.may_slow_namespace_send(namespace, now)
             && let Some(slow) = self.response_times.get_mut(namespace)
         {
-            return slow.postponed.postpone(now);
+            return postpone_quietly(&mut slow.postponed, now);
         }
         let untrusted = self.circuits.values().filter(|circuit| !circuit.is_trusted(now));
         let occupied: usize = untrusted.map(|circuit| circuit.in_flight.len()).sum();
@@ -528,4 +505,8 @@ impl Circuit {
         self.is_unresponsive |= is_unresponsive;
         self.probe_at = self.probe_at.max(probe_at);
     }
+}
+
+fn postpone_quietly(postponed: &mut Postponed, now: Duration) -> Admission {
+    Admission::Postpone { delay: postponed.delay(now, DELAY_MIN, DELAY_STEP), should_warn: false }
 }
