@@ -768,7 +768,7 @@ mod tests {
     #[test]
     fn f4_workers_without_a_thread_start_later() {
         let mut workers = Vec::new();
-        let spawn = |name: &str, _| gc_threads::spawn(name, || ());
+        let spawn = |name: &str, _| gc_threads::spawn(name, || ()).map_err(|error| error.to_string());
         let spawn_only_one = |name: &str, body| match name {
             "delete-0" => spawn(name, body),
             _ => Err("no more threads".to_owned()),

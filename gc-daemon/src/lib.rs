@@ -13,6 +13,7 @@ mod fuzz;
 mod reload;
 pub mod replay;
 #[cfg(test)]
+#[allow(dead_code, reason = "several crates share these helpers")]
 #[path = "../../gc-core/tests/script.rs"]
 mod script;
 mod settings;
