@@ -64,7 +64,7 @@ spec:
           readOnlyRootFilesystem: true
           capabilities:
             drop: ["ALL"]
-        # For the probes, and for Prometheus. docs/operating.md says who can read the metrics.
+        # For the probes, and for Prometheus. docs/reference.md says who can read the metrics.
         ports:
         - name: https
           containerPort: 10263
@@ -81,7 +81,7 @@ spec:
             port: https
             path: /readyz
           periodSeconds: 5
-        # docs/operating.md says how much memory gc-daemon needs for your number of objects and resources.
+        # docs/performance.md says how much memory gc-daemon needs for your number of objects and resources.
         resources:
           requests:
             cpu: 100m

@@ -29,7 +29,7 @@ tolerations:
   operator: Exists
   effect: NoSchedule
 
-# docs/operating.md says how much memory gc-daemon needs for your number of objects and resources.
+# docs/performance.md says how much memory gc-daemon needs for your number of objects and resources.
 resources:
   requests:
     cpu: 100m

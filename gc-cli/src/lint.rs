@@ -18,7 +18,7 @@ use crate::report::Report;
 use crate::selector::{self, select};
 use crate::text::{name, node_name, write_table};
 
-/// A mistake in an owner reference. docs/kubectl-gc.md explains each `code`. The meaning of a code never changes.
+/// A mistake in an owner reference. docs/kubectl-gc/lint.md explains each `code`, whose meaning never changes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Problem {
     pub(crate) code: &'static str,

@@ -304,7 +304,8 @@ fn is_tried_by(way: &str, name: &str) -> bool {
 #[test]
 fn safety_page_names_existing_tests_and_code() {
     let sources: String = CRATES.iter().flat_map(|name| rust_files(name)).map(|(_, source)| source).collect();
-    let hazards = read("docs/dev/hazards.md");
+    let page = read("docs/dev/hazards.md");
+    let hazards = page.split_once("## Hazards and their tests").expect("a section on hazards").1;
     let rows: Vec<Vec<&str>> = hazards
         .lines()
         .filter(|line| line.starts_with("| ") && !line.starts_with("| hazard"))

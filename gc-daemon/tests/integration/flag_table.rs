@@ -1,9 +1,9 @@
-//! Checks that the table in docs/operating.md contains every flag.
+//! Checks that the table in docs/reference.md contains every flag.
 
 use clap::{Arg, CommandFactory as _};
 use gc_daemon::flags::Flags;
 
-const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/operating.md");
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference.md");
 const BEGIN: &str = "<!-- flags: gc-daemon/tests/integration/flag_table.rs checks this table. -->\n";
 const END: &str = "<!-- end of flags -->\n";
 
