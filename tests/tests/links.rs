@@ -1,4 +1,4 @@
-//! Checks that links in the documentation, and the pages that code and manifests name, exist.
+//! Checks that links and names of Rust items in the documentation, and the pages that code and manifests name, exist.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -98,4 +98,48 @@ fn missing_files_and_anchors_are_noticed() {
     let readme = root().join("README.md");
     let results: Vec<_> = relative_links(page).map(|link| (link, resolves(link, root(), &readme))).collect();
     assert_eq!(results, [("README.md#gc-daemon", true), ("#none", false), ("none.md", false)]);
+}
+
+/// Whether `text` contains `words`, and not only as a part of a longer identifier.
+fn has_words(text: &str, words: &str) -> bool {
+    let is_inside = |c: char| c.is_alphanumeric() || c == '_';
+    text.match_indices(words)
+        .any(|(at, _)| !text[..at].ends_with(is_inside) && !text[at + words.len()..].starts_with(is_inside))
+}
+
+/// Whether a source file defines `item` in `parent`, which is a type or a module.
+fn defines(path: &Path, source: &str, parent: &str, item: &str) -> bool {
+    let declares = |text: &str, keywords: &[&str]| {
+        keywords.iter().any(|keyword| has_words(text, &format!("{keyword} {item}")))
+    };
+    if parent.starts_with(char::is_lowercase) {
+        let is_module = path.with_extension("").iter().any(|part| part == parent);
+        return is_module && declares(source, &["fn", "struct", "enum", "const"]);
+    }
+    // rustfmt ends each top-level item with a brace in the first column.
+    source.split("\n}\n").any(|block| {
+        let is_head = |line: &&str| !line.starts_with([' ', '/']) && line.ends_with('{');
+        let head = block.lines().rfind(is_head).unwrap_or_default();
+        let is_variant = head.contains("enum ") && has_words(block, item);
+        has_words(head, parent) && (is_variant || declares(block, &["fn", "const"]))
+    })
+}
+
+#[test]
+fn pages_for_auditors_name_existing_items() {
+    let mut sources = text_files();
+    sources.retain(|(path, _)| path.extension().is_some_and(|extension| extension == "rs"));
+    let mut missing = Vec::new();
+    for page in ["docs/dev/hazards.md", "docs/dev/assumptions.md"] {
+        let text = fs::read_to_string(root().join(page)).unwrap();
+        // The architecture test checks the names of mistakes, which are not Rust items.
+        for name in text.split('`').skip(1).step_by(2).filter(|name| !name.starts_with("Mistake::")) {
+            let mut parts = name.rsplit("::");
+            let (Some(item), Some(parent)) = (parts.next(), parts.next()) else { continue };
+            if !sources.iter().any(|(path, source)| defines(path, source, parent, item)) {
+                missing.push(format!("{page}: {name}"));
+            }
+        }
+    }
+    assert!(missing.is_empty(), "the code has no such items: {missing:#?}");
 }
