@@ -2,38 +2,30 @@
 #![doc = include_str!("../README.md")]
 
 pub mod api;
-mod blocking_cycle;
 mod cascades;
-mod classify;
-mod coordinate_cache;
-mod delete;
-pub mod explain;
-pub mod journal;
-mod kind_queue;
-mod kinds;
-mod orphan;
+mod cluster;
+mod collect;
 pub mod owner;
-mod owner_cache;
-mod patch;
-mod patch_attempt;
-pub mod recording;
+mod pairs;
+mod report;
 mod state;
-mod step;
 mod tables;
-mod terminating;
-mod verdict;
-mod virtual_delete;
-mod watch_progress;
+mod text;
 pub mod watches;
 
 pub use api::{ApiResource, ObjectMeta, OwnerReference, PatchType, Propagation};
 pub use cascades::{
     CASCADE_LIMIT_MAX, CascadeCause, CascadeLimit, CascadeSize, Cascades, GroupKind, HeldCascade, RESTORED,
 };
-pub use delete::DeleteAttempt;
+pub use cluster::{Kinds, WatchProgress};
+pub use collect::{
+    Class, DeleteAttempt, DependentSearch, Facts, FoundDependents, OrphanAttempt, OrphanStep, ReleaseAttempt,
+    Verdict, verdict,
+};
 pub use gc_api::{
-    Evidence, FOREGROUND_FINALIZER, Finding, ORPHAN_FINALIZER, Outcome, PROOF_AGE_MAX, PatchedField,
-    RETRY_AFTER_MAX, Reply, Request, Step, Target, WAITING_AGE_MAX, Why, policy_of_finalizers,
+    Evidence, FOREGROUND_FINALIZER, Finding, HUGE_OBJECT_THRESHOLD, MANY_OWNERS_THRESHOLD, ORPHAN_FINALIZER,
+    Outcome, PROOF_AGE_MAX, PatchedField, RETRY_AFTER_MAX, Reply, Request, Step, Target, WAITING_AGE_MAX,
+    Why, policy_of_finalizers,
 };
 #[doc(inline)]
 pub use gc_election as leader_election;
@@ -42,9 +34,5 @@ pub use gc_fair::{Admission, CircuitBreaker, LATE_AFTER, Postponed, RequestEnd};
 pub use gc_namespaces as namespaces;
 #[doc(inline)]
 pub use gc_ttl as ttl;
-pub use kinds::Kinds;
-pub use orphan::{DependentSearch, FoundDependents, OrphanAttempt, OrphanStep, ReleaseAttempt};
+pub use report::{Holder, WaitingObject, explain, journal, recording};
 pub use state::{Options, State};
-pub use terminating::{Holder, WaitingObject};
-pub use verdict::{Class, Facts, Verdict, verdict};
-pub use watch_progress::WatchProgress;

@@ -323,7 +323,7 @@ pub struct Mutants {
     /// Only this crate; may be given several times
     #[arg(long = "crate", value_name = "NAME")]
     pub only: Vec<String>,
-    /// Arguments for `cargo mutants` itself, for example `--file gc-core/src/verdict.rs` or `--jobs 4`
+    /// Arguments for `cargo mutants` itself, for example `--file gc-core/src/collect/verdict.rs` or `--jobs 4`
     #[arg(last = true, value_name = "ARGUMENT")]
     pub args: Vec<String>,
 }

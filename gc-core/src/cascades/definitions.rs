@@ -14,7 +14,7 @@ use gc_graph::{Graph, Observation, Uid, group_of};
 use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
-use crate::{ApiResource, Kinds, OwnerReference, Reply, State, Target};
+use crate::{ApiResource, Kinds, OwnerReference, Reply, Target};
 
 const GROUP: &str = "apiextensions.k8s.io";
 const KIND: &str = "CustomResourceDefinition";
@@ -156,19 +156,14 @@ pub(crate) struct DefinitionRead {
     owners: Vec<Uid>,
 }
 
-impl State {
-    /// The read that must precede the deletion of an object with these `owners`, if any. The caller has found all of
-    /// them absent or in foreground deletion.
-    pub(crate) fn definition_to_read(&self, owners: &[OwnerReference]) -> Option<DefinitionRead> {
-        if self.options.cascade_limits.is_empty() {
-            return None;
-        }
-        let definitions = &self.cascades.groups.definitions;
+impl Definitions {
+    /// The read that checks the first definition of these `owners` that is not checked yet, if any.
+    pub(crate) fn next_read(&self, owners: &[OwnerReference], kinds: &Kinds) -> Option<DefinitionRead> {
         let mut unchecked = super::limited_owners(owners)
-            .filter_map(|owner| Some((definitions.unchecked(owner, &self.kinds)?, Uid::new(&owner.uid))));
+            .filter_map(|owner| Some((self.unchecked(owner, kinds)?, Uid::new(&owner.uid))));
         let ((name, uid), first) = unchecked.next()?;
         let others = unchecked.filter(|((other, _), _)| *other == name).map(|(_, owner)| owner);
-        let resource = self.kinds.resolve_in_group(GROUP, KIND)?.clone();
+        let resource = kinds.resolve_in_group(GROUP, KIND)?.clone();
         Some(DefinitionRead {
             target: Target { resource, namespace: String::new(), name: name.clone() },
             uid: uid.clone(),
@@ -176,25 +171,30 @@ impl State {
         })
     }
 
-    /// Applies the reply to `read`. Returns the reason for a retry if the reply says nothing about the definition.
-    pub(crate) fn definition_read(&mut self, read: DefinitionRead, reply: Reply) -> Result<(), String> {
+    /// Applies the reply to `read`. Returns the reply as an error if it says nothing about the definition.
+    pub(crate) fn apply_read(
+        &mut self,
+        read: &DefinitionRead,
+        reply: Reply,
+        graph: &Graph,
+        now: Duration,
+    ) -> Result<(), Box<Reply>> {
         let DefinitionRead { target, uid, owners } = read;
         let is_intact = match reply {
-            Reply::Object(live) | Reply::Malformed(live) => Uid::new(&live.uid) == uid && !live.being_deleted,
+            Reply::Object(live) | Reply::Malformed(live) => {
+                Uid::new(&live.uid) == *uid && !live.being_deleted
+            }
             Reply::NotFound { proof: true } => false,
-            other => {
-                return Err(format!("--cascade-limit must read {target}: {}", Reply::describe(Some(other))));
-            }
+            other => return Err(Box::new(other)),
         };
-        let definitions = &mut self.cascades.groups.definitions;
         if is_intact {
-            if CHECKED_OWNERS_MAX <= definitions.checked_owners.len() {
-                definitions.checked_owners.clear();
+            if CHECKED_OWNERS_MAX <= self.checked_owners.len() {
+                self.checked_owners.clear();
             }
-            definitions.checked_owners.extend(owners);
-        } else if definitions.current.get(&target.name) == Some(&uid) {
+            self.checked_owners.extend(owners.iter().cloned());
+        } else if self.current.get(&target.name) == Some(uid) {
             // Otherwise the watch has shown the deletion during the read, and perhaps the new definition too.
-            definitions.record_deleted(&target.name, uid, &self.graph, self.clock.now());
+            self.record_deleted(&target.name, uid.clone(), graph, now);
         }
         Ok(())
     }

@@ -47,7 +47,7 @@ impl fmt::Display for GroupKind {
 /// its group when it has no dependents left.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct OwnerGroups {
-    #[serde(with = "crate::recording::pairs")]
+    #[serde(with = "crate::pairs")]
     groups: HashMap<GroupKind, Group>,
     #[serde(flatten)]
     pub(crate) definitions: Definitions,

@@ -191,7 +191,7 @@ impl Monitor {
 pub struct Monitors {
     ignored: HashSet<GroupResource>,
     /// Sorted, so that runs are reproducible.
-    #[serde(with = "crate::recording::pairs")]
+    #[serde(with = "crate::pairs")]
     watched: BTreeMap<GroupResource, SourceId>,
     by_source: HashMap<SourceId, Monitor>,
     /// The source IDs of ended watches, for reuse.

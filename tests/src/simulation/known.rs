@@ -145,12 +145,13 @@ const fn core(
     Known { name, edits, of_client: None, ignored: &[], seeds, checks }
 }
 
-const CLASSIFY: &str = "gc-core/src/classify.rs";
-const DELETE: &str = "gc-core/src/delete.rs";
-const PATCH: &str = "gc-core/src/patch.rs";
-const ORPHAN: &str = "gc-core/src/orphan.rs";
-const OWNER_CACHE: &str = "gc-core/src/owner_cache.rs";
-const STATE: &str = "gc-core/src/state.rs";
+const CLASSIFY: &str = "gc-core/src/collect/classify.rs";
+const DELETE: &str = "gc-core/src/collect/delete.rs";
+const PATCH: &str = "gc-core/src/collect/patch.rs";
+const ORPHAN: &str = "gc-core/src/collect/orphan/owner.rs";
+const OWNER_CACHE: &str = "gc-core/src/state/owner_cache.rs";
+const CHANGES: &str = "gc-core/src/state/changes.rs";
+const REPLIES: &str = "gc-core/src/state/replies.rs";
 const GRAPH_BUILDER: &str = "gc-core/src/watches/graph_builder.rs";
 const MONITORS: &str = "gc-core/src/watches/monitors.rs";
 
@@ -186,7 +187,7 @@ pub const KNOWN: &[Known] = &[
         31..2_000,
         &[Check::ReferenceLeft],
         &[Edit::Replace {
-            file: STATE,
+            file: CHANGES,
             old: "self.change(self.clock.received_at(), effects, |graph, effects| graph.observe(seen, effects));",
             new: "
                 let uid = Uid::new(seen.uid);
@@ -219,7 +220,7 @@ pub const KNOWN: &[Known] = &[
                     }",
             },
             Edit::Replace {
-                file: STATE,
+                file: CHANGES,
                 old: "is_namespaced != Some(true) || !owner.namespace.is_empty()",
                 new: "true",
             },
@@ -312,7 +313,7 @@ pub const KNOWN: &[Known] = &[
         "DeniedOnce",
         111..2_000,
         &[Check::FinalizerLeft, Check::OrphanedTooEarly, Check::LiveOwner, Check::ReferenceRemoved],
-        &[Edit::Replace { file: STATE, old: "self.observed_at(coordinate).is_some()", new: "false" }],
+        &[Edit::Replace { file: REPLIES, old: "self.observed_at(coordinate).is_some()", new: "false" }],
     ),
     // An object has two owner references with the same UID, and only one of them must be removed. The collector uses a
     // strategic merge patch, which removes both.

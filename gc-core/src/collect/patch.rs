@@ -11,7 +11,7 @@ use gc_api::json_patch::{EDITS_MAX, json_array, json_patch, remove, replace, tes
 use gc_graph::{Coordinate, Node, OwnerState, Uid};
 use serde_json::{Value, json};
 
-use crate::classify::is_orphaning_in;
+use crate::state::is_orphaning_in;
 use crate::{ObjectMeta, OwnerReference, PatchType, PatchedField, Request, State, Target};
 
 /// An object with more owner references than this gets JSON patches. To apply any strategic merge patch, the API server

@@ -5,22 +5,13 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
 use gc_graph::{Coordinate, Effect, Node, Uid};
-use serde::{Deserialize, Serialize};
 
+use super::owner_cache::AbsentPrefix;
 use crate::{Finding, State};
 
 /// A virtual node with more coordinates than this gets an [`AbsentPrefix`], because the cache of absent owners keeps
 /// only a limited number for one UID. An owner has only one coordinate unless some references are wrong.
 const CACHED_COORDINATES_MAX: usize = 64;
-
-/// Says that a virtual node is absent at the first `len` of its readable coordinates, in sorted order.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct AbsentPrefix {
-    /// A hash of all readable coordinates. If they change, the prefix no longer applies.
-    hash: u64,
-    len: usize,
-    oldest_proof: Duration,
-}
 
 impl State {
     /// Applies an attempt's finding to the graph (G9). If the server was restored from a backup after the read, the

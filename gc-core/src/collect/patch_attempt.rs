@@ -5,8 +5,8 @@ use gc_api::Evidence;
 use gc_api::json_patch;
 use gc_graph::{Coordinate, Uid};
 
-use crate::patch::{self, Edit, OrphaningOwners};
-use crate::step::{forget, require_uid, retry};
+use super::patch::{self, Edit, OrphaningOwners};
+use super::step::{forget, require_uid, retry};
 use crate::{
     ORPHAN_FINALIZER, ObjectMeta, Outcome, OwnerReference, Reply, Request, State, Step, Target, Why,
 };

@@ -7,7 +7,7 @@ use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
 use crate::ApiResource;
-use crate::classify::is_possible_name;
+use crate::api::NAME_BYTES_MAX;
 
 /// The kinds in the latest discovery response.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -81,4 +81,15 @@ impl Kinds {
     pub(crate) fn is_namespaced(&self, api_version: &str, kind: &str) -> Option<bool> {
         Some(self.resolve(api_version, kind)?.namespaced)
     }
+}
+
+/// Whether `name` is short enough for a request and is a valid path segment (`IsValidPathSegmentName` in apimachinery).
+/// Names from owner references need this check, because they can contain any text.
+pub(crate) fn is_possible_name(name: &str) -> bool {
+    let escaped_len =
+        || name.bytes().map(|byte| if byte.is_ascii_alphanumeric() { 1 } else { 3 }).sum::<usize>();
+    name.len() <= NAME_BYTES_MAX
+        && escaped_len() <= NAME_BYTES_MAX
+        && !matches!(name, "" | "." | "..")
+        && !name.contains(['/', '%'])
 }

@@ -1,22 +1,15 @@
-//! Tracks the objects that are being deleted and what they wait for, to show them on the live page (R14).
+//! Groups the objects that are being deleted by what they wait for, to show them on the live page (R14).
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use gc_graph::{Coordinate, Graph, Node, Uid};
-use hashbrown::HashMap;
+use gc_graph::{Coordinate, Node};
 use serde::Serialize;
 
+use super::explain::{KnownFinalizer, NAMESPACE_FINALIZER};
 use crate::State;
-use crate::api::MetaRef;
-use crate::explain::{KnownFinalizer, NAMESPACE_FINALIZER};
-use crate::journal::shorten;
 
-/// The maximum number of tracked objects. With typical finalizers, this many objects take 3 MB.
-const OBJECTS_MAX: usize = 20_000;
-/// The maximum number of finalizers that are stored per object.
-const FINALIZERS_MAX: usize = 8;
 /// An object is shown only after it has been terminating for this long, because most deletions finish sooner. An object
 /// that was already terminating when it was listed is shown at once, because it may have waited longer.
 const AGE_MIN: Duration = Duration::from_secs(60);
@@ -49,54 +42,6 @@ pub struct WaitingObject {
     pub object: Coordinate,
     /// Seconds since this process first saw the object terminating.
     pub seconds: u64,
-}
-
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Terminating {
-    objects: HashMap<Uid, Deletion>,
-}
-
-#[derive(Clone, Debug)]
-struct Deletion {
-    first_seen: Duration,
-    /// Whether the deletion was first seen in a list. If so, it can be much older than `first_seen`.
-    is_from_list: bool,
-    finalizers: Box<[Box<str>]>,
-}
-
-impl Terminating {
-    pub fn observe(&mut self, now: Duration, meta: &MetaRef<'_>, is_from_list: bool) {
-        if !meta.being_deleted {
-            return;
-        }
-        let uid = Uid::new(meta.uid);
-        let known = self.objects.get(&uid).map(|known| (known.first_seen, known.is_from_list));
-        if known.is_some() || self.objects.len() < OBJECTS_MAX {
-            let finalizers = meta.finalizers.iter().take(FINALIZERS_MAX).map(|it| shorten(it)).collect();
-            let (first_seen, is_from_list) = known.unwrap_or((now, is_from_list));
-            self.objects.insert(uid, Deletion { first_seen, is_from_list, finalizers });
-        }
-    }
-
-    /// The finalizers of a terminating object. `None` if the object is not tracked, or if it has so many finalizers
-    /// that some may not have been stored.
-    pub fn finalizers(&self, uid: &Uid) -> Option<Vec<String>> {
-        let finalizers = &self.objects.get(uid)?.finalizers;
-        (finalizers.len() < FINALIZERS_MAX).then(|| finalizers.iter().map(ToString::to_string).collect())
-    }
-
-    pub fn forget(&mut self, uid: &Uid) {
-        self.objects.remove(uid);
-    }
-
-    /// Forgets the objects that are no longer in `graph` or no longer terminating. Call this after a list.
-    pub fn forget_absent(&mut self, graph: &Graph) {
-        self.objects.retain(|uid, _| graph.get(uid).is_some_and(Node::is_being_deleted));
-    }
-
-    pub fn len(&self) -> usize {
-        self.objects.len()
-    }
 }
 
 impl State {
@@ -151,6 +96,7 @@ mod tests {
 
     use super::*;
     use crate::Options;
+    use crate::api::MetaRef;
 
     /// The holders one minute after the deletion of `objects`. Each object is given as kind, name and finalizers.
     fn holders(objects: &[(&str, &str, &[&str])]) -> Vec<Holder> {
@@ -185,36 +131,5 @@ mod tests {
             "kubernetes.io/pvc-protection" kube-controller-manager: 1 data
         "#]]
         .assert_eq(&found.iter().map(line).collect::<String>());
-    }
-
-    #[test]
-    fn r14_f3_waiting_objects_are_limited_and_forgotten() {
-        let mut terminating = Terminating::default();
-        for n in 0..=OBJECTS_MAX {
-            let uid = &n.to_string();
-            terminating.observe(
-                Duration::ZERO,
-                &MetaRef { uid, being_deleted: true, ..MetaRef::default() },
-                false,
-            );
-        }
-        assert_eq!(terminating.len(), OBJECTS_MAX);
-        terminating.forget(&Uid::new("7"));
-        assert_eq!(terminating.len(), OBJECTS_MAX - 1);
-        terminating.forget_absent(&Graph::new());
-        assert_eq!(terminating.len(), 0);
-    }
-
-    #[test]
-    fn x1_finalizers_are_returned_only_if_complete() {
-        let mut terminating = Terminating::default();
-        // A list with `FINALIZERS_MAX` entries may have been truncated.
-        for (count, is_returned) in [(1, true), (FINALIZERS_MAX, false), (FINALIZERS_MAX + 1, false)] {
-            let finalizers = &vec!["example.com/hold"; count];
-            let meta = MetaRef { uid: "a", being_deleted: true, finalizers, ..MetaRef::default() };
-            terminating.observe(Duration::ZERO, &meta, false);
-            let expected = is_returned.then(|| vec!["example.com/hold".to_owned()]);
-            assert_eq!(terminating.finalizers(&Uid::new("a")), expected);
-        }
     }
 }

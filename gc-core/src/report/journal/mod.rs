@@ -23,17 +23,16 @@ use serde::{Deserialize, Serialize};
 
 use crate::api::{MetaBatch, MetaRef, WatchEvent};
 use crate::tables::shrink;
+use crate::text::shorten;
 use crate::{ApiResource, Class, OwnerReference, PatchedField, Reply, Request, State};
 
+pub use crate::collect::{FactSource, OwnerFact, Reason};
 pub use record::{ActionName, DeletionRecord, OwnerRecord, Query, RECORDS_MAX, Record};
 pub use sizes::{PastCascade, SIZES_KEPT};
 pub use summary::{RootCause, Summary};
 
 /// The maximum number of owners stored per entry, since an object can have a hundred thousand.
 const OWNERS_MAX: usize = 8;
-/// The length at which strings are truncated. Most object names have at most 253 bytes, but an owner reference can
-/// contain any text.
-const TEXT_BYTES_MAX: usize = 253;
 /// The assumed maximum lag between watches. An owner's deletion may be observed this much later than the deletions of
 /// its dependents.
 const WATCH_LAG_MAX: Duration = Duration::from_secs(2);
@@ -43,50 +42,6 @@ const LEVELS_MAX: usize = 32;
 const UID_BYTES_MAX: usize = 64;
 /// The approximate overhead of the allocator and the hash tables for each entry or owner.
 const OVERHEAD_BYTES: usize = 100;
-
-/// How and when an attempt learned the state of an owner.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct OwnerFact {
-    /// Where the fact comes from.
-    pub source: FactSource,
-    /// When the fact was known to be true.
-    pub since: Duration,
-}
-
-impl OwnerFact {
-    /// The owner cannot be read, so its state was never known. The attempt assumes that the owner exists.
-    pub const UNREADABLE: OwnerFact = OwnerFact { source: FactSource::Read, since: Duration::MAX };
-}
-
-/// Where a fact about an owner comes from.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub enum FactSource {
-    /// The ownership graph, which the watches keep up to date.
-    Watch,
-    /// The attempt has read the owner, or has found that it cannot be read.
-    Read,
-    /// The owner was already known to be absent or in foreground deletion, from a read for another dependent or from a
-    /// watch event that showed its deletion.
-    Earlier,
-}
-
-/// Why a request changes an object.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reason<'a> {
-    /// The decision follows from the state of the object's owners (D8 to D10). Each slice has one element per owner.
-    Owners(&'a [OwnerReference], &'a [Class], &'a [OwnerFact]),
-    /// This owner was deleted with the policy Orphan (O1).
-    Orphaned(&'a Uid),
-    /// The object is being deleted and no longer waits for its dependents (D3, O2).
-    DependentsDone,
-    /// The object is in a cycle of objects in foreground deletion that block each other (D3).
-    BlockingCycle,
-    /// The object has finished, and its time to live has passed (T2).
-    Expired,
-    /// The object's namespace is being deleted (N1).
-    NamespaceDeleted,
-}
 
 /// The variant of a [`Reason`], without its fields.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -632,9 +587,4 @@ fn class_of(state: OwnerState<'_>) -> Option<Class> {
         OwnerState::Absent => Some(Class::Dangling),
         OwnerState::Virtual(_) | OwnerState::Unknown => None,
     }
-}
-
-pub(crate) fn shorten(text: &str) -> Box<str> {
-    let end = (0..=TEXT_BYTES_MAX.min(text.len())).rfind(|end| text.is_char_boundary(*end));
-    text.get(..end.unwrap_or_default()).unwrap_or_default().into()
 }

@@ -4,26 +4,22 @@ use std::time::Duration;
 
 use gc_graph::{Coordinate, Node, Uid, quoted};
 
-use crate::blocking_cycle::owners_in_a_cycle;
+use super::blocking_cycle::owners_in_a_cycle;
+use super::classify::Known;
+use super::patch::{Edit, edit_references};
+use super::patch_attempt::{Change, PatchAttempt};
+use super::reason::{FactSource, OwnerFact, Reason};
+use super::step::{EVIDENCE_EXPIRED, EVIDENCE_VOID, forget, require_uid, retry, unprocessed};
 use crate::cascades::DefinitionRead;
-use crate::classify::Known;
-use crate::journal::{FactSource, OwnerFact, Reason};
-use crate::orphan::CHECKED_OWNERS_MAX;
-use crate::owner_cache::CONFIRM_DELAY;
-use crate::patch::{Edit, edit_references};
-use crate::patch_attempt::{Change, PatchAttempt};
+use crate::cluster::Wait;
+use crate::state::CONFIRM_DELAY;
 use crate::state::State;
-use crate::step::{EVIDENCE_EXPIRED, EVIDENCE_VOID, forget, require_uid, retry, unprocessed};
-use crate::watch_progress::Wait;
 use crate::{
-    Class, Evidence, FOREGROUND_FINALIZER, Facts, Finding, ObjectMeta, Outcome, OwnerReference, Propagation,
-    Reply, Request, Step, Target, Verdict, Why, policy_of_finalizers, verdict,
+    Class, Evidence, FOREGROUND_FINALIZER, Facts, Finding, HUGE_OBJECT_THRESHOLD, MANY_OWNERS_THRESHOLD,
+    ObjectMeta, Outcome, OwnerReference, Propagation, Reply, Request, Step, Target, Verdict, Why,
+    policy_of_finalizers, verdict,
 };
 
-/// The maximum number of owner references that [`DeleteAttempt::next_owner_reads`] scans under the state lock.
-const OWNERS_AHEAD_MAX: usize = 1_000;
-/// An object with more owner references than this is read from the API server instead of copied from the graph.
-const COPIED_REFERENCES_MAX: usize = 1_000;
 /// The maximum number of decisions in one attempt, if the item or its owners keep changing (D11). After that, the item
 /// returns to the queue with back-off.
 const DECISIONS_MAX: u32 = 10;
@@ -216,7 +212,7 @@ impl DeleteAttempt {
     pub fn next_owner_reads(&self, state: &mut State, max: usize) -> Vec<Target> {
         let Stage::ReadOwner(decision) = &self.stage else { return Vec::new() };
         let unclassified = decision.live.owner_references.iter().skip(decision.classes.len());
-        let reads = unclassified.take(OWNERS_AHEAD_MAX).filter_map(|it| {
+        let reads = unclassified.take(HUGE_OBJECT_THRESHOLD).filter_map(|it| {
             match decision.classify_reference(state, it) {
                 Known::NeedsRead(target) => Some(target),
                 _ => None,
@@ -417,7 +413,7 @@ impl DeleteAttempt {
             return forget(Why::NoOwners);
         }
         let target = &item.target;
-        if self.is_before_release && CHECKED_OWNERS_MAX < live.owner_references.len() {
+        if self.is_before_release && MANY_OWNERS_THRESHOLD < live.owner_references.len() {
             // The object has too many owners to read them all, so `ReleaseAttempt` looks them up in the graph instead.
             // Retry until the graph has the same owner references as this read.
             return match has_same_owners(state, &self.uid, &live) {
@@ -604,8 +600,9 @@ impl DeleteAttempt {
         read: DefinitionRead,
         reply: Reply,
     ) -> Step {
-        if let Err(reason) = state.definition_read(read, reply) {
-            return retry(reason);
+        if let Err(reply) = state.definition_read(&read, reply) {
+            let reason = Reply::describe(Some(*reply));
+            return retry(format!("--cascade-limit must read {}: {reason}", read.target));
         }
         self.evidence = self.request_evidence;
         self.classify(state, Decision::new(state, item, live, source))
@@ -766,7 +763,7 @@ impl Decision {
     /// What is known about the owner in a reference without another request.
     fn classify_reference(&self, state: &State, reference: &OwnerReference) -> Known {
         let (namespace, references) = (self.namespace(), &self.live.owner_references);
-        let checked = if references.len() <= CHECKED_OWNERS_MAX { &references[..] } else { &[] };
+        let checked = if references.len() <= MANY_OWNERS_THRESHOLD { &references[..] } else { &[] };
         // Orphaning removes every reference with the owner's UID, even one with a wrong name or kind. So classify all
         // references with that UID as orphaned. Otherwise the attempt could rely on a wrong reference to keep the item
         // alive, although orphaning is about to remove that reference.
@@ -909,7 +906,7 @@ fn object_from_graph(state: &State, node: &Node<'_>) -> Option<ObjectMeta> {
         || node.has_policy_finalizer()
         || node.has_two_kinds()
         || node.version() == 0
-        || node.named_owners().nth(COPIED_REFERENCES_MAX).is_some()
+        || node.named_owners().nth(HUGE_OBJECT_THRESHOLD).is_some()
     {
         return None;
     }

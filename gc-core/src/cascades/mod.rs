@@ -18,8 +18,8 @@ use gc_graph::{Coordinate, Effect, Graph, Node, Uid, quoted};
 use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
-use crate::journal::shorten;
-use crate::{Kinds, Outcome, OwnerReference, State, WatchProgress};
+use crate::text::shorten;
+use crate::{Kinds, MANY_OWNERS_THRESHOLD, Outcome, OwnerReference, WatchProgress};
 pub(crate) use definitions::DefinitionRead;
 pub use owner_groups::GroupKind;
 use owner_groups::OwnerGroups;
@@ -28,9 +28,6 @@ use owner_groups::OwnerGroups;
 /// state lock is held while counting. Visiting that many references takes a few milliseconds.
 pub const CASCADE_LIMIT_MAX: usize = 20_000;
 
-/// Cascade limits are checked for at most this many owners of an object. Further owners are skipped, because only a
-/// hostile object has so many.
-const OWNERS_MAX: usize = 16;
 /// How long the size of an allowed cascade is cached. During this time, as many objects as were counted may be deleted
 /// without a recount. Restored objects use [`RESTORE_LASTS`] instead.
 const ALLOWANCE_LASTS: Duration = Duration::from_secs(5);
@@ -116,7 +113,7 @@ impl HeldCascade {
         HeldCascade { cause, key, namespace, size, is_inherited: false, refused: None }
     }
 
-    /// The text that releases this cascade; see [`State::recheck_cascades`]. `None` if the key has unusual characters.
+    /// The text that releases this cascade; see `State::recheck_cascades`. `None` if the key has unusual characters.
     /// The key comes from an untrusted owner reference, and could inject commands when a user pastes it into a shell.
     pub fn release(&self) -> Option<String> {
         let key = &self.key;
@@ -148,9 +145,9 @@ pub struct CascadeSize {
 /// The cascades that are allowed, held or released.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Cascades {
-    #[serde(with = "crate::recording::pairs")]
+    #[serde(with = "crate::pairs")]
     admitted: HashMap<Root, Allowance>,
-    #[serde(with = "crate::recording::pairs")]
+    #[serde(with = "crate::pairs")]
     held: HashMap<Root, Held>,
     /// The releases that are in effect, by [`HeldCascade::key`].
     released: HashMap<String, Release>,
@@ -161,7 +158,7 @@ pub struct Cascades {
     pub(crate) groups: OwnerGroups,
     /// The objects of each released `Root::Kind` or `Root::Restored` cascade, until all of them are deleted. The map
     /// needs no limit, because only a manual release adds an entry.
-    #[serde(with = "crate::recording::pairs")]
+    #[serde(with = "crate::pairs")]
     released_objects: HashMap<Root, HashSet<Uid>>,
     /// The owners of restored objects that an attempt has found absent, but that are still virtual nodes in the graph.
     absent_virtual_owners: HashSet<Uid>,
@@ -246,67 +243,13 @@ struct Held {
     is_reported: bool,
 }
 
-impl State {
-    /// The cascades that `--cascade-limit` holds.
-    pub fn cascades(&self) -> &Cascades {
-        &self.cascades
-    }
-
-    /// Borrows the cascades mutably, and the rest of the state that they need read-only.
-    pub(crate) fn split_cascades(&mut self) -> (&mut Cascades, CascadeContext<'_>) {
-        let State { cascades, graph, kinds, watches, options, clock, .. } = self;
-        (
-            cascades,
-            CascadeContext { graph, kinds, watches, limits: &options.cascade_limits, now: clock.now() },
-        )
-    }
-
-    /// Returns an outcome if `item` must wait because the cascade of one of its `owners` is held. The caller has
-    /// already decided that the item is garbage.
-    pub(crate) fn hold(&mut self, item: &Uid, namespace: &str, owners: &[OwnerReference]) -> Option<Outcome> {
-        if self.options.cascade_limits.is_empty() && self.cascades.held.is_empty() {
-            return None;
-        }
-        let owners = limited_owners(owners).map(|it| (it, self.owner_coordinate(it, namespace))).collect();
-        let (cascades, context) = self.split_cascades();
-        cascades.check(item, namespace, owners, &context)
-    }
-
-    /// Resumes released cascades and recounts held cascades. Call this about once per second. `releases` is a list such
-    /// as `KEY:5001,KEY:20`: each [`HeldCascade::key`] is followed by the number of objects that may be deleted.
-    ///
-    /// A cascade that has shrunk stays held unless it is empty: somebody may be rescuing its objects one by one.
-    pub fn recheck_cascades(&mut self, releases: &str, effects: &mut Vec<Effect>) {
-        let (cascades, context) = self.split_cascades();
-        cascades.recheck(releases, &context, effects);
-    }
-
-    /// Holds the cascades that the previous leader held, whatever their size is now (R5g). Call this after the initial
-    /// lists, and before the first attempt.
-    pub fn inherit_cascades(&mut self, saved: &[HeldCascade]) {
-        let (cascades, context) = self.split_cascades();
-        saved.iter().take(SAVED_MAX).for_each(|cascade| cascades.inherit(cascade, &context));
-    }
-
-    /// Returns up to `max` held cascades that must be reported, and marks them as reported. A cascade must be reported
-    /// if it is new, its size has changed, or a release was refused.
-    pub fn take_held_cascades(&mut self, max: usize) -> Vec<HeldCascade> {
-        let new = self.cascades.held.values_mut().filter(|held| !held.is_reported).take(max);
-        new.map(|held| {
-            held.is_reported = true;
-            held.cascade.clone()
-        })
-        .collect()
-    }
-}
-
-/// The parts of [`State`] that are read to count a cascade and to compare it with the limits.
+/// The parts of `State` that are read to count a cascade and to compare it with the limits.
 pub(crate) struct CascadeContext<'a> {
-    graph: &'a Graph,
-    kinds: &'a Kinds,
-    watches: &'a WatchProgress,
-    limits: &'a [CascadeLimit],
-    now: Duration,
+    pub(crate) graph: &'a Graph,
+    pub(crate) kinds: &'a Kinds,
+    pub(crate) watches: &'a WatchProgress,
+    pub(crate) limits: &'a [CascadeLimit],
+    pub(crate) now: Duration,
 }
 
 impl CascadeContext<'_> {
@@ -336,8 +279,8 @@ impl CascadeContext<'_> {
 }
 
 impl Cascades {
-    /// Implements [`State::hold`]. Each owner reference comes with its [`State::owner_coordinate`].
-    fn check(
+    /// Implements `State::hold`. Each owner reference comes with its `State::owner_coordinate`.
+    pub(crate) fn check(
         &mut self,
         item: &Uid,
         namespace: &str,
@@ -518,7 +461,7 @@ impl Cascades {
         CascadeSize { objects, by_resource }
     }
 
-    /// Whether [`State::recheck_cascades`] must be called even if there are no releases.
+    /// Whether `State::recheck_cascades` must be called even if there are no releases.
     pub fn needs_recheck(&self) -> bool {
         !self.held.is_empty()
             || !self.groups.is_empty()
@@ -526,7 +469,12 @@ impl Cascades {
             || !self.released_objects.is_empty()
     }
 
-    fn recheck(&mut self, releases: &str, context: &CascadeContext<'_>, effects: &mut Vec<Effect>) {
+    pub(crate) fn recheck(
+        &mut self,
+        releases: &str,
+        context: &CascadeContext<'_>,
+        effects: &mut Vec<Effect>,
+    ) {
         let now = context.now;
         if self.pruned_at + RECOUNT_INTERVAL <= now {
             self.pruned_at = now;
@@ -585,7 +533,7 @@ impl Cascades {
         self.held.values().map(|held| &held.cascade)
     }
 
-    /// The held cascades that the next leader must pass to [`State::inherit_cascades`] (R5g). If there are too many,
+    /// The held cascades that the next leader must pass to `State::inherit_cascades` (R5g). If there are too many,
     /// the largest cascade of each namespace has priority, so that one tenant cannot displace the cascades of others.
     pub fn to_save(&self) -> Vec<HeldCascade> {
         let mut held: Vec<&HeldCascade> = self.held().filter(|it| it.release().is_some()).collect();
@@ -598,6 +546,20 @@ impl Cascades {
             HeldCascade { size, ..cascade.clone() }
         };
         ranked.into_iter().take(SAVED_MAX).map(without_resources).collect()
+    }
+
+    /// Implements `State::take_held_cascades`.
+    pub(crate) fn take_unreported(&mut self, max: usize) -> Vec<HeldCascade> {
+        let new = self.held.values_mut().filter(|held| !held.is_reported).take(max);
+        new.map(|held| {
+            held.is_reported = true;
+            held.cascade.clone()
+        })
+        .collect()
+    }
+
+    pub(crate) fn inherit_all(&mut self, saved: &[HeldCascade], context: &CascadeContext<'_>) {
+        saved.iter().take(SAVED_MAX).for_each(|cascade| self.inherit(cascade, context));
     }
 
     fn inherit(&mut self, cascade: &HeldCascade, context: &CascadeContext<'_>) {
@@ -709,8 +671,8 @@ impl Cascades {
 }
 
 /// The owners of an object to which cascade limits apply.
-fn limited_owners(owners: &[OwnerReference]) -> impl Iterator<Item = &OwnerReference> {
-    owners.iter().take(OWNERS_MAX).filter(|it| it.uid.len() <= UID_BYTES_MAX)
+pub(crate) fn limited_owners(owners: &[OwnerReference]) -> impl Iterator<Item = &OwnerReference> {
+    owners.iter().take(MANY_OWNERS_THRESHOLD).filter(|it| it.uid.len() <= UID_BYTES_MAX)
 }
 
 /// The [`HeldCascade::key`] of an owner's cascade. It includes the namespace, because otherwise releasing one tenant's

@@ -6,9 +6,8 @@ use gc_graph::{Coordinate, Graph, Node, Observation, Uid};
 use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
 
+use super::coordinate_cache::CoordinateCache;
 use crate::Options;
-use crate::coordinate_cache::CoordinateCache;
-use crate::virtual_delete::AbsentPrefix;
 
 /// Size of the cache of owners in foreground deletion. The dependents of one owner are processed together, so few
 /// entries are in use at a time.
@@ -44,6 +43,15 @@ struct Orphaned {
     version: u64,
     /// Whether the policy was later changed to Foreground. A restore from a backup can undo this change.
     is_replaced: bool,
+}
+
+/// Says that a virtual node is absent at the first `len` of its readable coordinates, in sorted order.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct AbsentPrefix {
+    /// A hash of all readable coordinates. If they change, the prefix no longer applies.
+    pub(super) hash: u64,
+    pub(super) len: usize,
+    pub(super) oldest_proof: Duration,
 }
 
 /// Absent owners.

@@ -1,0 +1,9 @@
+//! Which kinds the API server serves, and how current their watches are.
+
+mod kinds;
+mod watch_progress;
+
+pub use kinds::Kinds;
+pub(crate) use kinds::is_possible_name;
+pub(crate) use watch_progress::Wait;
+pub use watch_progress::WatchProgress;

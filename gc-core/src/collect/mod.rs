@@ -1,0 +1,18 @@
+//! The attempts of the garbage collector: whether to keep, patch or delete an object, and the requests that do so.
+//!
+//! Nothing here limits the load or writes a report. An attempt returns its requests and a [`Reason`] for each write.
+
+mod blocking_cycle;
+mod classify;
+mod delete;
+mod orphan;
+mod patch;
+mod patch_attempt;
+mod reason;
+mod step;
+mod verdict;
+
+pub use delete::DeleteAttempt;
+pub use orphan::{DependentSearch, FoundDependents, OrphanAttempt, OrphanStep, ReleaseAttempt};
+pub use reason::{FactSource, OwnerFact, Reason};
+pub use verdict::{Class, Facts, Verdict, verdict};

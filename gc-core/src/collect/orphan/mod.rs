@@ -1,0 +1,20 @@
+//! Orphans the dependents of an owner: first *releases* each dependent by removing its owner reference, then removes
+//! the owner's finalizer (O1, O2).
+//!
+//! Once the owner is gone, nothing on the server says that its dependents were meant to stay, and a stale watch may
+//! have missed some of them. So the finalizer stays until a *search*, which lists all kinds on the server, finds no
+//! dependents (O3). `LATE_ROUNDS_MAX` and `Options::orphan_wait_limit` can end this wait earlier. The owner is read
+//! before the search, and the patch that removes the finalizer has the resourceVersion of that read as a precondition.
+//! The patch therefore fails if the user has changed the policy since the search began.
+
+mod owner;
+mod release;
+mod search;
+
+pub use owner::{OrphanAttempt, OrphanStep};
+pub use release::ReleaseAttempt;
+pub use search::{DependentSearch, FoundDependents};
+
+/// The maximum number of dependents in one batch of releases, and in one search result. The limit bounds memory: an
+/// owner may have 100,000 dependents, and each release takes a few hundred bytes.
+const RELEASES_MAX: usize = 1_000;

@@ -1,0 +1,70 @@
+//! Applies the limit on mass deletion (R5) to the state.
+
+use gc_graph::{Effect, Uid};
+
+use super::State;
+use crate::cascades::{CascadeContext, DefinitionRead, limited_owners};
+use crate::{Cascades, HeldCascade, Outcome, OwnerReference, Reply};
+
+impl State {
+    /// The cascades that `--cascade-limit` holds.
+    pub fn cascades(&self) -> &Cascades {
+        &self.cascades
+    }
+
+    /// Borrows the cascades mutably, and the rest of the state that they need read-only.
+    pub(crate) fn split_cascades(&mut self) -> (&mut Cascades, CascadeContext<'_>) {
+        let State { cascades, graph, kinds, watches, options, clock, .. } = self;
+        (
+            cascades,
+            CascadeContext { graph, kinds, watches, limits: &options.cascade_limits, now: clock.now() },
+        )
+    }
+
+    /// Returns an outcome if `item` must wait because the cascade of one of its `owners` is held. The caller has
+    /// already decided that the item is garbage.
+    pub(crate) fn hold(&mut self, item: &Uid, namespace: &str, owners: &[OwnerReference]) -> Option<Outcome> {
+        if self.options.cascade_limits.is_empty() && self.cascades.held().len() == 0 {
+            return None;
+        }
+        let owners = limited_owners(owners).map(|it| (it, self.owner_coordinate(it, namespace))).collect();
+        let (cascades, context) = self.split_cascades();
+        cascades.check(item, namespace, owners, &context)
+    }
+
+    /// Resumes released cascades and recounts held cascades. Call this about once per second. `releases` is a list such
+    /// as `KEY:5001,KEY:20`: each [`HeldCascade::key`] is followed by the number of objects that may be deleted.
+    ///
+    /// A cascade that has shrunk stays held unless it is empty: somebody may be rescuing its objects one by one.
+    pub fn recheck_cascades(&mut self, releases: &str, effects: &mut Vec<Effect>) {
+        let (cascades, context) = self.split_cascades();
+        cascades.recheck(releases, &context, effects);
+    }
+
+    /// Holds the cascades that the previous leader held, whatever their size is now (R5g). Call this after the initial
+    /// lists, and before the first attempt.
+    pub fn inherit_cascades(&mut self, saved: &[HeldCascade]) {
+        let (cascades, context) = self.split_cascades();
+        cascades.inherit_all(saved, &context);
+    }
+
+    /// Returns up to `max` held cascades that must be reported, and marks them as reported. A cascade must be reported
+    /// if it is new, its size has changed, or a release was refused.
+    pub fn take_held_cascades(&mut self, max: usize) -> Vec<HeldCascade> {
+        self.cascades.take_unreported(max)
+    }
+
+    /// The read that must precede the deletion of an object with these `owners`, if any. The caller has found all of
+    /// them absent or in foreground deletion.
+    pub(crate) fn definition_to_read(&self, owners: &[OwnerReference]) -> Option<DefinitionRead> {
+        if self.options.cascade_limits.is_empty() {
+            return None;
+        }
+        self.cascades.groups.definitions.next_read(owners, &self.kinds)
+    }
+
+    /// Applies the reply to `read`. Returns the reply as an error if it says nothing about the definition.
+    pub(crate) fn definition_read(&mut self, read: &DefinitionRead, reply: Reply) -> Result<(), Box<Reply>> {
+        self.cascades.groups.definitions.apply_read(read, reply, &self.graph, self.clock.now())
+    }
+}
