@@ -18,6 +18,7 @@ mod report;
 mod request_counts;
 mod rows;
 mod scale;
+mod searches;
 mod slow_link;
 mod standing;
 mod stuck;
@@ -193,8 +194,8 @@ fn measure(
 ) -> Result<()> {
     let daemon = flags.daemon.clone().map_or_else(build_release_daemon, Ok)?;
     let daemons = Daemons { ours: &daemon, baseline: flags.baseline.as_deref() };
-    let is_alone =
-        |row: &str| row == "binary" || queue::is_queue(row) || scale::is_of_kinds(row) || ttl::is_ttl(row);
+    let groups = [queue::is_queue, scale::is_of_kinds, searches::is_search, ttl::is_ttl];
+    let is_alone = |row: &str| row == "binary" || groups.iter().any(|has| has(row));
     let standing = |row: &str| !is_cascade(row) && !is_alone(row);
     // Each group of rows gets fresh servers, so that earlier groups do not affect it.
     let testbed = || Testbed::new(binaries.clone(), daemons, dir.path());
@@ -203,6 +204,9 @@ fn measure(
     }
     if plan.rows.iter().any(|row| is_cascade(row)) {
         cascade::measure(&mut testbed()?, plan, results)?;
+    }
+    if plan.rows.iter().any(|row| searches::is_search(row)) {
+        searches::measure(&mut testbed()?, plan, results)?;
     }
     if plan.rows.iter().any(|row| scale::is_of_kinds(row)) {
         scale::kinds(&mut testbed()?, plan, results)?;

@@ -40,6 +40,11 @@ impl RequestCounts {
         those.fold(0.0, |sum, (_, count)| sum + count)
     }
 
+    /// The number of lists of all resources.
+    pub fn lists(&self) -> f64 {
+        self.0.iter().filter(|((_, verb), _)| verb == "LIST").fold(0.0, |sum, (_, count)| sum + count)
+    }
+
     /// The requests for a resource by verb, for example `DELETE 7, GET 5`.
     pub fn by_verb(&self, resource: &str) -> String {
         let those = self.0.iter().filter(|((of, _), _)| of == resource);

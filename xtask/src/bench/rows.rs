@@ -215,6 +215,22 @@ pub const ROWS: &[Row] = &[
     less("orphan-memory", Unit::Megabytes, Goal::AtMost(10e6), "Growth of resident memory during orphan-one."),
     less("orphan-cpu", Unit::Seconds, Goal::None, "CPU time during orphan-one."),
     less(
+        "search-one",
+        Unit::Seconds,
+        Goal::AtMost(0.15),
+        "Time until a Job with one Pod is gone, which is deleted with the policy Orphan. The cluster has 300 custom \
+         resources, and a third of them have five objects.",
+    ),
+    less("search-many", Unit::Seconds, Goal::None, "The same for 100 Jobs in 20 namespaces that are deleted at once."),
+    less("search-lists", Unit::Count, Goal::None, "The lists that the API server serves during search-many."),
+    less("search-cpu", Unit::Seconds, Goal::Times(0.334), "CPU time of the API server during search-many."),
+    less(
+        "search-steady-cpu",
+        Unit::Seconds,
+        Goal::Times(0.334),
+        "CPU time of the API server if these Jobs are deleted one by one, five each second.",
+    ),
+    less(
         "definition",
         Unit::Seconds,
         Goal::AtMost(1.0),
