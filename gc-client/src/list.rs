@@ -110,7 +110,11 @@ impl Client {
     }
 
     /// Like [`Client::list_fields`], but `silence_max` is the timeout for the response headers and for each read.
-    pub(crate) fn list_within(
+    ///
+    /// # Errors
+    ///
+    /// As [`Client::list`].
+    pub fn list_within(
         &self,
         resource: &ApiResource,
         namespace: &str,

@@ -4,9 +4,11 @@
 mod breaker;
 mod limits;
 mod postponed;
+mod searches;
 mod slots;
 
 pub use breaker::{Admission, CircuitBreaker, LATE_AFTER, RequestEnd};
 pub use limits::Class;
 pub use postponed::Postponed;
+pub use searches::{Search, SearchSchedule, SearchStatus};
 pub use slots::{Slot, Slots};

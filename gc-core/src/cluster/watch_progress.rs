@@ -146,6 +146,12 @@ impl WatchProgress {
         resources.into_iter().map(|(_, resource)| Arc::clone(resource)).collect()
     }
 
+    /// The resources of which `graph` has more than this number of objects.
+    pub(crate) fn larger_than(&self, objects: usize, graph: &Graph) -> Vec<Arc<ApiResource>> {
+        let large = self.watches.iter().filter(|(source, _)| objects < graph.source_len(**source));
+        large.map(|(_, watch)| Arc::clone(&watch.resource)).collect()
+    }
+
     /// The names of the resources whose watches are caught up.
     pub(crate) fn caught_up(&self, now: Duration) -> HashMap<SourceId, String> {
         let watches = self.watches.iter().filter(|(_, watch)| watch.behind(now, now).is_none());

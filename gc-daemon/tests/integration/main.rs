@@ -28,6 +28,7 @@ mod recording;
 mod reload;
 mod request_counts;
 mod running;
+mod searches;
 mod secure_port;
 #[cfg(target_os = "linux")]
 mod signals;

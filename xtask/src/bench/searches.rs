@@ -80,7 +80,12 @@ fn namespace(number: usize) -> String {
 }
 
 /// Creates `count` Jobs with a Pod each, and deletes them with the policy Orphan: one per `interval`, or all at once.
-fn orphan(testbed: &mut Testbed<'_>, running: &mut Running, count: usize, interval: Duration) -> Result<Cost> {
+fn orphan(
+    testbed: &mut Testbed<'_>,
+    running: &mut Running,
+    count: usize,
+    interval: Duration,
+) -> Result<Cost> {
     let prefix = testbed.fresh_name();
     let name = |n: usize| format!("{prefix}-{n}");
     (0..count).try_for_each(|n| create_job(testbed, &namespace(n), &name(n)))?;
@@ -119,11 +124,11 @@ fn orphan(testbed: &mut Testbed<'_>, running: &mut Running, count: usize, interv
 }
 
 fn create_job(testbed: &Testbed<'_>, namespace: &str, name: &str) -> Result<()> {
-    let pod = json!({ "restartPolicy": "Never", "containers": [{ "name": "main", "image": "example.com/main" }] });
+    let pod =
+        json!({ "restartPolicy": "Never", "containers": [{ "name": "main", "image": "example.com/main" }] });
     let create = |kind: &gc_client::ApiResource, owners: &[Value], spec: &Value| {
         let metadata = json!({ "name": name, "ownerReferences": owners });
-        let object =
-            json!({ "apiVersion": kind.api_version(), "kind": kind.kind, "metadata": metadata, "spec": spec });
+        let object = json!({ "apiVersion": kind.api_version(), "kind": kind.kind, "metadata": metadata, "spec": spec });
         testbed.api().create(&kind.path(namespace, ""), &object)
     };
     let job = create(&kinds::job(), &[], &json!({ "template": { "spec": pod } }))?;

@@ -61,4 +61,10 @@ impl State {
         resources.retain(|resource| resource.namespaced || owner.namespace.is_empty());
         DependentSearch { owner: owner.uid.clone(), namespace: owner.namespace.clone(), resources }
     }
+
+    /// The resources of which the graph has more than this number of objects, in any order. A search of all namespaces
+    /// is expensive for them.
+    pub fn resources_with_more_objects_than(&self, objects: usize) -> Vec<Arc<ApiResource>> {
+        self.watches.larger_than(objects, self.graph())
+    }
 }
