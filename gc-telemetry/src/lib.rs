@@ -20,7 +20,6 @@ mod os;
 mod problems;
 pub mod recording;
 #[cfg(test)]
-#[allow(dead_code, reason = "several crates share these helpers")]
 #[path = "../../gc-core/tests/script.rs"]
 mod script;
 pub mod sources;

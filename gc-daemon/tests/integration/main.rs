@@ -21,6 +21,7 @@ mod input;
 mod journal;
 mod leader_election;
 mod limits;
+mod logging;
 mod malformed;
 mod namespaces;
 mod rate_limit;

@@ -47,8 +47,12 @@ impl Daemon {
     }
 
     /// Like [`Daemon::start`], with another `command`, such as [`limited`].
-    pub fn start_as(mut command: Command, url: &str, flags: &[&str]) -> Daemon {
-        let kubeconfig = TempFile::new(&kubeconfig(url));
+    pub fn start_as(command: Command, url: &str, flags: &[&str]) -> Daemon {
+        Daemon::start_with_kubeconfig(command, TempFile::new(&kubeconfig(url)), flags)
+    }
+
+    /// Like [`Daemon::start_as`], with any kubeconfig.
+    pub fn start_with_kubeconfig(mut command: Command, kubeconfig: TempFile, flags: &[&str]) -> Daemon {
         command.arg("--kubeconfig").arg(&kubeconfig.path).args(["--metrics-bind-address", "127.0.0.1:0"]);
         // Disable leader election, or a restarted daemon would wait for the old Lease to expire. Tests that need a
         // Lease override this flag.
