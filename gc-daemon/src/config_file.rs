@@ -8,6 +8,7 @@
 //! ```
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::path::Path;
 
 use gc_telemetry::text::yaml_problem;
@@ -19,25 +20,23 @@ const API_VERSION: &str = "gc-daemon/v1";
 /// The keys of the file, with their values. The value is empty for `null`, `""` and `[]`.
 pub(crate) type Contents = BTreeMap<String, String>;
 
-pub(crate) fn read(file: &Path) -> Result<Contents, String> {
-    let bytes = gc_client::read_file(file, "check the path")?;
-    let text = String::from_utf8(bytes).map_err(|_| "it is not a text file; write YAML")?;
+pub(crate) fn read(file: &Path) -> Result<Contents, FileError> {
+    let bytes = gc_client::read_file(file, "check the path").map_err(FileError::Unreadable)?;
+    let text = String::from_utf8(bytes).map_err(|_| FileError::NotText)?;
     // Reject an empty file, which a full disk can leave behind. Loading it would reset settings such as `cascade-limit`
     // to their defaults.
     let contents = Some(parse(&text)?).filter(|it| !it.is_empty());
-    contents.ok_or_else(|| format!("it is empty; for the defaults, write `apiVersion: {API_VERSION}`"))
+    contents.ok_or(FileError::Empty)
 }
 
-fn parse(text: &str) -> Result<Contents, String> {
-    let flags: BTreeMap<String, Value> =
-        serde_saphyr::from_str(text).map_err(|error| yaml_problem(&error.without_snippet()))?;
+fn parse(text: &str) -> Result<Contents, FileError> {
+    let flags: BTreeMap<String, Value> = serde_saphyr::from_str(text)
+        .map_err(|error| FileError::Yaml(yaml_problem(&error.without_snippet())))?;
     let mut contents = Contents::new();
     for (name, value) in flags {
         let one = |value: &Value| match value {
             Value::Null => Ok(String::new()),
-            Value::Array(_) | Value::Object(_) => {
-                Err(format!("{name}: must be a value as on the command line, or a list of such values"))
-            }
+            Value::Array(_) | Value::Object(_) => Err(FileError::Nested { key: name.clone() }),
             Value::String(text) => Ok(text.clone()),
             Value::Bool(_) | Value::Number(_) => Ok(value.to_string()),
         };
@@ -48,12 +47,10 @@ fn parse(text: &str) -> Result<Contents, String> {
         };
         // An unset variable in a template, or a file that was cut off, must not remove the limit.
         if name == "cascade-limit" && value.is_empty() && !is_empty_list {
-            return Err(format!("{name}: needs a value; for no limit, write []"));
+            return Err(FileError::NoCascadeLimit);
         }
         if name == "apiVersion" && value != API_VERSION {
-            return Err(format!(
-                "apiVersion {value:?}: is unknown; write {API_VERSION}, or use a newer gc-daemon"
-            ));
+            return Err(FileError::Version(value));
         }
         contents.insert(name, value);
     }
@@ -65,4 +62,48 @@ pub(crate) fn with_flags(mut values: BTreeMap<String, String>) -> Contents {
     values.retain(|name, value| name != "config" && !value.is_empty());
     values.insert("apiVersion".into(), API_VERSION.into());
     values
+}
+
+/// Why the file is refused. The message follows the name of the file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum FileError {
+    Unreadable(String),
+    NotText,
+    Empty,
+    Yaml(String),
+    Version(String),
+    Nested {
+        key: String,
+    },
+    NoValue {
+        key: String,
+    },
+    NoCascadeLimit,
+    NamesAnotherFile,
+    Alias {
+        key: String,
+        of: String,
+    },
+    /// A key or a value would be invalid on the command line, with this message.
+    Flag(String),
+}
+
+impl fmt::Display for FileError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Unreadable(why) | Self::Yaml(why) | Self::Flag(why) => f.write_str(why),
+            Self::NotText => f.write_str("it is not a text file; write YAML"),
+            Self::Empty => write!(f, "it is empty; for the defaults, write `apiVersion: {API_VERSION}`"),
+            Self::Version(value) => {
+                write!(f, "apiVersion {value:?}: is unknown; write {API_VERSION}, or use a newer gc-daemon")
+            }
+            Self::Nested { key } => {
+                write!(f, "{key}: must be a value as on the command line, or a list of such values")
+            }
+            Self::NoValue { key } => write!(f, "{key}: needs a value"),
+            Self::NoCascadeLimit => f.write_str("cascade-limit: needs a value; for no limit, write []"),
+            Self::NamesAnotherFile => f.write_str("config: a file cannot name another one; remove it"),
+            Self::Alias { key, of } => write!(f, "{key}: is another name of {of}; remove one"),
+        }
+    }
 }

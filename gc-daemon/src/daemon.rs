@@ -99,7 +99,12 @@ fn run_daemon(flags: &Flags, config: Option<Config>, stop: &Receiver<()>) -> Res
         recorder,
         journal: journal.clone(),
         leadership,
-        recording: flags.record.as_ref().map(|path| Recording::start(path, journal.start())).transpose()?,
+        recording: flags
+            .record
+            .as_ref()
+            .map(|path| Recording::start(path, journal.start()))
+            .transpose()
+            .map_err(|e| e.to_string())?,
         is_stopping: AtomicBool::new(false),
     });
     let proxy = config.proxy_place().map(|place| format!(" through the proxy {place}")).unwrap_or_default();
@@ -157,7 +162,10 @@ fn serve_securely(
     }
     let files = flags.tls_cert_file.clone().zip(flags.tls_private_key_file.clone());
     let files = files.map(|(certificate, key)| Files { certificate, key });
-    let security = Security { certificate: Certificate::new(files)?, access: Access::new(config, options)? };
+    let security = Security {
+        certificate: Certificate::new(files).map_err(|e| e.to_string())?,
+        access: Access::new(config, options).map_err(|e| e.to_string())?,
+    };
     pages.metrics.add_client(config.server(), security.access.request_counts());
     let address = SocketAddr::new(flags.bind_address, flags.secure_port);
     let server = Server::start(address, pages.clone(), Some(security))

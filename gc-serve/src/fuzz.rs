@@ -2,8 +2,8 @@
 
 use gc_tests::fuzz::{self, Memory, Plan, Target, ensure, outline};
 
-use crate::server::access::Viewer;
-use crate::server::answer;
+use crate::access::Viewer;
+use crate::dispatch::answer;
 use crate::server::tests::pages;
 
 const HTTP_HEAD: Target = Target {

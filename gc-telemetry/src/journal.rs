@@ -1,6 +1,7 @@
 //! The journal (R5b), a log of why objects were deleted or patched. The workers and the event loop append to it, and
 //! `/debug/journal` serves it.
 
+use std::fmt;
 use std::hash::{BuildHasher, RandomState};
 use std::path::PathBuf;
 use std::sync::{Mutex, OnceLock};
@@ -20,8 +21,18 @@ use crate::journal_file::JournalFile;
 
 /// The journal's memory limit, enough for about 13,000 entries. Memory is allocated as entries are added.
 const BYTES_MAX: usize = 4 << 20;
-/// The query parameters of [`SharedJournal::find`], for error messages.
-const PARAMETERS: &str = "uid, resource, namespace, name or auditID";
+
+/// A query parameter that [`SharedJournal::find`] does not know.
+#[derive(Debug)]
+pub struct UnknownParameter(String);
+
+impl fmt::Display for UnknownParameter {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "unknown parameter {:?}; use uid, resource, namespace, name or auditID", self.0)
+    }
+}
+
+impl std::error::Error for UnknownParameter {}
 
 /// A thread-safe journal, with the clock that timestamps its entries.
 #[derive(Debug)]
@@ -170,7 +181,7 @@ impl SharedJournal {
     /// # Errors
     ///
     /// A parameter is unknown.
-    pub fn find(&self, parameters: &[(String, String)]) -> Result<Vec<Record>, String> {
+    pub fn find(&self, parameters: &[(String, String)]) -> Result<Vec<Record>, UnknownParameter> {
         let mut query = Query::default();
         for (key, value) in parameters {
             let field = match key.as_str() {
@@ -179,7 +190,7 @@ impl SharedJournal {
                 "namespace" => &mut query.namespace,
                 "name" => &mut query.name,
                 "auditID" => &mut query.audit_id,
-                _ => return Err(format!("unknown parameter {key:?}; use {PARAMETERS}")),
+                _ => return Err(UnknownParameter(key.clone())),
             };
             value.clone_into(field);
         }

@@ -4,6 +4,7 @@
 //! is locked. A dedicated thread encodes and writes the lines. If that thread falls behind, lines are dropped, and the
 //! next file begins with a new snapshot of the state.
 
+use std::fmt;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
@@ -15,6 +16,7 @@ use crossbeam_channel::{Receiver, Sender, bounded, unbounded};
 use gc_core::recording::{Entry, Line, Start};
 use gc_core::watches::GraphBuilder;
 use gc_core::{Reply, State};
+use gc_threads::ThreadError;
 use jiff::Timestamp;
 use log::{info, warn};
 
@@ -35,6 +37,29 @@ const FILES_MAX: usize = 100;
 const ENTRY_BYTES: usize = 1_000;
 /// The approximate size of an owner reference without its name.
 const REFERENCE_BYTES: usize = 200;
+
+/// A recording cannot start. The message is one line that says what to do.
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum RecordingError {
+    /// This directory cannot be created.
+    Directory(PathBuf, io::Error),
+    /// The thread that writes the files cannot be started.
+    Thread(ThreadError),
+}
+
+impl fmt::Display for RecordingError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            RecordingError::Directory(path, error) => {
+                write!(f, "--record {}: {error}; use another directory", path.display())
+            }
+            RecordingError::Thread(error) => error.fmt(f),
+        }
+    }
+}
+
+impl std::error::Error for RecordingError {}
 
 /// A handle that queues lines for the thread that writes the recording.
 #[derive(Debug)]
@@ -73,16 +98,16 @@ impl Recording {
     ///
     /// # Errors
     ///
-    /// A one-line message if the directory cannot be created or the thread cannot be started.
-    pub fn start(directory: &Path, zero: Instant) -> Result<Recording, String> {
+    /// The directory cannot be created or the thread cannot be started.
+    pub fn start(directory: &Path, zero: Instant) -> Result<Recording, RecordingError> {
         let files = Files::new(directory, FILE_BYTES_MAX)
-            .map_err(|error| format!("--record {}: {error}; use another directory", directory.display()))?;
+            .map_err(|error| RecordingError::Directory(directory.to_owned(), error))?;
         let (queue, messages) = unbounded();
         let progress = Arc::<Progress>::default();
         let started = Timestamp::try_from(SystemTime::now() - zero.elapsed()).unwrap_or_default().to_string();
         let recording = Recording { queue, started, progress: Arc::clone(&progress) };
         gc_threads::spawn("recording", move || write_all(&messages, files, &progress))
-            .map_err(|error| error.to_string())?;
+            .map_err(RecordingError::Thread)?;
         Ok(recording)
     }
 

@@ -2,7 +2,9 @@ use expect_test::{Expect, expect};
 use gc_client::{Client, Config, Options, Request};
 use gc_core::State;
 use gc_core::api::MetaRef;
-use gc_graph::SourceId;
+use gc_graph::{SourceId, Uid};
+use gc_telemetry::metrics::{self, Metrics};
+use gc_telemetry::sources::Sources;
 use gc_tests::http::Front;
 use gc_tests::sim::{ApiServer, Effect, FaultRule};
 use rustls::pki_types::CertificateDer;
@@ -10,8 +12,9 @@ use rustls::pki_types::pem::PemObject;
 use rustls::{ClientConfig, ClientConnection, RootCertStore, ServerConfig};
 use serde_json::{Value, json};
 
-use super::certificate::Files;
 use super::*;
+use crate::certificate::Files;
+use crate::socket::HEAD_TIMEOUT;
 
 pub(crate) fn pages() -> Pages {
     let sources = Sources::new(State::new(gc_core::Options::default()));
@@ -615,7 +618,7 @@ fn r13_replaced_certificate_is_used() {
     // The new key does not match the old certificate, so the previous pair stays in use.
     std::fs::write(&files.key, &new.1).unwrap();
     assert!(is_trusted(later(20), &old.0));
-    let error = Certificate::new(Some(files.clone())).err().unwrap_or_default();
+    let error = Certificate::new(Some(files.clone())).err().unwrap().to_string();
     assert!(error.ends_with("; use the key of the certificate in --tls-cert-file"), "{error}");
     std::fs::write(&files.certificate, &new.0).unwrap();
     assert!(is_trusted(later(40), &new.0) && !is_trusted(later(40), &old.0));

@@ -7,7 +7,7 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
 
-use crate::metrics::{Labels, register};
+use super::registry::{Labels, register};
 
 /// The metrics of the TTL controllers. A profile appears in them when its controller starts.
 #[derive(Clone, Debug)]

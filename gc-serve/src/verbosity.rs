@@ -1,16 +1,40 @@
 //! `PUT /debug/flags/v`, which changes how much is logged. The path, the body and the status codes are those of
 //! kube-controller-manager.
 
+use std::fmt;
+
 use gc_telemetry::logging::{self, VERBOSITY_MAX};
 use gc_threads::lock;
 use httparse::{Header, Request, Status};
 
-use super::{Answer, HEADERS_MAX, PLAIN_TEXT, Pages, Query, parameter};
+use crate::answer::{Answer, PLAIN_TEXT};
+use crate::pages::Pages;
+use crate::request::{HEADERS_MAX, Query, parameter};
 
-pub(super) const PATH: &str = "/debug/flags/v";
+pub(crate) const PATH: &str = "/debug/flags/v";
+
+/// The part of a request that is not a valid level.
+enum InvalidLevel {
+    Parameter,
+    /// The length or the chunks of the body.
+    Framing,
+    Body,
+}
+
+impl fmt::Display for InvalidLevel {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            InvalidLevel::Parameter => write!(f, "?to= must be a whole number from 0 to {VERBOSITY_MAX}"),
+            InvalidLevel::Framing => {
+                f.write_str("the body is incomplete, malformed or too long; send only the level, such as 4")
+            }
+            InvalidLevel::Body => f.write_str("the body must be a whole number, such as 4"),
+        }
+    }
+}
 
 /// Whether these bytes begin a request that sets the verbosity, and its body has not arrived in full.
-pub(super) fn awaits_body(bytes: &[u8]) -> bool {
+pub(crate) fn awaits_body(bytes: &[u8]) -> bool {
     let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
     let mut request = Request::new(&mut headers);
     let Ok(Status::Complete(head_len)) = request.parse(bytes) else { return false };
@@ -20,7 +44,7 @@ pub(super) fn awaits_body(bytes: &[u8]) -> bool {
 }
 
 /// Answers an authorized request for [`PATH`]. `after_head` has the bytes that followed the headers.
-pub(super) fn answer(request: &Request<'_, '_>, after_head: &[u8], query: &Query, pages: &Pages) -> Answer {
+pub(crate) fn answer(request: &Request<'_, '_>, after_head: &[u8], query: &Query, pages: &Pages) -> Answer {
     if request.method != Some("PUT") {
         return Answer::error(406, "unsupported http method");
     }
@@ -29,7 +53,7 @@ pub(super) fn answer(request: &Request<'_, '_>, after_head: &[u8], query: &Query
             Ok(level @ ..=VERBOSITY_MAX) => {
                 Ok((level, format!("changed the verbosity of the log to {level}\n")))
             }
-            _ => Err(format!("?to= must be a whole number from 0 to {VERBOSITY_MAX}")),
+            _ => Err(InvalidLevel::Parameter),
         },
         None => level_in_body(request.headers, after_head).map(|level| {
             // Kubernetes' components have no highest level, and people ask for 99 to see everything.
@@ -44,16 +68,16 @@ pub(super) fn answer(request: &Request<'_, '_>, after_head: &[u8], query: &Query
             log::info!("changed the verbosity of the log to {level}");
             Answer::ok(PLAIN_TEXT, confirmation)
         }
-        Err(problem) => Answer::error(400, &problem),
+        Err(problem) => Answer::error(400, &problem.to_string()),
     }
 }
 
-fn level_in_body(headers: &[Header<'_>], after_head: &[u8]) -> Result<u32, String> {
+fn level_in_body(headers: &[Header<'_>], after_head: &[u8]) -> Result<u32, InvalidLevel> {
     let Some(Status::Complete(body)) = body(headers, after_head) else {
-        return Err("the body is incomplete, malformed or too long; send only the level, such as 4".into());
+        return Err(InvalidLevel::Framing);
     };
     let level = String::from_utf8_lossy(&body).trim().parse();
-    level.map_err(|_| "the body must be a whole number, such as 4".into())
+    level.map_err(|_| InvalidLevel::Body)
 }
 
 /// Decodes the body of a request. Returns `None` if its length or one of its chunks is malformed.

@@ -12,20 +12,13 @@ use gc_telemetry::status::Status;
 use gc_threads::lock;
 use serde_json::{Value, json};
 
-use super::access::Viewer;
-use super::{Answer, Pages, Query, parameter};
-
-/// The content type of server-sent events.
-pub(super) const EVENTS: &str = "text/event-stream";
-/// The content type of the page itself.
-pub(super) const HTML: &str = "text/html; charset=utf-8";
-/// The page's Content-Security-Policy. Object names are untrusted input, so the policy forbids turning strings into
-/// HTML. It also forbids inline and third-party scripts and styles, and requests to other origins.
-pub(super) const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; \
-    base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'";
+use crate::access::Viewer;
+use crate::answer::{Answer, EVENTS, HTML};
+use crate::pages::Pages;
+use crate::request::{Query, parameter};
 
 /// Returns a static file of the page. These files are public, because they contain no cluster data.
-pub(super) fn file(path: &str) -> Option<Answer> {
+pub(crate) fn file(path: &str) -> Option<Answer> {
     let (content_type, text) = match path {
         "/ui" => (HTML, include_str!("live_page/page.html")),
         "/ui/page.css" => ("text/css; charset=utf-8", include_str!("live_page/page.css")),
@@ -36,7 +29,7 @@ pub(super) fn file(path: &str) -> Option<Answer> {
 }
 
 /// Answers a data request from the live page's script. Returns `None` if `path` is not one of the data endpoints.
-pub(super) fn data(path: &str, query: &Query, pages: &Pages, viewer: &Viewer<'_>) -> Option<Answer> {
+pub(crate) fn data(path: &str, query: &Query, pages: &Pages, viewer: &Viewer<'_>) -> Option<Answer> {
     let parameter = |name| parameter(query, name).unwrap_or_default();
     let view = View { pages, viewer };
     Some(match path {

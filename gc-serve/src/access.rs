@@ -5,13 +5,14 @@ use std::cell::Cell;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use gc_client::{Client, Config, Options, RequestCounts, Review};
+use gc_client::{Client, Config, ConfigError, Options, RequestCounts, Review};
 use gc_threads::lock;
 use hashbrown::HashMap;
 use log::warn;
 use serde_json::{Value, json};
 
-use super::Answer;
+use crate::answer::Answer;
+use crate::pages::PAGES_MAX;
 
 /// How long a granted permission is cached, as in kube-controller-manager.
 const PERMISSION_TTL: Duration = Duration::from_secs(10);
@@ -122,13 +123,12 @@ impl Access {
     ///
     /// # Errors
     ///
-    /// Returns a one-line message if the configuration is invalid.
-    pub fn new(config: &Config, options: &Options) -> Result<Access, String> {
+    /// The configuration is invalid.
+    pub fn new(config: &Config, options: &Options) -> Result<Access, ConfigError> {
         let (qps, burst) = (REVIEWS_PER_SECOND, REVIEWS_PER_SECOND as u32);
         let response_timeout = REVIEW_TIMEOUT;
-        let options =
-            Options { max_in_flight: super::PAGES_MAX, qps, burst, response_timeout, ..options.clone() };
-        let client = Client::new(config, &options).map_err(|error| error.to_string())?;
+        let options = Options { max_in_flight: PAGES_MAX, qps, burst, response_timeout, ..options.clone() };
+        let client = Client::new(config, &options)?;
         Ok(Access { client, allowed: Mutex::default(), decisions: Mutex::default() })
     }
 

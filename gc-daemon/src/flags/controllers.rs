@@ -1,0 +1,50 @@
+//! The names in `--controllers`.
+
+/// The controllers that `--controllers` can turn on or off.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Controller {
+    /// Deletes objects whose owners no longer exist.
+    GarbageCollector,
+    /// Deletes finished `batch/v1` Jobs, and the resources in `--ttl-config`, when their TTL has expired.
+    TtlAfterFinished,
+    /// Deletes finished Volcano Jobs when their TTL has expired.
+    VolcanoGc,
+    /// Deletes the contents of deleted namespaces, and then the namespaces.
+    Namespace,
+}
+
+impl Controller {
+    /// All controllers.
+    pub(crate) const ALL: [Controller; 4] = [
+        Controller::GarbageCollector,
+        Controller::TtlAfterFinished,
+        Controller::VolcanoGc,
+        Controller::Namespace,
+    ];
+
+    /// The name in `--controllers`.
+    pub(crate) fn name(self) -> &'static str {
+        self.names().0
+    }
+
+    /// The controller's current name, and the older name that kube-controller-manager used before version 1.28.
+    /// `--controllers` accepts both.
+    pub(super) fn names(self) -> (&'static str, &'static str) {
+        match self {
+            Controller::GarbageCollector => ("garbage-collector-controller", "garbagecollector"),
+            Controller::TtlAfterFinished => ("ttl-after-finished-controller", "ttl-after-finished"),
+            // This controller has no older name.
+            Controller::VolcanoGc => ("volcano-gc-controller", "volcano-gc-controller"),
+            Controller::Namespace => ("namespace-controller", "namespace"),
+        }
+    }
+}
+
+/// One entry of `--controllers`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct ControllerChoice {
+    /// The controller that the entry names. `None` for the entry `*`.
+    pub controller: Option<Controller>,
+    /// False if the entry turns the controller off, as in `-NAME`.
+    pub runs: bool,
+}

@@ -1,0 +1,58 @@
+//! The data that the pages show.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+
+use gc_graph::{Coordinate, Uid};
+use gc_telemetry::metrics::Metrics;
+use gc_telemetry::sources::Sources;
+use gc_threads::lock;
+
+/// The number of pages that are served concurrently, not counting health checks. This is enough for a scraper and two
+/// users. The limit bounds memory, because each dump of a large graph can take hundreds of megabytes.
+pub(crate) const PAGES_MAX: usize = 4;
+
+/// The effective value of each flag, by name.
+pub type FlagValues = Arc<Mutex<BTreeMap<String, String>>>;
+
+/// Converts flag values to the keys and values of an equivalent configuration file.
+pub type ToConfig = fn(BTreeMap<String, String>) -> BTreeMap<String, String>;
+
+/// The data sources from which the server renders its pages.
+#[derive(Clone)]
+pub struct Pages {
+    /// The state, the queues, the health and the journal.
+    pub(crate) sources: Sources,
+    /// The metrics that `/metrics` serves.
+    pub metrics: Arc<Metrics>,
+    /// Renders the debug graph.
+    pub(crate) graph_dot: GraphDot,
+    /// The leader election Lease, if any. `/status` names it in the command that releases a held cascade.
+    pub(crate) lease: Option<Coordinate>,
+    /// The current flag values, which `/flagz` and `/configz` show.
+    pub flags: FlagValues,
+    /// Renders `/configz`.
+    pub(crate) to_config: ToConfig,
+    /// True on the secure port. There the `Host` header is not checked. Health checks omit the reasons for failures,
+    /// because unauthenticated clients can read them.
+    pub(crate) is_secure: bool,
+}
+
+impl Pages {
+    /// Creates the pages. `lease` is the Lease of the leader election, if there is one.
+    pub fn new(
+        sources: Sources,
+        metrics: Arc<Metrics>,
+        lease: Option<Coordinate>,
+        flags: FlagValues,
+        to_config: ToConfig,
+    ) -> Pages {
+        let state = Arc::clone(&sources.state);
+        let graph_dot: GraphDot = Arc::new(move |uids| lock(&state).graph().dot(uids));
+        Pages { sources, metrics, graph_dot, lease, flags, to_config, is_secure: false }
+    }
+}
+
+/// Renders the graph in DOT format: the connected components of the given UIDs, or the whole graph if the slice is
+/// empty. Tests replace it with a function that panics or returns a huge page.
+pub(crate) type GraphDot = Arc<dyn Fn(&[Uid]) -> String + Send + Sync>;

@@ -1,0 +1,52 @@
+//! The limits of a request, and the parameters in its URL.
+
+use std::fmt;
+
+/// The maximum size of a request's head, from the first byte to the blank line. Browsers send less than 2 KiB.
+pub(crate) const HEAD_BYTES_MAX: usize = 8 * 1024;
+/// The maximum number of request headers, which sizes httparse's buffer. A browser sends about 20.
+pub(crate) const HEADERS_MAX: usize = 64;
+
+/// The length of a request's head, including the blank line that ends it. `None` if the head is incomplete.
+pub(crate) fn head_len(request: &[u8]) -> Option<usize> {
+    request.windows(4).position(|window| window == b"\r\n\r\n").map(|end| end + 4)
+}
+
+/// The decoded parameters of a URL.
+pub(crate) type Query = [(String, String)];
+
+/// The first value of a parameter.
+pub(crate) fn parameter<'q>(query: &'q Query, name: &str) -> Option<&'q str> {
+    query.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str())
+}
+
+/// A key or a value of a query that cannot be decoded.
+#[derive(Debug)]
+pub(crate) struct BrokenEscape<'q>(&'q str);
+
+impl fmt::Display for BrokenEscape<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "the query has a broken %-escape in {:?}", self.0)
+    }
+}
+
+/// Splits a query such as `a=1&b` into decoded pairs.
+pub(crate) fn parse_query(query: &str) -> Result<Vec<(String, String)>, BrokenEscape<'_>> {
+    let decode = |text| decode(text).ok_or(BrokenEscape(text));
+    let pairs = query.split('&').filter(|pair| !pair.is_empty());
+    let pairs = pairs.map(|pair| pair.split_once('=').unwrap_or((pair, "")));
+    pairs.map(|(key, value)| Ok((decode(key)?, decode(value)?))).collect()
+}
+
+/// Decodes percent-encoding, and `+` as a space.
+fn decode(text: &str) -> Option<String> {
+    let text = text.replace('+', " ");
+    let mut parts = text.split('%');
+    let mut decoded = Vec::from(parts.next()?);
+    for part in parts {
+        let (digits, rest) = part.split_at_checked(2)?;
+        decoded.push(u8::from_str_radix(digits, 16).ok()?);
+        decoded.extend(rest.bytes());
+    }
+    String::from_utf8(decoded).ok()
+}

@@ -1,0 +1,112 @@
+//! Maps each path to its page. The live page and the verbosity have their own modules.
+
+use std::time::{Duration, Instant};
+
+use gc_core::explain::Remaining;
+use gc_graph::Uid;
+use gc_telemetry::health::Report;
+use gc_telemetry::metrics;
+use gc_telemetry::sources::Sources;
+use gc_telemetry::status::Status;
+use gc_threads::lock;
+
+use crate::answer::{Answer, JSON, PLAIN_TEXT};
+use crate::pages::Pages;
+use crate::request::{Query, parameter};
+
+/// The maximum number of UIDs in a request for a part of the graph. For more objects, the whole graph is more useful.
+const UIDS_MAX: usize = 100;
+/// The content type that kube-controller-manager uses for the graph.
+const GRAPHVIZ: &str = "text/vnd.graphviz";
+
+const INDEX: &str = "\
+gc-daemon, the Kubernetes garbage collector
+
+/ui         a page for the browser: what is deleted, what waits, and why
+/healthz    whether the process lives (as /livez)
+/livez      whether the process lives; ?verbose lists the checks
+/readyz     whether it collects; ?verbose lists the checks
+/status     what keeps objects from being deleted; ?format=json for programs
+/metrics    OpenMetrics where the scraper asks for it, else Prometheus text
+/debug/controllers/garbage-collector-controller/graph
+            the ownership graph in DOT; ?uid=UID (up to 100 of them) for the part around these objects
+/debug/controllers/garbagecollector/graph
+            the same, under the name that older versions of Kubernetes use
+/debug/journal
+            why objects were deleted or changed, the newest first, in JSON;
+            ?uid=UID, or ?resource=pods&namespace=NAMESPACE&name=NAME, or ?auditID=ID
+/debug/remaining
+            the objects that block the deletion of ?uid=UID, in JSON
+/flagz      the flags that are in effect, also those from --config
+/configz    the same in JSON, which --config can read
+/statusz    the version, and when gc-daemon was started
+/debug/flags/v
+            PUT changes how much is logged: the body 4, or ?to=4, has the effect of -v 4
+";
+
+/// Renders `/statusz`, with some of the fields that Kubernetes' own components show there.
+fn statusz(uptime: Duration) -> String {
+    let started = jiff::Timestamp::now().checked_sub(uptime).unwrap_or_default();
+    let (seconds, version) = (uptime.as_secs(), env!("CARGO_PKG_VERSION"));
+    format!("gc-daemon statusz\n\nStarted: {started:.0}\nUp: {seconds} s\nBinary version: {version}\n")
+}
+
+/// Renders the page for an authorized request. `accepts` says whether the client has asked for a media type.
+pub(crate) fn page(path: &str, query: &Query, accepts: &dyn Fn(&str) -> bool, pages: &Pages) -> Answer {
+    let Pages { sources: Sources { health, journal, .. }, metrics, graph_dot, is_secure, .. } = pages;
+    let status = || Status::new(&pages.sources, pages.lease.as_ref());
+    let flags = || lock(&pages.flags).clone();
+    let probe = |endpoint: &str, report: Report| {
+        let report = if *is_secure { report.without_reasons() } else { report };
+        let body = report.body(endpoint, parameter(query, "verbose").is_some());
+        Answer { code: report.code(), ..Answer::ok(PLAIN_TEXT, body) }
+    };
+    match path {
+        "/" => Answer::ok(PLAIN_TEXT, INDEX.to_owned()),
+        "/healthz" | "/livez" => probe(&path[1..], health.livez(Instant::now())),
+        "/readyz" => probe("readyz", health.readyz(Instant::now())),
+        "/status" => {
+            match parameter(query, "format").unwrap_or(if accepts(JSON) { "json" } else { "text" }) {
+                "json" => Answer::json(&status()),
+                "text" => Answer::ok(PLAIN_TEXT, status().to_string()),
+                other => Answer::error(400, &format!("unknown format {other:?}; use json or text")),
+            }
+        }
+        "/metrics" => {
+            let (content_type, page) = if accepts("application/openmetrics-text") {
+                (metrics::OPEN_METRICS_CONTENT_TYPE, metrics.open_metrics())
+            } else {
+                (metrics::PROMETHEUS_TEXT_CONTENT_TYPE, metrics.prometheus_text())
+            };
+            page.map_or_else(|e| Answer::error(500, &e.to_string()), |page| Answer::ok(content_type, page))
+        }
+        "/debug/controllers/garbage-collector-controller/graph"
+        | "/debug/controllers/garbagecollector/graph" => {
+            let uids = query.iter().filter(|(key, _)| key == "uid");
+            let uids: Vec<Uid> = uids.map(|(_, uid)| Uid::new(uid)).collect();
+            if uids.len() > UIDS_MAX {
+                return Answer::error(400, "more than 100 UIDs; ask for the whole graph without ?uid=");
+            }
+            Answer::ok(GRAPHVIZ, graph_dot(&uids))
+        }
+        "/flagz" => Answer::ok(PLAIN_TEXT, flags().iter().map(|(key, it)| format!("{key}={it}\n")).collect()),
+        "/configz" => Answer::json(&(pages.to_config)(flags())),
+        "/statusz" => Answer::ok(PLAIN_TEXT, statusz(journal.now())),
+        "/debug/journal" => match journal.find(query) {
+            Ok(records) => Answer::json(&records),
+            Err(error) => Answer::error(400, &error.to_string()),
+        },
+        "/debug/remaining" => Answer::json(&remaining(query, pages)),
+        _ => Answer::error(404, "no such page; / lists them"),
+    }
+}
+
+/// The objects that block the deletion of a terminating object, for `kubectl gc why` (X1c).
+fn remaining(query: &Query, pages: &Pages) -> Option<Remaining> {
+    let uid = Uid::new(parameter(query, "uid")?);
+    let state = lock(&pages.sources.state);
+    let remaining = Remaining::new(&state, &uid, pages.sources.journal.now())?;
+    let target = state.graph().get(&uid)?.coordinate();
+    drop(state);
+    Some(Remaining { last_gone_seconds: pages.sources.journal.last_gone_seconds(&target), ..remaining })
+}

@@ -1,0 +1,68 @@
+//! The metrics of the graph, the caches, the journal and the watched kinds.
+
+use std::fmt;
+
+use gc_threads::lock;
+use prometheus_client::collector::Collector;
+use prometheus_client::encoding::DescriptorEncoder;
+
+use super::page::Page;
+use crate::cascades::LARGE;
+use crate::sources::Sources;
+
+/// Reads the current values at each scrape.
+#[derive(Debug)]
+pub(super) struct StateCollector(pub Sources);
+
+impl Collector for StateCollector {
+    fn encode(&self, encoder: DescriptorEncoder<'_>) -> fmt::Result {
+        let mut page = Page(encoder);
+        encode_state(&mut page, &self.0)?;
+        let help = "Owners that have taken more than this number of objects along within the last week";
+        let cascades = self.0.journal.cascades_of_owners();
+        let over = |limit| cascades.iter().filter(|it| limit < it.objects).count();
+        page.gauges("gc_large_cascades", help, LARGE.map(|limit| ([("over", limit)], over(limit))))?;
+        let help = "Whether the objects of a watched kind have been listed";
+        let kinds = self.0.health.kinds().into_iter().map(|(it, is_listed)| {
+            ([("group", it.group), ("version", it.version), ("resource", it.resource)], is_listed.into())
+        });
+        page.gauges("gc_kind_synced", help, kinds)
+    }
+}
+
+/// Writes the values that need the state lock.
+fn encode_state(page: &mut Page<'_>, sources: &Sources) -> fmt::Result {
+    let state = lock(&sources.state);
+    let (graph, scheduler) = (state.graph(), sources.scheduler.as_ref());
+    let help = "Nodes of the ownership graph; virtual ones are owners that no watch has reported";
+    let nodes = [("observed", graph.len() - graph.virtual_len()), ("virtual", graph.virtual_len())];
+    page.gauges("gc_graph_nodes", help, nodes.map(|(state, count)| ([("state", state)], count)))?;
+    let help = "Objects whose metadata cannot be read in full, so that they are never deleted";
+    page.gauge("gc_malformed_objects", help, graph.malformed_len())?;
+    let help = "Objects that fail again and again, up to 100; /status names them";
+    page.gauge("gc_failing_objects", help, sources.failures.count_in(graph))?;
+    let help = "Estimated memory of the ownership graph in bytes";
+    page.gauge("gc_graph_bytes", help, graph.memory_bytes())?;
+    page.gauge("gc_absent_owner_cache_entries", "Owners remembered as absent", state.absent_len())?;
+    let help = "Owners being orphaned that keep their finalizer until all kinds have been listed";
+    page.gauge("gc_orphaning_owners_waiting", help, state.watches().orphaning_len())?;
+    let help = "Cascades that are not deleted, because they have more objects than --cascade-limit allows";
+    page.gauge("gc_held_cascades", help, state.cascades().held().len())?;
+    let help = "Kinds that are defined and not served";
+    page.gauge("gc_kinds_missing", help, state.watches().missing_kinds_len())?;
+    let help = "Entries in each cache that grows with the number of objects, besides the graph";
+    let caches = state.cache_entries().into_iter().chain([
+        ("attempt_to_delete_items", sources.to_delete.items_len()),
+        ("attempt_to_orphan_items", sources.to_orphan.items_len()),
+        ("owners_waiting_for_search", scheduler.map_or(0, |it| it.owners_waiting_for_search())),
+        ("terminating_namespaces", sources.namespaces.items_len()),
+        ("journal", sources.journal.entry_count()),
+    ]);
+    page.gauges("gc_cache_entries", help, caches.map(|(cache, count)| ([("cache", cache)], count)))?;
+    let help = "Entries of the journal that could not be written to --journal-file";
+    page.counter("gc_journal_file_lost_entries", help, sources.journal.lost_count())?;
+    let help = "Resources whose requests are not answered in time; objects that depend on them wait";
+    page.gauge("gc_unanswering_resources", help, scheduler.map_or(0, |it| it.unanswering_resources()))?;
+    let help = "Reads that did not find an owner that the graph has, so that nothing was deleted";
+    page.counter("gc_absence_unconfirmed", help, state.absence_unconfirmed_total())
+}
