@@ -40,6 +40,7 @@ impl Collector {
             .args(["--metrics-bind-address", &format!("127.0.0.1:{port}"), "--leader-elect=false"])
             // If this process is killed, gc-daemon's standard input closes, and gc-daemon stops.
             .arg("--exit-with-stdin")
+            .env_remove("RUST_LOG")
             .stdin(Stdio::piped())
             .stdout(output.try_clone()?)
             .stderr(output)

@@ -205,6 +205,8 @@ fn daemon(binary: &Path, port: u16, settings: &Settings) -> (Command, Config) {
     };
     command
         .args(["--metrics-bind-address", &address, "-v", &verbosity.to_string()])
+        // The suites read the log, so the environment must not filter it.
+        .env_remove("RUST_LOG")
         .args(duty.daemon_flags());
     (command, Config::plain(&format!("http://{address}")))
 }
