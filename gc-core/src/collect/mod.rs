@@ -4,8 +4,11 @@
 
 mod blocking_cycle;
 mod classify;
+mod decision;
 mod delete;
+mod foreground;
 mod orphan;
+mod owner_check;
 mod patch;
 mod patch_attempt;
 mod reason;

@@ -7,7 +7,7 @@ use gc_graph::{Coordinate, Uid};
 
 use super::State;
 use super::owner_cache::CONFIRM_DELAY;
-use crate::{ApiResource, Evidence, Finding, Outcome, Reply, Step, Target, Why};
+use crate::{ApiResource, Evidence, Finding, Outcome, Reply, Target, Why};
 
 impl State {
     /// Whether a read that found no object at `coordinate` proves it absent (D16). If the graph contains the object,
@@ -49,9 +49,9 @@ impl State {
     }
 
     /// Ends an attempt that needs an unserved kind. [`State::set_kinds`] requeues `uid` when the kind is served (D17).
-    pub(crate) fn wait_for_kind(&mut self, uid: &Uid, api_version: &str, kind: &str) -> Step {
+    pub(crate) fn wait_for_kind(&mut self, uid: &Uid, api_version: &str, kind: &str) -> Outcome {
         self.kind_queue.add(&self.graph, uid, api_version, kind);
-        Step::Done(Outcome::WaitForKind { api_version: api_version.into(), kind: kind.into() })
+        Outcome::WaitForKind { api_version: api_version.into(), kind: kind.into() }
     }
 
     pub(crate) fn supports_strategic_merge(&self, resource: &Arc<ApiResource>) -> bool {

@@ -147,6 +147,7 @@ const fn core(
 
 const CLASSIFY: &str = "gc-core/src/collect/classify.rs";
 const DELETE: &str = "gc-core/src/collect/delete.rs";
+const FOREGROUND: &str = "gc-core/src/collect/foreground.rs";
 const PATCH: &str = "gc-core/src/collect/patch.rs";
 const ORPHAN: &str = "gc-core/src/collect/orphan/owner.rs";
 const OWNER_CACHE: &str = "gc-core/src/state/owner_cache.rs";
@@ -280,9 +281,9 @@ pub const KNOWN: &[Known] = &[
         &[Check::LiveOwner],
         &[Edit::Insert {
             file: DELETE,
-            before: "if live.owner_references.is_empty() {",
+            before: "let progress = self.check.decide(state, item, live);",
             new: "
-                if !self.deleted_version.is_empty() {
+                if !live.being_deleted && !self.deleted_version.is_empty() {
                     let decision = Decision::new(state, item, live, Source::Read);
                     return self.delete(state, decision, Propagation::Background);
                 }",
@@ -295,7 +296,7 @@ pub const KNOWN: &[Known] = &[
         &[Check::ForegroundTooEarly],
         &[
             Edit::Insert {
-                file: DELETE,
+                file: FOREGROUND,
                 before: "if state.graph().get(owner).is_some_and(Node::is_blocked) {",
                 new: "return None;",
             },

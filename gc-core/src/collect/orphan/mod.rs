@@ -7,6 +7,7 @@
 //! before the search, and the patch that removes the finalizer has the resourceVersion of that read as a precondition.
 //! The patch therefore fails if the user has changed the policy since the search began.
 
+mod other_owners;
 mod owner;
 mod release;
 mod search;

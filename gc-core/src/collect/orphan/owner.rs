@@ -186,7 +186,7 @@ impl OrphanAttempt {
         }
         match PatchAttempt::new(state, owner.clone(), Change::RemoveFinalizer(ORPHAN_FINALIZER)) {
             Some(removal) => self.remove_finalizer(state, removal, None),
-            None => state.wait_for_kind(&self.uid, &owner.api_version, &owner.kind).into(),
+            None => OrphanStep::Done(state.wait_for_kind(&self.uid, &owner.api_version, &owner.kind)),
         }
     }
 

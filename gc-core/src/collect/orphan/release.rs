@@ -4,22 +4,21 @@ use std::time::Duration;
 
 use gc_graph::{Coordinate, Node, OwnerState, Uid};
 
+use super::other_owners::{OtherOwners, POLICY_CHANGED};
 use crate::collect::classify::Known;
-use crate::collect::delete::is_solid_owner;
+use crate::collect::owner_check::is_solid_owner;
 use crate::collect::patch::OrphaningOwners;
 use crate::collect::patch_attempt::{Change, PatchAttempt};
 use crate::collect::step::{EVIDENCE_VOID, forget, retry, unprocessed};
 use crate::state::is_orphaning_in;
 use crate::{
-    Class, DeleteAttempt, Evidence, HUGE_OBJECT_THRESHOLD, MANY_OWNERS_THRESHOLD, Outcome, OwnerReference,
-    Reply, Request, State, Step, Target, Why,
+    Class, Evidence, HUGE_OBJECT_THRESHOLD, MANY_OWNERS_THRESHOLD, Outcome, OwnerReference, Reply, Request,
+    State, Step, Target, Why,
 };
 
 /// How often an owner with a malformed dependent is checked again. If that dependent is in the graph, the check costs
 /// no request.
 pub(super) const MALFORMED_RETRY: Duration = Duration::from_secs(10);
-
-const POLICY_CHANGED: &str = "its owner is no longer being orphaned";
 
 /// Removes the references to an orphaning owner from one dependent (O1, D12). The same patch also removes references to
 /// owners that are absent or in foreground deletion.
@@ -37,9 +36,7 @@ pub struct ReleaseAttempt {
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum ReleaseStage {
     Start,
-    /// A nested attempt checks the other owners. In one patch, it removes the references to owners that are absent, in
-    /// foreground deletion or orphaning. Its DELETE requests are never sent.
-    CheckOwners(Box<DeleteAttempt>),
+    CheckOwners(Box<OtherOwners>),
     /// Reads one of the dependent's other owners, because there are too many to check them all.
     ConfirmOwner {
         owner_uid: String,
@@ -66,16 +63,16 @@ impl ReleaseAttempt {
         &self.owner
     }
 
-    /// Works like [`DeleteAttempt::needs_owner_references`].
+    /// Works like [`crate::DeleteAttempt::needs_owner_references`].
     pub fn needs_owner_references(&self) -> bool {
         match &self.stage {
-            ReleaseStage::CheckOwners(attempt) => attempt.needs_owner_references(),
+            ReleaseStage::CheckOwners(check) => check.needs_owner_references(),
             ReleaseStage::ConfirmOwner { .. } => false,
             ReleaseStage::Start | ReleaseStage::Patch(_) => true,
         }
     }
 
-    /// Works like [`DeleteAttempt::step`]. Any [`Outcome::Forget`] is a success. After [`Outcome::Enqueue`], the caller
+    /// Works like [`crate::DeleteAttempt::step`]. Any [`Outcome::Forget`] is a success. After [`Outcome::Enqueue`], the caller
     /// must add the dependent to the attempt-to-delete queue.
     pub fn step(&mut self, state: &mut State, now: Duration, reply: Option<Reply>) -> Step {
         state.begin_step(now, reply.as_ref());
@@ -99,7 +96,7 @@ impl ReleaseAttempt {
         }
         match std::mem::replace(&mut self.stage, ReleaseStage::Start) {
             ReleaseStage::Start => self.start(state),
-            ReleaseStage::CheckOwners(attempt) => self.check_owners(state, attempt, reply),
+            ReleaseStage::CheckOwners(check) => self.check_owners(state, check, reply),
             ReleaseStage::ConfirmOwner { owner_uid, patch, request } => {
                 if !reply.is_some_and(|reply| is_solid_owner(&reply, &owner_uid)) {
                     return retry("a read has not confirmed that its other owner exists");
@@ -134,20 +131,14 @@ impl ReleaseAttempt {
     }
 
     fn start_check(&mut self, state: &mut State) -> Step {
-        match DeleteAttempt::before_release(state, self.dependent.clone()) {
-            Some(attempt) => self.check_owners(state, Box::new(attempt), None),
+        match OtherOwners::new(state, self.dependent.clone()) {
+            Some(check) => self.check_owners(state, Box::new(check), None),
             None => self.without_target(state),
         }
     }
 
-    fn check_owners(
-        &mut self,
-        state: &mut State,
-        mut attempt: Box<DeleteAttempt>,
-        reply: Option<Reply>,
-    ) -> Step {
-        match attempt.step(state, state.now(), reply) {
-            Step::Call(Request::Delete { .. }) => retry(POLICY_CHANGED),
+    fn check_owners(&mut self, state: &mut State, mut check: Box<OtherOwners>, reply: Option<Reply>) -> Step {
+        match check.step(state, reply) {
             // The check could not resolve an owner reference, and the graph no longer shows this attempt's owner as
             // orphaning. The unresolved reference may be the one to this owner. Retry instead of removing it, because
             // the removal could get the dependent garbage collected.
@@ -157,7 +148,7 @@ impl ReleaseAttempt {
                 retry(POLICY_CHANGED)
             }
             Step::Call(request) => {
-                self.stage = ReleaseStage::CheckOwners(attempt);
+                self.stage = ReleaseStage::CheckOwners(check);
                 Step::Call(request)
             }
             step @ Step::Done(Outcome::Forget(Why::ReferencesRemoved(_)))
@@ -169,7 +160,7 @@ impl ReleaseAttempt {
             // The check found an existing owner that keeps the dependent alive, but that owner may have been deleted
             // since. So remove only the reference to this attempt's owner. The release for each other orphaning owner
             // must do its own check.
-            Step::Done(_) if attempt.has_solid_owner() => {
+            Step::Done(_) if check.has_solid_owner() => {
                 self.start_patch(state, OrphaningOwners::only(self.owner.clone()), None)
             }
             Step::Done(_) => self.start_patch(state, self.orphaning_owners(state), None),
@@ -225,7 +216,7 @@ impl ReleaseAttempt {
             return forget(Why::ReferencesRemoved(0));
         }
         // Queue the owner, because it is the owner's attempt that must run when the kind is served again.
-        state.wait_for_kind(&self.owner, &self.dependent.api_version, &self.dependent.kind)
+        Step::Done(state.wait_for_kind(&self.owner, &self.dependent.api_version, &self.dependent.kind))
     }
 }
 
@@ -249,7 +240,7 @@ fn has_many_owners(dependent: Node<'_>) -> bool {
 
 /// For a dependent with too many owners to read: whether it has owners that are not orphaning it, and none of them is
 /// known to keep it alive. Removing only the reference to `releasing` could get such a dependent garbage collected. So
-/// the caller queues it for a [`DeleteAttempt`], which removes the references within the limits for objects with many
+/// the caller queues it for a [`crate::DeleteAttempt`], which removes the references within the limits for objects with many
 /// owners (F2).
 fn has_many_lost_owners(state: &State, node: Node<'_>, releasing: &Uid) -> bool {
     // References beyond the limit are not looked up, so assume that they name deleted owners.
