@@ -5,10 +5,12 @@ mod breaker;
 mod limits;
 mod postponed;
 mod searches;
+mod shares;
 mod slots;
 
 pub use breaker::{Admission, CircuitBreaker, LATE_AFTER, RequestEnd};
 pub use limits::Class;
 pub use postponed::Postponed;
 pub use searches::{Search, SearchSchedule, SearchStatus};
+pub use shares::Shares;
 pub use slots::{Slot, Slots};

@@ -130,8 +130,8 @@ impl Connection {
 /// The oldest connection of the client with the most connections. Ignores connections that are being served a page.
 fn connection_to_evict(connections: &Connections) -> Option<(u64, &Connection)> {
     let waiting = || connections.iter().filter(|(_, it)| !it.has_slot);
-    let count = |client: IpAddr| waiting().filter(|(_, it)| it.client == client).count();
-    let (id, connection) = waiting().max_by_key(|(id, it)| (count(it.client), Reverse(**id)))?;
+    let counts: gc_fair::Shares<IpAddr> = waiting().map(|(_, it)| (it.client, 1)).collect();
+    let (id, connection) = waiting().max_by_key(|(id, it)| (counts.of(&it.client), Reverse(**id)))?;
     Some((*id, connection))
 }
 

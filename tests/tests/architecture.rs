@@ -88,7 +88,7 @@ fn crates_depend_in_one_direction() {
             "gc-controllers",
             &["gc-client", "gc-core", "gc-fair", "gc-graph", "gc-queue", "gc-telemetry", "gc-threads"],
         ),
-        ("gc-serve", &["gc-client", "gc-core", "gc-graph", "gc-telemetry", "gc-threads"]),
+        ("gc-serve", &["gc-client", "gc-core", "gc-fair", "gc-graph", "gc-telemetry", "gc-threads"]),
         (
             "gc-daemon",
             &["gc-client", "gc-controllers", "gc-core", "gc-graph", "gc-serve", "gc-telemetry", "gc-threads"],

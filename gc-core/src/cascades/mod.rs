@@ -14,6 +14,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use gc_fair::Shares;
 use gc_graph::{Coordinate, Effect, Graph, Node, Uid, quoted};
 use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
@@ -640,11 +641,8 @@ impl Cascades {
     /// A tenant must not be able to evict the cascades of other namespaces. After an eviction, a cascade's objects are
     /// deleted if it has shrunk below the limits.
     fn oldest_held_of_largest_namespace(&self) -> Option<Root> {
-        let mut counts: HashMap<&str, usize> = HashMap::new();
-        for held in self.held.values() {
-            *counts.entry(&held.cascade.namespace).or_default() += 1;
-        }
-        let (largest, _) = counts.into_iter().max_by_key(|(namespace, count)| (*count, *namespace))?;
+        let counts: Shares<&str> = self.held().map(|it| (&*it.namespace, 1)).collect();
+        let largest = *counts.largest()?;
         self.oldest_held(|held| held.cascade.namespace == largest)
     }
 

@@ -2,6 +2,7 @@
 
 use std::cell::Cell;
 
+use gc_fair::Shares;
 use gc_graph::{Coordinate, Uid};
 use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
@@ -105,14 +106,13 @@ impl<V> CoordinateCache<V> {
     /// If long names exceed their budget, evicts them from the namespace in which they use the most memory.
     fn limit_long_names(&mut self) {
         let is_long = |entry: &Entry<V>| USUAL_NAME_BYTES_MAX < entry.coordinate.name.len();
-        let mut bytes: HashMap<&str, usize> = HashMap::new();
-        for Entry { coordinate, .. } in self.by_uid.values().flatten().filter(|entry| is_long(entry)) {
-            *bytes.entry(&coordinate.namespace).or_default() += coordinate.name.len();
-        }
-        if LONG_NAMES_BYTES_MAX < bytes.values().sum()
-            && let Some((_, largest)) = bytes.into_iter().map(|(namespace, bytes)| (bytes, namespace)).max()
-        {
-            let largest = largest.to_owned();
+        let long = self.by_uid.values().flatten().filter(|entry| is_long(entry));
+        let bytes: Shares<&str> =
+            long.map(|it| (&*it.coordinate.namespace, it.coordinate.name.len())).collect();
+        let is_full = LONG_NAMES_BYTES_MAX < bytes.total();
+        let largest = bytes.largest().filter(|_| is_full).map(ToString::to_string);
+        drop(bytes);
+        if let Some(largest) = largest {
             self.retain(|entry| !is_long(entry) || entry.coordinate.namespace != largest);
         }
     }
@@ -132,11 +132,11 @@ impl<V> CoordinateCache<V> {
     /// entries as the largest one.
     fn uses_in_large_namespaces(&self) -> Vec<u64> {
         let entries = || self.by_uid.values().flatten();
-        let mut lens: HashMap<&str, usize> = HashMap::new();
-        entries().for_each(|entry| *lens.entry(&entry.coordinate.namespace).or_default() += 1);
-        let largest = lens.values().max().copied().unwrap_or_default();
-        let is_large = |entry: &&Entry<V>| largest <= 2 * lens[&*entry.coordinate.namespace];
-        entries().filter(is_large).map(|entry| entry.used.get()).collect()
+        let lens: Shares<&str> = entries().map(|entry| (&*entry.coordinate.namespace, 1)).collect();
+        entries()
+            .filter(|entry| lens.is_large(&&*entry.coordinate.namespace))
+            .map(|entry| entry.used.get())
+            .collect()
     }
 
     fn retain(&mut self, stays: impl Fn(&Entry<V>) -> bool) {
