@@ -29,6 +29,7 @@ use gc_graph::{Graph, SourceId, Uid, group_of};
 use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
 
+use super::missing_kinds::MissingKinds;
 use crate::ApiResource;
 use crate::tables::shrink;
 
@@ -56,7 +57,7 @@ const NAMED_KINDS_MAX: usize = 5;
 pub struct WatchProgress {
     watches: HashMap<SourceId, Watch>,
     /// Kinds that should exist but are missing from discovery, and so cannot be watched (S8).
-    missing_kinds: Vec<String>,
+    missing_kinds: MissingKinds,
     /// The resource that most recently could not be listed in a search for dependents.
     failed_kind: Option<String>,
     /// The waiting owners. Their number is bounded only by the size of the graph. With a fixed limit, one tenant could
@@ -251,9 +252,9 @@ impl WatchProgress {
     }
 
     /// Records the kinds that a CRD or an APIService defines, but that discovery did not return (S8).
-    pub(crate) fn set_missing_kinds(&mut self, kinds: &[String]) {
-        if self.missing_kinds != kinds {
-            self.missing_kinds = kinds.to_vec();
+    pub(crate) fn set_missing_kinds(&mut self, kinds: &MissingKinds) {
+        if self.missing_kinds != *kinds {
+            self.missing_kinds.clone_from(kinds);
         }
     }
 
@@ -261,8 +262,7 @@ impl WatchProgress {
     /// exists in this group. False while the watch of CRDs or APIServices is not caught up.
     pub(crate) fn is_undefined(&self, group: &str, now: Duration) -> bool {
         let mut defining = self.watches.values().filter(|watch| Defines::of(&watch.resource).is_some());
-        defining.all(|watch| watch.behind(now, now).is_none())
-            && !self.missing_kinds.iter().any(|kind| may_be_in_group(kind, group))
+        defining.all(|watch| watch.behind(now, now).is_none()) && !self.missing_kinds.may_be_in(group)
     }
 
     /// How many expected kinds are not served.
@@ -407,15 +407,6 @@ impl WatchProgress {
     }
 }
 
-/// Whether a missing kind may belong to `group`. `missing_kind` has the form `widgets.example.com` or `all kinds of …`.
-fn may_be_in_group(missing_kind: &str, group: &str) -> bool {
-    match missing_kind.strip_prefix("all kinds of ") {
-        Some(group_version) if group_version.contains('/') => group_of(group_version) == group,
-        Some(_) => true,
-        None => missing_kind.split_once('.').is_some_and(|(_, of)| of == group),
-    }
-}
-
 impl Waiting {
     /// The time until the owner's next check: at least `min`, and longer if the owner has already waited for a long
     /// time.
@@ -512,12 +503,14 @@ mod tests {
     #[test]
     fn d7_only_groups_with_missing_kinds_may_return() {
         let mut progress = open();
-        progress.set_missing_kinds(&["all kinds of tap.linkerd.io/v1".into(), "widgets.example.com".into()]);
+        progress.set_missing_kinds(
+            &vec!["all kinds of tap.linkerd.io/v1".into(), "widgets.example.com".into()].into(),
+        );
         let is_undefined =
             ["linkerd.io", "tap.linkerd.io", "example.com"].map(|group| progress.is_undefined(group, s(100)));
         assert_eq!(is_undefined, [true, false, false]);
         assert_eq!(progress.missing_kinds_len(), 2);
-        progress.set_missing_kinds(&["all kinds of aggregated APIs".into()]);
+        progress.set_missing_kinds(&vec!["all kinds of aggregated APIs".into()].into());
         assert!(!progress.is_undefined("linkerd.io", s(100)), "any group may be aggregated");
     }
 
@@ -563,11 +556,11 @@ mod tests {
     #[test]
     fn o3_s8_an_orphaned_owner_waits_for_missing_kinds() {
         let mut progress = open();
-        progress.set_missing_kinds(&["gadgets.example.com".into()]);
+        progress.set_missing_kinds(&vec!["gadgets.example.com".into()].into());
         let wait = progress.check_orphaning(&Uid::new("o"), s(100), None, None);
         assert!(wait.is_some_and(|wait| wait.reason.ends_with(": gadgets.example.com")));
         assert_eq!(foreground(&mut progress, "f", s(100)), None, "collection has waited for it");
-        progress.set_missing_kinds(&[]);
+        progress.set_missing_kinds(&vec![].into());
         assert_eq!(progress.check_orphaning(&Uid::new("o"), s(101), None, None), None);
     }
 
@@ -679,7 +672,7 @@ mod tests {
     #[test]
     fn o3_long_waits_are_reported_once_with_their_kinds() {
         let mut progress = open();
-        progress.set_missing_kinds(&["gadgets.example.com".into()]);
+        progress.set_missing_kinds(&vec!["gadgets.example.com".into()].into());
         assert!(search_fails(&mut progress, s(100), None).is_some());
         assert!(progress.take_long_waits(9).is_empty());
         for second in 101..=110 {
@@ -760,7 +753,7 @@ mod tests {
     #[test]
     fn o3_messages_count_the_kinds_that_they_omit() {
         let mut progress = open();
-        progress.set_missing_kinds(&["a", "b", "c", "d", "e", "f", "g"].map(String::from));
+        progress.set_missing_kinds(&["a", "b", "c", "d", "e", "f", "g"].map(String::from).to_vec().into());
         let wait = progress.check_orphaning(&Uid::new("o"), s(100), None, None).unwrap();
         assert!(wait.reason.ends_with(": a and 6 more"), "{}", wait.reason);
         assert_eq!(progress.waited_for(), ["a", "b", "c", "d", "e", "2 more"]);

@@ -202,7 +202,7 @@ impl GraphBuilder {
                 let has_changed = monitors.expected.observe(defines, meta.name, meta.resource_version);
                 if has_changed && defines == Defines::Resources {
                     monitors.add_missing(meta.name);
-                    state.watches.set_missing_kinds(monitors.missing());
+                    state.watches.set_missing_kinds(&monitors.missing);
                 }
             }),
             WatchEvent::Deleted(objects) => {
@@ -222,7 +222,7 @@ impl GraphBuilder {
     /// Recomputes which expected kinds are missing from discovery (S8).
     fn update_missing_kinds(&mut self, state: &mut State) {
         self.monitors.find_missing();
-        state.watches.set_missing_kinds(self.monitors.missing());
+        state.watches.set_missing_kinds(&self.monitors.missing);
     }
 
     /// Asks the caller to read CRDs and APIServices in full, because the watches return only their metadata (S8).
@@ -344,7 +344,7 @@ impl GraphBuilder {
             Some(kinds) => state.set_kinds(kinds, &mut out.effects),
             None => state.requeue_served(None, &mut out.effects),
         }
-        state.watches.set_missing_kinds(self.monitors.missing());
+        state.watches.set_missing_kinds(&self.monitors.missing);
         self.look_up_definitions(out);
         if !self.is_discovered {
             self.is_discovered = true;

@@ -12,6 +12,7 @@ use super::stored_versions::StoredVersions;
 use super::{DiscoveryTrigger, Notice};
 use crate::Kinds;
 use crate::api::{ApiResource, Discovery, Error, MetaRef};
+use crate::cluster::MissingKinds;
 
 /// How long a resource must be missing from discovery before its watch is stopped. The watch is kept for as long as a
 /// CRD or APIService says that the resource should exist.
@@ -209,7 +210,7 @@ pub struct Monitors {
     pub(crate) expected: ExpectedKinds,
     stored_versions: StoredVersions,
     /// See [`Monitors::missing`].
-    missing: Vec<String>,
+    pub(super) missing: MissingKinds,
     runs: u64,
 }
 
@@ -377,17 +378,16 @@ impl Monitors {
                 && !self.ignored.contains(&((*group).to_owned(), (*resource).to_owned()))
         };
         let defined = self.expected.defined().filter(is_missing);
-        let mut missing: Vec<String> =
-            defined.map(|(resource, group)| format!("{resource}.{group}")).collect();
+        let mut missing = MissingKinds::default();
+        defined.for_each(|(resource, group)| missing.add_definition(format!("{resource}.{group}")));
         let failed = self.last.failed.iter().map(|(group_version, _)| group_version.clone());
         let unknown = self.expected.aggregated().chain(failed.filter(|it| may_have_stored_objects(it)));
         let unknown = unknown.filter(|it| !self.knows(it));
-        missing.extend(unknown.map(|group_version| format!("all kinds of {group_version}")));
+        unknown.for_each(|group_version| missing.add_group_version(&group_version));
         if self.expected.needs_aggregated() {
-            missing.push("all kinds of aggregated APIs".into());
+            missing.add_aggregated_apis();
         }
-        missing.sort_unstable();
-        missing.dedup();
+        missing.sort();
         self.missing = missing;
     }
 
@@ -398,7 +398,7 @@ impl Monitors {
         let name = (group.to_owned(), resource.to_owned());
         let is_known = self.missing.iter().any(|missing| missing == definition);
         if !is_known && !self.watched.contains_key(&name) && !self.ignored.contains(&name) {
-            self.missing.push(definition.into());
+            self.missing.add_definition(definition.into());
         }
     }
 
