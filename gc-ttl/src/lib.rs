@@ -3,6 +3,7 @@
 
 mod attempt;
 mod engine;
+mod error;
 mod job;
 mod profile;
 mod report;
@@ -13,6 +14,7 @@ mod verdict;
 
 pub use attempt::{Attempt, Gone, Outcome};
 pub use engine::{Engine, Limits, Stage};
+pub use error::SpecError;
 pub use job::Job;
 pub use profile::Profile;
 pub use report::{Reason, Report};

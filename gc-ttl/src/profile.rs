@@ -3,6 +3,7 @@
 use gc_api::{ApiResource, Propagation};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
+use crate::error::SpecError;
 use crate::spec::{ProfileSpec, propagation};
 
 /// The rules for deleting the finished objects of one kind (T1).
@@ -38,6 +39,15 @@ impl Profile {
     ///
     /// The first problem in `spec`, as one line that begins with the name of the invalid key.
     pub fn new(spec: &ProfileSpec) -> Result<Profile, String> {
+        Profile::from_spec(spec).map_err(|error| error.to_string())
+    }
+
+    /// Like [`Profile::new`], with a typed error.
+    ///
+    /// # Errors
+    ///
+    /// The first problem in `spec`.
+    pub fn from_spec(spec: &ProfileSpec) -> Result<Profile, SpecError> {
         spec.check()?;
         Ok(Profile::build(spec))
     }
@@ -122,6 +132,6 @@ impl Serialize for Profile {
 
 impl<'de> Deserialize<'de> for Profile {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Profile, D::Error> {
-        Profile::new(&ProfileSpec::deserialize(deserializer)?).map_err(de::Error::custom)
+        Profile::from_spec(&ProfileSpec::deserialize(deserializer)?).map_err(de::Error::custom)
     }
 }

@@ -3,6 +3,8 @@
 use gc_api::Propagation;
 use serde::{Deserialize, Serialize};
 
+use crate::error::{Problem, SpecError};
+
 /// The longest TTL that a profile may set. It is the maximum of Kubernetes' `ttlSecondsAfterFinished`, 68 years.
 const SECONDS_MAX: i64 = i32::MAX as i64;
 /// The maximum number of keys in a path. Real paths are much shorter, and the decoder needs memory for each key.
@@ -168,10 +170,10 @@ impl SecondsSpec {
         }
     }
 
-    fn check(self, key: &str) -> Result<(), String> {
+    fn check(self, key: &'static str) -> Result<(), SpecError> {
         for value in [self.success, self.failure].into_iter().flatten() {
             if !(0..=SECONDS_MAX).contains(&value) {
-                return Err(format!("{key}: {value} is not a number of seconds from 0 to {SECONDS_MAX}"));
+                return Err(Problem::SecondsOutOfRange { value, max: SECONDS_MAX }.at(key));
             }
         }
         Ok(())
@@ -216,8 +218,8 @@ impl ProfileSpec {
         }
     }
 
-    /// Validates the spec. Returns the first error, as one line that begins with the key.
-    pub(crate) fn check(&self) -> Result<(), String> {
+    /// Validates the spec. Returns the first error.
+    pub(crate) fn check(&self) -> Result<(), SpecError> {
         check_name("version", &self.version, "v1")?;
         check_name("resource", &self.resource, "jobs")?;
         if !self.group.is_empty() {
@@ -227,7 +229,7 @@ impl ProfileSpec {
         match (&self.ttl.path, &self.ttl.seconds) {
             (Some(path), None) => check_path("ttl.path", path)?,
             (None, Some(seconds)) => seconds.check("ttl.seconds")?,
-            _ => return Err("ttl: needs either path or seconds".into()),
+            _ => return Err(Problem::NeedsEither("path", "seconds").at("ttl")),
         }
         if self.ttl.seconds == Some(SecondsSpec::default()) {
             return Err(missing("ttl.seconds", "3600"));
@@ -247,9 +249,9 @@ impl ProfileSpec {
         self.check_overlap()
     }
 
-    fn check_defaults(&self) -> Result<(), String> {
+    fn check_defaults(&self) -> Result<(), SpecError> {
         if DEFAULTS_MAX < self.defaults.len() {
-            return Err(format!("defaults: has more than {DEFAULTS_MAX} entries"));
+            return Err(Problem::TooManyEntries { max: DEFAULTS_MAX }.at("defaults"));
         }
         let mut seen = hashbrown::HashSet::new();
         for default in &self.defaults {
@@ -258,20 +260,20 @@ impl ProfileSpec {
                 check_name("defaults.namespace", namespace, "team-a")?;
             }
             if !seen.insert(&default.namespace) {
-                let value = default.namespace.as_deref().map_or("all namespaces".into(), shorten);
-                return Err(format!("defaults.namespace: {value} is listed twice"));
+                let value = default.namespace.as_deref().unwrap_or("all namespaces");
+                return Err(Problem::ListedTwice(value.into()).at("defaults.namespace"));
             }
         }
         Ok(())
     }
 
     /// Rejects a path that is a prefix of another path, because the decoder stores each value only once.
-    fn check_overlap(&self) -> Result<(), String> {
+    fn check_overlap(&self) -> Result<(), SpecError> {
         let paths = self.all_paths();
         for (i, (key, path)) in paths.iter().enumerate() {
             for (other_key, other) in &paths[..i] {
                 if path.starts_with(other) || other.starts_with(path) {
-                    return Err(format!("{key}: is a part of {other_key}, or the same"));
+                    return Err(Problem::Overlaps(other_key).at(key));
                 }
             }
         }
@@ -301,11 +303,11 @@ impl ProfileSpec {
 }
 
 impl FinishedSpec {
-    fn check(&self) -> Result<(), String> {
+    fn check(&self) -> Result<(), SpecError> {
         match (&self.conditions, &self.phase) {
             (Some(path), None) => check_path("finished.conditions", path)?,
             (None, Some(path)) => check_path("finished.phase", path)?,
-            _ => return Err("finished: needs either conditions or phase".into()),
+            _ => return Err(Problem::NeedsEither("conditions", "phase").at("finished")),
         }
         match &self.time {
             Some(path) => check_path("finished.time", path)?,
@@ -317,7 +319,7 @@ impl FinishedSpec {
         }
         for (key, ends) in [("finished.success", &self.success), ("finished.failure", &self.failure)] {
             if ENDS_MAX < ends.len() {
-                return Err(format!("{key}: has more than {ENDS_MAX} entries"));
+                return Err(Problem::TooManyEntries { max: ENDS_MAX }.at(key));
             }
             for (i, end) in ends.iter().enumerate() {
                 if end.is_empty() || NAME_BYTES_MAX < end.len() {
@@ -325,7 +327,7 @@ impl FinishedSpec {
                 }
                 let is_success = key == "finished.failure" && self.success.contains(end);
                 if is_success || ends[..i].contains(end) {
-                    return Err(format!("{key}: {} is listed twice", shorten(end)));
+                    return Err(Problem::ListedTwice(end.clone()).at(key));
                 }
             }
         }
@@ -359,7 +361,7 @@ pub(crate) fn propagation(text: &str) -> Option<Propagation> {
         .find(|policy| policy.as_str() == text)
 }
 
-fn check_path(key: &str, text: &str) -> Result<(), String> {
+fn check_path(key: &'static str, text: &str) -> Result<(), SpecError> {
     let keys = parse_path(text);
     let is_odd =
         |key: &String| key.is_empty() || KEY_BYTES_MAX < key.len() || key.contains(['[', ']', '{', '}']);
@@ -369,16 +371,16 @@ fn check_path(key: &str, text: &str) -> Result<(), String> {
     Ok(())
 }
 
-fn missing(key: &str, example: &str) -> String {
-    format!("{key}: is missing, for example {example}")
+fn missing(key: &'static str, example: &'static str) -> SpecError {
+    Problem::Missing { example }.at(key)
 }
 
-fn invalid(key: &str, value: &str, expected: &str) -> String {
-    format!("{key}: {:?} is not {expected}", shorten(value))
+fn invalid(key: &'static str, value: &str, expected: &str) -> SpecError {
+    Problem::Invalid { value: value.into(), expected: expected.into() }.at(key)
 }
 
 /// Checks the name of a group, version, resource or namespace. These names become part of a URL.
-fn check_name(key: &str, text: &str, example: &str) -> Result<(), String> {
+fn check_name(key: &'static str, text: &str, example: &'static str) -> Result<(), SpecError> {
     if text.is_empty() {
         return Err(missing(key, example));
     }
@@ -388,13 +390,4 @@ fn check_name(key: &str, text: &str, example: &str) -> Result<(), String> {
         && text.ends_with(is_inner)
         && text.chars().all(|c| is_inner(c) || c == '-' || c == '.');
     if is_name { Ok(()) } else { Err(invalid(key, text, &format!("a name such as {example}"))) }
-}
-
-/// Shortens a long text for a message.
-pub(crate) fn shorten(text: &str) -> String {
-    const CHARS_MAX: usize = 80;
-    if text.chars().nth(CHARS_MAX).is_none() {
-        return text.into();
-    }
-    text.chars().take(CHARS_MAX).chain(['…']).collect()
 }

@@ -4,7 +4,8 @@ use gc_api::{Field, MetaRef};
 use serde_json::Value;
 
 use crate::Profile;
-use crate::spec::{End, shorten};
+use crate::error::FieldError;
+use crate::spec::End;
 
 /// The path prefixes under which a TTL may be a string, because the values of annotations and labels are always
 /// strings.
@@ -96,15 +97,18 @@ impl Profile {
     ///
     /// The conditions or the phase are too large, or were not read.
     pub fn finished(&self, meta: &MetaRef<'_>) -> Result<Option<Finished>, String> {
-        let Some(signal) = self.field(meta, 0)? else { return Ok(None) };
+        let Some(signal) = field(meta, 0).map_err(|error| self.describe(0, error))? else { return Ok(None) };
         let found = match self.spec.finished.phase {
             Some(_) => signal.as_str().and_then(|phase| Some((self.end(phase)?, phase, None))),
             None => self.finished_condition(signal),
         };
         let Some((end, because, condition_time)) = found else { return Ok(None) };
         let at_ms = match self.time_field {
-            Some(index) => self.field(meta, index).and_then(|time| finish_time(time, &self.path_text(index))),
-            None => finish_time(condition_time, &format!("lastTransitionTime of the condition {because}")),
+            Some(index) => {
+                field(meta, index).and_then(finish_time).map_err(|error| self.describe(index, error))
+            }
+            None => finish_time(condition_time)
+                .map_err(|error| format!("lastTransitionTime of the condition {because} {error}")),
         };
         Ok(Some(Finished { end, at_ms, because: because.into() }))
     }
@@ -116,7 +120,11 @@ impl Profile {
     /// Why the value is invalid.
     pub fn ttl(&self, meta: &MetaRef<'_>) -> Result<Option<i64>, String> {
         let Some(index) = self.ttl_field else { return Ok(None) };
-        let Some(value) = self.field(meta, index)? else { return Ok(None) };
+        self.seconds(meta, index).map_err(|error| self.describe(index, error))
+    }
+
+    fn seconds<'a>(&self, meta: &MetaRef<'a>, index: usize) -> Result<Option<i64>, FieldError<'a>> {
+        let Some(value) = field(meta, index)? else { return Ok(None) };
         let path = self.path_text(index);
         let seconds = match value {
             Value::String(text) if TEXT_FIELDS.iter().any(|it| path.starts_with(it)) => {
@@ -127,22 +135,15 @@ impl Profile {
             _ => None,
         };
         match seconds {
-            Some(seconds) if seconds < 0 => Err(format!("{path} is {seconds}, and a TTL cannot be negative")),
+            Some(seconds) if seconds < 0 => Err(FieldError::NegativeTtl(seconds)),
             Some(seconds) => Ok(Some(seconds)),
-            None => {
-                let value = shorten(&value.to_string());
-                Err(format!("{path} is {value}, which is not a whole number of seconds"))
-            }
+            None => Err(FieldError::NotSeconds(value)),
         }
     }
 
-    fn field<'a>(&self, meta: &MetaRef<'a>, index: usize) -> Result<Option<&'a Value>, String> {
-        match meta.fields.get(index) {
-            Some(Field::Value(value)) => Ok(Some(value)),
-            Some(Field::Absent) => Ok(None),
-            Some(Field::TooLarge) => Err(format!("{} is too large", self.path_text(index))),
-            None => Err(format!("{} was not read", self.path_text(index))),
-        }
+    /// The message for an error in the field with this index.
+    fn describe(&self, index: usize, error: FieldError<'_>) -> String {
+        format!("{} {error}", self.path_text(index))
     }
 
     /// The first success or failure condition with the status `True`, as in kube-controller-manager.
@@ -168,7 +169,7 @@ impl Profile {
     /// read protects it too.
     fn is_protected(&self, meta: &MetaRef<'_>) -> bool {
         let Some(index) = self.protection_field else { return false };
-        self.field(meta, index).map_or(true, |value| value.is_some_and(|value| value != "false"))
+        field(meta, index).map_or(true, |value| value.is_some_and(|value| value != "false"))
     }
 
     /// The TTL of an object that does not set one.
@@ -184,16 +185,25 @@ impl Profile {
     }
 }
 
+fn field<'a>(meta: &MetaRef<'a>, index: usize) -> Result<Option<&'a Value>, FieldError<'a>> {
+    match meta.fields.get(index) {
+        Some(Field::Value(value)) => Ok(Some(value)),
+        Some(Field::Absent) => Ok(None),
+        Some(Field::TooLarge) => Err(FieldError::TooLarge),
+        None => Err(FieldError::NotRead),
+    }
+}
+
 /// Parses a finish time. Times at or before the Unix epoch are invalid, because some programming languages serialize an
 /// unset time that way.
-fn finish_time(value: Option<&Value>, place: &str) -> Result<i64, String> {
+fn finish_time(value: Option<&Value>) -> Result<i64, FieldError<'_>> {
     let text = match value {
-        None | Some(Value::Null) => return Err(format!("{place} is missing")),
-        Some(value) => value.as_str().ok_or_else(|| format!("{place} is not a text"))?,
+        None | Some(Value::Null) => return Err(FieldError::Missing),
+        Some(value) => value.as_str().ok_or(FieldError::NotText)?,
     };
     match text.parse::<jiff::Timestamp>().map(jiff::Timestamp::as_millisecond) {
         Ok(ms) if 0 < ms => Ok(ms),
-        Ok(_) => Err(format!("{place} was never set")),
-        Err(_) => Err(format!("{place} is {:?}, which is not a time", shorten(text))),
+        Ok(_) => Err(FieldError::NeverSet),
+        Err(_) => Err(FieldError::NotTime(text)),
     }
 }
