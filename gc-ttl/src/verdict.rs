@@ -52,7 +52,8 @@ impl Profile {
     /// clock.
     ///
     /// ```
-    ///     /// use gc_ttl::{Profile, Verdict};
+    /// use gc_api::{Field, MetaRef};
+    /// use gc_ttl::{Profile, Verdict};
     ///
     /// let profile = Profile::volcano_job();
     /// let (phase, time) = (Field::Value("Terminated".into()), Field::Value("2026-01-01T12:00:00Z".into()));
