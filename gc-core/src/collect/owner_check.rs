@@ -21,6 +21,7 @@ use crate::{
 /// The maximum number of decisions in one attempt, if the item or its owners keep changing (D11). After that, the item
 /// returns to the queue with back-off.
 const DECISIONS_MAX: u32 = 10;
+
 /// The retry delay while it is unknown whether an owner's kind still exists. Usually the reason is that the CRD watch
 /// is interrupted, or that another kind of the same API group is missing from discovery. The delay is fixed, without
 /// back-off, because thousands of dependents can wait for the same kind.

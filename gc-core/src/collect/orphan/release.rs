@@ -72,8 +72,8 @@ impl ReleaseAttempt {
         }
     }
 
-    /// Works like [`crate::DeleteAttempt::step`]. Any [`Outcome::Forget`] is a success. After [`Outcome::Enqueue`], the caller
-    /// must add the dependent to the attempt-to-delete queue.
+    /// Works like [`crate::DeleteAttempt::step`]. Any [`Outcome::Forget`] is a success. After [`Outcome::Enqueue`], the
+    /// caller must add the dependent to the attempt-to-delete queue.
     pub fn step(&mut self, state: &mut State, now: Duration, reply: Option<Reply>) -> Step {
         state.begin_step(now, reply.as_ref());
         if state.clock.is_void(self.evidence) {
@@ -240,8 +240,8 @@ fn has_many_owners(dependent: Node<'_>) -> bool {
 
 /// For a dependent with too many owners to read: whether it has owners that are not orphaning it, and none of them is
 /// known to keep it alive. Removing only the reference to `releasing` could get such a dependent garbage collected. So
-/// the caller queues it for a [`crate::DeleteAttempt`], which removes the references within the limits for objects with many
-/// owners (F2).
+/// the caller queues it for a [`crate::DeleteAttempt`], which removes the references within the limits for objects with
+/// many owners (F2).
 fn has_many_lost_owners(state: &State, node: Node<'_>, releasing: &Uid) -> bool {
     // References beyond the limit are not looked up, so assume that they name deleted owners.
     let mut has_lost_owner = node.named_owners().nth(HUGE_OBJECT_THRESHOLD).is_some();
