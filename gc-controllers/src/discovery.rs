@@ -13,7 +13,7 @@ use log::{debug, info, warn};
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::controller::Context;
+use crate::context::Context;
 
 /// The minimum pause before a discovery that the event loop requests, as a multiple of the previous discovery's
 /// duration. This limits the load on the server when hundreds of CustomResourceDefinitions change at once.

@@ -7,31 +7,28 @@
 //! queues.
 
 mod clock;
-mod controller;
+mod context;
 mod discovery;
+mod event_loop;
 mod held_annotation;
 mod leader_election;
 mod namespaces;
 pub mod open_files;
 mod permits;
-mod readers;
-mod reads;
-mod requests;
-mod run;
 mod scheduling;
 #[cfg(test)]
 #[path = "../../gc-core/tests/script.rs"]
 mod script;
 mod searches;
+mod send;
 mod settings;
-mod similar;
 pub mod ttl;
 mod workers;
 
-pub use controller::{Context, Controllers, THREADS_STOP_WITHIN};
+pub use context::{Context, Controllers, THREADS_STOP_WITHIN};
+pub use event_loop::run;
 pub use leader_election::{Election, Leadership};
 pub use namespaces::REQUESTS_IN_PARALLEL as NAMESPACE_REQUESTS_IN_PARALLEL;
-pub use run::run;
 pub use scheduling::{Scheduling, initial_state};
 pub use settings::{NamespaceSettings, Reloadable, Settings, TtlSettings};
 

@@ -17,7 +17,7 @@ use gc_telemetry::sources::Sources;
 use gc_threads::lock;
 use log::warn;
 
-use crate::controller::Context;
+use crate::context::Context;
 use crate::open_files;
 use lists::{Found, LISTS_IN_PARALLEL, RoundResult, SHARED_OBJECTS_MAX};
 

@@ -22,8 +22,8 @@ use gc_threads::lock;
 use hashbrown::{HashMap, HashSet};
 use log::{debug, warn};
 
-use crate::controller::{Context, WatchStatus};
-use crate::readers::Watch;
+use crate::context::{Context, WatchStatus};
+use crate::event_loop::readers::Watch;
 use kinds::KindsCache;
 pub use worker::REQUESTS_IN_PARALLEL;
 

@@ -19,9 +19,9 @@ use gc_threads::lock;
 use log::{debug, info, trace, warn};
 
 use super::{now_ms, unserved_profile};
-use crate::controller::{Context, WatchStatus};
-use crate::readers::Watch;
-use crate::requests;
+use crate::context::{Context, WatchStatus};
+use crate::event_loop::readers::Watch;
+use crate::send;
 use crate::settings::TtlSettings;
 
 /// The maximum number of jobs in flight per worker: one being processed, and one queued.
@@ -154,7 +154,7 @@ impl TtlController {
         // Time out reads after `PROOF_AGE_MAX`, because the attempt would discard a later reply (F2).
         let timeout = if matches!(request, Request::Read(_)) { PROOF_AGE_MAX } else { Duration::MAX };
         let parts = Parts::Fields(&self.fields);
-        let (reply, _) = requests::send(&self.context, request, journal::Reason::Expired, parts, timeout);
+        let (reply, _) = send::send(&self.context, request, journal::Reason::Expired, parts, timeout);
         if reply != Reply::Deleted {
             trace!("{request:?} -> {reply:?}");
         }

@@ -24,9 +24,9 @@ use gc_telemetry::metrics::Metrics;
 use gc_telemetry::recording::Recording;
 use log::{error, info};
 
+use crate::event_loop::readers::Watch;
 use crate::leader_election::Leadership;
 use crate::namespaces::NamespaceController;
-use crate::readers::Watch;
 use crate::settings::Settings;
 use crate::ttl::TtlController;
 

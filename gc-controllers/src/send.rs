@@ -8,7 +8,7 @@ use gc_core::journal::Reason;
 use gc_core::{Reply, Request, RequestEnd, Target};
 use gc_telemetry::metrics::status_code;
 
-use crate::controller::Context;
+use crate::context::Context;
 
 /// Sends a request without retries, and returns the reply and its classification for the circuit breaker. Writes are
 /// recorded in the journal with their `reason`, and deletions are logged. `parts` selects which parts of the returned

@@ -6,6 +6,9 @@
 //! discovery ▶ ┘
 //! ```
 
+pub(crate) mod readers;
+mod unserved;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::thread::JoinHandle;
@@ -26,14 +29,14 @@ use gc_threads::{ThreadError, lock};
 use hashbrown::{HashMap, HashSet};
 use log::{debug, error, info, warn};
 
-use crate::controller::{Context, Controllers};
+use crate::context::{Context, Controllers};
 use crate::discovery::Question;
+use crate::event_loop::readers::{Readers, Received};
 use crate::leader_election::Election;
-use crate::readers::{Readers, Received};
 use crate::scheduling::Scheduling;
 use crate::settings::Reloadable;
 use crate::workers::{self, Shared};
-use crate::{discovery, held_annotation, similar};
+use crate::{discovery, held_annotation};
 
 /// The capacity of the channel from the event loop to the discovery thread. If it is full, a [`Question`] is dropped
 /// and sent again after the next discovery.
@@ -288,7 +291,7 @@ impl Loop<'_> {
         {
             warn!("only {} of {} workers run: {why}", self.workers.len(), self.workers_wanted());
         }
-        let unserved = |(flag, named): &(&str, Vec<String>)| similar::unserved(flag, named, &discovery);
+        let unserved = |(flag, named): &(&str, Vec<String>)| unserved::unserved(flag, named, &discovery);
         self.unserved = self.unchecked_names.iter().flat_map(unserved).collect();
         if !self.workers.is_empty() {
             self.report_unserved_names();

@@ -24,11 +24,11 @@ use gc_threads::{in_parallel, lock};
 use hashbrown::{HashMap, HashSet};
 use log::{debug, info, trace, warn};
 
-use crate::controller::Context;
-use crate::reads::{LongAttempt, LongAttempts, Reads, SharedRead, ThreadShares};
-use crate::requests;
+use super::shared_reads::{LongAttempt, LongAttempts, Reads, SharedRead, ThreadShares};
+use crate::context::Context;
 use crate::scheduling::Scheduling;
 use crate::searches::{Owner, Searches};
+use crate::send;
 
 /// The number of threads that orphan dependents, divided equally among the namespaces. An attempt's share is fixed when
 /// it starts a batch of dependents. kube-controller-manager has no such limit, and needs a gigabyte of memory for 5,000
@@ -361,13 +361,13 @@ impl Shared {
         if let Request::Delete { uid, .. } = request {
             watch_lag.delete_sent(uid, Instant::now());
         }
-        let (reply, end) = requests::send(&self.context, request, reason, parts, permit.response_timeout);
+        let (reply, end) = send::send(&self.context, request, reason, parts, permit.response_timeout);
         permit.finish(end);
         if let Request::Delete { uid, .. } = request {
             watch_lag.delete_answered(uid, reply == Reply::Deleted, Instant::now());
         }
         match (request, &reply) {
-            // `requests::send` has already logged the deletion with its reason.
+            // `send::send` has already logged the deletion with its reason.
             (Request::Delete { .. }, Reply::Deleted | Reply::DryRun) => {}
             (Request::Patch { target, body, .. }, Reply::DryRun) => info!("would patch {target}: {body}"),
             (Request::Patch { target, body, .. }, Reply::Object(_)) => debug!("patched {target}: {body}"),
