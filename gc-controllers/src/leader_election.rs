@@ -22,6 +22,7 @@ use log::{info, warn};
 use serde_json::{Value, json};
 
 use crate::clock::current_time;
+use crate::error;
 use crate::held_annotation::{self, HELD_ANNOTATION};
 
 /// Tells all threads whether this instance is the leader, and therefore may write.
@@ -115,15 +116,6 @@ impl Leadership {
         self.changed.notify_all();
     }
 
-    /// Allows a write only if this instance is the leader. Intended for [`Writer::with_permission`].
-    ///
-    /// # Errors
-    ///
-    /// If this instance is not the leader.
-    pub fn permission(&self) -> Result<(), String> {
-        if self.is_leader() { Ok(()) } else { Err("this instance is not the leader".to_owned()) }
-    }
-
     fn update(&self, elector: &LeaderElector, client: &LeaseClient) {
         let holder = elector.holder().unwrap_or_default();
         let mut state = lock(&self.state);
@@ -177,17 +169,17 @@ impl Election {
     ///
     /// # Errors
     ///
-    /// Returns a one-line message if the configuration is invalid or the thread cannot be started.
+    /// The configuration is invalid, or the thread cannot be started.
     pub fn start(
         config: &Config,
         options: &Options,
         lease: Coordinate,
         timing: Timing,
-    ) -> Result<Election, String> {
+    ) -> Result<Election, error::Error> {
         // Time out after half of the renew deadline, which leaves enough time to retry a renewal.
         let response_timeout = timing.renew_deadline / 2;
         let options = Options { max_in_flight: 1, qps: 0.0, response_timeout, ..options.clone() };
-        let client = Client::new(config, &options).map_err(|error| error.to_string())?;
+        let client = Client::new(config, &options).map_err(error::Error::Client)?;
         let elector = LeaderElector::new(&identity(), timing);
         let (writer, request_counts) = (Writer::new(client.clone()), client.request_counts());
         let client = LeaseClient { client, writer, lease: lease.clone(), last: Value::Null };
@@ -196,8 +188,7 @@ impl Election {
         let (lease_changed, notifications) = bounded(1);
         let (stop, stopped) = bounded(0);
         let candidate = Candidate { elector, client, leadership: leadership.clone(), changes: changes_in };
-        let thread = gc_threads::spawn("election", move || candidate.run(&notifications, &stopped))
-            .map_err(|error| error.to_string())?;
+        let thread = gc_threads::spawn("election", move || candidate.run(&notifications, &stopped))?;
         Ok(Election { leadership, changes, lease, request_counts, lease_changed, stop, thread })
     }
 

@@ -10,6 +10,8 @@ use log::{debug, warn};
 #[cfg(unix)]
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
+use crate::error::Error;
+
 /// The soft limit to request: enough for the maximum of 65,536 watches, plus all other file descriptors.
 #[cfg(unix)]
 const WANTED: u64 = 1 << 17;
@@ -46,13 +48,6 @@ pub fn limit() -> u64 {
     u64::MAX
 }
 
-/// The error message for an operation that needs more file descriptors than the limit allows.
-pub(crate) fn too_few(limit: u64) -> String {
-    format!(
-        "this process may have only {limit} open files; raise the limit (ulimit -n, or LimitNOFILE= of systemd)"
-    )
-}
-
 /// The number of file descriptors reserved for the searches for dependents (O3). This is enough for 32 searches with
 /// four lists each, but at most an eighth of `limit`.
 pub(crate) fn for_searches(limit: u64) -> u64 {
@@ -64,11 +59,11 @@ pub(crate) fn for_searches(limit: u64) -> u64 {
 ///
 /// # Errors
 ///
-/// Returns a one-line message if no file descriptors are left for watches.
-pub fn watches_max(limit: u64, connections: usize) -> Result<usize, String> {
+/// No file descriptors are left for watches.
+pub fn watches_max(limit: u64, connections: usize) -> Result<usize, Error> {
     let reserved = OTHER_FILES.saturating_add(connections as u64).saturating_add(for_searches(limit));
     match limit.saturating_sub(reserved) {
-        0 => Err(format!("{reserved} files are needed before anything can be watched: {}", too_few(limit))),
+        0 => Err(Error::NoFilesForWatches { reserved, limit }),
         left => Ok(usize::try_from(left).unwrap_or(usize::MAX)),
     }
 }
@@ -79,9 +74,9 @@ mod tests {
 
     #[test]
     fn f4_watches_use_the_remaining_file_descriptors() {
-        assert_eq!(watches_max(256, 46), Ok(130));
-        assert_eq!(watches_max(u64::MAX, 46), Ok(usize::MAX - 222));
-        let error = watches_max(64, 46).unwrap_err();
+        assert_eq!(watches_max(256, 46).unwrap(), 130);
+        assert_eq!(watches_max(u64::MAX, 46).unwrap(), usize::MAX - 222);
+        let error = watches_max(64, 46).unwrap_err().to_string();
         assert!(error.starts_with("102 files are needed before anything can be watched: "), "{error}");
     }
 }

@@ -3,9 +3,12 @@
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use gc_core::{Admission, ApiResource, CircuitBreaker, LATE_AFTER, Reply, Request, RequestEnd, Target};
+use gc_core::{ApiResource, Request, Target};
+use gc_fair::{Admission, CircuitBreaker, RequestEnd};
 use gc_threads::lock;
 use log::warn;
+
+use crate::not_sent::NotSent;
 
 /// The longest time that a waiting worker sleeps before it asks the circuit breaker again. Usually, a finished request
 /// wakes the worker earlier.
@@ -38,14 +41,12 @@ impl Permits {
         Permits { breaker, request_ended: Condvar::new(), start: Instant::now() }
     }
 
-    /// Blocks until a permit is available, which usually takes milliseconds. A write waits for at most [`LATE_AFTER`],
-    /// because the data that justifies it becomes stale after a few seconds (S7).
+    /// Blocks until a permit is available, which usually takes milliseconds.
     ///
     /// # Errors
     ///
-    /// If the circuit breaker postpones the request or the wait times out, returns a synthetic reply for the attempt.
-    #[expect(clippy::result_large_err, reason = "it is rare, and a network request is slower than any copy")]
-    pub(crate) fn acquire(&self, request: &Request) -> Result<Permit<'_>, Reply> {
+    /// The circuit breaker postpones the request, or has no permit for it within `wait_max`.
+    pub(crate) fn acquire(&self, request: &Request, wait_max: Duration) -> Result<Permit<'_>, NotSent> {
         let (target, is_read) = (request.target(), matches!(request, Request::Read(_)));
         let resource = &target.resource;
         let began = self.start.elapsed();
@@ -62,9 +63,8 @@ impl Permits {
                     let (target, end) = (target.clone(), RequestEnd::Failed);
                     return Ok(Permit { permits: self, target, is_read, sent_at, end, response_timeout });
                 }
-                Admission::Wait if !is_read && LATE_AFTER <= sent_at.saturating_sub(began) => {
-                    let message = format!("not sent: too many requests for {resource} are in flight");
-                    return Err(Reply::Failed(message));
+                Admission::Wait if wait_max <= sent_at.saturating_sub(began) => {
+                    return Err(NotSent::TooManyInFlight);
                 }
                 Admission::Wait => {
                     let waited = self.request_ended.wait_timeout(breaker, WAIT_MAX);
@@ -85,17 +85,16 @@ impl Permits {
         if is_contended { self.request_ended.notify_all() } else { self.request_ended.notify_one() }
     }
 
-    /// Returns a reply that makes an attempt retry later. Call this if the attempt has waited too long for another
-    /// worker's read of an owner. `resource` is the owner's resource.
-    pub(crate) fn postpone(&self, resource: &Arc<ApiResource>) -> Reply {
+    /// Postpones an attempt that has waited too long for another worker's read of an owner.
+    /// `resource` is the owner's resource.
+    pub(crate) fn postpone(&self, resource: &Arc<ApiResource>) -> NotSent {
         let now = self.start.elapsed();
         let (delay, should_warn) = lock(&self.breaker).postpone(resource, now);
         if should_warn {
             return postpone(resource, delay, should_warn);
         }
         // The server may not be the cause: the other worker may still wait for the rate limit.
-        let message = format!("another worker is still reading its owner in {resource}");
-        Reply::TooManyRequests { retry_after: delay, message }
+        NotSent::OwnerIsBeingRead(delay)
     }
 
     /// Resets the circuit breaker when garbage collection starts or resumes. After a pause, a different API server may
@@ -110,12 +109,13 @@ impl Permits {
     }
 }
 
-fn postpone(resource: &ApiResource, delay: Duration, should_warn: bool) -> Reply {
-    let message = format!("requests for {resource} are not answered in time");
+fn postpone(resource: &ApiResource, delay: Duration, should_warn: bool) -> NotSent {
     if should_warn {
-        warn!("{message}; objects that depend on them wait, all others are collected");
+        warn!(
+            "requests for {resource} are not answered in time; objects that depend on them wait, all others are collected"
+        );
     }
-    Reply::TooManyRequests { retry_after: delay, message }
+    NotSent::Unanswered(delay)
 }
 
 impl Permit<'_> {
@@ -137,6 +137,7 @@ impl Drop for Permit<'_> {
 
 #[cfg(test)]
 mod tests {
+    use gc_fair::LATE_AFTER;
     use gc_tests::experiment::config_maps;
 
     use super::*;
@@ -149,14 +150,14 @@ mod tests {
         let (uid, policy) = (gc_graph::Uid::new("web"), gc_core::Propagation::Background);
         let delete = Request::Delete { target, uid, resource_version: "1".into(), policy };
         let permits = Permits::new(2);
-        permits.acquire(&delete).unwrap().finish(RequestEnd::Answered);
-        let first = permits.acquire(&delete).unwrap();
+        permits.acquire(&delete, LATE_AFTER).unwrap().finish(RequestEnd::Answered);
+        let first = permits.acquire(&delete, LATE_AFTER).unwrap();
         // Complete a newer request, so that the circuit breaker does not trip while `first` stays in flight.
-        permits.acquire(&delete).unwrap().finish(RequestEnd::Answered);
-        let second = permits.acquire(&delete).unwrap();
-        assert!(matches!(permits.acquire(&delete), Err(Reply::Failed(_))));
+        permits.acquire(&delete, LATE_AFTER).unwrap().finish(RequestEnd::Answered);
+        let second = permits.acquire(&delete, LATE_AFTER).unwrap();
+        assert!(matches!(permits.acquire(&delete, LATE_AFTER), Err(NotSent::TooManyInFlight)));
         first.finish(RequestEnd::NotSent);
         second.finish(RequestEnd::NotSent);
-        assert!(permits.acquire(&delete).is_ok());
+        assert!(permits.acquire(&delete, LATE_AFTER).is_ok());
     }
 }

@@ -1,18 +1,74 @@
-//! Sends the requests of attempts, and converts the server's answers to replies.
+//! Sends the requests of attempts. Every DELETE of every controller goes through [`call`].
+//!
+//! The attempt has checked its evidence when it returned the request. Three things can change after that:
+//!
+//! | What changes | What prevents the write |
+//! |---|---|
+//! | The object | The preconditions on its UID and resourceVersion, in [`call`] |
+//! | The evidence about its owners becomes stale | [`send_if_fresh`] |
+//! | Another instance becomes the leader | [`leader_writer`] |
+//!
+//! [`admit`] only delays or refuses a request, and [`report_request`] only observes it. No request is retried.
 
-use std::time::{Duration, Instant};
+use std::sync::Arc;
+use std::time::Duration;
 
 use gc_client::wire::Parts;
-use gc_client::{DeleteOptions, Error};
+use gc_client::{Client, DeleteOptions, Error, Writer};
 use gc_core::journal::Reason;
-use gc_core::{Reply, Request, RequestEnd, Target};
-use gc_telemetry::metrics::status_code;
+use gc_core::{Reply, Request, Target};
+use gc_fair::{LATE_AFTER, RequestEnd};
 
+use crate::admission::admit;
+use crate::answer::Answer;
 use crate::context::Context;
+use crate::leader_election::Leadership;
+use crate::not_sent::NotSent;
+use crate::pause::Pause;
+use crate::permits::Permits;
+use crate::request_report::report_request;
 
-/// Sends a request without retries, and returns the reply and its classification for the circuit breaker. Writes are
-/// recorded in the journal with their `reason`, and deletions are logged. `parts` selects which parts of the returned
-/// object are decoded. `timeout` can only shorten the client's own timeout.
+/// Creates the writer for [`Context::writer`]. It refuses each write unless this instance is the leader (R3), and checks
+/// this after all waits, directly before it sends the request.
+pub fn leader_writer(client: &Client, leadership: &Arc<Leadership>) -> Writer {
+    let leadership = Arc::clone(leadership);
+    Writer::with_permission(client.clone(), move || {
+        if leadership.is_leader() { Ok(()) } else { Err("this instance is not the leader".to_owned()) }
+    })
+}
+
+/// Sends a request of the garbage collector, unless it is a write whose evidence may be stale by now (S7).
+///
+/// # Errors
+///
+/// The reason why the request was not sent. The attempt must end, and a later one decides again.
+pub(crate) fn send_if_fresh(
+    context: &Context,
+    permits: &Permits,
+    pause: &Pause,
+    request: &Request,
+    reason: Reason<'_>,
+    parts: Parts<'_>,
+) -> Result<Reply, NotSent> {
+    let is_write = !matches!(request, Request::Read(_));
+    // The evidence for a write is valid for only a few seconds, so a write must not wait long for its permit.
+    let wait_max = if is_write { LATE_AFTER } else { Duration::MAX };
+    let admitted = admit(context, permits, request, wait_max)?;
+    // The event loop pauses the workers when it has lost the API server, or when the server's data was restored. That
+    // may have happened since the decision.
+    if is_write && pause.is_paused() {
+        admitted.finish(RequestEnd::NotSent);
+        return Err(NotSent::Paused);
+    }
+    let (reply, end) = send(context, request, reason, parts, admitted.response_timeout());
+    admitted.finish(end);
+    Ok(reply)
+}
+
+/// Sends a request at once. The TTL controllers and the namespace controller call this directly, because they decide
+/// from their own reads and not from the graph.
+///
+/// `parts` selects which parts of the returned object are decoded. `timeout` can only shorten the client's own timeout.
 pub(crate) fn send(
     context: &Context,
     request: &Request,
@@ -20,77 +76,41 @@ pub(crate) fn send(
     parts: Parts<'_>,
     timeout: Duration,
 ) -> (Reply, RequestEnd) {
-    let (reply, end) = context.journal.record(request, reason, |audit_id| {
-        let client = context.client.with_response_timeout(timeout);
-        let writer = context.writer.as_ref();
-        let writer = writer.map(|writer| writer.with_response_timeout(timeout).with_audit_id(audit_id));
-        let target @ Target { resource, namespace, name } = request.target();
-        let metrics = &context.metrics;
-        let began = client.token_asked_at().unwrap_or_else(Instant::now);
-        let answer = match (request, &writer) {
-            (Request::Read(_), _) => metrics.measure_since(began, "GET", || match parts {
+    report_request(context, request, reason, |audit_id| {
+        Answer::new(request.target(), call(context, request, parts, timeout, audit_id))
+    })
+}
+
+fn call(
+    context: &Context,
+    request: &Request,
+    parts: Parts<'_>,
+    timeout: Duration,
+    audit_id: &str,
+) -> Result<Reply, Error> {
+    let Target { resource, namespace, name } = request.target();
+    let writer = context.writer.as_ref().map(|it| it.with_response_timeout(timeout).with_audit_id(audit_id));
+    match (request, writer) {
+        (Request::Read(_), _) => {
+            let client = context.client.with_response_timeout(timeout);
+            match parts {
                 Parts::Metadata | Parts::WithoutOwners => {
                     client.read_metadata(resource, namespace, name, parts).map(Reply::from)
                 }
                 Parts::Fields(fields) => {
                     client.read_fields(resource, namespace, name, fields).map(Reply::Fields)
                 }
-            }),
-            (_, None) => {
-                metrics.dry_run_writes.inc();
-                return (Reply::DryRun, RequestEnd::NotSent);
             }
-            (Request::Delete { uid, resource_version, policy, .. }, Some(writer)) => {
-                let uid = uid.to_string();
-                let options = DeleteOptions { uid: &uid, resource_version, propagation_policy: *policy };
-                let send = || writer.delete(resource, namespace, name, &options).map(|()| Reply::Deleted);
-                metrics.measure_since(began, "DELETE", send)
-            }
-            (Request::Patch { kind, body, .. }, Some(writer)) => {
-                metrics.measure_since(began, "PATCH", || {
-                    writer.patch(resource, namespace, name, *kind, body.as_bytes(), parts).map(Reply::from)
-                })
-            }
-        };
-        metrics.count_write(request, status_code(&answer));
-        let error = answer.as_ref().err().cloned();
-        let reply = answer.unwrap_or_else(|error| Reply::from_error(target, &error));
-        let end = end_of(error.as_ref(), &reply);
-        (reply, end)
-    });
-    context.metrics.deletion_log.record(request, &reply, reason);
-    (reply, end)
-}
-
-/// Classifies a response for the circuit breaker. A 4xx status other than 429 does not count as a failure. If it did, a
-/// tenant could trip the breaker for a whole kind by creating objects that cannot be read or deleted (F1).
-fn end_of(error: Option<&Error>, reply: &Reply) -> RequestEnd {
-    match (error, reply) {
-        (_, Reply::TooManyRequests { retry_after, .. }) => RequestEnd::Busy(*retry_after),
-        (None, _) => RequestEnd::Answered,
-        (Some(Error::Invalid { .. }), _) => RequestEnd::NotSent,
-        (Some(Error::Status(status)), _) if status.code < 500 => RequestEnd::Answered,
-        _ => RequestEnd::Failed,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use gc_client::Status;
-
-    use super::*;
-
-    #[test]
-    fn f1_refused_requests_do_not_stop_a_kind() {
-        let end_of = |error: &Error| end_of(Some(error), &Reply::Failed(String::new()));
-        let status = |code| Error::from(Status { code, ..Status::default() });
-        for code in [400, 403, 404, 405, 409, 422, 431] {
-            assert_eq!(end_of(&status(code)), RequestEnd::Answered, "{code}");
         }
-        assert_eq!([500, 503, 504].map(|code| end_of(&status(code))), [RequestEnd::Failed; 3]);
-        let too_long = Error::Invalid { request: "GET /".into(), cause: "uri too long".into() };
-        assert_eq!(end_of(&too_long), RequestEnd::NotSent);
-        let busy = Reply::TooManyRequests { retry_after: Duration::from_secs(2), message: String::new() };
-        assert_eq!(super::end_of(Some(&status(429)), &busy), RequestEnd::Busy(Duration::from_secs(2)));
+        // A dry run has no writer (R4).
+        (_, None) => Ok(Reply::DryRun),
+        (Request::Delete { uid, resource_version, policy, .. }, Some(writer)) => {
+            let uid = uid.to_string();
+            let options = DeleteOptions { uid: &uid, resource_version, propagation_policy: *policy };
+            writer.delete(resource, namespace, name, &options).map(|()| Reply::Deleted)
+        }
+        (Request::Patch { kind, body, .. }, Some(writer)) => {
+            writer.patch(resource, namespace, name, *kind, body.as_bytes(), parts).map(Reply::from)
+        }
     }
 }

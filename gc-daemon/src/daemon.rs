@@ -7,7 +7,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::Receiver;
-use gc_client::{Client, Config, Options, Writer};
+use gc_client::{Client, Config, Options};
 use gc_controllers::{
     Context, Controllers, Election, Leadership, NAMESPACE_REQUESTS_IN_PARALLEL, Settings,
     THREADS_STOP_WITHIN, initial_state, open_files, run,
@@ -86,9 +86,7 @@ fn run_daemon(flags: &Flags, config: Option<Config>, stop: &Receiver<()>) -> Res
     let leadership = election
         .as_ref()
         .map_or_else(|| Arc::new(Leadership::without_election()), |it| it.leadership.clone());
-    let permission = leadership.clone();
-    let writer =
-        (!flags.dry_run).then(|| Writer::with_permission(client.clone(), move || permission.permission()));
+    let writer = (!flags.dry_run).then(|| gc_controllers::leader_writer(&client, &leadership));
     let recorder = Recorder::start(writer.clone(), metrics.clone()).map_err(|e| e.to_string())?;
     let journal = sources.journal.clone();
     let context = Arc::new(Context {
@@ -131,7 +129,7 @@ fn run_daemon(flags: &Flags, config: Option<Config>, stop: &Receiver<()>) -> Res
     journal.flush();
     context.recording.iter().for_each(Recording::flush);
     drop((server, secure_server));
-    outcome
+    Ok(outcome?)
 }
 
 fn client_options(flags: &Flags, settings: &Settings) -> Options {

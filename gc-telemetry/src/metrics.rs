@@ -143,7 +143,7 @@ impl Metrics {
     /// Records the status code and the duration of a request. `code` is 0 if there was no response. As in client-go,
     /// `duration` includes the waits for a free connection and for the rate limit. `verb` becomes a label, so it must
     /// be one of a few constants.
-    fn request(&self, verb: &'static str, code: u16, duration: Duration) {
+    pub fn request(&self, verb: &'static str, code: u16, duration: Duration) {
         let code = match code {
             // Only valid status codes become label values, so that a faulty server cannot increase the label's
             // cardinality.

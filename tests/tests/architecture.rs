@@ -86,7 +86,16 @@ fn crates_depend_in_one_direction() {
         ("gc-telemetry", &["gc-client", "gc-core", "gc-graph", "gc-queue", "gc-threads"]),
         (
             "gc-controllers",
-            &["gc-client", "gc-core", "gc-fair", "gc-graph", "gc-queue", "gc-telemetry", "gc-threads"],
+            &[
+                "gc-api",
+                "gc-client",
+                "gc-core",
+                "gc-fair",
+                "gc-graph",
+                "gc-queue",
+                "gc-telemetry",
+                "gc-threads",
+            ],
         ),
         ("gc-serve", &["gc-client", "gc-core", "gc-fair", "gc-graph", "gc-telemetry", "gc-threads"]),
         (

@@ -1,22 +1,21 @@
 //! The reader threads. Each reader lists and watches one resource, and sends the events to the event loop.
 
-use std::hash::{BuildHasher, RandomState};
 use std::ops::ControlFlow;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::thread::JoinHandle;
 use std::time::Instant;
 
 use crossbeam_channel::{Receiver, Sender, bounded};
-use gc_client::{ApiResource, Client, MetaRef, Reflector, ReflectorOptions, WatchEvent};
+use gc_client::{ApiResource, Client, MetaRef, ReflectorOptions, WatchEvent};
 use gc_core::api::MetaBatch;
 use gc_core::watches::MonitorId;
 use gc_telemetry::sources::GraphChanges;
 use hashbrown::HashMap;
-use log::error;
 
+use crate::error::Error;
 use crate::open_files;
+use crate::watch::Watch;
 
 /// The capacity of the channel for watch events. If the event loop cannot keep up, the channel fills and the readers
 /// block (S5). A larger channel would only use more memory.
@@ -97,7 +96,7 @@ impl Readers {
     pub(crate) fn start(&mut self, id: MonitorId, resource: &ApiResource) -> bool {
         self.threads.retain(|thread| !thread.is_finished());
         self.end(id);
-        let stop = self.spawn(resource, id).map_err(|reason| self.last_start_error = reason).ok();
+        let stop = self.spawn(resource, id).map_err(|error| self.last_start_error = error.to_string()).ok();
         let is_started = stop.is_some();
         self.stops.insert(id.source.0, stop);
         is_started
@@ -137,11 +136,11 @@ impl Readers {
     }
 
     /// Starts the thread of a reader, and returns its stop channel.
-    fn spawn(&mut self, resource: &ApiResource, id: MonitorId) -> Result<Sender<()>, String> {
+    fn spawn(&mut self, resource: &ApiResource, id: MonitorId) -> Result<Sender<()>, Error> {
         // A reader that was told to stop keeps its connection open until the next event arrives. It therefore counts
         // towards the limit until its thread exits.
         if self.max <= self.threads.len() {
-            return Err(open_files::too_few(open_files::limit()));
+            return Err(Error::NoFileForWatch { limit: open_files::limit() });
         }
         let (sender, spares) = (self.sender.clone(), self.spares.1.clone());
         let batch = MetaBatch::default();
@@ -150,43 +149,6 @@ impl Readers {
         let watch = Watch::start(&self.client, resource, options, move |event| batcher.handle(event))?;
         self.threads.push(watch.thread);
         Ok(watch.stop)
-    }
-}
-
-/// A thread that lists and watches a resource. After the `Watch` is dropped, the thread exits at its next event.
-#[derive(Debug)]
-pub(crate) struct Watch {
-    /// The thread, which also exits when the client is shut down.
-    pub thread: JoinHandle<()>,
-    /// Dropping this sender ends the watch. It never sends a message.
-    stop: Sender<()>,
-}
-
-impl Watch {
-    /// Starts the thread, which calls `handle` for each event until `handle` returns `Break`.
-    ///
-    /// # Errors
-    ///
-    /// A one-line message if the thread cannot be started.
-    pub(crate) fn start(
-        client: &Client,
-        resource: &ApiResource,
-        options: ReflectorOptions,
-        mut handle: impl FnMut(WatchEvent<MetaRef<'_>>) -> ControlFlow<()> + Send + 'static,
-    ) -> Result<Watch, String> {
-        let (stop, stopped) = bounded(0);
-        // With a random seed for the jitter, two replicas do not send their requests at the same time.
-        let options = ReflectorOptions { seed: RandomState::new().hash_one(0), ..options };
-        let reflector = Reflector::new(client.clone(), resource.clone(), options);
-        let thread = gc_threads::spawn(&format!("watch-{}", resource.resource), move || {
-            if catch_unwind(AssertUnwindSafe(|| reflector.run(&stopped, &mut handle))).is_err() {
-                error!("a fault in this program: a watch panicked");
-                // Without a `Died` event, the resource would still count as watched although its thread has exited.
-                let _ = handle(WatchEvent::Died);
-            }
-        })
-        .map_err(|error| error.to_string())?;
-        Ok(Watch { thread, stop })
     }
 }
 

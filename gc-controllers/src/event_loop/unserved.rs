@@ -1,10 +1,37 @@
 //! Warns about flags that refer to resources that the API server does not serve.
 
 use gc_client::{Discovery, similar_resource};
+use log::warn;
+
+/// Checks the resources that the flags name, and warns once about each that is not served.
+#[derive(Debug, Default)]
+pub(super) struct NamedResources {
+    /// The names that still have to be checked against discovery, grouped by flag.
+    pub unchecked: Vec<(&'static str, Vec<String>)>,
+    /// The warnings from the last check.
+    warnings: Vec<String>,
+}
+
+impl NamedResources {
+    pub(super) fn new(unchecked: Vec<(&'static str, Vec<String>)>) -> NamedResources {
+        NamedResources { unchecked, warnings: Vec::new() }
+    }
+
+    pub(super) fn check(&mut self, discovery: &Discovery) {
+        self.warnings =
+            self.unchecked.iter().flat_map(|(flag, named)| unserved(flag, named, discovery)).collect();
+    }
+
+    /// Logs the result of the last check. These names are not checked again.
+    pub(super) fn warn(&mut self) {
+        self.unchecked.clear();
+        self.warnings.drain(..).for_each(|message| warn!("{message}"));
+    }
+}
 
 /// Returns a warning for each resource in `named`, the value of `flag`, that the API server does not serve. If
 /// discovery of a group failed, its resources are skipped, because they may be served.
-pub(crate) fn unserved(flag: &str, named: &[String], discovery: &Discovery) -> Vec<String> {
+fn unserved(flag: &str, named: &[String], discovery: &Discovery) -> Vec<String> {
     let is_served = |name: &String| discovery.resources.iter().any(|it| it.to_string() == *name);
     let has_failed = |name: &String| {
         let group = name.split_once('.').map_or("", |(_, group)| group);

@@ -18,12 +18,13 @@ use gc_client::{ApiResource, MetaRef, ReflectorOptions, WatchEvent, Writer};
 use gc_core::namespaces::Termination;
 use gc_graph::Uid;
 use gc_queue::Queue;
-use gc_threads::lock;
+use gc_threads::{ThreadError, lock};
 use hashbrown::{HashMap, HashSet};
 use log::{debug, warn};
 
-use crate::context::{Context, WatchStatus};
-use crate::event_loop::readers::Watch;
+use crate::context::Context;
+use crate::error::Error;
+use crate::watch::{Watch, WatchStatus};
 use kinds::KindsCache;
 pub use worker::REQUESTS_IN_PARALLEL;
 
@@ -55,15 +56,15 @@ impl NamespaceController {
     ///
     /// # Errors
     ///
-    /// Returns a one-line message in dry-run mode, which this controller does not support.
+    /// This is a dry run, which this controller does not support.
     pub(crate) fn new(
         context: &Arc<Context>,
         finalize_delay: Duration,
         queue: Queue<Uid>,
-    ) -> Result<NamespaceController, String> {
+    ) -> Result<NamespaceController, Error> {
         Ok(NamespaceController {
             context: Arc::clone(context),
-            writer: context.writer.clone().ok_or("the namespace controller cannot run dry")?,
+            writer: context.writer.clone().ok_or(Error::NamespacesInDryRun)?,
             finalize_delay,
             queue,
             terminations: Mutex::default(),
@@ -78,8 +79,8 @@ impl NamespaceController {
     ///
     /// # Errors
     ///
-    /// A one-line message if the thread could not be started.
-    pub(crate) fn watch(self: &Arc<Self>) -> Result<Watch, String> {
+    /// The thread could not be started.
+    pub(crate) fn watch(self: &Arc<Self>) -> Result<Watch, ThreadError> {
         let controller = Arc::clone(self);
         let mut unlisted = HashSet::new();
         Watch::start(&self.context.client, &namespaces(), ReflectorOptions::default(), move |event| {

@@ -16,7 +16,7 @@ use serde_json::Value;
 
 use super::{NamespaceController, namespaces};
 use crate::context::Context;
-use crate::send;
+use crate::send::send;
 
 /// The maximum number of lists or writes that each namespace worker sends in parallel.
 pub const REQUESTS_IN_PARALLEL: usize = 4;
@@ -98,7 +98,7 @@ impl NamespaceController {
             if deadline <= self.now() || self.context.is_stopping() {
                 return None;
             }
-            let (reply, _) = send::send(&self.context, request, reason, parts, Duration::MAX);
+            let (reply, _) = send(&self.context, request, reason, parts, Duration::MAX);
             // Trim the reply: the attempt does not need the patched object, which can take megabytes (F3).
             Some((request.clone(), reply.trimmed()))
         });

@@ -15,14 +15,15 @@ use gc_core::ttl::{Attempt, Engine, Job, Limits, Outcome, Profile, Reason, Repor
 use gc_core::{PROOF_AGE_MAX, Reply, Request, journal};
 use gc_graph::{Coordinate, Uid};
 use gc_queue::Queue;
-use gc_threads::lock;
+use gc_threads::{ThreadError, lock};
 use log::{debug, info, trace, warn};
 
 use super::{now_ms, unserved_profile};
-use crate::context::{Context, WatchStatus};
-use crate::event_loop::readers::Watch;
-use crate::send;
+use crate::context::Context;
+use crate::error::Error;
+use crate::send::send;
 use crate::settings::TtlSettings;
+use crate::watch::{Watch, WatchStatus};
 
 /// The maximum number of jobs in flight per worker: one being processed, and one queued.
 const IN_FLIGHT_PER_WORKER: usize = 2;
@@ -70,10 +71,11 @@ struct State {
 
 impl TtlController {
     /// Creates a controller. Its watch starts after the first discovery.
-    pub(crate) fn new(settings: &TtlSettings, context: &Arc<Context>) -> Result<TtlController, String> {
+    pub(crate) fn new(settings: &TtlSettings, context: &Arc<Context>) -> Result<TtlController, Error> {
         let in_flight_max = settings.workers * IN_FLIGHT_PER_WORKER;
         let profile = Arc::new(settings.profile.clone());
-        let fields = Fields::new(profile.paths()).map_err(|e| format!("{}: {e}", profile.name()))?;
+        let fields = Fields::new(profile.paths())
+            .map_err(|problem| Error::ProfileFields { profile: profile.name().to_owned(), problem })?;
         context.metrics.ttl.begin(profile.name());
         let state = State {
             engine: Engine::new(profile.clone(), Limits { in_flight_max, ..Limits::default() }),
@@ -154,7 +156,7 @@ impl TtlController {
         // Time out reads after `PROOF_AGE_MAX`, because the attempt would discard a later reply (F2).
         let timeout = if matches!(request, Request::Read(_)) { PROOF_AGE_MAX } else { Duration::MAX };
         let parts = Parts::Fields(&self.fields);
-        let (reply, _) = send::send(&self.context, request, journal::Reason::Expired, parts, timeout);
+        let (reply, _) = send(&self.context, request, journal::Reason::Expired, parts, timeout);
         if reply != Reply::Deleted {
             trace!("{request:?} -> {reply:?}");
         }
@@ -262,7 +264,7 @@ impl TtlController {
         }
     }
 
-    fn watch(self: &Arc<Self>, generation: u64, resource: &ApiResource) -> Result<Watch, String> {
+    fn watch(self: &Arc<Self>, generation: u64, resource: &ApiResource) -> Result<Watch, ThreadError> {
         let fields = Some(self.fields.clone());
         let options = ReflectorOptions { fields, page_size: PAGE_SIZE, ..ReflectorOptions::default() };
         let controller = Arc::clone(self);

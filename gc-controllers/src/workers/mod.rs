@@ -1,6 +1,19 @@
-//! The workers of the garbage collector.
+//! The workers of the garbage collector: each takes a UID from a queue, runs an attempt and sends its requests.
+//!
+//! ```text
+//! queues ─▶ pool ─┬▶ delete ─▶ owner_reads ─┬▶ crate::send
+//!                 └▶ orphan ─▶ release ─────┘
+//! ```
 
+mod delete;
+mod orphan;
+mod owner_reads;
+mod pool;
+mod queues;
+mod release;
 mod shared;
 mod shared_reads;
 
-pub(crate) use shared::{Shared, start_missing};
+pub(crate) use pool::Workers;
+pub(crate) use queues::{apply_effects, drop_stale_items};
+pub(crate) use shared::Shared;

@@ -5,12 +5,12 @@ use std::path::PathBuf;
 
 use clap::Parser;
 use gc_daemon::replay::{Args, replay};
-use gc_tests::sim::Request;
+use gc_tests::sim::{FaultRule, Request};
 use serde_json::json;
 
 use crate::process::{DEADLINE, eventually};
 use crate::ttl::{JOBS, complete, job};
-use crate::world::{World, write};
+use crate::world::{World, too_many_requests, write};
 
 const OBJECTS: &str = "cm/top @ns\ncm/middle @ns owners=[cm/top]\ncm/bottom @ns owners=[cm/middle]\n\
                        cm/first @ns\ncm/blocks @ns owners=[cm/first!]\n\
@@ -104,6 +104,36 @@ fn r5d_replay_shows_waits_for_the_rate_limit() {
         record_with("rate", &["--kube-api-qps=50"]).replay(&["--namespace=ns", "--name=bottom"]);
     assert_eq!(error, None, "{story}");
     assert!(story.contains("has put off that request"), "{story}");
+}
+
+/// After the server's first 429, the circuit breaker postpones the requests for the other dependents.
+#[test]
+fn r5d_postponed_requests_are_recorded_without_an_answer() {
+    for (policy, left) in [("Background", 0), ("Orphan", 40)] {
+        let dir = Dir::new(&format!("postponed-{policy}"));
+        let dependents: String =
+            (0..40).map(|i| format!("\nsecret/child-{i} @ns owners=[cm/owner]")).collect();
+        let world = World::with(&format!("cm/owner @ns{dependents}"), &["--record", dir.path()], |_| {});
+        world.fault(FaultRule::new("/api/v1/namespaces/ns/secrets/*", too_many_requests("busy")));
+        world.delete("cm/owner @ns", policy);
+        world.daemon.wait_for_log("requests for secrets are not answered in time");
+        world.no_more_faults();
+        world.until(policy, |world| {
+            let objects = world.show();
+            !objects.contains("cm/owner") && objects.lines().count() == left
+        });
+        world.load("cm/last @ns");
+        let text = eventually("the recording is complete", DEADLINE, || {
+            fs::read_to_string(dir.file()).ok().filter(|text| text.contains(r#""name":"last""#))
+        });
+        let busy: Vec<&str> = text.lines().filter(|line| line.contains("tooManyRequests")).collect();
+        assert!(
+            !busy.is_empty() && busy.iter().all(|line| line.contains("the server answered 429")),
+            "{busy:#?}"
+        );
+        let (story, error) = dir.replay(&[]);
+        assert!(error.is_none() && story.contains(" 0 differ, 0 cannot"), "{policy}: {story}");
+    }
 }
 
 #[test]

@@ -1,0 +1,62 @@
+//! Passes the cascading deletions that `--cascade-limit` holds between the state, the Lease and the user (R5).
+
+use gc_core::recording::Entry;
+use gc_core::{CascadeCause, HeldCascade};
+use gc_telemetry::cascades;
+use log::warn;
+
+use super::Loop;
+use crate::held_annotation;
+
+/// Each tick reports at most this many held cascades. Later ticks report the rest.
+const REPORTED_CASCADES_MAX: usize = 20;
+
+impl Loop<'_> {
+    /// Loads the cascading deletions that the previous leader held because of `--cascade-limit` and saved in the Lease
+    /// (R5g).
+    pub(super) fn inherit_cascades(&mut self) {
+        let cascades = held_annotation::from_annotation(&self.context.leadership.inherited_cascades());
+        if self.is_leader && self.builder.is_collecting() && !cascades.is_empty() {
+            let mut state = self.shared.state();
+            self.change(&mut state, Entry::Inherited(cascades));
+            self.context.leadership.save_cascades(&state.cascades().to_save());
+        }
+    }
+
+    /// Resumes the cascades that a user has released. Returns the held cascades that have to be reported, or `None` if
+    /// this instance does not collect garbage.
+    pub(super) fn recheck_cascades(&mut self) -> Option<Vec<HeldCascade>> {
+        if !self.builder.is_collecting() {
+            return None;
+        }
+        self.inherit_cascades();
+        // Only the leader resumes released cascades. A former leader still rechecks its held cascades, to drop any that
+        // the new leader has completed.
+        let releases = if self.is_leader { self.context.leadership.releases() } else { String::new() };
+        let mut state = self.shared.state();
+        if state.cascades().needs_recheck() || !releases.is_empty() {
+            self.change(&mut state, Entry::Releases(releases));
+        }
+        if !self.is_leader {
+            return None;
+        }
+        let held = state.take_held_cascades(REPORTED_CASCADES_MAX);
+        self.context.leadership.save_cascades(&state.cascades().to_save());
+        Some(held)
+    }
+
+    pub(super) fn report_held_cascades(&self, held: Vec<HeldCascade>) {
+        let lease = self.election.map(|election| &election.lease);
+        for cascade in held {
+            let message = cascades::describe(&cascade, lease);
+            warn!("{message}");
+            let object = match cascade.cause {
+                CascadeCause::Owner(owner) => Some(owner),
+                CascadeCause::Kind(_) | CascadeCause::Restored => lease.cloned(),
+            };
+            if let Some(object) = object {
+                self.context.recorder.cascade_held(object, &message);
+            }
+        }
+    }
+}

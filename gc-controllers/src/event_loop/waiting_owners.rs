@@ -1,0 +1,27 @@
+//! Reports owners whose Orphan deletion is blocked because some kinds cannot be listed (O3).
+
+use log::warn;
+
+use crate::workers::Shared;
+
+/// Each call reports at most this many owners. Later calls report the rest.
+const REPORTED_WAITS_MAX: usize = 20;
+
+/// Call this about once per second.
+pub(super) fn report_long_waits(shared: &Shared) {
+    let mut state = shared.state();
+    let waits = state.take_long_waits(REPORTED_WAITS_MAX);
+    let (waiting, kinds) = (state.watches().orphaning_len(), state.watches().waited_for());
+    drop(state);
+    shared.sources.health.state().waiting_owners = (waiting, kinds.clone());
+    let Some(first) = waits.first() else { return };
+    warn!(
+        "{first} keeps the finalizer orphan until these kinds have been listed, because they may hold its dependents: {}; \
+         {} other owners wait too",
+        kinds.join(", "),
+        waiting.saturating_sub(1)
+    );
+    for owner in waits {
+        shared.context.recorder.orphaning_waits(owner, &kinds);
+    }
+}

@@ -1,0 +1,68 @@
+//! Reports the requests of attempts in the journal, the metrics and the log.
+
+use std::time::Instant;
+
+use gc_core::journal::Reason;
+use gc_core::{Reply, Request};
+use gc_fair::RequestEnd;
+use log::{debug, info, trace};
+
+use crate::answer::Answer;
+use crate::context::Context;
+
+/// Calls `send` once, with the audit ID for `request`, and reports the request and its answer. Writes are recorded in
+/// the journal with their `reason`, and deletions are logged. Returns the answer unchanged.
+pub(crate) fn report_request(
+    context: &Context,
+    request: &Request,
+    reason: Reason<'_>,
+    send: impl FnOnce(&str) -> Answer,
+) -> (Reply, RequestEnd) {
+    let is_of_collector = !matches!(reason, Reason::Expired | Reason::NamespaceDeleted);
+    // Only the garbage collector's watches measure how long it takes until they show a deletion.
+    let watched_deletion = match request {
+        Request::Delete { uid, .. } if is_of_collector => Some(uid),
+        _ => None,
+    };
+    let metrics = &context.metrics;
+    if let Some(uid) = watched_deletion {
+        metrics.watch_lag.delete_sent(uid, Instant::now());
+    }
+    let (reply, end) = context.journal.record(request, reason, |audit_id| {
+        let began = context.client.token_asked_at().unwrap_or_else(Instant::now);
+        let Answer { reply, end, code } = send(audit_id);
+        if reply == Reply::DryRun {
+            metrics.dry_run_writes.inc();
+        } else {
+            metrics.request(verb(request), code, began.elapsed());
+            metrics.count_write(request, code);
+        }
+        (reply, end)
+    });
+    metrics.deletion_log.record(request, &reply, reason);
+    if let Some(uid) = watched_deletion {
+        metrics.watch_lag.delete_answered(uid, reply == Reply::Deleted, Instant::now());
+    }
+    if is_of_collector {
+        log_request(request, &reply);
+    }
+    (reply, end)
+}
+
+fn verb(request: &Request) -> &'static str {
+    match request {
+        Request::Read(_) => "GET",
+        Request::Delete { .. } => "DELETE",
+        Request::Patch { .. } => "PATCH",
+    }
+}
+
+fn log_request(request: &Request, reply: &Reply) {
+    match (request, reply) {
+        // The deletion log has these, with their reasons.
+        (Request::Delete { .. }, Reply::Deleted | Reply::DryRun) => {}
+        (Request::Patch { target, body, .. }, Reply::DryRun) => info!("would patch {target}: {body}"),
+        (Request::Patch { target, body, .. }, Reply::Object(_)) => debug!("patched {target}: {body}"),
+        _ => trace!("{request:?} -> {reply:?}"),
+    }
+}

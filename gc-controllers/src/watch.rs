@@ -1,0 +1,80 @@
+//! The thread that lists and watches one resource, and whether that works.
+
+use std::hash::{BuildHasher, RandomState};
+use std::ops::ControlFlow;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
+
+use crossbeam_channel::{Sender, bounded};
+use gc_client::{ApiResource, Client, MetaRef, Reflector, ReflectorOptions, WatchEvent};
+use gc_threads::ThreadError;
+use log::error;
+
+/// A controller's watch counts as broken once it has been failing for this long. The delay leaves time for an API
+/// server restart. A broken watch makes the daemon unready, but only if the garbage collector is disabled.
+const FAILING_MAX: Duration = Duration::from_secs(60);
+
+/// A thread that lists and watches a resource. After the `Watch` is dropped, the thread exits at its next event.
+#[derive(Debug)]
+pub(crate) struct Watch {
+    /// The thread, which also exits when the client is shut down.
+    pub thread: JoinHandle<()>,
+    /// Dropping this sender ends the watch. It never sends a message.
+    pub stop: Sender<()>,
+}
+
+impl Watch {
+    /// Starts the thread, which calls `handle` for each event until `handle` returns `Break`.
+    ///
+    /// # Errors
+    ///
+    /// The thread cannot be started.
+    pub(crate) fn start(
+        client: &Client,
+        resource: &ApiResource,
+        options: ReflectorOptions,
+        mut handle: impl FnMut(WatchEvent<MetaRef<'_>>) -> ControlFlow<()> + Send + 'static,
+    ) -> Result<Watch, ThreadError> {
+        let (stop, stopped) = bounded(0);
+        // With a random seed for the jitter, two replicas do not send their requests at the same time.
+        let options = ReflectorOptions { seed: RandomState::new().hash_one(0), ..options };
+        let reflector = Reflector::new(client.clone(), resource.clone(), options);
+        let thread = gc_threads::spawn(&format!("watch-{}", resource.resource), move || {
+            if catch_unwind(AssertUnwindSafe(|| reflector.run(&stopped, &mut handle))).is_err() {
+                error!("a fault in this program: a watch panicked");
+                // Without a `Died` event, the resource would still count as watched although its thread has exited.
+                let _ = handle(WatchEvent::Died);
+            }
+        })?;
+        Ok(Watch { thread, stop })
+    }
+}
+
+/// Tracks whether the watch of a TTL controller or of the namespace controller works.
+#[derive(Debug, Default)]
+pub(crate) struct WatchStatus {
+    is_listed: bool,
+    /// When the current series of failures began. `None` while the watch works.
+    failing_since: Option<Instant>,
+}
+
+impl WatchStatus {
+    /// Records an event. Returns whether the resource had already been listed before this event.
+    pub(crate) fn update<O>(&mut self, event: &WatchEvent<O>) -> bool {
+        let was_listed = self.is_listed;
+        match event {
+            WatchEvent::Failed(_) => _ = self.failing_since.get_or_insert_with(Instant::now),
+            WatchEvent::ListDone(_) => *self = WatchStatus { is_listed: true, failing_since: None },
+            WatchEvent::Watching => self.failing_since = None,
+            _ => {}
+        }
+        was_listed
+    }
+
+    /// Whether the resource has been listed, and its watch either works or has been failing for less than
+    /// [`FAILING_MAX`].
+    pub(crate) fn works(&self) -> bool {
+        self.is_listed && self.failing_since.is_none_or(|since| since.elapsed() < FAILING_MAX)
+    }
+}

@@ -1,0 +1,92 @@
+//! Runs a [`DeleteAttempt`]: passes its requests on, and the replies back.
+
+use std::time::Duration;
+
+use gc_client::RateToken;
+use gc_core::recording::{AttemptId, AttemptStep};
+use gc_core::{DeleteAttempt, Outcome, Reply, Request, State, Step};
+use gc_fair::Class;
+use gc_graph::Uid;
+
+use super::owner_reads::{Next, OwnerReads};
+use super::shared::{LONG_CONFLICTS_MAX, Shared, is_conflict, parts_to_read};
+use crate::not_sent::NotSent;
+
+/// The retry delay for delete attempts while the event loop has not yet loaded the previous leader's held cascades.
+const INHERIT_DELAY: Duration = Duration::from_secs(1);
+
+/// Runs one attempt. Returns `None` if the program stops first. Sets `polls_owner` to [`DeleteAttempt::polls_owner`].
+pub(super) fn attempt_to_delete(shared: &Shared, uid: &Uid, polls_owner: &mut bool) -> Option<Outcome> {
+    // An instance that is elected leader again can still have items queued from its last term. Postpone them until the
+    // event loop has loaded the cascades that the previous leader held (R5g).
+    if !shared.context.leadership.inherited_cascades().is_empty() {
+        return Some(Outcome::RetryAfter(INHERIT_DELAY, "the held cascades are not known yet".into()));
+    }
+    let mut turn = None;
+    // With a rate limit, the first request can wait for many seconds. A trial step shows whether there is a request.
+    // The real attempt begins after the wait, so that its decision is fresh (S7).
+    if shared.context.settings.is_rate_limited {
+        let trial = |state: &mut State, now, reply| DeleteAttempt::new(uid.clone()).step(state, now, reply);
+        match shared.step(AttemptStep::first(AttemptId::Delete(uid.clone())), None, trial) {
+            Step::Done(outcome) => return Some(outcome),
+            Step::Call(request) if !shared.context.reaches_server(&request) => {}
+            Step::Call(_) => turn = Some(shared.context.client.wait_for_turn().ok()?),
+        }
+    }
+    run_delete(shared, uid, turn, polls_owner)
+}
+
+/// Runs a delete attempt. Its first request spends `turn`.
+fn run_delete(
+    shared: &Shared,
+    uid: &Uid,
+    mut turn: Option<RateToken<'_>>,
+    polls_owner: &mut bool,
+) -> Option<Outcome> {
+    let (mut attempt, mut owner_reads) = (DeleteAttempt::new(uid.clone()), OwnerReads::new(shared));
+    let mut recorded = AttemptStep::first(AttemptId::Delete(uid.clone()));
+    let (mut reply, mut conflicts) = (None, 0);
+    loop {
+        let step = shared.step(recorded, reply.take(), |state, now, reply| attempt.step(state, now, reply));
+        recorded = AttemptStep::next(AttemptId::Delete(uid.clone()));
+        owner_reads.end_shared_read();
+        *polls_owner = attempt.polls_owner();
+        let request = match step {
+            Step::Done(outcome) => return Some(outcome),
+            Step::Call(_) if shared.context.is_stopping() => return None,
+            Step::Call(request) => request,
+        };
+        match owner_reads.prepare(&attempt, &request, &mut turn) {
+            Next::End(outcome) => return Some(outcome),
+            Next::StepAgain => {}
+            Next::Prefetched(sent_at, answer) => {
+                attempt.was_sent_at(sent_at);
+                recorded.sent_at = Some(sent_at);
+                reply = Some(answer);
+            }
+            Next::Send => {
+                let answer = match send(shared, &attempt, &request) {
+                    Ok(answer) => answer,
+                    Err(not_sent) => return Some(not_sent.outcome(&request)),
+                };
+                conflicts += usize::from(is_conflict(&answer));
+                if owner_reads.has_slot() && LONG_CONFLICTS_MAX < conflicts {
+                    return Some(Outcome::Retry("it keeps changing while its owners are read".into()));
+                }
+                reply = Some(answer);
+            }
+        }
+    }
+}
+
+fn send(shared: &Shared, attempt: &DeleteAttempt, request: &Request) -> Result<Reply, NotSent> {
+    // Many virtual nodes (owners known only from references) can share a name, so only one read per name runs at a time
+    // (F2). Not so for cluster-scoped ones: a tenant could then delay other namespaces by referring to the same name.
+    let _slot = match request {
+        Request::Read(item) if attempt.reads_virtual_item() && !item.namespace.is_empty() => {
+            Some(shared.take_slot_for_name(Class::VirtualOwnerRead, item).map_err(NotSent::NameIsBeingRead)?)
+        }
+        _ => None,
+    };
+    shared.send(request, attempt.reason(), parts_to_read(attempt.needs_owner_references()))
+}

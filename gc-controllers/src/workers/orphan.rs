@@ -1,0 +1,106 @@
+//! Runs an [`OrphanAttempt`]: releases the owner's dependents, waits for a search, and removes the finalizer.
+
+use std::sync::OnceLock;
+use std::time::Duration;
+
+use gc_client::wire::Parts;
+use gc_core::journal::Reason;
+use gc_core::recording::{AttemptId, AttemptStep};
+use gc_core::{OrphanAttempt, OrphanStep, Outcome, Reply, Request, State};
+use gc_fair::Class;
+use gc_graph::Uid;
+
+use super::release::{Released, release_all};
+use super::shared::Shared;
+use crate::not_sent::NotSent;
+use crate::searches::Owner;
+
+/// How long a worker may spend orphaning one owner's dependents while other owners wait (F2).
+const ORPHAN_TURN: Duration = Duration::from_secs(1);
+
+/// The retry delay for an orphaning owner that cannot join a search for dependents, because `Searches` has reached a
+/// limit on waiting owners or their memory.
+const SEARCH_DELAY: Duration = Duration::from_secs(1);
+/// An orphaning owner is requeued when the search for its dependents ends, or after this timeout.
+const SEARCH_TIME_MAX: Duration = Duration::from_secs(60);
+
+/// Runs or resumes one attempt. Returns `None` if the program stops first.
+pub(super) fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
+    let id = || AttemptId::Orphan(uid.clone());
+    let (mut attempt, mut recorded) = match shared.searches.take(uid) {
+        Owner::New => (OrphanAttempt::new(uid.clone()), AttemptStep::first(id())),
+        Owner::Waits => return Some(wait_for_search()),
+        Owner::Searched(attempt) => {
+            let found = shared.context.recording.as_ref().and(attempt.found()).cloned();
+            (*attempt, AttemptStep { found, ..AttemptStep::next(id()) })
+        }
+    };
+    let turn_ends_at = shared.now() + ORPHAN_TURN;
+    // An attempt that yields its worker forgets which dependents it has orphaned, and repeats that work if the graph is
+    // stale. To guarantee progress, an attempt with a slot of `LongOrphaning` never yields.
+    let slot = OnceLock::new();
+    let take_slot = || shared.take_slot(Class::LongOrphaning, uid);
+    let must_yield = || {
+        turn_ends_at <= shared.now()
+            && !shared.sources.to_orphan.is_empty()
+            && slot.get_or_init(take_slot).is_err()
+    };
+    let (mut reply, mut is_replayable) = (None, true);
+    loop {
+        // A recording does not have the outcome of a release that was put off, so a replay would end this attempt
+        // differently. Leave out that last step, which changes no state.
+        let is_recorded = |step: &OrphanStep| is_replayable || !matches!(step, OrphanStep::Done(_));
+        let step = |state: &mut State, now, reply| attempt.step(state, now, reply);
+        let step = shared.step_and_record_if(is_recorded, recorded, reply.take(), step);
+        recorded = AttemptStep::next(id());
+        match step {
+            OrphanStep::Done(outcome) => return Some(outcome),
+            _ if shared.context.is_stopping() => return None,
+            OrphanStep::Call(request) => match send_for_owner(shared, uid, &request) {
+                Ok(answer) => reply = Some(answer),
+                Err(not_sent) => return Some(not_sent.outcome(&request)),
+            },
+            OrphanStep::Search(search) => {
+                return Some(if shared.searches.wait(search, attempt) {
+                    wait_for_search()
+                } else {
+                    Outcome::RetryAfter(SEARCH_DELAY, "other owners are searched first".into())
+                });
+            }
+            OrphanStep::Release(releases) => {
+                let outcomes = release_all(shared, uid, &releases, must_yield);
+                if outcomes.len() < releases.len() {
+                    return Some(after_yield(outcomes));
+                }
+                for Released { dependent, outcome, was_put_off } in outcomes {
+                    is_replayable &= !was_put_off;
+                    attempt.released(&dependent, outcome);
+                }
+            }
+        }
+    }
+}
+
+/// Reads an orphaning owner, or removes its finalizer. The read of a huge owner needs a slot (F3).
+fn send_for_owner(shared: &Shared, owner: &Uid, request: &Request) -> Result<Reply, NotSent> {
+    let Request::Read(target) = request else {
+        // This is the patch that removes the finalizer. It takes no slot: without a free slot, the attempt would be
+        // requeued and lose the result of its search for dependents.
+        return shared.send(request, Reason::DependentsDone, Parts::WithoutOwners);
+    };
+    let slot = shared.is_huge(owner).then(|| shared.take_slot(Class::HugeObject, owner));
+    let _slot = slot.transpose().map_err(NotSent::NoSlot)?;
+    // Decode the owner references too: if one is malformed, the object must not be patched (S9).
+    shared.read(target, Parts::Metadata)
+}
+
+/// The outcome for an owner that has yielded its worker: an immediate retry, unless a release failed or was postponed.
+fn after_yield(releases: Vec<Released>) -> Outcome {
+    let mut outcomes = releases.into_iter().map(|it| it.outcome);
+    let failure = outcomes.find(|it| matches!(it, Outcome::Retry(_) | Outcome::RetryAfter(..)));
+    failure.unwrap_or_else(|| Outcome::RetryAfter(Duration::ZERO, "other owners have their turn".into()))
+}
+
+fn wait_for_search() -> Outcome {
+    Outcome::RetryAfter(SEARCH_TIME_MAX, "its dependents are being searched".into())
+}

@@ -1,0 +1,148 @@
+//! The worker threads. Each takes UIDs from a queue, and requeues or forgets them according to the attempt's outcome.
+
+use std::sync::Arc;
+use std::thread::JoinHandle;
+use std::time::Duration;
+
+use gc_core::Outcome;
+use gc_graph::Uid;
+use gc_queue::Queue;
+use gc_telemetry::failures::FAILURES_MIN;
+use gc_threads::{ThreadError, lock};
+use log::{debug, trace, warn};
+
+use super::delete::attempt_to_delete;
+use super::orphan::attempt_to_orphan;
+use super::queues::queue_deletes;
+use super::shared::Shared;
+
+/// Additional workers for each queue. The requests of one resource can occupy `--concurrent-gc-syncs` workers. If that
+/// resource stops responding, the spare workers still serve the other resources (F1).
+const SPARE_WORKERS: usize = 2;
+
+/// The workers of both queues.
+#[derive(Debug)]
+pub(crate) struct Workers {
+    shared: Arc<Shared>,
+    /// Empty until garbage collection begins.
+    pub threads: Vec<JoinHandle<()>>,
+}
+
+impl Workers {
+    /// Starts no thread yet.
+    pub(crate) fn new(shared: Arc<Shared>) -> Workers {
+        Workers { shared, threads: Vec::new() }
+    }
+
+    /// The number of workers for both queues together.
+    pub(crate) fn wanted(&self) -> usize {
+        2 * (self.shared.context.settings.concurrent_gc_syncs + SPARE_WORKERS)
+    }
+
+    /// Starts the workers that do not run yet. Can be retried after an error.
+    pub(crate) fn start_missing(&mut self) -> Result<(), ThreadError> {
+        let wanted = self.wanted();
+        start_missing(&mut self.threads, wanted, |name, body| {
+            let shared = Arc::clone(&self.shared);
+            gc_threads::spawn(name, move || body(&shared))
+        })
+    }
+}
+
+/// Starts workers until there are `wanted`, alternating between the two queues.
+///
+/// # Errors
+///
+/// Returns the error of `spawn`, which is called with each thread's name and body.
+fn start_missing(
+    workers: &mut Vec<JoinHandle<()>>,
+    wanted: usize,
+    spawn: impl Fn(&str, fn(&Shared)) -> Result<JoinHandle<()>, ThreadError>,
+) -> Result<(), ThreadError> {
+    for i in workers.len()..wanted {
+        let (queue, body): (_, fn(&Shared)) = match i % 2 {
+            0 => ("delete", |shared| work(shared, &shared.sources.to_delete, attempt_to_delete)),
+            _ => ("orphan", |shared| {
+                work(shared, &shared.sources.to_orphan, |shared, uid, _| attempt_to_orphan(shared, uid));
+            }),
+        };
+        workers.push(spawn(&format!("{queue}-{}", i / 2), body)?);
+    }
+    Ok(())
+}
+
+/// The worker loop. `attempt` returns `None` if the program stops before there is an outcome. It sets its last
+/// parameter to [`gc_core::DeleteAttempt::polls_owner`].
+fn work(shared: &Shared, queue: &Queue<Uid>, attempt: fn(&Shared, &Uid, &mut bool) -> Option<Outcome>) {
+    // The event loop starts the workers while collection is still paused.
+    shared.pause.wait();
+    shared.context.run_worker(queue, |item| {
+        if shared.pause.is_paused() {
+            // Requeue the item, so that it does not count as being processed during the pause.
+            item.requeue_after(Duration::ZERO);
+            return shared.pause.wait();
+        }
+        let mut polls_owner = false;
+        let Some(outcome) = attempt(shared, &item, &mut polls_owner) else { return };
+        if polls_owner {
+            trace!("{}: {outcome}", *item);
+            let attempts = item.num_requeues() + 1;
+            shared.sources.failures.record(&item, attempts, None);
+            lock(&shared.polls).insert(Uid::clone(&item), attempts);
+            item.retry();
+            return;
+        }
+        let polls = lock(&shared.polls).get(&*item).copied().unwrap_or_default();
+        let attempts = (item.num_requeues() + 1).saturating_sub(polls);
+        log_outcome(&item, &outcome, attempts);
+        match outcome {
+            Outcome::Retry(reason) => {
+                shared.sources.failures.record(&item, attempts, Some(&reason));
+                item.retry();
+            }
+            // Do not clear the last error from the status page: the object is only postponed, and may fail again.
+            Outcome::RetryAfter(delay, _) => item.requeue_after(delay),
+            outcome => {
+                shared.sources.failures.record(&item, attempts, None);
+                lock(&shared.polls).remove(&*item);
+                item.finish_ok();
+                match outcome {
+                    // Sending fails only when the program is stopping, so ignore the error.
+                    Outcome::Found(finding) => _ = shared.findings.send(finding),
+                    Outcome::Enqueue(uids) => queue_deletes(shared, &uids),
+                    _ => {}
+                }
+            }
+        }
+    });
+}
+
+fn log_outcome(uid: &Uid, outcome: &Outcome, attempts: u32) {
+    match outcome {
+        Outcome::Retry(reason) if attempts.is_multiple_of(FAILURES_MIN) => {
+            warn!("{uid} has failed {attempts} times and will be tried again: {reason}");
+        }
+        Outcome::Retry(_) | Outcome::RetryAfter(..) => debug!("{uid}: {outcome}"),
+        _ => trace!("{uid}: {outcome}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn f4_workers_without_a_thread_start_later() {
+        let mut workers = Vec::new();
+        let spawn = |name: &str, _| gc_threads::spawn(name, || ());
+        let spawn_only_one = |name: &str, body| match name {
+            "delete-0" => spawn(name, body),
+            _ => Err(ThreadError::cannot_start(name, &std::io::ErrorKind::WouldBlock.into())),
+        };
+        assert!(start_missing(&mut workers, 4, spawn_only_one).is_err());
+        assert_eq!(workers.len(), 1);
+        assert_eq!(start_missing(&mut workers, 4, spawn), Ok(()));
+        let names: Vec<_> = workers.iter().filter_map(|worker| worker.thread().name()).collect();
+        assert_eq!(names, ["delete-0", "orphan-0", "delete-1", "orphan-1"]);
+    }
+}

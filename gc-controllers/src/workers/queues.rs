@@ -1,0 +1,89 @@
+//! Adds objects to the queues of the workers, and removes stale ones.
+
+use std::time::Duration;
+
+use gc_api::HUGE_OBJECT_THRESHOLD;
+use gc_graph::{Effect, Node, Uid};
+use gc_threads::lock;
+use log::debug;
+
+use super::shared::Shared;
+
+/// The check of an owner scans all references to it. An owner with many references is therefore requeued with this
+/// delay per reference, so that the scans take about 1% of the time at most.
+const DELAY_PER_REFERENCE: Duration = Duration::from_micros(30);
+/// The minimum retry delay for an owner with many references. Each different coordinate in these references needs its
+/// own check, so the checks must be infrequent.
+const RECHECK_DELAY_MIN: Duration = Duration::from_secs(10);
+
+/// A queue is purged of stale items, whose objects have left the graph, once its length exceeds twice the size of the
+/// graph plus this number.
+const STALE_ITEMS_KEPT: usize = 10_000;
+
+/// [`apply_effects`] frees the caller's buffer of effects if its capacity exceeds this number.
+const EFFECTS_KEPT: usize = 4_096;
+
+/// Drains `effects`: queues the affected objects, and posts Kubernetes Events.
+pub(crate) fn apply_effects(shared: &Shared, effects: &mut Vec<Effect>) {
+    let flows = shared.flows(effects.iter().map(|effect| match effect {
+        Effect::AttemptToDelete(uid)
+        | Effect::AttemptToDeleteRateLimited(uid)
+        | Effect::AttemptToOrphan(uid) => Some(uid),
+        Effect::InvalidOwnerReference(_) | Effect::Absent(_) => None,
+    }));
+    for (effect, flow) in effects.drain(..).zip(flows) {
+        match effect {
+            Effect::AttemptToDelete(uid) => shared.sources.to_delete.add_to_flow(uid, flow),
+            Effect::AttemptToDeleteRateLimited(uid) => queue_rate_limited(shared, uid, flow),
+            Effect::AttemptToOrphan(uid) => shared.sources.to_orphan.add_to_flow(uid, flow),
+            Effect::InvalidOwnerReference(invalid) => {
+                debug!(
+                    "{} names {} {}, which lives in namespace {:?}: such a reference never reaches its owner",
+                    invalid.dependent,
+                    invalid.reference.kind,
+                    invalid.reference.name,
+                    invalid.owner_namespace
+                );
+                shared.context.recorder.invalid_owner_reference(&invalid);
+            }
+            // `gc_core::State` handles this effect itshared.
+            Effect::Absent(_) => {}
+        }
+    }
+    if effects.capacity() > EFFECTS_KEPT {
+        // Free the buffer after a spike, such as the deletion of an owner with 100,000 dependents.
+        *effects = Vec::new();
+    }
+}
+
+pub(super) fn queue_deletes(shared: &Shared, uids: &[Uid]) {
+    for (uid, flow) in uids.iter().zip(shared.flows(uids.iter().map(Some))) {
+        shared.sources.to_delete.add_to_flow(uid.clone(), flow);
+    }
+}
+
+/// Queues an owner whose check may scan all references to it. A tenant can cause such checks again and again, so
+/// the delay grows with the number of references (F2).
+fn queue_rate_limited(shared: &Shared, owner: Uid, flow: u64) {
+    let references = lock(&shared.sources.state).graph().get(&owner).map_or(0, Node::incoming_references_len);
+    if references < HUGE_OBJECT_THRESHOLD {
+        return shared.sources.to_delete.add_rate_limited_to_flow(owner, flow);
+    }
+    let references = u32::try_from(references).unwrap_or(u32::MAX);
+    let delay = DELAY_PER_REFERENCE.saturating_mul(references).max(RECHECK_DELAY_MIN);
+    shared.sources.to_delete.add_after_to_flow(owner, delay, flow);
+}
+
+/// Drops old search results. If a queue is too long, also drops the items whose objects have left the graph (F3).
+/// Without this purge, an object whose owner references keep changing would fill the queue with the UIDs of its
+/// former owners.
+pub(crate) fn drop_stale_items(shared: &Shared) {
+    for queue in [&shared.sources.to_delete, &shared.sources.to_orphan] {
+        let state = lock(&shared.sources.state);
+        if STALE_ITEMS_KEPT + 2 * state.graph().len() < queue.items_len() {
+            queue.retain(|uid| state.graph().get(uid).is_some());
+            lock(&shared.polls).retain(|uid, _| state.graph().get(uid).is_some());
+        }
+    }
+    shared.searches.drop_old_results(lock(&shared.sources.state).graph());
+}
