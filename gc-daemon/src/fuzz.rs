@@ -97,7 +97,7 @@ const TTL_CONFIG: Target = Target {
     memory: Memory { fixed_bytes: 4 << 20, per_input_byte: 4_000 },
     check: |input| {
         let Ok(text) = std::str::from_utf8(input) else { return Ok("no text".into()) };
-        match gc_controllers::ttl::config::parse(text, None) {
+        match gc_controllers::ttl::config::parse(text, None).map_err(|e| e.to_string()) {
             Ok(profiles) => Ok(format!("{} profiles", profiles.len())),
             Err(what) => {
                 ensure_one_line(&what)?;

@@ -17,5 +17,5 @@ pub fn list_ttls(flags: &Flags, out: &mut dyn Write) -> Result<(), String> {
     let config =
         Config::load(flags.kubeconfig.as_deref(), flags.context.as_deref()).map_err(|e| e.to_string())?;
     let client = Client::new(&config, &Options::default()).map_err(|e| e.to_string())?;
-    list::list_ttls(&client, &profiles, out)
+    list::list_ttls(&client, &profiles, out).map_err(|e| e.to_string())
 }

@@ -86,16 +86,7 @@ fn crates_depend_in_one_direction() {
         ("gc-telemetry", &["gc-client", "gc-core", "gc-graph", "gc-queue", "gc-threads"]),
         (
             "gc-controllers",
-            &[
-                "gc-api",
-                "gc-client",
-                "gc-core",
-                "gc-fair",
-                "gc-graph",
-                "gc-queue",
-                "gc-telemetry",
-                "gc-threads",
-            ],
+            &["gc-client", "gc-core", "gc-fair", "gc-graph", "gc-queue", "gc-telemetry", "gc-threads"],
         ),
         ("gc-serve", &["gc-client", "gc-core", "gc-fair", "gc-graph", "gc-telemetry", "gc-threads"]),
         (

@@ -13,7 +13,7 @@ use gc_threads::{in_parallel, lock};
 use hashbrown::{HashMap, HashSet};
 use log::debug;
 
-use crate::controller::Context;
+use crate::context::Context;
 
 /// The number of kinds that a round or a search lists in parallel. Each list needs a thread and a connection.
 pub(super) const LISTS_IN_PARALLEL: usize = 4;

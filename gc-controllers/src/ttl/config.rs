@@ -1,19 +1,15 @@
 //! The YAML file of `--ttl-config`. It lists resources whose objects are deleted some time after they have finished.
-//!
-//! Each error message is a single line that names the file and, where possible, the profile and the key (R7).
 
 use std::path::Path;
 
 use gc_client::Fields;
-use gc_core::ttl::{FinishedSpec, Profile, ProfileSpec, SecondsSpec, TtlSpec};
+pub use gc_core::ttl::with_built_in;
+use gc_core::ttl::{Profile, ProfileSpec, configured_profile};
 use gc_telemetry::text::yaml_problem;
 use serde::Deserialize;
 
-use crate::ttl::eligible;
+use super::config_error::{ConfigError, Problem};
 
-/// The default minimum time, in seconds, that a finished object is kept, so that its result can still be read (T7). A
-/// profile can override it with `min`.
-const MIN_AGE_S: i64 = 60;
 /// The maximum number of profiles. Each has its own watch.
 const PROFILES_MAX: usize = 100;
 
@@ -32,114 +28,52 @@ pub type Allowed<'a> = Option<&'a [String]>;
 ///
 /// # Errors
 ///
-/// A one-line message with the file, the key and the problem.
-pub fn read(file: Option<&Path>, allowed: Allowed<'_>) -> Result<Vec<Profile>, String> {
+/// The file cannot be read, or its content is invalid.
+pub fn read(file: Option<&Path>, allowed: Allowed<'_>) -> Result<Vec<Profile>, ConfigError> {
     let Some(file) = file else { return Ok(Vec::new()) };
-    let error = |what: &str| format!("--ttl-config {}: {what}", file.display());
-    let bytes = gc_client::read_file(file, "check the path").map_err(|it| error(&it))?;
-    let text = String::from_utf8(bytes)
-        .map_err(|_| error("it is not a text file; write profiles in YAML, see docs/ttl.md"))?;
-    parse(&text, allowed).map_err(|what| error(&what))
+    let error = |problem| ConfigError { file: file.to_owned(), problem };
+    let bytes =
+        gc_client::read_file(file, "check the path").map_err(|why| error(Problem::Unreadable(why)))?;
+    let text = String::from_utf8(bytes).map_err(|_| error(Problem::NotText))?;
+    parse(&text, allowed).map_err(error)
 }
 
-/// Returns the built-in profiles followed by `given`. A profile in `given` replaces the built-in one for the same
-/// resource.
-pub fn with_built_in(given: Vec<Profile>) -> Vec<Profile> {
-    let mut profiles = vec![Profile::batch_job(), Profile::volcano_job()];
-    profiles.retain(|built_in| given.iter().all(|profile| profile.name() != built_in.name()));
-    profiles.extend(given);
-    profiles
-}
-
-/// Parses the profiles in `text`. Returns a one-line message on error.
-pub fn parse(text: &str, allowed: Allowed<'_>) -> Result<Vec<Profile>, String> {
+/// Parses the profiles in `text`.
+///
+/// # Errors
+///
+/// The first problem in the text.
+pub fn parse(text: &str, allowed: Allowed<'_>) -> Result<Vec<Profile>, Problem> {
     if text.trim().is_empty() {
-        return Err("it is empty; add profiles, see docs/ttl.md".to_owned());
+        return Err(Problem::Empty);
     }
     let file: File = serde_saphyr::from_str(text).map_err(|yaml| {
         let problem = yaml_problem(&yaml.without_snippet());
         if problem.starts_with("multiple YAML documents") {
-            return "it has several YAML documents; write all profiles into one list".to_owned();
+            Problem::SeveralDocuments
+        } else {
+            Problem::Yaml(problem)
         }
-        problem
     })?;
     if file.profiles.is_empty() || PROFILES_MAX < file.profiles.len() {
-        let count = file.profiles.len();
-        return Err(format!("profiles: there are {count}; write 1 to {PROFILES_MAX}"));
+        return Err(Problem::ProfileCount { count: file.profiles.len(), max: PROFILES_MAX });
     }
+    let is_exempt = |name: &str| allowed.is_none_or(|names| names.iter().any(|it| it == name));
     let mut profiles: Vec<Profile> = Vec::new();
     for (index, spec) in file.profiles.into_iter().enumerate() {
-        let at = |what: String| format!("profiles[{index}].{what}");
-        let profile = profile(spec, allowed).map_err(at)?;
+        let profile = configured_profile(spec, is_exempt).map_err(|error| Problem::Profile(index, error))?;
         if profiles.iter().any(|other| other.name() == profile.name()) {
-            return Err(at(format!("resource: {} already has a profile; merge the two", profile.name())));
+            return Err(Problem::Duplicate(index, profile.name().to_owned()));
         }
-        Fields::new(profile.paths()).map_err(|error| format!("profiles[{index}]: {error}"))?;
+        Fields::new(profile.paths()).map_err(|why| Problem::Fields(index, why))?;
         profiles.push(profile);
     }
     if let Some(names) = allowed
         && let Some(name) = names.iter().find(|name| profiles.iter().all(|it| it.name() != *name))
     {
-        return Err(format!("profiles: there is none for {name}; remove it from --ttl-allowed-resources"));
+        return Err(Problem::AllowedWithoutProfile(name.clone()));
     }
     Ok(profiles)
-}
-
-/// Validates a spec and builds its profile. Error messages begin with the offending key.
-fn profile(mut spec: ProfileSpec, allowed: Allowed<'_>) -> Result<Profile, String> {
-    let mut built_in = [ProfileSpec::batch_job(), ProfileSpec::volcano_job()].into_iter();
-    let built_in = built_in.find(|it| (&it.group, &it.resource) == (&spec.group, &spec.resource));
-    let is_built_in = built_in.is_some();
-    // If the file omits `finished` or `ttl`, take them from the built-in profile for the same resource and version.
-    if let Some(built_in) = built_in.filter(|it| it.version == spec.version) {
-        if spec.finished == FinishedSpec::default() {
-            spec.finished = built_in.finished;
-        }
-        if spec.ttl == TtlSpec::default() {
-            spec.ttl = built_in.ttl;
-        }
-    }
-    let profile = Profile::new(&spec)?;
-    if let Some(names) = allowed
-        && names.iter().all(|name| name != profile.name())
-        && let Some((key, why)) = eligible::find_violation(&spec)
-    {
-        let name = profile.name();
-        return Err(format!("{key}: {why}; to delete them anyway, add --ttl-allowed-resources {name}"));
-    }
-    set_min_age(&mut spec, is_built_in)?;
-    Profile::new(&spec)
-}
-
-/// Rejects TTLs in the file that are below `min`, which defaults to `MIN_AGE_S`. Also stores this default in
-/// `spec.min`, except for a resource with a built-in profile: there, users set a TTL on each job and may choose zero.
-fn set_min_age(spec: &mut ProfileSpec, is_built_in: bool) -> Result<(), String> {
-    let min = SecondsSpec {
-        success: spec.min.success.or(Some(MIN_AGE_S)),
-        failure: spec.min.failure.or(Some(MIN_AGE_S)),
-    };
-    if !is_built_in {
-        if min.success == Some(0) || min.failure == Some(0) {
-            return Err(format!(
-                "min: 0 leaves nobody time to read a result; write 1 or more, {MIN_AGE_S} is the default"
-            ));
-        }
-        spec.min = min;
-    }
-    let ttl = spec.ttl.seconds.iter().map(|seconds| ("ttl.seconds", *seconds));
-    let defaults = spec.defaults.iter().map(|default| ("defaults.seconds", default.seconds));
-    for (key, seconds) in ttl.chain(defaults) {
-        for (seconds, min) in [(seconds.success, min.success), (seconds.failure, min.failure)] {
-            if let (Some(seconds), Some(min)) = (seconds, min)
-                && seconds < min
-            {
-                return Err(format!(
-                    "{key}: {seconds} is below the minimum age of {min} seconds; raise it, or lower min"
-                ));
-            }
-        }
-    }
-    Ok(())
 }
 
 #[cfg(test)]
@@ -182,7 +116,9 @@ mod tests {
     /// Regression test: the profile in `NAMESPACES` once deleted all namespaces of a cluster within a second.
     #[test]
     fn t7_a_profile_for_namespaces_is_refused() {
-        let parse = |text: &str, names: &[String]| parse(text, Some(names)).map(|it| it.len());
+        let parse = |text: &str, names: &[String]| {
+            parse(text, Some(names)).map(|it| it.len()).map_err(|it| it.to_string())
+        };
         let with_age = NAMESPACES.replace("seconds: 0", "seconds: 60");
         assert_eq!(parse(&with_age, &["namespaces".into()]), Ok(1));
         expect!["profiles[0].ttl.seconds: 0 is below the minimum age of 60 seconds; raise it, or lower min"]
@@ -204,7 +140,7 @@ mod tests {
             let text =
                 line.replace("JOB", "group: batch, version: v1, resource: jobs").replace("REPORT", report);
             parse(&text, Some(&[])).map_or_else(
-                |error| error,
+                |error| error.to_string(),
                 |profiles| {
                     let shown = format!("{:?}", profiles[0]);
                     shown.split("min: ").nth(1).unwrap().split_inclusive('}').next().unwrap().to_owned()

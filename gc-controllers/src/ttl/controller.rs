@@ -11,7 +11,7 @@ use std::time::Duration;
 use gc_client::wire::Parts;
 use gc_client::{ApiResource, Discovery, Fields, MetaRef, ReflectorOptions, WatchEvent};
 use gc_core::recording::ControllerInput;
-use gc_core::ttl::{Attempt, Engine, Job, Limits, Outcome, Profile, Reason, Report};
+use gc_core::ttl::{Attempt, Engine, Job, Limits, Outcome, Profile, Reason, Report, is_scope_eligible};
 use gc_core::{PROOF_AGE_MAX, Reply, Request, journal};
 use gc_graph::{Coordinate, Uid};
 use gc_queue::Queue;
@@ -250,7 +250,7 @@ impl TtlController {
         (state.needs_setup, state.status) = (false, WatchStatus::default());
         match found {
             None => info!("{}: {name} is not served yet", self.name),
-            Some(resource) if !resource.namespaced && !self.allows_cluster_scoped => warn!(
+            Some(resource) if !is_scope_eligible(&resource, self.allows_cluster_scoped) => warn!(
                 "{name} are not deleted: they are cluster-scoped, and finished jobs are not; to delete them anyway, \
                  add --ttl-allowed-resources {name}"
             ),

@@ -1,6 +1,7 @@
 //! `--ttl-list`: prints every job with its phase, its finish time, its TTL and the time when it is due for deletion. It
 //! changes nothing in the cluster.
 
+use std::fmt;
 use std::io::{self, Write};
 use std::ops::ControlFlow;
 
@@ -12,21 +13,44 @@ use jiff::Timestamp;
 use crate::discovery;
 use crate::ttl::now_ms;
 
+/// Why the jobs cannot be printed. The message is one line.
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum ListError {
+    /// The output cannot be written.
+    Write(io::Error),
+    /// A field of the profile with this name cannot be requested, for this reason.
+    Fields(String, String),
+    /// The objects of the profile with this name cannot be listed.
+    List(String, Error),
+}
+
+impl fmt::Display for ListError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            ListError::Write(error) => error.fmt(f),
+            ListError::Fields(profile, why) => write!(f, "{profile}: {why}"),
+            ListError::List(profile, error) => write!(f, "{profile}: {error}{}", discovery::hint(error)),
+        }
+    }
+}
+
+impl std::error::Error for ListError {}
+
 /// Prints a line for each object that one of the profiles covers.
 ///
 /// # Errors
 ///
-/// Returns a one-line message if a list fails.
-pub fn list_ttls(client: &Client, profiles: &[Profile], out: &mut dyn Write) -> Result<(), String> {
+/// A list fails, or the output cannot be written.
+pub fn list_ttls(client: &Client, profiles: &[Profile], out: &mut dyn Write) -> Result<(), ListError> {
     let mut write = |rows: &str| match out.write_all(rows.as_bytes()).and_then(|()| out.flush()) {
         // A closed pipe is not an error: the reader may have exited early, as in `--ttl-list | head`.
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
-        written => written.map_err(|error| error.to_string()),
+        written => written.map_err(ListError::Write),
     };
     write(&(HEAD.join("\t") + "\n"))?;
     for profile in profiles {
-        let rows = list_one(client, profile).map_err(|what| format!("{}: {what}", profile.name()))?;
-        write(&rows)?;
+        write(&list_one(client, profile)?)?;
     }
     Ok(())
 }
@@ -34,8 +58,9 @@ pub fn list_ttls(client: &Client, profiles: &[Profile], out: &mut dyn Write) -> 
 const HEAD: [&str; 7] = ["PROFILE", "NAMESPACE", "NAME", "PHASE", "FINISHED", "TTL", "DUE"];
 
 /// Returns a line for each object of a profile.
-fn list_one(client: &Client, profile: &Profile) -> Result<String, String> {
-    let fields = Fields::new(profile.paths())?;
+fn list_one(client: &Client, profile: &Profile) -> Result<String, ListError> {
+    let fields =
+        Fields::new(profile.paths()).map_err(|why| ListError::Fields(profile.name().to_owned(), why))?;
     let mut rows = String::new();
     let listed = client.list_fields(profile.resource(), "", Some(&fields), &mut |meta: MetaRef<'_>| {
         rows += &(row(profile, &meta, now_ms()).join("\t") + "\n");
@@ -44,7 +69,7 @@ fn list_one(client: &Client, profile: &Profile) -> Result<String, String> {
     match listed {
         // The resource is not served, so there is nothing to print.
         Err(Error::Status(status)) if status.code == 404 => {}
-        listed => listed.map_err(|error| format!("{error}{}", discovery::hint(&error)))?,
+        listed => listed.map_err(|error| ListError::List(profile.name().to_owned(), error))?,
     }
     Ok(rows)
 }

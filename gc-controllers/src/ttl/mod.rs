@@ -11,8 +11,8 @@
 //! relist or after a restore from a backup.
 
 pub mod config;
+pub mod config_error;
 mod controller;
-mod eligible;
 pub mod list;
 
 pub(crate) use controller::TtlController;

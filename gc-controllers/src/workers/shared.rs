@@ -6,11 +6,10 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use crossbeam_channel::Sender;
-use gc_api::HUGE_OBJECT_THRESHOLD;
 use gc_client::wire::Parts;
 use gc_core::journal::Reason;
 use gc_core::recording::{AttemptStep, Entry};
-use gc_core::{Finding, Reply, Request, State, Target};
+use gc_core::{Finding, HUGE_OBJECT_THRESHOLD, Reply, Request, State, Target};
 use gc_fair::Class;
 use gc_graph::Uid;
 use gc_telemetry::sources::Sources;

@@ -3,7 +3,9 @@
 //! A profile that treated `Active` namespaces as finished would delete everything in the cluster. Therefore a profile
 //! must describe objects that finish. `--ttl-allowed-resources` exempts individual resources from these checks.
 
-use gc_core::ttl::ProfileSpec;
+use gc_api::ApiResource;
+
+use crate::spec::ProfileSpec;
 
 /// The only built-in resources whose objects run to completion. All other built-in resources, such as namespaces,
 /// volumes and secrets, are rejected, including any that future Kubernetes versions add.
@@ -18,7 +20,7 @@ const STATES_IN_USE: &str = "\
     suspended synced unknown up updated updating valid waiting";
 
 /// Checks that a profile describes finished jobs. If not, returns the offending key and the reason.
-pub(super) fn find_violation(spec: &ProfileSpec) -> Option<(&'static str, String)> {
+pub(crate) fn find_violation(spec: &ProfileSpec) -> Option<(&'static str, String)> {
     let ProfileSpec { group, resource, finished, .. } = spec;
     let is_job = JOBS_OF_KUBERNETES.contains(&(group.as_str(), resource.as_str()));
     if is_group_of_kubernetes(group) && !is_job {
@@ -31,6 +33,12 @@ pub(super) fn find_violation(spec: &ProfileSpec) -> Option<(&'static str, String
             states.iter().find(|it| STATES_IN_USE.split(' ').any(|used| used == it.to_lowercase()))?;
         Some((key, format!("an object that is {state} has not finished")))
     })
+}
+
+/// Whether objects of `resource`, as discovery returns it, may be deleted after a TTL. Finished jobs are namespaced, so
+/// a cluster-scoped resource is eligible only if the user has exempted it from the checks.
+pub fn is_scope_eligible(resource: &ApiResource, is_exempt: bool) -> bool {
+    resource.namespaced || is_exempt
 }
 
 /// Whether Kubernetes reserves this API group: it has no dot, or ends with `.k8s.io` or `.kubernetes.io`. `x-k8s.io` is
