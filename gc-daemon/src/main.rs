@@ -1,6 +1,8 @@
 #![forbid(unsafe_code)]
 //! The program `gc-daemon`.
 
+use std::error::Error;
+use std::fmt::Display;
 use std::io;
 use std::process::ExitCode;
 use std::thread::Builder;
@@ -9,7 +11,8 @@ use clap::Parser;
 use crossbeam_channel::{Receiver, RecvTimeoutError, bounded, select};
 use gc_daemon::daemon::{STOP_WITHIN, daemon};
 use gc_daemon::flags::Flags;
-use gc_daemon::{logging, open_files, replay, threads};
+use gc_daemon::{logging, open_files, replay};
+use gc_threads::ThreadError;
 use log::{info, warn};
 use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
@@ -30,7 +33,7 @@ fn main() -> ExitCode {
     logging::log_panics();
     open_files::raise_limit();
     let ended = if flags.ttl_list {
-        gc_daemon::list_ttls(&flags, &mut io::stdout().lock())
+        gc_daemon::list_ttls(&flags, &mut io::stdout().lock()).map_err(Into::into)
     } else {
         run(flags).inspect(|()| info!("stopped"))
     };
@@ -39,7 +42,7 @@ fn main() -> ExitCode {
     exit_code(ended)
 }
 
-fn exit_code(ended: Result<(), String>) -> ExitCode {
+fn exit_code(ended: Result<(), impl Display>) -> ExitCode {
     match ended {
         Ok(()) => ExitCode::SUCCESS,
         Err(reason) => {
@@ -50,7 +53,7 @@ fn exit_code(ended: Result<(), String>) -> ExitCode {
 }
 
 /// Runs the daemon in its own thread, so that the main thread can exit after a signal even if the daemon hangs.
-fn run(flags: Flags) -> Result<(), String> {
+fn run(flags: Flags) -> Result<(), Box<dyn Error>> {
     let (stop, stopped) = bounded(0);
     let signalled = signals()?;
     if flags.exit_with_stdin {
@@ -64,33 +67,34 @@ fn run(flags: Flags) -> Result<(), String> {
     Builder::new()
         .name("event-loop".into())
         .spawn(body)
-        .map_err(|error| threads::cannot_start("event-loop", &error))?;
-    let has_panicked = || Err(threads::has_ended("event-loop"));
+        .map_err(|error| ThreadError::cannot_start("event-loop", &error))?;
+    let has_panicked = || Err(ThreadError::ended("event-loop").into());
     select! {
-        recv(ended) -> outcome => return outcome.unwrap_or_else(|_| has_panicked()),
-        recv(signalled) -> signal => signal.map_err(|_| threads::has_ended("signals"))?,
+        recv(ended) -> outcome => return outcome.map_or_else(|_| has_panicked(), |it| Ok(it?)),
+        recv(signalled) -> signal => signal.map_err(|_| ThreadError::ended("signals"))?,
     }
     drop(stop);
-    ended.recv_timeout(STOP_WITHIN).unwrap_or_else(|error| match error {
-        RecvTimeoutError::Disconnected => has_panicked(),
-        RecvTimeoutError::Timeout => {
+    match ended.recv_timeout(STOP_WITHIN) {
+        Ok(outcome) => Ok(outcome?),
+        Err(RecvTimeoutError::Disconnected) => has_panicked(),
+        Err(RecvTimeoutError::Timeout) => {
             warn!("the event loop did not stop in time; exiting without waiting for it");
             Ok(())
         }
-    })
+    }
 }
 
 /// Returns a channel that receives a message on SIGTERM or SIGINT.
-fn signals() -> Result<Receiver<()>, String> {
+fn signals() -> Result<Receiver<()>, Box<dyn Error>> {
     let (signalled_in, signalled) = bounded(1);
     let mut signals = Signals::new([SIGTERM, SIGINT]).map_err(|e| format!("cannot wait for signals: {e}"))?;
     // If the channel is full, an earlier signal has already requested the shutdown.
-    threads::spawn("signals", move || signals.forever().for_each(|_| _ = signalled_in.try_send(())))?;
+    gc_threads::spawn("signals", move || signals.forever().for_each(|_| _ = signalled_in.try_send(())))?;
     Ok(signalled)
 }
 
 /// Starts a thread that sends SIGTERM to this process when standard input closes. Call `signals` first.
-fn end_with_stdin() -> Result<(), String> {
+fn end_with_stdin() -> Result<(), ThreadError> {
     let wait = || {
         // Treat a read error like EOF, because this thread can then no longer detect when the parent process exits.
         let _ = io::copy(&mut io::stdin().lock(), &mut io::sink());
@@ -98,5 +102,5 @@ fn end_with_stdin() -> Result<(), String> {
         // `raise` fails only for an invalid signal number.
         let _ = raise(SIGTERM);
     };
-    threads::spawn("stdin", wait).map(drop)
+    gc_threads::spawn("stdin", wait).map(drop)
 }

@@ -1,5 +1,6 @@
 //! The command `gc-daemon replay`, which replays the decisions in a recording (R5d).
 
+use std::fmt;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Write};
 use std::path::PathBuf;
@@ -35,14 +36,15 @@ pub struct Args {
 ///
 /// A one-line message if the recording cannot be read, or if a decision differs from the recorded one.
 pub fn replay(args: Args, out: &mut impl Write) -> Result<(), String> {
+    replay_files(args, out).map_err(|error| error.to_string())
+}
+
+fn replay_files(args: Args, out: &mut impl Write) -> Result<(), Error> {
     let Args { directory, uid, name, namespace } = args;
-    let cannot_read = |error: io::Error| format!("{}: {error}", directory.display());
-    let files = files_in(&directory).map_err(|error| {
-        let cause = gc_client::file_error(&directory, &error, "use the directory of --record");
-        format!("{}: {cause}", directory.display())
-    })?;
+    let cannot_read = |error| Error::Read(directory.clone(), error);
+    let files = files_in(&directory).map_err(|error| Error::Directory(directory.clone(), error))?;
     if files.is_empty() {
-        return Err(format!("{}: has no recording; use the directory of --record", directory.display()));
+        return Err(Error::NoRecording(directory));
     }
     let mut replay = Replay::about(Subject { uid, namespace, name });
     for path in &files {
@@ -54,12 +56,7 @@ pub fn replay(args: Args, out: &mut impl Write) -> Result<(), String> {
                 // Tolerate a truncated last line: gc-daemon may have been killed while writing it. Replay can continue,
                 // because the next file starts with a snapshot.
                 Err(error) if error.is_eof() && lines.peek().is_none() => break,
-                Err(error) => {
-                    let path = path.display();
-                    return Err(format!(
-                        "{path}: line {number}: {error}; use the gc-daemon that recorded it"
-                    ));
-                }
+                Err(error) => return Err(Error::Line(path.clone(), number, error)),
             };
             if replay.apply(line).iter().try_for_each(|text| writeln!(out, "{text}")).is_err() {
                 // The output pipe is closed, as in `gc-daemon replay DIR | head -1`.
@@ -74,7 +71,33 @@ pub fn replay(args: Args, out: &mut impl Write) -> Result<(), String> {
          began later"
     );
     if 0 < differences {
-        return Err(format!("{differences} decisions differ from the recorded ones"));
+        return Err(Error::Differences(differences));
     }
     Ok(())
+}
+
+#[derive(Debug)]
+enum Error {
+    Directory(PathBuf, io::Error),
+    NoRecording(PathBuf),
+    Read(PathBuf, io::Error),
+    Line(PathBuf, usize, serde_json::Error),
+    Differences(usize),
+}
+
+impl fmt::Display for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        const ADVICE: &str = "use the directory of --record";
+        match self {
+            Self::Directory(path, error) => {
+                write!(f, "{}: {}", path.display(), gc_client::file_error(path, error, ADVICE))
+            }
+            Self::NoRecording(path) => write!(f, "{}: has no recording; {ADVICE}", path.display()),
+            Self::Read(path, error) => write!(f, "{}: {error}", path.display()),
+            Self::Line(path, number, error) => {
+                write!(f, "{}: line {number}: {error}; use the gc-daemon that recorded it", path.display())
+            }
+            Self::Differences(count) => write!(f, "{count} decisions differ from the recorded ones"),
+        }
+    }
 }
