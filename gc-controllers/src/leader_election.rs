@@ -15,6 +15,7 @@ use gc_core::api::MetaBatch;
 use gc_core::leader_election::{LeaderElector, Lease, LeaseReply, LeaseRequest, Next, Timing};
 use gc_graph::Coordinate;
 use gc_telemetry::cascades::RELEASE_ANNOTATION;
+use gc_telemetry::health::Failure;
 use gc_telemetry::metrics::status_code;
 use gc_threads::lock;
 use jiff::Timestamp;
@@ -63,14 +64,14 @@ impl Leadership {
 
     /// A message for the health checks that identifies the leader, or `Err` if there is no leader. `None` if leader
     /// election is disabled.
-    pub(crate) fn describe(&self) -> Option<Result<String, String>> {
+    pub(crate) fn describe(&self) -> Option<Result<String, Failure>> {
         let (state, now) = (lock(&self.state), current_time());
         let is_known = state.known_until.is_some_and(|until| now < until);
         match (state.leads(now), state.holder.as_str()) {
             (true, "") => None,
             (true, _) => Some(Ok("this instance is the leader".to_owned())),
             (false, holder) if is_known => Some(Ok(format!("on standby, {holder} is the leader"))),
-            (false, _) => Some(Err("nobody is the leader; the log says why".to_owned())),
+            (false, _) => Some(Err(Failure("nobody is the leader; the log says why".to_owned()))),
         }
     }
 

@@ -20,9 +20,10 @@ use gc_telemetry::recording::Recording;
 use log::{info, warn};
 use serde_json::json;
 
+use crate::error::Error;
 use crate::flags::{Controller, Flags};
 use crate::settings::settings;
-use crate::{config_file, reload, threads};
+use crate::{config_file, reload};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
@@ -48,7 +49,7 @@ const _: () = assert!(
 /// A one-line message that says what to do: the configuration or the address is invalid, or a required thread could not
 /// be started or has ended. Temporary errors, such as an API server that is down, are logged and retried.
 pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
-    run_daemon(flags, None, stop)
+    run_daemon(flags, None, stop).map_err(|error| error.to_string())
 }
 
 /// Like [`daemon`], but connects with `config` and ignores `--kubeconfig` and `--context`.
@@ -56,22 +57,23 @@ pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
 /// # Errors
 /// As [`daemon`].
 pub fn daemon_with_config(flags: &Flags, config: &Config, stop: &Receiver<()>) -> Result<(), String> {
-    run_daemon(flags, Some(config.clone()), stop)
+    run_daemon(flags, Some(config.clone()), stop).map_err(|error| error.to_string())
 }
 
-fn run_daemon(flags: &Flags, config: Option<Config>, stop: &Receiver<()>) -> Result<(), String> {
+fn run_daemon(flags: &Flags, config: Option<Config>, stop: &Receiver<()>) -> Result<(), Error> {
     flags.warnings.iter().for_each(|line| warn!("{line}"));
     let settings = settings(flags)?;
     let options = client_options(flags, &settings);
     let secure_connections = if flags.secure_port == 0 { 0 } else { SECURE_CONNECTIONS_MAX };
     let watches_max =
-        open_files::watches_max(open_files::limit(), options.max_in_flight + secure_connections)?;
+        open_files::watches_max(open_files::limit(), options.max_in_flight + secure_connections)
+            .map_err(Error::Controllers)?;
     let load = || Config::load(flags.kubeconfig.as_deref(), flags.context.as_deref());
-    let config = config.map_or_else(load, Ok).map_err(|e| e.to_string())?;
-    let client = Client::new(&config, &options).map_err(|e| e.to_string())?;
+    let config = config.map_or_else(load, Ok).map_err(Error::Client)?;
+    let client = Client::new(&config, &options).map_err(Error::Client)?;
     let (sources, scheduling) = initial_state(&settings);
     if let Some(path) = &flags.journal_file {
-        sources.journal.write_to(path.clone()).map_err(|e| e.to_string())?;
+        sources.journal.write_to(path.clone()).map_err(Error::Thread)?;
     }
     let metrics = Arc::new(Metrics::new(sources.clone()));
     metrics.add_client(config.server(), client.request_counts());
@@ -80,15 +82,16 @@ fn run_daemon(flags: &Flags, config: Option<Config>, stop: &Receiver<()>) -> Res
     let (reloads, _stop_reloads) = reload::start(flags, pages.flags.clone(), metrics.clone())?;
     let secure_server = serve_securely(flags, &pages, &config, &options)?;
     let server = serve(flags, pages)?;
-    let election =
-        flags.lease().map(|lease| Election::start(&config, &options, lease, flags.timing())).transpose()?;
+    let election = flags.lease().map(|lease| Election::start(&config, &options, lease, flags.timing()));
+    let election = election.transpose().map_err(Error::Controllers)?;
     election.iter().for_each(|it| metrics.add_client(config.server(), it.request_counts.clone()));
     let leadership = election
         .as_ref()
         .map_or_else(|| Arc::new(Leadership::without_election()), |it| it.leadership.clone());
     let writer = (!flags.dry_run).then(|| gc_controllers::leader_writer(&client, &leadership));
-    let recorder = Recorder::start(writer.clone(), metrics.clone()).map_err(|e| e.to_string())?;
+    let recorder = Recorder::start(writer.clone(), metrics.clone()).map_err(Error::Thread)?;
     let journal = sources.journal.clone();
+    let recording = flags.record.as_ref().map(|path| Recording::start(path, journal.start()));
     let context = Arc::new(Context {
         settings,
         client,
@@ -97,21 +100,11 @@ fn run_daemon(flags: &Flags, config: Option<Config>, stop: &Receiver<()>) -> Res
         recorder,
         journal: journal.clone(),
         leadership,
-        recording: flags
-            .record
-            .as_ref()
-            .map(|path| Recording::start(path, journal.start()))
-            .transpose()
-            .map_err(|e| e.to_string())?,
+        recording: recording.transpose().map_err(Error::Recording)?,
         is_stopping: AtomicBool::new(false),
     });
-    let proxy = config.proxy_place().map(|place| format!(" through the proxy {place}")).unwrap_or_default();
-    let names: Vec<&str> = Controller::ALL.iter().filter(|c| flags.runs(**c)).map(|c| c.name()).collect();
-    info!("gc-daemon {VERSION} runs {} against {}{proxy}", names.join(", "), config.server());
-    if flags.dry_run {
-        info!("this is a dry run: nothing is changed");
-    }
-    let controllers = Controllers::start(&context, &sources.namespaces)?;
+    log_start(flags, &config);
+    let controllers = Controllers::start(&context, &sources.namespaces).map_err(Error::Controllers)?;
     let outcome = run(
         (sources, scheduling),
         context.clone(),
@@ -129,7 +122,16 @@ fn run_daemon(flags: &Flags, config: Option<Config>, stop: &Receiver<()>) -> Res
     journal.flush();
     context.recording.iter().for_each(Recording::flush);
     drop((server, secure_server));
-    Ok(outcome?)
+    outcome.map_err(Error::Controllers)
+}
+
+fn log_start(flags: &Flags, config: &Config) {
+    let proxy = config.proxy_place().map(|place| format!(" through the proxy {place}")).unwrap_or_default();
+    let names: Vec<&str> = Controller::ALL.iter().filter(|c| flags.runs(**c)).map(|c| c.name()).collect();
+    info!("gc-daemon {VERSION} runs {} against {}{proxy}", names.join(", "), config.server());
+    if flags.dry_run {
+        info!("this is a dry run: nothing is changed");
+    }
 }
 
 fn client_options(flags: &Flags, settings: &Settings) -> Options {
@@ -154,42 +156,31 @@ fn serve_securely(
     pages: &Pages,
     config: &Config,
     options: &Options,
-) -> Result<Option<Server>, String> {
+) -> Result<Option<Server>, Error> {
     if flags.secure_port == 0 {
         return Ok(None);
     }
     let files = flags.tls_cert_file.clone().zip(flags.tls_private_key_file.clone());
     let files = files.map(|(certificate, key)| Files { certificate, key });
     let security = Security {
-        certificate: Certificate::new(files).map_err(|e| e.to_string())?,
-        access: Access::new(config, options).map_err(|e| e.to_string())?,
+        certificate: Certificate::new(files).map_err(Error::Certificate)?,
+        access: Access::new(config, options).map_err(Error::Client)?,
     };
     pages.metrics.add_client(config.server(), security.access.request_counts());
     let address = SocketAddr::new(flags.bind_address, flags.secure_port);
     let server = Server::start(address, pages.clone(), Some(security))
-        .map_err(|error| cannot_serve(&format!("--secure-port {}", flags.secure_port), &error))?;
+        .map_err(|error| Error::Listen { flag: format!("--secure-port {}", flags.secure_port), error })?;
     info!("health and metrics are at https://{address}");
     Ok(Some(server))
 }
 
-fn cannot_serve(flag: &str, error: &io::Error) -> String {
-    match error.kind() {
-        io::ErrorKind::WouldBlock => threads::cannot_start("http", error),
-        io::ErrorKind::PermissionDenied => {
-            format!("{flag}: {error}; ports below 1024 need root, use another one")
-        }
-        io::ErrorKind::AddrNotAvailable => format!("{flag}: {error}; use an address of this machine"),
-        _ => format!("{flag}: {error}; use a free port"),
-    }
-}
-
-fn serve(flags: &Flags, pages: Pages) -> Result<Option<Server>, String> {
+fn serve(flags: &Flags, pages: Pages) -> Result<Option<Server>, Error> {
     let Some(address) = flags.metrics_bind_address else {
         info!("--metrics-bind-address is off: no pages over plain HTTP");
         return Ok(None);
     };
     let server = Server::start(address, pages, None)
-        .map_err(|error| cannot_serve(&format!("--metrics-bind-address {address}"), &error))?;
+        .map_err(|error| Error::Listen { flag: format!("--metrics-bind-address {address}"), error })?;
     info!("health, metrics and the debug graph are at http://{}", server.local_addr);
     if address.port() == 0 {
         // Ignore the error if standard output is closed: the address is also logged.
@@ -218,7 +209,7 @@ mod tests {
         let problem = |controllers: &str| {
             let controllers = format!("--controllers={controllers}");
             let args = ["gc-daemon", "--gc-ignored-resources=pods,jobs.batch", &controllers];
-            settings(&Flags::from_args(args).unwrap()).err()
+            settings(&Flags::from_args(args).unwrap()).err().map(|error| error.to_string())
         };
         assert!(problem("*").unwrap().starts_with("--gc-ignored-resources jobs.batch: "));
         assert_eq!(problem("garbage-collector-controller"), None);

@@ -7,6 +7,7 @@
 
 mod config_file;
 pub mod daemon;
+mod error;
 pub mod flags;
 #[cfg(test)]
 mod fuzz;

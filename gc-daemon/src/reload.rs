@@ -16,8 +16,9 @@ use gc_telemetry::metrics::Metrics;
 use gc_threads::lock;
 use log::{info, warn};
 
+use crate::error::Error;
 use crate::flags::Flags;
-use crate::{config_file, settings, threads};
+use crate::{config_file, settings};
 
 /// The flags that can change while the program runs.
 const RELOADABLE: [&str; 3] = ["cascade-limit", "orphan-wait-limit", "v"];
@@ -30,19 +31,19 @@ const READ_INTERVAL: Duration = Duration::from_secs(1);
 ///
 /// # Errors
 ///
-/// A one-line message if the thread cannot be started.
+/// The thread cannot be started, or SIGHUP cannot be handled.
 pub(crate) fn start(
     flags: &Flags,
     values: FlagValues,
     metrics: Arc<Metrics>,
-) -> Result<(Receiver<Box<Reloadable>>, Sender<()>), String> {
+) -> Result<(Receiver<Box<Reloadable>>, Sender<()>), Error> {
     let (stop, stopped) = bounded(0);
     // Only regular files are polled, because a pipe can be read only once.
     let Some(file) = flags.config.clone().filter(|file| file.is_file()) else { return Ok((never(), stop)) };
-    let mut has_sighup = watch_sighup().map_err(|error| format!("cannot wait for SIGHUP: {error}"))?;
+    let mut has_sighup = watch_sighup().map_err(Error::Sighup)?;
     let (changes, reloads) = bounded(0);
     let (flags, mut previous) = (flags.clone(), Ok(flags.from_file.clone()));
-    threads::spawn("config", move || {
+    gc_threads::spawn("config", move || {
         let mut applied = Some(previous.clone());
         while stopped.recv_timeout(READ_INTERVAL) == Err(RecvTimeoutError::Timeout) {
             if has_sighup() {
@@ -61,7 +62,8 @@ pub(crate) fn start(
             }
             previous = current;
         }
-    })?;
+    })
+    .map_err(Error::Thread)?;
     Ok((reloads, stop))
 }
 

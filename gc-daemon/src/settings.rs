@@ -5,6 +5,7 @@ use gc_controllers::{NamespaceSettings, Reloadable, Settings, TtlSettings};
 use gc_core::ttl::Profile;
 use gc_core::{Propagation, RESTORED};
 
+use crate::error::Error;
 use crate::flags::{Controller, Flags};
 
 /// Resources that are never watched, whatever the flags say (S1). Events are numerous, expire by themselves and own
@@ -16,7 +17,7 @@ const ALWAYS_IGNORED: [&str; 2] = ["events", "events.events.k8s.io"];
 /// # Errors
 ///
 /// `--ttl-config` is invalid, or conflicts with another flag.
-pub(crate) fn settings(flags: &Flags) -> Result<Settings, String> {
+pub(crate) fn settings(flags: &Flags) -> Result<Settings, Error> {
     let ignored = flags.gc_ignored_resources.iter().map(String::as_str).chain(ALWAYS_IGNORED);
     let ignored = ignored.map(|name| name.split_once('.').unwrap_or((name, "")));
     Ok(Settings {
@@ -60,25 +61,22 @@ fn ttl_settings(flags: &Flags, profile: Profile) -> TtlSettings {
 }
 
 /// The profiles of the TTL controllers that the flags enable.
-fn enabled_profiles(flags: &Flags) -> Result<Vec<Profile>, String> {
-    let given = config::read(flags.ttl_config.as_deref(), Some(&flags.ttl_allowed_resources))?;
+fn enabled_profiles(flags: &Flags) -> Result<Vec<Profile>, Error> {
+    let given = config::read(flags.ttl_config.as_deref(), Some(&flags.ttl_allowed_resources))
+        .map_err(Error::TtlConfig)?;
     if let Some(profile) = given.iter().find(|it| !flags.runs(controller_of(it))) {
-        let (profile, name) = (profile.name(), controller_of(profile).name());
-        return Err(format!(
-            "--ttl-config: has a profile for {profile}, but --controllers leaves out {name}"
-        ));
+        let (profile, controller) = (profile.name(), controller_of(profile).name());
+        return Err(Error::ProfileWithoutController { profile: profile.to_owned(), controller });
     }
     let mut profiles = config::with_built_in(given);
     profiles.retain(|profile| flags.runs(controller_of(profile)));
     // A job that is deleted with Foreground or Orphan stays terminating for ever if the garbage collector ignores its
     // resource.
     for profile in profiles.iter().filter(|_| flags.runs(Controller::GarbageCollector)) {
-        let (resource, name, policy) = (profile.name(), controller_of(profile).name(), profile.propagation());
+        let (resource, controller, policy) =
+            (profile.name(), controller_of(profile).name(), profile.propagation());
         if policy != Propagation::Background && flags.gc_ignored_resources.iter().any(|it| it == resource) {
-            return Err(format!(
-                "--gc-ignored-resources {resource}: {name} deletes them with the policy {policy}, which needs the \
-                 garbage collector; remove the resource here, or set `propagation: Background` in --ttl-config"
-            ));
+            return Err(Error::IgnoredJobs { resource: resource.to_owned(), controller, policy });
         }
     }
     Ok(profiles)

@@ -48,8 +48,12 @@ pub struct State {
     pub malformed: (usize, Vec<String>),
     /// A message that says who the leader is, or `Err` if there is no leader. `None` without leader election. A
     /// standby instance is ready, because it can take over (R3).
-    pub leader: Option<Result<String, String>>,
+    pub leader: Option<Result<String, Failure>>,
 }
+
+/// The reason why a check fails, as the health pages show it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Failure(pub String);
 
 /// The health fields of `/status`.
 pub(crate) struct Summary {
@@ -152,7 +156,7 @@ impl Health {
     pub fn livez(&self, now: Instant) -> Report {
         let silence = now.saturating_duration_since(*lock(&self.last_beat));
         let stuck = format!("no progress for {} s", silence.as_secs());
-        let result = if silence < BEAT_LIMIT { Ok(String::new()) } else { Err(stuck) };
+        let result = if silence < BEAT_LIMIT { Ok(String::new()) } else { Err(Failure(stuck)) };
         // `ping` always succeeds. kube-controller-manager has it, too.
         let ping = Check { name: "ping", result: Ok(String::new()) };
         Report { checks: vec![ping, Check { name: "event-loop", result }], failed_code: 500 }
@@ -163,7 +167,7 @@ impl Health {
     pub fn readyz(&self, now: Instant) -> Report {
         let state = self.state();
         let result = match (&state.not_ready, &state.shortage) {
-            (Some(reason), _) | (None, Some(reason)) => Err(reason.clone()),
+            (Some(reason), _) | (None, Some(reason)) => Err(Failure(reason.clone())),
             (None, None) => check_kinds(&state),
         };
         let mut checks = self.livez(now).checks;
@@ -200,8 +204,8 @@ impl Health {
         let (malformed_count, names) = &state.malformed;
         let malformed = names.iter().map(|name| Problem::of(name, message.into()));
         Summary {
-            not_ready: failed.unwrap_or_default(),
-            leader: state.leader.clone().map(|leader| leader.unwrap_or_else(|nobody| nobody)),
+            not_ready: failed.map(|Failure(reason)| reason).unwrap_or_default(),
+            leader: state.leader.clone().map(|leader| leader.unwrap_or_else(|Failure(nobody)| nobody)),
             failing_kinds: Problems::new(failing.len(), failing),
             malformed_objects: Problems::new(*malformed_count, malformed),
         }
@@ -210,7 +214,7 @@ impl Health {
 
 /// Reports the kinds that have not been listed, and the owners that wait for these lists. Fails if more than half of
 /// all kinds are unlisted.
-fn check_kinds(state: &State) -> Result<String, String> {
+fn check_kinds(state: &State) -> Result<String, Failure> {
     let mut kinds: BTreeMap<&str, bool> =
         state.kinds.iter().map(|(name, kind)| (name.as_str(), kind.is_listed)).collect();
     kinds.extend(state.missing.iter().map(|(kind, _)| (kind.as_str(), false)));
@@ -219,7 +223,7 @@ fn check_kinds(state: &State) -> Result<String, String> {
     let count = not_listed.len();
     let named = list_names(not_listed, count, NAMED_KINDS_MAX);
     if 0 < count && kinds.len() < 2 * count {
-        return Err(format!("{count} of {} kinds are not listed: {named}", kinds.len()));
+        return Err(Failure(format!("{count} of {} kinds are not listed: {named}", kinds.len())));
     }
     let (owners, awaited) = &state.waiting_owners;
     let awaited = awaited.join(" and ");
@@ -242,7 +246,7 @@ pub struct Report {
 struct Check {
     name: &'static str,
     /// `Ok` with a remark, which is often empty, or `Err` with the reason of the failure.
-    result: Result<String, String>,
+    result: Result<String, Failure>,
 }
 
 impl Report {
@@ -256,7 +260,8 @@ impl Report {
     #[must_use]
     pub fn without_reasons(mut self) -> Report {
         for Check { result, .. } in &mut self.checks {
-            *result = if result.is_ok() { Ok(String::new()) } else { Err("reason withheld".to_owned()) };
+            *result =
+                if result.is_ok() { Ok(String::new()) } else { Err(Failure("reason withheld".to_owned())) };
         }
         self
     }
@@ -275,7 +280,7 @@ impl Report {
             let _ = match result {
                 Ok(remark) if remark.is_empty() => writeln!(body, "[+]{name} ok"),
                 Ok(remark) => writeln!(body, "[+]{name} ok, {remark}"),
-                Err(reason) => writeln!(body, "[-]{name} failed: {reason}"),
+                Err(Failure(reason)) => writeln!(body, "[-]{name} failed: {reason}"),
             };
         }
         body + endpoint + " check " + if passed { "passed\n" } else { "failed\n" }
