@@ -1,9 +1,10 @@
-//! `RUST_LOG` beside `-v`.
+//! What `-v` and `RUST_LOG` let into the log.
 
 use gc_tests::http::Front;
 use gc_tests::sim::{ApiServer, Timestamp};
 
 use crate::process::{Daemon, TempFile, command, kubeconfig};
+use crate::world::World;
 
 const TOKEN: &str = "token-that-stays-secret";
 
@@ -52,4 +53,19 @@ fn r2_verbosity_changes_although_rust_log_is_set() {
     daemon.wait_for_log("ns/later (Background");
     daemon.terminate();
     assert_eq!(daemon.log_count("collecting: "), 0);
+}
+
+/// `-v 2` selects its lines by module, so this fails if the code that logs a write moves to another one.
+#[test]
+fn r2_verbosity_2_logs_each_write() {
+    let world = World::with(
+        "cm/a @ns\ncm/b @ns\nsecret/kept @ns owners=[cm/a]\nsecret/child @ns owners=[cm/b]",
+        &["-v=2"],
+        |_| {},
+    );
+    world.delete("cm/a @ns", "Orphan");
+    world.delete("cm/b @ns", "Background");
+    world.daemon.wait_for_log("DEBUG gc_daemon::deletion_log deleted secret");
+    world.daemon.wait_for_log(" patched secret");
+    assert_eq!(world.daemon.log_count("secrets is watched") + world.daemon.log_count(" TRACE "), 0);
 }
