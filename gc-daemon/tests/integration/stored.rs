@@ -42,6 +42,13 @@ fn r5d_stored_recording_replays_without_differences() {
     assert!(out.starts_with("127 decisions repeated: 0 differ, 0 cannot be compared"), "{out}");
 }
 
+/// The file begins with a snapshot of a busy collector, so it has fields that are empty at a start.
+#[test]
+fn r5d_stored_snapshot_opens() {
+    let out = replay("rotated-recording");
+    assert!(out.starts_with("9 decisions repeated: 0 differ"), "{out}");
+}
+
 #[test]
 fn r1_stored_configuration_sets_each_flag() {
     let flags = Flags::from_args(["gc-daemon", "--config", &stored("config.yaml")]).unwrap();
