@@ -1,7 +1,8 @@
 //! Finds ownership cycles. It avoids recursion, because users can create owner chains long enough to overflow the
 //! stack.
 
-use crate::store::{ABSENT, NONE, Store};
+use crate::slab::NONE;
+use crate::store::{ABSENT, Store};
 
 /// The strongly connected components with more than one node, and the nodes that own themselves.
 ///

@@ -6,7 +6,8 @@ use std::fmt::{self, Write};
 use hashbrown::HashSet;
 
 use crate::graph::Graph;
-use crate::store::{ABSENT, BEING_DELETED, IN_FOREGROUND_DELETION, MALFORMED, NONE, VIRTUAL};
+use crate::slab::NONE;
+use crate::store::{ABSENT, BEING_DELETED, IN_FOREGROUND_DELETION, MALFORMED, VIRTUAL};
 use crate::uid::Uid;
 
 impl Graph {

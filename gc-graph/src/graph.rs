@@ -3,14 +3,13 @@
 use hashbrown::HashSet;
 
 use crate::change::{
-    Coordinate, Effect, InvalidOwnerReference, Observation, OwnerReference, OwnerReferenceRef, SourceId,
-    Unobserved, group_of,
+    Coordinate, Effect, InvalidOwnerReference, Observation, OwnerReferenceRef, SourceId, Unobserved, group_of,
 };
 use crate::node::Node;
+use crate::slab::NONE;
 use crate::store::{
-    ABSENT, BEING_DELETED, BLOCKS, CLUSTER_SCOPED, CONTROLLER, Edge, HAS_POLICY_FINALIZER,
-    IN_FOREGROUND_DELETION, MALFORMED, NEVER_OBSERVED, NONE, OBSERVED, ORPHANING, PARITY, Store, TWO_KINDS,
-    VIRTUAL,
+    ABSENT, BEING_DELETED, BLOCKS, CONTROLLER, Edge, HAS_POLICY_FINALIZER, IN_FOREGROUND_DELETION, MALFORMED,
+    NEVER_OBSERVED, OBSERVED, ORPHANING, PARITY, Store, TWO_KINDS, VIRTUAL,
 };
 use crate::uid::{Uid, UidRef};
 
@@ -183,20 +182,30 @@ impl Graph {
     /// The restore may have undone a write before any watch reported it. The relist then returns the object unchanged,
     /// so no event would lead to a new decision.
     pub fn forget_proofs_and_versions(&mut self, group: Option<&str>, effects: &mut Vec<Effect>) {
+        self.forget_proofs(group, true, effects);
+    }
+
+    pub(crate) fn forget_proofs(
+        &mut self,
+        group: Option<&str>,
+        and_versions: bool,
+        effects: &mut Vec<Effect>,
+    ) {
         let indexes: Vec<u32> = self.store.indexes().collect();
         for &index in &indexes {
             let is_in_group = group.is_none_or(|it| group_of(&self.store.kind(index).api_version) == it);
             if is_in_group && self.store.is(index, VIRTUAL | ABSENT) {
                 self.store.set_proof_time(index, 0);
                 self.store.change_flags(index, ABSENT, VIRTUAL);
-            } else if is_in_group {
+            } else if is_in_group && and_versions {
                 self.store.clear_version(index);
             }
         }
         for index in indexes {
             let needs_read = |edge| {
                 let owner = self.store.edge(edge).owner;
-                owner != NONE && (self.is_mismatched(edge) || self.store.is(owner, IN_FOREGROUND_DELETION))
+                owner != NONE
+                    && (self.store.is_mismatched(edge) || self.store.is(owner, IN_FOREGROUND_DELETION))
             };
             if self.store.is(index, VIRTUAL) || self.store.references(index).any(needs_read) {
                 self.queue(index, effects);
@@ -258,7 +267,7 @@ impl Graph {
             self.store.change_flags(index, 0, TWO_KINDS);
             return;
         }
-        let node = Node::new(self, index);
+        let node = Node::new(&self.store, index);
         let another_object = another_kind || node.name() != seen.name || node.namespace() != seen.namespace;
         self.move_to(index, seen);
         if another_object {
@@ -276,7 +285,7 @@ impl Graph {
     fn check_dependents(&mut self, index: u32, effects: &mut Vec<Effect>) {
         for first in self.store.dependents(index).collect::<Vec<u32>>() {
             let dependent = self.store.edge(first).dependent;
-            if self.is_in_wrong_namespace(index, dependent) {
+            if self.store.is_in_wrong_namespace(index, dependent) {
                 self.report_invalid_reference(first, effects);
                 self.queue(dependent, effects);
             } else if self.store.group(first).any(|edge| !self.store.edge(edge).matches_owner()) {
@@ -285,36 +294,18 @@ impl Graph {
         }
     }
 
-    fn is_in_wrong_namespace(&self, owner: u32, dependent: u32) -> bool {
-        let namespace = self.store.node(owner).namespace;
-        namespace != CLUSTER_SCOPED && namespace != self.store.node(dependent).namespace
-    }
-
     fn report_invalid_reference(&self, edge: u32, effects: &mut Vec<Effect>) {
         let Edge { owner, dependent, .. } = *self.store.edge(edge);
-        let mut reference = self.owner_reference(edge);
+        let mut reference = self.store.owner_reference(edge);
         for text in [&mut reference.api_version, &mut reference.kind, &mut reference.name] {
             // Truncate to bound memory use: thousands of references may be reported at once, each with a 1 MB name.
             *text = text.chars().take(REPORTED_CHARS_MAX).collect();
         }
         effects.push(Effect::InvalidOwnerReference(Box::new(InvalidOwnerReference {
-            dependent: Node::new(self, dependent).coordinate(),
+            dependent: Node::new(&self.store, dependent).coordinate(),
             reference,
             owner_namespace: self.store.namespace(owner).to_owned(),
         })));
-    }
-
-    pub(crate) fn owner_reference(&self, edge: u32) -> OwnerReference {
-        let [api_version, kind, name] = self.store.owner_in_reference(edge).map(str::to_owned);
-        let edge = self.store.edge(edge);
-        OwnerReference {
-            api_version,
-            kind,
-            name,
-            uid: if edge.owner == NONE { String::new() } else { self.store.to_uid(edge.owner).to_string() },
-            controller: edge.has(CONTROLLER).then_some(true),
-            block_owner_deletion: edge.has(BLOCKS).then_some(true),
-        }
     }
 
     /// Sets the node's `METADATA_FLAGS` from `seen`, regardless of earlier observations (G7). Then queues the
@@ -491,7 +482,7 @@ impl Graph {
                     // The reference is unchanged, but needs another check if it does not match its owner. The last
                     // attempt may never have checked it, because an attempt can stop at an earlier reference in the
                     // list. This update may have removed that earlier reference.
-                    self.is_mismatched(edge)
+                    self.store.is_mismatched(edge)
                 } else {
                     self.needs_check(edge, &mut reported, effects)
                 };
@@ -539,26 +530,17 @@ impl Graph {
     /// marked as ambiguous. If an observed owner is in another namespace, the reference is reported as invalid;
     /// `reported` limits this to one report per dependent.
     fn needs_check(&mut self, edge: u32, reported: &mut bool, effects: &mut Vec<Effect>) -> bool {
-        if !self.is_mismatched(edge) {
+        if !self.store.is_mismatched(edge) {
             return false;
         }
         let Edge { owner, dependent, .. } = *self.store.edge(edge);
         if self.store.is(owner, VIRTUAL) {
             self.store.set_ambiguous(owner);
-        } else if self.is_in_wrong_namespace(owner, dependent) && !*reported {
+        } else if self.store.is_in_wrong_namespace(owner, dependent) && !*reported {
             self.report_invalid_reference(edge, effects);
             *reported = true;
         }
         true
-    }
-
-    /// Whether the owner's coordinates in a reference differ from those in the graph.
-    pub(crate) fn is_mismatched(&self, edge: u32) -> bool {
-        let Edge { owner, dependent, .. } = *self.store.edge(edge);
-        let same_namespace = self.store.node(owner).namespace == self.store.node(dependent).namespace;
-        self.is_in_wrong_namespace(owner, dependent)
-            || !self.store.edge(edge).matches_owner()
-            || !same_namespace && self.store.is(owner, VIRTUAL)
     }
 
     /// Removes the virtual and absent nodes in `indexes` that have no dependents. Duplicates and nodes that were
@@ -586,7 +568,7 @@ impl Graph {
                 continue;
             }
             if is_proved {
-                effects.push(Effect::Absent(Box::new(Node::new(self, index).coordinate())));
+                effects.push(Effect::Absent(Box::new(Node::new(&self.store, index).coordinate())));
                 self.queue_dependents(index, effects);
             }
             self.store.clear_version(index);

@@ -3,7 +3,7 @@
 
 use hashbrown::HashTable;
 
-use crate::store::Slab;
+use crate::slab::Slab;
 
 /// A set of reference-counted values, each identified by a `u32` ID.
 #[derive(Clone, Debug, Default)]

@@ -106,6 +106,7 @@
 
 mod change;
 mod cycles;
+mod deprecated;
 mod dot;
 #[cfg(any(test, feature = "fixture"))]
 pub mod fixture;
@@ -114,6 +115,8 @@ mod intern;
 mod node;
 mod printable;
 mod query;
+mod references;
+mod slab;
 mod store;
 #[cfg(test)]
 mod tests;
@@ -124,6 +127,8 @@ pub use change::{
     Coordinate, Effect, InvalidOwnerReference, Observation, OwnerReference, OwnerReferenceRef, SourceId,
     Unobserved, group_of,
 };
+#[allow(deprecated)]
+pub use deprecated::ResourceVersion;
 pub use graph::Graph;
 pub use node::{Node, OwnerState};
 #[doc(hidden)]

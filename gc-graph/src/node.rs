@@ -5,9 +5,9 @@ use std::fmt;
 use hashbrown::HashSet;
 
 use crate::change::{Coordinate, OwnerReference, SourceId, group_of};
-use crate::graph::Graph;
+use crate::slab::NONE;
 use crate::store::{
-    ABSENT, BEING_DELETED, HAS_POLICY_FINALIZER, IN_FOREGROUND_DELETION, MALFORMED, NONE, ORPHANING,
+    ABSENT, BEING_DELETED, HAS_POLICY_FINALIZER, IN_FOREGROUND_DELETION, MALFORMED, ORPHANING, Store,
     TWO_KINDS, VIRTUAL,
 };
 use crate::uid::Uid;
@@ -15,14 +15,14 @@ use crate::uid::Uid;
 /// A view of one node, borrowed from the graph.
 #[derive(Clone, Copy)]
 pub struct Node<'g> {
-    graph: &'g Graph,
+    pub(crate) store: &'g Store,
     index: u32,
 }
 
 impl PartialEq for Node<'_> {
     /// Whether both are the same node of the same graph.
     fn eq(&self, other: &Self) -> bool {
-        std::ptr::eq(self.graph, other.graph) && self.index == other.index
+        std::ptr::eq(self.store, other.store) && self.index == other.index
     }
 }
 
@@ -48,8 +48,8 @@ pub enum OwnerState<'g> {
 }
 
 impl<'g> Node<'g> {
-    pub(crate) fn new(graph: &'g Graph, index: u32) -> Node<'g> {
-        Node { graph, index }
+    pub(crate) fn new(store: &'g Store, index: u32) -> Node<'g> {
+        Node { store, index }
     }
 
     pub(crate) fn index(self) -> u32 {
@@ -58,28 +58,28 @@ impl<'g> Node<'g> {
 
     /// The UID.
     pub fn uid(self) -> Uid {
-        self.graph.store.to_uid(self.index)
+        self.store.to_uid(self.index)
     }
 
     /// The group and version, as in `apps/v1`.
     pub fn api_version(self) -> &'g str {
-        &self.graph.store.kind(self.index).api_version
+        &self.store.kind(self.index).api_version
     }
 
     /// The kind.
     pub fn kind(self) -> &'g str {
-        &self.graph.store.kind(self.index).kind
+        &self.store.kind(self.index).kind
     }
 
     /// The namespace; empty for a cluster-scoped object. For a virtual node, it is a guess, usually the namespace of a
     /// dependent.
     pub fn namespace(self) -> &'g str {
-        self.graph.store.namespace(self.index)
+        self.store.namespace(self.index)
     }
 
     /// The name.
     pub fn name(self) -> &'g str {
-        self.graph.store.name(self.index)
+        self.store.name(self.index)
     }
 
     /// The object's apiVersion, kind, namespace, name and UID. For a virtual node, this is where a worker will look for
@@ -94,75 +94,76 @@ impl<'g> Node<'g> {
         }
     }
 
-    /// The last observed resourceVersion; 0 for a virtual node, after [`Graph::forget_proofs_and_versions`], or if the
-    /// server's versions are not numbers.
+    /// The last observed resourceVersion; 0 for a virtual node, after
+    /// [`Graph::forget_proofs_and_versions`](crate::Graph::forget_proofs_and_versions), or if the server's versions
+    /// are not numbers.
     pub fn version(self) -> u64 {
-        self.graph.store.version(self.index)
+        self.store.version(self.index)
     }
 
     /// Whether the object is known only from owner references, not from a watch.
     pub fn is_virtual(self) -> bool {
-        self.graph.store.is(self.index, VIRTUAL)
+        self.store.is(self.index, VIRTUAL)
     }
 
     /// Whether the object was last observed with a deletion timestamp.
     pub fn is_being_deleted(self) -> bool {
-        self.graph.store.is(self.index, BEING_DELETED)
+        self.store.is(self.index, BEING_DELETED)
     }
 
     /// Whether the object is being deleted with the finalizer `foregroundDeletion` and without `orphan`.
     pub fn is_in_foreground_deletion(self) -> bool {
-        self.graph.store.is(self.index, IN_FOREGROUND_DELETION)
+        self.store.is(self.index, IN_FOREGROUND_DELETION)
     }
 
     /// Whether the object is being deleted with the finalizer `orphan`.
     pub fn is_orphaning(self) -> bool {
-        self.graph.store.is(self.index, ORPHANING)
+        self.store.is(self.index, ORPHANING)
     }
 
     /// Whether the object has the finalizer `orphan` or `foregroundDeletion` but is not being deleted. The finalizer
     /// then decides the propagation policy of a later deletion (D10).
     pub fn has_policy_finalizer(self) -> bool {
-        self.graph.store.is(self.index, HAS_POLICY_FINALIZER)
+        self.store.is(self.index, HAS_POLICY_FINALIZER)
     }
 
     /// Whether two watches report the object under two kinds, like an OpenShift Namespace, which is also a Project. The
     /// node keeps the kind that was observed first, and takes its state from the latest event of either watch.
     pub fn has_two_kinds(self) -> bool {
-        self.graph.store.is(self.index, TWO_KINDS)
+        self.store.is(self.index, TWO_KINDS)
     }
 
     /// Whether some of the object's metadata could not be read (S9). Such an object can still block the deletion of its
     /// owners, but must not be deleted or changed.
     pub fn is_malformed(self) -> bool {
-        self.graph.store.is(self.index, MALFORMED)
+        self.store.is(self.index, MALFORMED)
     }
 
     /// The watch that reported the object; `None` for a virtual node.
     pub fn source(self) -> Option<SourceId> {
-        if self.is_virtual() { None } else { Some(SourceId(self.graph.store.node(self.index).source)) }
+        if self.is_virtual() { None } else { Some(SourceId(self.store.node(self.index).source)) }
     }
 
     /// The owner references in order, including duplicates. A flag that was `false` is returned as `None`.
     pub fn owner_references(self) -> impl Iterator<Item = OwnerReference> + 'g {
-        let graph = self.graph;
-        graph.store.references(self.index).map(move |edge| graph.owner_reference(edge))
+        let store = self.store;
+        store.references(self.index).map(move |edge| store.owner_reference(edge))
     }
 
     /// The owner references, each with what the graph knows about the owner.
     pub fn owner_states(self) -> impl Iterator<Item = (OwnerReference, OwnerState<'g>)> + 'g {
-        let graph = self.graph;
-        let edges = graph.store.references(self.index);
-        edges.map(move |edge| (graph.owner_reference(edge), self.owner_state(edge)))
+        let store = self.store;
+        let edges = store.references(self.index);
+        edges.map(move |edge| (store.owner_reference(edge), self.owner_state(edge)))
     }
 
     fn owner_state(self, edge: u32) -> OwnerState<'g> {
-        let store = &self.graph.store;
+        let store = self.store;
         let edge = store.edge(edge);
         if edge.owner == NONE {
             return OwnerState::Unknown;
         }
-        let owner = Node::new(self.graph, edge.owner);
+        let owner = Node::new(self.store, edge.owner);
         if !store.is(edge.owner, ABSENT) {
             return if owner.is_virtual() { OwnerState::Virtual(owner) } else { OwnerState::Observed(owner) };
         }
@@ -173,7 +174,7 @@ impl<'g> Node<'g> {
     /// Like [`Node::owner_states`], but yields only the apiVersion, kind and name of each reference. The strings are
     /// borrowed, because an object may have 10,000 references.
     pub fn named_owners(self) -> impl Iterator<Item = ([&'g str; 3], OwnerState<'g>)> + 'g {
-        let store = &self.graph.store;
+        let store = self.store;
         store.references(self.index).map(move |edge| (store.owner_in_reference(edge), self.owner_state(edge)))
     }
 
@@ -188,12 +189,12 @@ impl<'g> Node<'g> {
     /// Yields one item per owner reference: the owner if it is in foreground deletion and the reference blocks it,
     /// otherwise `None`. The `None` items let the caller count and limit the references that it examines.
     pub fn blocked_owners(self) -> impl Iterator<Item = Option<Node<'g>>> + 'g {
-        let store = &self.graph.store;
+        let store = self.store;
         store.references(self.index).map(move |edge| {
             let edge = store.edge(edge);
             let is_blocked =
                 edge.owner != NONE && store.blocks(edge) && store.is(edge.owner, IN_FOREGROUND_DELETION);
-            is_blocked.then(|| Node::new(self.graph, edge.owner))
+            is_blocked.then(|| Node::new(self.store, edge.owner))
         })
     }
 
@@ -201,20 +202,20 @@ impl<'g> Node<'g> {
     /// namespace of the dependent. Only the API group of `api_version` is compared, not the version.
     pub fn is_found_by(self, [api_version, kind, name]: [&str; 3], namespace: &str) -> bool {
         self.kind() == kind
-            && self.graph.store.has_name(self.index, name)
+            && self.store.has_name(self.index, name)
             && group_of(self.api_version()) == group_of(api_version)
             && ["", namespace].contains(&self.namespace())
     }
 
     /// Whether any owner reference points to this node.
     pub fn has_dependents(self) -> bool {
-        self.graph.store.node(self.index).first_dependent != NONE
+        self.store.node(self.index).first_dependent != NONE
     }
 
     /// The nodes that have an owner reference to this node, each once. An object can be its own dependent.
     pub fn dependents(self) -> impl Iterator<Item = Node<'g>> + 'g {
-        let graph = self.graph;
-        graph.store.dependents(self.index).map(move |edge| Node::new(graph, graph.store.edge(edge).dependent))
+        let store = self.store;
+        store.dependents(self.index).map(move |edge| Node::new(store, store.edge(edge).dependent))
     }
 
     /// Like [`Node::dependents`], but if this object is namespaced, skips dependents in other namespaces. Their
@@ -226,24 +227,24 @@ impl<'g> Node<'g> {
 
     /// The number of owner references that point to this node. One dependent can have several.
     pub fn incoming_references_len(self) -> usize {
-        let counted = self.graph.store.reference_counts(self.index).map(|it| it.references as usize);
-        counted.unwrap_or_else(|| self.graph.store.references_to(self.index).count())
+        let counted = self.store.reference_counts(self.index).map(|it| it.references as usize);
+        counted.unwrap_or_else(|| self.store.references_to(self.index).count())
     }
 
     /// For a virtual node, the apiVersion and kind of each incoming reference that does not match the node's
     /// coordinate. The strings are borrowed, because a tenant can create millions of such references.
     pub fn other_kinds(self) -> impl Iterator<Item = [&'g str; 2]> + 'g {
-        let graph = self.graph;
-        self.references_to_check().filter(move |edge| graph.is_mismatched(*edge)).map(move |edge| {
-            let [api_version, kind, _] = graph.store.owner_in_reference(edge);
+        let store = self.store;
+        self.references_to_check().filter(move |edge| store.is_mismatched(*edge)).map(move |edge| {
+            let [api_version, kind, _] = store.owner_in_reference(edge);
             [api_version, kind]
         })
     }
 
     /// The incoming references of a virtual node, for finding the coordinates that its dependents use. Unless the node
     /// is marked as ambiguous, all references agree, so only the first is returned. Empty for an observed node.
-    fn references_to_check(self) -> impl Iterator<Item = u32> + 'g {
-        let store = &self.graph.store;
+    pub(crate) fn references_to_check(self) -> impl Iterator<Item = u32> + 'g {
+        let store = self.store;
         let count = match (self.is_virtual(), store.is_ambiguous(self.index)) {
             (false, _) => 0,
             (true, false) => 1,
@@ -254,22 +255,22 @@ impl<'g> Node<'g> {
 
     /// The distinct coordinates by which dependents refer to a virtual node (G9). Empty for an observed node.
     pub fn coordinates(self) -> impl Iterator<Item = Coordinate> + 'g {
-        let graph = self.graph;
+        let store = self.store;
         let mut found = HashSet::new();
         let is_new = move |edge: &u32| {
-            let edge = graph.store.edge(*edge);
-            found.insert((edge.alias(), graph.store.node(edge.dependent).namespace))
+            let edge = store.edge(*edge);
+            found.insert((edge.alias(), store.node(edge.dependent).namespace))
         };
         self.references_to_check().filter(is_new).map(move |edge| {
-            let reference = graph.owner_reference(edge);
-            reference.coordinate_in(graph.store.namespace(graph.store.edge(edge).dependent))
+            let reference = store.owner_reference(edge);
+            reference.coordinate_in(store.namespace(store.edge(edge).dependent))
         })
     }
 
     /// Whether any dependent blocks the deletion of this node. For a node in foreground deletion, this takes constant
     /// time.
     pub fn is_blocked(self) -> bool {
-        match self.graph.store.reference_counts(self.index) {
+        match self.store.reference_counts(self.index) {
             Some(counts) => counts.blocking > 0,
             None => self.blocking_dependents().next().is_some(),
         }
@@ -278,7 +279,7 @@ impl<'g> Node<'g> {
     /// Whether this node is blocked by an *idle* dependent: one that is not being deleted yet. For a node in foreground
     /// deletion, this takes constant time.
     pub fn has_idle_blocking_dependents(self) -> bool {
-        match self.graph.store.reference_counts(self.index) {
+        match self.store.reference_counts(self.index) {
             Some(counts) => counts.idle > 0,
             None => self.blocking_dependents().any(|dependent| !dependent.is_being_deleted()),
         }
@@ -287,9 +288,9 @@ impl<'g> Node<'g> {
     /// The dependents that have at least one reference to this node with `blockOwnerDeletion: true`, each once.
     /// Dependents in another namespace cannot have this owner, and are left out.
     pub fn blocking_dependents(self) -> impl Iterator<Item = Node<'g>> + 'g {
-        let store = &self.graph.store;
+        let store = self.store;
         let blocks = move |first: &u32| store.group(*first).any(|edge| store.blocks(store.edge(edge)));
-        let to_node = move |edge| Node::new(self.graph, store.edge(edge).dependent);
+        let to_node = move |edge| Node::new(self.store, store.edge(edge).dependent);
         store.dependents(self.index).filter(blocks).map(to_node)
     }
 }

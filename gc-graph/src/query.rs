@@ -8,7 +8,8 @@ use crate::change::{Coordinate, Unobserved, group_of};
 use crate::cycles::strong_components;
 use crate::graph::Graph;
 use crate::node::Node;
-use crate::store::{ABSENT, IN_FOREGROUND_DELETION, MALFORMED, NEVER_OBSERVED, NONE, ORPHANING, VIRTUAL};
+use crate::slab::NONE;
+use crate::store::{ABSENT, IN_FOREGROUND_DELETION, MALFORMED, NEVER_OBSERVED, ORPHANING, VIRTUAL};
 use crate::uid::Uid;
 
 /// The maximum number of steps in a [`BlockingChain`]. This bounds the cost of the search, and a longer chain would be
@@ -70,7 +71,7 @@ impl Graph {
 
     /// The observed or virtual node with this UID.
     pub fn get(&self, uid: &Uid) -> Option<Node<'_>> {
-        self.find_present(uid.as_ref()).map(|index| Node::new(self, index))
+        self.find_present(uid.as_ref()).map(|index| Node::new(&self.store, index))
     }
 
     /// Number of malformed nodes (S9).
@@ -90,7 +91,7 @@ impl Graph {
     /// returned even if a new dependent has made the absent node virtual again.
     pub fn absent_since_in_any_version(&self, coordinate: &Coordinate) -> Option<u32> {
         let index = self.store.find_with(&coordinate.uid, VIRTUAL | ABSENT)?;
-        let (node, namespace) = (Node::new(self, index), &coordinate.namespace);
+        let (node, namespace) = (Node::new(&self.store, index), &coordinate.namespace);
         let is_same = node.namespace() == namespace && node.is_found_by(coordinate.typed_name(), namespace);
         Some(self.store.proof_time_of(index)).filter(|time| is_same && *time != 0)
     }
@@ -100,7 +101,7 @@ impl Graph {
     pub fn unobserved(&self) -> impl Iterator<Item = Unobserved> {
         let unobserved = self.store.indexes().filter(|index| self.store.is(*index, VIRTUAL | ABSENT));
         unobserved.map(|index| Unobserved {
-            coordinate: Node::new(self, index).coordinate(),
+            coordinate: Node::new(&self.store, index).coordinate(),
             proof_time: self.store.proof_time_of(index),
             is_absent: self.store.is(index, ABSENT),
             was_observed: !self.store.is(index, NEVER_OBSERVED),
@@ -116,7 +117,7 @@ impl Graph {
     /// All observed and virtual nodes, in storage order.
     pub fn nodes(&self) -> impl Iterator<Item = Node<'_>> {
         let present = |index: &u32| !self.store.is(*index, ABSENT);
-        self.store.indexes().filter(present).map(|index| Node::new(self, index))
+        self.store.indexes().filter(present).map(|index| Node::new(&self.store, index))
     }
 
     /// All nodes of one kind, including virtual ones, in storage order.
@@ -129,13 +130,13 @@ impl Graph {
     /// Scans all nodes.
     pub fn owners_of_kind(&self, group: &str, kind: &str) -> impl Iterator<Item = Uid> {
         let owners =
-            self.store.indexes().map(|index| Node::new(self, index)).filter(|it| it.has_dependents());
+            self.store.indexes().map(|index| Node::new(&self.store, index)).filter(|it| it.has_dependents());
         owners.filter(move |it| it.kind() == kind && group_of(it.api_version()) == group).map(Node::uid)
     }
 
     /// Whether any owner reference has this UID. The owner may be absent.
     pub fn is_owner(&self, uid: &Uid) -> bool {
-        self.store.find(uid.as_ref()).is_some_and(|index| Node::new(self, index).has_dependents())
+        self.store.find(uid.as_ref()).is_some_and(|index| Node::new(&self.store, index).has_dependents())
     }
 
     /// The nodes that have no owner in the graph, ignoring self-references.
@@ -265,7 +266,7 @@ impl Graph {
                 if is_kept || self.store.is(dependent, MALFORMED) || !visited.insert(dependent) {
                     continue;
                 }
-                visit(Node::new(self, dependent));
+                visit(Node::new(&self.store, dependent));
                 if !self.store.is(dependent, ORPHANING) {
                     owners.push(dependent);
                 }
@@ -283,7 +284,7 @@ impl Graph {
             return false;
         }
         let namespace = self.store.namespace(reference.dependent);
-        Node::new(self, owner).is_found_by(self.store.owner_in_reference(edge), namespace)
+        Node::new(&self.store, owner).is_found_by(self.store.owner_in_reference(edge), namespace)
     }
 
     /// The ownership cycles: groups of nodes that all own each other, directly or not, and nodes that own themselves.

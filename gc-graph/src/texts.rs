@@ -1,6 +1,6 @@
 //! A single buffer for the names of all nodes, and for UIDs that are not in canonical form.
 
-use crate::store::{NONE, reserve_one_eighth};
+use crate::slab::{NONE, reserve_one_eighth};
 
 /// The position of a text in [`Texts`]. `at` is in units of [`UNIT`] bytes, `len` in bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -3,7 +3,8 @@
 use super::{apply, world};
 use crate::Graph;
 use crate::fixture::Fixture;
-use crate::store::{Edge, Limits, NodeSlot, reserve_one_eighth};
+use crate::slab::reserve_one_eighth;
+use crate::store::{Edge, Limits, NodeSlot};
 
 /// Adds `objects` in order to a graph with `limits`. Returns whether the last object was accepted.
 #[track_caller]
