@@ -92,7 +92,7 @@ pub struct Guard<'queue, T: Eq + Hash + Clone> {
     slot: u32,
     item: T,
     /// What to do when the guard is dropped, before the item is marked as done.
-    last_step: LastStep,
+    pub(crate) last_step: LastStep,
 }
 
 /// How many times a thread retries a contended lock before it blocks. The number of yields between retries doubles
@@ -396,7 +396,7 @@ impl<T: Eq + Hash + Clone> Queue<T> {
 
     /// Ends the processing of a guard's item.
     fn finish(&self, slot: u32, last_step: LastStep) {
-        let needs_time = matches!(last_step, LastStep::AddAfter(_) | LastStep::AddRateLimited);
+        let needs_time = matches!(last_step, LastStep::AddAfter(_) | LastStep::AddRateLimited(_));
         let (mut state, now) = self.lock_at(needs_time);
         state.queue.done_slot(now, slot, last_step);
         let drained = state.drainers > 0 && state.queue.is_drained();
@@ -530,7 +530,7 @@ impl<T: Eq + Hash + Clone> Guard<'_, T> {
 
     /// Ends the processing after a failure, and adds the item again with a rate limit.
     pub fn retry(mut self) {
-        self.last_step = LastStep::AddRateLimited;
+        self.last_step = LastStep::AddRateLimited(Duration::ZERO);
     }
 
     /// Ends the processing, and adds the item again after a delay, or at the back of its flow if the delay is zero.
@@ -556,7 +556,7 @@ impl<T: Eq + Hash + Clone> Deref for Guard<'_, T> {
 impl<T: Eq + Hash + Clone> Drop for Guard<'_, T> {
     fn drop(&mut self) {
         if matches!(self.last_step, LastStep::Nothing) && std::thread::panicking() {
-            self.last_step = LastStep::AddRateLimited;
+            self.last_step = LastStep::AddRateLimited(Duration::ZERO);
         }
         self.queue.finish(self.slot, self.last_step);
     }

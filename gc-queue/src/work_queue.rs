@@ -128,8 +128,10 @@ struct Processing {
 pub(crate) enum LastStep {
     Nothing,
     Forget,
+    Add,
     AddAfter(Duration),
-    AddRateLimited,
+    /// With the minimum delay.
+    AddRateLimited(Duration),
 }
 
 const NOT_PROCESSING: u32 = u32::MAX;
@@ -224,8 +226,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     /// Like [`add_rate_limited`](Self::add_rate_limited), for an item of a flow; see
     /// [`add_to_flow`](Self::add_to_flow).
     pub fn add_rate_limited_to_flow(&mut self, now: Duration, item: T, flow: u64) -> bool {
-        let hash = Hash32::of(&self.hasher, &item);
-        self.admit(now, item, hash, flow).is_some_and(|slot| self.rate_limit_slot(slot))
+        self.rate_limit(now, item, flow, Duration::ZERO)
     }
 
     /// Like [`add_after`](Self::add_after), but always replaces the due time of a delayed item, even with a later time
@@ -417,6 +418,11 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         self.admit(now, item, hash, flow).is_some_and(|slot| self.make_pending(slot, self.now))
     }
 
+    pub(crate) fn rate_limit(&mut self, now: Duration, item: T, flow: u64, at_least: Duration) -> bool {
+        let hash = Hash32::of(&self.hasher, &item);
+        self.admit(now, item, hash, flow).is_some_and(|slot| self.rate_limit_slot(slot, at_least))
+    }
+
     /// Whether adding the item to `flow` would change nothing: the item is already pending, and would keep its flow.
     pub(crate) fn is_pending(&self, item: &T, hash: Hash32, flow: u64) -> bool {
         let entry = self.find_hashed(item, hash).map(|slot| &self.entries[slot as usize]);
@@ -450,9 +456,12 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         self.advance(now);
         match last_step {
             LastStep::Forget => self.entries[slot as usize].forget(),
+            LastStep::Add if !self.shutting_down => _ = self.make_pending(slot, self.now),
             LastStep::AddAfter(delay) if !self.shutting_down => _ = self.delay_slot(slot, delay),
-            LastStep::AddRateLimited if !self.shutting_down => _ = self.rate_limit_slot(slot),
-            LastStep::Nothing | LastStep::AddAfter(_) | LastStep::AddRateLimited => {}
+            LastStep::AddRateLimited(at_least) if !self.shutting_down => {
+                _ = self.rate_limit_slot(slot, at_least);
+            }
+            LastStep::Nothing | LastStep::Add | LastStep::AddAfter(_) | LastStep::AddRateLimited(_) => {}
         }
         let entry = &mut self.entries[slot as usize];
         let place = std::mem::replace(&mut entry.processing_at, NOT_PROCESSING);
@@ -474,7 +483,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         }
     }
 
-    fn rate_limit_slot(&mut self, slot: u32) -> bool {
+    fn rate_limit_slot(&mut self, slot: u32, at_least: Duration) -> bool {
         self.counters.retries_total += 1;
         let entry = &mut self.entries[slot as usize];
         let (requeues, elapsed_delays, flow) = (entry.requeues, entry.elapsed_delays, entry.flow);
@@ -487,7 +496,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         let held_token = self.release_token(slot);
         let rate_limiter = self.ready.rate_limiter(flow);
         let counted = if rate_limiter.ignores_early_retries { elapsed_delays } else { requeues };
-        let delay = rate_limiter.when(Duration::from_nanos(self.now), u32::from(counted));
+        let delay = rate_limiter.when(Duration::from_nanos(self.now), u32::from(counted)).max(at_least);
         if delay.is_zero() {
             self.entries[slot as usize].elapsed_delays = elapsed_delays.saturating_add(1);
             return self.make_pending(slot, self.now);
