@@ -1,6 +1,6 @@
 //! Reads of single objects.
 
-use crate::http::{Client, Method, Request, Response, format_of};
+use crate::http::{ACCEPT_JSON, Client, Method, Request, Response, format_of};
 use crate::wire::{self, Parts};
 use crate::{ApiResource, Error, Field, Fields, ObjectFields, ObjectMeta};
 
@@ -12,8 +12,6 @@ pub(crate) const ACCEPT_METADATA: &str = "application/vnd.kubernetes.protobuf;as
 pub(crate) const ACCEPT_METADATA_LIST: &str = "application/vnd.kubernetes.protobuf;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,\
                            application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json";
 
-/// The `Accept` header for plain JSON: discovery documents, and full objects instead of only their metadata.
-pub(crate) const ACCEPT_JSON: &str = "application/json";
 /// The `Content-Type` of a JSON merge patch (RFC 7386).
 pub const MERGE_PATCH: &str = "application/merge-patch+json";
 

@@ -1,11 +1,12 @@
-//! Credentials: tokens, token files, passwords and exec plugins.
+//! Where credentials come from: tokens, token files, passwords and exec plugins.
 
 use std::path::{Path, PathBuf};
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 
-use crate::config::{ConfigError, Location, PemText};
+use crate::config_error::{ConfigError, Location};
+use crate::credential::{Credential, bearer};
 use crate::exec::ExecPlugin;
 use crate::secret::Secret;
 
@@ -24,28 +25,6 @@ pub(crate) enum Auth {
         location: Location,
     },
     Exec(Box<ExecPlugin>),
-}
-
-/// The credentials for a request.
-#[derive(Clone, Debug)]
-pub(crate) struct Credential {
-    /// The value of the header `Authorization`.
-    pub(crate) authorization: Option<Secret>,
-    /// A client certificate and its key, from a plugin.
-    pub(crate) identity: Option<(PemText, PemText)>,
-    /// When the exec plugin must run again.
-    pub(crate) renew_at: Option<jiff::Timestamp>,
-}
-
-impl Credential {
-    /// Whether the credential has expired or is about to expire, so that the exec plugin must run again.
-    pub(crate) fn is_stale(&self) -> bool {
-        self.renew_at.is_some_and(|at| at <= jiff::Timestamp::now())
-    }
-}
-
-pub(crate) fn bearer(token: &str) -> Secret {
-    Secret::new(format!("Bearer {token}"))
 }
 
 impl Auth {

@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use crate::api::ACCEPT_JSON;
 use crate::error::shorten;
-use crate::http::require_success;
+use crate::http::{ACCEPT_JSON, require_success};
 use crate::{ApiResource, Client, Discovery, Error, Request, Response};
 use hashbrown::HashMap;
 use serde::Deserialize;
@@ -170,7 +169,7 @@ fn add_group(
         let entries = match take_resources(get, &group, &mut version, requests) {
             Ok(entries) => entries,
             Err(why) => {
-                discovery.failed.push((api_version, why));
+                discovery.failed.push((api_version, why.to_string()));
                 continue;
             }
         };
@@ -196,6 +195,25 @@ fn add_group(
     preferred_versions.into_values().for_each(|index| discovery.resources[index].preferred = true);
 }
 
+/// Why the resources of a version are unknown.
+enum VersionError {
+    InvalidName,
+    TooManyVersions,
+    Request(Error),
+    Stale,
+}
+
+impl std::fmt::Display for VersionError {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            VersionError::InvalidName => f.write_str("the server gives a name that cannot stand in a path"),
+            VersionError::TooManyVersions => f.write_str("the server has too many versions"),
+            VersionError::Request(error) => error.fmt(f),
+            VersionError::Stale => f.write_str("the API server cannot reach this API"),
+        }
+    }
+}
+
 /// Returns the resources of a version, or the reason why they are unknown. With plain discovery, this sends a request.
 ///
 /// Fails unless the names of the group, the version and the resources are valid URL path segments. A name such as `..`
@@ -205,26 +223,25 @@ fn take_resources(
     group: &Group,
     version: &mut Version,
     requests: &mut usize,
-) -> Result<Vec<ResourceEntry>, String> {
-    const INVALID_NAME: &str = "the server gives a name that cannot stand in a path";
+) -> Result<Vec<ResourceEntry>, VersionError> {
     if !(group.name.is_empty() || is_path_segment(&group.name)) || !is_path_segment(&version.name) {
-        return Err(INVALID_NAME.into());
+        return Err(VersionError::InvalidName);
     }
     let mut entries = if !group.is_aggregated {
         *requests += 1;
         if GROUP_VERSIONS_MAX < *requests {
-            return Err("the server has too many versions".into());
+            return Err(VersionError::TooManyVersions);
         }
-        fetch_resources(get, &group.name, &version.name).map_err(|error| error.to_string())?
+        fetch_resources(get, &group.name, &version.name).map_err(VersionError::Request)?
     } else if version.is_stale() {
-        return Err("the API server cannot reach this API".into());
+        return Err(VersionError::Stale);
     } else {
         version.resources.take().unwrap_or_default()
     };
     // Skip entries without a kind, which describe only subresources.
     entries.retain(|entry| !entry.kind().is_empty());
     let is_valid = entries.iter().all(|entry| is_path_segment(&entry.resource));
-    if is_valid { Ok(entries) } else { Err(INVALID_NAME.into()) }
+    if is_valid { Ok(entries) } else { Err(VersionError::InvalidName) }
 }
 
 /// Whether `name` is a valid group, version or resource name in a URL path.

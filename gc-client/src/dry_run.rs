@@ -17,7 +17,7 @@ impl Client {
         let path = object_path(&Method::PATCH, resource, namespace, name)? + "?dryRun=All";
         let request = Request::json(Method::PATCH, &path, b"{}");
         let request = Request { accept: ACCEPT_METADATA, content_type: MERGE_PATCH, ..request };
-        require_success(self.send_write(&request, &|| Ok(()))?)?;
+        require_success(self.send_write(&request, &|_| Ok(()))?)?;
         Ok(())
     }
 }

@@ -11,11 +11,12 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use crate::Error;
-use crate::auth::{Credential, bearer};
-use crate::config::{Location, PemText};
+use crate::config_error::Location;
+use crate::credential::{Credential, bearer};
+use crate::files::decode_text;
 use crate::gate::Gate;
-use crate::kubeconfig::decode_text;
 use crate::secret::Secret;
+use crate::tls_settings::PemText;
 
 /// The timeout for running an exec plugin without a terminal. It is long enough to call a cloud provider.
 const PLUGIN_TIMEOUT: Duration = Duration::from_secs(60);

@@ -7,6 +7,7 @@ use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, TryRecvError, after,
 
 use crate::Error;
 use crate::rate_limit::RateLimit;
+use crate::semaphore::{Limiter, Permit};
 
 /// The limit for concurrent lists. An API server that receives thousands of list requests at once queues only a few
 /// hundred. It rejects the rest with 429 and a growing `Retry-After`.
@@ -31,26 +32,6 @@ pub(crate) struct Gate {
     open: Mutex<Option<Sender<()>>>,
     /// The receiver for `open`. Dropping `open` disconnects the channel, which wakes all threads that wait on it.
     closed: Receiver<()>,
-}
-
-/// A semaphore: a bounded channel with one message for each request or list in flight.
-pub(crate) type Limiter = (Sender<()>, Receiver<()>);
-
-/// A permit for one request or list, released on drop.
-pub(crate) struct Permit<'g>(&'g Limiter);
-
-impl Permit<'_> {
-    /// Keeps the slot occupied. The caller frees it later, by receiving a message from the limiter.
-    pub(crate) fn detach(self) {
-        std::mem::forget(self);
-    }
-}
-
-impl Drop for Permit<'_> {
-    fn drop(&mut self) {
-        // The channel can be empty, because `wait` adds no message for a permit that it grants on timeout.
-        _ = self.0.1.try_recv();
-    }
 }
 
 impl Gate {

@@ -2,63 +2,16 @@
 
 use std::io::{self, IsTerminal};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use crate::auth::Auth;
-use crate::config::{Config, ConfigError, Environment, named_files, read_kubeconfig};
+use crate::config::Config;
+use crate::config_error::ConfigError;
+use crate::environment::Environment;
 use crate::exec::Terminal;
 use crate::kubeconfig::Merged;
+use crate::kubectl_flags::KubectlFlags;
 use crate::kuberc;
-
-/// The values of kubectl's global flags. As with kubectl, an empty value means that the flag is not set.
-///
-/// The type has no `Debug`, because some values are secrets.
-#[derive(Clone, Default)]
-#[non_exhaustive]
-pub struct KubectlFlags {
-    /// `--kubeconfig`
-    pub kubeconfig: PathBuf,
-    /// `--kuberc`
-    pub kuberc: PathBuf,
-    /// `--context`
-    pub context: String,
-    /// `--cluster`
-    pub cluster: String,
-    /// `--user`
-    pub user: String,
-    /// `--server`
-    pub server: String,
-    /// `--tls-server-name`
-    pub tls_server_name: String,
-    /// `--certificate-authority`
-    pub certificate_authority: String,
-    /// `--insecure-skip-tls-verify`
-    pub insecure_skip_tls_verify: bool,
-    /// `--client-certificate`
-    pub client_certificate: String,
-    /// `--client-key`
-    pub client_key: String,
-    /// `--token`
-    pub token: String,
-    /// `--username`
-    pub username: String,
-    /// `--password`
-    pub password: String,
-    /// `--as`
-    pub as_user: String,
-    /// `--as-uid`
-    pub as_uid: String,
-    /// `--as-group`
-    pub as_groups: Vec<String>,
-    /// `--as-user-extra`, as pairs of key and value
-    pub as_user_extra: Vec<(String, String)>,
-    /// `--request-timeout`; zero for none
-    pub request_timeout: Duration,
-    /// `--disable-compression`
-    pub disable_compression: bool,
-    /// Keeps exec plugins away from the terminal, for example during shell completion.
-    pub never_prompt: bool,
-}
+use crate::load::{named_files, read_kubeconfig};
 
 impl Config {
     /// Finds the configuration that kubectl would use with these flags. Unlike [`Config::load`]:
@@ -125,7 +78,7 @@ fn no_kubeconfig(wanted: &[PathBuf]) -> ConfigError {
         [] => "neither $KUBECONFIG nor $HOME is set".to_owned(),
         names => format!("there is no file {}", names.join(" or ")),
     };
-    ConfigError(format!("found no kubeconfig: {cause}; set $KUBECONFIG, or --kubeconfig FILE"))
+    ConfigError::new("found no kubeconfig", format!("{cause}; set $KUBECONFIG, or --kubeconfig FILE"))
 }
 
 /// Returns `~/.kube`. Windows has several home directories, and kubectl prefers the first one with a kubeconfig.

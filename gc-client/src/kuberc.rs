@@ -1,11 +1,13 @@
 //! Enforces the policy for exec plugins in kubectl's file of preferences, the kuberc.
 
+use std::fmt;
 use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 
-use crate::config::{ConfigError, Environment, Location, read_file};
-use crate::kubeconfig::{decode_text, yaml_options};
+use crate::config_error::{ConfigError, Location};
+use crate::environment::Environment;
+use crate::files::{self, FileError, decode_text, yaml_options};
 
 /// The fields of a kuberc that concern exec plugins.
 #[derive(Default, Deserialize)]
@@ -42,7 +44,7 @@ pub(crate) fn check_plugin(
     };
     match read(&file) {
         Ok(preference) => preference.check(command, &file),
-        Err(cause) if is_named => Err(ConfigError(format!("{}: {cause}", file.display()))),
+        Err(cause) if is_named => Err(ConfigError::new(file.display(), cause)),
         // kubectl also continues without the default file if it is unusable.
         Err(cause) => {
             log::warn!("ignoring {}: {cause}", file.display());
@@ -51,10 +53,29 @@ pub(crate) fn check_plugin(
     }
 }
 
+/// Why a kuberc cannot be used.
+enum Unusable {
+    File(FileError<'static>),
+    NotText,
+    NoPreference,
+}
+
+impl fmt::Display for Unusable {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Unusable::File(error) => error.fmt(f),
+            Unusable::NotText => f.write_str("it is not a text file; use a kuberc in YAML"),
+            Unusable::NoPreference => {
+                f.write_str("it has no valid document with kind: Preference; check it with kubectl")
+            }
+        }
+    }
+}
+
 /// Returns the first document that is a `Preference`.
-fn read(file: &Path) -> Result<Preference, String> {
-    let bytes = read_file(file, "check the path in --kuberc or $KUBERC")?;
-    let text = decode_text(&bytes).ok_or("it is not a text file; use a kuberc in YAML")?;
+fn read(file: &Path) -> Result<Preference, Unusable> {
+    let bytes = files::read(file, "check the path in --kuberc or $KUBERC").map_err(Unusable::File)?;
+    let text = decode_text(&bytes).ok_or(Unusable::NotText)?;
     let mut rest = text.as_bytes();
     let mut documents =
         serde_saphyr::read_with_options::<_, Preference>(&mut rest, yaml_options()).peekable();
@@ -62,7 +83,7 @@ fn read(file: &Path) -> Result<Preference, String> {
         return Ok(Preference::default());
     }
     let found = documents.flatten().find(|it| it.kind.as_deref() == Some("Preference"));
-    found.ok_or_else(|| "it has no valid document with kind: Preference; check it with kubectl".to_owned())
+    found.ok_or(Unusable::NoPreference)
 }
 
 impl Preference {

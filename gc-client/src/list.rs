@@ -9,10 +9,10 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use crossbeam_channel::{Receiver, never};
 use gc_api::escape_into;
 
-use crate::api::{ACCEPT_JSON, ACCEPT_METADATA_LIST};
-use crate::http::format_of;
+use crate::api::ACCEPT_METADATA_LIST;
+use crate::http::{ACCEPT_JSON, format_of};
 use crate::retry::Retry;
-use crate::watch::timeout_reader::TimeoutReader;
+use crate::timeout_reader::TimeoutReader;
 use crate::wire::{ItemSink, ListEnd, WireError, read_list};
 use crate::{ApiResource, Client, Error, Fields, MetaRef};
 

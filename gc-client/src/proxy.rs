@@ -6,7 +6,8 @@ use std::net::IpAddr;
 
 use ureq::http::Uri;
 
-use crate::config::{Environment, Location};
+use crate::config_error::Location;
+use crate::environment::Environment;
 use crate::secret::Secret;
 
 /// Returns the proxy URL from `HTTPS_PROXY` or `HTTP_PROXY`, depending on the server's scheme, and the variable that it

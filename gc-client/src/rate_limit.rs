@@ -1,14 +1,12 @@
-//! The rate limit for requests, and tokens with which a caller waits for it before it prepares a request.
+//! The rate limit for requests.
 
-use std::marker::PhantomData;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread::{self, ThreadId};
 use std::time::{Duration, Instant};
 
-use crossbeam_channel::{bounded, never};
+use crossbeam_channel::bounded;
 
-use crate::gate::Limiter;
-use crate::{Client, Error};
+use crate::semaphore::Limiter;
 
 /// The tokens that are reserved for new work take at most this many seconds of the rate, or are one token.
 const NEW_WORK_SECONDS: f32 = 0.5;
@@ -21,8 +19,8 @@ const TURNS_MAX: u32 = 10_000;
 /// A token bucket, and the tokens that threads have taken from it in advance.
 pub(crate) struct RateLimit {
     state: Mutex<State>,
-    /// Has a message for each token of [`Client::wait_for_turn`] that has not been spent or dropped.
-    turns: Limiter,
+    /// Has a message for each token of `Client::wait_for_turn` that has not been spent or dropped.
+    pub(crate) turns: Limiter,
 }
 
 struct State {
@@ -30,93 +28,11 @@ struct State {
     held: Vec<HeldToken>,
 }
 
-/// The state of a [`RateToken`] that has not been spent.
+/// The state of a `RateToken` that has not been spent.
 struct HeldToken {
     thread: ThreadId,
     asked_at: Instant,
     is_turn: bool,
-}
-
-/// Lets the next request of this thread pass the rate limit without waiting. If the token is dropped before such a
-/// request, other requests can use it.
-#[must_use]
-pub struct RateToken<'c> {
-    /// `None` if the rate is not limited, or if the thread already had a token.
-    rate: Option<&'c RateLimit>,
-    /// The token belongs to a thread, so it must not be `Send`.
-    thread: PhantomData<*const ()>,
-}
-
-impl Client {
-    /// Waits for the rate limit ([`Options::qps`](crate::Options::qps)) in advance, so that the duration of the next
-    /// request says how fast the server is. Returns at once if this thread already has a token.
-    ///
-    /// # Errors
-    ///
-    /// [`Error::ShutDown`].
-    pub fn wait_for_token(&self) -> Result<RateToken<'_>, Error> {
-        self.take_token(false)
-    }
-
-    /// Like [`Client::wait_for_token`], for the first request of new work. Only a few threads can reserve such tokens
-    /// at a time, and they let other requests go first. The requests of work in progress therefore stay close together.
-    ///
-    /// # Errors
-    ///
-    /// [`Error::ShutDown`].
-    pub fn wait_for_turn(&self) -> Result<RateToken<'_>, Error> {
-        self.take_token(true)
-    }
-
-    /// When this thread began to wait for its [`RateToken`]. `None` if it has no unspent token.
-    pub fn token_asked_at(&self) -> Option<Instant> {
-        let (state, thread) = (self.gate().rate.as_ref()?.state(), thread::current().id());
-        state.held.iter().find(|token| token.thread == thread).map(|token| token.asked_at)
-    }
-
-    fn take_token(&self, is_turn: bool) -> Result<RateToken<'_>, Error> {
-        let gate = self.gate();
-        let Some(rate) = gate.rate.as_ref().filter(|_| self.token_asked_at().is_none()) else {
-            return Ok(RateToken { rate: None, thread: PhantomData });
-        };
-        let asked_at = Instant::now();
-        if is_turn {
-            let turn = gate.wait(&rate.turns, &never())?;
-            let mut left = rate.state().bucket.time_for(YIELDED_TOKENS_MAX);
-            loop {
-                let wait = rate.state().bucket.next_token_in(Instant::now()).min(left);
-                if wait.is_zero() {
-                    break;
-                }
-                gate.pause(wait)?;
-                left -= wait;
-            }
-            turn.detach();
-        }
-        let mut state = rate.state();
-        state.held.push(HeldToken { thread: thread::current().id(), asked_at, is_turn });
-        let wait = state.bucket.reserve(Instant::now());
-        drop(state);
-        let token = RateToken { rate: Some(rate), thread: PhantomData };
-        gate.pause(wait)?;
-        Ok(token)
-    }
-}
-
-impl Drop for RateToken<'_> {
-    fn drop(&mut self) {
-        let Some(rate) = self.rate else { return };
-        let mut state = rate.state();
-        if rate.remove_held(&mut state) {
-            state.bucket.give_back();
-        }
-    }
-}
-
-impl std::fmt::Debug for RateToken<'_> {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("RateToken").finish_non_exhaustive()
-    }
 }
 
 impl RateLimit {
@@ -131,6 +47,37 @@ impl RateLimit {
     pub(crate) fn spend(&self) -> Duration {
         let mut state = self.state();
         if self.remove_held(&mut state) { Duration::ZERO } else { state.bucket.reserve(Instant::now()) }
+    }
+
+    /// Reserves a token for this thread's next request. Returns how long it takes until the token is available.
+    pub(crate) fn hold(&self, asked_at: Instant, is_turn: bool) -> Duration {
+        let mut state = self.state();
+        state.held.push(HeldToken { thread: thread::current().id(), asked_at, is_turn });
+        state.bucket.reserve(Instant::now())
+    }
+
+    /// Returns this thread's token to the bucket, unless it was spent.
+    pub(crate) fn give_back(&self) {
+        let mut state = self.state();
+        if self.remove_held(&mut state) {
+            state.bucket.give_back();
+        }
+    }
+
+    /// When this thread asked for the token that it holds.
+    pub(crate) fn asked_at(&self) -> Option<Instant> {
+        let thread = thread::current().id();
+        self.state().held.iter().find(|token| token.thread == thread).map(|token| token.asked_at)
+    }
+
+    /// How long it takes until there is a token that nobody has reserved.
+    pub(crate) fn next_token_in(&self) -> Duration {
+        self.state().bucket.next_token_in(Instant::now())
+    }
+
+    /// How long new work lets other requests go first.
+    pub(crate) fn longest_yield(&self) -> Duration {
+        self.state().bucket.time_for(YIELDED_TOKENS_MAX)
     }
 
     /// Removes this thread's token, and returns whether there was one.
@@ -192,7 +139,7 @@ impl TokenBucket {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Config, Options};
+    use crate::{Client, Config, Options};
 
     #[test]
     fn r1_token_bucket_allows_burst_then_rate() {

@@ -32,7 +32,7 @@ impl Client {
         let path = format!("/apis/{api_version}/{}s", kind.to_lowercase());
         let body = json!({ "apiVersion": api_version, "kind": kind, "spec": spec }).to_string();
         let request = Request::json(Method::POST, &path, body.as_bytes());
-        let send = || require_success(self.send_write(&request, &|| Ok(()))?);
+        let send = || require_success(self.send_write(&request, &|_| Ok(()))?);
         let answer = decode_object(&request, &send().or_else(|_| send())?)?;
         answer.get("status").cloned().ok_or_else(|| Error::Decode {
             request: request.label(),

@@ -7,12 +7,15 @@ use ureq::config::AutoHeaderValue;
 use ureq::http::{HeaderName, HeaderValue};
 
 use crate::Error;
-use crate::auth::{Auth, Credential};
-use crate::certificates::{self, Material};
-use crate::config::{Config, ConfigError, Location};
+use crate::auth::Auth;
+use crate::certificates;
+use crate::config::Config;
+use crate::config_error::{ConfigError, Location};
+use crate::credential::Credential;
 use crate::gate::Gate;
-use crate::http::Options;
+use crate::options::Options;
 use crate::tls::{self, CachingResolver, PLAINTEXT_BYTES, TlsConnector};
+use crate::tls_settings::Material;
 
 /// How often token and certificate files are read again. Kubernetes rotates a projected service account token at least
 /// two minutes before it expires, so the client picks up the new token in time.
@@ -243,15 +246,6 @@ impl Session {
 
     fn lock(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl From<ConfigError> for Error {
-    fn from(error: ConfigError) -> Error {
-        // The message has the form `SOURCE: CAUSE`, where the source is a file or a plugin.
-        let text = error.to_string();
-        let (source, cause) = text.split_once(": ").unwrap_or((&text, ""));
-        Error::Credentials { source: source.to_owned(), cause: cause.to_owned() }
     }
 }
 

@@ -286,6 +286,9 @@ pub(crate) fn is_untrusted(error: &ureq::Error) -> bool {
     }
 }
 
+/// The `cause` of an [`Error::Transport`](crate::Error::Transport) if nothing listens at the server's address.
+pub const CONNECTION_REFUSED: &str = "connection refused";
+
 /// Describes why a request failed, and how to fix it if the configuration is the cause.
 pub(crate) fn explain(error: &ureq::Error) -> String {
     if let Some(tls) = tls_error(error) {
@@ -293,7 +296,7 @@ pub(crate) fn explain(error: &ureq::Error) -> String {
     }
     match error {
         ureq::Error::Io(error) => match error.kind() {
-            io::ErrorKind::ConnectionRefused => "connection refused".to_owned(),
+            io::ErrorKind::ConnectionRefused => CONNECTION_REFUSED.to_owned(),
             io::ErrorKind::UnexpectedEof => {
                 "the server closed the connection before the answer was complete".to_owned()
             }

@@ -7,8 +7,8 @@ use std::time::Duration;
 use gc_api::escape_into;
 use serde_json::{Value, json};
 
-use crate::api::{ACCEPT_JSON, ACCEPT_METADATA, check_segment, decode, decode_object, object_path};
-use crate::http::{Client, Method, Request, Response, require_success};
+use crate::api::{ACCEPT_METADATA, check_segment, decode, decode_object, object_path};
+use crate::http::{ACCEPT_JSON, Client, Method, Request, Response, require_success};
 use crate::wire::Parts;
 use crate::{ApiResource, Error, ObjectMeta, PatchType, Propagation};
 
@@ -73,7 +73,9 @@ impl Writer {
     ///
     /// As [`Client::send`], and [`Error::Invalid`] if the permission check fails.
     pub fn send(&self, request: &Request<'_>) -> Result<Response, Error> {
-        self.client.send_write(request, &*self.permission)
+        self.client.send_write(request, &|request| {
+            (self.permission)().map_err(|cause| Error::Invalid { request: request.label(), cause })
+        })
     }
 
     /// Like [`send`](Writer::send), but an HTTP status of 300 or more becomes [`Error::Status`].

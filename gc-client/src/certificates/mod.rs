@@ -16,19 +16,11 @@ use self::fields::unsupported_key;
 use self::system::system_roots;
 pub(crate) use self::verifier::UnsupportedKey;
 use self::verifier::{AcceptAnyCertificate, Verifier};
-use crate::config::{ConfigError, PemText, TlsSettings};
+use crate::config_error::ConfigError;
+use crate::tls_settings::{Material, PemText, TlsSettings};
 
 /// The keys that ring supports, for error messages.
 pub(crate) const SUPPORTED_KEYS: &str = "an RSA (2048 bits or more), ECDSA P-256, P-384 or Ed25519 key";
-
-/// The contents of the certificate and key files. The TLS configuration needs rebuilding only if they change.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Material {
-    /// The CA certificates for verifying the server; `None` to use the system's trusted roots.
-    pub(crate) roots: Option<PemText>,
-    /// The client's certificate chain and its key.
-    pub(crate) identity: Option<(PemText, PemText)>,
-}
 
 /// Builds the TLS configuration. Invalid certificates and keys fail here instead of at the first connection.
 pub(crate) fn client_config(

@@ -1,13 +1,14 @@
 //! Parses one kubeconfig file.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::fmt;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use serde::Deserialize;
 
 use super::non_empty;
+use crate::files::{decode_text, yaml_options};
 
 /// The fields of a kubeconfig (`clientcmd/api/v1.Config`) that a client needs. The type does not derive `Debug`,
 /// because some fields are secrets.
@@ -113,10 +114,41 @@ pub(super) struct ExecEnv {
     pub(super) value: Option<String>,
 }
 
-pub(super) fn parse(bytes: &[u8]) -> Result<Kubeconfig, String> {
-    let text = decode_text(bytes).ok_or("it is not a text file; use a kubeconfig in YAML")?;
+/// Why a file is not a valid kubeconfig. It contains no secret from the file.
+pub(super) enum ParseError {
+    NotText,
+    Pem,
+    WebPage,
+    Base64,
+    /// The position and the parser's message.
+    Yaml(String),
+    /// A Kubernetes object of this kind.
+    OtherKind(String),
+}
+
+impl fmt::Display for ParseError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            ParseError::NotText => f.write_str("it is not a text file; use a kubeconfig in YAML"),
+            ParseError::Pem => {
+                f.write_str("it is a certificate or a key; use the kubeconfig that refers to it")
+            }
+            ParseError::WebPage => f.write_str("it is a web page; download the kubeconfig again, logged in"),
+            ParseError::Base64 => {
+                f.write_str("it is encoded in base64, as in a Secret; decode it with `base64 -d`")
+            }
+            ParseError::Yaml(message) => write!(f, "{message}; fix the YAML there"),
+            ParseError::OtherKind(kind) => {
+                write!(f, "it is a {kind}, not a kubeconfig; a kubeconfig has kind: Config")
+            }
+        }
+    }
+}
+
+pub(super) fn parse(bytes: &[u8]) -> Result<Kubeconfig, ParseError> {
+    let text = decode_text(bytes).ok_or(ParseError::NotText)?;
     if let Some(cause) = recognize_other_file(text.as_bytes()) {
-        return Err(cause.to_owned());
+        return Err(cause);
     }
     // As with kubectl, only the first document counts.
     let first = serde_saphyr::read_with_options(&mut text.as_bytes(), yaml_options()).next();
@@ -125,41 +157,30 @@ pub(super) fn parse(bytes: &[u8]) -> Result<Kubeconfig, String> {
         let message = yaml.without_snippet().to_string();
         let line =
             yaml.location().and_then(|at| text.lines().nth(usize::try_from(at.line()).ok()?.checked_sub(1)?));
-        format!("{}; fix the YAML there", without_values(&message, line.unwrap_or_default()))
+        ParseError::Yaml(without_values(&message, line.unwrap_or_default()))
     })?;
     let kind = config.kind.as_deref().unwrap_or("Config");
     let is_word = kind.len() <= 63 && kind.chars().all(|c| c.is_ascii_alphanumeric());
     if kind != "Config" && is_word && config.clusters.is_none() {
-        return Err(format!("it is a {kind}, not a kubeconfig; a kubeconfig has kind: Config"));
+        return Err(ParseError::OtherKind(kind.to_owned()));
     }
     Ok(config)
 }
 
-/// Decodes UTF-8, or UTF-16 with a byte order mark, which PowerShell's `>` writes. Returns `None` for other content.
-pub(crate) fn decode_text(bytes: &[u8]) -> Option<Cow<'_, str>> {
-    let (text, _, has_errors) = encoding_rs::UTF_8.decode(bytes);
-    (!has_errors).then_some(text)
-}
-
-/// Makes the last value of a repeated key win, as with kubectl.
-pub(crate) fn yaml_options() -> serde_saphyr::Options {
-    serde_saphyr::options! { duplicate_keys: serde_saphyr::options::DuplicateKeyPolicy::LastWins }
-}
-
-/// Returns a specific error message if `bytes` is a type of file that users often mistake for a valid kubeconfig.
-fn recognize_other_file(bytes: &[u8]) -> Option<&'static str> {
+/// Returns a specific error if `bytes` is a type of file that users often mistake for a valid kubeconfig.
+fn recognize_other_file(bytes: &[u8]) -> Option<ParseError> {
     let text = bytes.trim_ascii();
     if text.starts_with(b"-----BEGIN ") {
-        return Some("it is a certificate or a key; use the kubeconfig that refers to it");
+        return Some(ParseError::Pem);
     }
     if text.starts_with(b"<") {
-        return Some("it is a web page; download the kubeconfig again, logged in");
+        return Some(ParseError::WebPage);
     }
     let compact: Vec<u8> = text.iter().copied().filter(|b| !b.is_ascii_whitespace()).collect();
     let decoded = BASE64_STANDARD.decode(compact).ok()?;
     let is_kubeconfig =
         [&b"clusters"[..], b"apiVersion"].iter().any(|key| decoded.windows(key.len()).any(|it| it == *key));
-    is_kubeconfig.then_some("it is encoded in base64, as in a Secret; decode it with `base64 -d`")
+    is_kubeconfig.then_some(ParseError::Base64)
 }
 
 /// The YAML keys that a parse error may quote. Any other word could be part of a secret.

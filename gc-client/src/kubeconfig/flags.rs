@@ -5,9 +5,12 @@ use std::collections::BTreeMap;
 use super::file::{Cluster, User};
 use super::{Entry, Merged, non_empty, take, tls_of_cluster, user, without_credentials};
 use crate::auth::Auth;
-use crate::config::{Config, ConfigError, Environment, Location, TlsSettings};
+use crate::config::Config;
+use crate::config_error::{ConfigError, Location};
+use crate::environment::Environment;
 use crate::exec::Terminal;
-use crate::kubectl::KubectlFlags;
+use crate::kubectl_flags::KubectlFlags;
+use crate::tls_settings::TlsSettings;
 
 impl Merged {
     /// Whether the files or the flags select a context, a cluster, a user or a server.

@@ -10,12 +10,15 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 
 use self::file::{Cluster, Context, Kubeconfig, Named, User};
-pub(crate) use self::file::{decode_text, yaml_options};
-use crate::config::{Config, ConfigError, Environment, Location, Pem, PemText, TlsSettings};
+use crate::config::Config;
+use crate::config_error::{ConfigError, Location};
+use crate::environment::Environment;
 use crate::exec::Terminal;
+use crate::files::FileError;
 use crate::proxy::is_loopback;
 use crate::secret::Secret;
 use crate::tls;
+use crate::tls_settings::{Pem, PemText, TlsSettings};
 
 /// A cluster, context or user, and the kubeconfig file that defines it. Relative paths in the entry are resolved
 /// against that file's directory.
@@ -98,12 +101,12 @@ pub(crate) fn load(
     environment: &Environment<'_>,
     files: &[PathBuf],
     context: Option<&str>,
-    read: impl Fn(&Path) -> Result<Vec<u8>, String>,
+    read: impl Fn(&Path) -> Result<Vec<u8>, FileError<'static>>,
 ) -> Result<Config, ConfigError> {
     let existing: Vec<PathBuf> = files.iter().filter(|it| files.len() == 1 || it.exists()).cloned().collect();
     if existing.is_empty() {
         let cause = "none of these files exists; correct $KUBECONFIG, or set --kubeconfig FILE";
-        return Err(ConfigError(format!("{}: {cause}", file_names(files))));
+        return Err(ConfigError::new(file_names(files), cause));
     }
     let mut merged = Merged { file_names: file_names(files), ..Merged::read(&existing, read)? };
     let context = merged.take_context(context)?.ok_or_else(|| merged.no_context())?;
@@ -132,12 +135,12 @@ fn file_names(files: &[PathBuf]) -> String {
 impl Merged {
     pub(crate) fn read(
         files: &[PathBuf],
-        read: impl Fn(&Path) -> Result<Vec<u8>, String>,
+        read: impl Fn(&Path) -> Result<Vec<u8>, FileError<'static>>,
     ) -> Result<Merged, ConfigError> {
         let mut merged = Merged { file_names: file_names(files), ..Merged::default() };
         for file in files {
-            let config = read(file).and_then(|bytes| file::parse(&bytes));
-            merged.add(config.map_err(|error| ConfigError(format!("{}: {error}", file.display())))?, file);
+            let bytes = read(file).map_err(|error| ConfigError::new(file.display(), error))?;
+            merged.add(file::parse(&bytes).map_err(|error| ConfigError::new(file.display(), error))?, file);
         }
         Ok(merged)
     }
@@ -174,7 +177,7 @@ impl Merged {
     fn no_context(&self) -> ConfigError {
         if self.is_empty() {
             let cause = "it has no contexts, clusters or users; check that this is the right file";
-            return ConfigError(format!("{}: {cause}", self.file_names));
+            return ConfigError::new(&self.file_names, cause);
         }
         let fix = format!("choose a context with --context; {}", known("context", &self.contexts));
         Location::new(&self.file_names, "current-context").error("it is not set", &fix)

@@ -9,9 +9,10 @@ use ureq::http::{HeaderName, HeaderValue};
 use super::file::{AuthProvider, Cluster, Exec, User};
 use super::{Entry, non_empty, refuse_contents, refuse_redacted, tls_of_cluster};
 use crate::auth::Auth;
-use crate::config::{ConfigError, Location, Pem};
+use crate::config_error::{ConfigError, Location};
 use crate::exec::{ExecPlugin, Terminal};
 use crate::secret::Secret;
+use crate::tls_settings::Pem;
 
 /// A client certificate and its key.
 type Identity = (Pem, Pem);

@@ -10,7 +10,8 @@ use gc_api::escape_into;
 
 use super::ReflectorOptions;
 use super::random::Random;
-use crate::api::{ACCEPT_JSON, ACCEPT_METADATA, ACCEPT_METADATA_LIST};
+use crate::api::{ACCEPT_METADATA, ACCEPT_METADATA_LIST};
+use crate::http::ACCEPT_JSON;
 use crate::list::{PAGES_MAX, can_continue, is_cache_behind, is_cache_initializing, page_path};
 use crate::wire::{ListEnd, WireEvent};
 use crate::{ApiResource, Error, MetaRef, WatchEvent};

@@ -4,7 +4,6 @@ mod by_namespace;
 pub mod list_watch;
 mod random;
 mod slow_namespaces;
-pub(crate) mod timeout_reader;
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -16,14 +15,14 @@ use crossbeam_channel::{Receiver, RecvTimeoutError};
 use gc_api::escape_into;
 
 use crate::api::ACCEPT_METADATA_LIST;
-use crate::gate::Permit;
 use crate::http::format_of;
 use crate::list::is_cache_behind;
+use crate::semaphore::Permit;
+use crate::timeout_reader::{TimeoutReader, is_stopped};
 use crate::wire::{ListEnd, WatchReader, WireError};
 use crate::{ApiResource, Client, Error, Fields, MetaRef};
 use list_watch::{Call, Close, ListWatch, Sink};
 use slow_namespaces::SlowNamespaces;
-use timeout_reader::{TimeoutReader, is_stopped};
 
 /// How much longer than requested a watch may last before its connection counts as dead.
 const WATCH_GRACE: Duration = Duration::from_secs(30);

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use crossbeam_channel::{Receiver, TryRecvError};
 
 /// Whether the caller has asked to stop, by dropping the sender of `stop`.
-pub(super) fn is_stopped(stop: &Receiver<()>) -> bool {
+pub(crate) fn is_stopped(stop: &Receiver<()>) -> bool {
     matches!(stop.try_recv(), Err(TryRecvError::Disconnected))
 }
 

@@ -5,7 +5,8 @@ use hashbrown::HashMap;
 
 use super::*;
 use crate::exec::Terminal;
-use crate::kubectl::{self, KubectlFlags};
+use crate::kubectl;
+use crate::kubectl_flags::KubectlFlags;
 
 /// A temporary directory and fake environment variables for one test.
 struct World {
