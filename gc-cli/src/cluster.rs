@@ -1,7 +1,7 @@
 //! Reads the cluster with the user's permissions, and records which resources could not be read.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Display;
+use std::fmt::{self, Display};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
@@ -20,14 +20,29 @@ use crate::progress::{Progress, Scan};
 use crate::text;
 use crate::types::Types;
 
-/// The message in `Cluster::broken` for a resource whose list returned 404. Such a resource does not block the deletion
-/// of a namespace, because the namespace controller of kube-controller-manager skips it.
-pub(crate) const NOT_FOUND: &str = "not found: 404";
 /// The maximum number of concurrent requests.
 const THREADS: usize = 8;
 /// The maximum number of GET requests per namespace for owners that no list returned. Without a limit, a hostile tenant
 /// could cause any number of requests with made-up owner references.
 const OWNER_READS_MAX: usize = 1_000;
+
+/// Why a list or a read has failed, other than for lack of permission.
+#[derive(Clone)]
+pub(crate) enum Broken {
+    /// The server answered 404. Such a resource does not block the deletion of a namespace, because the namespace
+    /// controller of kube-controller-manager skips it.
+    NotFound,
+    Other(String),
+}
+
+impl Display for Broken {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Broken::NotFound => f.write_str("not found: 404"),
+            Broken::Other(message) => f.write_str(message),
+        }
+    }
+}
 
 /// An API server, and everything that was read from it.
 pub(crate) struct Cluster {
@@ -63,9 +78,9 @@ pub(crate) struct Cluster {
     pub(crate) listed: BTreeSet<Scope>,
     /// Resources for which a list or a read failed with 403.
     pub(crate) forbidden: BTreeSet<String>,
-    /// The error message for each unavailable API version, and for each resource whose list or read failed for a reason
+    /// The error for each unavailable API version, and for each resource whose list or read failed for a reason
     /// other than permissions.
-    pub(crate) broken: BTreeMap<String, String>,
+    pub(crate) broken: BTreeMap<String, Broken>,
     /// The error message for each other request that failed for a reason other than permissions, by what was read.
     /// Unlike `broken`, these failures are no evidence of what blocks a deletion.
     failed_reads: Mutex<BTreeMap<String, String>>,
@@ -336,7 +351,7 @@ impl Cluster {
 
     /// Lists the objects in `scopes` in parallel, and adds them to the inventory.
     pub(crate) fn list(&mut self, scopes: Vec<Scope>) {
-        self.broken.extend(self.discovery.failed.iter().cloned());
+        self.broken.extend(self.discovery.failed.iter().map(unavailable));
         let mut lists: Vec<(&ApiResource, &str)> = Vec::new();
         let needs_list =
             |it: &&ApiResource| is_relevant(it) && !self.remaining.watched.contains(&it.to_string());
@@ -391,7 +406,7 @@ impl Cluster {
         }
         let owners: Vec<Coordinate> = owners.into_values().flatten().collect();
         let is_needed = |(version, _): &&(String, String)| owners.iter().any(|it| it.api_version == *version);
-        self.broken.extend(self.discovery.failed.iter().filter(is_needed).cloned());
+        self.broken.extend(self.discovery.failed.iter().filter(is_needed).map(unavailable));
         let located = owners.into_iter().filter_map(|owner| Some((self.kinds.resource_at(&owner)?, owner)));
         let replies = Mutex::new(Vec::new());
         in_parallel(located.collect(), |(resource, owner)| {
@@ -444,7 +459,7 @@ impl Cluster {
     pub(crate) fn note_read_failure(&self, what: &dyn Display, error: &Error) {
         // No request has failed if none was sent, because no object can have the name in an owner reference.
         let reason = failure_reason(error).filter(|_| !matches!(error, Error::Invalid { .. }));
-        lock(&self.failed_reads).extend(reason.map(|reason| (what.to_string(), reason)));
+        lock(&self.failed_reads).extend(reason.map(|reason| (what.to_string(), reason.to_string())));
     }
 
     /// Like `Result::ok`, but calls [`Cluster::note_read_failure`] for an error.
@@ -464,7 +479,7 @@ impl Cluster {
     /// incomplete.
     pub(crate) fn failures(&self) -> BTreeMap<String, String> {
         let mut failures = lock(&self.failed_reads).clone();
-        failures.extend(self.broken.clone());
+        failures.extend(self.broken.iter().map(|(name, reason)| (name.clone(), reason.to_string())));
         failures
     }
 
@@ -493,14 +508,19 @@ impl Cluster {
     }
 }
 
+/// Converts an API version that discovery could not read to an entry of `Cluster::broken`.
+fn unavailable((version, reason): &(String, String)) -> (String, Broken) {
+    (version.clone(), Broken::Other(reason.clone()))
+}
+
 /// Why a request failed. Returns `None` for an answer that is no failure: the user lacks the permission (403), or the
 /// resource does not support the verb (405).
-fn failure_reason(error: &Error) -> Option<String> {
+fn failure_reason(error: &Error) -> Option<Broken> {
     match error {
         Error::Status(status) if matches!(status.code, 403 | 405) => None,
-        Error::Status(status) if status.code == 404 => Some(NOT_FOUND.into()),
-        Error::Status(status) if !status.message.is_empty() => Some(status.message.clone()),
-        error => Some(error.to_string()),
+        Error::Status(status) if status.code == 404 => Some(Broken::NotFound),
+        Error::Status(status) if !status.message.is_empty() => Some(Broken::Other(status.message.clone())),
+        error => Some(Broken::Other(error.to_string())),
     }
 }
 

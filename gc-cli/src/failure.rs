@@ -2,7 +2,7 @@
 
 use std::{fmt, io};
 
-use gc_client::Error;
+use gc_client::{CONNECTION_REFUSED, Error};
 
 #[derive(Debug)]
 pub(crate) enum Failure {
@@ -44,7 +44,7 @@ impl fmt::Display for Failure {
             }
             Failure::Request(Error::Transport { request, cause }) => {
                 write!(f, "Unable to connect to the server: {request}: {cause}")?;
-                if cause.ends_with("refused") {
+                if cause == CONNECTION_REFUSED {
                     f.write_str("; check that the cluster runs, and the server's URL in the kubeconfig")?;
                 }
                 Ok(())

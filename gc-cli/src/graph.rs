@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
 use crate::args::Format;
+use crate::row::Row;
 use crate::text::printable;
-use crate::tree::Row;
 
 /// Writes the rows of a tree as a graph, with an arrow from each owner to each of its dependents.
 pub(crate) fn write(rows: &[Row], format: Format, out: &mut dyn Write) -> io::Result<()> {

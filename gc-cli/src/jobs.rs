@@ -26,8 +26,14 @@ struct FinishedJob {
     /// The terminal condition or phase, such as `Complete`.
     end: String,
     finished_s: Option<i64>,
-    /// The Unix time at which the TTL expires, or the reason why the job will not be deleted by a TTL.
-    due_s: Result<i64, String>,
+    expiry: Expiry,
+}
+
+enum Expiry {
+    /// The Unix time at which the TTL expires.
+    At(i64),
+    /// The reason why the job will not be deleted by a TTL.
+    Never(String),
 }
 
 /// Prints finished Kubernetes and Volcano jobs, sorted by TTL expiry. Returns whether any job is overdue.
@@ -53,9 +59,9 @@ pub(crate) fn jobs(cluster: &mut Cluster, out: &mut Report<'_>) -> Result<bool, 
         cluster.check_listed(std::iter::once("jobs.batch".to_owned()))?;
         cluster.check_namespace()?;
     }
-    jobs.sort_by_cached_key(|job| (job.due_s.clone().unwrap_or(i64::MAX), job.name.clone()));
+    jobs.sort_by_cached_key(|job| (job.due_s().unwrap_or(i64::MAX), job.name.clone()));
     let now_s = cluster.now_s();
-    let is_overdue = jobs.iter().any(|job| job.due_s.as_ref().is_ok_and(|due_s| due_s + OVERDUE_S < now_s));
+    let is_overdue = jobs.iter().any(|job| job.due_s().is_some_and(|due_s| due_s + OVERDUE_S < now_s));
     if out.format != Format::Text {
         let jobs: Value = jobs.into_iter().map(FinishedJob::into_json).collect();
         out.add(json!({"jobs": jobs}));
@@ -86,18 +92,18 @@ impl FinishedJob {
     /// Returns `None` if the job has not finished.
     fn new(profile: &Profile, resource: &ApiResource, meta: &MetaRef<'_>, namespace: &str) -> Option<Self> {
         let finished = profile.finished(meta).ok()??;
-        let due_s = match profile.verdict(meta) {
-            Verdict::DueAt { due_ms, .. } => Ok(due_ms / 1_000),
-            Verdict::BeingDeleted => Err("it is already being deleted".into()),
-            Verdict::Protected => Err("it is protected".into()),
+        let expiry = match profile.verdict(meta) {
+            Verdict::DueAt { due_ms, .. } => Expiry::At(due_ms / 1_000),
+            Verdict::BeingDeleted => Expiry::Never("it is already being deleted".into()),
+            Verdict::Protected => Expiry::Never("it is protected".into()),
             Verdict::NoTtl => {
                 let controller = meta.owner_references.iter().find(|it| it.controller == Some(true));
-                Err(controller.map_or("it has no TTL".into(), |it| {
+                Expiry::Never(controller.map_or("it has no TTL".into(), |it| {
                     let controller = name(it.kind, it.api_version, "", it.name, "");
                     format!("it has no TTL, but {controller} may delete it")
                 }))
             }
-            Verdict::Invalid(why) | Verdict::NoFinishTime(why) => Err(why),
+            Verdict::Invalid(why) | Verdict::NoFinishTime(why) => Expiry::Never(why),
             Verdict::NotFinished => return None,
         };
         let api_version = resource.api_version();
@@ -109,15 +115,22 @@ impl FinishedJob {
             name: name(&resource.kind, &api_version, meta.namespace, meta.name, namespace),
             end: finished.because,
             finished_s: finished.at_ms.ok().map(|ms| ms / 1_000),
-            due_s,
+            expiry,
         })
     }
 
+    fn due_s(&self) -> Option<i64> {
+        match self.expiry {
+            Expiry::At(due_s) => Some(due_s),
+            Expiry::Never(_) => None,
+        }
+    }
+
     fn into_row(self, now_s: i64) -> Vec<String> {
-        let deleted = match self.due_s {
-            Ok(due_s) if now_s < due_s => format!("in {}", age(due_s - now_s)),
-            Ok(due_s) => format!("due {} ago", age(now_s - due_s)),
-            Err(why) => why,
+        let deleted = match self.expiry {
+            Expiry::At(due_s) if now_s < due_s => format!("in {}", age(due_s - now_s)),
+            Expiry::At(due_s) => format!("due {} ago", age(now_s - due_s)),
+            Expiry::Never(why) => why,
         };
         let finished = self.finished_s.map(|finished_s| format!("{} ago", age(now_s - finished_s)));
         vec![self.name, self.end, finished.unwrap_or_default(), deleted]
@@ -127,8 +140,10 @@ impl FinishedJob {
         let mut fields = self.object;
         fields["end"] = self.end.into();
         fields["finished"] = self.finished_s.map(json::time).into();
-        fields["due"] = self.due_s.as_ref().ok().copied().map(json::time).into();
-        fields["staysBecause"] = self.due_s.err().into();
+        (fields["due"], fields["staysBecause"]) = match self.expiry {
+            Expiry::At(due_s) => (json::time(due_s).into(), Value::Null),
+            Expiry::Never(why) => (Value::Null, why.into()),
+        };
         fields
     }
 }

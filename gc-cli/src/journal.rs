@@ -10,8 +10,9 @@ use serde_json::json;
 use crate::args::Format;
 use crate::cluster::Cluster;
 use crate::connection::Connection;
-use crate::daemon::{Daemon, PortForward};
+use crate::daemon::Daemon;
 use crate::failure::Failure;
+use crate::port_forward::PortForward;
 use crate::report::Report;
 use crate::text::{self, printable, write_table};
 

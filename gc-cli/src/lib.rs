@@ -21,9 +21,12 @@ mod manifests;
 mod orphans;
 mod owners;
 mod plan;
+mod port_forward;
 mod preview;
 mod progress;
 mod report;
+mod row;
+mod run;
 mod section;
 mod selector;
 mod services;
@@ -36,135 +39,5 @@ mod values;
 mod wait;
 mod why;
 
-use std::ffi::OsString;
-use std::io::{BufRead, Write};
-use std::path::Path;
-
-use clap::{CommandFactory, FromArgMatches};
-
-use args::{Args, Command, Format, Preview};
-use cluster::Cluster;
-use daemon::Daemon;
-use failure::Failure;
-use plan::Edit;
-use preview::Deletion;
-use report::Report;
-
 pub use progress::Progress;
-
-/// The interactive features of the user's terminal.
-#[derive(Default)]
-pub struct Terminal<'a> {
-    /// The input for confirmation prompts. If it is `None`, changes need `--yes`.
-    pub input: Option<&'a mut dyn BufRead>,
-    /// The progress indicator for long scans.
-    pub progress: Option<Progress>,
-    /// Whether the output may have colors.
-    pub has_color: bool,
-}
-
-/// Runs one command and returns the exit status: 0 if there is nothing to do, 1 after an error or if the answer is
-/// incomplete, 2 if something needs attention, 3 if a change was refused or a plan has changed. The first item of `args`
-/// is the program's name.
-pub fn run(
-    args: impl IntoIterator<Item = OsString>,
-    terminal: Terminal<'_>,
-    out: &mut dyn Write,
-    err: &mut dyn Write,
-) -> u8 {
-    let mut args = args.into_iter().peekable();
-    let program =
-        args.peek().and_then(|path| plugin_name(path.as_ref())).unwrap_or_else(|| "kubectl gc".into());
-    let matches = Args::command().bin_name(&program).try_get_matches_from(args);
-    let mut args = match matches.and_then(|matches| Args::from_arg_matches(&matches)) {
-        Ok(args) => args,
-        Err(error) => {
-            let error = advice::with_advice(error, &program);
-            // Ignore write errors, because there is nowhere left to report them.
-            let _ = if error.use_stderr() { write!(err, "{error}") } else { write!(out, "{error}") };
-            return u8::from(error.use_stderr());
-        }
-    };
-    args.connection.drop_unused_namespace();
-    args.connection.start_log();
-    execute(&program, &args, terminal, out, err)
-        .unwrap_or_else(|failure| report::print_failure(&failure, err))
-}
-
-/// Derives the kubectl command from the executable's name, for example `kubectl cascade` from `kubectl-cascade.exe`
-/// (X7).
-fn plugin_name(path: &Path) -> Option<String> {
-    let name = path.file_stem()?.to_str()?.strip_prefix("kubectl-")?;
-    Some(format!("kubectl {}", name.replace('-', " ").replace('_', "-")))
-}
-
-/// Returns the exit status.
-fn execute(
-    program: &str,
-    args: &Args,
-    terminal: Terminal<'_>,
-    out: &mut dyn Write,
-    err: &mut dyn Write,
-) -> Result<u8, Failure> {
-    let command = &args.command;
-    let format = if args.output == Format::Wide { Format::Text } else { args.output };
-    if matches!(format, Format::Dot | Format::Mermaid) && !matches!(command, Command::Tree { .. }) {
-        return Err(Failure::Other(format!(
-            "only {program} tree can draw a graph; use -o text, json, yaml or name"
-        )));
-    }
-    if let Command::Complete { words } = command {
-        return complete::complete(&args.connection, words, out).map(|()| 0);
-    }
-    let mut cluster = Cluster::connect(&args.connection)?;
-    cluster.is_wide = args.output == Format::Wide;
-    cluster.progress = terminal.progress;
-    cluster.has_color = terminal.has_color;
-    if let Command::Ui(flags) = command {
-        return ui::ui(&cluster, &args.connection, flags, out).map(|()| 0);
-    }
-    let mut report = Report::new(format, out, err);
-    let result = answer(program, args, &mut cluster, terminal.input, &mut report);
-    Ok(report.finish(&cluster, result))
-}
-
-/// Returns whether the command found something that needs attention.
-fn answer(
-    program: &str,
-    args: &Args,
-    cluster: &mut Cluster,
-    input: Option<&mut dyn BufRead>,
-    out: &mut Report<'_>,
-) -> Result<bool, Failure> {
-    match &args.command {
-        Command::Why { objects, daemon } => {
-            cluster.daemon = daemon.as_deref().filter(|url| !url.is_empty()).map(Daemon::new).transpose()?;
-            why::why(cluster, objects, &args.connection, out)
-        }
-        Command::Tree { objects } => tree::tree(cluster, objects, out).map(|()| false),
-        Command::Preview { command: Preview::Delete { objects, cascade, expect, .. } } => {
-            let deletion = Deletion { objects, cascade: *cascade, expected: expect.as_deref() };
-            preview::preview(cluster, &deletion, out)
-        }
-        Command::Stuck => why::stuck(cluster, out),
-        Command::Orphans => orphans::orphans(cluster, out),
-        Command::Lint { words, flags } => lint::lint(cluster, words, flags, out),
-        Command::Wait { objects, timeout, .. } => {
-            wait::wait(cluster, program, objects, *timeout, out).map(|()| false)
-        }
-        Command::Jobs => jobs::jobs(cluster, out),
-        Command::Release { objects, owner, finalizer, confirmation } => {
-            let edit = match (owner, finalizer) {
-                (Some(owner), _) => Edit::RemoveOwner(owner),
-                (None, finalizer) => Edit::RemoveFinalizer(finalizer.as_deref().unwrap_or_default()),
-            };
-            change::change(cluster, (objects, &edit, confirmation), input, out).map(|()| false)
-        }
-        Command::Adopt { objects, owner, controller, confirmation } => {
-            let owner = selector::one_target(cluster, owner, out)?;
-            let edit = Edit::AddOwner { owner: &owner, is_controller: *controller };
-            change::change(cluster, (objects, &edit, confirmation), input, out).map(|()| false)
-        }
-        Command::Ui(_) | Command::Complete { .. } => Ok(false),
-    }
-}
+pub use run::{Terminal, run};

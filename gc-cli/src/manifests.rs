@@ -3,6 +3,7 @@
 mod parse;
 
 use std::ffi::OsStr;
+use std::fmt;
 use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -51,6 +52,34 @@ impl Manifest {
     }
 }
 
+/// Why the bytes of a manifest cannot be read.
+enum InputError {
+    File(PathBuf, io::Error),
+    TooLarge,
+    CannotRunKubectl(io::Error),
+    /// With the message of `kubectl kustomize`.
+    Kustomize(String),
+}
+
+impl fmt::Display for InputError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            InputError::File(path, cause) => f.write_str(&file_error(path, cause, "check the path")),
+            InputError::TooLarge => {
+                write!(
+                    f,
+                    "it is larger than the limit of {} MiB; split it into several files",
+                    BYTES_MAX >> 20
+                )
+            }
+            InputError::CannotRunKubectl(cause) => {
+                write!(f, "-k needs kubectl in the PATH, but it cannot be run: {cause}")
+            }
+            InputError::Kustomize(message) => write!(f, "kubectl kustomize has failed: {message}"),
+        }
+    }
+}
+
 /// Reads all objects of `-f` or `-k`, in the order in which kubectl reads them. Lists are replaced with their items.
 pub(crate) fn read(flags: &SelectorFlags) -> Result<Vec<Manifest>, Failure> {
     let arguments: Vec<&OsStr> = flags.filename.iter().flat_map(|it| split_at_commas(it)).collect();
@@ -96,8 +125,10 @@ fn error(source: &str, cause: &str) -> Failure {
     Failure::Other(format!("{source}: {cause}"))
 }
 
-fn manifests_in(source: &str, bytes: Result<Vec<u8>, String>) -> Result<Vec<Manifest>, Failure> {
-    let objects = bytes.and_then(|bytes| parse::objects(&bytes)).map_err(|cause| error(source, &cause))?;
+fn manifests_in(source: &str, bytes: Result<Vec<u8>, InputError>) -> Result<Vec<Manifest>, Failure> {
+    let bytes = bytes.map_err(|cause| error(source, &cause.to_string()))?;
+    let objects = parse::objects(&bytes).map_err(|cause| error(source, &cause.to_string()))?;
+    drop(bytes);
     Ok(objects.into_iter().map(|object| Manifest { source: source.to_owned(), object }).collect())
 }
 
@@ -149,45 +180,38 @@ fn add_directory(directory: &Path, is_recursive: bool, files: &mut Vec<PathBuf>)
     Ok(())
 }
 
-fn read_file(path: &Path) -> Result<Vec<u8>, String> {
-    let file = File::open(path).map_err(|cause| file_error(path, &cause, "check the path"))?;
+fn read_file(path: &Path) -> Result<Vec<u8>, InputError> {
+    let file = File::open(path).map_err(|cause| InputError::File(path.to_owned(), cause))?;
     check_size(file.metadata().map_or(0, |it| it.len()))?;
     read_limited(file, path)
 }
 
-fn read_limited(input: impl Read, path: &Path) -> Result<Vec<u8>, String> {
+fn read_limited(input: impl Read, path: &Path) -> Result<Vec<u8>, InputError> {
     let mut bytes = Vec::new();
     input
         .take(BYTES_MAX + 1)
         .read_to_end(&mut bytes)
-        .map_err(|cause| file_error(path, &cause, "check the path"))?;
+        .map_err(|cause| InputError::File(path.to_owned(), cause))?;
     check_size(bytes.len() as u64).map(|()| bytes)
 }
 
-fn check_size(bytes: u64) -> Result<(), String> {
+fn check_size(bytes: u64) -> Result<(), InputError> {
     if BYTES_MAX < bytes {
-        return Err(format!(
-            "it is larger than the limit of {} MiB; split it into several files",
-            BYTES_MAX >> 20
-        ));
+        return Err(InputError::TooLarge);
     }
     Ok(())
 }
 
 /// Runs `kubectl kustomize`, so that the result is exactly what `kubectl -k` would use.
-fn kustomize(directory: &OsStr) -> Result<Vec<u8>, String> {
+fn kustomize(directory: &OsStr) -> Result<Vec<u8>, InputError> {
     let output =
         Command::new("kubectl").args(["kustomize", "--"]).arg(directory).stdin(Stdio::null()).output();
-    let output =
-        output.map_err(|cause| format!("-k needs kubectl in the PATH, but it cannot be run: {cause}"))?;
+    let output = output.map_err(InputError::CannotRunKubectl)?;
     if !output.status.success() {
         let message = String::from_utf8_lossy(&output.stderr);
         // Warnings about deprecated fields begin with `#`.
         let lines: Vec<&str> = message.lines().map(str::trim).filter(|line| !line.starts_with('#')).collect();
-        return Err(format!(
-            "kubectl kustomize has failed: {}",
-            lines.join(" ").trim_start_matches("error: ")
-        ));
+        return Err(InputError::Kustomize(lines.join(" ").trim_start_matches("error: ").to_owned()));
     }
     check_size(output.stdout.len() as u64).map(|()| output.stdout)
 }

@@ -17,8 +17,7 @@ use crate::failure::Failure;
 use crate::jobs::stays_until;
 use crate::json;
 use crate::report::Report;
-use crate::text::{name, printable, write_table};
-use crate::why::words_for_health;
+use crate::text::{name, printable, words_for_health, write_table};
 
 /// An owner reference, the garbage collector's classification of the owner, and a description of the owner's state.
 pub(crate) type Owner<'a> = (&'a OwnerReference, (Option<Class>, String));

@@ -20,8 +20,7 @@ use crate::failure::Failure;
 use crate::json;
 use crate::report::Report;
 use crate::selector::select;
-use crate::text::{printable, write_table};
-use crate::why::words_for_health;
+use crate::text::{printable, words_for_health, write_table};
 
 /// Kinds whose deletion can destroy more than the object itself, such as a volume's data. The preview prints them
 /// first, in this order.

@@ -11,6 +11,7 @@ use crate::args::{Format, Objects};
 use crate::cluster::Cluster;
 use crate::failure::Failure;
 use crate::report::Report;
+use crate::row::Row;
 use crate::selector::select;
 use crate::text::{node_name, write_table};
 use crate::{graph, json};
@@ -174,17 +175,6 @@ fn cycle_above(mut node: Node<'_>) -> Node<'_> {
         node = node.owners().next().unwrap_or(node);
     }
     node
-}
-
-/// A line of the tree.
-pub(crate) struct Row {
-    /// The box-drawing characters before the name.
-    prefix: String,
-    /// The name of the object, followed by remarks such as "(does not exist)".
-    pub(crate) text: String,
-    pub(crate) uid: Uid,
-    /// The parent in the tree.
-    pub(crate) owner: Option<Uid>,
 }
 
 struct Printer<'a> {

@@ -13,8 +13,8 @@ use gc_daemon::flags::Flags;
 use crate::args::Ui;
 use crate::cluster::Cluster;
 use crate::connection::Connection;
-use crate::daemon::PortForward;
 use crate::failure::Failure;
+use crate::port_forward::PortForward;
 use crate::text::printable;
 
 /// Opens the web UI. Blocks until the user interrupts the program, or until `kubectl port-forward` or the in-process
@@ -38,7 +38,7 @@ pub(crate) fn ui(
             Err(Failure::Other(format!("lost the connection to {}; run the command again", forward.pod)))
         }
         Err(reason) => {
-            writeln!(out, "Watching the cluster from this machine: {}.", printable(&reason))?;
+            writeln!(out, "Watching the cluster from this machine: {}.", printable(&reason.to_string()))?;
             serve(connection, args, out)
         }
     }

@@ -11,7 +11,7 @@ use gc_graph::{Node, Uid};
 use serde_json::{Value, json};
 
 use crate::args::{Format, Objects};
-use crate::cluster::{Cluster, NOT_FOUND};
+use crate::cluster::{Broken, Cluster};
 use crate::connection::Connection;
 use crate::evidence::{kubelet, last_warning, read_evidence};
 use crate::failure::Failure;
@@ -19,7 +19,7 @@ use crate::journal::Deleted;
 use crate::report::Report;
 use crate::section::{Label, Section};
 use crate::selector::{Selected, select, skip};
-use crate::text::{contents_namespace, highlight, node_name};
+use crate::text::{contents_namespace, highlight, node_name, words_for_health};
 use crate::users::find_users;
 use crate::{holders, journal, json, owners, services};
 
@@ -314,16 +314,6 @@ pub(crate) fn finalizer_rows(finalizer: &str, health: &Health) -> [(Label, Strin
     ]
 }
 
-pub(crate) fn words_for_health(health: &Health) -> String {
-    match health {
-        Health::Working(evidence) => format!("works on it: {evidence}"),
-        Health::Running(evidence) => format!("runs: {evidence}"),
-        Health::Stopped(evidence) => format!("is not running: {evidence}"),
-        Health::Missing(evidence) => format!("was not found: {evidence}"),
-        Health::Unknown(evidence) => format!("may or may not run: {evidence}"),
-    }
-}
-
 fn read(cluster: &Cluster, uid: &Uid) -> Option<Value> {
     let node = cluster.inventory.graph().get(uid)?;
     let resource = cluster.inventory.resource(node)?;
@@ -394,7 +384,10 @@ fn refused_updates(cluster: &Cluster, causes: &[FoundCause], namespace: &str) ->
 /// Such a deletion cannot finish while the objects that it has to remove cannot be listed.
 fn missing_apis(cluster: &Cluster, resource: &ApiResource, meta: &ObjectMeta) -> Vec<Section> {
     let is_namespace = resource.kind == "Namespace" && resource.group.is_empty();
-    let broken = cluster.broken.iter().filter(|(_, reason)| *reason != NOT_FOUND);
+    let broken = cluster.broken.iter().filter_map(|(name, broken)| match broken {
+        Broken::NotFound => None,
+        Broken::Other(reason) => Some((name, reason)),
+    });
     let broken = broken.filter(|(name, _)| is_namespace || **name == meta.name);
     let section = |(name, reason): (&String, &String)| {
         if cluster.discovery.failed.iter().any(|(version, _)| version == name) {

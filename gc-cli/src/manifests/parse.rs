@@ -1,6 +1,6 @@
 //! Parses the bytes of a manifest file into Kubernetes objects.
 
-use std::thread;
+use std::{fmt, io, thread};
 
 use serde_json::Value;
 use serde_saphyr::{DuplicateKeyPolicy, Error, NonFiniteFloatPolicy, Options};
@@ -10,21 +10,100 @@ const DEPTH_MAX: usize = 128;
 /// The YAML parser is recursive. At `DEPTH_MAX` levels, it can need more than the default stack of a thread.
 const STACK_BYTES: usize = 16 << 20;
 
-/// Parses YAML documents or a sequence of JSON values, in UTF-8 or, with a byte order mark, in UTF-16. The error is one
-/// line for the user.
-pub(super) fn objects(bytes: &[u8]) -> Result<Vec<Value>, String> {
+/// Why a file has no valid manifests. `Display` shows one line for the user.
+pub(super) enum ParseError {
+    NoThread(io::Error),
+    Panicked,
+    NotText,
+    Json(serde_json::Error),
+    Yaml { line: usize, fault: YamlFault },
+    Document { line: usize, fault: DocumentFault },
+}
+
+pub(super) enum YamlFault {
+    TooComplex,
+    Template,
+    NoBreakSpaces,
+    /// With the parser's message.
+    Other(String),
+}
+
+/// Why a document is not a Kubernetes object. `Display` completes the sentence "the document ...".
+pub(super) enum DocumentFault {
+    Missing(Vec<&'static str>),
+    MetadataNotMapping,
+    NotString(&'static str),
+    ReferencesNotList,
+    /// The first item of a list has the number 1.
+    InItem {
+        number: usize,
+        fault: Box<DocumentFault>,
+    },
+}
+
+impl fmt::Display for ParseError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            ParseError::NoThread(error) => write!(f, "cannot start a thread: {error}"),
+            ParseError::Panicked => f.write_str("the parser has failed"),
+            ParseError::NotText => {
+                f.write_str("it is not text in UTF-8, or in UTF-16 with a byte order mark; save it as UTF-8")
+            }
+            ParseError::Json(error) => write!(f, "it is not valid JSON: {error}"),
+            ParseError::Yaml { line, fault } => match fault {
+                YamlFault::TooComplex => write!(
+                    f,
+                    "line {line}: the YAML has more than {DEPTH_MAX} levels, or its aliases expand to too much data"
+                ),
+                YamlFault::Template => write!(
+                    f,
+                    "line {line} is not valid YAML; if it is a template, render it first, as with helm template"
+                ),
+                YamlFault::NoBreakSpaces => write!(
+                    f,
+                    "line {line} is not valid YAML; replace the no-break spaces (U+00A0) with plain spaces"
+                ),
+                YamlFault::Other(cause) => write!(f, "line {line} is not valid YAML: {cause}"),
+            },
+            ParseError::Document { line, fault } => write!(f, "the document at line {line} {fault}"),
+        }
+    }
+}
+
+impl fmt::Display for DocumentFault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            DocumentFault::Missing(keys) => {
+                write!(f, "is not a Kubernetes object: it has no {}", keys.join(" and no "))
+            }
+            DocumentFault::MetadataNotMapping => f.write_str("has metadata that is not a mapping"),
+            DocumentFault::NotString(key) => {
+                write!(f, "has a metadata.{key} that is not a string; put it in quotes")
+            }
+            DocumentFault::ReferencesNotList => {
+                f.write_str("has metadata.ownerReferences that are not a list; begin each reference with -")
+            }
+            DocumentFault::InItem { number, fault } => {
+                write!(f, "has an item, number {number}, that {fault}")
+            }
+        }
+    }
+}
+
+/// Parses YAML documents or a sequence of JSON values, in UTF-8 or, with a byte order mark, in UTF-16.
+pub(super) fn objects(bytes: &[u8]) -> Result<Vec<Value>, ParseError> {
     thread::scope(|scope| {
         let builder = thread::Builder::new().name("parser".into()).stack_size(STACK_BYTES);
         let parser = builder.spawn_scoped(scope, || parse(bytes));
-        let parser = parser.map_err(|error| format!("cannot start a thread: {error}"))?;
-        parser.join().unwrap_or_else(|_| Err("the parser has failed".into()))
+        let parser = parser.map_err(ParseError::NoThread)?;
+        parser.join().unwrap_or(Err(ParseError::Panicked))
     })
 }
 
-fn parse(bytes: &[u8]) -> Result<Vec<Value>, String> {
+fn parse(bytes: &[u8]) -> Result<Vec<Value>, ParseError> {
     let (text, _, _) = encoding_rs::UTF_8.decode(bytes);
     if text.contains('\0') {
-        return Err("it is not text in UTF-8, or in UTF-16 with a byte order mark; save it as UTF-8".into());
+        return Err(ParseError::NotText);
     }
     // YAML can begin with a brace too.
     let documents = if text.trim_start().starts_with('{') {
@@ -34,14 +113,13 @@ fn parse(bytes: &[u8]) -> Result<Vec<Value>, String> {
     };
     let mut objects = Vec::new();
     for (line, document) in documents.into_iter().filter(|(_, document)| !document.is_null()) {
-        add_objects(document, &mut objects)
-            .map_err(|cause| format!("the document at line {line} {cause}"))?;
+        add_objects(document, &mut objects).map_err(|fault| ParseError::Document { line, fault })?;
     }
     Ok(objects)
 }
 
 /// Returns each value with the number of its first line.
-fn json_documents(text: &str) -> Result<Vec<(usize, Value)>, String> {
+fn json_documents(text: &str) -> Result<Vec<(usize, Value)>, ParseError> {
     let mut stream = serde_json::Deserializer::from_str(text).into_iter::<Value>();
     let (mut documents, mut line, mut counted) = (Vec::new(), 1, 0);
     loop {
@@ -49,12 +127,12 @@ fn json_documents(text: &str) -> Result<Vec<(usize, Value)>, String> {
         line += text[counted..start].matches('\n').count();
         counted = start;
         let Some(document) = stream.next() else { return Ok(documents) };
-        documents.push((line, document.map_err(|error| format!("it is not valid JSON: {error}"))?));
+        documents.push((line, document.map_err(ParseError::Json)?));
     }
 }
 
 /// Returns each document with the number of its first line. Like kubectl, this parses each document on its own.
-fn yaml_documents(text: &str) -> Result<Vec<(usize, Value)>, String> {
+fn yaml_documents(text: &str) -> Result<Vec<(usize, Value)>, ParseError> {
     let mut documents = Vec::new();
     for (line, part) in split_documents(text) {
         // Files that were joined with `cat` keep their byte order marks.
@@ -107,35 +185,28 @@ fn options() -> Options {
 }
 
 /// Describes an error in the document `text`, which begins at `first_line` of its file.
-fn describe(error: &Error, first_line: usize, text: &str) -> String {
+fn describe(error: &Error, first_line: usize, text: &str) -> ParseError {
     let index = error.location().map_or(0, |it| usize::try_from(it.line()).unwrap_or(0).saturating_sub(1));
     let line = first_line + index;
     let message = error.render_with_formatter(&serde_saphyr::UserMessageFormatter);
     let cause = message.lines().next().unwrap_or_default();
     // The position in the message counts from the beginning of the document.
     let cause = cause.rsplit_once(" at line ").map_or(cause, |(cause, _)| cause);
-    match error.without_snippet() {
+    let fault = match error.without_snippet() {
         Error::Budget { .. } | Error::AliasError { .. } | Error::AliasReplayLimitExceeded { .. } => {
-            format!(
-                "line {line}: the YAML has more than {DEPTH_MAX} levels, or its aliases expand to too much data"
-            )
+            YamlFault::TooComplex
         }
-        _ if text.lines().nth(index).is_some_and(|it| it.contains("{{")) => {
-            format!(
-                "line {line} is not valid YAML; if it is a template, render it first, as with helm template"
-            )
-        }
-        _ if text.contains(":\u{a0}") || text.contains("\n\u{a0}") => {
-            format!("line {line} is not valid YAML; replace the no-break spaces (U+00A0) with plain spaces")
-        }
-        _ => format!("line {line} is not valid YAML: {cause}"),
-    }
+        _ if text.lines().nth(index).is_some_and(|it| it.contains("{{")) => YamlFault::Template,
+        _ if text.contains(":\u{a0}") || text.contains("\n\u{a0}") => YamlFault::NoBreakSpaces,
+        _ => YamlFault::Other(cause.to_owned()),
+    };
+    ParseError::Yaml { line, fault }
 }
 
-/// Adds `document` to `objects`, or its items if it is a list. The error completes the sentence "the document ...".
-fn add_objects(mut document: Value, objects: &mut Vec<Value>) -> Result<(), String> {
+/// Adds `document` to `objects`, or its items if it is a list.
+fn add_objects(mut document: Value, objects: &mut Vec<Value>) -> Result<(), DocumentFault> {
     if !document.is_object() {
-        return Err("is not a Kubernetes object: it has no apiVersion and no kind".into());
+        return Err(DocumentFault::Missing(vec!["apiVersion", "kind"]));
     }
     let item_kind = document["kind"].as_str().and_then(|kind| kind.strip_suffix("List")).map(str::to_owned);
     let items = match document.get_mut("items") {
@@ -154,30 +225,30 @@ fn add_objects(mut document: Value, objects: &mut Vec<Value>) -> Result<(), Stri
             item["apiVersion"] = document["apiVersion"].clone();
         }
         add_objects(item, objects)
-            .map_err(|cause| format!("has an item, number {}, that {cause}", index + 1))?;
+            .map_err(|fault| DocumentFault::InItem { number: index + 1, fault: Box::new(fault) })?;
     }
     Ok(())
 }
 
 /// Checks the fields that identify an object and its owners. A field of another type would be taken for a missing one.
-fn check(object: &Value) -> Result<(), String> {
+fn check(object: &Value) -> Result<(), DocumentFault> {
     let missing =
         ["apiVersion", "kind"].into_iter().filter(|key| object[key].as_str().is_none_or(str::is_empty));
     let missing: Vec<&str> = missing.collect();
     if !missing.is_empty() {
-        return Err(format!("is not a Kubernetes object: it has no {}", missing.join(" and no ")));
+        return Err(DocumentFault::Missing(missing));
     }
     let metadata = &object["metadata"];
     if !metadata.is_null() && !metadata.is_object() {
-        return Err("has metadata that is not a mapping".into());
+        return Err(DocumentFault::MetadataNotMapping);
     }
     if let Some(key) =
         ["name", "namespace"].iter().find(|key| !metadata[key].is_null() && !metadata[key].is_string())
     {
-        return Err(format!("has a metadata.{key} that is not a string; put it in quotes"));
+        return Err(DocumentFault::NotString(key));
     }
     match &metadata["ownerReferences"] {
         Value::Null | Value::Array(_) => Ok(()),
-        _ => Err("has metadata.ownerReferences that are not a list; begin each reference with -".into()),
+        _ => Err(DocumentFault::ReferencesNotList),
     }
 }
