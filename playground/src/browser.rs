@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use std::{env, fs, thread};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
+use gc_client::{Client, Config, Options};
 use gc_tests::http::Front;
 use gc_tests::sim::{ApiServer, Method, Request, Timestamp};
 use serde_json::{Value, json};
@@ -68,6 +69,8 @@ pub fn run() -> Result<(), Box<dyn Error>> {
     if tab.evaluate("document.querySelector('.graph').scrollTop")? == 0 {
         return Err("after an update, the graph has scrolled away from the selected object".into());
     }
+    // A search is not updated, and it finds a deleted Pod until the watch has reported the deletion.
+    wait_until_not_found(&collector, "web-7-42")?;
     tab.search("web-7-42")?;
     tab.wait_for("found", "because ReplicaSet web-7 was deleted")?;
     tab.search("replicaset web-420")?;
@@ -78,6 +81,20 @@ pub fn run() -> Result<(), Box<dyn Error>> {
     drop(collector);
     tab.wait_for("verdict", "This page cannot be updated")?;
     println!("The live page works in Chromium with {PODS} pods. Screenshot: {}", file.display());
+    Ok(())
+}
+
+/// Waits until gc-daemon's graph has no object with `name`.
+fn wait_until_not_found(collector: &Collector, name: &str) -> Result<(), Box<dyn Error>> {
+    let client =
+        Client::new(&Config::plain(&format!("http://127.0.0.1:{}", collector.port)), &Options::default())?;
+    let (path, start) = (format!("/ui/search?text={name}"), Instant::now());
+    while String::from_utf8_lossy(&client.send(&gc_client::Request::get(&path, ""))?.body).contains(name) {
+        if STEP_DEADLINE < start.elapsed() {
+            return Err(format!("{path} still finds the object").into());
+        }
+        thread::sleep(Duration::from_millis(200));
+    }
     Ok(())
 }
 
@@ -99,6 +116,9 @@ impl Tab {
         command.args([
             "--disable-background-networking",
             "--disable-component-update",
+            "--disable-sync",
+            "--no-first-run",
+            "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
             "--hide-scrollbars",
             "--window-size=1200,900",
         ]);
