@@ -17,6 +17,15 @@ const CLIENT: &[&str] = &["--package", "gc-tests", "--test", "suite", "fuzz::"];
 const DAEMON: &[&str] = &["--package", "gc-daemon", "--lib", "fuzz::"];
 /// The test of the parser of HTTP requests.
 const SERVER: &[&str] = &["--package", "gc-serve", "--lib", "fuzz::"];
+/// All of the above. In one command, the packages have the features of `cargo test --workspace`, and reuse its build.
+const ALL: &[&str] = &[
+    "--package=gc-tests",
+    "--package=gc-daemon",
+    "--package=gc-serve",
+    "--lib",
+    "--test=suite",
+    "fuzz::r7_fuzzed_input_causes_no_panic",
+];
 
 /// Runs the fuzz tests.
 pub fn run(flags: &Fuzz) -> Result<bool> {
@@ -31,18 +40,15 @@ pub fn run(flags: &Fuzz) -> Result<bool> {
             settings += &format!(" {key}={value}");
         }
     }
-    let places = match &flags.target {
-        None => vec![CLIENT, DAEMON, SERVER],
-        Some(name) if TARGETS.iter().any(|target| target.name == name) => vec![CLIENT],
-        Some(name) if name == "http-head" => vec![SERVER],
-        Some(_) => vec![DAEMON],
+    let place = match &flags.target {
+        None => ALL,
+        Some(name) if TARGETS.iter().any(|target| target.name == name) => CLIENT,
+        Some(name) if name == "http-head" => SERVER,
+        Some(_) => DAEMON,
     };
-    let mut has_passed = true;
-    for place in places {
-        let mut command = cargo(&["test", "--quiet"]);
-        command.args(place).args(["--", "--nocapture"]).env("GC_TESTS_FUZZ", &settings);
-        has_passed &= cargo::run(command)?.success();
-        interrupt::check()?;
-    }
+    let mut command = cargo(&["test", "--quiet"]);
+    command.args(place).args(["--", "--nocapture"]).env("GC_TESTS_FUZZ", &settings);
+    let has_passed = cargo::run(command)?.success();
+    interrupt::check()?;
     Ok(has_passed)
 }
