@@ -17,7 +17,7 @@ const PLAYGROUND: &str = "To begin:
 pub struct Xtask {
     #[command(subcommand)]
     pub command: Command,
-    /// Keep the temporary directory with the logs, even if the command succeeds
+    /// Keep the temporary directory with the logs, even if the command succeeds; also keep a kind cluster
     #[arg(long, global = true)]
     pub keep: bool,
 }
@@ -62,6 +62,9 @@ pub struct Rig {
     /// Start kube-apiserver and its storage, print the kubeconfigs, and run until Ctrl-C
     #[arg(long)]
     pub run: bool,
+    /// With --run: also start kube-controller-manager with these controllers, such as '*,-garbage-collector-controller'
+    #[arg(long, value_name = "LIST", requires = "run", allow_hyphen_values = true)]
+    pub controllers: Option<String>,
     #[command(flatten)]
     pub servers: Servers,
 }
@@ -106,6 +109,15 @@ pub struct Suite {
 /// `cargo xtask e2e`
 #[derive(Args, Debug)]
 pub struct E2e {
+    /// Where the cluster comes from; by default `rig`, or `kubeconfig` if --kubeconfig is given
+    #[arg(long, value_enum)]
+    pub provider: Option<Provider>,
+    /// Run in this existing cluster, as an administrator; it must have no garbage collector and no garbage
+    #[arg(long, value_name = "FILE")]
+    pub kubeconfig: Option<PathBuf>,
+    /// With `--provider kind`: print the configuration and the commands, but do not run them
+    #[arg(long)]
+    pub dry_run: bool,
     #[command(flatten)]
     pub suite: Suite,
     /// Test this kubectl-gc instead of building one
@@ -117,6 +129,17 @@ pub struct E2e {
     /// The garbage collector to test; use `reference` (kube-controller-manager) to check that the scenarios are correct
     #[arg(long, value_enum, default_value = "daemon", hide = true)]
     pub collector: CollectorKind,
+}
+
+/// Where the cluster of the end-to-end tests comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum Provider {
+    /// etcd and kube-apiserver on loopback addresses, see `cargo xtask rig`
+    Rig,
+    /// A cluster in Docker that kind creates, and deletes afterwards
+    Kind,
+    /// The existing cluster in --kubeconfig
+    Kubeconfig,
 }
 
 /// `cargo xtask simulate`

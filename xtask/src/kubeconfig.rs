@@ -31,11 +31,10 @@ pub fn write(
     fs::write(path, config.to_string()).doing(|| format!("cannot write {}", path.display()))
 }
 
-/// Copies the kubeconfig `from` to `to`, and applies `change` to the copy. `from` must be JSON, as written by
-/// [`write()`].
+/// Copies the kubeconfig `from` to `to`, and applies `change` to the copy.
 pub fn change(from: &Path, to: &Path, change: impl FnOnce(&mut Value)) -> Result<()> {
     let usual = fs::read_to_string(from).doing(|| format!("cannot read {}", from.display()))?;
-    let mut kubeconfig = serde_json::from_str(&usual).doing(|| from.display().to_string())?;
+    let mut kubeconfig = serde_saphyr::from_str(&usual).doing(|| from.display().to_string())?;
     change(&mut kubeconfig);
     fs::write(to, kubeconfig.to_string()).doing(|| format!("cannot write {}", to.display()))
 }

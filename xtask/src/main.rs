@@ -47,7 +47,7 @@ fn main() -> ExitCode {
     if xtask.keep {
         dirs::keep();
     }
-    match run(&xtask.command) {
+    match run(&xtask) {
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::FAILURE,
         Err(failure) => {
@@ -58,11 +58,11 @@ fn main() -> ExitCode {
 }
 
 /// Runs a command. Returns whether everything that it tests has passed.
-fn run(command: &Command) -> Result<bool> {
+fn run(xtask: &Xtask) -> Result<bool> {
     interrupt::install()?;
-    match command {
+    match &xtask.command {
         Command::Rig(flags) => rig_command::run(flags),
-        Command::E2e(flags) => e2e::run(flags),
+        Command::E2e(flags) => e2e::run(flags, xtask.keep),
         Command::Differential(flags) => differential::run(flags),
         Command::Conformance(flags) => conformance::run(flags),
         Command::Simulate(flags) => simulate::run(flags),

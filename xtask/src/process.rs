@@ -46,8 +46,12 @@ pub fn tied(program: impl AsRef<OsStr>) -> Command {
 
 /// Whether `program` is on the `PATH`.
 pub fn is_installed(program: &str) -> bool {
-    let Some(path) = std::env::var_os("PATH") else { return false };
-    std::env::split_paths(&path).any(|dir| dir.join(program).is_file())
+    find_on_path(program).is_some()
+}
+
+/// The first file with the name `program` on the `PATH`.
+pub fn find_on_path(program: &str) -> Option<PathBuf> {
+    std::env::split_paths(&std::env::var_os("PATH")?).map(|dir| dir.join(program)).find(|file| file.is_file())
 }
 
 impl Process {

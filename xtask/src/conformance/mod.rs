@@ -23,22 +23,20 @@ use crate::dirs::{self, RunDir};
 use crate::failure::{Doing, Failure, Result};
 use crate::flags::{CollectorKind, Conformance};
 use crate::kinds;
-use crate::poll::{Poll, eventually};
+use crate::poll::eventually;
 use crate::process::{Process, tied};
 use crate::random::Random;
 use crate::rig::{self, Audit, Rig};
 
 /// Enables all controllers except four. gc-daemon replaces the garbage collector and the namespace controller. The
 /// other two would consider the Node lost and evict its Pods, because no kubelet renews its Lease.
-const CONTROLLERS: &str = "--controllers=*,-garbage-collector-controller,-namespace-controller,\
+const CONTROLLERS: &str = "*,-garbage-collector-controller,-namespace-controller,\
                            -node-lifecycle-controller,-taint-eviction-controller";
 
 /// The Pod capacity of the fake Node. The tests create half as many Pods as fit, but at most 100. This capacity is
 /// enough for all 100.
 const ALLOCATABLE_PODS: &str = "250";
 
-/// The startup timeout of kube-controller-manager, which usually needs a few seconds.
-const CONTROLLERS_DEADLINE: Duration = Duration::from_secs(90);
 /// The timeout of the whole suite. The tests take minutes, mostly waiting to confirm that objects survive.
 const SUITE_DEADLINE: Duration = Duration::from_secs(40 * 60);
 /// How often pending Pods are marked as `Running`.
@@ -82,7 +80,7 @@ impl Suite {
         let program = daemon.map_or_else(|| Program::Reference(rig.reference()), Program::Daemon);
         let mut launcher = Launcher::new(program, rig.daemon_kubeconfig(), run_dir.path());
         let collector = launcher.start_with(|settings| settings.duty = Duty::Namespaces)?;
-        let controllers = start_controllers(&rig, run_dir)?;
+        let controllers = rig::start_controllers(&rig, CONTROLLERS, run_dir.path())?;
         Ok(Suite { collector, controllers, rig, binary })
     }
 
@@ -177,29 +175,4 @@ fn create_ready_node(api: &Api) -> Result<()> {
     } });
     api.patch_existing("/api/v1/nodes/conformance/status", &status)?;
     api.patch_existing("/api/v1/nodes/conformance", &json!({ "spec": { "taints": null } }))
-}
-
-/// Starts kube-controller-manager, and waits until one of its controllers has created an object.
-fn start_controllers(rig: &Rig, run_dir: &RunDir) -> Result<Process> {
-    let reference = rig.reference();
-    let mut command = tied(&reference.binary);
-    command.args([CONTROLLERS, "--leader-elect=false", "-v=2"]);
-    // kube-controller-manager needs no port: nobody connects to it, and a fixed port could be in use.
-    command.args(["--bind-address=127.0.0.1", "--secure-port=0"]);
-    // With the default of 20 requests per second, each test would spend most of its time on creating 100 Pods.
-    command.args(["--kube-api-qps=500", "--kube-api-burst=1000"]);
-    command.arg("--kubeconfig").arg(rig.admin_kubeconfig());
-    command.arg("--service-account-private-key-file").arg(rig.service_account_key());
-    // The tests wait until each namespace has a ConfigMap with the root CA, which kube-controller-manager creates from
-    // this file.
-    command.arg("--root-ca-file").arg(&reference.certificate);
-    let log = run_dir.file("kube-controller-manager.log");
-    let mut process = Process::start("kube-controller-manager", command, &log)?;
-    let path = kinds::service_account().path("default", "default");
-    let works = eventually("kube-controller-manager makes a service account", CONTROLLERS_DEADLINE, || {
-        process.check_alive()?;
-        Ok(rig.api().get(&path)?.map_or_else(|| Poll::NotYet("not there".into()), |_| Poll::Done(())))
-    });
-    works.map_err(|failure| failure.with_log(&process.log_tail()))?;
-    Ok(process)
 }

@@ -1,7 +1,6 @@
 //! The environment of a scenario: its namespace, its objects, and the collector.
 
 use std::borrow::Borrow;
-use std::path::PathBuf;
 use std::time::Duration;
 
 use gc_client::{ApiResource, Propagation};
@@ -9,12 +8,13 @@ use serde_json::{Value, json};
 
 use crate::api::Api;
 use crate::collector::{Collector, Duty, Settings, Supervisor};
+use crate::e2e::cluster::Cluster;
 use crate::e2e::object::{Draft, Object, State};
 use crate::failure::{Failure, Result, ensure};
 use crate::flags::E2e;
 use crate::kinds;
 use crate::poll::{self, Poll};
-use crate::rig::{Audit, Rig};
+use crate::rig::Audit;
 
 /// A finalizer that only the tests remove.
 pub const HOLD: &str = "article.example/hold";
@@ -25,7 +25,7 @@ pub const DEADLINE: Duration = Duration::from_secs(60);
 /// The environment of a scenario.
 pub struct World<'s> {
     flags: &'s E2e,
-    rig: &'s Rig,
+    cluster: &'s Cluster,
     supervisor: &'s mut Supervisor,
     namespace: String,
     /// How many garbage objects ("canaries") [`World::catch_up`] has created.
@@ -40,31 +40,31 @@ impl<'s> World<'s> {
     /// Creates the environment and its namespace.
     pub fn new(
         flags: &'s E2e,
-        rig: &'s Rig,
+        cluster: &'s Cluster,
         supervisor: &'s mut Supervisor,
         namespace: String,
     ) -> Result<World<'s>> {
-        rig.api().create_namespace(&namespace)?;
+        cluster.create_namespace(&namespace)?;
         let (leftovers, other_namespaces) = (Vec::new(), Vec::new());
-        Ok(World { flags, rig, supervisor, namespace, canaries: 0, leftovers, other_namespaces })
+        Ok(World { flags, cluster, supervisor, namespace, canaries: 0, leftovers, other_namespaces })
     }
 
     /// Creates a second namespace, for owner references between namespaces.
     pub fn second_namespace(&mut self) -> Result<String> {
         let name = format!("{}-second", self.namespace);
-        self.api().create_namespace(&name)?;
+        self.cluster.create_namespace(&name)?;
         self.other_namespaces.push(name.clone());
         Ok(name)
     }
 
     /// A client with the permissions of an administrator.
     pub fn api(&self) -> &Api {
-        self.rig.api()
+        &self.cluster.api
     }
 
-    /// The kubeconfig of an administrator.
-    pub fn kubeconfig(&self) -> PathBuf {
-        self.rig.admin_kubeconfig()
+    /// The cluster in which the scenario runs.
+    pub fn cluster(&self) -> &Cluster {
+        self.cluster
     }
 
     /// The command line of the suite.
@@ -74,7 +74,7 @@ impl<'s> World<'s> {
 
     /// The DELETE requests of all collectors since the start of the suite, including those of earlier scenarios.
     pub fn audit(&self) -> Result<Audit> {
-        Audit::read(&self.rig.audit_log(), 0)
+        Audit::read(&self.cluster.as_rig()?.audit_log(), 0)
     }
 
     /// The scenario's namespace.
@@ -98,7 +98,7 @@ impl World<'_> {
         } else {
             (String::new(), format!("{}-{name}", self.namespace))
         };
-        Draft::new(self.rig.api(), &mut self.leftovers, resource, namespace, name)
+        Draft::new(&self.cluster.api, &mut self.leftovers, resource, namespace, name)
     }
 
     /// Returns a builder for an object whose owner has never existed.
@@ -109,14 +109,15 @@ impl World<'_> {
 
     /// Creates the objects in the YAML text `manifests`, and deletes them after the scenario.
     pub fn create_manifests(&mut self, manifests: &str) -> Result<()> {
-        self.leftovers.extend(self.rig.api().create_manifests(manifests)?);
+        self.leftovers.extend(self.cluster.api.create_manifests(manifests)?);
         Ok(())
     }
 
     /// Creates a CustomResourceDefinition, and waits until the resource is served.
     pub fn define(&mut self, resource: &ApiResource, definition: &Value) -> Result<()> {
+        self.api().create_definition(definition)?;
         self.leftovers.push(kinds::definition_path(resource));
-        self.api().define(resource, definition)
+        self.api().wait_until_served(resource)
     }
 
     /// Registers the object at the URL path `path` for deletion after the scenario. Objects from [`World::object`] and
@@ -158,7 +159,7 @@ impl World<'_> {
 impl World<'_> {
     /// Polls until a condition is true. Fails after [`DEADLINE`], or if the collector exits.
     pub fn eventually<T>(&mut self, what: &str, mut look: impl FnMut(&Api) -> Result<Poll<T>>) -> Result<T> {
-        self.supervisor.eventually(what, DEADLINE, || look(self.rig.api()))
+        self.supervisor.eventually(what, DEADLINE, || look(&self.cluster.api))
     }
 
     /// Waits until the object's state satisfies the predicate `is`. Fails if the object disappears.
@@ -311,8 +312,12 @@ impl Drop for World<'_> {
     /// have left objects in any state. Does not wait, because a namespace stays `Terminating` unless a namespace
     /// controller runs.
     fn drop(&mut self) {
+        let definitions = kinds::custom_resource_definition().path("", "");
         for path in &self.leftovers {
-            self.api().merge_patch(path, &json!({ "metadata": { "finalizers": null } })).ok();
+            // Without its finalizer, a terminating definition would leave its objects in etcd.
+            if !path.starts_with(&definitions) {
+                self.api().merge_patch(path, &json!({ "metadata": { "finalizers": null } })).ok();
+            }
             self.api().delete(path, Propagation::Background).ok();
         }
         for namespace in self.other_namespaces.iter().chain([&self.namespace]) {

@@ -114,11 +114,6 @@ impl Binaries {
         self.module(Program::KubeApiserver).dir()
     }
 
-    /// For example 36 for `v1.36.3`.
-    pub fn minor_version(&self) -> u32 {
-        self.version.split('.').nth(1).and_then(|minor| minor.parse().ok()).unwrap_or_default()
-    }
-
     /// The path of a program, which may not have been built yet.
     pub fn path(&self, program: Program) -> PathBuf {
         self.module(program).dir().join(program.file_name())
@@ -167,6 +162,11 @@ impl Binaries {
         };
         Module { path: KUBERNETES, version }
     }
+}
+
+/// For example 36 for `v1.36.3`.
+pub fn minor_version(version: &str) -> u32 {
+    version.split('.').nth(1).and_then(|minor| minor.parse().ok()).unwrap_or_default()
 }
 
 /// Returns the binaries that `servers` selects. Builds etcd or kine, kube-apiserver and the programs in `more`,

@@ -6,6 +6,7 @@
 
 mod audit;
 mod build;
+mod controllers;
 
 use std::fs;
 use std::net::SocketAddr;
@@ -23,10 +24,11 @@ use crate::poll::{Poll, eventually};
 use crate::process::{Process, tied};
 
 pub use audit::{Audit, Delete};
-pub use build::{Binaries, DEFAULT_RELEASE, Program, Release, binaries, binaries_of, queue};
+pub use build::{Binaries, DEFAULT_RELEASE, Program, Release, binaries, binaries_of, minor_version, queue};
+pub use controllers::start_controllers;
 
 /// The permissions of gc-daemon.
-const RBAC: &str = include_str!("../../../deploy/rbac.yaml");
+pub const RBAC: &str = include_str!("../../../deploy/rbac.yaml");
 
 /// An audit policy that records each deletion with its body, which contains the preconditions.
 const AUDIT_POLICY: &str = r#"{
@@ -54,6 +56,8 @@ pub struct Extras {
     pub authority: Option<PathBuf>,
     /// Additional users, as lines of kube-apiserver's token file.
     pub users: String,
+    /// Whether a Pod needs an existing service account, as in a real cluster. Only a controller creates the default one.
+    pub requires_service_accounts: bool,
 }
 
 /// A running API server. Dropping it kills the servers and removes their files.
@@ -264,9 +268,9 @@ impl ServerConfig {
         // kube-apiserver creates its certificate here.
         apiserver.arg("--cert-dir").arg(dir.file("certificates"));
         apiserver.arg("--token-auth-file").arg(dir.file("tokens.csv")).args(["--authorization-mode", "RBAC"]);
-        // Disable the ServiceAccount admission plugin: it requires default service accounts, which no controller
-        // creates here.
-        apiserver.args(["--disable-admission-plugins", "ServiceAccount"]);
+        if !self.extras.requires_service_accounts {
+            apiserver.args(["--disable-admission-plugins", "ServiceAccount"]);
+        }
         apiserver.args(["--service-account-issuer", "https://kubernetes.default.svc"]);
         apiserver.arg("--service-account-key-file").arg(dir.file("service-account.pub"));
         apiserver.arg("--service-account-signing-key-file").arg(dir.file("service-account.key"));

@@ -23,7 +23,6 @@ const FLAGS: [&str; 5] = [
     "--leader-elect-retry-period=1s",
     "--cascade-limit=3",
 ];
-const LEASE: &str = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/gc-daemon";
 const ANNOTATION: &str = "gc-daemon/release-cascade";
 
 pub fn wait_for_a_release(world: &mut World<'_>) -> Result<()> {
@@ -219,9 +218,14 @@ fn children(world: &mut World<'_>, owner: &Object, count: usize) -> Result<Vec<O
     (0..count).map(|i| world.config_map(&format!("{}-{i}", owner.name)).owner(owner).create()).collect()
 }
 
+fn lease_path(world: &World<'_>) -> String {
+    kinds::lease().path(world.cluster().lease_namespace(), "gc-daemon")
+}
+
 fn lease_holds(world: &mut World<'_>, key: &str, is_held: bool) -> Result<()> {
+    let path = lease_path(world);
     world.eventually("the Lease has the held cascades", |api| {
-        let lease = api.get(LEASE)?.unwrap_or_default();
+        let lease = api.get(&path)?.unwrap_or_default();
         let held = lease["metadata"]["annotations"]["gc-daemon/held-cascades"].to_string();
         Ok(if held.contains(key) == is_held { Poll::Done(()) } else { Poll::NotYet(held) })
     })
@@ -229,7 +233,7 @@ fn lease_holds(world: &mut World<'_>, key: &str, is_held: bool) -> Result<()> {
 
 fn annotate_lease(world: &World<'_>, release: &str) -> Result<()> {
     let annotated = json!({ "metadata": { "annotations": { ANNOTATION: release } } });
-    world.api().merge_patch(LEASE, &annotated).map(drop)
+    world.api().merge_patch(&lease_path(world), &annotated).map(drop)
 }
 
 fn one_is_held(world: &mut World<'_>, instance: &Collector) -> Result<()> {
@@ -253,8 +257,9 @@ fn release_in_log(world: &mut World<'_>, instance: &Collector) -> Result<String>
 /// Lease.
 fn keeps_annotation(world: &mut World<'_>, release: &str) -> Result<()> {
     let mut first_version = None;
+    let path = lease_path(world);
     world.eventually("the Lease is renewed again", |api| {
-        let lease = api.get(LEASE)?.unwrap_or_default();
+        let lease = api.get(&path)?.unwrap_or_default();
         if lease["metadata"]["annotations"][ANNOTATION] != release {
             return Err(Failure::new(format!("the Lease has lost its annotation: {lease}")));
         }

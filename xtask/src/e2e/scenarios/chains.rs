@@ -77,17 +77,19 @@ impl Chain {
         world.all_gone(&[&self.deployment, &self.replica_set, &self.pod])
     }
 
-    /// Creates a chain that built-in controllers would not change. The Deployment is paused. The Pod is created before
-    /// the ReplicaSet, so the ReplicaSet controller would adopt this Pod instead of creating another one. The Pod is
-    /// unschedulable, so its deletion needs no kubelet.
+    /// Creates a chain that built-in controllers would not change. The Deployment is paused and has no replicas. The
+    /// Pod has finished before it gets its owner, so the ReplicaSet controller ignores it. The Pod is unschedulable, so
+    /// its deletion needs no kubelet.
     fn create_with(world: &mut World<'_>, name: &str, held: bool) -> Result<Chain> {
         let labels = json!({ "app": name });
-        let mut paused = workload(&labels, 1);
+        let mut paused = workload(&labels);
         paused["spec"]["paused"] = json!(true);
         let deployment = world.object(&kinds::deployment(), name).body(paused).create()?;
-        let pod = world.object(&kinds::pod(), name).body(unschedulable_pod()).labels(labels.clone());
+        let pod = world.object(&kinds::pod(), name).body(unschedulable_pod());
         let pod = if held { pod.held() } else { pod }.create()?;
-        let replica_set = world.object(&kinds::replica_set(), name).body(workload(&labels, 1));
+        let finished = json!({ "status": { "phase": "Succeeded" } });
+        world.api().patch_existing(&format!("{}/status", pod.path), &finished)?;
+        let replica_set = world.object(&kinds::replica_set(), name).body(workload(&labels));
         let replica_set = replica_set.labels(labels).controller(&deployment).create()?;
         world.set_owners(&pod, &[replica_set.controller_reference()])?;
         wait_until_seen(world)?;
@@ -103,14 +105,14 @@ pub fn unschedulable_pod() -> Value {
     } })
 }
 
-/// The body of a Deployment or a ReplicaSet whose Pods have `labels`.
-fn workload(labels: &Value, replicas: u32) -> Value {
+/// The body of a Deployment or a ReplicaSet without replicas, whose selector is `labels`.
+fn workload(labels: &Value) -> Value {
     let template = json!({ "metadata": { "labels": labels }, "spec": unschedulable_pod()["spec"] });
-    json!({ "spec": { "replicas": replicas, "selector": { "matchLabels": labels }, "template": template } })
+    json!({ "spec": { "replicas": 0, "selector": { "matchLabels": labels }, "template": template } })
 }
 
 /// Waits until the collector has seen all earlier events for ReplicaSets and Pods.
 fn wait_until_seen(world: &mut World<'_>) -> Result<()> {
-    world.catch_up(&kinds::replica_set(), workload(&json!({ "app": "canary" }), 0))?;
+    world.catch_up(&kinds::replica_set(), workload(&json!({ "app": "canary" })))?;
     world.catch_up(&kinds::pod(), unschedulable_pod())
 }

@@ -25,7 +25,9 @@ mod ttl;
 
 use crate::e2e::world::World;
 use crate::failure::Result;
-use crate::rig::{Binaries, DEFAULT_RELEASE};
+use crate::flags::Provider;
+use crate::process::is_installed;
+use crate::rig::{DEFAULT_RELEASE, minor_version};
 
 /// An end-to-end scenario.
 pub struct Scenario {
@@ -42,7 +44,32 @@ pub struct Scenario {
     pub needs_default_release: bool,
     /// A feature of the API server that the scenario needs, and the first minor version of Kubernetes that has it.
     pub needs_feature: Option<(&'static str, u32)>,
+    /// The clusters in which the scenario can run.
+    place: Place,
+    /// The controllers of kube-controller-manager that must not run, besides the garbage collector.
+    pub replaces: &'static [&'static str],
+    /// Whether the scenario runs kubectl. Only the rig brings its own.
+    needs_kubectl: bool,
 }
+
+/// The clusters in which a scenario can run, with the reason why it cannot run in others.
+#[derive(Clone, Copy)]
+enum Place {
+    /// Also a cluster that belongs to somebody else. The scenario must follow the rules in [`crate::e2e::existing`].
+    Anywhere,
+    /// A cluster that is deleted afterwards: the rig or kind.
+    Disposable(&'static str),
+    Rig(&'static str),
+}
+
+/// The scenarios with Jobs write the status themselves, in place of the Job controller.
+const JOB_CONTROLLERS: &[&str] = &["job-controller", "ttl-after-finished-controller"];
+
+const DELETES_JOBS: &str = "it runs a TTL controller for all namespaces";
+const BREAKS_LISTS: &str = "it breaks the lists or watches of other clients";
+const ODD_OBJECTS: &str = "it creates objects that other clients may be unable to read";
+const AUDIT_LOG: &str = "it reads the audit log";
+const LOOPBACK: &str = "the API server must reach a server on this machine's loopback address";
 
 type Run = fn(&mut World<'_>) -> Result<()>;
 
@@ -57,35 +84,48 @@ pub const ALL: &[Scenario] = &[
     shared("cluster_scoped_dependent", references::cluster_scoped_dependent),
     shared("namespaced_dependent", references::namespaced_dependent),
     shared("custom_resource", custom::comes_and_goes),
-    shared("ttl_batch_job", ttl::batch),
-    shared("ttl_cascade", ttl::cascade),
+    shared("ttl_batch_job", ttl::batch).disturbs(DELETES_JOBS).replaces(JOB_CONTROLLERS),
+    shared("ttl_cascade", ttl::cascade).disturbs(DELETES_JOBS).replaces(JOB_CONTROLLERS),
     // kube-controller-manager's TTL controller supports only batch/v1 Jobs.
-    shared("ttl_volcano_job", ttl::volcano).not_for_reference(),
-    shared("ttl_custom_kind", ttl::custom_kind).not_for_reference(),
-    shared("manifests_are_accepted", manifests::are_accepted),
-    shared("kubectl_plugin", plugin::of_kubectl),
+    shared("ttl_volcano_job", ttl::volcano).disturbs(DELETES_JOBS).not_for_reference(),
+    shared("ttl_custom_kind", ttl::custom_kind).disturbs(DELETES_JOBS).not_for_reference(),
+    shared("manifests_are_accepted", manifests::are_accepted)
+        .only_on_rig("a real cluster would start the Pods in deploy/"),
+    Scenario { needs_kubectl: true, ..shared("kubectl_plugin", plugin::of_kubectl) },
     // kube-controller-manager has no journal.
-    shared("journal_matches_audit_log", journal::matches_the_audit_log).not_for_reference(),
+    shared("journal_matches_audit_log", journal::matches_the_audit_log)
+        .only_on_rig(AUDIT_LOG)
+        .not_for_reference(),
     own("definition_is_deleted", custom::definition_is_deleted),
-    own("broken_conversion_webhook", trouble::broken_conversion_webhook),
+    own("broken_conversion_webhook", trouble::broken_conversion_webhook).disturbs(BREAKS_LISTS),
     // This scenario breaks the watch of the preferred version, and kube-controller-manager watches no other version.
-    own("unconvertible_object", trouble::unconvertible_object).not_for_reference(),
+    own("unconvertible_object", trouble::unconvertible_object).disturbs(BREAKS_LISTS).not_for_reference(),
     own("busy_object_during_outage", trouble::busy_object_during_outage)
+        .disturbs("it adds an admission policy for all ConfigMaps")
         .not_for_reference()
         .needs("ValidatingAdmissionPolicy", 30),
-    own("aggregated_api_down", trouble::aggregated_api_down),
+    own("aggregated_api_down", trouble::aggregated_api_down)
+        .disturbs("it breaks the discovery of other clients"),
     // The next two scenarios test flags and log lines that only gc-daemon has.
-    own("ttl_for_namespaces", input::ttl_for_namespaces).not_for_reference(),
+    own("ttl_for_namespaces", input::ttl_for_namespaces)
+        .disturbs("it deletes all namespaces if it fails")
+        .not_for_reference(),
     own("misspelled_resource", input::misspelled_resource).not_for_reference(),
     // kube-controller-manager deletes malformed objects.
-    own("malformed_objects", malformed::do_not_stop_collection).not_for_reference(),
-    own("job_that_ends_watches", hostile::job_that_ends_watches),
+    own("malformed_objects", malformed::do_not_stop_collection).disturbs(ODD_OBJECTS).not_for_reference(),
+    own("job_that_ends_watches", hostile::job_that_ends_watches)
+        .disturbs(BREAKS_LISTS)
+        .replaces(JOB_CONTROLLERS),
     // kube-controller-manager may delete the dependents that this scenario expects to survive.
-    own("unreadable_owners", hostile::unreadable_owners).not_for_reference(),
+    own("unreadable_owners", hostile::unreadable_owners).disturbs(ODD_OBJECTS).not_for_reference(),
     // kube-controller-manager does not reach the limit on open files, because it multiplexes all watches over one
     // connection.
-    own("few_open_files", limits::few_open_files).not_for_reference(),
-    own("namespace_contents", namespaces::contents),
+    own("few_open_files", limits::few_open_files)
+        .disturbs("it creates hundreds of definitions")
+        .not_for_reference(),
+    own("namespace_contents", namespaces::contents)
+        .disturbs("it runs a namespace controller for all namespaces")
+        .replaces(&["namespace-controller"]),
     own("orphan_1000_killed_half_way", survival::orphan_thousand),
     // kube-controller-manager may delete the dependent because of its absent owner.
     own("orphan_with_an_absent_owner", survival::orphan_with_absent_owner).not_for_reference(),
@@ -93,7 +133,9 @@ pub const ALL: &[Scenario] = &[
     own("leader_election", leader_election::takes_over).not_for_reference(),
     // kube-controller-manager has no live page, and in this test setup it lets anyone read its metrics.
     own("live_page", secure_port::hides_objects).not_for_reference(),
-    own("secure_port", secure_port::checks_permissions).not_for_reference(),
+    own("secure_port", secure_port::checks_permissions)
+        .disturbs("it needs the roles in deploy/rbac.yaml")
+        .not_for_reference(),
     // kube-controller-manager has no limit for cascades.
     own("large_cascade_waits", cascades::wait_for_a_release).not_for_reference(),
     own("restored_objects_wait", cascades::restored_objects_wait).not_for_reference(),
@@ -106,25 +148,35 @@ pub const ALL: &[Scenario] = &[
     // kube-controller-manager has no dry run.
     own("dry_run", dry_run::changes_nothing).not_for_reference(),
     // kube-controller-manager sometimes sends only the UID precondition.
-    own("every_delete_is_conditional", safety::every_delete_is_conditional).not_for_reference(),
+    own("every_delete_is_conditional", safety::every_delete_is_conditional)
+        .only_on_rig(AUDIT_LOG)
+        .not_for_reference(),
     // The next four scenarios must run after `every_delete_is_conditional`, which checks the preconditions of deletions
     // in the audit log. The audit log does not record preconditions for requests to aggregated APIs.
-    own("aggregated_object_without_uid", aggregated::object_without_uid).not_for_reference(),
-    own("aggregated_resources_of_one_kind", aggregated::two_resources_of_a_kind).not_for_reference(),
-    own("aggregated_versions_restart", aggregated::versions_restart).not_for_reference(),
-    own("aggregated_wrong_date", aggregated::wrong_date_header).not_for_reference(),
+    own("aggregated_object_without_uid", aggregated::object_without_uid)
+        .only_on_rig(LOOPBACK)
+        .not_for_reference(),
+    own("aggregated_resources_of_one_kind", aggregated::two_resources_of_a_kind)
+        .only_on_rig(LOOPBACK)
+        .not_for_reference(),
+    own("aggregated_versions_restart", aggregated::versions_restart)
+        .only_on_rig(LOOPBACK)
+        .not_for_reference(),
+    own("aggregated_wrong_date", aggregated::wrong_date_header).only_on_rig(LOOPBACK).not_for_reference(),
     // This scenario runs without a collector, which would delete the scenario's objects whose owners never existed.
     Scenario {
         needs_default_release: true,
         ..own("simulator_is_true", simulator::answers_as_the_server_does)
+            .only_on_rig("controllers would change the responses")
     },
     // Runs late, because it leaves 5,000 objects behind. kube-controller-manager fails this scenario, because it
     // continues the list with a corrupted continue token.
-    own("odd_name_ends_a_page", hostile::odd_name_ends_a_page).not_for_reference(),
+    own("odd_name_ends_a_page", hostile::odd_name_ends_a_page).disturbs(ODD_OBJECTS).not_for_reference(),
     // Runs last, because it leaves an object behind that the API server cannot decode or delete.
     // kube-controller-manager stops collecting that object's kind.
     // Older API servers do not end their watches at such an object; see docs/compatibility.md.
     own("undecodable_object", hostile::undecodable_object)
+        .only_on_rig("it counts the lists of all clients")
         .not_for_reference()
         .needs("watches that end at an undecodable object", 34),
 ];
@@ -137,6 +189,9 @@ const fn shared(name: &'static str, run: Run) -> Scenario {
         suits_reference: true,
         needs_default_release: false,
         needs_feature: None,
+        place: Place::Anywhere,
+        replaces: &[],
+        needs_kubectl: false,
     }
 }
 
@@ -145,17 +200,41 @@ const fn own(name: &'static str, run: Run) -> Scenario {
 }
 
 impl Scenario {
-    /// What the scenario needs and the API server lacks.
-    pub fn unmet_need(&self, server: &Binaries) -> Option<String> {
-        if self.needs_default_release && server.version != DEFAULT_RELEASE {
+    /// What the scenario needs and the clusters of `provider` lack.
+    pub fn unmet_need_of(&self, provider: Provider) -> Option<String> {
+        match (self.place, provider) {
+            (_, Provider::Rig) => None,
+            (Place::Rig(reason), _) => Some(format!("--provider rig: {reason}")),
+            (Place::Disposable(reason), Provider::Kubeconfig) => {
+                Some(format!("--provider rig or kind: {reason}"))
+            }
+            _ => (self.needs_kubectl && !is_installed("kubectl")).then(|| "kubectl".into()),
+        }
+    }
+
+    /// What the scenario needs and an API server of this `version` lacks.
+    pub fn unmet_need(&self, version: &str) -> Option<String> {
+        if self.needs_default_release && version != DEFAULT_RELEASE {
             return Some(format!("Kubernetes {DEFAULT_RELEASE}"));
         }
-        let (feature, minor) = self.needs_feature.filter(|(_, minor)| server.minor_version() < *minor)?;
+        let (feature, minor) = self.needs_feature.filter(|(_, minor)| minor_version(version) < *minor)?;
         Some(format!("{feature}, as in Kubernetes 1.{minor}"))
     }
 
     const fn needs(self, feature: &'static str, minor_version: u32) -> Scenario {
         Scenario { needs_feature: Some((feature, minor_version)), ..self }
+    }
+
+    const fn only_on_rig(self, reason: &'static str) -> Scenario {
+        Scenario { place: Place::Rig(reason), ..self }
+    }
+
+    const fn disturbs(self, reason: &'static str) -> Scenario {
+        Scenario { place: Place::Disposable(reason), ..self }
+    }
+
+    const fn replaces(self, controllers: &'static [&'static str]) -> Scenario {
+        Scenario { replaces: controllers, ..self }
     }
 
     const fn not_for_reference(self) -> Scenario {

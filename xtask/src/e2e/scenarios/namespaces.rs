@@ -1,9 +1,10 @@
 //! Namespace deletion.
 
 use gc_client::Propagation;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::collector::Duty;
+use crate::e2e::scenarios::chains::unschedulable_pod;
 use crate::e2e::world::{HOLD, World};
 use crate::failure::{Failure, Result};
 use crate::kinds::{self, simple_definition};
@@ -18,9 +19,8 @@ pub fn contents(world: &mut World<'_>) -> Result<()> {
     world.define(&widgets, &simple_definition(&widgets))?;
     world.start_collector_with(|settings| settings.duty = Duty::Namespaces)?;
     let name = world.second_namespace()?;
-    let container = json!({ "name": "pause", "image": "pause" });
-    let spec = json!({ "spec": { "containers": [container] } });
-    let pod = world.object(&kinds::pod(), "held").in_namespace(&name).body(spec).held().create()?;
+    let pod =
+        world.object(&kinds::pod(), "held").in_namespace(&name).body(unschedulable_pod()).held().create()?;
     let config_map = world.config_map("plain").in_namespace(&name).create()?;
     let widget = world.object(&widgets, "held").in_namespace(&name).held().create()?;
     let path = kinds::namespace().path("", &name);

@@ -13,7 +13,10 @@ use crate::kinds;
 
 /// Checks that the plugin's commands and its shell completion work through kubectl.
 pub fn of_kubectl(world: &mut World<'_>) -> Result<()> {
-    let programs = Programs::find(world.flags())?;
+    let programs = match world.cluster().as_rig() {
+        Ok(_) => Programs::find(world.flags()),
+        Err(_) => Programs::with_installed_kubectl(world.flags()),
+    }?;
     let chain = Chain::create_held(world, "web")?;
     let shop = world.second_namespace()?;
     let held = world.config_map("held").in_namespace(&shop).held().create()?;
@@ -43,11 +46,16 @@ fn check(world: &World<'_>, programs: &Programs, status: i32, command: &str, exp
     let plugins = [programs.dir().to_owned(), workspace().join("deploy")].into_iter();
     let path = std::env::join_paths(plugins.chain(std::env::split_paths(&path)));
     let mut kubectl = Command::new(programs.dir().join("kubectl"));
-    kubectl.env("PATH", path.doing(|| "PATH".into())?).env("KUBECONFIG", world.kubeconfig());
-    kubectl.env("HOME", programs.dir());
+    kubectl.env("PATH", path.doing(|| "PATH".into())?).env("KUBECONFIG", &world.cluster().kubeconfig);
+    kubectl.env("KUBECACHEDIR", programs.dir()).env("KUBERC", "off");
+    // The credentials of an existing cluster may come from a program that needs the user's home directory.
+    if !world.cluster().is_existing() {
+        kubectl.env("HOME", programs.dir());
+    }
     // Put the flags after `gc`, because kubectl forwards only the arguments that follow the plugin's name.
     let (plugin, arguments) = command.split_once("gc ").unwrap_or_default();
-    kubectl.args(plugin.split_whitespace()).args(["gc", "--namespace", world.namespace(), "--context", "it"]);
+    kubectl.args(plugin.split_whitespace()).args(["gc", "--namespace", world.namespace()]);
+    kubectl.args(["--context", &world.cluster().context]);
     let output = kubectl.args(arguments.split(' ')).output().doing(|| "cannot run kubectl".into())?;
     let [text, errors] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
     let actual = output.status;

@@ -6,6 +6,7 @@ use gc_client::{Client, Propagation, Request};
 use serde_json::json;
 
 use crate::api::Api;
+use crate::dirs::RunDir;
 use crate::e2e::object::Object;
 use crate::e2e::world::{DEADLINE, World};
 use crate::failure::{Doing, Failure, Result};
@@ -17,18 +18,18 @@ use crate::{kinds, kubeconfig, net};
 const ACCOUNTS: &str = "
 apiVersion: v1
 kind: ServiceAccount
-metadata: {name: prometheus, namespace: e2e-secure-port}
+metadata: {name: prometheus, namespace: gc-e2e-secure-port}
 ---
 apiVersion: v1
 kind: ServiceAccount
-metadata: {name: stranger, namespace: e2e-secure-port}
+metadata: {name: stranger, namespace: gc-e2e-secure-port}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
-metadata: {name: e2e-secure-port}
+metadata: {name: gc-e2e-secure-port}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: gc-daemon-metrics-reader}
 subjects:
-- {kind: ServiceAccount, name: prometheus, namespace: e2e-secure-port}
+- {kind: ServiceAccount, name: prometheus, namespace: gc-e2e-secure-port}
 ";
 
 pub fn checks_permissions(world: &mut World<'_>) -> Result<()> {
@@ -46,7 +47,7 @@ pub fn checks_permissions(world: &mut World<'_>) -> Result<()> {
         (&prometheus, "/metrics", 200),
         (&prometheus, "/debug/journal", 403),
     ] {
-        let client = client(world, port, token)?;
+        let client = client(port, token)?;
         // Retry, because a new role binding takes a moment to become effective.
         world.eventually(&format!("{path} answers {expected}"), |_| {
             let answer = client.send(&Request::get(path, ""))?;
@@ -61,29 +62,29 @@ pub fn checks_permissions(world: &mut World<'_>) -> Result<()> {
 const TENANT: &str = "
 apiVersion: v1
 kind: ServiceAccount
-metadata: {name: tenant, namespace: e2e-live-page}
+metadata: {name: tenant, namespace: gc-e2e-live-page}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
-metadata: {name: tenant, namespace: e2e-live-page}
+metadata: {name: tenant, namespace: gc-e2e-live-page}
 rules: [{apiGroups: [''], resources: [configmaps], verbs: [list]}]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
-metadata: {name: tenant, namespace: e2e-live-page}
+metadata: {name: tenant, namespace: gc-e2e-live-page}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: tenant}
 subjects: [{kind: ServiceAccount, name: tenant}]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
-metadata: {name: e2e-live-page}
+metadata: {name: gc-e2e-live-page}
 rules: [{nonResourceURLs: ['/ui/*'], verbs: [get]}]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
-metadata: {name: e2e-live-page}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: e2e-live-page}
-subjects: [{kind: ServiceAccount, name: tenant, namespace: e2e-live-page}]
+metadata: {name: gc-e2e-live-page}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: gc-e2e-live-page}
+subjects: [{kind: ServiceAccount, name: tenant, namespace: gc-e2e-live-page}]
 ";
 
 /// R14b: on the secure port, the live page hides the objects that the tenant may not list. In this test, the names of
@@ -111,7 +112,7 @@ pub fn hides_objects(world: &mut World<'_>) -> Result<()> {
     let guessed = Object { name: "guessed".into(), ..gone[0].clone() };
     let probe = world.config_map("probe").owner(&guessed).create()?;
     world.all_gone(&[&probe])?;
-    let tenant = client(world, port, &token(world, "tenant")?)?;
+    let tenant = client(port, &token(world, "tenant")?)?;
     for (path, expected) in [
         ("/ui/waiting", "held-own"),
         (&format!("/ui/search?text={}", world.namespace()), "held-own"),
@@ -141,8 +142,9 @@ pub fn hides_objects(world: &mut World<'_>) -> Result<()> {
     Ok(())
 }
 
-fn client(world: &World<'_>, port: u16, token: &str) -> Result<Client> {
-    let file = world.kubeconfig().with_file_name(format!("secure-port-{port}.kubeconfig"));
+fn client(port: u16, token: &str) -> Result<Client> {
+    let dir = RunDir::new("gc-secure-port")?;
+    let file = dir.file("kubeconfig");
     let token = Some(token).filter(|token| !token.is_empty());
     kubeconfig::write(&file, &format!("https://127.0.0.1:{port}"), None, token)?;
     Ok(Api::load(&file)?.client().clone())

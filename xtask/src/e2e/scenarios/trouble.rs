@@ -1,7 +1,7 @@
 //! Garbage collection must continue while parts of the API fail.
 
 use gc_client::Propagation;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::e2e::object::Object;
 use crate::e2e::scenarios::chains::Chain;
@@ -9,9 +9,14 @@ use crate::e2e::world::{DEADLINE, World};
 use crate::extension;
 use crate::failure::Result;
 use crate::kinds::{self, simple_definition};
+use crate::net;
 use crate::poll::{self, Poll};
 
-const NO_WEBHOOK: &str = "https://127.0.0.1:1/convert";
+/// Returns a patch for a definition that adds a conversion webhook. The webhook closes each connection. An API server
+/// in a container cannot reach it at all, which has the same effect.
+fn broken_webhook() -> Result<Value> {
+    Ok(kinds::conversion_webhook(&format!("https://{}/convert", net::serve("webhook", |_| Ok(()))?)))
+}
 
 /// Collection must continue while one kind cannot be listed. Its objects are stored in a version that is no longer
 /// served, and the webhook that converts them to the new version is down.
@@ -24,7 +29,7 @@ pub fn broken_conversion_webhook(world: &mut World<'_>) -> Result<()> {
     world.all_stay(&[&child])?;
 
     let path = kinds::definition_path(&gadgets);
-    let mut broken = kinds::conversion_webhook(NO_WEBHOOK);
+    let mut broken = broken_webhook()?;
     broken["spec"]["versions"][0]["served"] = false.into();
     world.api().merge_patch(&path, &broken)?;
     // Kubernetes 1.32 answers a list without a limit with 429 for as long as the webhook is down.
@@ -56,7 +61,7 @@ pub fn broken_conversion_webhook(world: &mut World<'_>) -> Result<()> {
 pub fn unconvertible_object(world: &mut World<'_>) -> Result<()> {
     let gadgets = kinds::namespaced("gc-e2e-stored.example", "v1", "gadgets", "Gadget");
     world.define(&gadgets, &simple_definition(&gadgets))?;
-    world.api().merge_patch(&kinds::definition_path(&gadgets), &kinds::conversion_webhook(NO_WEBHOOK))?;
+    world.api().merge_patch(&kinds::definition_path(&gadgets), &broken_webhook()?)?;
     world.eventually("the second version is served", |api| {
         Ok(match api.get("/apis/gc-e2e-stored.example/v2/gadgets") {
             Ok(Some(_)) => Poll::Done(()),

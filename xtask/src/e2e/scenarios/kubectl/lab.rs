@@ -75,6 +75,7 @@ impl Lab {
             apiserver_flags: certificate_flags(&pki)?,
             authority: Some(pki.join("ca.crt")),
             users: users::token_file(&users),
+            ..Extras::default()
         };
         let rig = Rig::start_with(rig::binaries_of(&flags.suite.servers, &[])?, extras)?;
         objects::create(rig.api())?;

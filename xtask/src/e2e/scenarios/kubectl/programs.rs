@@ -2,20 +2,34 @@
 
 use std::fs;
 use std::os::unix::fs::symlink;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use crate::cargo::build_cli;
 use crate::dirs::RunDir;
-use crate::failure::{Doing, Result};
+use crate::failure::{Doing, Failure, Result};
 use crate::flags::E2e;
+use crate::process::find_on_path;
 use crate::rig::{self, Program};
 
-/// A directory for the `PATH`, with the rig's `kubectl` and the `kubectl-gc` to test.
+/// A directory for the `PATH`, with `kubectl` and the `kubectl-gc` to test.
 pub struct Programs(RunDir);
 
 impl Programs {
+    /// Uses the rig's kubectl.
     pub fn find(flags: &E2e) -> Result<Programs> {
         let kubectl = rig::binaries_of(&flags.suite.servers, &[Program::Kubectl])?.path(Program::Kubectl);
+        Programs::with(kubectl, flags)
+    }
+
+    /// Uses the kubectl on the `PATH`, so that Go is not needed.
+    pub fn with_installed_kubectl(flags: &E2e) -> Result<Programs> {
+        Programs::with(
+            find_on_path("kubectl").ok_or_else(|| Failure::new("kubectl is not installed"))?,
+            flags,
+        )
+    }
+
+    fn with(kubectl: PathBuf, flags: &E2e) -> Result<Programs> {
         let plugin = flags.cli.clone().map_or_else(build_cli, Ok)?;
         let dir = RunDir::new("gc-programs")?;
         for (program, name) in [(kubectl, "kubectl"), (plugin, "kubectl-gc")] {
