@@ -49,6 +49,7 @@ start_idle() {
     start "$1" with_lowest_priority "${@:2}"
 }
 
+# Only for background steps: the calling shell keeps the priority.
 with_lowest_priority() {
     local pid=$BASHPID
     chrt --idle --pid 0 "$pid" 2> /dev/null || renice -n 19 -p "$pid" > /dev/null
