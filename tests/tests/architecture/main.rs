@@ -1,6 +1,9 @@
-//! Checks rules that the compiler cannot check: which crate may depend on which, what gc-core and gc-graph must not
-//! use, and that the documentation matches the code.
+//! Checks rules that the compiler cannot check: the layers of crates and modules, what all crates must not use, and
+//! that the documentation matches the code.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
+
+mod imports;
+mod layers;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -71,55 +74,6 @@ fn dependencies(manifest: &str, section: &str) -> BTreeSet<String> {
 }
 
 #[test]
-fn crates_depend_in_one_direction() {
-    let allowed: BTreeMap<&str, &[&str]> = BTreeMap::from([
-        ("gc-graph", &[] as &[&str]),
-        ("gc-queue", &[]),
-        ("gc-api", &["gc-graph"]),
-        ("gc-election", &[]),
-        ("gc-namespaces", &["gc-api", "gc-graph"]),
-        ("gc-ttl", &["gc-api", "gc-graph"]),
-        ("gc-fair", &["gc-api"]),
-        ("gc-core", &["gc-api", "gc-election", "gc-fair", "gc-graph", "gc-namespaces", "gc-ttl"]),
-        ("gc-client", &["gc-api"]),
-        ("gc-threads", &[]),
-        ("gc-telemetry", &["gc-client", "gc-core", "gc-graph", "gc-queue", "gc-threads"]),
-        (
-            "gc-controllers",
-            &["gc-client", "gc-core", "gc-fair", "gc-graph", "gc-queue", "gc-telemetry", "gc-threads"],
-        ),
-        ("gc-serve", &["gc-client", "gc-core", "gc-fair", "gc-graph", "gc-telemetry", "gc-threads"]),
-        (
-            "gc-daemon",
-            &["gc-client", "gc-controllers", "gc-core", "gc-graph", "gc-serve", "gc-telemetry", "gc-threads"],
-        ),
-        ("gc-cli", &["gc-client", "gc-core", "gc-daemon", "gc-graph"]),
-        ("tests", &["gc-client", "gc-core", "gc-graph", "gc-queue"]),
-        ("playground", &["gc-client", "gc-graph", "gc-tests"]),
-        ("xtask", &["gc-client", "gc-tests"]),
-    ]);
-    for name in CRATES {
-        let manifest = read(format!("{name}/Cargo.toml"));
-        let ours = dependencies(&manifest, "dependencies").into_iter().filter(|d| d.starts_with("gc-"));
-        for dependency in ours {
-            assert!(
-                allowed[name].contains(&dependency.as_str()),
-                "{name} must not know {dependency}: a line between two of our crates is the gravest change there is; \
-                 see ARCHITECTURE.md for the direction of the arrows"
-            );
-        }
-    }
-}
-
-#[test]
-fn gc_client_uses_only_api_types() {
-    for (file, source) in rust_files("gc-client/src") {
-        let mut uses = source.split("gc_core::").skip(1);
-        assert!(uses.all(|path| path.starts_with("api::")), "{file} may use gc_core::api only");
-    }
-}
-
-#[test]
 fn x6_only_one_cli_module_can_write() {
     // gc-client cannot change an object without a `Writer`.
     let files = rust_files("gc-cli/src").into_iter().filter(|(_, source)| source.contains("Writer"));
@@ -169,37 +123,6 @@ fn crates_forbid_unsafe_code_and_have_readmes() {
 }
 
 #[test]
-fn pure_crates_do_no_io() {
-    let forbidden = [
-        "Instant::now",
-        "SystemTime",
-        "std::thread",
-        "std::net",
-        "std::fs",
-        "std::process",
-        "log::",
-        "println!",
-        "Mutex",
-        "RwLock",
-    ];
-    for name in ["gc-graph", "gc-api", "gc-election", "gc-fair", "gc-namespaces", "gc-ttl", "gc-core"] {
-        for (file, source) in rust_files(&format!("{name}/src")) {
-            // Tests may use clocks and files.
-            let code = source.split("#[cfg(test)]").next().unwrap();
-            if file.contains("/tests") {
-                continue;
-            }
-            for (number, line) in code.lines().enumerate() {
-                let line = line.split("//").next().unwrap();
-                for word in forbidden {
-                    assert!(!line.contains(word), "{file}:{}: {name} must not touch {word}", number + 1);
-                }
-            }
-        }
-    }
-}
-
-#[test]
 fn gc_queue_does_not_mention_kubernetes() {
     for (file, source) in rust_files("gc-queue/src") {
         // Skip tests, because they may be named after public bug reports, such as `kubernetes_…`.
@@ -218,7 +141,7 @@ fn gc_queue_does_not_mention_kubernetes() {
 fn no_test_is_ignored_and_no_todo_left() {
     for name in CRATES {
         for (file, source) in rust_files(name) {
-            if file.ends_with("architecture.rs") {
+            if file.ends_with("architecture/main.rs") {
                 continue;
             }
             for word in ["#[ignore", "FIXME", "XXX", "todo!(", "unimplemented!("] {
