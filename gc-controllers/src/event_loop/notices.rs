@@ -40,16 +40,17 @@ impl Loop<'_> {
             }
             Notice::ListApiServices(resource) => self.ask_discovery(Question::ApiServices(resource)),
             Notice::Listed(id, is_first) => {
-                monitors.get(id).into_iter().for_each(|it| self.watch_report.listed(it, is_first));
+                if let Some(monitor) = monitors.get(id) {
+                    self.watch_report.listed(monitor, is_first);
+                }
             }
             Notice::Failed(id, error, is_new_error) => {
-                monitors
-                    .get(id)
-                    .into_iter()
-                    .for_each(|it| self.watch_report.failed(it, &error, is_new_error));
+                if let Some(monitor) = monitors.get(id) {
+                    self.watch_report.failed(monitor, &error, is_new_error);
+                }
             }
             Notice::Malformed(object, why) => {
-                self.malformed.report(self.shared, self.is_leader, object, &why.to_string())
+                self.malformed.report(self.shared, self.is_leader, object, &why.to_string());
             }
             Notice::VersionsKeepDecreasing(id) => self.versions_keep_decreasing(id),
             Notice::NothingServed => {
@@ -76,7 +77,7 @@ impl Loop<'_> {
             }
             Notice::ListingAgain(resource, version) => warn!(
                 "{resource} is at version {version}, older than before: its aggregated API was restored or has \
-                     restarted, and is listed again"
+                 restarted, and is listed again"
             ),
             Notice::NothingListed(error) => {
                 self.health.set_not_ready(&format!("no resource can be listed: {error}"));
@@ -86,7 +87,7 @@ impl Loop<'_> {
         }
     }
 
-    /// Sends a question to the discovery thread, or drops it if the channel is full; see [`QUESTIONS_MAX`](super::QUESTIONS_MAX).
+    /// Sends a question to the discovery thread, or drops it if the channel is full; see [`super::QUESTIONS_MAX`].
     fn ask_discovery(&self, question: Question) {
         _ = self.questions.try_send(question);
     }

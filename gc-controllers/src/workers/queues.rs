@@ -46,7 +46,7 @@ pub(crate) fn apply_effects(shared: &Shared, effects: &mut Vec<Effect>) {
                 );
                 shared.context.recorder.invalid_owner_reference(&invalid);
             }
-            // `gc_core::State` handles this effect itshared.
+            // `gc_core::State` handles this effect itself.
             Effect::Absent(_) => {}
         }
     }

@@ -44,7 +44,7 @@ pub(super) fn release_all(
     // Huge dependents share one slot and are released one after the other, to limit memory (F3).
     match huge.first().map(|first| shared.take_slot(Class::HugeObject, first.uid())) {
         Some(Err(delay)) => {
-            outcomes.extend(huge.iter().map(|it| Some(Released::put_off(it, wait_for_slot(delay)))))
+            outcomes.extend(huge.iter().map(|it| Some(Released::put_off(it, wait_for_slot(delay)))));
         }
         Some(Ok(_slot)) => outcomes.extend(huge.iter().map(release)),
         None => {}
