@@ -6,7 +6,7 @@ use crate::profile::Profile;
 use crate::profile_error::ProfileError;
 use crate::spec::{FinishedSpec, ProfileSpec, TtlSpec};
 
-/// Like [`Profile::new`], for a spec that a user has written. It also fills in defaults, and checks that the profile
+/// Like [`Profile::from_spec`], for a spec that a user has written. It also fills in defaults, and checks that the profile
 /// describes finished jobs and keeps them for a minimum time (T7).
 ///
 /// `is_exempt` gets the name of the profile. If it returns true, the objects need not be jobs.
@@ -30,14 +30,14 @@ pub fn configured_profile(
             spec.ttl = built_in.ttl;
         }
     }
-    let profile = Profile::new(&spec).map_err(ProfileError::Invalid)?;
+    let profile = Profile::from_spec(&spec).map_err(ProfileError::Invalid)?;
     if !is_exempt(profile.name())
         && let Some((key, why)) = find_violation(&spec)
     {
         return Err(ProfileError::NotEligible { name: profile.name().to_owned(), key, why });
     }
     set_min_age(&mut spec, is_built_in)?;
-    Profile::new(&spec).map_err(ProfileError::Invalid)
+    Profile::from_spec(&spec).map_err(ProfileError::Invalid)
 }
 
 /// Returns the built-in profiles followed by `given`. A profile in `given` replaces the built-in one for the same

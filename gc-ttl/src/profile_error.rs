@@ -2,12 +2,14 @@
 
 use std::fmt;
 
+use crate::error::SpecError;
+
 /// Why a profile that a user has written is refused. The message is one line that begins with the offending key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ProfileError {
-    /// A value is invalid. This is the message of [`Profile::new`](crate::Profile::new).
-    Invalid(String),
+    /// A value is invalid.
+    Invalid(SpecError),
     /// The profile does not describe finished jobs (T7).
     NotEligible {
         /// The name of the profile.
@@ -36,7 +38,7 @@ pub enum ProfileError {
 impl fmt::Display for ProfileError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            ProfileError::Invalid(message) => f.write_str(message),
+            ProfileError::Invalid(error) => error.fmt(f),
             ProfileError::NotEligible { name, key, why } => {
                 write!(f, "{key}: {why}; to delete them anyway, add --ttl-allowed-resources {name}")
             }
