@@ -1,9 +1,13 @@
 //! Requests by resource and verb, from the API server's metrics.
 
 use std::collections::BTreeMap;
+use std::io::Read;
+use std::time::Duration;
 
 use crate::api::Api;
-use crate::failure::Result;
+use crate::failure::{Doing, Result};
+
+const METRICS_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// `apiserver_request_total` by resource and verb.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -12,7 +16,10 @@ pub struct RequestCounts(BTreeMap<(String, String), f64>);
 impl RequestCounts {
     /// Reads the current counters from `/metrics`.
     pub fn now(api: &Api) -> Result<RequestCounts> {
-        Ok(RequestCounts::of(&api.text("/metrics")?))
+        // With hundreds of kinds, the page is larger than the client's limit for a whole response.
+        let (mut page, mut metrics) = (api.client().open("/metrics", "*/*", METRICS_TIMEOUT)?, String::new());
+        page.read_to_string(&mut metrics).doing(|| "cannot read /metrics".into())?;
+        Ok(RequestCounts::of(&metrics))
     }
 
     fn of(metrics: &str) -> RequestCounts {

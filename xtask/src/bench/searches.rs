@@ -22,7 +22,7 @@ const SINGLE_JOBS: usize = 3;
 /// The time between two deletions of `search-steady-cpu`.
 const STEADY_INTERVAL: Duration = Duration::from_millis(200);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// The pause before a measurement, in which the server finishes the work of creating the objects.
+/// The pause before a measurement, in which the server finishes the work of its preparation.
 const PAUSE: Duration = Duration::from_secs(4);
 const DEADLINE: Duration = Duration::from_secs(120);
 
@@ -43,6 +43,10 @@ pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) ->
     plan.print_progress(&format!("defining {KINDS} kinds"));
     testbed.loader.define(KINDS, scale::resource)?;
     (0..NAMESPACES).try_for_each(|n| testbed.api().create_namespace(&namespace(n)))?;
+    testbed.api().wait_until_served(&scale::resource(KINDS - 1))?;
+    // The server initializes each kind on the first request for its objects.
+    plan.print_progress("warm-up");
+    testbed.start_quiet(Contender::Ours)?;
     // As in a real cluster, most kinds have no objects, and the others have a few.
     for kind in (0..KINDS).step_by(3).map(scale::resource) {
         testbed.api().wait_until_served(&kind)?;
@@ -50,8 +54,6 @@ pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) ->
             testbed.api().create_bare(&kind, &namespace(n), &json!({ "name": "one" }))?;
         }
     }
-    plan.print_progress("warm-up");
-    testbed.start_quiet(Contender::Ours)?;
     for (round, who) in plan.turns() {
         plan.print_progress(&format!("{who}: Orphan deletions, round {round}"));
         let mut running = testbed.start_quiet(who)?;
@@ -89,11 +91,12 @@ fn orphan(
     let prefix = testbed.fresh_name();
     let name = |n: usize| format!("{prefix}-{n}");
     (0..count).try_for_each(|n| create_job(testbed, &namespace(n), &name(n)))?;
+    let requests = RequestCounts::now(testbed.api())?;
     running.rest(PAUSE)?;
 
     let (api, server) = (testbed.api(), &testbed.rig.apiserver);
     let job = |n: usize| kinds::job().path(&namespace(n), &name(n));
-    let (requests, cpu, began) = (RequestCounts::now(api)?, server.cpu()?, Instant::now());
+    let (cpu, began) = (server.cpu()?, Instant::now());
     if interval.is_zero() {
         testbed.loader.delete_at(count, Propagation::Orphan, job)?;
     } else {
