@@ -5,10 +5,11 @@
 //! | What changes | What prevents the write |
 //! |---|---|
 //! | The object | The preconditions on its UID and resourceVersion, in [`call`] |
-//! | The evidence about its owners becomes stale | [`send_if_fresh`] |
+//! | The API server is lost or restored, which voids the evidence | The pause, in [`send_unless_paused`] |
 //! | Another instance becomes the leader | [`leader_writer`] |
 //!
-//! [`admit`] only delays or refuses a request, and [`report_request`] only observes it. No request is retried.
+//! The age of the evidence is not checked again. [`admit`] only delays or refuses a request, and [`report_request`] only
+//! observes it. No request is retried.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -37,12 +38,12 @@ pub fn leader_writer(client: &Client, leadership: &Arc<Leadership>) -> Writer {
     })
 }
 
-/// Sends a request of the garbage collector, unless it is a write whose evidence may be stale by now (S7).
+/// Sends a request of the garbage collector, unless it is a write and the workers are paused by now (S7).
 ///
 /// # Errors
 ///
 /// The reason why the request was not sent. The attempt must end, and a later one decides again.
-pub(crate) fn send_if_fresh(
+pub(crate) fn send_unless_paused(
     context: &Context,
     permits: &Permits,
     pause: &Pause,

@@ -30,6 +30,9 @@ fn main() -> ExitCode {
         Err(exit) => return exit.report(),
     };
     logging::init(flags.verbosity, flags.log_format);
+    if flags.dry_run {
+        gc_telemetry::logging::begin_dry_run();
+    }
     logging::log_panics();
     open_files::raise_limit();
     let ended = if flags.ttl_list {

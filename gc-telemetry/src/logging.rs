@@ -10,8 +10,9 @@
 //! | 5 to 7 | each decision | and `trace` of all our crates except `gc_client` |
 //! | 8 to 10 | each request | and `trace` of `gc_client` |
 //!
-//! `RUST_LOG` replaces the level `info` for the targets that it names, as in `warn` or `gc_client=debug`. A verbosity
-//! of 2 or more adds its lines, whatever `RUST_LOG` says. A directive that has no effect causes a warning.
+//! `RUST_LOG` replaces the level `info` for the targets that it names, as in `warn` or `gc_client=trace`. A verbosity
+//! of 2 or more adds its lines, whatever `RUST_LOG` says. A wrong level or the target of another library causes a
+//! warning.
 //!
 //! The targets are `gc_client` and `gc_daemon`, with their modules. `gc_daemon` stands for gc-controllers, gc-serve,
 //! gc-telemetry and gc-threads too. Other libraries log only warnings and errors, even with `RUST_LOG=trace`. Their
@@ -58,6 +59,14 @@ pub fn set_verbosity(verbosity: u8) {
         (None, 2..=4) => LevelFilter::Debug,
         (None, _) => LevelFilter::Trace,
     });
+}
+
+/// Logs what a dry run would write, whatever `RUST_LOG` says. Otherwise an inherited `RUST_LOG=warn` would make it look
+/// as if there were nothing to delete.
+pub fn begin_dry_run() {
+    if let Some(logger) = LOGGER.get() {
+        log::set_max_level(logger.begin_dry_run());
+    }
 }
 
 /// Logs panics instead of printing them.

@@ -22,7 +22,7 @@ use crate::not_sent::NotSent;
 use crate::pause::Pause;
 use crate::scheduling::Scheduling;
 use crate::searches::Searches;
-use crate::send::send_if_fresh;
+use crate::send::send_unless_paused;
 use crate::slots::{SharedSlots, SlotGuard};
 
 /// Limits the retries after conflicts, because each retry may read all owners again (F2). The limit applies to long
@@ -169,7 +169,7 @@ impl Shared {
         reason: Reason<'_>,
         parts: Parts<'_>,
     ) -> Result<Reply, NotSent> {
-        send_if_fresh(&self.context, &self.scheduling.permits, &self.pause, request, reason, parts)
+        send_unless_paused(&self.context, &self.scheduling.permits, &self.pause, request, reason, parts)
     }
 
     /// Tells the workers to exit after their current request.

@@ -314,7 +314,7 @@ pub struct Flags {
     /// 0: start, stop, warnings, errors and deletions. 2: also each write and its reason. 4: also discovery and
     /// watches. 5: also each decision. 8: also each request. Tokens are never logged.
     ///
-    /// RUST_LOG sets levels by target, such as `warn` or `gc_client=debug`. From 2 on, this flag adds its lines to those.
+    /// RUST_LOG sets levels by target, such as `warn` or `gc_client=trace`. From 2 on, this flag adds its lines to those.
     #[arg(short, long = "v", value_name = "N", help_heading = "Logging", default_value = "0", allow_negative_numbers = true, value_parser = values::verbosity)]
     pub verbosity: u8,
 

@@ -45,6 +45,14 @@ fn r2_rust_log_gc_daemon_includes_the_controllers() {
 }
 
 #[test]
+fn r4_rust_log_does_not_hide_a_dry_run() {
+    let (mut daemon, _front) = start("warn", &["--dry-run"]);
+    daemon.wait_for_log("would delete secret");
+    daemon.terminate();
+    assert_eq!(daemon.log_count("collecting: "), 0);
+}
+
+#[test]
 fn r2_verbosity_changes_although_rust_log_is_set() {
     let (mut daemon, front) = start("warn,gc_daemon::daemon=info", &[]);
     daemon.wait_until_ready();

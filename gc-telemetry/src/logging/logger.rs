@@ -1,6 +1,6 @@
 //! Combines the filters of `RUST_LOG` and of `-v`.
 
-use std::sync::atomic::{AtomicU8, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 
 use env_logger::Builder;
 use log::{LevelFilter, Log, Metadata, Record};
@@ -16,6 +16,8 @@ const STEPS: [(u8, &str); 4] = [
     (5, "trace,gc_client=debug"),
     (8, "trace"),
 ];
+/// The lines that say what a dry run would write.
+const DRY_RUN: &str = "gc_daemon::request_report=info,gc_daemon::deletion_log=info";
 
 /// Passes each record to the first `env_logger` that accepts it. The filter of an `env_logger` cannot change, so there
 /// is one for each step of the verbosity.
@@ -24,6 +26,8 @@ pub(super) struct Logger {
     base: env_logger::Logger,
     steps: [(u8, env_logger::Logger); STEPS.len()],
     verbosity: AtomicU8,
+    dry_run: env_logger::Logger,
+    is_dry_run: AtomicBool,
     output: Output,
 }
 
@@ -35,19 +39,37 @@ impl Logger {
             output.warn(ignored.to_string());
         }
         let steps = STEPS.map(|(from, filter)| (from, output.logger(Builder::new().parse_filters(filter))));
-        Logger { base: output.logger(&mut base), steps, verbosity: AtomicU8::new(0), output }
+        Logger {
+            base: output.logger(&mut base),
+            steps,
+            verbosity: AtomicU8::new(0),
+            dry_run: output.logger(Builder::new().parse_filters(DRY_RUN)),
+            is_dry_run: AtomicBool::new(false),
+            output,
+        }
+    }
+
+    /// Adds the lines of [`DRY_RUN`], and returns the most detailed level that any target has.
+    pub(super) fn begin_dry_run(&self) -> LevelFilter {
+        self.is_dry_run.store(true, Ordering::Relaxed);
+        self.max_level()
     }
 
     /// Changes the verbosity, and returns the most detailed level that any target has.
     pub(super) fn set_verbosity(&self, verbosity: u8) -> LevelFilter {
         self.verbosity.store(verbosity, Ordering::Relaxed);
+        self.max_level()
+    }
+
+    fn max_level(&self) -> LevelFilter {
         self.active().map(env_logger::Logger::filter).max().unwrap_or(LevelFilter::Off)
     }
 
     fn active(&self) -> impl Iterator<Item = &env_logger::Logger> {
         let verbosity = self.verbosity.load(Ordering::Relaxed);
         let step = self.steps.iter().rfind(|(from, _)| *from <= verbosity);
-        step.map(|(_, logger)| logger).into_iter().chain([&self.base])
+        let dry_run = self.is_dry_run.load(Ordering::Relaxed).then_some(&self.dry_run);
+        step.map(|(_, logger)| logger).into_iter().chain(dry_run).chain([&self.base])
     }
 }
 

@@ -92,11 +92,14 @@ pub fn print_plan(replaced: &[&str]) {
     print(delete(name, kubeconfig));
 }
 
-/// Returns the names of the existing clusters, one per line. Fails if kind or its container engine does not work.
-fn clusters() -> Result<String> {
+pub fn check_is_installed() -> Result<()> {
     ensure(is_installed("kind"), || {
         "--provider kind: kind is not installed; see https://kind.sigs.k8s.io, or use --provider rig".into()
-    })?;
+    })
+}
+
+/// Returns the names of the existing clusters, one per line. Fails if kind or its container engine does not work.
+fn clusters() -> Result<String> {
     let advice = "--provider kind: kind cannot use Docker; install and start Docker, or use --provider rig";
     output("kind get clusters", kind(&["get", "clusters"])).map_err(|failure| failure.context(advice))
 }

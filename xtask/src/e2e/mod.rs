@@ -46,6 +46,9 @@ pub fn run(flags: &E2e, keep: bool) -> Result<bool> {
         tables.iter().for_each(|table| println!("{}", table.name));
         return Ok(true);
     }
+    if provider == Provider::Kind && !flags.dry_run {
+        kind::check_is_installed()?;
+    }
     scenarios.retain(|scenario| !is_skipped(scenario.name, scenario.unmet_need_of(provider)));
     let tables_need =
         (provider != Provider::Rig).then(|| "--provider rig: it starts its own API server".to_owned());
@@ -64,7 +67,12 @@ pub fn run(flags: &E2e, keep: bool) -> Result<bool> {
             Provider::Kind => Cluster::kind(&replaced, keep),
             Provider::Kubeconfig => Cluster::existing(flags),
         }?;
-        run_scenarios(flags, &cluster, daemon, &scenarios, &mut tally)?;
+        let ran = run_scenarios(flags, &cluster, daemon, &scenarios, &mut tally);
+        // The removal can take minutes, so give the reason first.
+        if let (Err(failure), true) = (&ran, cluster.is_existing()) {
+            eprintln!("e2e: removing the objects of the tests, because of this error: {failure}");
+        }
+        ran?;
         cluster.remove()?;
     }
     if !tables.is_empty() {
