@@ -300,7 +300,7 @@ fn build_agents(
             .max_redirects_will_error(false)
             .proxy(proxy.clone())
             .user_agent(&options.user_agent)
-            .accept_encoding(if asks_for_gzip { AutoHeaderValue::Default } else { AutoHeaderValue::None })
+            .accept_encoding(if asks_for_gzip { "gzip".into() } else { AutoHeaderValue::None })
             .no_delay(true)
             .timeout_global(config.request_timeout.filter(|_| !connector.is_watch))
             .timeout_connect(Some(CONNECT_TIMEOUT.min(options.response_timeout)))

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use ureq::http::{self, Method};
 
+use super::body::Body;
 use super::message::{Request, Response, invalid};
 use crate::session::Snapshot;
 use crate::warnings::Warnings;
@@ -136,7 +137,7 @@ impl Server {
         let content_type = header(&response, http::header::CONTENT_TYPE);
         let retry_after = retry_after(&header(&response, http::header::RETRY_AFTER));
         let date = header(&response, http::header::DATE);
-        let reader = response.into_body().into_with_config().limit(BODY_BYTES_MAX).reader();
+        let reader = Body::new(response, BODY_BYTES_MAX);
         let body = read_within(reader, BODY_TIMEOUT).map_err(|error| self.failure(request, &error))?;
         Ok(Response { code, content_type, retry_after, date, body })
     }

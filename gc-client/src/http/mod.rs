@@ -1,5 +1,6 @@
 //! The client: sends requests within its limits, and retries reads.
 
+mod body;
 mod exchange;
 mod message;
 mod stream;

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use ureq::http;
 
 use super::Client;
+use super::body::Body;
 use super::exchange::{Failure, Head, header, is_timeout, ureq_error};
 use super::message::{Request, invalid};
 use crate::Error;
@@ -65,7 +66,7 @@ impl Client {
             self.inner.outages.answered();
             if response.status().is_success() {
                 let content_type = header(&response, http::header::CONTENT_TYPE);
-                let reader = response.into_body().into_reader();
+                let reader = Body::new(response, u64::MAX);
                 return Ok(Stream { reader, content_type, client: self.clone(), _agents: current.agents });
             }
             let response = self.inner.server.finish(response, &request).map_err(|failure| failure.error)?;
@@ -101,7 +102,7 @@ fn on_own_thread(
 /// lost, and the caller can continue to read. A truncated body fails with [`io::ErrorKind::UnexpectedEof`], and after
 /// [`Client::shut_down`] each read fails with [`io::ErrorKind::ConnectionAborted`].
 pub struct Stream {
-    reader: ureq::BodyReader<'static>,
+    reader: Body,
     content_type: String,
     client: Client,
     /// Keeps the connection pool alive, so that `shut_down` can close this stream even after the credentials have
