@@ -62,10 +62,3 @@ impl From<ThreadError> for Error {
         Error::Thread(error)
     }
 }
-
-/// The public functions of gc-daemon return their errors as messages.
-impl From<Error> for String {
-    fn from(error: Error) -> String {
-        error.to_string()
-    }
-}

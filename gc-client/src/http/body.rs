@@ -6,7 +6,7 @@ use flate2::read::MultiGzDecoder;
 use ureq::BodyReader;
 use ureq::http::{Response, header};
 
-/// A response body as the server has meant it.
+/// A reader of the uncompressed body of a response.
 pub(super) enum Body {
     Plain(BodyReader<'static>),
     Gzip(Box<MultiGzDecoder<BodyReader<'static>>>),
@@ -21,7 +21,7 @@ impl Body {
     }
 
     /// Creating a decoder takes 52 KB of the stack, which stay resident in the calling thread. If this were inlined, each
-    /// of the hundreds of threads that read a watch would pay that. The feature `gzip` of ureq has this effect.
+    /// of the hundreds of threads that read a watch would pay that. The feature `gzip` of ureq is off for this reason.
     #[cold]
     #[inline(never)]
     fn gzip(reader: BodyReader<'static>) -> Body {

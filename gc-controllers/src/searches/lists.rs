@@ -17,7 +17,7 @@ use crate::context::Context;
 
 /// The number of kinds that a round or a search lists in parallel. Each list needs a thread and a connection.
 pub(super) const LISTS_IN_PARALLEL: usize = 4;
-/// A round leaves a kind with more objects to the searches, for which the server reads only their own namespace.
+/// The maximum number of objects in a shared list. A larger kind is cheaper to list in each owner's namespace.
 pub(super) const SHARED_OBJECTS_MAX: usize = 500;
 /// The response timeout of a list in a round. It is short, because the owners of all namespaces wait for the round (F2).
 const SHARED_LIST_TIMEOUT: Duration = Duration::from_secs(1);

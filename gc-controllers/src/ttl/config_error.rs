@@ -76,10 +76,3 @@ impl fmt::Display for Problem {
 
 impl std::error::Error for ConfigError {}
 impl std::error::Error for Problem {}
-
-/// The public functions of gc-daemon return their errors as messages.
-impl From<ConfigError> for String {
-    fn from(error: ConfigError) -> String {
-        error.to_string()
-    }
-}
