@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,6 +16,7 @@ import (
 
 const (
 	binaryVariable = "GC_DAEMON_BINARY"
+	assetsVariable = "KUBEBUILDER_ASSETS"
 	modulePath     = "gc-daemon/contrib/gctest"
 )
 
@@ -26,25 +28,45 @@ func findBinary() (string, error) {
 		}
 		return found, nil
 	}
+	if assets := os.Getenv(assetsVariable); assets != "" {
+		// Without a directory in it, LookPath would search the PATH.
+		if path, err := filepath.Abs(filepath.Join(assets, "gc-daemon")); err == nil {
+			if found, err := exec.LookPath(path); !errors.Is(err, fs.ErrNotExist) {
+				return found, err
+			}
+		}
+	}
 	if path, err := exec.LookPath("gc-daemon"); err == nil {
 		return path, nil
 	}
 	return buildOnce()
 }
 
-// Each call of cargo takes a moment, even if there is nothing to build.
-var buildOnce = sync.OnceValues(func() (string, error) {
-	const advice = "; build gc-daemon with `cargo build --release -p gc-daemon`, and set " + binaryVariable + " to its path"
+var built struct {
+	once sync.Once
+	path string
+	err  error
+}
+
+// buildOnce remembers its result, because each call of cargo takes a moment, even if there is nothing to build.
+func buildOnce() (string, error) {
+	built.once.Do(func() { built.path, built.err = buildInCheckout() })
+	return built.path, built.err
+}
+
+func buildInCheckout() (string, error) {
+	const advice = "; run `cargo build --release -p gc-daemon` in gc-daemon's repository, and copy target/release/gc-daemon to $" +
+		assetsVariable + " or set " + binaryVariable + " to its path"
 	root, err := checkout()
 	if err != nil {
-		return "", fmt.Errorf("cannot find gc-daemon in the PATH or build it: %w%s", err, advice)
+		return "", errors.New("cannot find gc-daemon in $" + assetsVariable + " or the PATH" + advice)
 	}
 	path, err := build(root)
 	if err != nil {
 		return "", fmt.Errorf("cannot build gc-daemon in %s: %w%s", root, err, advice)
 	}
 	return path, nil
-})
+}
 
 // checkout returns the directory of the repository that contains this module.
 func checkout() (string, error) {

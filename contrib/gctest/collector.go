@@ -1,163 +1,144 @@
 package gctest
 
 import (
-	"bytes"
-	"encoding/json"
-	"fmt"
-	"io"
-	"net/http"
-	"os/exec"
+	"errors"
 	"sync"
-	"time"
+
+	"k8s.io/client-go/rest"
 )
 
-const (
-	// gc-daemon is usually ready within a second. If it cannot list a resource, it starts without it after 30 s.
-	readyTimeout = time.Minute
-	// gc-daemon stops within 5 s. The rest is for busy machines.
-	stopTimeout  = 15 * time.Second
-	pollInterval = 5 * time.Millisecond
-	// How much of gc-daemon's log is kept.
-	logBytesMax = 16 << 10
-)
-
-// Collector is a running gc-daemon.
+// Collector is a running gc-daemon. Its methods may be called from several goroutines.
 type Collector struct {
-	process *exec.Cmd
-	// gc-daemon stops when this pipe closes. If the test panics or is killed, the operating system closes it.
-	stdin io.Closer
-	// Where gc-daemon serves its health checks.
-	address string
-	log     tail
-	// Closed when the process has ended. After that, err has its exit status.
-	ended chan struct{}
-	err   error
-	stop  func() error
+	config   *rest.Config
+	settings settings
+	launcher launcher
+	log      daemonLog
+	// Ends the monitoring of the API server, and waits for that.
+	stopMonitor func()
+
+	mutex sync.Mutex
+	// gc-daemon runs unless one of these three prevents it.
+	pauses       int
+	isServerDown bool
+	isStopped    bool
+	// Nil while gc-daemon does not run.
+	process *process
+	// The first error of any process, for Stop.
+	failure error
 }
 
-// startProcess starts gc-daemon and waits until it serves its health checks.
-func startProcess(binary, kubeconfig string, flags []string) (*Collector, error) {
-	args := []string{
-		"--kubeconfig", kubeconfig, "--exit-with-stdin", "--metrics-bind-address", "127.0.0.1:0", "--leader-elect=false",
+// Pause stops the collector until [Collector.Resume], for tests that assume that there is no garbage collector. After it
+// returns, gc-daemon sends no more requests. It affects all tests that use this API server at the same time.
+//
+// Pauses are counted: the collector continues when each Pause has had its Resume.
+func (c *Collector) Pause() error {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	c.pauses++
+	return c.startOrStop("paused")
+}
+
+// Resume ends one [Collector.Pause]. After the last one, it returns when gc-daemon is ready again. gc-daemon then catches
+// up: it deletes the objects whose owners were deleted during the pause. After [Collector.Stop], nothing starts again.
+func (c *Collector) Resume() error {
+	c.mutex.Lock()
+	if c.pauses == 0 {
+		c.mutex.Unlock()
+		return errors.New("Resume was called more often than Pause")
 	}
-	c := &Collector{process: exec.Command(binary, append(args, flags...)...), ended: make(chan struct{})}
-	c.stop = sync.OnceValue(c.stopProcess)
-	c.process.Stderr = &c.log
-	stdout, err := c.process.StdoutPipe()
+	c.pauses--
+	c.mutex.Unlock()
+	return c.startAndWait("resumed")
+}
+
+// PauseDuring pauses the collector until the end of a test or a Ginkgo spec.
+func (c *Collector) PauseDuring(t TB) {
+	t.Helper()
+	err := c.Pause()
+	t.Cleanup(func() {
+		t.Helper()
+		if err := c.Resume(); err != nil {
+			t.Errorf("gctest: %v", err)
+		}
+	})
 	if err != nil {
-		return nil, fmt.Errorf("cannot start %s: %w", binary, err)
+		t.Fatalf("gctest: %v", err)
 	}
-	if c.stdin, err = c.process.StdinPipe(); err != nil {
-		return nil, fmt.Errorf("cannot start %s: %w", binary, err)
-	}
-	if err := c.process.Start(); err != nil {
-		return nil, fmt.Errorf("cannot start %s: %w", binary, err)
-	}
-	timeout := time.AfterFunc(readyTimeout, c.kill)
-	defer timeout.Stop()
-	var started struct{ MetricsBindAddress string }
-	err = json.NewDecoder(stdout).Decode(&started)
-	go func() {
-		// Wait closes the pipe, so it must be read to its end before.
-		_, _ = io.Copy(io.Discard, stdout)
-		c.err = c.process.Wait()
-		close(c.ended)
-	}()
-	if err != nil {
-		c.kill()
-		<-c.ended
-		return nil, c.endedError()
-	}
-	c.address = started.MetricsBindAddress
-	return c, nil
 }
 
-func (c *Collector) waitUntilReady() error {
-	client := http.Client{Timeout: 5 * time.Second}
-	reason := "no response"
-	for deadline := time.Now().Add(readyTimeout); time.Now().Before(deadline); time.Sleep(pollInterval) {
-		select {
-		case <-c.ended:
-			return c.endedError()
-		default:
-		}
-		response, err := client.Get("http://" + c.address + "/readyz")
-		if err != nil {
-			reason = err.Error()
-			continue
-		}
-		body, _ := io.ReadAll(response.Body)
-		response.Body.Close()
-		if response.StatusCode == http.StatusOK {
-			return nil
-		}
-		reason = string(bytes.TrimSpace(body))
-	}
-	return fmt.Errorf("gc-daemon is not ready after %v: %s\n%s", readyTimeout, reason, c.Log())
-}
-
-// Stop stops gc-daemon and waits until it has ended. It returns an error if gc-daemon had ended before. Further calls
-// return the same result.
+// Stop stops gc-daemon and waits until it has ended. It returns an error if gc-daemon had ended unexpectedly. Further
+// calls return the same result.
 func (c *Collector) Stop() error {
-	return c.stop()
+	c.stopMonitor()
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	c.isStopped = true
+	_ = c.startOrStop("")
+	return c.failure
 }
 
-func (c *Collector) stopProcess() error {
-	select {
-	case <-c.ended:
-		return c.endedError()
-	default:
-	}
-	// This fails only if the process has just ended.
-	_ = c.stdin.Close()
-	select {
-	case <-c.ended:
-		if c.err != nil {
-			return c.endedError()
-		}
-		return nil
-	case <-time.After(stopTimeout):
-		c.kill()
-		<-c.ended
-		return fmt.Errorf("gc-daemon was killed, because it did not stop within %v:\n%s", stopTimeout, c.Log())
-	}
-}
-
-// Log returns the last lines of gc-daemon's log.
+// Log returns the last lines of gc-daemon's log, also from before a pause.
 func (c *Collector) Log() string {
 	return c.log.String()
 }
 
-// kill fails only if the process has already ended.
-func (c *Collector) kill() {
-	_ = c.process.Process.Kill()
-}
-
-// endedError may only be called after the process has ended.
-func (c *Collector) endedError() error {
-	return fmt.Errorf("gc-daemon ended unexpectedly (%v):\n%s", c.process.ProcessState, c.Log())
-}
-
-// tail keeps the end of what is written to it.
-type tail struct {
-	mutex sync.Mutex
-	bytes []byte
-}
-
-func (t *tail) Write(p []byte) (int, error) {
-	t.mutex.Lock()
-	defer t.mutex.Unlock()
-	t.bytes = append(t.bytes, p...)
-	if excess := len(t.bytes) - logBytesMax; excess > 0 {
-		// Removes whole lines.
-		line := bytes.IndexByte(t.bytes[excess:], '\n') + 1
-		t.bytes = append([]byte(nil), t.bytes[excess+line:]...)
+// setServerDown closes the watches of gc-daemon when the API server stops, because kube-apiserver waits for them.
+func (c *Collector) setServerDown(isDown bool) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	c.isServerDown = isDown
+	event := "started again, because the API server is back"
+	if isDown {
+		event = "stopped, because the API server refuses connections"
 	}
-	return len(p), nil
+	// Stop reports the error.
+	_ = c.startOrStop(event)
 }
 
-func (t *tail) String() string {
-	t.mutex.Lock()
-	defer t.mutex.Unlock()
-	return string(bytes.TrimSpace(t.bytes))
+// startAndWait starts gc-daemon if it should run, and waits until it is ready. It waits without the mutex, so that
+// gc-daemon can be stopped meanwhile.
+func (c *Collector) startAndWait(event string) error {
+	c.mutex.Lock()
+	err := c.startOrStop(event)
+	process := c.process
+	c.mutex.Unlock()
+	if err != nil || process == nil {
+		return err
+	}
+	<-process.started
+	return process.startErr
+}
+
+// startOrStop makes the process match the state, and logs the event if that changes anything. It needs the mutex.
+func (c *Collector) startOrStop(event string) (err error) {
+	shouldRun := c.pauses == 0 && !c.isServerDown && !c.isStopped
+	switch {
+	case shouldRun && c.process == nil:
+		c.log.note(event)
+		c.process, err = c.launcher.start()
+	case !shouldRun && c.process != nil:
+		err = c.process.stop()
+		c.process = nil
+		c.log.note(event)
+	}
+	if c.failure == nil {
+		c.failure = err
+	}
+	return err
+}
+
+func (c *Collector) isPaused() bool {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	return c.pauses > 0
+}
+
+// covers tells whether gc-daemon may change objects in a namespace. The empty name stands for cluster-scoped objects.
+func (c *Collector) covers(namespace string) bool {
+	return c.settings.covers(namespace)
+}
+
+// runs tells whether the controller with this current name is turned on.
+func (c *Collector) runs(controller string) bool {
+	return c.settings.runs(controller)
 }

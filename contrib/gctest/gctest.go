@@ -10,9 +10,7 @@
 package gctest
 
 import (
-	"fmt"
-	"slices"
-	"strings"
+	"os"
 
 	"k8s.io/client-go/rest"
 )
@@ -31,19 +29,36 @@ type TB interface {
 type Option func(*options)
 
 type options struct {
-	flags []string
+	flags               []string
+	limitsNamespaces    bool
+	namespaces          []string
+	deletesNodelessPods bool
 }
 
-// WithFlags adds command-line flags of gc-daemon. `gc-daemon --help` lists them. With `--controllers`, only the given
-// controllers run.
+// WithFlags adds command-line flags of gc-daemon. `gc-daemon --help` lists them. They replace the defaults of gctest
+// one by one, and so do the values in a `--config` file. With `--controllers`, only the given controllers run; in gctest,
+// `*` includes those for the protection of claims and volumes.
 func WithFlags(flags ...string) Option {
 	return func(o *options) { o.flags = append(o.flags, flags...) }
+}
+
+// WithNamespaces limits the collector to these namespaces and the objects in them. A name may end in `*`, as in `test-*`.
+// Other cluster-scoped objects stay as they are, except that a deleted volume loses its protection finalizer.
+func WithNamespaces(patterns ...string) Option {
+	return func(o *options) { o.limitsNamespaces, o.namespaces = true, append(o.namespaces, patterns...) }
+}
+
+// WithNodelessPodDeletion ends terminating Pods whose Node does not exist. envtest has no kubelet, so a deleted Pod with
+// a nodeName otherwise stays for ever, and keeps its namespace.
+func WithNodelessPodDeletion() Option {
+	return func(o *options) { o.deletesNodelessPods = true }
 }
 
 // Start starts gc-daemon for the API server in cfg, and returns when it is ready. gc-daemon stops at the end of the test.
 // If the test fails, the last lines of gc-daemon's log are added to the test's log.
 //
-// Start runs the program in the environment variable GC_DAEMON_BINARY, or gc-daemon from the PATH. If there is none, it
+// Start runs the program in the environment variable GC_DAEMON_BINARY, or gc-daemon from the directory in
+// KUBEBUILDER_ASSETS or from the PATH. If there is none and this package is in a checkout of gc-daemon's repository, it
 // builds gc-daemon with cargo, which takes a few minutes the first time.
 func Start(t TB, cfg *rest.Config, opts ...Option) *Collector {
 	t.Helper()
@@ -68,45 +83,32 @@ func Run(cfg *rest.Config, opts ...Option) (*Collector, error) {
 	for _, opt := range opts {
 		opt(&o)
 	}
-	// These would select another API server or hide the health checks.
-	if i := indexOf(o.flags, "--kubeconfig", "--context", "--metrics-bind-address"); i >= 0 {
-		return nil, fmt.Errorf("WithFlags(%q): gctest sets this flag itself; remove it", o.flags[i])
-	}
-	if indexOf(o.flags, "--controllers") < 0 {
-		o.flags = append(defaultControllers(), o.flags...)
-	}
-	kubeconfig, err := writeKubeconfig(cfg)
+	settings, err := settingsOf(o)
 	if err != nil {
 		return nil, err
 	}
-	// gc-daemon reads the file only once. It contains the credentials of an administrator.
-	defer kubeconfig.remove()
+	kubeconfig, err := kubeconfigOf(cfg)
+	if err != nil {
+		return nil, err
+	}
+	monitor, err := newServerMonitor(cfg, kubeconfig.Clusters[kubeconfigName].Server)
+	if err != nil {
+		return nil, err
+	}
 	binary, err := findBinary()
 	if err != nil {
 		return nil, err
 	}
-	collector, err := startProcess(binary, kubeconfig.path, o.flags)
-	if err != nil {
+	// If this fails, gc-daemon inherits the directory.
+	directory, _ := os.Getwd()
+	c := &Collector{config: rest.CopyConfig(cfg), settings: settings}
+	c.launcher = launcher{
+		binary: binary, flags: settings.flags, directory: directory, environment: os.Environ(),
+		kubeconfig: kubeconfig, log: &c.log,
+	}
+	if err := c.startAndWait(""); err != nil {
 		return nil, err
 	}
-	if err := collector.waitUntilReady(); err != nil {
-		collector.kill()
-		<-collector.ended
-		return nil, err
-	}
-	return collector, nil
-}
-
-// defaultControllers includes the one for namespaces, because envtest has none. There is only one API server, so the delay
-// only has to be longer than a request that creates an object, with its webhooks.
-func defaultControllers() []string {
-	return []string{"--controllers=garbage-collector-controller,namespace-controller", "--namespace-finalize-delay=1s"}
-}
-
-// indexOf returns the index of the first flag with one of these names, or -1.
-func indexOf(flags []string, names ...string) int {
-	return slices.IndexFunc(flags, func(flag string) bool {
-		name, _, _ := strings.Cut(flag, "=")
-		return slices.Contains(names, name)
-	})
+	c.stopMonitor = monitor.start(c.setServerDown)
+	return c, nil
 }

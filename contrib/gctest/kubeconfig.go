@@ -12,6 +12,9 @@ import (
 	"k8s.io/client-go/tools/clientcmd/api"
 )
 
+// The name of the cluster, the user and the context.
+const kubeconfigName = "gctest"
+
 type kubeconfigFile struct {
 	dir, path string
 }
@@ -20,11 +23,7 @@ func (f kubeconfigFile) remove() {
 	_ = os.RemoveAll(f.dir)
 }
 
-func writeKubeconfig(cfg *rest.Config) (kubeconfigFile, error) {
-	config, err := kubeconfigOf(cfg)
-	if err != nil {
-		return kubeconfigFile{}, err
-	}
+func writeKubeconfig(config *api.Config) (kubeconfigFile, error) {
 	dir, err := os.MkdirTemp("", "gctest-")
 	if err != nil {
 		return kubeconfigFile{}, fmt.Errorf("cannot create a directory for the kubeconfig: %w", err)
@@ -88,7 +87,7 @@ func kubeconfigOf(cfg *rest.Config) (*api.Config, error) {
 			return nil, fmt.Errorf("rest.Config: cannot resolve the path %s: %w", file.from, err)
 		}
 	}
-	const name = "gctest"
+	const name = kubeconfigName
 	return &api.Config{
 		Clusters:       map[string]*api.Cluster{name: cluster},
 		AuthInfos:      map[string]*api.AuthInfo{name: user},

@@ -37,7 +37,11 @@ func TestKubeconfigHasTheSameServerAndCredentials(t *testing.T) {
 	}
 	for name, want := range tests {
 		t.Run(name, func(t *testing.T) {
-			kubeconfig, err := writeKubeconfig(&want)
+			config, err := kubeconfigOf(&want)
+			if err != nil {
+				t.Fatal(err)
+			}
+			kubeconfig, err := writeKubeconfig(config)
 			if err != nil {
 				t.Fatal(err)
 			}
