@@ -10,10 +10,12 @@ mod finalizers;
 pub mod json_patch;
 mod limits;
 mod meta;
+mod namespace_filter;
 mod outcome;
 mod request;
 mod resource;
 mod step;
+mod terminating;
 mod write;
 
 pub use batch::MetaBatch;
@@ -26,8 +28,10 @@ pub use finalizers::{FOREGROUND_FINALIZER, NAMESPACE_FINALIZER, ORPHAN_FINALIZER
 pub use gc_graph::{OwnerReference, OwnerReferenceRef};
 pub use limits::{HUGE_OBJECT_THRESHOLD, MANY_OWNERS_THRESHOLD};
 pub use meta::{Field, Malformed, MetaRef, ObjectFields, ObjectMeta};
+pub use namespace_filter::NamespaceFilter;
 pub use outcome::{Finding, Outcome, Why};
 pub use request::{PatchedField, RETRY_AFTER_MAX, Reply, Request, Target};
 pub use resource::{ApiResource, Discovery, NAME_BYTES_MAX, escape_into};
 pub use step::Step;
+pub use terminating::Terminating;
 pub use write::{PatchType, Propagation};

@@ -11,6 +11,7 @@ mod certificates;
 mod config;
 mod config_error;
 mod credential;
+mod delete_response;
 mod discovery;
 mod dry_run;
 #[cfg(test)]
@@ -59,8 +60,8 @@ pub use error::parse_status;
 pub use fields::Fields;
 pub use files::{file_error, read_file};
 pub use gc_api::{
-    ApiResource, Discovery, Error, Field, Malformed, MetaRef, ObjectFields, ObjectMeta, OwnerReference,
-    OwnerReferenceRef, PatchType, Propagation, Status, WatchEvent,
+    ApiResource, Discovery, Error, Field, Malformed, MetaRef, NamespaceFilter, ObjectFields, ObjectMeta,
+    OwnerReference, OwnerReferenceRef, PatchType, Propagation, Status, Terminating, WatchEvent,
 };
 pub use http::{Client, Method, Request, Response, StatusCode, Stream};
 pub use kubectl_flags::KubectlFlags;

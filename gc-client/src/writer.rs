@@ -8,9 +8,10 @@ use gc_api::escape_into;
 use serde_json::{Value, json};
 
 use crate::api::{ACCEPT_METADATA, check_segment, decode, decode_object, object_path};
+use crate::delete_response::{ACCEPT_JSON_METADATA, terminating};
 use crate::http::{ACCEPT_JSON, Client, Method, Request, Response, require_success};
 use crate::wire::Parts;
-use crate::{ApiResource, Error, ObjectMeta, PatchType, Propagation};
+use crate::{ApiResource, Error, NamespaceFilter, ObjectMeta, PatchType, Propagation, Terminating};
 
 /// The options of a delete request. The UID and the resourceVersion are always sent as preconditions (D11), so the
 /// server answers 409 if the object was recreated or changed after the caller decided to delete it.
@@ -31,6 +32,7 @@ pub struct DeleteOptions<'a> {
 pub struct Writer {
     client: Client,
     permission: Arc<Permission>,
+    namespaces: NamespaceFilter,
     audit_id: String,
 }
 
@@ -50,7 +52,20 @@ impl Writer {
         client: Client,
         permission: impl Fn() -> Result<(), String> + Send + Sync + 'static,
     ) -> Writer {
-        Writer { client, permission: Arc::new(permission), audit_id: String::new() }
+        let namespaces = NamespaceFilter::default();
+        Writer { client, permission: Arc::new(permission), namespaces, audit_id: String::new() }
+    }
+
+    /// Returns a writer that refuses to patch, replace or delete an object outside of `namespaces`.
+    /// [`send`](Writer::send) and [`send_ok`](Writer::send_ok) do not check this.
+    #[must_use]
+    pub fn limited_to(self, namespaces: NamespaceFilter) -> Writer {
+        Writer { namespaces, ..self }
+    }
+
+    /// The namespaces whose objects this writer may change.
+    pub fn namespaces(&self) -> &NamespaceFilter {
+        &self.namespaces
     }
 
     /// Returns a clone that sends `audit_id` with its requests, for the API server's audit log. [`send`](Writer::send)
@@ -101,7 +116,7 @@ impl Writer {
         body: &[u8],
         parts: Parts<'_>,
     ) -> Result<ObjectMeta, Error> {
-        let path = object_path(&Method::PATCH, resource, namespace, name)?;
+        let path = self.allowed_path(&Method::PATCH, resource, namespace, name)?;
         let content_type = patch_type.content_type();
         let request = Request { content_type, ..self.request(Method::PATCH, &path, body) };
         Ok(decode(&request, &self.send_ok(&request)?, namespace, name, parts)?.0)
@@ -119,7 +134,7 @@ impl Writer {
         (namespace, name, subresource): (&str, &str, &str),
         object: &Value,
     ) -> Result<Value, Error> {
-        let path = object_path(&Method::PUT, resource, namespace, name)?;
+        let path = self.allowed_path(&Method::PUT, resource, namespace, name)?;
         let (path, body) = (format!("{path}/{subresource}"), object.to_string());
         let request = Request { accept: ACCEPT_JSON, ..self.request(Method::PUT, &path, body.as_bytes()) };
         decode_object(&request, &self.send_ok(&request)?)
@@ -138,7 +153,22 @@ impl Writer {
         name: &str,
         options: &DeleteOptions<'_>,
     ) -> Result<(), Error> {
-        let path = object_path(&Method::DELETE, resource, namespace, name)?;
+        self.delete_with_outcome(resource, namespace, name, options).map(drop)
+    }
+
+    /// Like [`delete`](Writer::delete), but returns what the object waits for, or `None` if it is gone.
+    ///
+    /// # Errors
+    ///
+    /// As [`Writer::delete`].
+    pub fn delete_with_outcome(
+        &self,
+        resource: &ApiResource,
+        namespace: &str,
+        name: &str,
+        options: &DeleteOptions<'_>,
+    ) -> Result<Option<Terminating>, Error> {
+        let path = self.allowed_path(&Method::DELETE, resource, namespace, name)?;
         if options.uid.is_empty() || options.resource_version.is_empty() {
             let cause = "a delete needs the UID and the resourceVersion that it was decided for".to_owned();
             return Err(Error::Invalid { request: format!("{} {path}", Method::DELETE), cause });
@@ -149,7 +179,10 @@ impl Writer {
             "propagationPolicy": options.propagation_policy.as_str(),
             "preconditions": { "uid": options.uid, "resourceVersion": options.resource_version },
         });
-        self.send_ok(&self.request(Method::DELETE, &path, body.to_string().as_bytes())).map(drop)
+        let body = body.to_string();
+        let request =
+            Request { accept: ACCEPT_JSON_METADATA, ..self.request(Method::DELETE, &path, body.as_bytes()) };
+        Ok(terminating(resource, &self.send_ok(&request)?.body))
     }
 
     /// Creates a core `v1` Event.
@@ -163,6 +196,22 @@ impl Writer {
         escape_into(&mut path, namespace);
         path.push_str("/events");
         self.send_ok(&self.request(Method::POST, &path, event.to_string().as_bytes())).map(drop)
+    }
+
+    /// The path of an object, if this writer may change it.
+    fn allowed_path(
+        &self,
+        method: &Method,
+        resource: &ApiResource,
+        namespace: &str,
+        name: &str,
+    ) -> Result<String, Error> {
+        let path = object_path(method, resource, namespace, name)?;
+        if self.namespaces.has_object(resource, namespace, name) {
+            return Ok(path);
+        }
+        let cause = "the object is outside of the chosen namespaces".to_owned();
+        Err(Error::Invalid { request: format!("{method} {path}"), cause })
     }
 
     /// A request that sends JSON, and asks only for metadata in the response.

@@ -1,6 +1,6 @@
 //! Converts the result of a request to what the attempt, the circuit breaker and the metrics need.
 
-use gc_client::Error;
+use gc_client::{Error, Terminating};
 use gc_core::{Reply, Target};
 use gc_fair::RequestEnd;
 use gc_telemetry::metrics::status_code;
@@ -14,6 +14,8 @@ pub(crate) struct Answer {
     pub end: RequestEnd,
     /// The HTTP status code, for the metrics; see [`status_code`].
     pub code: u16,
+    /// For the log: what the object waits for after a DELETE.
+    pub terminating: Option<Terminating>,
 }
 
 impl Answer {
@@ -23,7 +25,7 @@ impl Answer {
             Ok(reply) => (reply, None),
             Err(error) => (Reply::from_error(target, &error), Some(error)),
         };
-        Answer { end: end_of(error.as_ref(), &reply), reply, code }
+        Answer { end: end_of(error.as_ref(), &reply), reply, code, terminating: None }
     }
 }
 

@@ -65,6 +65,12 @@ impl Context {
         matches!(request, Request::Read(_)) || self.writer.is_some()
     }
 
+    /// Whether `--namespaces` allows changes in this namespace, which is empty for cluster-scoped objects. Controllers
+    /// ask this to skip work. The writer enforces it.
+    pub(crate) fn may_change_in(&self, namespace: &str) -> bool {
+        self.writer.as_ref().is_none_or(|writer| writer.namespaces().has_namespace(namespace))
+    }
+
     /// Calls `input` to copy the input of a decision, but only with `--record`. Pass the result to [`Context::record`].
     pub(crate) fn copy_input(&self, input: impl FnOnce() -> ControllerInput) -> Option<ControllerInput> {
         self.recording.is_some().then(input)

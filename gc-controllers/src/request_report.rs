@@ -28,9 +28,11 @@ pub(crate) fn report_request(
     if let Some(uid) = watched_deletion {
         metrics.watch_lag.delete_sent(uid, Instant::now());
     }
+    let mut waits_for = None;
     let (reply, end) = context.journal.record(request, reason, |audit_id| {
         let began = context.client.token_asked_at().unwrap_or_else(Instant::now);
-        let Answer { reply, end, code } = send(audit_id);
+        let Answer { reply, end, code, terminating } = send(audit_id);
+        waits_for = terminating;
         if reply == Reply::DryRun {
             metrics.dry_run_writes.inc();
         } else {
@@ -39,7 +41,10 @@ pub(crate) fn report_request(
         }
         (reply, end)
     });
-    metrics.deletion_log.record(request, &reply, reason);
+    match &waits_for {
+        Some(terminating) => metrics.deletion_log.record_terminating(request, terminating, reason),
+        None => metrics.deletion_log.record(request, &reply, reason),
+    }
     if let Some(uid) = watched_deletion {
         metrics.watch_lag.delete_answered(uid, reply == Reply::Deleted, Instant::now());
     }

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gc_client::wire::Parts;
-use gc_client::{Client, DeleteOptions, Error, Writer};
+use gc_client::{Client, DeleteOptions, Error, Terminating, Writer};
 use gc_core::journal::Reason;
 use gc_core::{Reply, Request, Target};
 use gc_fair::{LATE_AFTER, RequestEnd};
@@ -78,16 +78,20 @@ pub(crate) fn send(
     timeout: Duration,
 ) -> (Reply, RequestEnd) {
     report_request(context, request, reason, |audit_id| {
-        Answer::new(request.target(), call(context, request, parts, timeout, audit_id))
+        let mut terminating = None;
+        let result = call(context, request, parts, timeout, audit_id, &mut terminating);
+        Answer { terminating, ..Answer::new(request.target(), result) }
     })
 }
 
+/// After a DELETE, `terminating` has what the object waits for.
 fn call(
     context: &Context,
     request: &Request,
     parts: Parts<'_>,
     timeout: Duration,
     audit_id: &str,
+    terminating: &mut Option<Terminating>,
 ) -> Result<Reply, Error> {
     let Target { resource, namespace, name } = request.target();
     let writer = context.writer.as_ref().map(|it| it.with_response_timeout(timeout).with_audit_id(audit_id));
@@ -108,7 +112,8 @@ fn call(
         (Request::Delete { uid, resource_version, policy, .. }, Some(writer)) => {
             let uid = uid.to_string();
             let options = DeleteOptions { uid: &uid, resource_version, propagation_policy: *policy };
-            writer.delete(resource, namespace, name, &options).map(|()| Reply::Deleted)
+            *terminating = writer.delete_with_outcome(resource, namespace, name, &options)?;
+            Ok(Reply::Deleted)
         }
         (Request::Patch { kind, body, .. }, Some(writer)) => {
             writer.patch(resource, namespace, name, *kind, body.as_bytes(), parts).map(Reply::from)

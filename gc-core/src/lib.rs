@@ -35,4 +35,4 @@ pub use gc_namespaces as namespaces;
 #[doc(inline)]
 pub use gc_ttl as ttl;
 pub use report::{Holder, WaitingObject, explain, journal, recording, tally};
-pub use state::{Options, State};
+pub use state::{Options, State, UnservedOwner};

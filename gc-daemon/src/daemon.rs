@@ -93,6 +93,7 @@ fn run_daemon(flags: &Flags, config: Option<Config>, stop: &Receiver<()>) -> Res
         .as_ref()
         .map_or_else(|| Arc::new(Leadership::without_election()), |it| it.leadership.clone());
     let writer = (!flags.dry_run).then(|| gc_controllers::leader_writer(&client, &leadership));
+    let writer = writer.map(|writer| writer.limited_to(flags.namespace_filter()));
     let recorder = Recorder::start(writer.clone(), metrics.clone()).map_err(Error::Thread)?;
     let journal = sources.journal.clone();
     let recording = flags.record.as_ref().map(|path| Recording::start(path, journal.start()));
@@ -134,6 +135,9 @@ fn log_start(flags: &Flags, config: &Config) {
     let proxy = config.proxy_place().map(|place| format!(" through the proxy {place}")).unwrap_or_default();
     let names: Vec<&str> = Controller::ALL.iter().filter(|c| flags.runs(**c)).map(|c| c.name()).collect();
     info!("gc-daemon {VERSION} runs {} against {}{proxy}", names.join(", "), config.server());
+    if !flags.namespaces.is_empty() {
+        info!("only objects in these namespaces are changed (--namespaces): {}", flags.namespaces.join(", "));
+    }
     if flags.dry_run {
         info!("this is a dry run: nothing is changed, and no deletion is stopped");
     }

@@ -42,6 +42,12 @@ impl Namespace {
         !self.text("deletionTimestamp").is_empty() && self.finalizers().any(|it| it == NAMESPACE_FINALIZER)
     }
 
+    /// The finalizers in the spec and in the metadata.
+    pub fn all_finalizers(&self) -> Vec<String> {
+        let in_metadata = self.0["metadata"]["finalizers"].as_array().into_iter().flatten();
+        self.finalizers().chain(in_metadata).filter_map(Value::as_str).map(str::to_owned).collect()
+    }
+
     fn finalizers(&self) -> impl Iterator<Item = &Value> {
         self.0.pointer("/spec/finalizers").and_then(Value::as_array).into_iter().flatten()
     }

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
+use gc_client::Terminating;
 use gc_core::journal::{PastCascade, Reason};
 use gc_core::{OwnerReference, Reply, Request, Target};
 use gc_threads::lock;
@@ -27,6 +28,12 @@ const NAMED_CASCADES_MAX: usize = 5;
 /// The maximum number of owners that the log names for a deleted object.
 const NAMED_OWNERS_MAX: usize = 5;
 
+/// The first words of a line.
+type Verb = &'static str;
+const DELETED: Verb = "deleted";
+const BEGAN: Verb = "began to delete";
+const WOULD_DELETE: Verb = "would delete";
+
 /// Logs deletions. All threads that delete objects share it.
 #[derive(Debug, Default)]
 pub struct DeletionLog {
@@ -34,22 +41,30 @@ pub struct DeletionLog {
 }
 
 impl DeletionLog {
-    /// Logs a DELETE that the server has accepted, or that was skipped in dry-run mode (R4). Other requests are
-    /// ignored.
+    /// Logs a DELETE that has removed its object, or that was skipped in dry-run mode (R4). Other requests are ignored.
     pub fn record(&self, request: &Request, reply: &Reply, reason: Reason<'_>) {
+        match reply {
+            Reply::Deleted => self.log(DELETED, request, reason, None),
+            Reply::DryRun => self.log(WOULD_DELETE, request, reason, None),
+            _ => {}
+        }
+    }
+
+    /// Logs a DELETE that the server has accepted, but after which the object still exists.
+    pub fn record_terminating(&self, request: &Request, terminating: &Terminating, reason: Reason<'_>) {
+        self.log(BEGAN, request, reason, Some(terminating));
+    }
+
+    fn log(&self, verb: Verb, request: &Request, reason: Reason<'_>, terminating: Option<&Terminating>) {
         let Request::Delete { target, uid, resource_version, policy } = request else { return };
-        let verb = match reply {
-            Reply::Deleted => "deleted",
-            Reply::DryRun => "would delete",
-            _ => return,
-        };
-        lock(&self.limiter).is_dry_run = *reply == Reply::DryRun;
         let line = || {
-            format!("{verb} {target} ({policy}, uid {uid}, version {resource_version}): {}", describe(reason))
+            let (why, waits) = (describe(reason), terminating.map(|it| format!("; it waits for {it}")));
+            let waits = waits.unwrap_or_default();
+            format!("{verb} {target} ({policy}, uid {uid}, version {resource_version}): {why}{waits}")
         };
         if log_enabled!(Level::Debug) {
             debug!("{}", line());
-        } else if lock(&self.limiter).allows_line(target, Instant::now()) {
+        } else if lock(&self.limiter).allows_line(verb, target, Instant::now()) {
             info!("{}", line());
         }
     }
@@ -65,8 +80,8 @@ impl DeletionLog {
     }
 
     fn log_summary(&self, journal: &SharedJournal, age_min: Duration) {
-        let Some(summary) = lock(&self.limiter).summary(Instant::now(), age_min) else { return };
-        info!("{summary}");
+        let Some(lines) = lock(&self.limiter).summary(Instant::now(), age_min) else { return };
+        lines.iter().for_each(|line| info!("{line}"));
         // Log the largest cascades of the period that the summary covers. That period can be a little longer than
         // `SUMMARY_EVERY`, because `tick` runs only about once per second.
         let cascades = journal.cascades(SUMMARY_EVERY + Duration::from_secs(2));
@@ -94,49 +109,50 @@ fn named(owners: &[OwnerReference]) -> String {
 /// A token bucket that decides which deletions are logged individually, and counts the others.
 #[derive(Debug, Default)]
 struct Limiter {
-    is_dry_run: bool,
     /// The time at which the token bucket will be full again. Each logged line delays this time by [`LINE_EVERY`].
     full_at: Option<Instant>,
     /// The time of the first deletion that the next summary contains.
     omitted_since: Option<Instant>,
-    /// The number of deletions that the next summary contains, by resource.
-    omitted: BTreeMap<String, u64>,
+    /// The number of deletions that the next summary contains, by verb and resource.
+    omitted: BTreeMap<Verb, BTreeMap<String, u64>>,
 }
 
 impl Limiter {
-    fn allows_line(&mut self, target: &Target, now: Instant) -> bool {
+    fn allows_line(&mut self, verb: Verb, target: &Target, now: Instant) -> bool {
         let full_at = self.full_at.unwrap_or(now).max(now) + LINE_EVERY;
         if full_at <= now + LINE_EVERY * BURST {
             self.full_at = Some(full_at);
             return true;
         }
         self.omitted_since.get_or_insert(now);
-        *self.omitted.entry(target.resource.to_string()).or_default() += 1;
+        *self.omitted.entry(verb).or_default().entry(target.resource.to_string()).or_default() += 1;
         false
     }
 
-    /// Returns the summary and resets the counts, if the first omitted deletion is at least `age_min` old.
-    fn summary(&mut self, now: Instant, age_min: Duration) -> Option<String> {
+    /// Returns one line for each verb and resets the counts, if the first omitted deletion is at least `age_min` old.
+    fn summary(&mut self, now: Instant, age_min: Duration) -> Option<Vec<String>> {
         let age = now.saturating_duration_since(self.omitted_since?);
         if age < age_min {
             return None;
         }
         self.omitted_since = None;
-        let mut counts: Vec<(String, u64)> = std::mem::take(&mut self.omitted).into_iter().collect();
-        counts.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
-        let total: u64 = counts.iter().map(|(_, count)| count).sum();
-        let named: Vec<String> = counts
-            .iter()
-            .take(NAMED_RESOURCES_MAX)
-            .map(|(resource, count)| format!("{count} {resource}"))
-            .collect();
-        let others = if NAMED_RESOURCES_MAX < counts.len() { " and others" } else { "" };
-        let (named, seconds) = (named.join(", "), age.as_secs().max(1));
-        let verb = if self.is_dry_run { "would delete" } else { "deleted" };
-        Some(format!(
-            "{verb} {total} more objects within {seconds} s: {named}{others} (-v 2 logs each of them)"
-        ))
+        let omitted = std::mem::take(&mut self.omitted);
+        Some(omitted.into_iter().map(|(verb, counts)| summary_line(verb, counts, age)).collect())
     }
+}
+
+fn summary_line(verb: Verb, counts: BTreeMap<String, u64>, age: Duration) -> String {
+    let mut counts: Vec<(String, u64)> = counts.into_iter().collect();
+    counts.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    let total: u64 = counts.iter().map(|(_, count)| count).sum();
+    let named: Vec<String> = counts
+        .iter()
+        .take(NAMED_RESOURCES_MAX)
+        .map(|(resource, count)| format!("{count} {resource}"))
+        .collect();
+    let others = if NAMED_RESOURCES_MAX < counts.len() { " and others" } else { "" };
+    let (named, seconds) = (named.join(", "), age.as_secs().max(1));
+    format!("{verb} {total} more objects within {seconds} s: {named}{others} (-v 2 logs each of them)")
 }
 
 #[cfg(test)]
@@ -158,14 +174,15 @@ mod tests {
     fn r9_deletions_beyond_the_burst_are_summarized() {
         let (mut limiter, start) = (Limiter::default(), Instant::now());
         let (pods, sets) = (target("pods", ""), target("replicasets", "apps"));
-        let lines = (0..2_000).filter(|_| limiter.allows_line(&pods, start)).count();
+        let lines = (0..2_000).filter(|_| limiter.allows_line(DELETED, &pods, start)).count();
         assert_eq!(lines, BURST as usize);
-        assert!((0..50).all(|_| !limiter.allows_line(&sets, start)));
+        assert!((0..50).all(|_| !limiter.allows_line(DELETED, &sets, start)));
+        assert!(!limiter.allows_line(BEGAN, &pods, start));
         assert_eq!(limiter.summary(start + Duration::from_secs(9), SUMMARY_EVERY), None);
         expect![
             "deleted 1850 more objects within 10 s: 1800 pods, 50 replicasets.apps (-v 2 logs each of them)"
         ]
-        .assert_eq(&limiter.summary(start + Duration::from_secs(10), SUMMARY_EVERY).unwrap());
+        .assert_eq(&limiter.summary(start + Duration::from_secs(10), SUMMARY_EVERY).unwrap().join("\n"));
         assert_eq!(limiter.summary(start + Duration::from_secs(60), Duration::ZERO), None, "logged once");
     }
 
@@ -173,7 +190,8 @@ mod tests {
     fn r9_log_limit_recovers_over_time() {
         let (mut limiter, start) = (Limiter::default(), Instant::now());
         let pods = target("pods", "");
-        let mut lines = |at: Duration| (0..1_000).filter(|_| limiter.allows_line(&pods, start + at)).count();
+        let mut lines =
+            |at: Duration| (0..1_000).filter(|_| limiter.allows_line(DELETED, &pods, start + at)).count();
         assert_eq!(lines(Duration::ZERO), BURST as usize);
         assert_eq!(lines(Duration::from_millis(199)), 0);
         assert_eq!(lines(Duration::from_millis(1_000)), 5);

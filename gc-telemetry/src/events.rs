@@ -72,7 +72,9 @@ impl Recorder {
     /// The thread cannot be started.
     pub fn start(writer: Option<Writer>, metrics: Arc<Metrics>) -> Result<Recorder, ThreadError> {
         Recorder::start_with(metrics.events_dropped.clone(), move |namespace, event| {
-            let Some(writer) = &writer else { return Ok(()) };
+            let Some(writer) = writer.as_ref().filter(|it| it.namespaces().has_namespace(namespace)) else {
+                return Ok(());
+            };
             metrics.measure("POST", || writer.create_event(namespace, event))
         })
     }

@@ -13,6 +13,7 @@ mod notices;
 mod readers;
 mod reports;
 mod unserved;
+mod unserved_owners;
 mod waiting_owners;
 mod watch_events;
 mod watch_report;
@@ -43,6 +44,7 @@ use limit_names::LimitNames;
 use malformed::MalformedObjects;
 use readers::{Readers, Received};
 use unserved::NamedResources;
+use unserved_owners::UnservedOwners;
 use waiting_owners::report_long_waits;
 use watch_report::WatchReport;
 
@@ -112,6 +114,7 @@ pub fn run(
         limit_names: LimitNames::new(context.settings.reloadable.options.clone()),
         watch_report: WatchReport::new(health, &context.metrics),
         malformed: MalformedObjects::default(),
+        unserved_owners: UnservedOwners::default(),
         controllers,
         election,
         lease_monitor: None,
@@ -163,6 +166,7 @@ struct Loop<'a> {
     workers: Workers,
     watch_report: WatchReport<'a>,
     malformed: MalformedObjects,
+    unserved_owners: UnservedOwners,
     controllers: Controllers,
     election: Option<&'a Election>,
     /// The watch on Leases. Through this watch, a standby notices at once that the leader has released the Lease.
@@ -304,6 +308,7 @@ impl Loop<'_> {
         self.watch_report.shortage(self.builder.monitors(), &self.readers);
         self.watch_report.unwatched_kinds(self.builder.monitors());
         report_long_waits(self.shared);
+        self.unserved_owners.warn(self.shared);
         if let Some(held) = self.recheck_cascades() {
             self.apply_output();
             self.report_held_cascades(held);

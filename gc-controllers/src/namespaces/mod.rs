@@ -116,7 +116,9 @@ impl NamespaceController {
             // Namespaces that are missing from the list have been deleted, and the watch missed the event. Remove their
             // entries here, because no worker does so on a standby instance (F3).
             WatchEvent::ListDone(_) => lock(&self.terminations).retain(|uid, _| !unlisted.contains(uid)),
-            WatchEvent::Listed(meta) | WatchEvent::Applied(meta) if meta.being_deleted => {
+            WatchEvent::Listed(meta) | WatchEvent::Applied(meta)
+                if meta.being_deleted && self.context.may_change_in(meta.name) =>
+            {
                 let uid = Uid::new(meta.uid);
                 unlisted.remove(&uid);
                 let mut terminations = lock(&self.terminations);

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gc_client::wire::Parts;
-use gc_client::{ApiResource, Error};
+use gc_client::{ApiResource, Error, Terminating};
 use gc_core::Request;
 use gc_core::journal::Reason;
 use gc_core::namespaces::{Listing, Namespace, Outcome, Reply, Step, Termination};
@@ -27,7 +27,7 @@ impl NamespaceController {
         self.context.run_worker(&self.queue, |item| {
             let termination = lock(&self.terminations).get(&*item).cloned();
             let Some(mut termination) = termination else { return item.finish_ok() };
-            let Some(outcome) = self.attempt(&item, &mut termination) else { return };
+            let Some((outcome, waits_for)) = self.attempt(&item, &mut termination) else { return };
             let name = termination.name().to_owned();
             match outcome {
                 Outcome::Wait(delay, reason) => {
@@ -37,7 +37,10 @@ impl NamespaceController {
                     }
                     return item.requeue_after(delay);
                 }
-                Outcome::Finalized => info!("deleted namespace {name}: it was empty"),
+                Outcome::Finalized => match waits_for {
+                    None => info!("deleted namespace {name}: it was empty"),
+                    Some(it) => info!("emptied namespace {name}; it waits for {it}"),
+                },
                 Outcome::NotTerminating => debug!("namespace {name} does not wait for its contents"),
             }
             lock(&self.terminations).remove(&*item);
@@ -45,9 +48,9 @@ impl NamespaceController {
         });
     }
 
-    /// Runs one attempt. Returns `None` if the program is stopping.
-    fn attempt(&self, uid: &Uid, termination: &mut Termination) -> Option<Outcome> {
-        let mut reply = None;
+    /// Runs one attempt. Also returns what else a finalized namespace waits for. Returns `None` if the program is stopping.
+    fn attempt(&self, uid: &Uid, termination: &mut Termination) -> Option<(Outcome, Option<Terminating>)> {
+        let (mut reply, mut waits_for) = (None, None);
         loop {
             let (uid, now) = (uid.clone(), self.now());
             let input = self.context.copy_input(|| match reply.clone() {
@@ -57,12 +60,15 @@ impl NamespaceController {
             let step = termination.step(now, reply.take());
             self.context.record(input, || step.to_string());
             if let Step::Done(outcome) = step {
-                return Some(outcome);
+                return Some((outcome, waits_for));
             }
             if self.context.is_stopping() {
                 return None;
             }
             reply = Some(self.send(termination.name(), &step));
+            if let (Step::Finalize(_), Some(Reply::Namespace(namespace))) = (&step, &reply) {
+                waits_for = Terminating::new(namespace.all_finalizers(), 0);
+            }
         }
     }
 

@@ -185,6 +185,8 @@ impl TtlController {
         let (name, was_listed) = (self.profile.name(), state.status.update(event));
         match event {
             WatchEvent::ListStarted => state.engine.begin_list(),
+            WatchEvent::Listed(meta) | WatchEvent::Applied(meta)
+                if !self.context.may_change_in(meta.namespace) => {}
             WatchEvent::Listed(meta) | WatchEvent::Applied(meta) => {
                 let input = self.context.copy_input(|| {
                     let profile = self.profile.for_namespace(meta.namespace).into();

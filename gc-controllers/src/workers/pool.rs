@@ -82,6 +82,9 @@ fn work(shared: &Shared, queue: &Queue<Uid>, attempt: fn(&Shared, &Uid, &mut boo
             item.requeue_after(Duration::ZERO);
             return shared.pause.wait();
         }
+        if shared.is_excluded(&item) {
+            return item.finish_ok();
+        }
         let mut polls_owner = false;
         let Some(outcome) = attempt(shared, &item, &mut polls_owner) else { return };
         if polls_owner {

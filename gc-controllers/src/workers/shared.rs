@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use crossbeam_channel::Sender;
+use gc_client::Writer;
 use gc_client::wire::Parts;
 use gc_core::journal::Reason;
 use gc_core::recording::{AttemptStep, Entry};
@@ -146,6 +147,18 @@ impl Shared {
     pub(super) fn is_huge(&self, object: &Uid) -> bool {
         let state = lock(&self.sources.state);
         state.graph().get(object).is_some_and(|node| node.named_owners().nth(HUGE_OBJECT_THRESHOLD).is_some())
+    }
+
+    /// Whether `--namespaces` excludes this object. An owner that is known only from references is never excluded,
+    /// because its dependents need to know whether it exists.
+    pub(super) fn is_excluded(&self, object: &Uid) -> bool {
+        let filter = self.context.writer.as_ref().map(Writer::namespaces);
+        let Some(filter) = filter.filter(|it| !it.is_unlimited()) else { return false };
+        let state = lock(&self.sources.state);
+        state.graph().get(object).filter(|node| !node.is_virtual()).is_some_and(|node| {
+            let is_namespace = (node.api_version(), node.kind()) == ("v1", "Namespace");
+            !filter.has_namespace(if is_namespace { node.name() } else { node.namespace() })
+        })
     }
 
     /// Takes a slot for the namespace of `object`. The error is the retry delay.

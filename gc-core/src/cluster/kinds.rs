@@ -69,6 +69,18 @@ impl Kinds {
         self.by_group.get(group)?.get(kind)
     }
 
+    /// The resource that a kind which is not served may have meant: the same kind in another case, version or group,
+    /// or the plural. The same group is preferred.
+    pub(crate) fn similar(&self, api_version: &str, kind: &str) -> Option<&Arc<ApiResource>> {
+        let resources = self.by_group.values().flat_map(HashMap::values);
+        let similar = resources
+            .filter(|it| it.kind.eq_ignore_ascii_case(kind) || it.resource.eq_ignore_ascii_case(kind));
+        let group = group_of(api_version);
+        // Many projects have a kind Cluster or Job, so another group is suggested only instead of a built-in one.
+        let plausible = similar.filter(|it| it.group == group || !group.contains('.'));
+        plausible.min_by_key(|it| (it.group != group, it.group.len(), &it.group, &it.resource))
+    }
+
     /// The resource that could have an object at this coordinate. `None` if the kind is not served (D7), if it is
     /// namespaced and the coordinate has no namespace, or if the name is invalid (D6).
     pub fn resource_at(&self, coordinate: &Coordinate) -> Option<&Arc<ApiResource>> {

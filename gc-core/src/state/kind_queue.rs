@@ -33,6 +33,16 @@ impl KindQueue {
         (self.items.len(), self.kinds.len())
     }
 
+    /// The apiVersions and kinds that items wait for.
+    pub(crate) fn kinds(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.kinds.iter().map(|key| (key.0.as_str(), key.1.as_str()))
+    }
+
+    /// The items that wait for this kind.
+    pub(crate) fn items_of(&self, api_version: &str, kind: &str) -> impl Iterator<Item = &Uid> {
+        self.items.iter().filter(move |(_, key)| key.0 == api_version && key.1 == kind).map(|(uid, _)| uid)
+    }
+
     /// The kinds with the most waiting objects, and how many objects wait for each. Long names are shortened.
     pub(crate) fn counts(&self, graph: &Graph, max: usize) -> Vec<(String, usize)> {
         let mut counts: HashMap<&KindKey, usize> = HashMap::new();

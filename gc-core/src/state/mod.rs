@@ -9,6 +9,7 @@ mod options;
 mod owner_cache;
 mod replies;
 mod terminating;
+mod unserved_owners;
 mod virtual_delete;
 
 use std::sync::Arc;
@@ -26,6 +27,7 @@ pub use options::Options;
 pub(crate) use owner_cache::CONFIRM_DELAY;
 use owner_cache::OwnerCache;
 use terminating::Terminating;
+pub use unserved_owners::UnservedOwner;
 
 /// Everything that the garbage collector's decisions depend on. The caller protects it with one lock, which must never
 /// be held during a request.

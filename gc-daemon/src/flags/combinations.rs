@@ -52,6 +52,9 @@ impl Flags {
         if !self.ttl_list && Controller::ALL.iter().all(|controller| !self.runs(*controller)) {
             return Err(Conflict::NoController);
         }
+        if self.dry_run && !self.namespaces.is_empty() {
+            return Err(Conflict::NamespacesInDryRun);
+        }
         let never = |it: &&String| NEVER_IGNORED.contains(&it.as_str());
         if let Some(resource) = self.gc_ignored_resources.iter().find(never) {
             return Err(Conflict::NeverIgnored(resource));
@@ -104,6 +107,7 @@ impl Flags {
 pub(super) enum Conflict<'f> {
     OnAndOff(&'static str),
     NoDryRun(&'static str),
+    NamespacesInDryRun,
     NoController,
     NeverIgnored(&'f str),
     MissingFlag(String),
@@ -118,6 +122,9 @@ impl fmt::Display for Conflict<'_> {
             Self::OnAndOff(name) => write!(f, "--controllers: contains both {name} and -{name}; remove one"),
             Self::NoDryRun(name) => {
                 write!(f, "--dry-run: {name} does not support it; remove this controller from --controllers")
+            }
+            Self::NamespacesInDryRun => {
+                f.write_str("--namespaces: a dry run always covers all namespaces; remove one of the flags")
             }
             Self::NoController => f.write_str("--controllers: turns off all controllers; add one, or *"),
             Self::NeverIgnored(resource) => write!(

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Arg, Parser};
+use gc_client::NamespaceFilter;
 use gc_core::CascadeLimit;
 use gc_core::leader_election::Timing;
 use gc_graph::Coordinate;
@@ -140,6 +141,13 @@ pub struct Flags {
         value_parser = values::controller_choice
     )]
     pub(crate) controllers: Vec<ControllerChoice>,
+
+    /// Change only objects in these namespaces, such as `shop,test-*`; by default all objects.
+    ///
+    /// This is for tests in which only some namespaces should have a garbage collector. A name that ends with `*` is a
+    /// prefix. Of the cluster-scoped objects, only these Namespaces are changed. All objects are still watched.
+    #[arg(long, value_name = "LIST", help_heading = "Controllers", value_delimiter = ',', value_parser = values::namespace_pattern)]
+    pub(crate) namespaces: Vec<String>,
 
     /// How many deleted namespaces are processed at the same time, 1 to 1000.
     ///
@@ -369,6 +377,15 @@ impl Flags {
             name: self.leader_elect_resource_name.clone(),
             ..Coordinate::default()
         })
+    }
+
+    /// The namespaces whose objects may be changed.
+    pub(crate) fn namespace_filter(&self) -> NamespaceFilter {
+        if self.namespaces.is_empty() {
+            NamespaceFilter::default()
+        } else {
+            NamespaceFilter::only(&self.namespaces)
+        }
     }
 
     /// The durations of the leader election.

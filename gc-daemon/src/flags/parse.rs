@@ -15,8 +15,8 @@ use crate::config_file::{self, Contents, FileError};
 /// a wrapper script and its caller set one of them, the last value must not win silently.
 const ONLY_ONCE: [&str; 6] = ["config", "kubeconfig", "context", "ttl_config", "journal_file", "record"];
 /// Flags without a default whose empty value in the `--config` file is refused. It may come from an unset variable, and
-/// ignoring it could select the wrong cluster.
-const NEVER_EMPTY: [&str; 2] = ["kubeconfig", "context"];
+/// ignoring it could select the wrong cluster, or all namespaces.
+const NEVER_EMPTY: [&str; 3] = ["kubeconfig", "context", "namespaces"];
 
 impl Flags {
     /// Parses a command line. The first argument is the program name. `Err` contains the text to print and the exit

@@ -96,6 +96,15 @@ pub(super) fn namespace_name(text: &str) -> Result<String, Invalid> {
     Ok(text.to_owned())
 }
 
+pub(super) fn namespace_pattern(text: &str) -> Result<String, Invalid> {
+    let text = text.trim();
+    let example = text.strip_suffix('*').map_or_else(|| text.to_owned(), |prefix| format!("{prefix}a"));
+    if !is_dns_label(&example) {
+        return Err(Invalid::Rule("must be the name of a namespace, or a prefix and *, such as test-*"));
+    }
+    Ok(text.to_owned())
+}
+
 pub(super) fn object_name(text: &str) -> Result<String, Invalid> {
     if !is_dns_subdomain(text) {
         return Err(Invalid::Rule(

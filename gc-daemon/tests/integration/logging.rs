@@ -77,3 +77,44 @@ fn r2_verbosity_2_logs_each_write() {
     world.daemon.wait_for_log(" patched secret");
     assert_eq!(world.daemon.log_count("secrets is watched") + world.daemon.log_count(" TRACE "), 0);
 }
+
+#[test]
+fn r9_log_says_deleted_only_for_gone_objects() {
+    let text = "cm/owner @ns\nsecret/plain @ns owners=[cm/owner]\nsecret/held @ns owners=[cm/owner] finalizers=[x/y]";
+    let world = World::new(text);
+    world.delete("cm/owner @ns", "Background");
+    world.daemon.wait_for_log("deleted secrets ns/plain ");
+    world.daemon.wait_for_log("began to delete secrets ns/held ");
+    let line = world.daemon.first_line_with("began to delete secrets ns/held ");
+    assert!(line.ends_with("; it waits for the finalizer x/y"), "{line}");
+    assert_eq!(world.daemon.log_count("deleted secrets ns/held"), 0);
+}
+
+#[test]
+fn d17_misspelled_kind_of_owner_causes_a_warning() {
+    let world = World::new("cm/owner @ns\nsecret/a @ns\nsecret/b @ns\nsecret/c @ns\nsecret/d @ns");
+    let existing = world.uid("cm/owner @ns");
+    let references = [
+        ("a", "v1", "Configmap", existing.as_str()),
+        ("b", "v1", "Deployment", "b"),
+        ("c", "apps/v1", "replicasets", "c"),
+        ("d", "example.com/v1", "Widget", "d"),
+    ];
+    for (name, api_version, kind, uid) in references {
+        let owner = serde_json::json!({"apiVersion": api_version, "kind": kind, "name": "owner", "uid": uid});
+        world.patch(
+            &format!("secret/{name} @ns"),
+            &serde_json::json!({"metadata": {"ownerReferences": [owner]}}),
+        );
+    }
+    world.daemon.wait_for_log_count(" is not collected: ", 4);
+    let lines = references.map(|(name, ..)| {
+        let uid = world.uid(&format!("secret/{name} @ns"));
+        world.daemon.first_line_with(&format!("Secret.v1 ns/{name} ")).replace(&uid, "UID")
+    });
+    expect_test::expect![[r#"
+        Secret.v1 ns/a (UID) is not collected: the API server does not serve Configmap.v1, the kind of its owner; did you mean ConfigMap.v1?
+        Secret.v1 ns/b (UID) is not collected: the API server does not serve Deployment.v1, the kind of its owner; did you mean Deployment.apps/v1?
+        Secret.v1 ns/c (UID) is not collected: the API server does not serve replicasets.apps/v1, the kind of its owner; did you mean ReplicaSet.apps/v1?
+        Secret.v1 ns/d (UID) is not collected: the API server does not serve Widget.example.com/v1, the kind of its owner"#]].assert_eq(&lines.join("\n"));
+}

@@ -10,6 +10,7 @@ mod world;
 
 mod after_30_s;
 mod cascades;
+mod chosen_namespaces;
 mod deletion;
 mod dry_run;
 mod evidence;
