@@ -7,6 +7,8 @@ import (
 	"k8s.io/client-go/rest"
 )
 
+const pausedEvent = "paused"
+
 // Collector is a running gc-daemon. Its methods may be called from several goroutines.
 type Collector struct {
 	config   *rest.Config
@@ -35,7 +37,7 @@ func (c *Collector) Pause() error {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	c.pauses++
-	return c.startOrStop("paused")
+	return c.startOrStop(pausedEvent)
 }
 
 // Resume ends one [Collector.Pause]. After the last one, it returns when gc-daemon is ready again. gc-daemon then catches
@@ -125,6 +127,12 @@ func (c *Collector) startOrStop(event string) (err error) {
 		c.failure = err
 	}
 	return err
+}
+
+func (c *Collector) endedUnexpectedly() bool {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	return c.process != nil && isClosed(c.process.ended)
 }
 
 func (c *Collector) isPaused() bool {

@@ -43,7 +43,7 @@ func WithFlags(flags ...string) Option {
 }
 
 // WithNamespaces limits the collector to these namespaces and the objects in them. A name may end in `*`, as in `test-*`.
-// Other cluster-scoped objects stay as they are, except that a deleted volume loses its protection finalizer.
+// Other cluster-scoped objects stay as they are.
 func WithNamespaces(patterns ...string) Option {
 	return func(o *options) { o.limitsNamespaces, o.namespaces = true, append(o.namespaces, patterns...) }
 }
@@ -55,7 +55,7 @@ func WithNodelessPodDeletion() Option {
 }
 
 // Start starts gc-daemon for the API server in cfg, and returns when it is ready. gc-daemon stops at the end of the test.
-// If the test fails, the last lines of gc-daemon's log are added to the test's log.
+// If the test fails, its log shows what the collector has changed, as with [Collector.LogOnFailure].
 //
 // Start runs the program in the environment variable GC_DAEMON_BINARY, or gc-daemon from the directory in
 // KUBEBUILDER_ASSETS or from the PATH. If there is none and this package is in a checkout of gc-daemon's repository, it
@@ -70,10 +70,9 @@ func Start(t TB, cfg *rest.Config, opts ...Option) *Collector {
 		t.Helper()
 		if err := collector.Stop(); err != nil {
 			t.Errorf("gctest: %v", err)
-		} else if t.Failed() {
-			t.Logf("the last lines of gc-daemon's log:\n%s", collector.Log())
 		}
 	})
+	collector.logOnFailure(t, true)
 	return collector
 }
 

@@ -2,39 +2,92 @@ package gctest
 
 import (
 	"bytes"
+	"strings"
 	"sync"
 )
 
-// How much of gc-daemon's log is kept.
-const logBytesMax = 16 << 10
+const (
+	// How much of gc-daemon's log is kept.
+	logBytesMax = 16 << 10
+	// The beginning of the lines that gctest adds to the log.
+	notePrefix = "gctest: "
+)
 
-// daemonLog keeps the end of the log of all processes of one Collector.
+// daemonLog receives the log of all processes of one Collector.
 type daemonLog struct {
-	mutex sync.Mutex
-	bytes []byte
+	mutex       sync.Mutex
+	partialLine []byte
+	tail        logTail
+	// The tests that are running and have called LogOnFailure.
+	tests map[*testLog]bool
 }
 
 func (l *daemonLog) Write(p []byte) (int, error) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	l.bytes = append(l.bytes, p...)
-	if excess := len(l.bytes) - logBytesMax; excess > 0 {
-		// Removes whole lines.
-		line := bytes.IndexByte(l.bytes[excess:], '\n') + 1
-		l.bytes = append([]byte(nil), l.bytes[excess+line:]...)
+	lines := bytes.Split(append(l.partialLine, p...), []byte("\n"))
+	l.partialLine = lines[len(lines)-1]
+	for _, line := range lines[:len(lines)-1] {
+		l.add(string(line))
 	}
 	return len(p), nil
 }
 
-// note adds a line of gctest, unless the event is empty.
+// note adds a line of gctest, unless the event is empty. No process may be running.
 func (l *daemonLog) note(event string) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	if len(l.partialLine) > 0 {
+		l.add(string(l.partialLine))
+		l.partialLine = nil
+	}
 	if event != "" {
-		_, _ = l.Write([]byte("gctest: " + event + "\n"))
+		l.add(notePrefix + event)
+	}
+}
+
+func (l *daemonLog) add(line string) {
+	l.tail.add(line)
+	for test := range l.tests {
+		test.add(line)
+	}
+}
+
+// attach copies all further lines to test, until detach is called.
+func (l *daemonLog) attach(test *testLog, includesEarlierLines bool) (detach func()) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	if includesEarlierLines {
+		for _, line := range l.tail.lines {
+			test.add(line)
+		}
+	}
+	if l.tests == nil {
+		l.tests = map[*testLog]bool{}
+	}
+	l.tests[test] = true
+	return func() {
+		l.mutex.Lock()
+		defer l.mutex.Unlock()
+		delete(l.tests, test)
 	}
 }
 
 func (l *daemonLog) String() string {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	return string(bytes.TrimSpace(l.bytes))
+	return strings.TrimSpace(strings.Join(l.tail.lines, "\n") + "\n" + string(l.partialLine))
+}
+
+// logTail keeps the last lines that fit into logBytesMax.
+type logTail struct {
+	lines []string
+	size  int
+}
+
+func (t *logTail) add(line string) {
+	t.lines, t.size = append(t.lines, line), t.size+len(line)+1
+	for t.size > logBytesMax && len(t.lines) > 1 {
+		t.lines, t.size = t.lines[1:], t.size-len(t.lines[0])-1
+	}
 }

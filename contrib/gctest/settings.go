@@ -76,6 +76,8 @@ func settingsOf(o options) (settings, error) {
 		}
 	}
 	setDefault("leader-elect", "false")
+	// From this level on, the log has each change.
+	setDefault("v", "2")
 	if s.runs(namespaceController) {
 		// There is only one API server, so the delay only has to be longer than a request that creates an object, with
 		// its webhooks.

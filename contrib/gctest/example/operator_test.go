@@ -18,11 +18,10 @@ import (
 )
 
 func TestConfigMapIsDeletedWithItsGreeting(t *testing.T) {
-	env := &envtest.Environment{CRDDirectoryPaths: []string{"greetings.yaml"}}
-	cfg, err := env.Start()
+	env := sharedServer(t)
+	_, err := envtest.InstallCRDs(env.Config, envtest.CRDInstallOptions{Paths: []string{"greetings.yaml"}})
 	must(t, err)
-	t.Cleanup(func() { _ = env.Stop() })
-	gctest.Start(t, cfg)
+	gctest.Start(t, env.Config)
 	c := startOperator(t, env)
 
 	greeting := NewGreeting()

@@ -3,36 +3,20 @@ package example
 import (
 	"bufio"
 	"net"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/clientcmd"
-	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
 	"gc-daemon/contrib/gctest"
 )
 
-// childKubeconfig is the environment variable that makes TestInChildProcess run.
-const childKubeconfig = "GCTEST_CHILD_KUBECONFIG"
-
 var address = regexp.MustCompile(`debug graph are at http://(\S+)`)
 
 func TestDaemonEndsWhenTheTestProcessDies(t *testing.T) {
-	env := &envtest.Environment{}
-	_, err := env.Start()
-	must(t, err)
-	t.Cleanup(func() { _ = env.Stop() })
-	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
-	must(t, os.WriteFile(kubeconfig, env.KubeConfig, 0o600))
-
-	child := exec.Command(os.Args[0], "-test.run=^TestInChildProcess$", "-test.v")
-	child.Env = append(os.Environ(), childKubeconfig+"="+kubeconfig)
+	child := childProcess(t, "TestInChildProcess")
 	stdout, err := child.StdoutPipe()
 	must(t, err)
 	must(t, child.Start())
@@ -65,13 +49,7 @@ func TestDaemonEndsWhenTheTestProcessDies(t *testing.T) {
 
 // TestInChildProcess starts gc-daemon and waits to be killed.
 func TestInChildProcess(t *testing.T) {
-	kubeconfig := os.Getenv(childKubeconfig)
-	if kubeconfig == "" {
-		t.Skip("TestDaemonEndsWhenTheTestProcessDies runs this in a child process")
-	}
-	cfg, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
-	must(t, err)
-	t.Log(gctest.Start(t, cfg).Log())
+	t.Log(gctest.Start(t, childConfig(t)).Log())
 	time.Sleep(time.Minute)
 }
 

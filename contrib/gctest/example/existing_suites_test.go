@@ -1,0 +1,161 @@
+package example
+
+import (
+	"context"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/onsi/ginkgo/v2"
+	"github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/envtest"
+
+	"gc-daemon/contrib/gctest"
+)
+
+// withMadeUpOwner returns a ConfigMap that a garbage collector deletes at once.
+func withMadeUpOwner(namespace, name string) *corev1.ConfigMap {
+	return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{
+		Namespace: namespace, Name: name,
+		OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Secret", Name: "made-up", UID: "1234"}},
+	}}
+}
+
+func waitUntilNotFound(t *testing.T, c client.Client, object client.Object) {
+	t.Helper()
+	eventually(t, object.GetName()+" is deleted", func(ctx context.Context) (bool, error) {
+		err := c.Get(ctx, client.ObjectKeyFromObject(object), object)
+		return apierrors.IsNotFound(err), client.IgnoreNotFound(err)
+	})
+}
+
+// staysUnchanged waits much longer than a running collector needs.
+func staysUnchanged(t *testing.T, c client.Client, object client.Object) {
+	t.Helper()
+	version := object.GetResourceVersion()
+	time.Sleep(300 * time.Millisecond)
+	must(t, c.Get(t.Context(), client.ObjectKeyFromObject(object), object))
+	if object.GetResourceVersion() != version {
+		t.Errorf("%s has changed", object.GetName())
+	}
+}
+
+func TestCollectorContinuesAfterTheLastResume(t *testing.T) {
+	cfg := sharedServer(t).Config
+	collector, c := gctest.Start(t, cfg), newClient(t, cfg)
+	before, during := withMadeUpOwner("default", "before-pause"), withMadeUpOwner("default", "during-pause")
+	create(t, c, before)
+	waitUntilNotFound(t, c, before)
+
+	must(t, collector.Pause())
+	t.Run("nested pause", func(t *testing.T) {
+		collector.PauseDuring(t)
+		create(t, c, during)
+	})
+	staysUnchanged(t, c, during)
+	must(t, collector.Resume())
+	waitUntilNotFound(t, c, during)
+
+	if log := collector.Log(); !regexp.MustCompile(`(?s)before-pause.*gctest: paused\ngctest: resumed`).MatchString(log) {
+		t.Errorf("the log has lost the time before the pause:\n%s", log)
+	}
+	if collector.Resume() == nil {
+		t.Error("Resume without Pause is not an error")
+	}
+}
+
+func TestResumeAfterStopStartsNothing(t *testing.T) {
+	cfg := sharedServer(t).Config
+	collector, c := gctest.Start(t, cfg), newClient(t, cfg)
+	must(t, collector.Pause())
+	must(t, collector.Stop())
+	must(t, collector.Resume())
+	object := withMadeUpOwner("default", "after-stop")
+	create(t, c, object)
+	staysUnchanged(t, c, object)
+	must(t, c.Delete(t.Context(), object))
+}
+
+// envtest returns an error if kube-apiserver has not stopped after 20 s. With open watches, it takes 60 s.
+func TestServerStopsAndRestartsUnderARunningCollector(t *testing.T) {
+	env := &envtest.Environment{}
+	// envtest removes the certificates in a directory of its own when it stops the server.
+	env.ControlPlane.GetAPIServer().CertDir = t.TempDir()
+	cfg, err := env.Start()
+	must(t, err)
+	defer func() { must(t, env.Stop()) }()
+	gctest.Start(t, cfg)
+
+	must(t, env.ControlPlane.APIServer.Stop())
+	must(t, env.ControlPlane.APIServer.Start())
+	c, object := newClient(t, cfg), withMadeUpOwner("default", "after-restart")
+	create(t, c, object)
+	waitUntilNotFound(t, c, object)
+}
+
+const reportOfMadeUpOwner = `gctest: during this test, the garbage collector made these changes:
+deleted configmaps default/failing (Background): its owners are gone or wait for it: Secret made-up (uid 1234)
+If the test assumes that there is no garbage collector, do one of these:
+- create the owners that its objects name, and wait until deleted objects are gone instead of removing finalizers
+- call collector.PauseDuring(t) at its beginning, or collector.PauseDuring(GinkgoT()) with Ginkgo
+- keep its namespace out of gctest.WithNamespaces
+`
+
+func TestOnlyTheFailedTestShowsItsChanges(t *testing.T) {
+	for _, test := range []string{"TestSubtestFailsInChildProcess", "TestSpecFailsInChildProcess"} {
+		t.Run(test, func(t *testing.T) {
+			output, err := childProcess(t, test).CombinedOutput()
+			text := regexp.MustCompile(`(?m)^ +`).ReplaceAllString(string(output), "")
+			if err == nil || !strings.Contains(text, reportOfMadeUpOwner) || strings.Contains(text, "default/passing") {
+				t.Errorf("got %v and:\n%s\nwant a failure with:\n%s", err, output, reportOfMadeUpOwner)
+			}
+		})
+	}
+}
+
+// deletionIsLogged prevents that the deletion in one test is logged during the next one.
+func deletionIsLogged(collector *gctest.Collector, name string) bool {
+	return strings.Contains(collector.Log(), "deleted configmaps default/"+name)
+}
+
+func TestSubtestFailsInChildProcess(t *testing.T) {
+	cfg := childConfig(t)
+	collector, err := gctest.Run(cfg)
+	must(t, err)
+	defer func() { must(t, collector.Stop()) }()
+	c := newClient(t, cfg)
+	for _, name := range []string{"passing", "failing"} {
+		t.Run(name, func(t *testing.T) {
+			collector.LogOnFailure(t)
+			create(t, c, withMadeUpOwner("default", name))
+			eventually(t, name, func(context.Context) (bool, error) { return deletionIsLogged(collector, name), nil })
+			if name == "failing" {
+				t.Error("the ConfigMap is missing")
+			}
+		})
+	}
+}
+
+func TestSpecFailsInChildProcess(t *testing.T) {
+	cfg := childConfig(t)
+	c := newClient(t, cfg)
+	var collector *gctest.Collector
+	ginkgo.BeforeSuite(func() { collector = gctest.Start(ginkgo.GinkgoT(), cfg) })
+	ginkgo.BeforeEach(func() { collector.LogOnFailure(ginkgo.GinkgoT()) })
+	ginkgo.Describe("a made-up owner", func() {
+		for _, name := range []string{"passing", "failing"} {
+			ginkgo.It(name, func(ctx context.Context) {
+				gomega.Expect(c.Create(ctx, withMadeUpOwner("default", name))).To(gomega.Succeed())
+				gomega.Eventually(func() bool { return deletionIsLogged(collector, name) }, time.Minute).Should(gomega.BeTrue())
+				gomega.Expect(name).To(gomega.Equal("passing"))
+			})
+		}
+	})
+	gomega.RegisterFailHandler(ginkgo.Fail)
+	ginkgo.RunSpecs(t, "existing suite")
+}

@@ -1,0 +1,136 @@
+package gctest
+
+import (
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+)
+
+const (
+	// How many changes are listed. The first ones usually explain the failure, and later ones come from the clean-up.
+	listedChangesMax = 15
+	// A test can see a change before gc-daemon has received the response and logged it.
+	logDelay = 200 * time.Millisecond
+
+	remedies = `If the test assumes that there is no garbage collector, do one of these:
+  - create the owners that its objects name, and wait until deleted objects are gone instead of removing finalizers
+  - call collector.PauseDuring(t) at its beginning, or collector.PauseDuring(GinkgoT()) with Ginkgo
+  - keep its namespace out of gctest.WithNamespaces`
+)
+
+var (
+	changeMessage = regexp.MustCompile(`^(deleted|began to delete|patched|removed) `)
+	// Namespaces are usually deleted by the clean-up, also by that of the test before.
+	namespaceMessage = regexp.MustCompile(`^deleted namespace |: its namespace is being deleted`)
+	// They identify a request, and do not help to understand a test.
+	preconditions = regexp.MustCompile(`, uid [^ ,]+, version \d+|"(uid|resourceVersion)":"[^"]*",|,"(uid|resourceVersion)":"[^"]*"`)
+)
+
+// LogOnFailure adds to the log of a test, if it fails, what the collector has deleted or changed between this call and
+// the end of the test. [Start] does this for its own test. With a collector that is shared, call it in each test:
+//
+//	var _ = BeforeEach(func() { collector.LogOnFailure(GinkgoT()) })
+//
+// The log includes the changes for other tests that run at the same time.
+func (c *Collector) LogOnFailure(t TB) {
+	t.Helper()
+	c.logOnFailure(t, false)
+}
+
+func (c *Collector) logOnFailure(t TB, includesStart bool) {
+	t.Helper()
+	test := &testLog{wasPaused: c.isPaused()}
+	detach := c.log.attach(test, includesStart)
+	t.Cleanup(func() {
+		t.Helper()
+		if !t.Failed() {
+			detach()
+			return
+		}
+		time.Sleep(logDelay)
+		detach()
+		t.Logf("gctest: %s", test.report(c.endedUnexpectedly()))
+	})
+}
+
+// testLog is the log of gc-daemon during one test.
+type testLog struct {
+	changes, namespaceChanges changeList
+	// The lines that are not listed as changes.
+	rest      logTail
+	wasPaused bool
+}
+
+func (l *testLog) add(line string) {
+	message := messageOf(line)
+	list := &l.changes
+	if namespaceMessage.MatchString(message) {
+		list = &l.namespaceChanges
+	}
+	if !changeMessage.MatchString(message) || !list.add(preconditions.ReplaceAllString(message, "")) {
+		l.rest.add(line)
+	}
+	l.wasPaused = l.wasPaused || line == notePrefix+pausedEvent
+}
+
+func (l *testLog) report(hasEnded bool) string {
+	var parts []string
+	if hasEnded {
+		parts = append(parts, "gc-daemon has ended unexpectedly, so nothing is collected; Stop returns the cause.")
+	}
+	const did = "during this test, the garbage collector "
+	switch {
+	case l.changes.count > 0 && l.namespaceChanges.count > 0:
+		parts = append(parts, did+"made these changes:"+l.changes.String(), "and these in deleted namespaces:"+l.namespaceChanges.String())
+	case l.changes.count > 0:
+		parts = append(parts, did+"made these changes:"+l.changes.String())
+	case l.namespaceChanges.count > 0:
+		parts = append(parts, did+"made changes only in deleted namespaces:"+l.namespaceChanges.String())
+	default:
+		parts = append(parts, did+"logged no change.")
+	}
+	if l.wasPaused {
+		parts = append(parts, "It was paused for all or part of the test. It catches up when it is resumed, which can be after the failure.")
+	} else if l.changes.count+l.namespaceChanges.count > 0 {
+		parts = append(parts, remedies)
+	}
+	if len(l.rest.lines) > 0 {
+		parts = append(parts, "The other lines of gc-daemon's log:\n  "+strings.Join(l.rest.lines, "\n  "))
+	}
+	return strings.Join(parts, "\n")
+}
+
+// changeList keeps the first changes, and counts all.
+type changeList struct {
+	first []string
+	count int
+}
+
+func (l *changeList) add(change string) (isListed bool) {
+	if l.count++; l.count <= listedChangesMax {
+		l.first = append(l.first, change)
+	}
+	return l.count <= listedChangesMax
+}
+
+func (l *changeList) String() string {
+	text := "\n  " + strings.Join(l.first, "\n  ")
+	if more := l.count - len(l.first); more > 0 {
+		text += fmt.Sprintf("\n  and %d more", more)
+	}
+	return text
+}
+
+// messageOf returns a line of gc-daemon's log without its time, level and target, in either format.
+func messageOf(line string) string {
+	var object struct{ Msg string }
+	if json.Unmarshal([]byte(line), &object) == nil {
+		return object.Msg
+	}
+	if fields := strings.SplitN(line, " ", 4); len(fields) == 4 && strings.HasPrefix(fields[2], "gc_") {
+		return fields[3]
+	}
+	return ""
+}
