@@ -25,6 +25,7 @@ type Collector struct {
 	isStopped    bool
 	// Nil while gc-daemon does not run.
 	process *process
+	starts  int
 	// The first error of any process, for Stop.
 	failure error
 }
@@ -117,6 +118,7 @@ func (c *Collector) startOrStop(event string) (err error) {
 	switch {
 	case shouldRun && c.process == nil:
 		c.log.note(event)
+		c.starts++
 		c.process, err = c.launcher.start()
 	case !shouldRun && c.process != nil:
 		err = c.process.stop()
@@ -127,6 +129,17 @@ func (c *Collector) startOrStop(event string) (err error) {
 		c.failure = err
 	}
 	return err
+}
+
+// daemonAddress returns where gc-daemon serves its pages, or "" if it does not run or is not ready. isFirstRun is false
+// after a restart, which loses the journal.
+func (c *Collector) daemonAddress() (address string, isFirstRun bool) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	if p := c.process; p != nil && isClosed(p.started) && !isClosed(p.ended) {
+		address = p.address
+	}
+	return address, c.starts == 1
 }
 
 func (c *Collector) endedUnexpectedly() bool {

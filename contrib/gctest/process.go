@@ -39,8 +39,9 @@ type process struct {
 	// gc-daemon stops when this pipe closes. If the test panics or is killed, the operating system closes it.
 	stdin io.Closer
 	log   *daemonLog
-	// Closed when gc-daemon is ready or has failed to start. After that, startErr has the result.
+	// Closed when gc-daemon is ready or has failed to start. After that, address and startErr are set.
 	started  chan struct{}
+	address  string
 	startErr error
 	// Closed when stop is called.
 	stopping chan struct{}
@@ -70,7 +71,8 @@ func (l *launcher) start() (*process, error) {
 		return nil, fmt.Errorf("cannot start %s: %w", l.binary, err)
 	}
 	go func() {
-		p.startErr = p.waitUntilReady(p.readAddress(stdout))
+		p.address = p.readAddress(stdout)
+		p.startErr = p.waitUntilReady()
 		// gc-daemon reads the file only once. It contains the credentials of an administrator.
 		kubeconfig.remove()
 		close(p.started)
@@ -111,7 +113,7 @@ func (p *process) readAddress(stdout io.Reader) string {
 }
 
 // waitUntilReady also returns nil if stop is called first.
-func (p *process) waitUntilReady(address string) error {
+func (p *process) waitUntilReady() error {
 	client := http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{}}
 	defer client.CloseIdleConnections()
 	reason := "no response"
@@ -122,7 +124,7 @@ func (p *process) waitUntilReady(address string) error {
 		if isClosed(p.ended) {
 			return p.endedError()
 		}
-		response, err := client.Get("http://" + address + "/readyz")
+		response, err := client.Get("http://" + p.address + "/readyz")
 		if err != nil {
 			reason = err.Error()
 			continue
