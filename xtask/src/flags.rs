@@ -328,7 +328,7 @@ pub struct Fuzz {
 /// `cargo xtask dist`
 #[derive(Args, Debug)]
 pub struct Dist {
-    /// linux-amd64, linux-arm64, darwin-arm64 or windows-amd64; by default all of them
+    /// linux-amd64, linux-arm64, darwin-amd64, darwin-arm64 or windows-amd64; by default all of them
     pub platforms: Vec<String>,
     /// Build everything a second time in another directory, and check that the files are the same
     #[arg(long)]
