@@ -3,6 +3,7 @@
 use std::fmt;
 
 use gc_graph::{Observation, OwnerReference, OwnerReferenceRef, SourceId};
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -56,8 +57,19 @@ impl Field {
 }
 
 /// An owned copy of the metadata that garbage collection needs. gc-client returns it after a read or a patch.
+///
+/// It can be deserialized from the `metadata` of a Kubernetes object. It is serialized for recordings, with
+/// `beingDeleted` in place of `deletionTimestamp`, so do not send it to an API server.
+///
+/// ```
+/// use gc_api::ObjectMeta;
+///
+/// let metadata = r#"{"name": "web", "uid": "u-1", "deletionTimestamp": "2026-01-02T03:04:05Z"}"#;
+/// assert!(serde_json::from_str::<ObjectMeta>(metadata)?.being_deleted);
+/// # Ok::<(), serde_json::Error>(())
+/// ```
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
+#[serde(try_from = "SerializedMeta", rename_all = "camelCase")]
 pub struct ObjectMeta {
     /// The object's name.
     pub name: String,
@@ -80,6 +92,44 @@ pub struct ObjectMeta {
     /// Why some of the metadata is missing; `None` if it is complete.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub malformed: Option<Malformed>,
+}
+
+/// Metadata as an API server sends it, or as [`ObjectMeta`] is serialized. `null` means the same as an absent field, as
+/// in Go.
+#[derive(Deserialize)]
+#[serde(rename = "ObjectMeta", rename_all = "camelCase", expecting = "the metadata of an object")]
+struct SerializedMeta {
+    name: Option<String>,
+    namespace: Option<String>,
+    uid: Option<String>,
+    resource_version: Option<String>,
+    being_deleted: Option<bool>,
+    deletion_timestamp: Option<IgnoredAny>,
+    finalizers: Option<Vec<String>>,
+    owner_references: Option<Vec<OwnerReference>>,
+    malformed: Option<Malformed>,
+    /// Only a whole object has this field. It would otherwise be read as empty metadata.
+    metadata: Option<IgnoredAny>,
+}
+
+impl TryFrom<SerializedMeta> for ObjectMeta {
+    type Error = &'static str;
+
+    fn try_from(meta: SerializedMeta) -> Result<ObjectMeta, Self::Error> {
+        if meta.metadata.is_some() {
+            return Err("this is a whole object; deserialize ObjectMeta from its field `metadata`");
+        }
+        Ok(ObjectMeta {
+            name: meta.name.unwrap_or_default(),
+            namespace: meta.namespace.unwrap_or_default(),
+            uid: meta.uid.unwrap_or_default(),
+            resource_version: meta.resource_version.unwrap_or_default(),
+            being_deleted: meta.being_deleted == Some(true) || meta.deletion_timestamp.is_some(),
+            finalizers: meta.finalizers.unwrap_or_default(),
+            owner_references: meta.owner_references.unwrap_or_default(),
+            malformed: meta.malformed,
+        })
+    }
 }
 
 impl ObjectMeta {

@@ -1,6 +1,8 @@
 //! Tests of the data types.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod meta;
+
 use gc_api::{MetaBatch, MetaRef, Status, WatchEvent};
 
 #[test]
