@@ -15,6 +15,7 @@ use gc_controllers::{
 use gc_serve::{Access, Certificate, Files, Pages, SECURE_CONNECTIONS_MAX, Security, Server};
 use gc_telemetry::FLUSH_WITHIN;
 use gc_telemetry::events::Recorder;
+use gc_telemetry::health::Health;
 use gc_telemetry::metrics::Metrics;
 use gc_telemetry::recording::Recording;
 use log::{info, warn};
@@ -49,7 +50,7 @@ const _: () = assert!(
 /// A one-line message that says what to do: the configuration or the address is invalid, or a required thread could not
 /// be started or has ended. Temporary errors, such as an API server that is down, are logged and retried.
 pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
-    run_daemon(flags, None, stop).map_err(|error| error.to_string())
+    run_daemon(flags, None, stop, &drop).map_err(|error| error.to_string())
 }
 
 /// Like [`daemon`], but connects with `config` and ignores `--kubeconfig` and `--context`.
@@ -57,10 +58,29 @@ pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
 /// # Errors
 /// As [`daemon`].
 pub fn daemon_with_config(flags: &Flags, config: &Config, stop: &Receiver<()>) -> Result<(), String> {
-    run_daemon(flags, Some(config.clone()), stop).map_err(|error| error.to_string())
+    daemon_with_health(flags, config, stop, &drop)
 }
 
-fn run_daemon(flags: &Flags, config: Option<Config>, stop: &Receiver<()>) -> Result<(), Error> {
+/// Like [`daemon_with_config`], and passes the state behind `/readyz` to `on_start`. With it, the caller can wait for
+/// readiness without an HTTP server.
+///
+/// # Errors
+/// As [`daemon`].
+pub fn daemon_with_health(
+    flags: &Flags,
+    config: &Config,
+    stop: &Receiver<()>,
+    on_start: &dyn Fn(Arc<Health>),
+) -> Result<(), String> {
+    run_daemon(flags, Some(config.clone()), stop, on_start).map_err(|error| error.to_string())
+}
+
+fn run_daemon(
+    flags: &Flags,
+    config: Option<Config>,
+    stop: &Receiver<()>,
+    on_start: &dyn Fn(Arc<Health>),
+) -> Result<(), Error> {
     flags.warnings.iter().for_each(|line| warn!("{line}"));
     let settings = settings(flags)?;
     let options = client_options(flags, &settings);
@@ -72,6 +92,7 @@ fn run_daemon(flags: &Flags, config: Option<Config>, stop: &Receiver<()>) -> Res
     let config = config.map_or_else(load, Ok).map_err(Error::Client)?;
     let client = Client::new(&config, &options).map_err(Error::Client)?;
     let (sources, scheduling) = initial_state(&settings);
+    on_start(sources.health.clone());
     if flags.dry_run {
         sources.health.set_dry_run();
     }
