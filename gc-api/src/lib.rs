@@ -8,6 +8,7 @@ mod evidence;
 pub mod expected;
 mod finalizers;
 pub mod json_patch;
+mod k8s;
 mod limits;
 mod meta;
 mod namespace_filter;

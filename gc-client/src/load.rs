@@ -35,7 +35,6 @@ impl Config {
     /// # Errors
     ///
     /// As [`Config::load`].
-    #[cfg(feature = "fixture")]
     pub fn from_kubeconfig_bytes(bytes: &[u8], context: Option<&str>) -> Result<Config, ConfigError> {
         kubeconfig::load(&Environment::of_this_process(), &["kubeconfig".into()], context, |_| {
             Ok(bytes.into())

@@ -16,7 +16,7 @@ use std::fmt;
 use gc_graph::group_of;
 use serde_json::{Value, json};
 
-use crate::OwnerReference;
+use crate::{ObjectMeta, OwnerReference};
 
 /// An object that will own another one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,6 +31,21 @@ pub struct Owner<'a> {
     pub name: &'a str,
     /// The owner's UID.
     pub uid: &'a str,
+}
+
+impl<'a> Owner<'a> {
+    /// The object with this metadata. The metadata must come from the API server, which assigns the UID.
+    ///
+    /// ```
+    /// use gc_core::{ObjectMeta, owner::Owner};
+    ///
+    /// let meta = ObjectMeta { namespace: "shop".into(), name: "web".into(), uid: "u-1".into(), ..Default::default() };
+    /// let owner = Owner::new("apps/v1", "Deployment", &meta);
+    /// assert_eq!((owner.kind, owner.namespace, owner.name, owner.uid), ("Deployment", "shop", "web", "u-1"));
+    /// ```
+    pub fn new(api_version: &'a str, kind: &'a str, meta: &'a ObjectMeta) -> Self {
+        Owner { api_version, kind, namespace: &meta.namespace, name: &meta.name, uid: &meta.uid }
+    }
 }
 
 /// Why a reference cannot be set.

@@ -187,7 +187,42 @@ pub struct Observation<'a> {
     pub is_malformed: bool,
 }
 
-impl Observation<'_> {
+impl<'a> Observation<'a> {
+    /// An object without owners, finalizers and resourceVersion, which is not being deleted. `namespace` is empty for a
+    /// cluster-scoped object. Set the other fields like this:
+    ///
+    /// ```
+    /// use gc_graph::{Observation, SourceId};
+    ///
+    /// let pod = Observation::new(SourceId(0), "v1", "Pod", "shop", "web-1", "u-1");
+    /// assert_eq!(pod.coordinate().to_string(), "Pod.v1 shop/web-1 (u-1)");
+    /// let terminating = Observation { resource_version: "8", being_deleted: true, ..pod };
+    /// assert!(terminating.being_deleted && !pod.being_deleted);
+    /// ```
+    pub const fn new(
+        source: SourceId,
+        api_version: &'a str,
+        kind: &'a str,
+        namespace: &'a str,
+        name: &'a str,
+        uid: &'a str,
+    ) -> Self {
+        Observation {
+            source,
+            api_version,
+            kind,
+            namespace,
+            name,
+            uid,
+            resource_version: "",
+            being_deleted: false,
+            has_foreground_finalizer: false,
+            has_orphan_finalizer: false,
+            owner_references: &[],
+            is_malformed: false,
+        }
+    }
+
     /// The object's coordinate.
     pub fn coordinate(&self) -> Coordinate {
         Coordinate {

@@ -101,7 +101,8 @@
 //! # Features
 //!
 //! `fixture` adds a text format for objects and changes, which the tests of other crates use. `serde` makes the
-//! identifiers and owner references serializable.
+//! identifiers and owner references serializable. `k8s-openapi-0_27`, `k8s-openapi-0_28` and `k8s-openapi-0_29` add
+//! `From` in both directions between [`OwnerReference`] and the type in that version of k8s-openapi.
 #![forbid(unsafe_code)]
 
 mod change;
@@ -112,6 +113,7 @@ mod dot;
 pub mod fixture;
 mod graph;
 mod intern;
+mod k8s;
 mod node;
 mod printable;
 mod query;

@@ -38,7 +38,8 @@ fn only_objects_in_chosen_namespaces_are_changed() {
         secret/orphan @ns
         secret/orphan @test-1
         clusterrole/child owners=[clusterrole/owner~]
-    "#]].assert_eq(&world.show());
+    "#]]
+    .assert_eq(&world.show());
     assert_eq!(world.daemon.log_count("--namespaces"), 1, "only the line at the start, and no refused write");
 }
 

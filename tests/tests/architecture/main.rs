@@ -39,7 +39,7 @@ fn rust_files(folder: &str) -> Vec<(String, String)> {
     files
 }
 
-const CRATES: [&str; 21] = [
+const CRATES: [&str; 22] = [
     "gc-api",
     "gc-election",
     "gc-namespaces",
@@ -57,6 +57,7 @@ const CRATES: [&str; 21] = [
     "gc-controllers",
     "gc-serve",
     "gc-daemon",
+    "gc-envtest",
     "gc-cli",
     "playground",
     "tests",

@@ -1,0 +1,8 @@
+//! Tests of the collector with the simulated API server.
+#![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
+
+mod errors;
+#[cfg(target_os = "linux")]
+mod process;
+mod running;
+mod world;
