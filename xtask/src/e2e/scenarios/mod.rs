@@ -13,6 +13,7 @@ mod journal;
 pub mod kubectl;
 mod leader_election;
 mod limits;
+mod log_lines;
 mod malformed;
 mod manifests;
 mod namespaces;
@@ -90,11 +91,14 @@ const FIRST: &[Scenario] = &[
         .needs("ValidatingAdmissionPolicy", 30),
     own("aggregated_api_down", trouble::aggregated_api_down)
         .disturbs("it breaks the discovery of other clients"),
-    // The next two scenarios test flags and log lines that only gc-daemon has.
+    // The next three scenarios test flags and log lines that only gc-daemon has.
     own("ttl_for_namespaces", input::ttl_for_namespaces)
         .disturbs("it deletes all namespaces if it fails")
         .not_for_reference(),
     own("misspelled_resource", input::misspelled_resource).not_for_reference(),
+    own("deleted_means_gone", log_lines::deleted_means_gone)
+        .only_on_rig("it needs Pods that no kubelet ends")
+        .not_for_reference(),
     // kube-controller-manager deletes malformed objects.
     own("malformed_objects", malformed::do_not_stop_collection).disturbs(ODD_OBJECTS).not_for_reference(),
     own("job_that_ends_watches", hostile::job_that_ends_watches)
