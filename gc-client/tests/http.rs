@@ -92,6 +92,22 @@ fn d11_delete_refuses_names_that_change_the_path() {
 }
 
 #[test]
+fn r1c_limited_writer_changes_nothing_elsewhere() {
+    let server = Server::plain(|_| json(200, "", "{}"));
+    let writer = writer(&server).limited_to(gc_client::NamespaceFilter::only(["a*"])).with_audit_id("1");
+    let (maps, parts) = (config_maps(), gc_client::wire::Parts::Metadata);
+    let refused = [
+        writer.delete(&maps, "ns", "a", &options("u1", "7")),
+        writer.patch(&maps, "ns", "a", PatchType::Merge, b"{}", parts).map(drop),
+        writer.replace(&maps, ("ns", "a", "status"), &serde_json::json!({})).map(drop),
+    ];
+    assert!(refused.iter().all(|it| matches!(it, Err(Error::Invalid { .. }))), "{refused:?}");
+    assert_eq!(server.lines(), Vec::<String>::new());
+    writer.delete(&maps, "ab", "a", &options("u1", "7")).unwrap();
+    assert_eq!(server.lines().len(), 1);
+}
+
+#[test]
 fn r4_client_without_a_writer_changes_nothing() {
     let server = Server::plain(|_| json(200, "", "{}"));
     for method in [Method::POST, Method::PUT, Method::PATCH, Method::DELETE] {

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::cascade::{Listing, is_definition, is_removed};
 use super::holds::Holds;
 use super::lease::Lease;
-use super::send::{self, Answer};
+use super::send::{self, RequestState};
 use super::text::{self, counted, rows_by_resource, say, subject};
 use crate::cluster::Cluster;
 use crate::failure::Failure;
@@ -235,7 +235,7 @@ impl Plan {
             };
             let requests: Vec<String> =
                 self.read_again(cluster, holds, &selected)?.iter().map(request).collect();
-            if send::request(cluster, &self.lease, &selected, &requests)? == Answer::None {
+            if send::request(cluster, &self.lease, &selected, &requests)? == RequestState::Withdrawn {
                 return Err(Failure::Other(format!(
                     "gc-daemon has not answered, so the confirmation was withdrawn; check that it is ready, and not \
                      older than {program}. Its log has a kubectl command that works with every version"

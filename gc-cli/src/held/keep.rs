@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use super::cascade::{Listing, Owner, loss_of_namespace};
 use super::holds::Holds;
-use super::send::{self, Answer, Edit};
+use super::send::{self, Edit, RequestState};
 use super::text::{self, rows_by_resource, say, subject};
 use crate::cluster::Cluster;
 use crate::failure::Failure;
@@ -200,8 +200,9 @@ impl Plan {
         let _ = out.print(cluster);
         // The objects are safe now. This request only ends the hold sooner, so it may fail.
         let lease = holds.lease.as_ref().filter(|it| it.has_leader(cluster));
-        let is_counted =
-            lease.is_some_and(|it| matches!(send::request(cluster, it, &[], &requests), Ok(Answer::Applied)));
+        let is_counted = lease.is_some_and(|it| {
+            matches!(send::request(cluster, it, &[], &requests), Ok(RequestState::Applied))
+        });
         if !is_counted || holds.read_again(cluster).is_err() {
             say(out, "The hold is listed until gc-daemon counts its objects again.");
             return Ok(self.parts.iter().any(|it| !it.undecided.is_empty()));

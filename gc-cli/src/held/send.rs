@@ -23,11 +23,11 @@ const WAIT_MAX: Duration = Duration::from_secs(120);
 
 /// What gc-daemon has done with requests.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Answer {
+pub(super) enum RequestState {
     /// It has applied and removed them. The Lease has the result.
     Applied,
     /// Nothing in time, so they were withdrawn.
-    None,
+    Withdrawn,
 }
 
 /// Adds `requests` to the Lease, and waits until the leader has applied them. The same patch withdraws all earlier
@@ -37,7 +37,7 @@ pub(super) fn request(
     lease: &Lease,
     superseded: &[HeldCascade],
     requests: &[String],
-) -> Result<Answer, Failure> {
+) -> Result<RequestState, Failure> {
     let mut tries = 0;
     let (lease, added) = loop {
         let lease = lease.read_again(cluster)?;
@@ -61,12 +61,12 @@ pub(super) fn request(
     while Instant::now() < deadline {
         let now = lease.read_again(cluster)?;
         if added.keys().all(|name| now.annotation(name).is_empty()) {
-            return Ok(Answer::Applied);
+            return Ok(RequestState::Applied);
         }
         std::thread::sleep(POLL_INTERVAL);
     }
     annotate(cluster, &lease, "", &added.into_iter().map(|(name, _)| (name, Value::Null)).collect(), false)?;
-    Ok(Answer::None)
+    Ok(RequestState::Withdrawn)
 }
 
 /// Sends `requests` as a server-side dry run.

@@ -7,7 +7,7 @@ use gc_tests::sim::Request;
 use crate::world::World;
 
 #[test]
-fn only_objects_in_chosen_namespaces_are_changed() {
+fn r1c_only_objects_in_chosen_namespaces_change() {
     let mut text = "clusterrole/owner\nclusterrole/child owners=[clusterrole/owner]\n".to_owned();
     for namespace in ["ns", "test-1", "ns-2"] {
         text += &format!("secret/of-role @{namespace} owners=[clusterrole/owner]\n");
@@ -44,7 +44,7 @@ fn only_objects_in_chosen_namespaces_are_changed() {
 }
 
 #[test]
-fn only_chosen_namespaces_are_emptied() {
+fn r1c_only_chosen_namespaces_are_emptied() {
     let flags = ["--namespaces=ns,test-*", "--controllers=*", "--namespace-finalize-delay=0"];
     let world = World::with("cm/a @other\ncm/b @test-1", &flags, |server| {
         server.switches.namespace_controller = false;
@@ -58,7 +58,7 @@ fn only_chosen_namespaces_are_emptied() {
 }
 
 #[test]
-fn invalid_choices_of_namespaces_are_refused() {
+fn r1c_invalid_choices_of_namespaces_are_refused() {
     let problem = |flags: &str| Flags::from_args(format!("gc-daemon {flags}").split(' ')).unwrap_err().text;
     let flags = ["--namespaces=", "--namespaces=a,", "--namespaces=*-test", "--namespaces=a --dry-run"];
     expect![[r#"
