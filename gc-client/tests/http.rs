@@ -95,10 +95,10 @@ fn d11_delete_refuses_names_that_change_the_path() {
 fn r1c_limited_writer_changes_nothing_elsewhere() {
     let server = Server::plain(|_| json(200, "", "{}"));
     let writer = writer(&server).limited_to(gc_client::NamespaceFilter::only(["a*"])).with_audit_id("1");
-    let (maps, parts) = (config_maps(), gc_client::wire::Parts::Metadata);
+    let (maps, parts) = (config_maps(), Parts::Metadata);
     let refused = [
         writer.delete(&maps, "ns", "a", &options("u1", "7")),
-        writer.patch(&maps, "ns", "a", PatchType::Merge, b"{}", parts).map(drop),
+        writer.patch(&maps, "ns", "a", PatchType::Json, b"[]", parts).map(drop),
         writer.replace(&maps, ("ns", "a", "status"), &serde_json::json!({})).map(drop),
     ];
     assert!(refused.iter().all(|it| matches!(it, Err(Error::Invalid { .. }))), "{refused:?}");

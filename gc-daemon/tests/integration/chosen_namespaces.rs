@@ -3,7 +3,9 @@
 use expect_test::expect;
 use gc_daemon::flags::Flags;
 use gc_tests::sim::Request;
+use serde_json::json;
 
+use crate::ttl::{JOBS, complete, exists, job};
 use crate::world::World;
 
 #[test]
@@ -55,6 +57,20 @@ fn r1c_only_chosen_namespaces_are_emptied() {
     world.until("test-1 is gone", |world| world.get("/api/v1/namespaces/test-1").code == 404);
     world.settle();
     world.becomes(&["cm/a @other", "ns/other deleting"]);
+}
+
+#[test]
+fn r1c_only_jobs_in_chosen_namespaces_expire() {
+    let world = World::with("ns/ns\nns/test-1", &["--controllers=*", "--namespaces=test-*"], |server| {
+        job(server, JOBS, "due", &json!(0), &complete(100));
+    });
+    let (elsewhere, chosen) = (format!("{JOBS}/due"), "/apis/batch/v1/namespaces/test-1/jobs");
+    let spec = world.get(&elsewhere).value()["spec"].clone();
+    let copy = json!({"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "due"}, "spec": spec});
+    world.write(&Request::post(chosen, &copy));
+    world.write(&Request::merge_patch(&format!("{chosen}/due/status"), &json!({"status": complete(1)})));
+    world.until("the later Job goes", |world| !exists(world, &format!("{chosen}/due")));
+    assert!(exists(&world, &elsewhere));
 }
 
 #[test]
