@@ -1,0 +1,172 @@
+package gctest
+
+import (
+	"errors"
+	"time"
+)
+
+// DefaultTimeout is how long an assertion waits, unless [Collector.Within] sets another time.
+const DefaultTimeout = 30 * time.Second
+
+// Assertions has the assertions of a [Collector], with other settings. Its methods return changed copies, so tests that
+// run in parallel can share one.
+//
+// All assertions read the API server directly, so they also work during a pause. They wait until their condition has held
+// twice in a row, and never pass if something that matters cannot be read. A failure names the objects that are left, what
+// holds them, and what to do.
+type Assertions struct {
+	collector  *Collector
+	timeout    time.Duration
+	mark       *mark
+	exceptions []Object
+}
+
+// mark has the objects that existed at some time. Timestamps would not do, because they have whole seconds.
+type mark struct {
+	existing uidSet
+	// Empty for all.
+	namespaces []string
+}
+
+func (c *Collector) assertions() Assertions {
+	return Assertions{collector: c, timeout: DefaultTimeout}
+}
+
+// Within returns the assertions with another timeout than [DefaultTimeout]:
+//
+//	gc.Within(5*time.Second).WaitGone(t, configMap)
+func (c *Collector) Within(timeout time.Duration) Assertions {
+	return c.assertions().Within(timeout)
+}
+
+// Except returns assertions for which these objects and their dependents may stay. An object without a name, such as
+// &corev1.Secret{}, stands for all of its kind. This affects AssertNothingLeft and AssertCollectedWith.
+func (c *Collector) Except(objects ...Object) Assertions {
+	return c.assertions().Except(objects...)
+}
+
+// Mark notes which objects exist, and returns assertions for those that are created later:
+//
+//	mark := gc.Mark(t)
+//	// Create the owner, and wait until the operator has created its objects.
+//	mark.AssertCollectedWith(t, owner)
+//
+// If tests run in parallel, name the namespaces of this test. Then new namespaces, and new objects in other namespaces,
+// count only if they refer to the owner. Other cluster-scoped objects always count.
+func (c *Collector) Mark(t TB, namespaces ...string) Assertions {
+	t.Helper()
+	return c.assertions().Mark(t, namespaces...)
+}
+
+// WaitGone waits until no object with the kind and the name of one of these exists, and otherwise ends the test. It does
+// not delete them.
+//
+// For an object without a UID, it also fails if gc-daemon knows that no such object has ever existed. After a pause,
+// gc-daemon may not know, and WaitGone only logs a note.
+func (c *Collector) WaitGone(t TB, objects ...Object) {
+	t.Helper()
+	c.assertions().WaitGone(t, objects...)
+}
+
+// DeleteAndWait cleans up after a test. It deletes objects, such as a namespace, and waits until they are gone with all
+// dependents that have no other owner. Otherwise it ends the test. It skips objects that do not exist.
+//
+// It always uses the policy Background, so the pods of a Job go too. If an object has a UID, DeleteAndWait never deletes
+// another object with its name.
+func (c *Collector) DeleteAndWait(t TB, objects ...Object) {
+	t.Helper()
+	c.assertions().DeleteAndWait(t, objects...)
+}
+
+// AssertNothingLeft waits until a namespace is empty or gone, and otherwise marks the test as failed. It deletes nothing.
+// Events and the objects that Kubernetes itself creates do not count, and after [Collector.Mark], neither do older
+// objects. If the namespace does not exist, gc-daemon must have seen its deletion.
+func (c *Collector) AssertNothingLeft(t TB, namespace string) {
+	t.Helper()
+	c.assertions().AssertNothingLeft(t, namespace)
+}
+
+// AssertCollectedWith deletes an owner, and marks the test as failed if an object leaks or has a wrong reference to the
+// owner. It does not matter whether the garbage collector or the operator deletes an object.
+//
+// The owner's direct and indirect dependents must go, and so must all other objects in its namespace, except its own
+// owners. To check the whole cluster, or to share a namespace with older objects, call it on the result of
+// [Collector.Mark]. A cluster-scoped owner needs a mark.
+func (c *Collector) AssertCollectedWith(t TB, owner Object) {
+	t.Helper()
+	c.assertions().AssertCollectedWith(t, owner)
+}
+
+// Within is like [Collector.Within], and keeps the other settings.
+func (a Assertions) Within(timeout time.Duration) Assertions {
+	a.timeout = timeout
+	return a
+}
+
+// Except is like [Collector.Except], and keeps the other settings and the earlier exceptions.
+func (a Assertions) Except(objects ...Object) Assertions {
+	a.exceptions = append(append([]Object(nil), a.exceptions...), objects...)
+	return a
+}
+
+// Mark is like [Collector.Mark], and keeps the other settings.
+func (a Assertions) Mark(t TB, namespaces ...string) Assertions {
+	t.Helper()
+	err := a.run(t, func(c *check) (err error) {
+		a.mark, err = c.newMark(namespaces)
+		return err
+	})
+	if err != nil {
+		t.Fatalf("gctest: %v", err)
+	}
+	return a
+}
+
+// WaitGone is [Collector.WaitGone] with these settings.
+func (a Assertions) WaitGone(t TB, objects ...Object) {
+	t.Helper()
+	if err := a.run(t, func(c *check) error { return c.waitGone(objects) }); err != nil {
+		t.Fatalf("gctest: %v", err)
+	}
+}
+
+// DeleteAndWait is [Collector.DeleteAndWait] with these settings.
+func (a Assertions) DeleteAndWait(t TB, objects ...Object) {
+	t.Helper()
+	if err := a.run(t, func(c *check) error { return c.deleteAndWait(objects) }); err != nil {
+		t.Fatalf("gctest: %v", err)
+	}
+}
+
+// AssertNothingLeft is [Collector.AssertNothingLeft] with these settings.
+func (a Assertions) AssertNothingLeft(t TB, namespace string) {
+	t.Helper()
+	if err := a.run(t, func(c *check) error { return c.nothingLeft(namespace) }); err != nil {
+		t.Errorf("gctest: %v", err)
+	}
+}
+
+// AssertCollectedWith is [Collector.AssertCollectedWith] with these settings.
+func (a Assertions) AssertCollectedWith(t TB, owner Object) {
+	t.Helper()
+	if err := a.run(t, func(c *check) error { return c.collectedWith(owner) }); err != nil {
+		t.Errorf("gctest: %v", err)
+	}
+}
+
+func (a Assertions) run(t TB, assertion func(*check) error) error {
+	t.Helper()
+	if a.collector == nil {
+		return errors.New("there is no collector; use the result of Start or Run")
+	}
+	reader, err := newReader(a.collector.config)
+	if err != nil {
+		return err
+	}
+	c := &check{Assertions: a, reader: reader}
+	err = assertion(c)
+	for _, note := range c.notes {
+		t.Logf("gctest: %s", note)
+	}
+	return err
+}

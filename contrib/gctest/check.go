@@ -1,0 +1,142 @@
+package gctest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+const (
+	checkInterval = 20 * time.Millisecond
+	// A running operator has this long to create a deleted object again, before an assertion passes.
+	settleTime = 100 * time.Millisecond
+	// How long gc-daemon's journal may lag behind the API server.
+	journalLag = 5 * time.Second
+)
+
+// check is one call of an assertion. This file has the steps that all assertions share.
+type check struct {
+	Assertions
+	reader *reader
+	// For the test's log.
+	notes []string
+}
+
+// outcome is the result of one look at the API server.
+type outcome struct {
+	left []*object
+	// What could not be read.
+	gaps []string
+}
+
+func (o outcome) isClean() bool {
+	return len(o.left)+len(o.gaps) == 0
+}
+
+// retry repeats a step until it succeeds, finds a mistake in the test, or the time is up.
+func (c *check) retry(timeout time.Duration, step func() error) error {
+	for deadline := time.Now().Add(timeout); ; time.Sleep(settleTime) {
+		if err := step(); err == nil || errors.As(err, &permanentError{}) || time.Now().After(deadline) {
+			return err
+		}
+	}
+}
+
+// wait returns after two clean looks in a row, or with the first other one after the timeout.
+func (c *check) wait(look func() outcome) outcome {
+	deadline, wasClean := time.Now().Add(c.timeout), false
+	for {
+		began := time.Now()
+		result := look()
+		switch {
+		case result.isClean() && wasClean, !result.isClean() && began.After(deadline):
+			return result
+		case result.isClean():
+			time.Sleep(settleTime)
+		default:
+			// With many kinds, a look is expensive. This leaves the API server time for the deletions.
+			time.Sleep(checkInterval + time.Since(began))
+		}
+		wasClean = result.isClean()
+	}
+}
+
+// waitForNone waits until a function selects nothing from a snapshot of a namespace, or of everything.
+func (c *check) waitForNone(namespace string, selectLeft func(*snapshot) []*object) outcome {
+	return c.wait(func() outcome {
+		s, err := c.reader.snapshot(namespace)
+		if err != nil {
+			return outcome{gaps: []string{err.Error()}}
+		}
+		return outcome{selectLeft(s), s.gaps()}
+	})
+}
+
+func (c *check) resolve(objects []Object, isPattern bool) (targets []target, err error) {
+	err = c.retry(c.timeout, func() error {
+		targets, err = c.reader.resolve(objects, isPattern)
+		return err
+	})
+	return targets, err
+}
+
+func (c *check) completeSnapshot() (s *snapshot, err error) {
+	err = c.retry(c.timeout, func() error {
+		if s, err = c.reader.snapshot(""); err == nil && len(s.gaps()) > 0 {
+			err = errors.New(findings{}.text("cannot tell which objects exist.", s.gaps()))
+		}
+		return err
+	})
+	return s, err
+}
+
+// delete does nothing to a terminating object, because that could change its policy. The UID is the only precondition,
+// because the test wants this object deleted whatever its content.
+func (c *check) delete(o *object) error {
+	if o.isTerminating() {
+		return nil
+	}
+	policy := metav1.DeletePropagationBackground
+	options := metav1.DeleteOptions{PropagationPolicy: &policy, Preconditions: &metav1.Preconditions{UID: &o.UID}}
+	err := c.reader.metadata.Resource(o.resource.GroupVersionResource).Namespace(o.Namespace).Delete(context.Background(), o.Name, options)
+	if err == nil || apierrors.IsNotFound(err) {
+		return nil
+	}
+	// Somebody else may have deleted it meanwhile.
+	if current, failure := c.reader.get(o.resource, o.Namespace, o.Name); failure == nil &&
+		(current == nil || current.UID != o.UID || current.isTerminating()) {
+		return nil
+	}
+	return fmt.Errorf("cannot delete %s: %w", o, err)
+}
+
+// failure explains an outcome. The headline is for objects that are left; known has findings from other sources.
+func (c *check) failure(headline string, result outcome, e evidence, known findings) error {
+	if len(result.left) == 0 {
+		return errors.New(known.text(fmt.Sprintf("cannot tell within %v whether everything is gone.", c.timeout), result.gaps))
+	}
+	now, err := c.reader.snapshot("")
+	if err != nil {
+		return errors.New(known.text(headline, append(result.gaps, err.Error())))
+	}
+	e.now, e.left, e.daemon = now, result.left, c.collector.state(result.left)
+	gaps := now.gaps()
+	for _, gap := range result.gaps {
+		if !hasEntry(gaps, gap) {
+			gaps = append(gaps, gap)
+		}
+	}
+	return errors.New(append(known, explain(e)...).text(headline, gaps))
+}
+
+// stillThere is the headline for objects that should be gone.
+func (c *check) stillThere(left []*object) string {
+	if len(left) == 1 {
+		return fmt.Sprintf("%s still exists after %v.", left[0], c.timeout)
+	}
+	return fmt.Sprintf("%s still exist after %v.", namesOf(left), c.timeout)
+}

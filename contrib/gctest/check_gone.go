@@ -1,0 +1,153 @@
+package gctest
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"time"
+)
+
+var errNeverDeleted = errors.New("gc-daemon has not seen its deletion")
+
+func (c *check) waitGone(objects []Object) error {
+	targets, err := c.resolve(objects, false)
+	if err != nil || len(targets) == 0 {
+		return err
+	}
+	recreated := uidSet{}
+	result := c.wait(func() (result outcome) {
+		for i := range targets {
+			t := &targets[i]
+			if t.resource == nil {
+				continue
+			}
+			if o, err := c.reader.get(t.resource, t.namespace, t.name); err != nil {
+				result.gaps = append(result.gaps, err.Error())
+			} else if o != nil {
+				if t.uid == "" {
+					t.uid = o.UID
+				}
+				recreated[o.UID] = o.UID != t.uid
+				result.left = append(result.left, o)
+			}
+		}
+		return result
+	})
+	if !result.isClean() {
+		return c.failure(c.stillThere(result.left), result, evidence{recreated: recreated}, nil)
+	}
+	for _, t := range targets {
+		if t.uid == "" {
+			if err := c.checkExisted(t); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// checkExisted keeps a wrong name from passing as an object that is gone.
+func (c *check) checkExisted(t target) error {
+	record, err := c.findDeletion(t)
+	if err == nil {
+		return nil
+	}
+	if errors.Is(err, errNeverDeleted) && c.isComplete(record, t) {
+		return fmt.Errorf("%s does not exist, and %w. Check its name and namespace, and wait until it exists before you delete "+
+			"its owner. If it need not have existed, use DeleteAndWait.", t, err)
+	}
+	c.notes = append(c.notes, fmt.Sprintf("%s does not exist, but it may never have existed: %v", t, err))
+	return nil
+}
+
+// findDeletion looks for an object in gc-daemon's journal.
+func (c *check) findDeletion(t target) (record deletions, err error) {
+	query := url.Values{"type": {t.resource.GroupResource().String()}, "name": {t.name}}
+	timeout := journalLag
+	if c.timeout < timeout {
+		timeout = c.timeout
+	}
+	err = c.retry(timeout, func() error {
+		if record, err = c.collector.deletedSince(time.Unix(0, 0), query); err != nil {
+			return permanentError{err}
+		}
+		for _, it := range record.Objects {
+			if it.Namespace == t.namespace && it.Name == t.name {
+				return nil
+			}
+		}
+		return errNeverDeleted
+	})
+	return record, err
+}
+
+// isComplete tells whether the journal would have the deletion of an object.
+func (c *check) isComplete(record deletions, t target) bool {
+	if t.resource.isEvent() {
+		return false
+	}
+	if _, isFirstRun := c.collector.daemonAddress(); isFirstRun && !record.CompleteSince.After(record.StartedAt) {
+		return true
+	}
+	if t.namespace == "" {
+		return false
+	}
+	namespace, err := c.reader.get(namespaceResource, "", t.namespace)
+	// gc-daemon lists the objects a moment after its start.
+	return err == nil && namespace != nil && namespace.CreationTimestamp.After(record.CompleteSince)
+}
+
+func (c *check) deleteAndWait(objects []Object) error {
+	targets, err := c.resolve(objects, false)
+	if err != nil || len(targets) == 0 {
+		return err
+	}
+	// A dependent of a dependent cannot be recognized after the object between them is gone.
+	before, err := c.reader.snapshot("")
+	if err != nil {
+		return err
+	}
+	deleted, doomed := uidSet{}, uidSet{}
+	var failures []error
+	for _, t := range targets {
+		if t.uid != "" {
+			deleted[t.uid], doomed[t.uid] = true, true
+		}
+		if t.resource == nil {
+			continue
+		}
+		o, err := c.reader.get(t.resource, t.namespace, t.name)
+		if o != nil && (t.uid == "" || t.uid == o.UID) {
+			deleted[o.UID], doomed[o.UID] = true, true
+			err = c.delete(o)
+		}
+		failures = append(failures, err)
+	}
+	if err := errors.Join(failures...); err != nil {
+		return err
+	}
+	isTarget := func(o *object) bool {
+		for _, t := range targets {
+			if t.matches(o) {
+				return true
+			}
+		}
+		return false
+	}
+	addDoomed := func(s *snapshot) {
+		doomed.grow(s, func(o *object) bool { return doomed.hasAllOwnersOf(o) })
+	}
+	addDoomed(before)
+	recreated := uidSet{}
+	result := c.waitForNone("", func(s *snapshot) []*object {
+		addDoomed(s)
+		return s.filter(func(o *object) bool {
+			recreated[o.UID] = isTarget(o) && !deleted[o.UID]
+			return doomed[o.UID] || isTarget(o)
+		})
+	})
+	if !result.isClean() {
+		return c.failure(c.stillThere(result.left), result, evidence{recreated: recreated}, nil)
+	}
+	return nil
+}
