@@ -97,7 +97,7 @@ func addedControllers(chosen []string, isDryRun, deletesNodelessPods bool) []str
 	if len(chosen) == 0 && !isDryRun {
 		wanted = append(wanted, namespaceController)
 	}
-	if false && (len(chosen) == 0 || hasEntry(chosen, "*")) && !isDryRun {
+	if (len(chosen) == 0 || hasEntry(chosen, "*")) && !isDryRun {
 		wanted = append(wanted, claimProtection, volumeProtection)
 	}
 	if deletesNodelessPods {

@@ -26,7 +26,7 @@ func withMadeUpOwner(namespace, name string) *corev1.ConfigMap {
 	}}
 }
 
-func waitUntilNotFound(t *testing.T, c client.Client, object client.Object) {
+func waitUntilNotFound(t testing.TB, c client.Client, object client.Object) {
 	t.Helper()
 	eventually(t, object.GetName()+" is deleted", func(ctx context.Context) (bool, error) {
 		err := c.Get(ctx, client.ObjectKeyFromObject(object), object)

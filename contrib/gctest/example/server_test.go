@@ -39,14 +39,14 @@ func TestMain(m *testing.M) {
 
 // sharedServer starts one API server for all tests, because a start takes seconds. Each test starts its own collector,
 // so these tests must not run in parallel.
-func sharedServer(t *testing.T) *envtest.Environment {
+func sharedServer(t testing.TB) *envtest.Environment {
 	t.Helper()
 	shared.once.Do(func() { _, shared.err = shared.env.Start() })
 	must(t, shared.err)
 	return &shared.env
 }
 
-func newClient(t *testing.T, cfg *rest.Config) client.Client {
+func newClient(t testing.TB, cfg *rest.Config) client.Client {
 	t.Helper()
 	c, err := client.New(cfg, client.Options{})
 	must(t, err)

@@ -1,0 +1,62 @@
+package gctest
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func reportOf(lines ...string) string {
+	var log daemonLog
+	var test testLog
+	log.attach(&test, false)
+	// A pipe can split a line anywhere.
+	for _, b := range []byte(strings.Join(lines, "\n") + "\n") {
+		_, _ = log.Write([]byte{b})
+	}
+	return test.report(false)
+}
+
+const linePrefix = "2026-11-30T03:15:00.123Z DEBUG gc_daemon::deletion_log "
+
+func TestReportLeadsWithChangesOutsideDeletedNamespaces(t *testing.T) {
+	got := reportOf(
+		linePrefix+"deleted pods old/a (Background, uid u1, version 7): its namespace is being deleted",
+		linePrefix+"another line",
+		`{"ts":"2026-11-30T03:15:00.123Z","level":"debug","target":"gc_daemon","msg":"began to delete pods ns/b (Foreground, uid u2, version 8): why"}`,
+		linePrefix+`patched jobs.batch ns/c: {"metadata":{"finalizers":[],"resourceVersion":"9","uid":"u3"}}`,
+	)
+	want := `during this test, the garbage collector made these changes:
+  began to delete pods ns/b (Foreground): why
+  patched jobs.batch ns/c: {"metadata":{"finalizers":[]}}
+and these in deleted namespaces:
+  deleted pods old/a (Background): its namespace is being deleted
+` + remedies + `
+The other lines of gc-daemon's log:
+  ` + linePrefix + "another line"
+	if got != want {
+		t.Errorf("got:\n%s\nwant:\n%s", got, want)
+	}
+}
+
+func TestLongReportKeepsFirstChangesAndLastLines(t *testing.T) {
+	var lines []string
+	for i := 0; i < 1000; i++ {
+		lines = append(lines, fmt.Sprintf("%sdeleted pods ns/pod-%d (Background): why", linePrefix, i))
+	}
+	got := reportOf(lines...)
+	if !strings.Contains(got, "pod-0 ") || !strings.Contains(got, "and 985 more") || !strings.Contains(got, "pod-999 ") || len(got) > 2*logBytesMax {
+		t.Errorf("got %d bytes:\n%s", len(got), got)
+	}
+}
+
+func TestRemediesNeedAChangeAndNoPause(t *testing.T) {
+	for _, got := range []string{
+		reportOf(linePrefix + "another line"),
+		reportOf(notePrefix+pausedEvent, linePrefix+"deleted pods ns/a (Background): why"),
+	} {
+		if strings.Contains(got, remedies) {
+			t.Errorf("got:\n%s", got)
+		}
+	}
+}
