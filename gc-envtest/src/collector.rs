@@ -92,6 +92,11 @@ fn why_not_ready(health: &Health) -> Option<String> {
         let body = report.body("readyz", true);
         let reasons =
             body.lines().filter_map(|line| Some(line.strip_prefix("[-]")?.split_once(" failed: ")?.1));
-        reasons.collect::<Vec<_>>().join("; ")
+        let reasons = reasons.collect::<Vec<_>>().join("; ");
+        // For the first 30 s, `/readyz` only says that it waits.
+        match health.first_list_error().filter(|(_, error)| !reasons.contains(error)) {
+            Some((kind, error)) => format!("{reasons}; {kind} cannot be listed: {error}"),
+            None => reasons,
+        }
     })
 }

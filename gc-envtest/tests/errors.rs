@@ -69,11 +69,13 @@ fn refused_credentials_are_reported() {
 
 #[test]
 fn timeout_says_what_the_collector_waits_for() {
-    let world = refusing("*/v*/*", 403, "Forbidden");
-    let error = error_of(&Builder::new().ready_timeout(Duration::from_millis(500)), &world);
-    let reason = error.strip_prefix("the garbage collector is not ready after 500ms: ").expect(&error);
-    // On a busy machine, the collector may be at an earlier step.
-    let steps =
-        ["starting", "waiting for discovery", "waiting for the first lists", "no resource can be listed"];
-    assert!(steps.iter().any(|step| reason.starts_with(step)), "{error}");
+    let world = refusing("/api/v1/secrets", 403, "Forbidden");
+    // On a busy machine, the collector may be at an earlier step when a short timeout ends.
+    let errors = [1, 5, 20].into_iter().map(|seconds| {
+        let error = error_of(&Builder::new().ready_timeout(Duration::from_secs(seconds)), &world);
+        error.replace(&format!("after {seconds}s"), "after TIMEOUT")
+    });
+    let expected = "the garbage collector is not ready after TIMEOUT: waiting for the first lists; secrets cannot be \
+                    listed: the server answered 403 Forbidden: no\n";
+    assert!(errors.inspect(|error| println!("{error}")).any(|error| error == expected));
 }

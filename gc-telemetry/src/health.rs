@@ -160,6 +160,13 @@ impl Health {
         }
     }
 
+    /// The first kind, as `resource.group`, that cannot be listed, and the reason.
+    pub fn first_list_error(&self) -> Option<(String, String)> {
+        let state = self.state();
+        let (name, kind) = state.kinds.iter().find(|(_, kind)| !kind.is_listed && !kind.error.is_empty())?;
+        Some((name.clone(), kind.error.clone()))
+    }
+
     /// The watched kinds, and whether their objects have been listed.
     pub(crate) fn kinds(&self) -> Vec<(ApiResource, bool)> {
         self.state().kinds.values().map(|kind| (kind.resource.clone(), kind.is_listed)).collect()
