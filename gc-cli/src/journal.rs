@@ -147,7 +147,10 @@ fn deletion_among(records: &[Record]) -> Option<&Record> {
     // Prefer the record of gc-daemon's own delete request. There can be a newer, misleading record: if gc-daemon
     // restarts while the object is terminating, it attributes the deletion to another client.
     let is_own = |record: &&Record| {
-        record.uid == newest.uid && record.action == ActionName::Delete && record.answer == "accepted"
+        record.uid == newest.uid
+            && record.action == ActionName::Delete
+            && record.answer == "accepted"
+            && is_deletion(record)
     };
     // For the same reason, the first of several observations counts.
     let is_observed =
@@ -173,6 +176,7 @@ fn name_of(cause: &DeletionRecord) -> String {
 fn is_deletion(record: &Record) -> bool {
     match record.action {
         ActionName::ObservedDeletion => true,
+        _ if record.ends_grace_period() => false,
         // `gone` is the time at which the object disappeared. The journal file does not store this time, so an accepted
         // delete request also counts as a deletion.
         ActionName::Delete => !record.gone.is_empty() || record.answer == "accepted",

@@ -168,17 +168,46 @@ impl Writer {
         name: &str,
         options: &DeleteOptions<'_>,
     ) -> Result<Option<Terminating>, Error> {
+        self.send_delete(resource, (namespace, name), options, None)
+    }
+
+    /// Like [`delete_with_outcome`](Writer::delete_with_outcome), with a grace period of 0. The server then removes a
+    /// pod without waiting until its kubelet has stopped the containers.
+    ///
+    /// # Errors
+    ///
+    /// As [`Writer::delete`].
+    pub fn delete_without_grace_period(
+        &self,
+        resource: &ApiResource,
+        namespace: &str,
+        name: &str,
+        options: &DeleteOptions<'_>,
+    ) -> Result<Option<Terminating>, Error> {
+        self.send_delete(resource, (namespace, name), options, Some(0))
+    }
+
+    fn send_delete(
+        &self,
+        resource: &ApiResource,
+        (namespace, name): (&str, &str),
+        options: &DeleteOptions<'_>,
+        grace_period_seconds: Option<u32>,
+    ) -> Result<Option<Terminating>, Error> {
         let path = self.allowed_path(&Method::DELETE, resource, namespace, name)?;
         if options.uid.is_empty() || options.resource_version.is_empty() {
             let cause = "a delete needs the UID and the resourceVersion that it was decided for".to_owned();
             return Err(Error::Invalid { request: format!("{} {path}", Method::DELETE), cause });
         }
-        let body = json!({
+        let mut body = json!({
             "kind": "DeleteOptions",
             "apiVersion": "v1",
             "propagationPolicy": options.propagation_policy.as_str(),
             "preconditions": { "uid": options.uid, "resourceVersion": options.resource_version },
         });
+        if let Some(seconds) = grace_period_seconds {
+            body["gracePeriodSeconds"] = seconds.into();
+        }
         let body = body.to_string();
         let request =
             Request { accept: ACCEPT_JSON_METADATA, ..self.request(Method::DELETE, &path, body.as_bytes()) };

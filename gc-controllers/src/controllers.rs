@@ -11,15 +11,18 @@ use gc_threads::ThreadError;
 use crate::context::Context;
 use crate::error::Error;
 use crate::namespaces::NamespaceController;
+use crate::protection::{self, ProtectionController};
 use crate::ttl::TtlController;
 use crate::watch::Watch;
 
-/// The running TTL controllers and the namespace controller.
+/// The running controllers.
 #[derive(Debug, Default)]
 pub struct Controllers {
     ttl: Vec<Arc<TtlController>>,
     /// The namespace controller and its watch of namespaces. `None` if this controller is disabled.
     namespaces: Option<(Arc<NamespaceController>, Watch)>,
+    /// The controllers of `gc_protection`, each with its watches.
+    protection: Vec<(Arc<ProtectionController>, [Watch; 2])>,
     /// The worker threads, and the scheduler thread of each TTL controller.
     threads: Vec<JoinHandle<()>>,
 }
@@ -52,6 +55,23 @@ impl Controllers {
         Ok(controllers)
     }
 
+    /// Also starts one of the controllers that [`Settings`](crate::Settings) do not name.
+    ///
+    /// # Errors
+    ///
+    /// A thread cannot be started.
+    pub fn start_protection(
+        &mut self,
+        context: &Arc<Context>,
+        kind: gc_protection::Controller,
+    ) -> Result<(), Error> {
+        let controller = Arc::new(ProtectionController::new(context, kind));
+        let worker = controller.clone();
+        self.start_workers("protect", protection::WORKERS, move || worker.work())?;
+        self.protection.push((controller.clone(), controller.watch()?));
+        Ok(())
+    }
+
     fn start_workers(
         &mut self,
         name: &str,
@@ -73,18 +93,21 @@ impl Controllers {
     pub(crate) fn are_watched(&self) -> bool {
         self.ttl.iter().all(|controller| controller.is_watched())
             && self.namespaces.iter().all(|(controller, _)| controller.is_watched())
+            && self.protection.iter().all(|(controller, _)| controller.is_watched())
     }
 
     /// The name of a controller thread that has exited, if any. These threads should run until [`Controllers::stop`].
     pub(crate) fn ended_thread(&self) -> Option<String> {
         let watch = self.namespaces.iter().map(|(_, watch)| &watch.thread);
-        gc_threads::first_ended(self.threads.iter().chain(watch))
+        let others = self.protection.iter().flat_map(|(_, watches)| watches).map(|watch| &watch.thread);
+        gc_threads::first_ended(self.threads.iter().chain(watch).chain(others))
     }
 
-    /// Updates the TTL metrics, and drops stale items from the namespace queue. Call this about once per second.
+    /// Updates the TTL metrics, and drops stale items from the queues. Call this about once per second.
     pub(crate) fn tick(&self) {
         self.ttl.iter().for_each(|controller| controller.count_jobs());
         self.namespaces.iter().for_each(|(controller, _)| controller.drop_stale_items());
+        self.protection.iter().for_each(|(controller, _)| controller.drop_stale_items());
     }
 
     /// Stops the controllers after `Context::begin_stop`. Returns the worker threads, which exit after their current
@@ -94,6 +117,10 @@ impl Controllers {
         if let Some((controller, watch)) = self.namespaces {
             controller.stop();
             watches.push(watch.thread);
+        }
+        for (controller, both) in self.protection {
+            controller.stop();
+            watches.extend(both.map(|watch| watch.thread));
         }
         (self.threads, watches)
     }

@@ -1,7 +1,7 @@
 #![forbid(unsafe_code)]
 #![warn(unreachable_pub)]
 //! The controllers of gc-daemon: the event loop and the workers of the garbage collector, the TTL controllers, the
-//! namespace controller, and their leader election.
+//! namespace controller, the protection controllers, and their leader election.
 //!
 //! `gc-core` decides what to delete, and `gc-client` sends the requests. This crate connects them with threads and
 //! queues.
@@ -21,6 +21,7 @@ mod not_sent;
 pub mod open_files;
 mod pause;
 mod permits;
+mod protection;
 mod request_report;
 mod scheduling;
 #[cfg(test)]
@@ -38,8 +39,10 @@ pub use context::{Context, THREADS_STOP_WITHIN};
 pub use controllers::Controllers;
 pub use error::Error;
 pub use event_loop::run;
+pub use gc_protection::Controller as Protection;
 pub use leader_election::{Election, Leadership};
 pub use namespaces::REQUESTS_IN_PARALLEL as NAMESPACE_REQUESTS_IN_PARALLEL;
+pub use protection::WORKERS as PROTECTION_WORKERS;
 pub use scheduling::{Scheduling, initial_state};
 pub use send::leader_writer;
 pub use settings::{NamespaceSettings, Reloadable, Settings, TtlSettings};

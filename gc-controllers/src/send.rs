@@ -19,6 +19,7 @@ use gc_client::{Client, DeleteOptions, Error, Terminating, Writer};
 use gc_core::journal::Reason;
 use gc_core::{Reply, Request, Target};
 use gc_fair::{LATE_AFTER, RequestEnd};
+use gc_protection::{Change, Write};
 
 use crate::admission::admit;
 use crate::answer::Answer;
@@ -79,15 +80,33 @@ pub(crate) fn send(
 ) -> (Reply, RequestEnd) {
     report_request(context, request, reason, |audit_id| {
         let mut terminating = None;
-        let result = call(context, request, parts, timeout, audit_id, &mut terminating);
+        let result = call(context, request, Grace::Default, parts, timeout, audit_id, &mut terminating);
         Answer { terminating, ..Answer::new(request.target(), result) }
     })
+}
+
+/// Sends a write of a protection controller at once. These controllers also decide from their own reads.
+pub(crate) fn send_protection(context: &Context, write: &Write, audit_id: &str) -> Answer {
+    let grace = if write.change == Change::EndGracePeriod { Grace::Zero } else { Grace::Default };
+    let (request, mut terminating) = (&write.request, None);
+    let result =
+        call(context, request, grace, Parts::WithoutOwners, Duration::MAX, audit_id, &mut terminating);
+    Answer { terminating, ..Answer::new(request.target(), result) }
+}
+
+/// The grace period of a DELETE.
+#[derive(Clone, Copy)]
+enum Grace {
+    /// The object's own.
+    Default,
+    Zero,
 }
 
 /// After a DELETE, `terminating` has what the object waits for.
 fn call(
     context: &Context,
     request: &Request,
+    grace: Grace,
     parts: Parts<'_>,
     timeout: Duration,
     audit_id: &str,
@@ -112,7 +131,10 @@ fn call(
         (Request::Delete { uid, resource_version, policy, .. }, Some(writer)) => {
             let uid = uid.to_string();
             let options = DeleteOptions { uid: &uid, resource_version, propagation_policy: *policy };
-            *terminating = writer.delete_with_outcome(resource, namespace, name, &options)?;
+            *terminating = match grace {
+                Grace::Default => writer.delete_with_outcome(resource, namespace, name, &options)?,
+                Grace::Zero => writer.delete_without_grace_period(resource, namespace, name, &options)?,
+            };
             Ok(Reply::Deleted)
         }
         (Request::Patch { kind, body, .. }, Some(writer)) => {

@@ -56,7 +56,7 @@ impl Watch {
     }
 }
 
-/// Tracks whether the watch of a TTL controller or of the namespace controller works.
+/// Tracks whether a watch of a controller other than the garbage collector works.
 #[derive(Debug, Default)]
 pub(crate) struct WatchStatus {
     is_listed: bool,

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use crossbeam_channel::Receiver;
 use gc_client::{Client, Config, Options};
 use gc_controllers::{
-    Context, Controllers, Election, Leadership, NAMESPACE_REQUESTS_IN_PARALLEL, Settings,
+    Context, Controllers, Election, Leadership, NAMESPACE_REQUESTS_IN_PARALLEL, PROTECTION_WORKERS, Settings,
     THREADS_STOP_WITHIN, initial_state, open_files, run,
 };
 use gc_serve::{Access, Certificate, Files, Pages, SECURE_CONNECTIONS_MAX, Security, Server};
@@ -18,12 +18,13 @@ use gc_telemetry::events::Recorder;
 use gc_telemetry::health::Health;
 use gc_telemetry::metrics::Metrics;
 use gc_telemetry::recording::Recording;
+use gc_telemetry::sources::Sources;
 use log::{info, warn};
 use serde_json::json;
 
 use crate::error::Error;
 use crate::flags::{Controller, Flags};
-use crate::settings::settings;
+use crate::settings::{protections, settings};
 use crate::{config_file, reload};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -130,7 +131,7 @@ fn run_daemon(
         is_stopping: AtomicBool::new(false),
     });
     log_start(flags, &config);
-    let controllers = Controllers::start(&context, &sources.namespaces).map_err(Error::Controllers)?;
+    let controllers = start_controllers(flags, &context, &sources).map_err(Error::Controllers)?;
     let outcome = run(
         (sources, scheduling),
         context.clone(),
@@ -152,6 +153,16 @@ fn run_daemon(
     outcome.map_err(Error::Controllers)
 }
 
+fn start_controllers(
+    flags: &Flags,
+    context: &Arc<Context>,
+    sources: &Sources,
+) -> Result<Controllers, gc_controllers::Error> {
+    let mut controllers = Controllers::start(context, &sources.namespaces)?;
+    protections(flags).try_for_each(|protection| controllers.start_protection(context, protection))?;
+    Ok(controllers)
+}
+
 fn log_start(flags: &Flags, config: &Config) {
     let proxy = config.proxy_place().map(|place| format!(" through the proxy {place}")).unwrap_or_default();
     let names: Vec<&str> = Controller::ALL.iter().filter(|c| flags.runs(**c)).map(|c| c.name()).collect();
@@ -168,6 +179,7 @@ fn client_options(flags: &Flags, settings: &Settings) -> Options {
     let mut max_in_flight = flags.concurrent_gc_syncs * IN_FLIGHT_PER_WORKER;
     max_in_flight += settings.ttl.iter().map(|ttl| ttl.workers).sum::<usize>();
     max_in_flight += settings.namespaces.map_or(0, |it| it.workers * NAMESPACE_REQUESTS_IN_PARALLEL);
+    max_in_flight += protections(flags).count() * PROTECTION_WORKERS;
     Options {
         max_in_flight,
         qps: flags.kube_api_qps,

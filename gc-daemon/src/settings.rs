@@ -1,7 +1,7 @@
 //! Converts the flags to the settings of the controllers.
 
 use gc_controllers::ttl::config;
-use gc_controllers::{NamespaceSettings, Reloadable, Settings, TtlSettings};
+use gc_controllers::{NamespaceSettings, Protection, Reloadable, Settings, TtlSettings};
 use gc_core::ttl::Profile;
 use gc_core::{Propagation, RESTORED};
 
@@ -31,6 +31,14 @@ pub(crate) fn settings(flags: &Flags) -> Result<Settings, Error> {
             finalize_delay: flags.namespace_finalize_delay,
         }),
         reloadable: reloadable(flags),
+    })
+}
+
+/// The protection controllers that the flags enable.
+pub(crate) fn protections(flags: &Flags) -> impl Iterator<Item = Protection> {
+    Controller::ALL.into_iter().filter_map(|controller| match controller {
+        Controller::Protection(protection) if flags.runs(controller) => Some(protection),
+        _ => None,
     })
 }
 

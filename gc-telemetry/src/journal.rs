@@ -116,8 +116,25 @@ impl SharedJournal {
         reason: Reason<'_>,
         send: impl FnOnce(&str) -> (Reply, RequestEnd),
     ) -> (Reply, RequestEnd) {
+        self.record_with(|journal| journal.record(self.now(), request, reason), send)
+    }
+
+    /// Like [`SharedJournal::record`]; see [`Journal::record_without_reason`].
+    pub fn record_without_reason(
+        &self,
+        request: &Request,
+        send: impl FnOnce(&str) -> (Reply, RequestEnd),
+    ) -> (Reply, RequestEnd) {
+        self.record_with(|journal| journal.record_without_reason(self.now(), request), send)
+    }
+
+    fn record_with(
+        &self,
+        add_entry: impl FnOnce(&mut Journal) -> Option<u64>,
+        send: impl FnOnce(&str) -> (Reply, RequestEnd),
+    ) -> (Reply, RequestEnd) {
         let mut journal = lock(&self.journal);
-        let number = journal.record(self.now(), request, reason);
+        let number = add_entry(&mut journal);
         let audit_id = number.map(|number| journal.audit_id(number)).unwrap_or_default();
         drop(journal);
         let (reply, end) = send(&audit_id);
@@ -271,8 +288,10 @@ impl SharedJournal {
             value.clone_into(field);
         }
         let mut found = lock(&self.journal).find(&query);
-        let is_own_deletion =
-            |record: &Record| matches!(record.action, ActionName::Delete | ActionName::WouldDelete);
+        let is_own_deletion = |record: &Record| {
+            matches!(record.action, ActionName::Delete | ActionName::WouldDelete)
+                && !record.ends_grace_period()
+        };
         // If none of the entries found in memory is a deletion by gc-daemon, search the file too. The entry for the
         // deletion may have been evicted from memory, or written before a restart.
         if let Some(file) = self.file.get()

@@ -5,7 +5,7 @@
 //! | `-v` | logged | levels |
 //! |---|---|---|
 //! | 0, 1 | starting, stopping, deletions up to a limited rate, warnings, errors | `info`, or as `RUST_LOG` says |
-//! | 2, 3 | each deletion and patch | and `debug` of `gc_daemon::workers`, `::request_report`, `::deletion_log` |
+//! | 2, 3 | each deletion and patch | and `debug` of `gc_daemon::workers`, `::protection::worker`, `::request_report`, `::deletion_log` |
 //! | 4 | discovery and watches | and `debug` of all our crates |
 //! | 5 to 7 | each decision | and `trace` of all our crates except `gc_client` |
 //! | 8 to 10 | each request | and `trace` of `gc_client` |

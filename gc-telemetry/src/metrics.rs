@@ -76,6 +76,8 @@ pub struct Metrics {
     pub watch_failures: Counter,
     /// Kubernetes Events that were dropped because of a limit or an error.
     pub events_dropped: Counter,
+    /// Terminating pods whose grace period was ended, because their Node does not exist.
+    pub ended_pods: Counter,
     /// Deletions and patches that were skipped in dry-run mode.
     pub dry_run_writes: Counter,
     /// Set to 1 while the `--config` file is invalid, or has changes that need a restart.
@@ -100,6 +102,10 @@ impl Metrics {
         let events_dropped = counter(
             "gc_events_dropped",
             "Events not posted: too many waiting, too many on one object, or refused by the server",
+        );
+        let ended_pods = counter(
+            "gc_nodeless_pods_ended",
+            "Terminating pods whose grace period was ended, because their Node does not exist",
         );
         let dry_run_writes =
             counter("gc_dry_run_writes", "Deletions and patches that --dry-run has not sent");
@@ -152,6 +158,7 @@ impl Metrics {
             watch_restarts,
             watch_failures,
             events_dropped,
+            ended_pods,
             dry_run_writes,
             config_outdated,
             dry_run_holds,

@@ -1,5 +1,7 @@
 //! The names in `--controllers`.
 
+use gc_controllers::Protection;
+
 /// The controllers that `--controllers` can turn on or off.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Controller {
@@ -11,16 +13,26 @@ pub(crate) enum Controller {
     VolcanoGc,
     /// Deletes the contents of deleted namespaces, and then the namespaces.
     Namespace,
+    /// Finishes the deletions of claims, volumes or pods. `*` does not include these controllers.
+    Protection(Protection),
 }
 
 impl Controller {
     /// All controllers.
-    pub(crate) const ALL: [Controller; 4] = [
+    pub(crate) const ALL: [Controller; 7] = [
         Controller::GarbageCollector,
         Controller::TtlAfterFinished,
         Controller::VolcanoGc,
         Controller::Namespace,
+        Controller::Protection(Protection::Claims),
+        Controller::Protection(Protection::Volumes),
+        Controller::Protection(Protection::NodelessPods),
     ];
+
+    /// Whether `*` turns the controller on.
+    pub(super) fn is_in_star(self) -> bool {
+        !matches!(self, Controller::Protection(_))
+    }
 
     /// The name in `--controllers`.
     pub(crate) fn name(self) -> &'static str {
@@ -36,6 +48,16 @@ impl Controller {
             // This controller has no older name.
             Controller::VolcanoGc => ("volcano-gc-controller", "volcano-gc-controller"),
             Controller::Namespace => ("namespace-controller", "namespace"),
+            Controller::Protection(Protection::Claims) => {
+                ("persistentvolumeclaim-protection-controller", "pvc-protection")
+            }
+            Controller::Protection(Protection::Volumes) => {
+                ("persistentvolume-protection-controller", "pv-protection")
+            }
+            // kube-controller-manager's pod-garbage-collector-controller does more, so the name is different.
+            Controller::Protection(Protection::NodelessPods) => {
+                ("nodeless-pod-controller", "nodeless-pod-controller")
+            }
         }
     }
 }

@@ -126,11 +126,15 @@ pub struct Flags {
     )]
     pub(crate) cascade_limit: Vec<CascadeLimit>,
 
-    /// Which controllers run, separated by commas; `*` means all, `-NAME` turns one off.
+    /// Which controllers run, separated by commas; `*` means all but those for tests, `-NAME` turns one off.
     ///
     /// The names are garbage-collector-controller, ttl-after-finished-controller, volcano-gc-controller and
     /// namespace-controller. Only the garbage collector is on by default, because in a cluster, kube-controller-manager
     /// and Volcano already run the other three.
+    ///
+    /// Three more run only if you name them. They finish deletions in clusters for tests, such as envtest:
+    /// persistentvolumeclaim-protection-controller, persistentvolume-protection-controller, and nodeless-pod-controller,
+    /// which ends terminating pods whose Node does not exist.
     #[arg(
         long,
         value_name = "LIST",
@@ -361,10 +365,11 @@ pub struct Flags {
 
 impl Flags {
     /// Whether a controller runs, by the rules of kube-controller-manager: the first entry with its name decides.
-    /// Without such an entry, the controller runs if the list contains `*`.
+    /// Without such an entry, the controller runs if the list contains `*` and `*` includes it.
     pub(crate) fn runs(&self, controller: Controller) -> bool {
         let named = self.controllers.iter().find(|choice| choice.controller == Some(controller));
-        let all = self.controllers.iter().find(|choice| choice.controller.is_none());
+        let all =
+            self.controllers.iter().find(|choice| choice.controller.is_none() && controller.is_in_star());
         named.or(all).is_some_and(|choice| choice.runs)
     }
 

@@ -126,7 +126,9 @@ fn r5_repeated_cascade_limit_flags_add_up() {
 fn t5_controllers_flag_works_as_in_kube_controller_manager() {
     let runs = |line: &str| {
         let flags = parse(line).expect(line);
-        Controller::ALL.map(|controller| flags.runs(controller))
+        let [a, b, c, d, others @ ..] = Controller::ALL.map(|controller| flags.runs(controller));
+        assert_eq!(others, [false; 3], "{line}");
+        [a, b, c, d]
     };
     assert_eq!(runs(""), [true, false, false, false]);
     assert_eq!(runs("--controllers=*"), [true, true, true, true]);
@@ -139,12 +141,29 @@ fn t5_controllers_flag_works_as_in_kube_controller_manager() {
 }
 
 #[test]
+fn protection_controllers_run_only_if_named() {
+    let runs = |line: &str| {
+        let flags = parse(line).expect(line);
+        let [.., claims, volumes, pods] = Controller::ALL.map(|controller| flags.runs(controller));
+        [claims, volumes, pods]
+    };
+    assert_eq!(runs("--controllers=*,pvc-protection"), [true, false, false]);
+    assert_eq!(runs("--controllers=pv-protection,-pvc-protection"), [false, true, false]);
+    assert_eq!(runs("--controllers=nodeless-pod-controller"), [false, false, true]);
+    let both = "persistentvolumeclaim-protection-controller,persistentvolume-protection-controller";
+    assert_eq!(runs(&format!("--controllers={both}")), [true, true, false]);
+    check_errors(&expect![[r#"
+        --dry-run --controllers=nodeless-pod-controller: --dry-run: nodeless-pod-controller does not support it; remove this controller from --controllers
+    "#]]);
+}
+
+#[test]
 fn t5_r7_bad_flags_for_finished_jobs_get_one_line() {
     check_errors(&expect![[r#"
-        --controllers gc: is not a controller; use garbage-collector-controller, ttl-after-finished-controller, volcano-gc-controller, namespace-controller, or * for all
-        --controllers=job-controller,*: --controllers job-controller: is not a controller; use garbage-collector-controller, ttl-after-finished-controller, volcano-gc-controller, namespace-controller, or * for all
+        --controllers gc: is not a controller; use garbage-collector-controller, ttl-after-finished-controller, volcano-gc-controller, namespace-controller, persistentvolumeclaim-protection-controller, persistentvolume-protection-controller, nodeless-pod-controller, or * for the first four
+        --controllers=job-controller,*: --controllers job-controller: is not a controller; use garbage-collector-controller, ttl-after-finished-controller, volcano-gc-controller, namespace-controller, persistentvolumeclaim-protection-controller, persistentvolume-protection-controller, nodeless-pod-controller, or * for the first four
         --controllers=-garbagecollector: --controllers: turns off all controllers; add one, or *
-        --controllers "": is not a controller; use garbage-collector-controller, ttl-after-finished-controller, volcano-gc-controller, namespace-controller, or * for all
+        --controllers "": is not a controller; use garbage-collector-controller, ttl-after-finished-controller, volcano-gc-controller, namespace-controller, persistentvolumeclaim-protection-controller, persistentvolume-protection-controller, nodeless-pod-controller, or * for the first four
         --concurrent-ttl-after-finished-syncs 0: must be a whole number from 1 to 1000
         --worker-threads-for-gc many: must be a whole number from 1 to 1000
         --concurrent-namespace-syncs 0: must be a whole number from 1 to 1000

@@ -53,7 +53,7 @@ impl fmt::Display for Invalid {
             Self::Qps => write!(f, "must be a number from {QPS_MIN} to {REQUESTS_MAX}, or 0 for no limit"),
             Self::Controller => {
                 let names = Controller::ALL.map(Controller::name).join(", ");
-                write!(f, "is not a controller; use {names}, or * for all")
+                write!(f, "is not a controller; use {names}, or * for the first four")
             }
         }
     }

@@ -25,6 +25,7 @@ mod limits;
 mod logging;
 mod malformed;
 mod namespaces;
+mod protection;
 mod rate_limit;
 mod recording;
 mod reload;

@@ -11,7 +11,10 @@ use super::targets::{is_safe, shown_target};
 
 /// The lowest verbosity of each step, and the lines that the step adds, in the syntax of `RUST_LOG`.
 const STEPS: [(u8, &str); 4] = [
-    (2, "gc_daemon::workers=debug,gc_daemon::request_report=debug,gc_daemon::deletion_log=debug"),
+    (
+        2,
+        "gc_daemon::workers=debug,gc_daemon::protection::worker=debug,gc_daemon::request_report=debug,gc_daemon::deletion_log=debug",
+    ),
     (4, "debug"),
     (5, "trace,gc_client=debug"),
     (8, "trace"),

@@ -7,13 +7,14 @@ use crate::imports::{Import, Library};
 use crate::{CRATES, dependencies, quoted, read, root, rust_files};
 
 /// The crates that decide. They do no I/O.
-const PURE_CRATES: [&str; 10] = [
+const PURE_CRATES: [&str; 11] = [
     "gc-graph",
     "gc-api",
     "gc-election",
     "gc-fair",
     "gc-namespaces",
     "gc-ttl",
+    "gc-protection",
     "gc-core",
     "gc-why",
     "gc-uninstall",

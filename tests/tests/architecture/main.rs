@@ -39,11 +39,12 @@ fn rust_files(folder: &str) -> Vec<(String, String)> {
     files
 }
 
-const CRATES: [&str; 22] = [
+const CRATES: [&str; 23] = [
     "gc-api",
     "gc-election",
     "gc-namespaces",
     "gc-ttl",
+    "gc-protection",
     "gc-core",
     "gc-graph",
     "gc-queue",

@@ -67,7 +67,8 @@ pub enum ReasonName {
     Expired,
     /// See [`Reason::NamespaceDeleted`].
     NamespaceDeleted,
-    /// The reason is unknown, because another client deleted the object.
+    /// The reason is unknown, because another client deleted the object. Also for a request that only protects an
+    /// object or finishes its deletion; see [`Journal::record_without_reason`].
     Unknown,
 }
 
@@ -208,6 +209,21 @@ impl Journal {
 
     /// Records a request before it is sent. Returns the number of the entry, or `None` for a read.
     pub fn record(&mut self, now: Duration, request: &Request, reason: Reason<'_>) -> Option<u64> {
+        self.record_request(now, request, Some(reason))
+    }
+
+    /// Like [`Journal::record`], for a patch of a protection finalizer, or a DELETE that ends the grace period of a
+    /// terminating pod. That DELETE does not count as the pod's deletion, so the earlier entry and its causes stay valid.
+    pub fn record_without_reason(&mut self, now: Duration, request: &Request) -> Option<u64> {
+        self.record_request(now, request, None)
+    }
+
+    fn record_request(
+        &mut self,
+        now: Duration,
+        request: &Request,
+        reason: Option<Reason<'_>>,
+    ) -> Option<u64> {
         let (target, uid, action, policy) = match request {
             Request::Read(_) => return None,
             Request::Delete { target, uid, policy, .. } => (target, uid, ActionName::Delete, policy.as_str()),
@@ -219,23 +235,24 @@ impl Journal {
             }
         };
         let (reason, owners) = match reason {
-            Reason::Owners(references, classes, facts) => {
+            None => (ReasonName::Unknown, [].into()),
+            Some(Reason::Owners(references, classes, facts)) => {
                 let known = references.iter().zip(classes).zip(facts).take(OWNERS_MAX);
                 let owners = known.map(|((owner, class), fact)| {
                     self.add_owner(now, owner, (*fact != OwnerFact::UNREADABLE).then_some(*class), *fact)
                 });
                 (ReasonName::Owners, owners.collect())
             }
-            Reason::Orphaned(owner) => {
+            Some(Reason::Orphaned(owner)) => {
                 // `owner` is only a UID. Look up its kind and name in the journal.
                 let owner = self.reference_to(owner);
                 let fact = OwnerFact { source: FactSource::Watch, since: now };
                 (ReasonName::Orphaned, [self.add_owner(now, &owner, Some(Class::Orphaned), fact)].into())
             }
-            Reason::DependentsDone => (ReasonName::DependentsDone, [].into()),
-            Reason::BlockingCycle => (ReasonName::BlockingCycle, [].into()),
-            Reason::Expired => (ReasonName::Expired, [].into()),
-            Reason::NamespaceDeleted => (ReasonName::NamespaceDeleted, [].into()),
+            Some(Reason::DependentsDone) => (ReasonName::DependentsDone, [].into()),
+            Some(Reason::BlockingCycle) => (ReasonName::BlockingCycle, [].into()),
+            Some(Reason::Expired) => (ReasonName::Expired, [].into()),
+            Some(Reason::NamespaceDeleted) => (ReasonName::NamespaceDeleted, [].into()),
         };
         Some(self.push(Entry {
             at: now,
@@ -421,11 +438,16 @@ impl Journal {
     }
 }
 
+/// See [`Journal::record_without_reason`].
+fn ends_grace_period(action: ActionName, reason: ReasonName) -> bool {
+    matches!(action, ActionName::Delete | ActionName::WouldDelete) && reason == ReasonName::Unknown
+}
+
 impl Entry {
     /// Whether the entry is an observed deletion, or a delete request that was not refused. Dry runs count too.
     fn is_deletion(&self) -> bool {
         let is_patch = matches!(self.action, ActionName::PatchOwnerReferences | ActionName::PatchFinalizers);
-        !is_patch && !self.is_refused
+        !is_patch && !self.is_refused && !ends_grace_period(self.action, self.reason)
     }
 
     /// Whether the object is known to be terminating or gone.

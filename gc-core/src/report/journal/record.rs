@@ -6,7 +6,7 @@ use gc_graph::Uid;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::{Deletion, Entry, FactSource, Journal, OwnerEntry, ReasonName};
+use super::{Deletion, Entry, FactSource, Journal, OwnerEntry, ReasonName, ends_grace_period};
 use crate::{Class, OwnerReference};
 
 /// A query returns this many entries at most.
@@ -68,6 +68,13 @@ pub struct Record {
     pub gone: String,
 }
 
+impl Record {
+    /// Whether this is a DELETE of a pod that was already terminating. An earlier record says why it was deleted.
+    pub fn ends_grace_period(&self) -> bool {
+        ends_grace_period(self.action, self.reason)
+    }
+}
+
 /// What has happened to an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -78,7 +85,7 @@ pub enum ActionName {
     WouldDelete,
     /// Owner references were removed, or made non-blocking.
     PatchOwnerReferences,
-    /// The finalizer `orphan` or `foregroundDeletion` was removed.
+    /// The finalizer `orphan` or `foregroundDeletion` was removed, or that of a claim or a volume was added or removed.
     PatchFinalizers,
     /// Another client deleted the object.
     ObservedDeletion,

@@ -106,6 +106,7 @@ impl Restorer<'_> {
         let record = &stored.record;
         let is_deletion = match record.action {
             ActionName::ObservedDeletion => true,
+            ActionName::Delete if record.ends_grace_period() => false,
             ActionName::Delete => record.answer == ACCEPTED || !record.gone.is_empty(),
             ActionName::WouldDelete | ActionName::PatchOwnerReferences | ActionName::PatchFinalizers => false,
         };

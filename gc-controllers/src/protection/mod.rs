@@ -1,0 +1,133 @@
+//! Runs a controller of `gc_protection`: claim protection, volume protection, or ending pods without a Node.
+//!
+//! ```text
+//! watch of the objects ──┐
+//!                        ├─▶ Tracker ─▶ queue ─▶ workers (Attempt) ─▶ API server
+//! watch of the blockers ─┘
+//! ```
+//!
+//! Both watches read only metadata. Each write follows from the attempt's own reads, so a stale watch can only delay it.
+
+mod report;
+mod worker;
+
+use std::hash::{BuildHasher, RandomState};
+use std::ops::ControlFlow;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use gc_client::{ApiResource, MetaRef, ReflectorOptions, WatchEvent};
+use gc_protection::{Controller, Key, Tracker};
+use gc_queue::{Config, Limit, Queue, RateLimiter, TokenBucket};
+use gc_threads::{ThreadError, lock};
+use log::{debug, warn};
+
+use crate::context::Context;
+use crate::watch::{Watch, WatchStatus};
+
+/// The number of workers of each such controller. Each sends one request at a time.
+pub const WORKERS: usize = 4;
+/// The longest back-off. It is short, because no event shows that a webhook or a permission was repaired.
+const BACK_OFF_MAX: Duration = Duration::from_secs(30);
+
+/// The state that the watches and the workers of one controller share.
+#[derive(Debug)]
+pub(crate) struct ProtectionController {
+    context: Arc<Context>,
+    controller: Controller,
+    tracker: Mutex<Tracker>,
+    queue: Queue<Key>,
+    /// Gives each namespace its own flow in the queue.
+    flows: RandomState,
+    objects_status: Mutex<WatchStatus>,
+    blockers_status: Mutex<WatchStatus>,
+}
+
+impl ProtectionController {
+    /// Creates the controller. The caller starts its workers and its watches.
+    pub(crate) fn new(context: &Arc<Context>, controller: Controller) -> ProtectionController {
+        let back_off = Limit::Exponential { base: Duration::from_millis(5), max: BACK_OFF_MAX };
+        let limit = Limit::MaxOf(vec![back_off, Limit::TokenBucket(TokenBucket::per_second(10, 100))]);
+        let rate_limiter = RateLimiter::new(limit).ignoring_early_retries();
+        ProtectionController {
+            context: Arc::clone(context),
+            controller,
+            tracker: Mutex::new(Tracker::new(controller)),
+            queue: Queue::new(Config { rate_limiter, ..Config::default() }),
+            flows: RandomState::new(),
+            objects_status: Mutex::default(),
+            blockers_status: Mutex::default(),
+        }
+    }
+
+    /// Starts both watches.
+    ///
+    /// # Errors
+    ///
+    /// A thread could not be started.
+    pub(crate) fn watch(self: &Arc<Self>) -> Result<[Watch; 2], ThreadError> {
+        let start = |resource: ApiResource, observe: fn(&Self, &ApiResource, &WatchEvent<MetaRef<'_>>)| {
+            let this = Arc::clone(self);
+            Watch::start(&self.context.client, &resource.clone(), ReflectorOptions::default(), move |event| {
+                observe(&this, &resource, &event);
+                ControlFlow::Continue(())
+            })
+        };
+        Ok([
+            start(self.controller.resource(), Self::observe)?,
+            start(self.controller.blocker_resource(), Self::observe_blocker)?,
+        ])
+    }
+
+    /// Whether both watches work; see [`WatchStatus::works`].
+    pub(crate) fn is_watched(&self) -> bool {
+        lock(&self.objects_status).works() && lock(&self.blockers_status).works()
+    }
+
+    /// Drops the queue items that need no attempt any more (F3). Otherwise, the queue would grow without limit on a
+    /// standby instance, whose workers process nothing.
+    pub(crate) fn drop_stale_items(&self) {
+        let tracker = lock(&self.tracker);
+        self.queue.retain(|key| tracker.contains(key));
+    }
+
+    /// Shuts down the queue, so that the workers exit.
+    pub(crate) fn stop(&self) {
+        self.queue.shut_down();
+    }
+
+    fn observe(&self, resource: &ApiResource, event: &WatchEvent<MetaRef<'_>>) {
+        update_status(&self.objects_status, resource, event);
+        if event.objects().is_none_or(|object| self.context.may_change_in(object.namespace)) {
+            let key = lock(&self.tracker).observe(event);
+            self.enqueue(key);
+        }
+    }
+
+    fn observe_blocker(&self, resource: &ApiResource, event: &WatchEvent<MetaRef<'_>>) {
+        update_status(&self.blockers_status, resource, event);
+        let keys = lock(&self.tracker).observe_blocker(event);
+        self.enqueue(keys);
+    }
+
+    fn enqueue(&self, keys: impl IntoIterator<Item = Key>) {
+        for key in keys {
+            let flow = self.flows.hash_one(key.namespace());
+            self.queue.add_to_flow(key, flow);
+        }
+    }
+}
+
+fn update_status(status: &Mutex<WatchStatus>, resource: &ApiResource, event: &WatchEvent<MetaRef<'_>>) {
+    let mut status = lock(status);
+    status.update(event);
+    match event {
+        WatchEvent::Failed(error) if !status.works() => {
+            warn!("{resource} cannot be listed; will retry: {error}")
+        }
+        WatchEvent::Failed(error) => {
+            debug!("the watch of {resource} failed and will be tried again: {error}")
+        }
+        _ => {}
+    }
+}

@@ -1,0 +1,7 @@
+//! Tests of the decisions.
+
+mod claims;
+mod pods;
+mod tracker;
+mod volumes;
+mod world;
