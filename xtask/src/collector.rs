@@ -63,21 +63,33 @@ pub enum Duty {
     Both(Option<PathBuf>),
     /// The garbage collector and the controller that deletes namespaces.
     Namespaces,
+    /// The same, and the protection of claims and volumes. gc-daemon also ends pods without a Node, and
+    /// kube-controller-manager also binds volumes.
+    Protection,
 }
 
 impl Duty {
     const GARBAGE: &str = "garbage-collector-controller";
     const TTL: &str = "ttl-after-finished-controller";
     const NAMESPACE: &str = "namespace-controller";
+    const CLAIMS: &str = "persistentvolumeclaim-protection-controller";
+    const VOLUMES: &str = "persistentvolume-protection-controller";
 
-    /// The value of `--controllers` for kube-controller-manager. `daemon_flags` builds on it.
+    /// The controllers that both programs have.
     fn controllers(&self) -> String {
         match self {
             Duty::Garbage => Duty::GARBAGE.into(),
             Duty::Ttl => Duty::TTL.into(),
             Duty::Both(_) => [Duty::GARBAGE, Duty::TTL].join(","),
             Duty::Namespaces => [Duty::GARBAGE, Duty::NAMESPACE].join(","),
+            Duty::Protection => [Duty::GARBAGE, Duty::NAMESPACE, Duty::CLAIMS, Duty::VOLUMES].join(","),
         }
+    }
+
+    /// The value of `--controllers` for kube-controller-manager.
+    fn reference_controllers(&self) -> String {
+        let binder = if let Duty::Protection = self { ",persistentvolume-binder-controller" } else { "" };
+        self.controllers() + binder
     }
 
     /// The gc-daemon flags that enable and configure these controllers.
@@ -86,6 +98,9 @@ impl Duty {
         if let Duty::Both(_) = self {
             controllers += ",volcano-gc-controller";
         }
+        if let Duty::Protection = self {
+            controllers += ",nodeless-pod-controller";
+        }
         let mut flags = vec!["--controllers".into(), controllers.into()];
         if let Duty::Both(Some(config)) = self {
             flags.extend(["--ttl-config".into(), config.into()]);
@@ -93,6 +108,10 @@ impl Duty {
         if let Duty::Namespaces = self {
             // The tests have a single API server, so there is no need to wait for other servers to see the deletion.
             flags.push("--namespace-finalize-delay=0".into());
+        }
+        if let Duty::Protection = self {
+            // As in gctest.
+            flags.push("--namespace-finalize-delay=1s".into());
         }
         flags
     }
@@ -105,7 +124,7 @@ impl Duty {
         let are_synced = count("Waiting for caches to sync") <= count("Caches are synced");
         let expires = log.contains("Starting TTL after finished controller") && are_synced;
         match self {
-            Duty::Garbage | Duty::Namespaces => collects,
+            Duty::Garbage | Duty::Namespaces | Duty::Protection => collects,
             Duty::Ttl => expires,
             Duty::Both(_) => collects && expires,
         }
@@ -216,7 +235,7 @@ impl Reference {
     /// Writes that configuration to `own_kubeconfig`.
     fn prepare(&self, port: u16, own_kubeconfig: &Path, duty: &Duty) -> Result<(Command, Config)> {
         let mut command = tied(&self.binary);
-        command.args(["--controllers", &duty.controllers(), "-v", "2"]);
+        command.args(["--controllers", &duty.reference_controllers(), "-v", "2"]);
         command.args(["--bind-address", "127.0.0.1", "--secure-port", &port.to_string()]);
         command.args(["--authorization-always-allow-paths", "/healthz,/metrics"]);
         command.arg("--authentication-kubeconfig").arg(&self.admin_kubeconfig);

@@ -19,6 +19,7 @@ macro_rules! resources {
 
 resources! {
     api_service: cluster_scoped "apiregistration.k8s.io" "apiservices" "APIService",
+    claim: namespaced "" "persistentvolumeclaims" "PersistentVolumeClaim",
     cluster_role: cluster_scoped "rbac.authorization.k8s.io" "clusterroles" "ClusterRole",
     cluster_role_binding: cluster_scoped "rbac.authorization.k8s.io" "clusterrolebindings" "ClusterRoleBinding",
     config_map: namespaced "" "configmaps" "ConfigMap",
@@ -29,6 +30,7 @@ resources! {
     job: namespaced "batch" "jobs" "Job",
     lease: namespaced "coordination.k8s.io" "leases" "Lease",
     namespace: cluster_scoped "" "namespaces" "Namespace",
+    node: cluster_scoped "" "nodes" "Node",
     pod: namespaced "" "pods" "Pod",
     pod_disruption_budget: namespaced "policy" "poddisruptionbudgets" "PodDisruptionBudget",
     replica_set: namespaced "apps" "replicasets" "ReplicaSet",
@@ -40,6 +42,7 @@ resources! {
     validating_admission_policy: cluster_scoped "admissionregistration.k8s.io" "validatingadmissionpolicies" "ValidatingAdmissionPolicy",
     validating_admission_policy_binding: cluster_scoped "admissionregistration.k8s.io" "validatingadmissionpolicybindings" "ValidatingAdmissionPolicyBinding",
     validating_webhook_configuration: cluster_scoped "admissionregistration.k8s.io" "validatingwebhookconfigurations" "ValidatingWebhookConfiguration",
+    volume: cluster_scoped "" "persistentvolumes" "PersistentVolume",
 }
 
 /// A namespaced resource with `version` as its preferred version.

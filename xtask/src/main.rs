@@ -34,6 +34,7 @@ mod suite;
 mod threads;
 mod ttl_kinds;
 mod usage;
+mod workloads;
 
 use std::process::ExitCode;
 

@@ -14,6 +14,7 @@ mod cascade;
 pub mod delete;
 mod instances;
 mod load;
+mod namespace;
 mod queue;
 mod report;
 mod request_counts;
@@ -31,7 +32,7 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 use crate::bench::rows::ROWS;
-use crate::bench::testbed::{Contender, Daemons, Testbed};
+use crate::bench::testbed::{Contender, Daemons, NO_AUDIT, Testbed};
 use crate::cargo::{build_release_daemon, run_optimized};
 use crate::collector::Duty;
 use crate::dirs::{self, RunDir};
@@ -196,7 +197,7 @@ fn measure(
     let daemon = flags.daemon.clone().map_or_else(build_release_daemon, Ok)?;
     let daemons = Daemons { ours: &daemon, baseline: flags.baseline.as_deref() };
     let groups = [queue::is_queue, scale::is_of_kinds, searches::is_search, ttl::is_ttl];
-    let is_alone = |row: &str| row == "binary" || groups.iter().any(|has| has(row));
+    let is_alone = |row: &str| ["binary", namespace::ROW].contains(&row) || groups.iter().any(|has| has(row));
     let standing = |row: &str| !is_cascade(row) && !is_alone(row);
     // Each group of rows gets fresh servers, so that earlier groups do not affect it.
     let testbed = || Testbed::new(binaries.clone(), daemons, dir.path());
@@ -215,6 +216,10 @@ fn measure(
     if plan.rows.iter().any(|row| ttl::is_ttl(row)) {
         let mut testbed = Testbed::with(binaries.clone(), daemons, dir.path(), ttl::AUDIT_POLICY, Duty::Ttl)?;
         ttl::measure(&mut testbed, plan, results)?;
+    }
+    if plan.selects(&[namespace::ROW]) {
+        let mut testbed = Testbed::with(binaries.clone(), daemons, dir.path(), NO_AUDIT, Duty::Protection)?;
+        namespace::measure(&mut testbed, plan, results)?;
     }
     if plan.selects(&["binary"]) {
         let reference = flags.baseline.clone().unwrap_or(binaries.path(rig::Program::KubeControllerManager));

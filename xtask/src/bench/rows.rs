@@ -238,6 +238,13 @@ pub const ROWS: &[Row] = &[
          kind was created.",
     ),
     less(
+        "namespace-in-tests",
+        Unit::Seconds,
+        Goal::AtMost(3.0),
+        "Time until a deleted namespace is gone that has a claim, a Pod with a node that mounts it, a Service and a Job. \
+         There is no kubelet, and gc-daemon runs with --namespace-finalize-delay=1s.",
+    ),
+    less(
         "kinds-bytes",
         Unit::Bytes,
         Goal::AtMost(64e3),

@@ -26,6 +26,7 @@ mod restore;
 mod safety;
 mod secure_port;
 mod simulator;
+mod storage;
 mod survival;
 mod trouble;
 mod ttl;
@@ -39,6 +40,7 @@ const JOB_CONTROLLERS: &[&str] = &["job-controller", "ttl-after-finished-control
 const DELETES_JOBS: &str = "it runs a TTL controller for all namespaces";
 const BREAKS_LISTS: &str = "it breaks the lists or watches of other clients";
 const ODD_OBJECTS: &str = "it creates objects that other clients may be unable to read";
+const NO_KUBELET: &str = "it stands in for the kubelet and kube-controller-manager";
 const AUDIT_LOG: &str = "it reads the audit log";
 const LOOPBACK: &str = "the API server must reach a server on this machine's loopback address";
 
@@ -114,6 +116,11 @@ const FIRST: &[Scenario] = &[
     own("namespace_contents", namespaces::contents)
         .disturbs("it runs a namespace controller for all namespaces")
         .replaces(&["namespace-controller"]),
+    own("storage_claims", storage::claims).only_on_rig(NO_KUBELET),
+    own("storage_volumes", storage::volumes).only_on_rig(NO_KUBELET),
+    // kube-controller-manager waits 40 s for a Node, and then also deletes the Pods that are not terminating.
+    own("storage_nodeless_pods", storage::nodeless_pods).only_on_rig(NO_KUBELET).not_for_reference(),
+    own("storage_namespace", storage::namespace).only_on_rig(NO_KUBELET).not_for_reference(),
     own("orphan_1000_killed_half_way", survival::orphan_thousand),
     // kube-controller-manager may delete the dependent because of its absent owner.
     own("orphan_with_an_absent_owner", survival::orphan_with_absent_owner).not_for_reference(),
