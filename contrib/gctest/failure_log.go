@@ -25,7 +25,11 @@ var (
 	// Namespaces are usually deleted by the clean-up, also by that of the test before.
 	namespaceMessage = regexp.MustCompile(`^deleted namespace |: its namespace is being deleted`)
 	// They identify a request, and do not help to understand a test.
-	preconditions = regexp.MustCompile(`, uid [^ ,]+, version \d+|"(uid|resourceVersion)":"[^"]*",|,"(uid|resourceVersion)":"[^"]*"`)
+	preconditions = regexp.MustCompile(`, uid [^ ,]+, version \d+`)
+	// The garbage collector logs the object and the body of each patch.
+	patchMessage = regexp.MustCompile(`^patched ([^ ]+ [^ ]+): ([\[{].*)`)
+	// The Events in deleted namespaces, and the deletions that the test has made itself.
+	irrelevantMessage = regexp.MustCompile(`^deleted events(\.events\.k8s\.io)? .*: its namespace is being deleted|^observed the deletion `)
 )
 
 // LogOnFailure adds to the log of a test, if it fails, what the collector has deleted or changed between this call and
@@ -65,11 +69,14 @@ type testLog struct {
 
 func (l *testLog) add(line string) {
 	message := messageOf(line)
+	if irrelevantMessage.MatchString(message) {
+		return
+	}
 	list := &l.changes
 	if namespaceMessage.MatchString(message) {
 		list = &l.namespaceChanges
 	}
-	if !changeMessage.MatchString(message) || !list.add(preconditions.ReplaceAllString(message, "")) {
+	if !changeMessage.MatchString(message) || !list.add(describeChange(message)) {
 		l.rest.add(line)
 	}
 	l.wasPaused = l.wasPaused || line == notePrefix+pausedEvent
@@ -97,7 +104,7 @@ func (l *testLog) report(hasEnded bool) string {
 		parts = append(parts, remedies)
 	}
 	if len(l.rest.lines) > 0 {
-		parts = append(parts, "The other lines of gc-daemon's log:\n  "+strings.Join(l.rest.lines, "\n  "))
+		parts = append(parts, "More from gc-daemon's log:\n  "+strings.Join(l.rest.lines, "\n  "))
 	}
 	return strings.Join(parts, "\n")
 }
@@ -121,6 +128,21 @@ func (l *changeList) String() string {
 		text += fmt.Sprintf("\n  and %d more", more)
 	}
 	return text
+}
+
+func describeChange(message string) string {
+	patch := patchMessage.FindStringSubmatch(message)
+	if patch == nil {
+		return preconditions.ReplaceAllString(message, "")
+	}
+	object, body := patch[1], patch[2]
+	switch {
+	case strings.Contains(body, `/metadata/finalizers`):
+		return "removed the finalizer foregroundDeletion or orphan from " + object
+	case strings.Contains(body, "ownerReferences"):
+		return "removed or unblocked owner references of " + object
+	}
+	return message
 }
 
 // messageOf returns a line of gc-daemon's log without its time, level and target, in either format.

@@ -24,15 +24,16 @@ func TestReportLeadsWithChangesOutsideDeletedNamespaces(t *testing.T) {
 		linePrefix+"deleted pods old/a (Background, uid u1, version 7): its namespace is being deleted",
 		linePrefix+"another line",
 		`{"ts":"2026-11-30T03:15:00.123Z","level":"debug","target":"gc_daemon","msg":"began to delete pods ns/b (Foreground, uid u2, version 8): why"}`,
-		linePrefix+`patched jobs.batch ns/c: {"metadata":{"finalizers":[],"resourceVersion":"9","uid":"u3"}}`,
+		linePrefix+`patched jobs.batch ns/c: [{"op":"test","path":"/metadata/uid","value":"u3"},{"op":"remove","path":"/metadata/finalizers/0"}]`,
+		linePrefix+"deleted events old/a.1 (Background, uid u4, version 9): its namespace is being deleted",
 	)
 	want := `during this test, the garbage collector made these changes:
   began to delete pods ns/b (Foreground): why
-  patched jobs.batch ns/c: {"metadata":{"finalizers":[]}}
+  removed the finalizer foregroundDeletion or orphan from jobs.batch ns/c
 and these in deleted namespaces:
   deleted pods old/a (Background): its namespace is being deleted
 ` + remedies + `
-The other lines of gc-daemon's log:
+More from gc-daemon's log:
   ` + linePrefix + "another line"
 	if got != want {
 		t.Errorf("got:\n%s\nwant:\n%s", got, want)

@@ -2,6 +2,7 @@ package example
 
 import (
 	"context"
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -105,6 +106,41 @@ If the test assumes that there is no garbage collector, do one of these:
 - call collector.PauseDuring(t) at its beginning, or collector.PauseDuring(GinkgoT()) with Ginkgo
 - keep its namespace out of gctest.WithNamespaces
 `
+
+// failedTest collects the log and the clean-up functions of a test that has failed.
+type failedTest struct {
+	gctest.TB
+	log     string
+	cleanup func()
+}
+
+func (f *failedTest) Failed() bool                    { return true }
+func (f *failedTest) Cleanup(cleanup func())          { f.cleanup = cleanup }
+func (f *failedTest) Logf(format string, args ...any) { f.log += fmt.Sprintf(format, args...) }
+
+func TestPatchesAreReportedInWords(t *testing.T) {
+	cfg := sharedServer(t).Config
+	collector, c, failed := gctest.Start(t, cfg), newClient(t, cfg), &failedTest{TB: t}
+	collector.LogOnFailure(failed)
+	owner := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "orphaning"}}
+	create(t, c, owner)
+	dependent := withMadeUpOwner("default", "orphaned")
+	dependent.OwnerReferences[0].Name, dependent.OwnerReferences[0].UID = owner.Name, owner.UID
+	create(t, c, dependent)
+	must(t, c.Delete(t.Context(), owner, client.PropagationPolicy(metav1.DeletePropagationOrphan)))
+	waitUntilNotFound(t, c, owner)
+	// This flushes the log.
+	must(t, collector.Stop())
+
+	failed.cleanup()
+	const want = `
+  removed or unblocked owner references of configmaps default/orphaned
+  removed the finalizer foregroundDeletion or orphan from secrets default/orphaning
+`
+	if !strings.Contains(failed.log, want) {
+		t.Errorf("got:\n%s\nwant:%s", failed.log, want)
+	}
+}
 
 func TestOnlyTheFailedTestShowsItsChanges(t *testing.T) {
 	for _, test := range []string{"TestSubtestFailsInChildProcess", "TestSpecFailsInChildProcess"} {
