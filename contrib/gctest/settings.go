@@ -135,7 +135,7 @@ func flagValues(args []string) map[string][]string {
 	values := map[string][]string{}
 	for i, arg := range args {
 		if !strings.HasPrefix(arg, "--") {
-			if strings.HasPrefix(arg, "-v") {
+			if strings.TrimRight(arg, "=0123456789") == "-v" {
 				values["v"] = nil
 			}
 			continue
