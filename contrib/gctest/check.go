@@ -12,6 +12,7 @@ import (
 
 const (
 	checkInterval = 20 * time.Millisecond
+	lookInterval  = 2 * time.Second
 	// A running operator has this long to create a deleted object again, before an assertion passes.
 	settleTime = 100 * time.Millisecond
 	// How long gc-daemon's journal may lag behind the API server.
@@ -57,11 +58,24 @@ func (c *check) wait(look func() outcome) outcome {
 			return result
 		case result.isClean():
 			time.Sleep(settleTime)
+		case len(result.left) > 0:
+			c.waitForOne(result.left[0], deadline)
 		default:
-			// With many kinds, a look is expensive. This leaves the API server time for the deletions.
-			time.Sleep(checkInterval + time.Since(began))
+			time.Sleep(settleTime)
 		}
 		wasClean = result.isClean()
+	}
+}
+
+// waitForOne returns when another look is worthwhile. A look can take a request for each of hundreds of kinds, which
+// would slow down the deletions.
+func (c *check) waitForOne(o *object, deadline time.Time) {
+	for began := time.Now(); ; {
+		time.Sleep(checkInterval)
+		current, err := c.reader.get(o.resource, o.Namespace, o.Name)
+		if err != nil || current == nil || current.UID != o.UID || time.Since(began) > lookInterval || time.Now().After(deadline) {
+			return
+		}
 	}
 }
 

@@ -353,7 +353,7 @@ func (x *explainer) blameDaemon(o *object, chain []link, controller, step string
 	if found := x.obstacle(o, controller); found != nil {
 		x.report(o, chain, cause+", because "+found.cause, found.fix)
 	} else if problem := x.daemon.status.problemWith(o); problem != "" {
-		x.report(o, chain, cause+": "+problem, "remove this obstacle; gc-daemon then continues")
+		x.report(o, chain, cause+"; its status says: "+problem, "remove this obstacle; gc-daemon then continues")
 	} else {
 		x.report(o, chain, cause+" yet", waitLonger)
 	}
