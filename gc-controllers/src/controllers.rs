@@ -65,7 +65,8 @@ impl Controllers {
         context: &Arc<Context>,
         kind: gc_protection::Controller,
     ) -> Result<(), Error> {
-        let controller = Arc::new(ProtectionController::new(context, kind));
+        let namespaces = self.namespaces.as_ref().map(|(controller, _)| controller.clone());
+        let controller = Arc::new(ProtectionController::new(context, kind, namespaces));
         let worker = controller.clone();
         self.start_workers("protect", protection::WORKERS, move || worker.work())?;
         self.protection.push((controller.clone(), controller.watch()?));

@@ -28,6 +28,9 @@ use crate::watch::{Watch, WatchStatus};
 use kinds::KindsCache;
 pub use worker::REQUESTS_IN_PARALLEL;
 
+/// The delay of [`NamespaceController::wake`], within which the deletions of several objects cause only one attempt.
+const WAKE_AFTER: Duration = Duration::from_millis(100);
+
 /// The state that the watch and the workers share.
 #[derive(Debug)]
 pub(crate) struct NamespaceController {
@@ -100,6 +103,14 @@ impl NamespaceController {
     pub(crate) fn drop_stale_items(&self) {
         let terminations = lock(&self.terminations);
         self.queue.retain(|uid| terminations.contains_key(uid));
+    }
+
+    /// Ends the back-off of a terminating namespace, because an object in it is gone.
+    pub(crate) fn wake(&self, name: &str) {
+        let terminations = lock(&self.terminations);
+        for (uid, _) in terminations.iter().filter(|(_, termination)| termination.name() == name) {
+            self.queue.add_after(uid.clone(), WAKE_AFTER);
+        }
     }
 
     /// Shuts down the queue, so that the workers exit.

@@ -23,6 +23,7 @@ use gc_threads::{ThreadError, lock};
 use log::{debug, warn};
 
 use crate::context::Context;
+use crate::namespaces::NamespaceController;
 use crate::watch::{Watch, WatchStatus};
 
 /// The number of workers of each such controller. Each sends one request at a time.
@@ -35,6 +36,8 @@ const BACK_OFF_MAX: Duration = Duration::from_secs(30);
 pub(crate) struct ProtectionController {
     context: Arc<Context>,
     controller: Controller,
+    /// The namespace controller, if it runs. It does not watch the pods and claims that it waits for.
+    namespaces: Option<Arc<NamespaceController>>,
     tracker: Mutex<Tracker>,
     queue: Queue<Key>,
     /// Gives each namespace its own flow in the queue.
@@ -45,13 +48,18 @@ pub(crate) struct ProtectionController {
 
 impl ProtectionController {
     /// Creates the controller. The caller starts its workers and its watches.
-    pub(crate) fn new(context: &Arc<Context>, controller: Controller) -> ProtectionController {
+    pub(crate) fn new(
+        context: &Arc<Context>,
+        controller: Controller,
+        namespaces: Option<Arc<NamespaceController>>,
+    ) -> ProtectionController {
         let back_off = Limit::Exponential { base: Duration::from_millis(5), max: BACK_OFF_MAX };
         let limit = Limit::MaxOf(vec![back_off, Limit::TokenBucket(TokenBucket::per_second(10, 100))]);
         let rate_limiter = RateLimiter::new(limit).ignoring_early_retries();
         ProtectionController {
             context: Arc::clone(context),
             controller,
+            namespaces,
             tracker: Mutex::new(Tracker::new(controller)),
             queue: Queue::new(Config { rate_limiter, ..Config::default() }),
             flows: RandomState::new(),
@@ -70,6 +78,9 @@ impl ProtectionController {
             let this = Arc::clone(self);
             Watch::start(&self.context.client, &resource.clone(), ReflectorOptions::default(), move |event| {
                 observe(&this, &resource, &event);
+                if let (WatchEvent::Deleted(object), Some(namespaces)) = (&event, &this.namespaces) {
+                    namespaces.wake(object.namespace);
+                }
                 ControlFlow::Continue(())
             })
         };

@@ -85,9 +85,7 @@ pub fn claims(world: &mut World<'_>) -> Result<()> {
     stop(world, &second)?;
     delete(world, &job, Background)?;
     world.all_gone(&[&used, &finished])?;
-    // The finalizer keeps this pod, but its ephemeral claim does not wait for that. kube-controller-manager notices this
-    // only if the pod has finished.
-    set_phase(world, &cache, "Failed")?;
+    // The finalizer keeps this pod, but its ephemeral claim does not wait for that.
     stop(world, &cache)?;
     world.all_gone(&[&own])?;
     world.becomes(&cache, "is still held", |state| state.has(HOLD))
