@@ -1,4 +1,5 @@
 //! Tests of the decisions.
+#![allow(clippy::panic, reason = "a test fails by panicking")]
 
 mod claims;
 mod pods;

@@ -103,10 +103,7 @@ impl Metrics {
             "gc_events_dropped",
             "Events not posted: too many waiting, too many on one object, or refused by the server",
         );
-        let ended_pods = counter(
-            "gc_nodeless_pods_ended",
-            "Terminating pods whose grace period was ended, because their Node does not exist",
-        );
+        let ended_pods = counter("gc_nodeless_pods_ended", "Terminating pods without a Node that were ended");
         let dry_run_writes =
             counter("gc_dry_run_writes", "Deletions and patches that --dry-run has not sent");
         let dry_run_holds = counter(
@@ -135,7 +132,6 @@ impl Metrics {
         let leaders = register(&mut registry, "leader_election_master_status", help, Family::default());
         let help = "1 if the file of --config is invalid or has changes that need a restart, else 0";
         let config_outdated = register(&mut registry, "gc_config_outdated", help, Gauge::default());
-        let ttl = TtlMetrics::register(&mut registry);
         let (observed, health) = (Arc::<ObservedDeletions>::default(), Arc::clone(&sources.health));
         registry.register_collector(Box::new(ObservedCollector(Arc::clone(&observed))));
         registry.register_collector(Box::new(QueueCollector(sources.clone())));
@@ -145,7 +141,7 @@ impl Metrics {
             watch_lag,
             deletion_log: DeletionLog::default(),
             observed,
-            ttl,
+            ttl: TtlMetrics::register(&mut registry),
             registry,
             sync_errors,
             requests,

@@ -134,10 +134,10 @@ fn update_status(status: &Mutex<WatchStatus>, resource: &ApiResource, event: &Wa
     status.update(event);
     match event {
         WatchEvent::Failed(error) if !status.works() => {
-            warn!("{resource} cannot be listed; will retry: {error}")
+            warn!("{resource} cannot be listed; will retry: {error}");
         }
         WatchEvent::Failed(error) => {
-            debug!("the watch of {resource} failed and will be tried again: {error}")
+            debug!("the watch of {resource} failed and will be tried again: {error}");
         }
         _ => {}
     }
