@@ -13,7 +13,8 @@ use crate::error::Error;
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The controllers that a deletion needs to finish. An API server for tests has none of them.
-const CONTROLLERS: &str = "--controllers=garbage-collector-controller,namespace-controller";
+const CONTROLLERS: &str = "--controllers=garbage-collector-controller,namespace-controller,\
+    persistentvolumeclaim-protection-controller,persistentvolume-protection-controller";
 
 /// There is only one API server, so the delay only has to be longer than a request that creates an object.
 const DEFAULT_FLAGS: [&str; 3] =

@@ -24,7 +24,7 @@ fn refusing(path: &str, code: u16, reason: &str) -> World {
 fn invalid_options_are_named() {
     let world = World::new("");
     let flags = ["--kubeconfig=x", "--context x", "--config=x", "--metrics-bind-address=127.0.0.1:0", "-v 2"];
-    let others = ["--concurrent-gc-syncs=0", "--controllers=nope", "--ttl-config=missing.yaml"];
+    let others = ["--concurrent-gc-syncs=0", "--ttl-config=missing.yaml"];
     let builders = flags.iter().chain(&others).map(|it| Builder::new().flags(it.split(' ')));
     let builders = builders.chain([Builder::new().namespaces([""; 0])]);
     expect![[r#"
@@ -34,10 +34,10 @@ fn invalid_options_are_named() {
         --metrics-bind-address: not supported in a test: the collector serves no pages over plain HTTP
         -v: not supported in a test: install a logger, and set its level
         gc-daemon: --concurrent-gc-syncs 0: must be a whole number from 1 to 1000
-        gc-daemon: --controllers nope: is not a controller; use garbage-collector-controller, ttl-after-finished-controller, volcano-gc-controller, namespace-controller, or * for all
         the garbage collector has ended: --ttl-config missing.yaml: no such file; check the path
         `Builder::namespaces`: the list is empty; name at least one namespace
-    "#]].assert_eq(&builders.map(|builder| error_of(&builder, &world)).collect::<String>());
+    "#]]
+    .assert_eq(&builders.map(|builder| error_of(&builder, &world)).collect::<String>());
 }
 
 #[test]

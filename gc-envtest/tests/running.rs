@@ -1,7 +1,8 @@
 //! What a running collector deletes.
 
 use gc_envtest::Builder;
-use gc_tests::sim::ApiServer;
+use gc_tests::sim::{ApiServer, Request, Timestamp};
+use serde_json::json;
 
 use crate::world::{CHILD, FAMILY, OWNER, World, until};
 
@@ -57,6 +58,36 @@ fn other_namespaces_stay_unchanged() {
     // This takes a second, in which the collector would have deleted the child.
     world.delete("/api/v1/namespaces/test-1");
     world.wait_until_gone("/api/v1/namespaces/test-1");
+    assert!(world.exists(CHILD));
+}
+
+#[test]
+fn claims_and_volumes_go_but_pods_need_the_option() {
+    let world = World::new("pvc/data @a\npvc/unused @b\npv/disk");
+    let volumes = json!([{ "name": "v", "persistentVolumeClaim": { "claimName": "data" } }]);
+    let pod = json!({ "metadata": { "name": "web" }, "spec": { "nodeName": "n", "volumes": volumes } });
+    world.0.with(|server| server.handle(Timestamp::now(), &Request::post("/api/v1/namespaces/a/pods", &pod)));
+    let collector = gc_envtest::start(world.kubeconfig_file()).unwrap();
+    world.delete("/api/v1/namespaces/a");
+    for path in ["/api/v1/namespaces/b", "/api/v1/persistentvolumes/disk"] {
+        world.delete(path);
+        world.wait_until_gone(path);
+    }
+    assert!(world.exists("/api/v1/namespaces/a/pods/web"));
+    drop(collector);
+
+    let _collector = Builder::new().delete_nodeless_pods().start(world.kubeconfig_file()).unwrap();
+    world.wait_until_gone("/api/v1/namespaces/a");
+}
+
+#[test]
+fn flag_replaces_the_default_controllers() {
+    let world = World::new(&format!("{FAMILY}\ncm/other @b"));
+    world.delete(OWNER);
+    let builder = Builder::new().flags(["--controllers", "namespace-controller"]);
+    let _collector = builder.start_from_bytes(world.kubeconfig()).unwrap();
+    world.delete("/api/v1/namespaces/b");
+    world.wait_until_gone("/api/v1/namespaces/b");
     assert!(world.exists(CHILD));
 }
 
