@@ -269,7 +269,14 @@ fn r5b_reference_with_wrong_kind_makes_no_owner_absent() {
         gone cm/child @ns uid=c
         journal
         > ObservedDeletion  configmaps ns/child: Unknown [ConfigMap owner: Solid, Watch, 0 s];  , gone
-        > Delete Background configmaps ns/forged < ConfigMap owner: Owners [ConfigMap owner: Dangling, Read, 0 s]; test-1 accepted, gone
+        > Delete Background configmaps ns/forged < Widget owner: Owners [Widget owner: Dangling, Read, 0 s]; test-1 accepted, gone
+        ---
+        both cm/owner @ns uid=o
+        both cm/typo @ns uid=t owners=[cm/ownr#o]
+        attempt t
+        gone cm/typo @ns uid=t
+        gone cm/owner @ns uid=o
+        journal
     "#]]);
 }
 

@@ -78,7 +78,7 @@ fn r5_short_name_limits_claims_but_not_ephemeral_ones() {
     world.delete("po/web @ns", "Background");
     world.delete("po/db @ns", "Background");
     world.daemon.wait_for_log_count("1 dependents of Pod.v1 ns/db", 1);
-    world.daemon.wait_for_log_count("deleted persistentvolumeclaims ns/web-scratch", 1);
+    world.daemon.wait_for_log_count("began to delete persistentvolumeclaims ns/web-scratch", 1);
     assert_eq!(world.daemon.metric("gc_held_cascades"), Some(1.0));
     assert_eq!(world.daemon.log_count("does not serve"), 0);
 }

@@ -48,14 +48,21 @@ impl Journal {
     /// The chain of deletions that caused this entry, from the direct cause to the root of the cascade.
     pub(super) fn causes(&self, entry: &Entry) -> Vec<Deletion> {
         let mut causes: Vec<Deletion> = Vec::new();
-        let mut next = self.cause(entry);
+        let (mut effect, mut next) = (entry, self.cause(entry));
         while let Some(deletion) = next.and_then(|uid| self.deletion(uid)) {
             // Stop at ownership cycles.
             let is_known = deletion.uid == entry.uid || causes.iter().any(|it| it.uid == deletion.uid);
             if is_known || LEVELS_MAX <= causes.len() {
                 break;
             }
-            next = self.deletion_entry(&deletion.uid).and_then(|entry| self.cause(entry));
+            // A wrong reference is the cause itself, whatever has happened to the object with its UID.
+            let reference = effect.owners.iter().find(|it| it.uid == deletion.uid);
+            if let Some(object) = reference.and_then(|it| it.wrong_name(&deletion.object)).cloned() {
+                causes.push(Deletion { object, place: None, was_observed: false, ..deletion });
+                break;
+            }
+            let own_entry = self.deletion_entry(&deletion.uid);
+            (effect, next) = (own_entry.unwrap_or(effect), own_entry.and_then(|entry| self.cause(entry)));
             let summary = self.owners.get(&deletion.uid).filter(|_| next.is_none());
             causes.push(deletion);
             causes.extend(summary.into_iter().flat_map(|owner| owner.causes.iter().cloned()));

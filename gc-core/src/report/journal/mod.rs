@@ -107,6 +107,9 @@ struct OwnerEntry {
     class: Option<Class>,
     source: FactSource,
     age_ms: u32,
+    /// The kind and the name in the reference, if the owner was absent and no deletion under this name was observed. The
+    /// UID may belong to an object of another kind or name.
+    absent_as: Option<Box<Name>>,
 }
 
 /// A summary of an object that entries name as an owner.
@@ -348,6 +351,11 @@ impl Journal {
         // An overlong UID cannot belong to a real object, so it is not stored.
         let uid = if UID_BYTES_MAX < reference.uid.len() { Uid::default() } else { Uid::new(&reference.uid) };
         let object = Name::new(&reference.api_version, &reference.kind, &reference.name);
+        let is_observed = || {
+            let entry = self.deletion_entry(&uid);
+            entry.is_some_and(|it| it.resource.kind == *object.kind && it.name == object.name)
+        };
+        let absent_as = (class == Some(Class::Dangling) && !is_observed()).then(|| Box::new(object.clone()));
         let bytes = &mut self.bytes;
         let owner = self.owners.entry(uid.clone()).or_insert_with(|| {
             let owner = Owner { object: object.clone(), ..Owner::default() };
@@ -367,7 +375,13 @@ impl Journal {
             owner.deleted.get_or_insert(Moment::at(fact.since));
         }
         let age_ms = now.saturating_sub(fact.since).as_millis();
-        OwnerEntry { uid, class, source: fact.source, age_ms: age_ms.try_into().unwrap_or(u32::MAX) }
+        OwnerEntry {
+            uid,
+            class,
+            source: fact.source,
+            age_ms: age_ms.try_into().unwrap_or(u32::MAX),
+            absent_as,
+        }
     }
 
     fn reference_to(&self, uid: &Uid) -> OwnerReference {
@@ -476,7 +490,22 @@ impl Entry {
 
     fn bytes(&self) -> usize {
         let texts = self.namespace.len() + self.name.len() + self.answer.len();
-        size_of::<Entry>() + OVERHEAD_BYTES + texts + self.owners.len() * size_of::<OwnerEntry>()
+        size_of::<Entry>() + OVERHEAD_BYTES + texts + self.owners.iter().map(OwnerEntry::bytes).sum::<usize>()
+    }
+}
+
+impl OwnerEntry {
+    /// The name in the reference, if the object with this UID has another kind or name.
+    fn wrong_name(&self, actual: &Name) -> Option<&Name> {
+        // An empty text is unknown. For example, lines of older files have no kind.
+        let differ = |a: &str, b: &str| a != b && !a.is_empty() && !b.is_empty();
+        self.absent_as
+            .as_deref()
+            .filter(|it| differ(&it.kind, &actual.kind) || differ(&it.name, &actual.name))
+    }
+
+    fn bytes(&self) -> usize {
+        size_of::<OwnerEntry>() + self.absent_as.as_ref().map_or(0, |it| size_of::<Name>() + it.bytes())
     }
 }
 

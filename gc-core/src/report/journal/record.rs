@@ -230,6 +230,8 @@ impl Journal {
 
     fn to_owner_record(&self, entry: &OwnerEntry) -> OwnerRecord {
         let OwnerReference { api_version, kind, name, uid, .. } = self.reference_to(&entry.uid);
+        let [api_version, kind, name] =
+            entry.absent_as.as_ref().map_or([api_version, kind, name], |it| it.texts());
         let age_seconds = f64::from(entry.age_ms) / 1e3;
         OwnerRecord { api_version, kind, name, uid, state: entry.class, source: entry.source, age_seconds }
     }
