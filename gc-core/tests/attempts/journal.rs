@@ -274,9 +274,12 @@ fn r5b_reference_with_wrong_kind_makes_no_owner_absent() {
         both cm/owner @ns uid=o
         both cm/typo @ns uid=t owners=[cm/ownr#o]
         attempt t
+        > read ns/ownr -> 404; delete ns/typo t v1 Background -> ok; = deleted (Background)
         gone cm/typo @ns uid=t
         gone cm/owner @ns uid=o
         journal
+        > ObservedDeletion  configmaps ns/owner: Unknown;  , gone
+        > Delete Background configmaps ns/typo < ConfigMap ownr: Owners [ConfigMap ownr: Dangling, Read, 0 s]; test-1 accepted, gone
     "#]]);
 }
 
