@@ -179,9 +179,9 @@ mod tests {
         assert!((0..50).all(|_| !limiter.allows_line(DELETED, &sets, start)));
         assert!(!limiter.allows_line(BEGAN, &pods, start));
         assert_eq!(limiter.summary(start + Duration::from_secs(9), SUMMARY_EVERY), None);
-        expect![
-            "deleted 1850 more objects within 10 s: 1800 pods, 50 replicasets.apps (-v 2 logs each of them)"
-        ]
+        expect![[r#"
+            began to delete 1 more objects within 10 s: 1 pods (-v 2 logs each of them)
+            deleted 1850 more objects within 10 s: 1800 pods, 50 replicasets.apps (-v 2 logs each of them)"#]]
         .assert_eq(&limiter.summary(start + Duration::from_secs(10), SUMMARY_EVERY).unwrap().join("\n"));
         assert_eq!(limiter.summary(start + Duration::from_secs(60), Duration::ZERO), None, "logged once");
     }

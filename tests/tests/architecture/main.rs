@@ -419,12 +419,8 @@ fn r11_alerts_dashboard_and_docs_use_existing_metrics() {
         for word in
             words.filter(|word| word.split_once('_').is_some_and(|(start, _)| prefixes.contains(start)))
         {
-            let is_log_target = ["gc_daemon", "gc_client"].contains(&word);
-            assert!(
-                is_log_target || known.contains(word),
-                "{}: gc-daemon has no metric {word}",
-                path.display()
-            );
+            let is_crate = ["gc_daemon", "gc_client", "gc_envtest"].contains(&word);
+            assert!(is_crate || known.contains(word), "{}: gc-daemon has no metric {word}", path.display());
         }
     }
 }
