@@ -39,8 +39,11 @@ func (c *Collector) Within(timeout time.Duration) Assertions {
 	return c.assertions().Within(timeout)
 }
 
-// Except returns assertions for which these objects and their dependents may stay. An object without a name, such as
-// &corev1.Secret{}, stands for all of its kind. This affects AssertNothingLeft and AssertCollectedWith.
+// Except returns assertions that ignore these objects and their dependents. They do not check that the objects stay. This
+// affects AssertNothingLeft and AssertCollectedWith.
+//
+// An object without a name, such as &corev1.Secret{}, stands for all of its kind. A namespace with a name includes its
+// contents, unless they are dependents of the owner, or it is the namespace of the owner or of AssertNothingLeft.
 func (c *Collector) Except(objects ...Object) Assertions {
 	return c.assertions().Except(objects...)
 }
@@ -52,7 +55,7 @@ func (c *Collector) Except(objects ...Object) Assertions {
 //	mark.AssertCollectedWith(t, owner)
 //
 // If tests run in parallel, name the namespaces of this test. Then new namespaces, and new objects in other namespaces,
-// count only if they refer to the owner. Other cluster-scoped objects always count.
+// count only if they refer to the owner. Other cluster-scoped objects always count, even those of another test.
 func (c *Collector) Mark(t TB, namespaces ...string) Assertions {
 	t.Helper()
 	return c.assertions().Mark(t, namespaces...)
@@ -71,8 +74,8 @@ func (c *Collector) WaitGone(t TB, objects ...Object) {
 // DeleteAndWait cleans up after a test. It deletes objects, such as a namespace, and waits until they are gone with all
 // dependents that have no other owner. Otherwise it ends the test. It skips objects that do not exist.
 //
-// It always uses the policy Background, so the pods of a Job go too. If an object has a UID, DeleteAndWait never deletes
-// another object with its name.
+// It uses the policy Orphan or Foreground if the object has the finalizer for it, and otherwise Background, so the pods of a
+// Job go too. It does not wait for orphans. If an object has a UID, DeleteAndWait never deletes another object with its name.
 func (c *Collector) DeleteAndWait(t TB, objects ...Object) {
 	t.Helper()
 	c.assertions().DeleteAndWait(t, objects...)
@@ -87,11 +90,12 @@ func (c *Collector) AssertNothingLeft(t TB, namespace string) {
 }
 
 // AssertCollectedWith deletes an owner, and marks the test as failed if an object leaks or has a wrong reference to the
-// owner. It does not matter whether the garbage collector or the operator deletes an object.
+// owner. It does not matter whether the garbage collector or the operator deletes an object. The policy is that of
+// [Collector.DeleteAndWait].
 //
 // The owner's direct and indirect dependents must go, and so must all other objects in its namespace, except its own
 // owners. To check the whole cluster, or to share a namespace with older objects, call it on the result of
-// [Collector.Mark]. A cluster-scoped owner needs a mark.
+// [Collector.Mark]. The mark must be older than the owner. A cluster-scoped owner needs a mark.
 func (c *Collector) AssertCollectedWith(t TB, owner Object) {
 	t.Helper()
 	c.assertions().AssertCollectedWith(t, owner)
@@ -164,7 +168,9 @@ func (a Assertions) run(t TB, assertion func(*check) error) error {
 		return err
 	}
 	c := &check{Assertions: a, reader: reader}
-	err = assertion(c)
+	if err = assertion(c); err != nil {
+		a.collector.log.noteFailedAssertion()
+	}
 	for _, note := range c.notes {
 		t.Logf("gctest: %s", note)
 	}

@@ -108,24 +108,29 @@ func (c *check) completeSnapshot() (s *snapshot, err error) {
 	return s, err
 }
 
-// delete does nothing to a terminating object, because that could change its policy. The UID is the only precondition,
-// because the test wants this object deleted whatever its content.
-func (c *check) delete(o *object) error {
-	if o.isTerminating() {
-		return nil
+// delete uses the policy that the object's finalizers ask for, because any other would remove them. It does nothing to a
+// terminating object for the same reason. It returns the last version that it has read.
+func (c *check) delete(o *object) (*object, error) {
+	for deadline := time.Now().Add(requestTimeout); !o.isTerminating(); {
+		policy := o.deletionPolicy()
+		preconditions := &metav1.Preconditions{UID: &o.UID, ResourceVersion: &o.ResourceVersion}
+		err := c.reader.metadata.Resource(o.resource.GroupVersionResource).Namespace(o.Namespace).Delete(
+			context.Background(), o.Name, metav1.DeleteOptions{PropagationPolicy: &policy, Preconditions: preconditions})
+		if err == nil || apierrors.IsNotFound(err) {
+			break
+		}
+		// Somebody else may have changed or deleted it meanwhile.
+		current, failure := c.reader.get(o.resource, o.Namespace, o.Name)
+		if failure == nil && (current == nil || current.UID != o.UID) {
+			break
+		}
+		if failure != nil || !current.isTerminating() &&
+			(!apierrors.IsConflict(err) || current.ResourceVersion == o.ResourceVersion || time.Now().After(deadline)) {
+			return o, fmt.Errorf("cannot delete %s: %w", o, err)
+		}
+		o = current
 	}
-	policy := metav1.DeletePropagationBackground
-	options := metav1.DeleteOptions{PropagationPolicy: &policy, Preconditions: &metav1.Preconditions{UID: &o.UID}}
-	err := c.reader.metadata.Resource(o.resource.GroupVersionResource).Namespace(o.Namespace).Delete(context.Background(), o.Name, options)
-	if err == nil || apierrors.IsNotFound(err) {
-		return nil
-	}
-	// Somebody else may have deleted it meanwhile.
-	if current, failure := c.reader.get(o.resource, o.Namespace, o.Name); failure == nil &&
-		(current == nil || current.UID != o.UID || current.isTerminating()) {
-		return nil
-	}
-	return fmt.Errorf("cannot delete %s: %w", o, err)
+	return o, nil
 }
 
 // failure explains an outcome. The headline is for objects that are left; known has findings from other sources.
@@ -137,7 +142,7 @@ func (c *check) failure(headline string, result outcome, e evidence, known findi
 	if err != nil {
 		return errors.New(known.text(headline, append(result.gaps, err.Error())))
 	}
-	e.now, e.left, e.daemon = now, result.left, c.collector.state(result.left)
+	e.now, e.left, e.daemon = now, result.left, c.collector.state(now, result.left)
 	gaps := now.gaps()
 	for _, gap := range result.gaps {
 		if !hasEntry(gaps, gap) {

@@ -107,19 +107,19 @@ func (c *check) deleteAndWait(objects []Object) error {
 	if err != nil {
 		return err
 	}
-	deleted, doomed := uidSet{}, uidSet{}
+	deleted := uidSet{}
 	var failures []error
 	for _, t := range targets {
 		if t.uid != "" {
-			deleted[t.uid], doomed[t.uid] = true, true
+			deleted[t.uid] = true
 		}
 		if t.resource == nil {
 			continue
 		}
 		o, err := c.reader.get(t.resource, t.namespace, t.name)
 		if o != nil && (t.uid == "" || t.uid == o.UID) {
-			deleted[o.UID], doomed[o.UID] = true, true
-			err = c.delete(o)
+			deleted[o.UID] = true
+			_, err = c.delete(o)
 		}
 		failures = append(failures, err)
 	}
@@ -134,13 +134,10 @@ func (c *check) deleteAndWait(objects []Object) error {
 		}
 		return false
 	}
-	addDoomed := func(s *snapshot) {
-		doomed.grow(s, func(o *object) bool { return doomed.hasAllOwnersOf(o) })
-	}
-	addDoomed(before)
+	doomed := doomedIn(before, deleted, deleted)
 	recreated := uidSet{}
 	result := c.waitForNone("", func(s *snapshot) []*object {
-		addDoomed(s)
+		doomed = doomedIn(s, deleted, doomed)
 		return s.filter(func(o *object) bool {
 			recreated[o.UID] = isTarget(o) && !deleted[o.UID]
 			return doomed[o.UID] || isTarget(o)
@@ -150,4 +147,24 @@ func (c *check) deleteAndWait(objects []Object) error {
 		return c.failure(c.stillThere(result.left), result, evidence{recreated: recreated}, nil)
 	}
 	return nil
+}
+
+// doomedIn returns the deleted objects and those that go with them. Of the earlier result, it keeps only objects that are
+// gone, because the others may have been orphaned since.
+func doomedIn(s *snapshot, deleted, earlier uidSet) uidSet {
+	doomed := uidSet{}
+	for uid := range earlier {
+		if deleted[uid] || s.byUID[uid] == nil {
+			doomed[uid] = true
+		}
+	}
+	doomed.grow(s, func(o *object) bool {
+		for _, reference := range o.OwnerReferences {
+			if owner := s.byUID[reference.UID]; owner != nil && owner.orphansDependents() {
+				return false
+			}
+		}
+		return doomed.hasAllOwnersOf(o)
+	})
+	return doomed
 }

@@ -3,7 +3,8 @@ package gctest
 import (
 	"errors"
 	"fmt"
-	"time"
+
+	"k8s.io/apimachinery/pkg/types"
 )
 
 func (c *check) newMark(namespaces []string) (*mark, error) {
@@ -22,12 +23,13 @@ func (m *mark) has(o *object) bool {
 	return m != nil && m.existing[o.UID]
 }
 
-// excepted returns the objects that may stay.
-func excepted(s *snapshot, exceptions []target) uidSet {
+// excepted returns the objects that may stay. An exception for a namespace covers its contents, but not those that the
+// assertion is about; otherwise it could hide every leak.
+func excepted(s *snapshot, exceptions []target, isSubject func(*object) bool) uidSet {
 	set := uidSet{}
 	set.grow(s, func(o *object) bool {
 		for _, it := range exceptions {
-			if it.matches(o) {
+			if it.matches(o) || it.contains(o) && !isSubject(o) {
 				return true
 			}
 		}
@@ -58,7 +60,7 @@ func (c *check) nothingLeft(namespace string) error {
 	}
 	// Objects outlive their namespace if a test removes its finalizer, so they are listed in any case.
 	result := c.waitForNone(scope, func(s *snapshot) []*object {
-		mayStay := excepted(s, exceptions)
+		mayStay := excepted(s, exceptions, func(o *object) bool { return o.Namespace == namespace })
 		return s.filter(func(o *object) bool {
 			return o.Namespace == namespace && !mayStay[o.UID] && !c.mark.has(o) && !o.isFromKubernetes()
 		})
@@ -113,9 +115,13 @@ func newLeakFilter(s *snapshot, owner *object, mark *mark, exceptions []target) 
 	return f
 }
 
+func (f *leakFilter) excepted(s *snapshot) uidSet {
+	return excepted(s, f.exceptions, func(o *object) bool { return o.Namespace == f.owner.Namespace || f.family[o.UID] })
+}
+
 func (f *leakFilter) left(s *snapshot) []*object {
 	f.family.grow(s, f.family.hasAnyOwnerOf)
-	mayStay := excepted(s, f.exceptions)
+	mayStay := f.excepted(s)
 	return s.filter(func(o *object) bool {
 		if o.UID == f.owner.UID {
 			return true
@@ -133,18 +139,6 @@ func (f *leakFilter) isInScope(o *object) bool {
 		return false
 	default:
 		return len(f.mark.namespaces) == 0 || hasEntry(f.mark.namespaces, o.Namespace) || o.Namespace == "" && !o.is(namespaceKind)
-	}
-}
-
-func (f *leakFilter) fixUnowned(o *object) string {
-	const except = "; if it may stay, name it in Except"
-	switch {
-	case f.owner.Namespace == "" || f.owner.Namespace == o.Namespace:
-		return "give it an owner reference with controllerutil.SetControllerReference" + except
-	case (o.Namespace != "" || o.is(namespaceKind)) && f.mark != nil && len(f.mark.namespaces) == 0:
-		return "let the operator delete it, with a finalizer on the owner; if it belongs to a parallel test, pass your namespaces to Mark"
-	default:
-		return "let the operator delete it, with a finalizer on the owner, which cannot own objects outside its namespace" + except
 	}
 }
 
@@ -174,6 +168,10 @@ func (c *check) collectedWith(given Object) error {
 		return fmt.Errorf("the owner %s is cluster-scoped, so any object could be its leak. Call mark := Mark(t) before you "+
 			"create it, and then mark.AssertCollectedWith.", t)
 	}
+	if c.mark.has(owner) {
+		return fmt.Errorf("the owner %s is older than the mark, so its leaks could be older too, and would not count. Call Mark "+
+			"before you create the owner.", t)
+	}
 	if c.mark != nil {
 		for _, namespace := range c.mark.namespaces {
 			if before.named(namespaceKind, "", namespace) == nil {
@@ -183,17 +181,17 @@ func (c *check) collectedWith(given Object) error {
 	}
 
 	filter := newLeakFilter(before, owner, c.mark, exceptions)
-	deletedAt := time.Now()
-	if err := c.delete(owner); err != nil {
+	lastRead, err := c.delete(owner)
+	if err != nil {
 		return err
 	}
 	result := c.waitForNone("", filter.left)
-	// The garbage collector deletes most objects with a wrong reference, so they are not among those that are left.
-	collected, err := c.collectedSince(owner.CreationTimestamp.Time, before, filter.family)
+	// The garbage collector removes most wrong references or their objects, so they are not among those that are left.
+	dropped, err := c.droppedSince(owner.CreationTimestamp.Time, before, filter.family)
 	if err != nil && !errors.Is(err, errNotRunning) {
 		result.gaps = append(result.gaps, err.Error())
 	}
-	wrong, explained := wrongReferences(before, collected, deletedAt, filter)
+	wrong, explained := wrongReferences(before, dropped, filter)
 	if result.isClean() && len(wrong) == 0 {
 		return nil
 	}
@@ -208,5 +206,11 @@ func (c *check) collectedWith(given Object) error {
 			headline = c.stillThere(result.left)
 		}
 	}
-	return c.failure(headline, result, evidence{recreated: recreated, explained: explained, fixUnowned: filter.fixUnowned}, wrong)
+	orphaning := map[types.UID]*object{}
+	for _, o := range append(before.filter((*object).orphansDependents), lastRead) {
+		if o.orphansDependents() {
+			orphaning[o.UID] = o
+		}
+	}
+	return c.failure(headline, result, evidence{recreated: recreated, explained: explained, leaks: filter, orphaning: orphaning}, wrong)
 }

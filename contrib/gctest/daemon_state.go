@@ -22,6 +22,8 @@ type daemonState struct {
 	status              daemonStatus
 	// The former owner of each object that a deletion with the policy Orphan has left behind.
 	orphanedBy map[types.UID]metav1.OwnerReference
+	// The error of each object whose last request has failed.
+	lastError map[types.UID]string
 }
 
 // daemonStatus is a part of the page /status.
@@ -37,9 +39,9 @@ type statusList struct {
 
 // journalEntry is an element of the page /debug/journal.
 type journalEntry struct {
-	Action, Reason string
-	Time           time.Time
-	Owners         []struct {
+	Action, Reason, Answer string
+	Time                   time.Time
+	Owners                 []struct {
 		metav1.OwnerReference
 		State string
 	}
@@ -101,25 +103,30 @@ func (c *Collector) deletedSince(since time.Time, query url.Values) (deletions, 
 	}
 }
 
-// state asks gc-daemon about the objects that are left. If it does not answer, the explanation has fewer details.
-func (c *Collector) state(left []*object) daemonState {
+// state asks gc-daemon about the objects that are left, and the terminating ones, which may hold them. If it does not
+// answer, the explanation has fewer details.
+func (c *Collector) state(now *snapshot, left []*object) daemonState {
 	address, _ := c.daemonAddress()
 	state := daemonState{
 		isPaused: c.isPaused(), isRunning: address != "", covers: c.covers, runs: c.runs,
-		orphanedBy: map[types.UID]metav1.OwnerReference{},
+		orphanedBy: map[types.UID]metav1.OwnerReference{}, lastError: map[types.UID]string{},
 	}
 	if c.readPage("/status", url.Values{"format": {"json"}}, &state.status) != nil {
 		return state
 	}
-	for _, o := range left {
-		if len(o.OwnerReferences) > 0 {
-			continue
-		}
+	for _, o := range append(now.filter((*object).isTerminating), left...) {
 		entries, _ := c.journalOf(o.UID)
+		lastAnswer := ""
 		for _, entry := range entries {
 			if entry.Reason == "orphaned" && len(entry.Owners) > 0 {
 				state.orphanedBy[o.UID] = entry.Owners[0].OwnerReference
 			}
+			if lastAnswer == "" {
+				lastAnswer = entry.Answer
+			}
+		}
+		if lastAnswer != "accepted" {
+			state.lastError[o.UID] = lastAnswer
 		}
 	}
 	return state

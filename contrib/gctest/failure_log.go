@@ -65,6 +65,8 @@ type testLog struct {
 	// The lines that are not listed as changes.
 	rest      logTail
 	wasPaused bool
+	// Then the test expects a garbage collector, and the assertion has given its own advice.
+	hasFailedAssertion bool
 }
 
 func (l *testLog) add(line string) {
@@ -100,13 +102,32 @@ func (l *testLog) report(hasEnded bool) string {
 	}
 	if l.wasPaused {
 		parts = append(parts, "It was paused for all or part of the test. It catches up when it is resumed, which can be after the failure.")
-	} else if l.changes.count+l.namespaceChanges.count > 0 {
+	} else if l.changes.count+l.namespaceChanges.count > 0 && !l.hasFailedAssertion {
 		parts = append(parts, remedies)
 	}
 	if len(l.rest.lines) > 0 {
-		parts = append(parts, "More from gc-daemon's log:\n  "+strings.Join(l.rest.lines, "\n  "))
+		parts = append(parts, "More from gc-daemon's log:\n  "+strings.Join(withoutRepeats(l.rest.lines), "\n  "))
 	}
 	return strings.Join(parts, "\n")
+}
+
+// withoutRepeats keeps the first line with each message, such as that of a retry, and adds their number.
+func withoutRepeats(lines []string) []string {
+	counts := map[string]int{}
+	for _, line := range lines {
+		counts[messageOf(line)]++
+	}
+	var kept []string
+	for _, line := range lines {
+		switch message := messageOf(line); {
+		case message == "" || counts[message] == 1:
+			kept = append(kept, line)
+		case counts[message] > 1:
+			kept = append(kept, fmt.Sprintf("%s (%d times)", line, counts[message]))
+			counts[message] = 0
+		}
+	}
+	return kept
 }
 
 // changeList keeps the first changes, and counts all.

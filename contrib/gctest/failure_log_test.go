@@ -61,3 +61,12 @@ func TestRemediesNeedAChangeAndNoPause(t *testing.T) {
 		}
 	}
 }
+
+func TestRepeatedLinesAreCounted(t *testing.T) {
+	later := strings.Replace(linePrefix, "00.123Z DEBUG", "01.456Z WARN", 1)
+	got := reportOf(linePrefix+"retry a", linePrefix+"retry b", later+"retry a", later+"once", later+"retry b", later+"retry a")
+	want := "log:\n  " + linePrefix + "retry a (3 times)\n  " + linePrefix + "retry b (2 times)\n  " + later + "once"
+	if !strings.HasSuffix(got, want) {
+		t.Errorf("got:\n%s\nwant:\n%s", got, want)
+	}
+}

@@ -46,6 +46,14 @@ func (l *daemonLog) note(event string) {
 	}
 }
 
+func (l *daemonLog) noteFailedAssertion() {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	for test := range l.tests {
+		test.hasFailedAssertion = true
+	}
+}
+
 func (l *daemonLog) add(line string) {
 	l.tail.add(line)
 	for test := range l.tests {

@@ -215,6 +215,7 @@ func objectWithDetails(resource *resource, u *unstructured.Unstructured) *object
 		Name:                       u.GetName(),
 		Namespace:                  u.GetNamespace(),
 		UID:                        u.GetUID(),
+		ResourceVersion:            u.GetResourceVersion(),
 		CreationTimestamp:          u.GetCreationTimestamp(),
 		DeletionTimestamp:          u.GetDeletionTimestamp(),
 		DeletionGracePeriodSeconds: u.GetDeletionGracePeriodSeconds(),

@@ -16,6 +16,7 @@ var (
 	nodeKind       = schema.GroupKind{Kind: "Node"}
 	claimKind      = schema.GroupKind{Kind: "PersistentVolumeClaim"}
 	volumeKind     = schema.GroupKind{Kind: "PersistentVolume"}
+	leaseKind      = schema.GroupKind{Group: "coordination.k8s.io", Kind: "Lease"}
 	definitionKind = schema.GroupKind{Group: "apiextensions.k8s.io", Kind: "CustomResourceDefinition"}
 )
 
@@ -100,6 +101,21 @@ func (o *object) isTerminating() bool {
 	return o.DeletionTimestamp != nil
 }
 
+// deletionPolicy is the policy with which a garbage collector deletes an object.
+func (o *object) deletionPolicy() metav1.DeletionPropagation {
+	switch {
+	case o.orphansDependents():
+		return metav1.DeletePropagationOrphan
+	case hasEntry(o.Finalizers, metav1.FinalizerDeleteDependents):
+		return metav1.DeletePropagationForeground
+	}
+	return metav1.DeletePropagationBackground
+}
+
+func (o *object) orphansDependents() bool {
+	return hasEntry(o.Finalizers, metav1.FinalizerOrphanDependents)
+}
+
 func (o *object) hasGracePeriod() bool {
 	return o.DeletionGracePeriodSeconds != nil && *o.DeletionGracePeriodSeconds > 0
 }
@@ -113,7 +129,8 @@ func (o *object) isFromKubernetes() bool {
 	for _, it := range o.ManagedFields {
 		isFromServer = isFromServer && it.Manager == "kube-apiserver"
 	}
-	// The last two come from kube-controller-manager, if the tests use an existing cluster.
+	// The last two come from kube-controller-manager, if the tests use an existing cluster. An empty ServiceAccount
+	// has no field managers, whoever has created it.
 	return isFromServer ||
 		o.is(schema.GroupKind{Kind: "ServiceAccount"}) && o.Name == "default" && len(o.ManagedFields) == 0 ||
 		o.is(schema.GroupKind{Kind: "ConfigMap"}) && o.Name == "kube-root-ca.crt"

@@ -45,6 +45,11 @@ func (t target) matches(o *object) bool {
 		(t.namespace == o.Namespace && t.name == o.Name || t.name == "" && (t.namespace == "" || t.namespace == o.Namespace))
 }
 
+// contains is true if the target is the namespace of an object.
+func (t target) contains(o *object) bool {
+	return t.resource != nil && t.resource.groupKind() == namespaceKind && t.name != "" && t.name == o.Namespace
+}
+
 // permanentError is an error that no retry corrects, such as a mistake in the test.
 type permanentError struct{ error }
 

@@ -1,9 +1,7 @@
 package gctest
 
 import (
-	"fmt"
 	"net/url"
-	"sort"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -11,45 +9,52 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// collectedObject is an object that gc-daemon has deleted. Its references are those to the owners that counted as absent.
-type collectedObject struct {
+// droppedReferences is an object that gc-daemon has deleted or patched, with its references to owners that counted as absent.
+type droppedReferences struct {
 	*object
-	time time.Time
+	wasDeleted bool
 }
 
-// collectedSince reads the journal. It omits the members of the family that are in the snapshot.
-func (c *check) collectedSince(since time.Time, s *snapshot, family uidSet) ([]collectedObject, error) {
+// droppedSince reads the journal. It omits the deletions of those members of the family that are in the snapshot.
+func (c *check) droppedSince(since time.Time, s *snapshot, family uidSet) ([]droppedReferences, error) {
 	record, err := c.collector.deletedSince(since, url.Values{})
 	if err != nil {
 		return nil, err
 	}
-	var collected []collectedObject
+	// An object with a wrong reference stays if it has another owner.
+	candidates := s.filter(func(o *object) bool { return len(o.OwnerReferences) > 0 })
 	for _, it := range record.Objects {
 		resource := s.catalog.find(schema.FromAPIVersionAndKind(it.APIVersion, it.Kind).GroupKind())
-		if it.Reason != "owners" || resource == nil || s.byUID[it.UID] != nil && family[it.UID] {
-			continue
+		if it.Reason == "owners" && resource != nil && (s.byUID[it.UID] == nil || len(s.byUID[it.UID].OwnerReferences) == 0) {
+			candidates = append(candidates, &object{resource: resource, ObjectMeta: metav1.ObjectMeta{Namespace: it.Namespace, Name: it.Name, UID: it.UID}})
 		}
-		entries, err := c.collector.journalOf(it.UID)
+	}
+	sortObjects(candidates)
+	var dropped []droppedReferences
+	for _, candidate := range candidates {
+		entries, err := c.collector.journalOf(candidate.UID)
 		if err != nil {
 			return nil, err
 		}
 		for _, entry := range entries {
-			if entry.Action != "delete" {
+			wasDeleted := entry.Action == "delete"
+			if entry.Time.Before(since) || !wasDeleted && entry.Action != "patchOwnerReferences" ||
+				wasDeleted && s.byUID[candidate.UID] != nil && family[candidate.UID] {
 				continue
 			}
-			o := &object{resource: resource, ObjectMeta: metav1.ObjectMeta{Namespace: it.Namespace, Name: it.Name, UID: it.UID}}
+			o := *candidate
+			o.OwnerReferences = nil
 			for _, owner := range entry.Owners {
-				if isEarlier, err := c.isEarlierOwner(s, record, o, owner.OwnerReference); err != nil {
+				if isEarlier, err := c.isEarlierOwner(s, record, &o, owner.OwnerReference); err != nil {
 					return nil, err
 				} else if owner.State == "absent" && !isEarlier {
 					o.OwnerReferences = append(o.OwnerReferences, owner.OwnerReference)
 				}
 			}
-			collected = append(collected, collectedObject{o, entry.Time})
+			dropped = append(dropped, droppedReferences{&o, wasDeleted})
 		}
 	}
-	sort.SliceStable(collected, func(i, j int) bool { return collected[i].String() < collected[j].String() })
-	return collected, nil
+	return dropped, nil
 }
 
 // isEarlierOwner tells whether a reference was right for a deleted owner, whose name another object has taken since.
@@ -75,9 +80,9 @@ func isServerUID(uid types.UID) bool {
 
 // wrongReferences checks the references to the owner and its dependents, as they were before the owner's deletion. It also
 // returns the objects in the snapshot that have a wrong one. It is a pure function.
-func wrongReferences(before *snapshot, collected []collectedObject, deletedAt time.Time, f *leakFilter) (findings, uidSet) {
+func wrongReferences(before *snapshot, dropped []droppedReferences, f *leakFilter) (findings, uidSet) {
 	var wrong findings
-	found, mayStay := uidSet{}, excepted(before, f.exceptions)
+	found, mayStay := uidSet{}, f.excepted(before)
 	for _, o := range before.objects {
 		for _, reference := range o.OwnerReferences {
 			if !f.family[reference.UID] || mayStay[o.UID] {
@@ -89,32 +94,23 @@ func wrongReferences(before *snapshot, collected []collectedObject, deletedAt ti
 			}
 		}
 	}
-	for _, o := range collected {
+	for _, o := range dropped {
+		if found[o.UID] || mayStay[o.UID] && !o.wasDeleted {
+			continue
+		}
+		effect := "; gc-daemon has removed the reference for this reason"
+		if o.wasDeleted {
+			effect = "; gc-daemon has deleted the object for this reason"
+		}
 		for _, reference := range o.OwnerReferences {
-			if it := mistakeInJournal(before, o, reference, deletedAt, f.family); it != nil {
-				wrong.add(o.String(), "", it.cause+"; gc-daemon has deleted the object for this reason", it.fix)
+			owner := before.byUID[reference.UID]
+			if owner == nil {
+				owner = before.namesake(o.object, reference)
+			}
+			if it := before.mistakeIn(o.object, reference); it != nil && owner != nil && f.family[owner.UID] {
+				wrong.add(o.String(), "", it.cause+effect, it.fix)
 			}
 		}
 	}
 	return wrong, found
-}
-
-func mistakeInJournal(s *snapshot, o collectedObject, reference metav1.OwnerReference, deletedAt time.Time, family uidSet) *mistake {
-	if namesake := s.namesake(o.object, reference); namesake != nil && family[namesake.UID] {
-		return s.mistakeIn(o.object, reference)
-	}
-	owner := s.byUID[reference.UID]
-	if owner == nil || !family[owner.UID] {
-		return nil
-	}
-	// The journal keeps one kind and one name for each UID, so they may be those of another reference.
-	reference.APIVersion, reference.Kind, reference.Name = owner.resource.apiVersion(), owner.resource.kind, owner.Name
-	// The journal has whole milliseconds.
-	if found := s.mistakeIn(o.object, reference); found != nil || o.time.Add(time.Millisecond).After(deletedAt) {
-		return found
-	}
-	return &mistake{
-		fmt.Sprintf("its owner reference has the UID of %s, but another kind or name, so the owner counts as deleted", owner),
-		fmt.Sprintf("write the kind %q and the name %q%s", owner.resource.kind, owner.Name, useSetOwnerReference),
-	}
 }

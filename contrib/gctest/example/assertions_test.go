@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	batchv1 "k8s.io/api/batch/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -44,6 +45,12 @@ func TestAssertions(t *testing.T) {
 		{"no-leaks", correctOperatorPasses},
 		{"leaks", leaksAreNamed},
 		{"references", wrongReferencesAreNamed},
+		{"second-reference", wrongReferenceBesideARightOneIsNamed},
+		{"policies", finalizersChooseThePolicy},
+		{"retained", retainedDependentsAreNamed},
+		{"pending", pendingFinalizerIsNotALeak},
+		{"exceptions", exceptedNamespaceCoversItsContents},
+		{"refused-patch", refusedPatchIsQuoted},
 		// This one is the last, because a pause loses the journal.
 		{"paused", pausedCollectorIsNamed},
 	} {
@@ -157,6 +164,7 @@ func boundPodHoldsItsClaimAndNamespace(w world) {
 }
 
 func mistakesInTheTestFail(w world) {
+	early := w.gc.Mark(w, "mistaks")
 	existing := w.configMap("settings")
 	w.expectMessages("mistakes",
 		func(t tb) { w.gc.WaitGone(t, (*corev1.ConfigMap)(nil)) },
@@ -170,7 +178,8 @@ func mistakesInTheTestFail(w world) {
 		func(t tb) { w.gc.Within(brief).AssertNothingLeft(t, "mistaks") },
 		func(t tb) { w.gc.AssertCollectedWith(t, &corev1.ConfigMap{ObjectMeta: w.meta("setings")}) },
 		func(t tb) { w.gc.AssertCollectedWith(t, w.namespace) },
-		func(t tb) { w.gc.Mark(t, "mistaks").AssertCollectedWith(t, existing) })
+		func(t tb) { w.gc.Mark(t).AssertCollectedWith(t, existing) },
+		func(t tb) { early.AssertCollectedWith(t, existing) })
 	must(w.T, w.c.Get(w.Context(), client.ObjectKeyFromObject(existing), existing))
 }
 
@@ -264,6 +273,7 @@ func leaksAreNamed(w world) {
 	owner := w.configMap("owner")
 	add(w, &corev1.Secret{ObjectMeta: w.meta("password")})
 	w.configMap("adopted", w.referenceTo(older))
+	add(w, &coordinationv1.Lease{ObjectMeta: w.meta("leader")})
 	elsewhere.configMap("copy")
 	role := add(w, &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "reader"}})
 	expectText(w.T, "leaks", messagesOf(w.T, func(t tb) { mark.Within(brief).AssertCollectedWith(t, owner) }))
@@ -282,6 +292,7 @@ func wrongReferencesAreNamed(w world) {
 		change(&reference)
 		return reference
 	}
+	w.configMap("right", w.referenceTo(owner))
 	// The garbage collector deletes these at once, so nothing leaks.
 	w.gc.WaitGone(w,
 		elsewhere.configMap("copy", w.referenceTo(owner)),
@@ -297,6 +308,63 @@ func wrongReferencesAreNamed(w world) {
 	add(w, role)
 	expectText(w.T, "references-left", messagesOf(w.T, func(t tb) { w.gc.Within(brief).AssertCollectedWith(t, owner) }))
 	w.remove(role)
+}
+
+func wrongReferenceBesideARightOneIsNamed(w world) {
+	owner, other := w.configMap("owner"), w.configMap("other")
+	child := w.configMap("child", w.referenceTo(owner))
+	wrong := w.referenceTo(owner)
+	wrong.Kind = "Secret"
+	both := w.configMap("both", wrong, w.referenceTo(child))
+	w.configMap("shared", w.referenceTo(owner), w.referenceTo(other))
+	eventually(w.T, "the wrong reference is removed", func(ctx context.Context) (bool, error) {
+		err := w.c.Get(ctx, client.ObjectKeyFromObject(both), both)
+		return len(both.OwnerReferences) == 1, err
+	})
+	expectText(w.T, "second-reference", messagesOf(w.T, func(t tb) { w.gc.Except(other).AssertCollectedWith(t, owner) }))
+}
+
+func pendingFinalizerIsNotALeak(w world) {
+	mark := w.gc.Mark(w, w.namespace.Name)
+	owner := w.finalized("owner")
+	w.configMap("child", w.referenceTo(owner))
+	role := add(w, &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "reader"}})
+	defer w.remove(role)
+	failed := &failedTest{TB: w.T}
+	w.gc.LogOnFailure(failed)
+	w.gc.WaitGone(w, add(w, withMadeUpOwner(w.namespace.Name, "garbage")))
+	w.expectMessages("pending", func(t tb) { mark.Within(brief).AssertCollectedWith(t, owner) })
+	if failed.cleanup(); !strings.Contains(failed.log, "pending/garbage") || strings.Contains(failed.log, "PauseDuring") {
+		w.Errorf("after a failed assertion, the log should have the change, and not advise a pause:\n%s", failed.log)
+	}
+}
+
+func exceptedNamespaceCoversItsContents(w world) {
+	mark := w.gc.Mark(w)
+	inputs := newWorld(w.T, w.gc, "exceptions-inputs")
+	inputs.configMap("input")
+	mark.Except(inputs.namespace).AssertCollectedWith(w, w.configMap("owner"))
+
+	w.configMap("leak")
+	quick := mark.Within(brief)
+	expectText(w.T, "exceptions", messagesOf(w.T,
+		func(t tb) { quick.Except(inputs.namespace, w.namespace).AssertCollectedWith(t, w.configMap("owner")) },
+		func(t tb) { quick.Except(&corev1.Namespace{}).AssertCollectedWith(t, w.configMap("owner")) },
+		func(t tb) { quick.Except(w.namespace).AssertNothingLeft(t, w.namespace.Name) }))
+}
+
+func refusedPatchIsQuoted(w world) {
+	claim := w.claim("data")
+	webhook := add(w, w.fromYAML(`{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration, metadata: {name: claims},
+		webhooks: [{name: claims.example.com, sideEffects: None, admissionReviewVersions: [v1],
+			clientConfig: {service: {namespace: refused-patch, name: missing}},
+			rules: [{apiGroups: [""], apiVersions: [v1], resources: [persistentvolumeclaims], operations: [UPDATE]}]}]}`))
+	eventually(w.T, "the webhook applies", func(ctx context.Context) (bool, error) {
+		return w.c.Update(ctx, claim, client.DryRunAll) != nil, nil
+	})
+	w.expectMessages("refused-patch", func(t tb) { w.gc.Within(brief).DeleteAndWait(t, w.namespace) })
+	w.remove(webhook)
+	w.gc.WaitGone(w, w.namespace)
 }
 
 func pausedCollectorIsNamed(w world) {

@@ -24,6 +24,9 @@ import (
 // brief is the timeout of assertions that are meant to fail.
 const brief = 50 * time.Millisecond
 
+// ample is the timeout of those that cannot be repeated, and that need a step of gc-daemon before they fail.
+const ample = 3 * time.Second
+
 var withoutFinalizersAndOwners = client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null,"ownerReferences":null}}`))
 
 // world creates the objects of one test of the assertions, in a namespace of its own.
@@ -83,9 +86,7 @@ func (w world) configMap(name string, owners ...metav1.OwnerReference) *corev1.C
 // finalized creates a ConfigMap with a finalizer that no controller removes.
 func (w world) finalized(name string, owners ...metav1.OwnerReference) *corev1.ConfigMap {
 	w.Helper()
-	configMap := &corev1.ConfigMap{ObjectMeta: w.meta(name, owners...)}
-	configMap.Finalizers = []string{"example.com/cleanup"}
-	return add(w, configMap)
+	return w.withFinalizer(name, "example.com/cleanup", owners...)
 }
 
 func (w world) claim(name string) *corev1.PersistentVolumeClaim {

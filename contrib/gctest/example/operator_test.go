@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/config"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 	"sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
@@ -43,7 +44,11 @@ func TestConfigMapIsDeletedWithItsGreeting(t *testing.T) {
 
 // startOperator runs the operator until the test ends, and returns a client without a cache.
 func startOperator(t *testing.T, env *envtest.Environment) client.Client {
-	manager, err := ctrl.NewManager(env.Config, ctrl.Options{Metrics: server.Options{BindAddress: "0"}})
+	manager, err := ctrl.NewManager(env.Config, ctrl.Options{
+		Metrics: server.Options{BindAddress: "0"},
+		// With -count, the process has several controllers with one name.
+		Controller: config.Controller{SkipNameValidation: new(true)},
+	})
 	must(t, err)
 	must(t, (&Reconciler{manager.GetClient()}).SetupWithManager(manager))
 	ctx, cancel := context.WithCancel(context.Background())

@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"sync"
 	"testing"
 
 	"k8s.io/client-go/rest"
@@ -19,31 +18,42 @@ import (
 const childKubeconfig = "GCTEST_CHILD_KUBECONFIG"
 
 var shared struct {
-	once sync.Once
-	env  envtest.Environment
-	err  error
+	env *envtest.Environment
+	err error
+	// The tests that have used this server, by name.
+	users map[string]testing.TB
 }
 
 func TestMain(m *testing.M) {
 	// Without a logger, controller-runtime prints a stack trace after 30 s.
 	log.SetLogger(log.Log.WithSink(log.NullLogSink{}))
 	code := m.Run()
-	if shared.env.Config != nil {
-		if err := shared.env.Stop(); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			code = 1
-		}
+	if err := stopSharedServer(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		code = 1
 	}
 	os.Exit(code)
 }
 
+func stopSharedServer() error {
+	if shared.env == nil || shared.env.Config == nil {
+		return nil
+	}
+	return shared.env.Stop()
+}
+
 // sharedServer starts one API server for all tests, because a start takes seconds. Each test starts its own collector,
-// so these tests must not run in parallel.
+// so these tests must not run in parallel. The tests use fixed names, so each round of -count gets a new server.
 func sharedServer(t testing.TB) *envtest.Environment {
 	t.Helper()
-	shared.once.Do(func() { _, shared.err = shared.env.Start() })
+	if earlier := shared.users[t.Name()]; shared.env == nil || earlier != nil && earlier != t {
+		must(t, stopSharedServer())
+		shared.env, shared.users = &envtest.Environment{}, map[string]testing.TB{}
+		_, shared.err = shared.env.Start()
+	}
+	shared.users[t.Name()] = t
 	must(t, shared.err)
-	return &shared.env
+	return shared.env
 }
 
 func newClient(t testing.TB, cfg *rest.Config) client.Client {

@@ -1,0 +1,115 @@
+package gctest
+
+import (
+	"fmt"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// This file explains why an object was not deleted.
+
+func (x *explainer) visitUndeleted(o *object, chain []link) {
+	if namespace := x.now.named(namespaceKind, "", o.Namespace); namespace != nil && namespace.isTerminating() {
+		x.follow(o, chain, "", namespace)
+		return
+	}
+	if len(o.OwnerReferences) == 0 {
+		x.visitUnowned(o, chain)
+		return
+	}
+	var gone []string
+	var existing []*object
+	isExplained := false
+	for _, reference := range o.OwnerReferences {
+		owner, named := x.now.byUID[reference.UID], x.now.catalog.find(kindOf(reference).GroupKind())
+		if found := x.now.mistakeIn(o, reference); found != nil {
+			x.report(o, chain, found.cause, found.fix)
+			// Otherwise the owner counts as deleted, and something else keeps the object.
+			isExplained = isExplained || !x.isResolvable(o, reference)
+		} else if owner != nil && !(owner.isTerminating() && hasEntry(owner.Finalizers, metav1.FinalizerDeleteDependents)) {
+			existing = append(existing, owner)
+		} else if owner == nil && (named == nil || !x.canSee(named) || named.isEvent() || !named.isStored) {
+			x.report(o, chain, "its owner "+x.now.ownerName(o, reference)+" cannot be listed, so it may still exist",
+				"make this kind available, or delete the owner")
+			isExplained = true
+		} else if owner == nil {
+			gone = append(gone, x.now.ownerName(o, reference))
+		}
+	}
+	for _, owner := range existing {
+		switch {
+		case len(gone) > 0 && !owner.isTerminating():
+			fix := "an object is collected when all its owners are gone; if it should go, delete that owner too"
+			if x.leaks != nil {
+				fix += "; if it is shared, name it in Except"
+			}
+			x.report(o, chain, fmt.Sprintf("its owner %s is gone, but its other owner %s still exists", shortList(gone), owner), fix)
+		case !isIn(chain, owner) && owner != o && (owner.isTerminating() || len(owner.OwnerReferences) > 0 || x.isLeft[owner.UID]):
+			x.follow(o, chain, " (a dependent)", owner)
+		default:
+			fix := "if it should go, delete the owner, or the object itself"
+			if x.leaks != nil {
+				fix = "if it should go, remove or correct this reference; if it may stay, name it or its owner in Except"
+			}
+			x.report(o, chain, fmt.Sprintf("it was not deleted, and its owner %s still exists", owner), fix)
+		}
+	}
+	if !isExplained && len(existing) == 0 {
+		x.blameDaemon(o, chain, garbageCollector, "collected it")
+	}
+}
+
+// isResolvable tells whether a garbage collector can look for the owner.
+func (x *explainer) isResolvable(o *object, reference metav1.OwnerReference) bool {
+	named := x.now.catalog.find(kindOf(reference).GroupKind())
+	return named != nil && hasEntry(named.versions, kindOf(reference).Version) && (o.Namespace != "" || !named.namespaced)
+}
+
+func (x *explainer) visitUnowned(o *object, chain []link) {
+	cause := "it was not deleted, and it has no owner references"
+	fix := "if it should go, delete it, or give it an owner reference"
+	former, isOrphan := x.daemon.orphanedBy[o.UID]
+	isLeak := x.leaks != nil && x.isLeft[o.UID]
+	switch {
+	case isOrphan && x.orphaning[former.UID] != nil:
+		cause = fmt.Sprintf("its owner %s had the finalizer orphan, so the dependents stay", x.orphaning[former.UID])
+		fix = "if it should stay, name it in Except; otherwise do not give the owner this finalizer"
+	case isOrphan:
+		cause = fmt.Sprintf("its owner %s was deleted with the policy Orphan", x.now.ownerName(o, former))
+		fix = "if it should go, delete the owner with client.PropagationPolicy(metav1.DeletePropagationBackground)"
+		if former.Kind == "Job" && former.APIVersion == "batch/v1" || former.Kind == "ReplicationController" {
+			fix += "; the default for a " + former.Kind + " is Orphan"
+		}
+	case o.is(leaseKind):
+		// With an owner, a manager would lose its Lease while it runs.
+		fix = "if it is for leader election, it must stay, so name it in Except; otherwise let its creator delete it"
+	case isLeak && x.hasFinalizers(x.leaks.owner):
+		cause += fmt.Sprintf("; a finalizer of %s may still delete it", x.leaks.owner)
+		fix = "first correct what holds " + x.leaks.owner.String()
+	case isLeak:
+		fix = fixLeak(o, x.leaks.owner, x.leaks.mark)
+	}
+	x.report(o, chain, cause, fix)
+}
+
+func (x *explainer) hasFinalizers(o *object) bool {
+	current := x.now.byUID[o.UID]
+	return current != nil && len(current.Finalizers) > 0
+}
+
+// fixLeak begins with a condition, because the object may be an input of the test, or belong to another test.
+func fixLeak(o, owner *object, mark *mark) string {
+	fix := "if the operator created it for this owner, "
+	if owner.Namespace == "" || owner.Namespace == o.Namespace {
+		fix += "give it an owner reference with controllerutil.SetControllerReference"
+	} else {
+		fix += "delete it in a finalizer of the owner, which cannot own objects outside its namespace"
+	}
+	switch {
+	case o.Namespace == "" && !o.is(namespaceKind):
+		return fix + "; if it belongs to a parallel test or may stay, name it or its kind in Except"
+	case mark != nil && len(mark.namespaces) == 0 && (o.Namespace == "" || o.Namespace != owner.Namespace):
+		fix += "; if it belongs to a parallel test, pass your namespaces to Mark"
+	}
+	return fix + "; if it may stay, name it in Except"
+}
