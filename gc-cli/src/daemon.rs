@@ -42,6 +42,12 @@ impl Daemon {
             .map_err(|error| failed(format!("the answer is not from gc-daemon: {error}")))
     }
 
+    /// The patterns of `--namespaces`. Empty if there are none, or if gc-daemon does not say.
+    pub(crate) fn namespaces(&self) -> Vec<String> {
+        let flags: serde_json::Value = self.get("/configz").unwrap_or_default();
+        flags["namespaces"].as_str().unwrap_or_default().split_terminator(',').map(String::from).collect()
+    }
+
     /// Asks gc-daemon for the objects that match `text`. [`gc_core::explain::search`] describes the matching.
     pub(crate) fn search(&self, text: &str) -> Result<Vec<Coordinate>, Failure> {
         self.get(&path("/ui/search", &[("text", text)]))

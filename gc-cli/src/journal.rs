@@ -10,7 +10,7 @@ use crate::args::Format;
 use crate::cluster::Cluster;
 use crate::connection::Connection;
 use crate::daemon::{self, Daemon};
-use crate::deleted::audit;
+use crate::deleted::audit::{self, WHY_MISSING};
 use crate::failure::Failure;
 use crate::port_forward::PortForward;
 use crate::report::Report;
@@ -215,10 +215,7 @@ fn write(cluster: &Cluster, record: &Record, out: &mut dyn Write) -> Result<(), 
     let advice = if first.was_observed {
         format!("A user or a controller deleted {first_name}. The API server's audit log at {time} says who.")
     } else {
-        format!(
-            "The journal does not have the deletion of {first_name}. It is older than the journal, it happened while \
-             gc-daemon was not running, or the owner reference has the wrong UID."
-        )
+        format!("The journal has no deletion of {first_name}: {WHY_MISSING}.")
     };
     writeln!(out, "\n{}", printable(&advice))?;
     if let Some(resource) =

@@ -7,6 +7,7 @@ use std::ops::ControlFlow;
 use gc_client::{Error, Fields, ObjectMeta};
 use gc_core::explain::{CLAIM_FINALIZER, Cause, FoundCause, VOLUME_FINALIZER};
 use gc_graph::Uid;
+use gc_protection::pod;
 use serde_json::Value;
 
 use crate::cluster::Cluster;
@@ -36,33 +37,29 @@ pub(crate) fn find_users(cluster: &mut Cluster, targets: &[Uid]) -> bool {
 /// Adds the pods in `namespace` that use any of `claims` to the inventory. Returns `None` if it finds no such pod.
 fn find_pods(cluster: &mut Cluster, namespace: &str, claims: &[(String, Uid)]) -> Option<()> {
     let pods = cluster.built_in("", "pods")?.clone();
-    let fields = Fields::new([["spec", "volumes"]]).ok()?;
-    let mut users: Vec<(ObjectMeta, Uid)> = Vec::new();
+    let resource = cluster.built_in("", "persistentvolumeclaims")?.clone();
+    let fields = Fields::new(pod::FIELDS.iter().map(|path| path.iter().copied())).ok()?;
+    let mut users: Vec<(ObjectMeta, pod::Use, Uid)> = Vec::new();
     let listed = cluster.client.list_fields(&pods, namespace, Some(&fields), &mut |pod| {
-        let volumes = pod.fields.first().and_then(|field| field.value()).and_then(Value::as_array);
-        for volume in volumes.into_iter().flatten() {
-            let claim = claims.iter().find(|(name, _)| is_claim_of(volume, pod.name, name));
-            users.extend(claim.map(|(_, uid)| (pod.to_owned(), uid.clone())));
+        for used in pod::uses(&pod).unwrap_or_default() {
+            let claim = claims.iter().find(|(name, _)| *name == used.claim);
+            users.extend(claim.map(|(_, uid)| (pod.to_owned(), used, uid.clone())));
         }
         ControlFlow::Continue(())
     });
     if let Err(error) = listed {
         cluster.note_failure(pods.to_string(), &error);
     }
-    for (pod, claim) in &users {
+    // A claim that cannot be read counts as the pod's own, which it nearly always is.
+    users.retain(|(pod, used, _)| {
+        let claim = used.is_ephemeral.then(|| cluster.client.read(&resource, namespace, &used.claim));
+        claim.and_then(Result::ok).is_none_or(|claim| pod.lend(&[], |pod| used.applies(pod, &claim)))
+    });
+    for (pod, _, claim) in &users {
         cluster.observe(&pods, pod);
         cluster.inventory.add_user(claim.clone(), Uid::new(&pod.uid));
     }
     (!users.is_empty()).then_some(())
-}
-
-/// Whether `volume` refers to the PersistentVolumeClaim named `claim`. The claim of an ephemeral volume is named
-/// `POD-VOLUME`.
-fn is_claim_of(volume: &Value, pod: &str, claim: &str) -> bool {
-    let is_ephemeral = volume["ephemeral"].is_object();
-    let name = volume["name"].as_str().unwrap_or_default();
-    volume["persistentVolumeClaim"]["claimName"] == claim
-        || (is_ephemeral && format!("{pod}-{name}") == claim)
 }
 
 fn find_claim(cluster: &mut Cluster, volume: &Uid, name: &str) -> Option<()> {

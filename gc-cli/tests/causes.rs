@@ -353,6 +353,32 @@ fn x1_claim_that_a_completed_pod_uses() {
 }
 
 #[test]
+fn x1_only_pods_that_can_mount_a_claim_hold_it() {
+    let (front, _) = crate::world::start(
+        r#"pvc/web-data @shop finalizers=[kubernetes.io/pvc-protection] deleting
+        uses pod/scheduled @shop web-data
+        post /api/v1/namespaces/shop/pods {"metadata": {"name": "pending"}, "spec": {"volumes": [{"name": "a", "persistentVolumeClaim": {"claimName": "web-data"}}]}}
+        post /api/v1/namespaces/shop/pods {"metadata": {"name": "web"}, "spec": {"nodeName": "node-1", "volumes": [{"name": "data", "ephemeral": {}}]}}"#,
+    );
+    let output = crate::world::run(&front, "why pvc/web-data").0;
+    assert!(output.contains("\nUsed by pod/scheduled\n"), "{output}");
+}
+
+#[test]
+fn x1_pod_in_foreground_deletion_and_its_claim_have_a_cause() {
+    let (front, _) = crate::world::start(
+        r#"pvc/data @shop finalizers=[kubernetes.io/pvc-protection] deleting
+        post /api/v1/namespaces/shop/pods {"metadata": {"name": "db", "finalizers": ["foregroundDeletion"]}, "spec": {"nodeName": "node-1", "volumes": [{"name": "a", "persistentVolumeClaim": {"claimName": "data"}}]}}
+        blocked pod/db persistentvolumeclaim/data @shop
+        delete pod/db @shop"#,
+    );
+    for object in ["pod/db", "pvc/data"] {
+        let output = crate::world::run(&front, &format!("why {object}")).0;
+        assert!(output.contains("\nContainers of pod/db have not stopped\n"), "{output}");
+    }
+}
+
+#[test]
 fn x1_istio_operator_in_the_same_namespace() {
     check(&expect![[r#"
         define IstioOperator istiooperators.install.istio.io

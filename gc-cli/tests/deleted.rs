@@ -100,12 +100,13 @@ fn x1b_deleted_groups_all_pages_by_cause() {
               List all     kubectl gc deleted --since=2d --daemon=URL --because namespace/shop
               Who did it   jq -c 'select(.verb == "delete") | select(.objectRef | .resource == "namespaces" and .name == "shop") | [.requestReceivedTimestamp, .user.username, .userAgent, .responseStatus.code]' audit.log
 
-            configmap/it's -n other was found missing at 2026-12-19T22:10:05Z; the journal does not have its deletion. 1 object went with it:
+            configmap/it's -n other was found missing at 2026-12-19T22:10:05Z; the journal has no deletion of it. 1 object went with it:
               COUNT   TYPE                  NAMES
               1       widgets.example.com   w
 
               List all     kubectl gc deleted --since=2d --daemon=URL --because 'configmap/it'\''s' -n other
-              Who did it   jq -c 'select(.verb | startswith("delete")) | select(.objectRef | .resource == "configmaps" and .namespace == "other" and (.name == "it'\''s" or .name == null)) | [.requestReceivedTimestamp, .user.username, .userAgent, .responseStatus.code]' audit.log
+              Reason       either the owner reference has a wrong name, kind, namespace or UID, or the owner was deleted before the journal begins or while gc-daemon was not running
+              If deleted   jq -c 'select(.verb | startswith("delete")) | select(.objectRef | .resource == "configmaps" and .namespace == "other" and (.name == "it'\''s" or .name == null)) | [.requestReceivedTimestamp, .user.username, .userAgent, .responseStatus.code]' audit.log
 
             2 other deletions, not caused by another one:
               TIME                   OBJECT
@@ -138,11 +139,12 @@ fn x1b_deleted_lists_every_object_on_request() {
 
               Who did it   jq -c 'select(.verb == "delete") | select(.objectRef | .resource == "namespaces" and .name == "shop") | [.requestReceivedTimestamp, .user.username, .userAgent, .responseStatus.code]' audit.log
 
-            configmap/it's -n other was found missing at 2026-12-19T22:10:05Z; the journal does not have its deletion. 1 object went with it:
+            configmap/it's -n other was found missing at 2026-12-19T22:10:05Z; the journal has no deletion of it. 1 object went with it:
               TIME                   OBJECT
               2026-12-19T22:10:05Z   widgets.example.com/w
 
-              Who did it   jq -c 'select(.verb | startswith("delete")) | select(.objectRef | .resource == "configmaps" and .namespace == "other" and (.name == "it'\''s" or .name == null)) | [.requestReceivedTimestamp, .user.username, .userAgent, .responseStatus.code]' audit.log
+              Reason       either the owner reference has a wrong name, kind, namespace or UID, or the owner was deleted before the journal begins or while gc-daemon was not running
+              If deleted   jq -c 'select(.verb | startswith("delete")) | select(.objectRef | .resource == "configmaps" and .namespace == "other" and (.name == "it'\''s" or .name == null)) | [.requestReceivedTimestamp, .user.username, .userAgent, .responseStatus.code]' audit.log
 
             2 other deletions, not caused by another one:
               TIME                   OBJECT

@@ -123,14 +123,14 @@ fn x1b_an_owner_that_never_existed_is_named() {
         "pod/web-1-a",
         &never_existed,
         &expect![[r#"
-        pod/web-1-a was deleted at 2026-12-19T22:10:05Z, because its owner replicaset.apps/web-1 did not exist.
+            pod/web-1-a was deleted at 2026-12-19T22:10:05Z, because its owner replicaset.apps/web-1 did not exist.
 
-        TIME                   DELETED
-        2026-12-19T22:10:05Z   pod/web-1-a
+            TIME                   DELETED
+            2026-12-19T22:10:05Z   pod/web-1-a
 
-        The journal does not have the deletion of replicaset.apps/web-1. It is older than the journal, it happened while gc-daemon was not running, or the owner reference has the wrong UID.
-        exit status 0
-    "#]],
+            The journal has no deletion of replicaset.apps/web-1: either the owner reference has a wrong name, kind, namespace or UID, or the owner was deleted before the journal begins or while gc-daemon was not running.
+            exit status 0
+        "#]],
     );
     why(
         "pod/web-1-a",

@@ -8,10 +8,12 @@
 //! label cm/a @shop app=web                           a label of an object
 //! lease kube-system/kube-controller-manager 10s      a Lease renewed this long ago; append a name to set its holder
 //! delete ns/shop                                     somebody deletes an object
-//! uses pod/db-0 @shop data                           a pod with the claim `data` as a volume
+//! uses pod/db-0 @shop data                           a pod on node-1 with the claim `data` as a volume
+//! post /api/v1/namespaces/shop/pods {"spec": …}      an object as JSON
 //! runs pod/db-0 @shop node-1                         a pod on this node
 //! finished backup @shop 1h 100                       a job that finished 1h ago, with this TTL in seconds or `none`
 //! owns cm/b cm/a @shop                               the first object becomes the owner of the second
+//! blocked pod/b pvc/a @shop                          the same, and the second blocks the deletion of the first
 //! volume pv/disk-1 rook-ceph/data Retain             a volume bound to a claim; default reclaim policy: `Delete`
 //! status node/a {"conditions": []}                   the status of an object
 //! condition pod/a @shop Ready MESSAGE                a condition of this type, with the status `False`
@@ -191,22 +193,25 @@ pub fn apply(server: &mut ApiServer, then: Timestamp, line: &str) {
         ("delete", object) => {
             send(server, then, Method::Delete, &path(object), &json!({}));
         }
+        ("post", [path, body @ ..]) => {
+            send(server, then, Method::Post, path, &serde_json::from_str(&body.join(" ")).unwrap());
+        }
         ("finished", [job, namespace, age, ttl]) => finish(server, then, (job, namespace), age, ttl),
         ("uses" | "runs", [pod, namespace, what]) => {
             let (_, name) = pod.split_once('/').unwrap();
             let claim = json!([{"name": "data", "persistentVolumeClaim": {"claimName": what}}]);
-            let spec = if verb == "uses" { json!({"volumes": claim}) } else { json!({"nodeName": what}) };
+            let user = json!({"nodeName": "node-1", "volumes": claim});
+            let spec = if verb == "uses" { user } else { json!({"nodeName": what}) };
             let path = format!("/api/v1/namespaces/{}/pods", namespace.trim_start_matches('@'));
             send(server, then, Method::Post, &path, &json!({"metadata": {"name": name}, "spec": spec}));
         }
-        ("owns", [owner, dependent, namespace]) => {
+        ("owns" | "blocked", [owner, dependent, namespace]) => {
             let mut read = |path: &str| server.handle(then, &Request::get(path)).value();
             let owner = read(&path(&[owner, namespace]));
             let (path, name, uid) =
                 (path(&[dependent, namespace]), &owner["metadata"]["name"], &owner["metadata"]["uid"]);
-            let mut value = read(&path);
-            value["metadata"]["ownerReferences"] =
-                json!([{"apiVersion": "v1", "kind": "ConfigMap", "name": name, "uid": uid}]);
+            let (mut value, kind, blocks) = (read(&path), &owner["kind"], verb == "blocked");
+            value["metadata"]["ownerReferences"] = json!([{"apiVersion": "v1", "kind": kind, "name": name, "uid": uid, "blockOwnerDeletion": blocks}]);
             send(server, then, Method::Put, &path, &value);
         }
         ("volume", [volume, claim, policy @ ..]) => {

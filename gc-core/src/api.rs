@@ -3,6 +3,7 @@
 #[doc(hidden)]
 pub use gc_api::append;
 pub use gc_api::{
-    ApiResource, Discovery, Error, Field, Malformed, MetaBatch, MetaRef, NAME_BYTES_MAX, ObjectFields,
-    ObjectMeta, OwnerReference, OwnerReferenceRef, PatchType, Propagation, Status, WatchEvent, escape_into,
+    ApiResource, Discovery, Error, Field, Malformed, MetaBatch, MetaRef, NAME_BYTES_MAX, NamespaceFilter,
+    ObjectFields, ObjectMeta, OwnerReference, OwnerReferenceRef, PatchType, Propagation, Status, WatchEvent,
+    escape_into,
 };

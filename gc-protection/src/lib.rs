@@ -5,7 +5,7 @@ mod attempt;
 mod claims;
 mod controller;
 mod finalizer;
-mod pod;
+pub mod pod;
 mod single;
 mod step;
 mod tracker;

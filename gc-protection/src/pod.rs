@@ -8,18 +8,22 @@ use crate::FieldPaths;
 pub(crate) const NODE_NAME: &[&str] = &["spec", "nodeName"];
 pub(crate) const GRACE_PERIOD: &[&str] = &["metadata", "deletionGracePeriodSeconds"];
 /// The fields that [`uses`] needs.
-pub(crate) const FIELDS: FieldPaths = &[NODE_NAME, GRACE_PERIOD, &["spec", "volumes"]];
+pub const FIELDS: FieldPaths = &[NODE_NAME, GRACE_PERIOD, &["spec", "volumes"]];
 
 /// A volume of a pod that refers to a claim.
-pub(crate) struct Use {
+#[non_exhaustive]
+#[derive(Debug)]
+pub struct Use {
+    /// The name of the claim.
     pub claim: String,
-    is_ephemeral: bool,
+    /// Whether the volume is ephemeral. Only then does [`Use::applies`] depend on the claim.
+    pub is_ephemeral: bool,
 }
 
 impl Use {
     /// The claim of an ephemeral volume must have the pod as its controller. Otherwise it only has the same name, and
     /// the kubelet does not mount it.
-    pub(crate) fn applies(&self, pod: &MetaRef<'_>, claim: &ObjectMeta) -> bool {
+    pub fn applies(&self, pod: &MetaRef<'_>, claim: &ObjectMeta) -> bool {
         let mut owners = claim.owner_references.iter();
         !self.is_ephemeral || owners.any(|owner| owner.controller == Some(true) && owner.uid == pod.uid)
     }
@@ -27,7 +31,7 @@ impl Use {
 
 /// The claims that a pod uses, or `None` if that cannot be read. The phase does not matter: a pod that has finished
 /// uses its claims until it is deleted.
-pub(crate) fn uses(pod: &MetaRef<'_>) -> Option<Vec<Use>> {
+pub fn uses(pod: &MetaRef<'_>) -> Option<Vec<Use>> {
     let ([node, grace_period, volumes], None) = (pod.fields, pod.malformed) else { return None };
     // A pod without a node does not count, because no kubelet starts a pod whose claim is terminating.
     if text(node)?.is_empty() || *volumes == Field::Absent {

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::causes::walk::Walk;
-use crate::causes::{api, hooks, not_deleted, owners};
+use crate::causes::{api, hooks, not_deleted, owners, unserved};
 use crate::context::Context;
 use crate::controller::find_controller;
 use crate::diagnosis::{Diagnosis, Verdict};
@@ -130,6 +130,7 @@ fn living(cx: Context<'_>, object: &Value, name: &str) -> Diagnosis {
     // A protected object that nobody wants to delete needs no attention.
     let (mut notes, causes): (Vec<Finding>, _) =
         causes.into_iter().partition(|it| it.cause == "Protected" && !should_be_deleted);
+    notes.extend(unserved::mistakes(cx, object));
     notes.push(note);
     let state = match is_doomed {
         true => {
@@ -144,7 +145,7 @@ fn living(cx: Context<'_>, object: &Value, name: &str) -> Diagnosis {
     Diagnosis { causes, notes, ..Diagnosis::new(&id, name, verdict) }
 }
 
-fn fate(Owners { owners, is_garbage, stays_until }: &Owners) -> String {
+fn fate(Owners { owners, is_garbage, stays_until, .. }: &Owners) -> String {
     let count = |class: OwnerClass| owners.iter().filter(|it| it.1 == class).count();
     if owners.is_empty() {
         format!("is not being deleted. It has no owners, so it stays until {stays_until}.")

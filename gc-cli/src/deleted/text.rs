@@ -139,7 +139,7 @@ impl Printer<'_> {
         let when = if root.was_seen_late { "before" } else { "at" };
         let mut heading = match (root.was_observed, root.reason) {
             (false, _) => {
-                format!("{name} was found missing at {time:.0}; the journal does not have its deletion.")
+                format!("{name} was found missing at {time:.0}; the journal has no deletion of it.")
             }
             (true, ReasonName::Expired) => {
                 format!("{name} was deleted at {time:.0}, when its time to live was over.")
@@ -181,8 +181,12 @@ impl Printer<'_> {
         if is_partial || !self.lists_all {
             notes.push(["List all".into(), self.command_for(root)]);
         }
+        if !root.was_observed {
+            notes.push(["Reason".into(), audit::WHY_MISSING.into()]);
+        }
         if root.reason != ReasonName::Expired && !root.resource.is_empty() {
-            notes.push(["Who did it".into(), audit::query(&root.resource, &root.namespace, &root.name)]);
+            let label = if root.was_observed { "Who did it" } else { "If deleted" };
+            notes.push([label.into(), audit::query(&root.resource, &root.namespace, &root.name)]);
         }
         write_table(out, "  ", &notes.into_iter().map(Vec::from).collect::<Vec<_>>())
     }

@@ -51,7 +51,7 @@ pub(crate) fn why(
     cluster.daemon = flags.daemon.as_deref().filter(|url| !url.is_empty()).map(Daemon::new).transpose()?;
     let mut facts = new_facts(cluster);
     let mut earlier: Vec<Option<String>> = Vec::new();
-    let (subjects, missing) = match select(cluster, &flags.objects, out) {
+    let (subjects, missing): (Vec<Subject>, _) = match select(cluster, &flags.objects, out) {
         Ok(selection) => {
             out.has_items = cluster.selects_many;
             for Selected { target, meta, object } in &selection.found {
@@ -73,6 +73,9 @@ pub(crate) fn why(
         }
         Err(failure) => (vec![unconvertible(cluster, &failure).ok_or(failure)?], Vec::new()),
     };
+    if !subjects.is_empty() {
+        facts.record_daemon_namespaces(cluster.daemon.as_ref().map(Daemon::namespaces).unwrap_or_default());
+    }
     let gone =
         missing.iter().map(|(target, _)| Subject::Gone(id_of(target, ""), cluster.target_name(target)));
     let subjects: Vec<Subject> = subjects.into_iter().chain(gone).collect();

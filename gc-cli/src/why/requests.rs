@@ -132,11 +132,19 @@ pub(super) fn owners(cluster: &Cluster, id: &ObjectId, object: &Value) -> Answer
             Some(Class::Dangling) => OwnerClass::Gone,
             None => OwnerClass::Unknown,
         };
-        found.owners.push((
-            ObjectId::new(&owner.api_version, &owner.kind, "", &owner.name, &owner.uid),
-            class,
-            state,
-        ));
+        let id =
+            |api_version: &str, kind: &str| ObjectId::new(api_version, kind, "", &owner.name, &owner.uid);
+        let (api_version, kind) = (&owner.api_version, &owner.kind);
+        if cluster.kinds.resolve(api_version, kind).is_none()
+            && !cluster.note_unavailable(|it| it == api_version)
+        {
+            let similar = cluster.kinds.similar(api_version, kind).map(|it| {
+                let namespace = if it.namespaced { meta.namespace.as_str() } else { "" };
+                ObjectId::new(&it.api_version(), &it.kind, namespace, &owner.name, &owner.uid)
+            });
+            found.unserved.push((id(api_version, kind), similar));
+        }
+        found.owners.push((id(api_version, kind), class, state));
     }
     found.is_garbage = matches!(verdict, Some(gc_core::Verdict::Delete { .. }));
     found.stays_until = cluster

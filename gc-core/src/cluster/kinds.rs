@@ -71,7 +71,7 @@ impl Kinds {
 
     /// The resource that a kind which is not served may have meant: the same kind in another case, version or group,
     /// or the plural. The same group is preferred.
-    pub(crate) fn similar(&self, api_version: &str, kind: &str) -> Option<&Arc<ApiResource>> {
+    pub fn similar(&self, api_version: &str, kind: &str) -> Option<&Arc<ApiResource>> {
         let resources = self.by_group.values().flat_map(HashMap::values);
         let similar = resources
             .filter(|it| it.kind.eq_ignore_ascii_case(kind) || it.resource.eq_ignore_ascii_case(kind));

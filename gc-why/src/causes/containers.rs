@@ -57,7 +57,10 @@ pub(super) fn explain(cx: Context<'_>, group: &Group) -> Vec<Finding> {
     }
     if finding.outlook == Outlook::Stuck {
         let text = "or, if you are sure that its containers no longer run, force the deletion";
-        finding.step(Label::Fix, text, Command::on("delete --force --grace-period=0", &id));
+        let force = Command::on("delete --force --grace-period=0", &id);
+        // kubectl would wait for the finalizers, which forcing does not remove.
+        let has_finalizers = !pod.items("metadata.finalizers").is_empty();
+        finding.step(Label::Fix, text, if has_finalizers { force.word("--wait=false") } else { force });
     }
     let loss = match has_stopped {
         true => "its volumes may stay mounted, and its address in use",
@@ -94,6 +97,11 @@ fn add_grace_period(cx: Context<'_>, finding: &mut Finding, pod: &Value, end_s: 
 
 pub(super) fn has_stopped(pod: &Value) -> bool {
     ["Succeeded", "Failed"].contains(&pod.text("status.phase"))
+}
+
+/// Whether the grace period is 0, so that the API server no longer waits for the kubelet.
+pub(super) fn is_shut_down(pod: &Value) -> bool {
+    pod.at("metadata.deletionGracePeriodSeconds") == 0
 }
 
 /// The evidence that the node of a pod or a VolumeAttachment is gone or not ready.

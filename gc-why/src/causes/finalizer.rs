@@ -6,12 +6,12 @@ use gc_core::explain::{
 use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
 use serde_json::Value;
 
-use super::missing;
 use super::trail::{self, Trail};
+use super::{in_use, missing};
 use crate::command::Command;
 use crate::context::{Context, heaviest};
 use crate::controller::{Controller, State, find_controller, logs};
-use crate::facts::Group;
+use crate::facts::{Group, Holders};
 use crate::finding::{Finding, LASTING_S, Label, REACTION_S, Row, SLOW_S, stuck_if};
 use crate::json::Json;
 use crate::object::ObjectId;
@@ -42,10 +42,17 @@ struct Case<'a> {
     age_s: i64,
     /// When the controller has last written to an object or reported an event, after the deletion.
     reacted_s: Option<i64>,
+    /// Whether the objects are claims or volumes that nothing uses.
+    is_unused: bool,
 }
 
 /// Returns the finding, and what the controller waits for with each object.
-pub(super) fn explain(cx: Context<'_>, group: &Group, finalizer: &str) -> (Finding, Vec<(ObjectId, Trail)>) {
+pub(super) fn explain(
+    cx: Context<'_>,
+    group: &Group,
+    finalizer: &str,
+    holders: &Holders,
+) -> (Finding, Vec<(ObjectId, Trail)>) {
     let mut finding = cx.finding("Finalizer", group);
     let sample = cx.sample(group);
     let Some(first) = sample.first().map(|it| ObjectId::of(it)).or(group.objects.first().cloned()) else {
@@ -68,7 +75,9 @@ pub(super) fn explain(cx: Context<'_>, group: &Group, finalizer: &str) -> (Findi
         .filter(|it| deleted_s < Some(*it));
     let reacted_s = controller.last_write.as_ref().map(|it| it.1).max(event_s);
     let age_s = deleted_s.map_or(0, |it| cx.facts.since(it));
-    let case = Case { cx, finalizer, group, sample, controller, messages, age_s, reacted_s };
+    let is_unused =
+        !sample.is_empty() && sample.iter().all(|it| in_use::is_unused(cx, it, finalizer, holders));
+    let case = Case { cx, finalizer, group, sample, controller, messages, age_s, reacted_s, is_unused };
     let trails = case.trails();
     finding.outlook = case.advise(&mut finding, &trails);
     case.add_consequences(&mut finding);
@@ -288,7 +297,29 @@ impl Case<'_> {
     }
 
     fn add_hint(&self, finding: &mut Finding) {
-        finding.row(Label::Fix, self.controller.entry.map_or("", |it| it.known.fix));
+        if !self.is_unused {
+            return finding.row(Label::Fix, self.controller.entry.map_or("", |it| it.known.fix));
+        }
+        let (reason, name) = match self.finalizer {
+            CLAIM_FINALIZER => ("no pod on a node uses it", "the controller pvc-protection"),
+            _ => ("it has no claim", "the controller pv-protection, but not with --namespaces"),
+        };
+        // gc-daemon does not change the phase, and releases a bound volume only if it can look for the claim.
+        let is_bound =
+            |it: &&Value| it.text("status.phase") == "Bound" && it.text("spec.claimRef.name").is_empty();
+        let is_bound = self.finalizer == VOLUME_FINALIZER && self.sample.iter().any(is_bound);
+        finding.row(
+            Label::Reason,
+            format!("{reason}{}", if is_bound { ", but its phase is still Bound" } else { "" }),
+        );
+        let fix = match self.controller.state() {
+            State::Healthy => "wait, or look at the controller's log".into(),
+            _ if is_bound => "check that kube-controller-manager runs".into(),
+            _ => format!(
+                "check that kube-controller-manager runs; on an API server for tests, gc-daemon can run {name}"
+            ),
+        };
+        finding.row(Label::Fix, fix);
     }
 
     fn add_removal(&self, finding: &mut Finding, text: &str) {
@@ -322,6 +353,9 @@ impl Case<'_> {
             }
             return finding.row(Label::IfRemoved, "whatever the controller would have cleaned up stays");
         };
+        if self.is_unused && self.finalizer == VOLUME_FINALIZER {
+            return finding.row(Label::IfRemoved, "the disk may stay in the storage system");
+        }
         let probably = if entry.known.is_certain { "" } else { "probably " };
         if !entry.destroys.is_empty() {
             finding

@@ -1,13 +1,14 @@
 //! Objects that nobody has deleted, and that use a terminating object.
 
+use gc_core::FOREGROUND_FINALIZER;
 use gc_core::explain::{CLAIM_FINALIZER, FinalizerEntry, Outlook, VOLUME_FINALIZER};
 use serde_json::{Value, json};
 
-use super::containers::{add_node_fixes, has_stopped, lost_node};
+use super::containers::{add_node_fixes, has_stopped, is_shut_down, lost_node};
 use super::owners::recreator;
 use crate::command::Command;
 use crate::context::Context;
-use crate::facts::Group;
+use crate::facts::{Group, Holders, Missing};
 use crate::finding::{Finding, Label, REACTION_S, stuck_if};
 use crate::json::Json;
 use crate::object::ObjectId;
@@ -52,6 +53,47 @@ pub(super) fn explain(cx: Context<'_>, group: &Group, finalizer: &str) -> Findin
     }
     add_removal_of_users(cx, &mut finding, &sample, is_volume);
     finding
+}
+
+/// A pod that has stopped, and waits in a foreground deletion for a claim that waits for the pod. Only the claims of
+/// ephemeral volumes are released before their pod is gone.
+pub(super) fn deadlock(cx: Context<'_>, pod: &Value) -> Option<Finding> {
+    if !is_shut_down(pod) || !pod.has("metadata.finalizers", FOREGROUND_FINALIZER) {
+        return None;
+    }
+    let id = ObjectId::of(pod);
+    let blocks = |it: &Value| it["uid"] == id.uid.as_str() && it["blockOwnerDeletion"] == true;
+    let names = pod.items("spec.volumes").iter().map(|it| it.text("persistentVolumeClaim.claimName"));
+    let claims = names.filter_map(|name| cx.facts.get("persistentvolumeclaims", &id.namespace, name).ok());
+    let claims: Vec<ObjectId> = claims
+        .filter(|it| it.items("metadata.ownerReferences").iter().any(blocks))
+        .map(ObjectId::of)
+        .collect();
+    if claims.is_empty() {
+        return None;
+    }
+    let title = format!("{} and {} wait for each other", cx.name(pod), cx.names(&claims, 0));
+    let mut finding = Finding::new("InUse", title, vec![id.clone()]);
+    finding.row(Label::Reason, "the pod is deleted in the foreground, and uses a claim that it owns");
+    claims.iter().for_each(|it| add_reclaim_policy(cx, &mut finding, Some(it)));
+    finding.step(Label::Fix, "let the pod go first", Command::on("delete --cascade=background", &id));
+    Some(Finding { outlook: Outlook::Stuck, since_s: pod.deleted_s(), ..finding })
+}
+
+/// Whether it is certain that nothing uses a claim or a volume which only has its protection finalizer as a cause.
+pub(super) fn is_unused(cx: Context<'_>, object: &Value, finalizer: &str, holders: &Holders) -> bool {
+    match (finalizer, object.text("kind")) {
+        (CLAIM_FINALIZER, "PersistentVolumeClaim") => {
+            !holders.forbidden.iter().chain(holders.broken.keys()).any(|it| it == "pods")
+        }
+        (VOLUME_FINALIZER, "PersistentVolume") => {
+            let [namespace, name, uid] =
+                ["namespace", "name", "uid"].map(|it| object.at("spec.claimRef").text(it));
+            let claim = ObjectId::new("v1", "PersistentVolumeClaim", namespace, name, uid);
+            name.is_empty() || cx.facts.read(&claim) == Err(Missing::Absent)
+        }
+        _ => false,
+    }
 }
 
 fn add_removal_of_users(cx: Context<'_>, finding: &mut Finding, sample: &[&Value], is_volume: bool) {

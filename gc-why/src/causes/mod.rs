@@ -12,5 +12,6 @@ pub(crate) mod not_deleted;
 pub(crate) mod owners;
 pub(crate) mod protection;
 mod trail;
+pub(crate) mod unserved;
 pub(crate) mod walk;
 pub(crate) mod webhook;

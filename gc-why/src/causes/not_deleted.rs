@@ -4,7 +4,7 @@ use gc_core::FOREGROUND_FINALIZER;
 use gc_core::explain::{NAMESPACE_FINALIZER, Outlook};
 use serde_json::Value;
 
-use super::{protection, webhook};
+use super::{protection, unserved, webhook};
 use crate::command::Command;
 use crate::context::Context;
 use crate::controller::find_controller;
@@ -24,6 +24,10 @@ pub(super) fn explain(cx: Context<'_>, group: &Group, finalizer: &str) -> Vec<Fi
     let Some(parent) = group.holds.first() else { return vec![finding] };
     let controller = find_controller(cx.facts, finalizer, parent);
     if !controller.state().is_down() {
+        // A hold for a deleted definition has its own advice.
+        if finalizer == FOREGROUND_FINALIZER && causes.is_empty() {
+            causes = unserved::blocking(cx, &sample, parent);
+        }
         causes.extend(recreated(cx, group, &sample));
     }
     if !causes.is_empty() {

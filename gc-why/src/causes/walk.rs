@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use gc_core::explain::{NAMESPACE_FINALIZER, Outlook};
 use serde_json::Value;
 
-use super::containers::{has_stopped, lost_node};
+use super::containers::{has_stopped, is_shut_down, lost_node};
 use super::trail::Trail;
 use super::{api, containers, finalizer, in_use, namespace, not_deleted, webhook};
 use crate::context::{Context, sampled};
@@ -126,10 +126,7 @@ impl<'a> Walk<'a> {
                     self.add([namespace::without_contents(self.cx, group, holders)]);
                 }
                 Reason::Finalizer(finalizer) => self.finalizer(group, finalizer, holders),
-                Reason::Containers => {
-                    self.add(not_deleted::recreated(self.cx, group, &self.cx.sample(group)));
-                    self.add(containers::explain(self.cx, group));
-                }
+                Reason::Containers => self.containers(group),
                 Reason::Nothing => {
                     self.add([Finding { outlook: Outlook::InProgress, ..self.cx.finding("Nothing", group) }]);
                 }
@@ -137,9 +134,23 @@ impl<'a> Walk<'a> {
         }
     }
 
+    fn containers(&mut self, group: &Group) {
+        let (cx, sample) = (self.cx, self.cx.sample(group));
+        self.add(not_deleted::recreated(cx, group, &sample));
+        let mut rest = group.clone();
+        for finding in sample.iter().filter_map(|pod| in_use::deadlock(cx, pod)) {
+            rest.objects.retain(|it| !finding.objects.contains(it));
+            rest.count = rest.count.saturating_sub(1);
+            self.add([finding]);
+        }
+        if !rest.objects.is_empty() {
+            self.add(containers::explain(cx, &rest));
+        }
+    }
+
     fn finalizer(&mut self, group: &Group, finalizer: &str, holders: &Holders) {
         let (cx, sample) = (self.cx, self.cx.sample(group));
-        let (mut finding, trails) = finalizer::explain(cx, group, finalizer);
+        let (mut finding, trails) = finalizer::explain(cx, group, finalizer, holders);
         if finalizer == gc_core::FOREGROUND_FINALIZER && !holders.forbidden.is_empty() {
             finding.row(Label::Reason, "a dependent that you may not list can hold it");
         }
@@ -153,8 +164,9 @@ impl<'a> Walk<'a> {
         }
         self.add(not_deleted::recreated(cx, group, &sample));
         // Controllers keep their finalizer on a pod until its containers have stopped.
-        let is_running =
-            |it: &&&Value| it["kind"] == "Pod" && !has_stopped(it) && lost_node(cx, it).is_some();
+        let is_running = |it: &&&Value| {
+            it["kind"] == "Pod" && !has_stopped(it) && !is_shut_down(it) && lost_node(cx, it).is_some()
+        };
         let lost: Vec<ObjectId> = sample.iter().filter(is_running).map(|it| ObjectId::of(it)).collect();
         if !lost.is_empty() {
             self.add(containers::explain(cx, &Group::new(Reason::Containers, lost, group.holds.clone())));

@@ -1,5 +1,6 @@
 //! Combines the evidence about workloads, permissions and Leases into the state of one controller.
 
+use gc_core::api::NamespaceFilter;
 use gc_core::explain::{FinalizerEntry, FoundBy, Health};
 use serde_json::Value;
 
@@ -11,7 +12,7 @@ use super::state::{Standing, State};
 use super::workloads::{self, service_account};
 use crate::command::Command;
 use crate::facts::Facts;
-use crate::finding::LASTING_S;
+use crate::finding::{LASTING_S, Label, Row};
 use crate::json::Json;
 use crate::object::ObjectId;
 use crate::signs::writers;
@@ -112,7 +113,7 @@ pub fn find_controller(facts: &Facts, finalizer: &str, id: &ObjectId) -> Control
     match entry.map(|it| it.known.found_by) {
         Some(FoundBy::ApiServer) => {}
         Some(FoundBy::Leases(names)) if names.contains("kube-controller-manager") => {
-            controller.standing = built_in(facts, entry.as_ref(), names);
+            controller.standing = built_in(facts, entry.as_ref(), names, id);
         }
         _ => in_cluster(facts, finalizer, object, &mut controller),
     }
@@ -120,13 +121,18 @@ pub fn find_controller(facts: &Facts, finalizer: &str, id: &ObjectId) -> Control
 }
 
 /// The standing of a controller of kube-controller-manager, or of gc-daemon in its place.
-fn built_in(facts: &Facts, entry: Option<&FinalizerEntry>, names: &str) -> Standing {
+fn built_in(facts: &Facts, entry: Option<&FinalizerEntry>, names: &str, id: &ObjectId) -> Standing {
     let Leases { all, missing } = lease::list(facts, entry);
     let is_own =
         |it: &&Value| names.split(',').any(|name| name.split_once('/') == Some((it.namespace(), it.name())));
     let own: Vec<&Value> = all.into_iter().filter(is_own).collect();
     let evidence = own.iter().map(|it| lease::describe(facts, it)).collect::<Vec<_>>();
     let all_are = |is_held: bool| own.iter().all(|it| lease::is_held(facts, it) == Some(is_held));
+    let is_only_daemon =
+        names.contains("gc-daemon") && missing.is_none() && own.iter().all(|it| it.name() == "gc-daemon");
+    if let Some(standing) = excluded(facts, id).filter(|_| is_only_daemon) {
+        return standing;
+    }
     match missing {
         Some(missing) if own.is_empty() => Standing::new(State::Unknown, missing.of("its Lease")),
         _ if own.is_empty() => {
@@ -140,6 +146,22 @@ fn built_in(facts: &Facts, entry: Option<&FinalizerEntry>, names: &str) -> Stand
         // kube-controller-manager still holds its Lease after gc-daemon has replaced its garbage collector.
         _ => Standing::new(State::Unknown, evidence.join(", but ")),
     }
+}
+
+/// The standing of a gc-daemon whose `--namespaces` does not cover the object.
+fn excluded(facts: &Facts, id: &ObjectId) -> Option<Standing> {
+    let patterns = &facts.daemon_namespaces;
+    let namespace = if id.is("", "Namespace") { &id.name } else { &id.namespace };
+    if patterns.is_empty() || NamespaceFilter::only(patterns).has_namespace(namespace) {
+        return None;
+    }
+    let text = match namespace.as_str() {
+        "" => "start gc-daemon without --namespaces".into(),
+        _ => format!("add {namespace} to gc-daemon's --namespaces"),
+    };
+    let evidence = format!("gc-daemon runs with --namespaces={}", patterns.join(","));
+    let fixes = vec![Row { label: Label::Fix, text, command: None }];
+    Some(Standing { fixes, ..Standing::new(State::ServesAnotherNamespace, evidence) })
 }
 
 fn in_cluster(facts: &Facts, finalizer: &str, object: &Value, controller: &mut Controller) {

@@ -28,6 +28,9 @@ pub struct Facts {
     /// The API server's time, in seconds since the Unix epoch.
     now: i64,
     kinds: Vec<Kind>,
+    /// The `--namespaces` of gc-daemon. Empty if it has none, or was not asked.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) daemon_namespaces: Vec<String>,
     #[serde(with = "pairs")]
     answers: BTreeMap<Question, Answer>,
     #[serde(skip)]
@@ -117,6 +120,11 @@ impl Facts {
     pub fn record(&mut self, question: Question, mut answer: Answer) {
         redact::redact(&question, &mut answer);
         self.answers.insert(question, answer);
+    }
+
+    /// Stores the patterns of gc-daemon's `--namespaces`.
+    pub fn record_daemon_namespaces(&mut self, patterns: Vec<String>) {
+        self.daemon_namespaces = patterns;
     }
 
     pub(crate) fn now_s(&self) -> i64 {

@@ -107,7 +107,7 @@ pub enum Reason {
     Finalizer(String),
     /// The controller of this finalizer of their parent has not deleted the objects yet.
     NotDeleted(String),
-    /// The objects are pods without finalizers.
+    /// The objects are pods without finalizers, or pods that wait for a claim that they use.
     Containers,
     /// The objects are about to go.
     Nothing,
@@ -150,6 +150,9 @@ pub struct Owners {
     pub is_garbage: bool,
     /// What deletes the object if it has no owners, such as "somebody deletes it".
     pub stays_until: String,
+    /// The owners whose kind is not served, each with the owner that the reference may have meant.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unserved: Vec<(ObjectId, Option<ObjectId>)>,
 }
 
 /// A [`gc_core::Class`] that can be stored.

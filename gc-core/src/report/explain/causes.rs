@@ -20,7 +20,8 @@ pub enum Cause {
     /// The object is not terminating yet, but its parent (owner, namespace or CRD) is. The value is the parent's
     /// finalizer that waits for the object. The controller of that finalizer has to delete the object.
     NotDeleted(&'static str),
-    /// The object is a pod whose containers have not stopped yet. It has no finalizers.
+    /// The object is a pod whose containers have not stopped yet. It has no finalizers, or waits in a foreground
+    /// deletion for a claim that it uses.
     Containers,
     /// Nothing blocks the deletion any more, so the API server is about to remove the object.
     Nothing,
@@ -120,7 +121,11 @@ impl Inventory {
             return vec![if node.kind() == "Pod" { Cause::Containers } else { Cause::Nothing }];
         }
         let own = finalizers.iter().filter(|finalizer| !waits_for_objects(finalizer));
-        own.map(|finalizer| Cause::Finalizer(finalizer.clone())).collect()
+        // A pod and its claim wait for each other, so no other object has the cause.
+        let is_own_holder =
+            node.kind() == "Pod" && holders.iter().any(|(it, _)| self.users(it).contains(&step.object));
+        let containers = is_own_holder.then_some(Cause::Containers);
+        own.map(|finalizer| Cause::Finalizer(finalizer.clone())).chain(containers).collect()
     }
 }
 
