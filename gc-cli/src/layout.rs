@@ -64,7 +64,7 @@ impl Layout {
             let first = format!("{indent}{}", cells.collect::<String>());
             // A name is broken only if no line is wide enough for it.
             let widest = glue_namespaces(last).split(' ').map(str::len).max().unwrap_or(0);
-            if self.room_after(start).is_some_and(|room| widest <= room) {
+            if self.width_after(start).is_some_and(|width| widest <= width) {
                 writeln!(out, "{}", self.fill(&first, &" ".repeat(start), last).trim_end())?;
             } else {
                 self.lines(out, "", first.trim_end())?;
@@ -75,21 +75,21 @@ impl Layout {
     }
 
     /// The columns that the last cell of a table has, if `rows` has its other cells and one more.
-    pub(crate) fn room_in(self, rows: &[Vec<String>]) -> Option<usize> {
+    pub(crate) fn last_column_width(self, rows: &[Vec<String>]) -> Option<usize> {
         let columns = self.columns?;
-        Some(self.room_after(leading_widths(rows).iter().sum()).unwrap_or(columns.saturating_sub(4)))
+        Some(self.width_after(leading_widths(rows).iter().sum()).unwrap_or(columns.saturating_sub(4)))
     }
 
-    fn room_after(self, start: usize) -> Option<usize> {
-        self.columns?.checked_sub(start).filter(|room| LAST_COLUMN_MIN <= *room)
+    fn width_after(self, start: usize) -> Option<usize> {
+        self.columns?.checked_sub(start).filter(|width| LAST_COLUMN_MIN <= *width)
     }
 }
 
-/// Joins as many names as fit into `room` columns, but at least one, as in "a, b and 5 more".
-pub(crate) fn fit(names: &[String], room: Option<usize>) -> String {
+/// Joins as many names as fit into `width` columns, but at least one, as in "a, b and 5 more".
+pub(crate) fn fit(names: &[String], width: Option<usize>) -> String {
     let joined = |count: usize| with_others(names[..count].join(", "), names.len() - count);
-    let Some(room) = room else { return joined(names.len().min(NAMES_IN_PIPE)) };
-    let count = (1..=names.len().min(room)).rev().find(|count| joined(*count).chars().count() <= room);
+    let Some(width) = width else { return joined(names.len().min(NAMES_IN_PIPE)) };
+    let count = (1..=names.len().min(width)).rev().find(|count| joined(*count).chars().count() <= width);
     joined(count.unwrap_or(names.len().min(1)))
 }
 

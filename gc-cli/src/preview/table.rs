@@ -38,10 +38,10 @@ pub(super) fn write(
         let kind = if is_ambiguous { format!("{kind}.{group}") } else { (*kind).to_owned() };
         rows.push(vec![kind, names.len().to_string(), String::new()]);
     }
-    let room = cluster.layout.room_in(&rows);
+    let width = cluster.layout.last_column_width(&rows);
     for (row, mut names) in rows.iter_mut().skip(1).zip(kinds.into_values()) {
         names.sort_unstable();
-        row[2] = if cluster.is_wide { names.join(", ") } else { fit(&names, room) };
+        row[2] = if cluster.is_wide { names.join(", ") } else { fit(&names, width) };
     }
     cluster.layout.table(out, "", &rows)?;
     if hidden.is_empty() {
