@@ -394,7 +394,7 @@ fn r10c_chart_and_manifests_have_the_current_version() {
 
 /// The names of all time series in the snapshot of gc-daemon's metrics, including the series of each histogram.
 fn time_series() -> BTreeSet<String> {
-    let page = read("gc-telemetry/tests/metrics.prometheus.txt");
+    let page = read("crates/run/gc-telemetry/tests/metrics.prometheus.txt");
     let types = page.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split_once(' '));
     types
         .flat_map(|(name, kind)| {
@@ -478,6 +478,6 @@ fn demo_and_tests_build_the_same_dependencies() {
     assert!(
         only_in_demo.is_empty(),
         "`cargo test` builds these again after `cargo xtask demo`, with other features; add the features to \
-         playground/Cargo.toml: {only_in_demo:#?}"
+         tests/playground/Cargo.toml: {only_in_demo:#?}"
     );
 }

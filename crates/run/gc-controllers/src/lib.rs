@@ -1,0 +1,53 @@
+#![forbid(unsafe_code)]
+#![warn(unreachable_pub)]
+//! The controllers of gc-daemon: the event loop and the workers of the garbage collector, the TTL controllers, the
+//! namespace controller, the protection controllers, and their leader election.
+//!
+//! `gc-core` decides what to delete, and `gc-client` sends the requests. This crate connects them with threads and
+//! queues.
+
+mod admission;
+mod answer;
+mod clock;
+mod context;
+mod controllers;
+mod discovery;
+mod error;
+mod event_loop;
+mod held_annotation;
+mod leader_election;
+mod namespaces;
+mod not_sent;
+pub mod open_files;
+mod pause;
+mod permits;
+mod protection;
+mod request_report;
+mod scheduling;
+#[cfg(test)]
+#[path = "../../../../gc-core/tests/script.rs"]
+mod script;
+mod searches;
+mod send;
+mod settings;
+mod slots;
+pub mod ttl;
+mod watch;
+mod workers;
+
+pub use context::{Context, THREADS_STOP_WITHIN};
+pub use controllers::Controllers;
+pub use error::Error;
+pub use event_loop::run;
+pub use gc_protection::Controller as Protection;
+pub use leader_election::{Election, Leadership};
+pub use namespaces::REQUESTS_IN_PARALLEL as NAMESPACE_REQUESTS_IN_PARALLEL;
+pub use protection::WORKERS as PROTECTION_WORKERS;
+pub use scheduling::{Scheduling, initial_state};
+pub use send::leader_writer;
+pub use settings::{NamespaceSettings, Reloadable, Settings, TtlSettings};
+
+// The example in the README runs as a test.
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct Readme;

@@ -1,0 +1,35 @@
+#![forbid(unsafe_code)]
+#![warn(unreachable_pub)]
+//! The HTTP server of gc-daemon: health checks, metrics, debug pages and the live page, with TLS and access control.
+//!
+//! It uses only the standard library, httparse and rustls, because its task is simple: the only request body is a
+//! number, each page is a string, and each connection is closed after one response. There are two such servers. The
+//! *secure port* has TLS and authentication (R13). The *plain port* has neither, and listens only on a loopback address.
+
+mod access;
+mod answer;
+mod certificate;
+mod dispatch;
+#[cfg(test)]
+mod fuzz;
+mod live_page;
+mod pages;
+mod request;
+mod routes;
+#[cfg(test)]
+#[allow(dead_code, reason = "several crates share these helpers")]
+#[path = "../../../../gc-core/tests/script.rs"]
+mod script;
+mod server;
+mod socket;
+mod verbosity;
+
+pub use access::Access;
+pub use certificate::{Certificate, CertificateError, Files};
+pub use pages::{FlagValues, Pages, ToConfig};
+pub use server::{SECURE_CONNECTIONS_MAX, Security, Server};
+
+// The example in the README runs as a test.
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct Readme;

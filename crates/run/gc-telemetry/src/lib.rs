@@ -1,0 +1,35 @@
+#![forbid(unsafe_code)]
+#![warn(unreachable_pub)]
+//! What gc-daemon reports: the log, metrics, health checks, Kubernetes Events, and the files of the journal and the
+//! recording.
+
+mod backlog;
+pub mod cascades;
+pub mod deletion_log;
+pub mod events;
+pub mod failures;
+#[cfg(test)]
+mod fixture;
+pub mod health;
+pub mod journal;
+mod journal_file;
+pub mod lag;
+pub mod logging;
+pub mod metrics;
+pub mod observed;
+mod os;
+mod problems;
+pub mod recording;
+#[cfg(test)]
+#[path = "../../../../gc-core/tests/script.rs"]
+mod script;
+pub mod sources;
+pub mod status;
+pub mod text;
+
+pub use backlog::FLUSH_WITHIN;
+
+// The example in the README runs as a test.
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct Readme;
