@@ -22,8 +22,6 @@ mod proof;
 mod rescue;
 mod restore;
 mod returned;
-#[path = "../../gc-core/tests/script.rs"]
-mod script;
 mod scripts;
 mod selection;
 mod speed;

@@ -158,7 +158,7 @@ fn x2_label_selectors_filter_manifests() {
         app in web: exit status 1
         !app=web: exit status 1
     "#]];
-    crate::script::check_table(&table, |selector| {
+    gc_fixtures::script::check_table(&table, |selector| {
         let args = ["kubectl-gc", "preview", "delete", "-o=name", "-l", selector, "-f"].map(Into::into);
         let args = args.into_iter().chain([
             directory.0.clone().into(),
@@ -315,7 +315,7 @@ fn x2_standard_input_and_kustomize() {
         > Warning: no objects were found
         > exit status: 0
     "#]];
-    crate::script::check(&script, |args| {
+    gc_fixtures::script::check(&script, |args| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_kubectl-gc"));
         command.args(args.split(' ')).env("KUBECONFIG", &config).current_dir(&directory.0);
         command.env("PATH", concat!(env!("CARGO_MANIFEST_DIR"), "/tests/bin:/usr/bin:/bin"));

@@ -145,7 +145,7 @@ fn collect(server: &mut ApiServer) {
 #[track_caller]
 fn check(script: &Expect) {
     let (lab, mut dump) = (Lab::new("ns/shop"), String::new());
-    crate::script::check(script, |line| {
+    gc_fixtures::script::check(script, |line| {
         let (verb, rest) = line.split_once(' ').unwrap_or((line, ""));
         match verb {
             "$" => return without_digest(&lab.run(rest)),

@@ -69,7 +69,7 @@ pub fn check(script: &Expect) {
 #[track_caller]
 pub fn check_with(script: &Expect, run: impl Fn(&(Front, Timestamp), &str) -> String) {
     let (mut objects, mut world) = (String::new(), None);
-    crate::script::check(script, |line| {
+    gc_fixtures::script::check(script, |line| {
         if let Some(args) = line.strip_prefix("$ ") {
             return run(world.get_or_insert_with(|| start(&std::mem::take(&mut objects))), args);
         }

@@ -1,10 +1,6 @@
 #![doc = include_str!("../README.md")]
 #![forbid(unsafe_code)]
 
-// `tests/src/encode.rs`, which is included below, refers to this crate as `gc_client`.
-#[cfg(test)]
-extern crate self as gc_client;
-
 mod api;
 mod auth;
 mod certificates;
@@ -14,10 +10,6 @@ mod credential;
 mod delete_response;
 mod discovery;
 mod dry_run;
-#[cfg(test)]
-#[allow(dead_code, reason = "the tests need a part of the encoder")]
-#[path = "../../tests/src/encode.rs"]
-mod encode;
 mod environment;
 mod error;
 mod exec;

@@ -2,9 +2,6 @@
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
 mod credentials;
-#[allow(dead_code, reason = "these tests need a part of the encoder")]
-#[path = "../../tests/src/encode.rs"]
-mod encode;
 mod hostile;
 mod http;
 mod kubeconfig;

@@ -8,12 +8,12 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::encode::{self, EncodeMeta};
 use crate::support::{Reply, Seen, Server, anonymous_client, config_maps, hide_address, json};
 use crossbeam_channel::never;
 use expect_test::expect;
 use gc_client::{ApiResource, Client, MetaRef, Reflector, ReflectorOptions, WatchEvent};
 use gc_client::{Error, Field, Fields, ObjectFields};
+use gc_fixtures::encode::{self, EncodeMeta};
 
 const PROTOBUF: &str = "application/vnd.kubernetes.protobuf";
 const PROTOBUF_WATCH: &str = "application/vnd.kubernetes.protobuf;stream=watch";

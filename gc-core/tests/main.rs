@@ -4,13 +4,10 @@
 
 mod attempts;
 mod deletions;
-mod helpers;
 mod live_page;
 mod owner;
 mod preview;
 mod recording;
-#[allow(dead_code, reason = "the tests of other crates include this file too")]
-mod script;
 mod watches;
 
-use helpers::{fill, resource};
+use gc_fixtures::{fill, resource};

@@ -57,7 +57,7 @@ struct Recorder {
 #[track_caller]
 fn check(script: Expect) {
     let mut recorder = Recorder::new();
-    crate::script::check(&script, |line| {
+    gc_fixtures::script::check(&script, |line| {
         recorder.run(line);
         std::mem::take(&mut recorder.transcript)
     });

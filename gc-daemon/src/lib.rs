@@ -13,10 +13,6 @@ pub mod flags;
 mod fuzz;
 mod reload;
 pub mod replay;
-#[cfg(test)]
-#[allow(dead_code, reason = "several crates share these helpers")]
-#[path = "../../gc-core/tests/script.rs"]
-mod script;
 mod settings;
 pub mod threads;
 mod ttl_list;

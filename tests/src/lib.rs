@@ -5,7 +5,7 @@
 
 #[cfg(feature = "simulation")]
 pub mod conversation;
-pub mod encode;
+
 pub mod experiment;
 #[cfg(feature = "simulation")]
 pub mod fuzz;
@@ -14,3 +14,5 @@ mod random;
 pub mod sim;
 #[cfg(feature = "simulation")]
 pub mod simulation;
+
+pub use gc_fixtures::encode;

@@ -244,7 +244,7 @@ pub fn check_from_graph(script: Expect) {
 #[track_caller]
 fn run(new: fn(&str) -> World, script: Expect) {
     let mut world = new("");
-    crate::script::check(&script, |line| {
+    gc_fixtures::script::check(&script, |line| {
         if line == "---" {
             world = new("");
         } else {

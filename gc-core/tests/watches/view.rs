@@ -254,7 +254,7 @@ fn object(name: &str) -> MetaRef<'_> {
 #[track_caller]
 pub fn check(script: Expect) {
     let mut world = World::new();
-    crate::script::check(&script, |line| {
+    gc_fixtures::script::check(&script, |line| {
         for event in line.split("; ") {
             assert_eq!(world.log, "", "there are results before {event:?}");
             world.line(&event.replace("DEFINITIONS", DEFINITIONS).replace("API_SERVICES", API_SERVICES));

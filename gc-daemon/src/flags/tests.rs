@@ -14,7 +14,7 @@ fn parse(line: &str) -> Result<Flags, Exit> {
 /// that part of the error.
 #[track_caller]
 fn check_errors(table: &Expect) {
-    crate::script::check_table(table, |line| {
+    gc_fixtures::script::check_table(table, |line| {
         let exit = parse(line).expect_err(line);
         assert_eq!((exit.code, exit.text.lines().count()), (2, 1), "{line}");
         let error = exit.text.strip_prefix("gc-daemon: ").expect(line);

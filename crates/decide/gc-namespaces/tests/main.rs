@@ -2,10 +2,8 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
 #![allow(clippy::needless_pass_by_value, reason = "an `Expect` is written in place, by value")]
 
-#[path = "../../../../gc-core/tests/helpers.rs"]
-mod helpers;
 mod kinds;
 mod termination;
 mod world;
 
-use helpers::{fill, resource};
+use gc_fixtures::{fill, resource};

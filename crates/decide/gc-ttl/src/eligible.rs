@@ -72,7 +72,7 @@ mod tests {
             workflows.argoproj.io Succeeded: a job
             postgresqls.acid.zalan.do Running: finished.failure: an object that is Running has not finished
         "#]];
-        crate::script::check_table(&table, |line| {
+        gc_fixtures::script::check_table(&table, |line| {
             let (name, state) = line.split_once(' ').unwrap();
             let (resource, group) = name.split_once('.').unwrap_or((name, ""));
             let mut spec =

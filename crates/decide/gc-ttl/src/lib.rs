@@ -12,10 +12,6 @@ mod profile;
 mod profile_error;
 mod report;
 mod schedule;
-#[cfg(test)]
-#[path = "../../../../gc-core/tests/script.rs"]
-#[expect(dead_code, reason = "the unit tests have only tables")]
-mod script;
 mod spec;
 mod text;
 mod verdict;

@@ -8,8 +8,6 @@ mod engine;
 mod events;
 mod options;
 mod profiles;
-#[path = "../../../../gc-core/tests/script.rs"]
-mod script;
 mod size;
 mod volcano;
 mod world;

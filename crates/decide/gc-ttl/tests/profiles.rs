@@ -100,7 +100,7 @@ fn check_changes(table: &Expect) {
         let entry = |n: usize| serde_json::from_str::<Value>(&entry.replace('#', &n.to_string())).unwrap();
         (0..count.parse().unwrap()).map(entry).collect()
     };
-    crate::script::check_table(table, |line| {
+    gc_fixtures::script::check_table(table, |line| {
         let (mut spec, words) = (batch.clone(), line.split(' ').collect::<Vec<_>>());
         for change in words.chunks(2) {
             let (parent, key) = change[0].rsplit_once('/').unwrap();

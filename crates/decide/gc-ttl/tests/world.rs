@@ -478,7 +478,7 @@ impl Scripted {
     pub fn check(self, script: Expect) {
         let new = || World::with_job_profile(self.0.clone(), Limits::default());
         let mut world = new();
-        crate::script::check(&script, |line| {
+        gc_fixtures::script::check(&script, |line| {
             if line == "---" {
                 world = new();
                 return String::new();

@@ -24,9 +24,6 @@ mod permits;
 mod protection;
 mod request_report;
 mod scheduling;
-#[cfg(test)]
-#[path = "../../../../gc-core/tests/script.rs"]
-mod script;
 mod searches;
 mod send;
 mod settings;

@@ -16,10 +16,6 @@ mod live_page;
 mod pages;
 mod request;
 mod routes;
-#[cfg(test)]
-#[allow(dead_code, reason = "several crates share these helpers")]
-#[path = "../../../../gc-core/tests/script.rs"]
-mod script;
 mod server;
 mod socket;
 mod verbosity;

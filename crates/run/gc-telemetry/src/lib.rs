@@ -20,9 +20,6 @@ pub mod observed;
 mod os;
 mod problems;
 pub mod recording;
-#[cfg(test)]
-#[path = "../../../../gc-core/tests/script.rs"]
-mod script;
 pub mod sources;
 pub mod status;
 pub mod text;

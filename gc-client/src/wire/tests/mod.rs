@@ -10,8 +10,8 @@ use expect_test::expect;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::encode::{self, EncodeMeta};
 use crate::{Malformed, OwnerReferenceRef};
+use gc_fixtures::encode::{self, EncodeMeta};
 use pieces::Pieces;
 
 /// Describes an object in one line.

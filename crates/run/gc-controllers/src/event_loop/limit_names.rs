@@ -119,7 +119,7 @@ mod tests {
             vcjob: jobs.batch.volcano.sh
             sts.batch: nothing
         "#]];
-        crate::script::check_table(&table, |name| {
+        gc_fixtures::script::check_table(&table, |name| {
             let resources = Vec::from_iter(names.resolve(name)).join(" ");
             if resources.is_empty() { "nothing".into() } else { resources }
         });

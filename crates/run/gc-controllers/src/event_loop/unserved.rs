@@ -127,7 +127,7 @@ pub(super) mod tests {
             x: nothing
             cars.example.com: nothing
         "#]];
-        crate::script::check_table(&table, |name| {
+        gc_fixtures::script::check_table(&table, |name| {
             similar_resource(name, &served).unwrap_or_else(|| "nothing".to_owned())
         });
     }

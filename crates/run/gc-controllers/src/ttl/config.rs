@@ -136,7 +136,7 @@ mod tests {
     fn check_files(script: &Expect) {
         let report = "group: example.org, version: v1, resource: reports, \
                       finished: {conditions: status.conditions, success: [Done]}";
-        crate::script::check(script, |line| {
+        gc_fixtures::script::check(script, |line| {
             let text =
                 line.replace("JOB", "group: batch, version: v1, resource: jobs").replace("REPORT", report);
             parse(&text, Some(&[])).map_or_else(

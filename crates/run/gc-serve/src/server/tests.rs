@@ -73,7 +73,7 @@ fn outline(answer: &str) -> String {
 #[track_caller]
 fn check(script: &Expect) {
     let server = start(pages());
-    crate::script::check(script, |line| {
+    gc_fixtures::script::check(script, |line| {
         outline(&ask(&server, format!("{line} HTTP/1.1\r\nHost: localhost\r\n\r\n").as_bytes()))
     });
 }

@@ -80,7 +80,7 @@ mod tests {
     #[track_caller]
     fn check_repeats(level: Level, script: &Expect) {
         let (mut repeats, start) = (Repeats::default(), Instant::now());
-        crate::script::check(script, |line| {
+        gc_fixtures::script::check(script, |line| {
             let (ms, message) = line.split_once(' ').unwrap();
             let printed =
                 repeats.seen(key(level, message), start + Duration::from_millis(ms.parse().unwrap()));

@@ -92,7 +92,7 @@ fn r2_verbosity_adds_to_rust_log() {
         0 ureq::run=trace: INFO INFO INFO INFO WARN
         0 gc_daemon=loud,gc_client=debug: INFO INFO INFO DEBUG WARN
     "#]];
-    crate::script::check_table(&table, |row| {
+    gc_fixtures::script::check_table(&table, |row| {
         let (verbosity, rust_log) = row.split_once(' ').unwrap();
         let levels = levels(rust_log, verbosity.parse().unwrap(), &targets);
         levels.iter().map(LevelFilter::as_str).collect::<Vec<_>>().join(" ")
@@ -144,7 +144,7 @@ fn r7_ignored_directives_get_a_warning() {
         ,rustls=warn,
         > deleted a pod
     "#]];
-    crate::script::check(&script, |rust_log| {
+    gc_fixtures::script::check(&script, |rust_log| {
         let lines = written(rust_log, 0, &[(Level::Info, "gc_daemon", "deleted a pod")]);
         lines.iter().map(|line| format!("{}\n", line["msg"].as_str().unwrap())).collect()
     });
