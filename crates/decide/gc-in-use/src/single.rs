@@ -7,7 +7,7 @@ use gc_graph::Uid;
 
 use crate::controller::VOLUME_FINALIZER;
 use crate::pod::{GRACE_PERIOD, NODE_NAME, is_zero, text};
-use crate::step::{TOO_SLOW, WRONG_ANSWER, write_failure};
+use crate::step::{NOT_CONFIRMED, TOO_SLOW, WRONG_ANSWER, write_failure};
 use crate::{Answer, Change, Controller, FieldPaths, Key, Outcome, Step, Tracker, Wait, Write, finalizer};
 
 const POD_FIELDS: FieldPaths = &[NODE_NAME, GRACE_PERIOD];
@@ -69,7 +69,10 @@ impl SingleAttempt {
                     (true, false) => self.pod_read(now, &meta, &values),
                 }
             }
-            (Stage::Read, Some(Answer::Reply(Reply::NotFound { proof: true }))) => Step::FINISHED,
+            // After a wrong 404, no event would start another attempt.
+            (Stage::Read | Stage::Write, Some(Answer::Reply(Reply::NotFound { proof: true }))) => {
+                if tracker.contains(&self.key) { Step::retry(NOT_CONFIRMED) } else { Step::FINISHED }
+            }
             (Stage::Read, Some(Answer::Reply(reply))) => Step::retry(Reply::describe(Some(reply))),
             (Stage::ReadBlocker(pending, read_at), Some(Answer::Reply(reply))) => {
                 self.blocker_read(*pending, reply, tracker, valid_until(read_at) < now)

@@ -82,14 +82,15 @@ impl Step {
     }
 }
 
-/// Why a write has failed, if it has. If the object is gone, there is nothing left to do.
+/// Why a write has failed, if it has. A 404 counts, because it can be wrong (kubernetes#98471).
 pub(crate) fn write_failure(reply: Reply) -> Option<String> {
     match reply {
         Reply::Object(_) | Reply::Malformed(_) | Reply::Deleted | Reply::DryRun => None,
-        Reply::NotFound { proof: true } => None,
+        Reply::NotFound { proof: true } => Some(NOT_CONFIRMED.into()),
         reply => Some(Reply::describe(Some(reply))),
     }
 }
 
+pub(crate) const NOT_CONFIRMED: &str = "it was not found, but no watch or list has confirmed that it is gone";
 pub(crate) const TOO_SLOW: &str = "the API server answers too slowly";
 pub(crate) const WRONG_ANSWER: &str = "the answer does not fit the step";

@@ -143,3 +143,11 @@ fn d11_claim_without_a_version_is_not_patched() {
     claim.meta.resource_version.clear();
     assert!(!is_released(claim, pod("web", None, &Value::Null)));
 }
+
+/// Found by simulation.
+#[test]
+fn kubernetes_98471_denied_release_is_tried_again() {
+    let mut world = world(&[claim("data").deleted(0)]);
+    world.fault = Some(("release", Answer::Reply(Reply::NotFound { proof: true })));
+    assert!(run(&mut world).contains("retry: persistentvolumeclaims shop/data: it was not found"));
+}

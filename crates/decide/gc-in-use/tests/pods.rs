@@ -99,3 +99,16 @@ fn d11_conflict_leads_to_a_new_attempt() {
     assert!(run(&mut world).ends_with("retry: another client keeps changing it\n"));
     assert_eq!(world.requests.len(), 1);
 }
+
+/// Found by simulation.
+#[test]
+fn kubernetes_98471_denied_pod_is_tried_again() {
+    for denied_step in ["read pods", "end web"] {
+        let pod = web().deleted(30);
+        let mut world = world(std::slice::from_ref(&pod));
+        world.fault = Some((denied_step, Answer::Reply(Reply::NotFound { proof: true })));
+        assert!(run(&mut world).ends_with("finished\n"), "the watch agrees");
+        pod.meta.lend(&[], |meta| world.tracker.observe(&gc_api::WatchEvent::Applied(*meta)));
+        assert!(run(&mut world).contains("retry: it was not found"), "{denied_step}");
+    }
+}
