@@ -338,6 +338,10 @@ pub const KNOWN: &[Known] = &[
         423..5_000,
         &[Check::LiveOwner, Check::ReferenceLeft, Check::FinalizerLeft],
     ),
+    client("ReleaseAfterHalfList", Mistake::ReleaseAfterHalfList, 196..2_000, &[Check::InUseReleased]),
+    client("ReleaseDeniedOnce", Mistake::ReleaseDeniedOnce, 96..2_000, &[Check::InUseReleased]),
+    client("EndPodByName", Mistake::EndPodByName, 164..2_000, &[Check::InUseReleased]),
+    client("ReleaseWithOldProof", Mistake::ReleaseWithOldProof, 1_016..10_000, &[Check::InUseReleased]),
     client(
         "ReadsFromCache",
         Mistake::ReadsFromCache,

@@ -53,6 +53,11 @@
 //!
 //! For the garbage collector, a Job is an object like any other.
 //!
+//! # Claims, volumes and pods without a Node
+//!
+//! One seed in four also runs the controllers of gc-protection, afterwards and on a server of their own. The module
+//! `in_use` describes their checks.
+//!
 //! # Limits of the simulation
 //!
 //! A server may return a spurious 404 for an existing object, but only once per object, and only after the collector
@@ -89,6 +94,7 @@
 mod collector;
 mod deletion;
 mod faults;
+mod in_use;
 mod jobs;
 mod kinds;
 mod known;
@@ -177,6 +183,14 @@ pub enum Mistake {
     ExpireDeniedOnce,
     /// Reads use the server's watch cache (`resourceVersion=0`), which may be stale (kubernetes/kubernetes#59848).
     ReadsFromCache,
+    /// A claim is released although the list of pods was cut off.
+    ReleaseAfterHalfList,
+    /// A single 404 proves that a Node or a claim is absent, although its watch shows it.
+    ReleaseDeniedOnce,
+    /// The DELETE that ends a grace period has no preconditions.
+    EndPodByName,
+    /// The controllers of gc-protection do not notice that time passes during an attempt.
+    ReleaseWithOldProof,
 }
 
 /// The result of a run without a failed check.
@@ -238,8 +252,19 @@ pub fn run(seed: u64, options: &Options) -> Result<Report, Box<Failure>> {
 /// # Errors
 ///
 /// The first failed check.
-pub fn run_traced(seed: u64, options: &Options, trace: Option<Trace<'_>>) -> Result<Report, Box<Failure>> {
-    let world = AssertUnwindSafe(|| World::new(seed, options, trace).run());
+pub fn run_traced(
+    seed: u64,
+    options: &Options,
+    mut trace: Option<Trace<'_>>,
+) -> Result<Report, Box<Failure>> {
+    let world = AssertUnwindSafe(|| {
+        let lent = trace.as_mut().map(|trace| &mut **trace as Trace<'_>);
+        let report = World::new(seed, options, lent).run()?;
+        if seed.is_multiple_of(4) {
+            in_use::run(seed, options, trace)?;
+        }
+        Ok(report)
+    });
     catch_unwind(world).unwrap_or_else(|cause| {
         let cause = cause.downcast_ref::<String>().cloned();
         let what = cause.unwrap_or_else(|| "see standard error".into());

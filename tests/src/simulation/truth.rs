@@ -58,6 +58,10 @@ pub enum Check {
     ExpiredTooEarly,
     /// A Job whose TTL has expired still exists, and is not being deleted.
     ExpiredLeft,
+    /// A claim or a volume lost its protection while it was in use, or a pod its grace period while its Node existed.
+    InUseReleased,
+    /// A deleted claim, volume or pod still waits although nothing blocks it, or a claim or a volume is not protected.
+    InUseLeft,
     /// The collector never finishes its work.
     NoRest,
     /// The graph differs from the objects on the server.
