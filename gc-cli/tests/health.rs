@@ -1,4 +1,5 @@
 //! Tests of `gc_core::explain` that need no API server, mostly of how it judges a controller's health.
+#![expect(deprecated, reason = "released programs use ControllerEvidence")]
 
 use expect_test::expect;
 use gc_core::api::{ApiResource, MetaRef};

@@ -1,10 +1,18 @@
 #![forbid(unsafe_code)]
+//! | To | Begin with |
+//! |---|---|
+//! | Set, check and remove owner references | [`owner::set_controller_reference`], [`owner::is_controlled_by`] |
+//! | Decide whether an object is garbage, from the state of its owners | [`verdict`] |
+//! | Run a garbage collector | [`State`], [`watches::GraphBuilder`], [`DeleteAttempt`], [`OrphanAttempt`] |
+//! | Find what blocks a deletion, or what would go with an object | [`explain::Inventory`] |
+//! | Read what gc-daemon has stored | [`journal::Record`], [`recording::Replay`] |
+//!
 #![doc = include_str!("../README.md")]
 
 pub mod api;
-mod cascades;
+pub mod cascades;
 mod cluster;
-mod collect;
+pub mod collect;
 pub mod owner;
 mod pairs;
 mod report;
@@ -13,27 +21,34 @@ mod tables;
 mod text;
 pub mod watches;
 
-pub use api::{ApiResource, ObjectMeta, OwnerReference, PatchType, Propagation};
-pub use cascades::{
-    CASCADE_LIMIT_MAX, CascadeCause, CascadeLimit, CascadeSize, Cascades, DataAtStake, GroupKind,
-    HeldCascade, HeldWithData, RESTORED, lease,
-};
-pub use cluster::{Kinds, WatchProgress};
-pub use collect::{
-    Class, DeleteAttempt, DependentSearch, Facts, FoundDependents, OrphanAttempt, OrphanStep, ReleaseAttempt,
-    Verdict, verdict,
-};
-pub use gc_api::{
-    Evidence, FOREGROUND_FINALIZER, Finding, HUGE_OBJECT_THRESHOLD, MANY_OWNERS_THRESHOLD, ORPHAN_FINALIZER,
-    Outcome, PROOF_AGE_MAX, PatchedField, RETRY_AFTER_MAX, Reply, Request, Step, Target, WAITING_AGE_MAX,
-    Why, policy_of_finalizers,
-};
+#[doc(inline)]
+pub use api::{ApiResource, ObjectMeta, OwnerReference};
+pub use cluster::Kinds;
+#[doc(inline)]
+pub use collect::{DeleteAttempt, OrphanAttempt, Outcome, Reply, Request, Step, Verdict, verdict};
 #[doc(inline)]
 pub use gc_election as leader_election;
-pub use gc_fair::{Admission, CircuitBreaker, LATE_AFTER, Postponed, RequestEnd};
 #[doc(inline)]
 pub use gc_namespaces as namespaces;
 #[doc(inline)]
 pub use gc_ttl as ttl;
-pub use report::{Holder, WaitingObject, explain, journal, recording, tally};
-pub use state::{Options, State, UnservedOwner};
+pub use report::{explain, journal, recording, tally};
+pub use state::{Options, State};
+
+// Shorter paths. The documentation shows these items in their modules, or in gc-fair.
+#[doc(hidden)]
+pub use {
+    api::{PatchType, Propagation},
+    cascades::{
+        CASCADE_LIMIT_MAX, CascadeCause, CascadeLimit, CascadeSize, Cascades, DataAtStake, GroupKind,
+        HeldCascade, HeldWithData, RESTORED, lease,
+    },
+    collect::{
+        Class, DependentSearch, Evidence, FOREGROUND_FINALIZER, Facts, Finding, FoundDependents,
+        HUGE_OBJECT_THRESHOLD, MANY_OWNERS_THRESHOLD, ORPHAN_FINALIZER, OrphanStep, PROOF_AGE_MAX,
+        PatchedField, RETRY_AFTER_MAX, ReleaseAttempt, Target, WAITING_AGE_MAX, Why, policy_of_finalizers,
+    },
+    explain::{Holder, WaitingObject},
+    gc_fair::{Admission, CircuitBreaker, LATE_AFTER, Postponed, RequestEnd},
+    watches::{UnservedOwner, WatchProgress},
+};

@@ -11,8 +11,6 @@
 //! assert!(is_controlled_by(&references, "u-1"));
 //! ```
 
-use std::fmt;
-
 use gc_graph::group_of;
 use serde_json::{Value, json};
 
@@ -49,15 +47,19 @@ impl<'a> Owner<'a> {
 }
 
 /// Why a reference cannot be set.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OwnerError {
     /// Another controller already manages the dependent. An object can have only one controller.
+    #[error("{by} is already its controller")]
     AlreadyControlled {
         /// The current controller, as `Kind name`.
         by: String,
     },
     /// The owner is in another namespace. Owners are looked up in the dependent's namespace, so the dependent would be
     /// deleted.
+    #[error(
+        "the owner is in namespace {owner:?}, the dependent in {dependent:?}: owners are looked up in the dependent's namespace, so it would be deleted"
+    )]
     OtherNamespace {
         /// The owner's namespace.
         owner: String,
@@ -66,29 +68,14 @@ pub enum OwnerError {
     },
     /// The dependent is cluster-scoped and the owner is not. Such a dependent is never deleted by the garbage
     /// collector.
+    #[error(
+        "a cluster-scoped dependent cannot have an owner in a namespace ({owner:?}): it would never be collected"
+    )]
     NamespacedOwner {
         /// The owner's namespace.
         owner: String,
     },
 }
-
-impl fmt::Display for OwnerError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            OwnerError::AlreadyControlled { by } => write!(f, "{by} is already its controller"),
-            OwnerError::OtherNamespace { owner, dependent } => write!(
-                f,
-                "the owner is in namespace {owner:?}, the dependent in {dependent:?}: owners are looked up in the dependent's namespace, so it would be deleted"
-            ),
-            OwnerError::NamespacedOwner { owner } => write!(
-                f,
-                "a cluster-scoped dependent cannot have an owner in a namespace ({owner:?}): it would never be collected"
-            ),
-        }
-    }
-}
-
-impl std::error::Error for OwnerError {}
 
 /// Creates a reference to the managing controller: `controller` and `blockOwnerDeletion` are true.
 pub fn new_controller_ref(owner: &Owner<'_>) -> OwnerReference {

@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 use crossbeam_channel::Receiver;
 use gc_client::{Client, Config, Options};
 use gc_controllers::{
-    Context, Controllers, Election, Leadership, NAMESPACE_REQUESTS_IN_PARALLEL, PROTECTION_WORKERS, Settings,
-    THREADS_STOP_WITHIN, initial_state, open_files, run,
+    Context, ControllerState, Controllers, Election, Leadership, NAMESPACE_REQUESTS_IN_PARALLEL,
+    PROTECTION_WORKERS, Settings, THREADS_STOP_WITHIN, open_files, run_event_loop,
 };
 use gc_serve::{Access, Certificate, Files, Pages, SECURE_CONNECTIONS_MAX, Security, Server};
 use gc_telemetry::FLUSH_WITHIN;
@@ -18,7 +18,6 @@ use gc_telemetry::events::Recorder;
 use gc_telemetry::health::Health;
 use gc_telemetry::metrics::Metrics;
 use gc_telemetry::recording::Recording;
-use gc_telemetry::sources::Sources;
 use log::{info, warn};
 use serde_json::json;
 
@@ -92,7 +91,7 @@ fn run_daemon(
     let load = || Config::load(flags.kubeconfig.as_deref(), flags.context.as_deref());
     let config = config.map_or_else(load, Ok).map_err(Error::Client)?;
     let client = Client::new(&config, &options).map_err(Error::Client)?;
-    let (sources, scheduling) = initial_state(&settings);
+    let (state, sources) = ControllerState::new(&settings);
     on_start(sources.health.clone());
     if flags.dry_run {
         sources.health.set_dry_run();
@@ -131,16 +130,9 @@ fn run_daemon(
         is_stopping: AtomicBool::new(false),
     });
     log_start(flags, &config);
-    let controllers = start_controllers(flags, &context, &sources).map_err(Error::Controllers)?;
-    let outcome = run(
-        (sources, scheduling),
-        context.clone(),
-        watches_max,
-        &reloads,
-        controllers,
-        election.as_ref(),
-        stop,
-    );
+    let controllers = start_controllers(flags, &context, &state).map_err(Error::Controllers)?;
+    let outcome =
+        run_event_loop(state, context.clone(), watches_max, &reloads, controllers, election.as_ref(), stop);
     if let Some(election) = election {
         // This instance has stopped writing, so release the Lease for another instance.
         gc_threads::join_within(vec![election.stop()], Instant::now() + RELEASE_WITHIN);
@@ -156,9 +148,9 @@ fn run_daemon(
 fn start_controllers(
     flags: &Flags,
     context: &Arc<Context>,
-    sources: &Sources,
+    state: &ControllerState,
 ) -> Result<Controllers, gc_controllers::Error> {
-    let mut controllers = Controllers::start(context, &sources.namespaces)?;
+    let mut controllers = Controllers::start(context, state.namespace_queue())?;
     protections(flags).try_for_each(|protection| controllers.start_protection(context, protection))?;
     Ok(controllers)
 }

@@ -16,6 +16,11 @@ mod step;
 mod verdict;
 
 pub use delete::DeleteAttempt;
+pub use gc_api::{
+    Evidence, FOREGROUND_FINALIZER, Finding, HUGE_OBJECT_THRESHOLD, MANY_OWNERS_THRESHOLD, ORPHAN_FINALIZER,
+    Outcome, PROOF_AGE_MAX, PatchedField, RETRY_AFTER_MAX, Reply, Request, Step, Target, WAITING_AGE_MAX,
+    Why, policy_of_finalizers,
+};
 pub use orphan::{DependentSearch, FoundDependents, OrphanAttempt, OrphanStep, ReleaseAttempt};
 pub use reason::{FactSource, OwnerFact, Reason};
 pub use verdict::{Class, Facts, Verdict, verdict};

@@ -5,5 +5,3 @@ mod holders;
 pub mod journal;
 pub mod recording;
 pub mod tally;
-
-pub use holders::{Holder, WaitingObject};

@@ -33,15 +33,20 @@
 //! ```
 
 mod graph_builder;
+mod input;
 mod monitors;
 mod schedule;
 mod stored_versions;
 
 pub use graph_builder::GraphBuilder;
+pub use input::Input;
 pub use monitors::{Monitor, MonitorId, Monitors};
 pub use schedule::{DiscoveryResult, DiscoveryTrigger, Schedule};
 
 use gc_graph::{Coordinate, Effect};
+
+pub use crate::cluster::WatchProgress;
+pub use crate::state::UnservedOwner;
 
 use crate::api::{ApiResource, Error, Malformed};
 

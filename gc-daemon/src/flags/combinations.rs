@@ -45,7 +45,8 @@ impl Flags {
             if is_named(true) && is_named(false) {
                 return Err(Conflict::OnAndOff(controller.name()));
             }
-            if self.dry_run && controller != Controller::GarbageCollector && self.runs(controller) {
+            let has_dry_run = matches!(controller, Controller::GarbageCollector | Controller::Protection(_));
+            if self.dry_run && !has_dry_run && self.runs(controller) {
                 return Err(Conflict::NoDryRun(controller.name()));
             }
         }

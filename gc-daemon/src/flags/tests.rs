@@ -153,7 +153,7 @@ fn protection_controllers_run_only_if_named() {
     let both = "persistentvolumeclaim-protection-controller,persistentvolume-protection-controller";
     assert_eq!(runs(&format!("--controllers={both}")), [true, true, false]);
     check_errors(&expect![[r#"
-        --dry-run --controllers=nodeless-pod-controller: --dry-run: nodeless-pod-controller does not support it; remove this controller from --controllers
+        --dry-run --controllers=nodeless-pod-controller,namespace: --dry-run: namespace-controller does not support it; remove this controller from --controllers
     "#]]);
 }
 

@@ -128,3 +128,20 @@ fn claims_outside_the_chosen_namespaces_stay() {
     assert_eq!(world.written(), ["persistentvolumeclaims/ns/b"]);
     assert_eq!(world.daemon.log_count("cannot be processed"), 0);
 }
+
+#[test]
+fn r4_dry_run_only_announces_their_writes() {
+    let text = "pvc/unused @ns deleting\npv/disk deleting";
+    let world = with_pod(text, &[ALL, &["--dry-run"]].concat());
+    world.delete("po/web @ns", "Background");
+    for line in [
+        "would end the grace period of pods ns/web: its node n does not exist",
+        "would remove the finalizer kubernetes.io/pvc-protection from persistentvolumeclaims ns/unused: no pod uses it",
+        "would remove the finalizer kubernetes.io/pv-protection from persistentvolumes disk: it is not bound",
+    ] {
+        world.daemon.wait_for_log(line);
+    }
+    assert_eq!(world.written(), [""; 0]);
+    assert_eq!(world.daemon.metric("gc_nodeless_pods_ended_total"), Some(0.0));
+    assert!(world.daemon.page("/debug/journal?name=disk").1.contains("not sent: this is a dry run"));
+}

@@ -3,33 +3,31 @@
 use std::fmt;
 
 /// A problem in a [`ProfileSpec`](crate::ProfileSpec). It prints as one line that begins with the key.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{key}: {problem}")]
 pub struct SpecError {
     key: &'static str,
     problem: Problem,
 }
 
 /// What is wrong with a key of a profile.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Problem {
-    Missing {
-        example: &'static str,
-    },
+    #[error("is missing, for example {example}")]
+    Missing { example: &'static str },
     /// Exactly one of these two keys must be set.
+    #[error("needs either {0} or {1}")]
     NeedsEither(&'static str, &'static str),
-    Invalid {
-        value: String,
-        expected: String,
-    },
-    SecondsOutOfRange {
-        value: i64,
-        max: i64,
-    },
-    TooManyEntries {
-        max: usize,
-    },
+    #[error("{:?} is not {expected}", shorten(.value))]
+    Invalid { value: String, expected: String },
+    #[error("{value} is not a number of seconds from 0 to {max}")]
+    SecondsOutOfRange { value: i64, max: i64 },
+    #[error("has more than {max} entries")]
+    TooManyEntries { max: usize },
+    #[error("{} is listed twice", shorten(.0))]
     ListedTwice(String),
     /// The path contains the path of this other key, or is contained in it.
+    #[error("is a part of {0}, or the same")]
     Overlaps(&'static str),
 }
 
@@ -45,25 +43,6 @@ impl SpecError {
         self.key
     }
 }
-
-impl fmt::Display for SpecError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: ", self.key)?;
-        match &self.problem {
-            Problem::Missing { example } => write!(f, "is missing, for example {example}"),
-            Problem::NeedsEither(one, other) => write!(f, "needs either {one} or {other}"),
-            Problem::Invalid { value, expected } => write!(f, "{:?} is not {expected}", shorten(value)),
-            Problem::SecondsOutOfRange { value, max } => {
-                write!(f, "{value} is not a number of seconds from 0 to {max}")
-            }
-            Problem::TooManyEntries { max } => write!(f, "has more than {max} entries"),
-            Problem::ListedTwice(value) => write!(f, "{} is listed twice", shorten(value)),
-            Problem::Overlaps(other) => write!(f, "is a part of {other}, or the same"),
-        }
-    }
-}
-
-impl std::error::Error for SpecError {}
 
 /// Why a field of an object cannot be used. It prints as the rest of a sentence that begins with the field's path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

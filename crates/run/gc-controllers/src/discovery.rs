@@ -7,8 +7,7 @@ use std::time::Instant;
 
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender};
 use gc_client::{ApiResource, Client, Error, Fields, Request, discover};
-use gc_core::recording::Entry;
-use gc_core::watches::{DiscoveryResult, DiscoveryTrigger, Schedule};
+use gc_core::watches::{DiscoveryResult, DiscoveryTrigger, Input, Schedule};
 use log::{debug, info, warn};
 use serde::Deserialize;
 use serde_json::Value;
@@ -34,7 +33,7 @@ pub(crate) enum Question {
 /// The body of the discovery thread. Returns when either channel is disconnected, or when the daemon is stopping.
 ///
 /// If a request fails, the thread sends no answer. The event loop asks again after the next discovery response.
-pub(crate) fn run(context: &Context, questions: &Receiver<Question>, answers: &Sender<Entry>) {
+pub(crate) fn run(context: &Context, questions: &Receiver<Question>, answers: &Sender<Input>) {
     let (client, mut schedule, mut is_failing) = (&context.client, Schedule::default(), false);
     loop {
         let began = Instant::now();
@@ -48,7 +47,7 @@ pub(crate) fn run(context: &Context, questions: &Receiver<Question>, answers: &S
                 if was_failing {
                     info!("discovery works again");
                 }
-                if answers.send(Entry::Discovery(discovery)).is_err() {
+                if answers.send(Input::Discovery(discovery)).is_err() {
                     return;
                 }
             }
@@ -66,7 +65,7 @@ pub(crate) fn run(context: &Context, questions: &Receiver<Question>, answers: &S
                 }
                 Ok(Question::Definition(definitions, name)) => read_definition(client, &definitions, name),
                 Ok(Question::ApiServices(api_services)) => {
-                    let listed = list_api_services(client, &api_services).map(Entry::ApiServices);
+                    let listed = list_api_services(client, &api_services).map(Input::ApiServices);
                     listed.inspect_err(|error| debug!("cannot list APIServices: {error}")).ok()
                 }
                 Err(RecvTimeoutError::Timeout) => break,
@@ -79,11 +78,11 @@ pub(crate) fn run(context: &Context, questions: &Receiver<Question>, answers: &S
     }
 }
 
-fn read_definition(client: &Client, definitions: &ApiResource, name: String) -> Option<Entry> {
+fn read_definition(client: &Client, definitions: &ApiResource, name: String) -> Option<Input> {
     let read = Definition::read(client, definitions, &name);
     let read = read.inspect_err(|error| debug!("cannot read the definition {name}: {error}")).ok()?;
     let is_served = read.is_served();
-    Some(Entry::Definition { name, is_served, resource_version: read.metadata.resource_version })
+    Some(Input::Definition { name, is_served, resource_version: read.metadata.resource_version })
 }
 
 /// A CustomResourceDefinition without its schemas, which can be a megabyte in size.

@@ -1,19 +1,20 @@
 //! Why a controller cannot start or continue.
 
-use std::fmt;
-
 use gc_client::ConfigError;
 use gc_threads::ThreadError;
 
 /// Why a controller cannot start or continue. The message is one line that says what to do.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
     /// A required thread could not be started, or has ended.
-    Thread(ThreadError),
+    #[error(transparent)]
+    Thread(#[from] ThreadError),
     /// The client for the leader election cannot be created.
+    #[error(transparent)]
     Client(ConfigError),
     /// A TTL profile has a field that cannot be requested.
+    #[error("{profile}: {problem}")]
     ProfileFields {
         /// The name of the profile.
         profile: String,
@@ -21,8 +22,10 @@ pub enum Error {
         problem: String,
     },
     /// The namespace controller does not support a dry run.
+    #[error("the namespace controller cannot run dry")]
     NamespacesInDryRun,
     /// The limit on open files allows no watch at all.
+    #[error("{reserved} files are needed before anything can be watched: {}", Error::NoFileForWatch { limit: *.limit })]
     NoFilesForWatches {
         /// The number of files that are needed for other purposes.
         reserved: u64,
@@ -30,35 +33,11 @@ pub enum Error {
         limit: u64,
     },
     /// The limit on open files allows no further watch.
+    #[error(
+        "this process may have only {limit} open files; raise the limit (ulimit -n, or LimitNOFILE= of systemd)"
+    )]
     NoFileForWatch {
         /// The limit on open files.
         limit: u64,
     },
-}
-
-impl fmt::Display for Error {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Error::Thread(error) => error.fmt(f),
-            Error::Client(error) => error.fmt(f),
-            Error::ProfileFields { profile, problem } => write!(f, "{profile}: {problem}"),
-            Error::NamespacesInDryRun => f.write_str("the namespace controller cannot run dry"),
-            &Error::NoFilesForWatches { reserved, limit } => {
-                let too_few = Error::NoFileForWatch { limit };
-                write!(f, "{reserved} files are needed before anything can be watched: {too_few}")
-            }
-            Error::NoFileForWatch { limit } => write!(
-                f,
-                "this process may have only {limit} open files; raise the limit (ulimit -n, or LimitNOFILE= of systemd)"
-            ),
-        }
-    }
-}
-
-impl std::error::Error for Error {}
-
-impl From<ThreadError> for Error {
-    fn from(error: ThreadError) -> Error {
-        Error::Thread(error)
-    }
 }

@@ -10,7 +10,9 @@ mod admission;
 mod answer;
 mod clock;
 mod context;
+mod controller;
 mod controllers;
+mod deprecated;
 mod discovery;
 mod error;
 mod event_loop;
@@ -28,21 +30,25 @@ mod searches;
 mod send;
 mod settings;
 mod slots;
+mod state;
 pub mod ttl;
 mod watch;
 mod workers;
 
 pub use context::{Context, THREADS_STOP_WITHIN};
 pub use controllers::Controllers;
+#[expect(deprecated, reason = "released programs use them")]
+pub use deprecated::{initial_state, run};
 pub use error::Error;
-pub use event_loop::run;
+pub use event_loop::run_event_loop;
 pub use gc_protection::Controller as Protection;
 pub use leader_election::{Election, Leadership};
 pub use namespaces::REQUESTS_IN_PARALLEL as NAMESPACE_REQUESTS_IN_PARALLEL;
 pub use protection::WORKERS as PROTECTION_WORKERS;
-pub use scheduling::{Scheduling, initial_state};
+pub use scheduling::Scheduling;
 pub use send::leader_writer;
 pub use settings::{NamespaceSettings, Reloadable, Settings, TtlSettings};
+pub use state::ControllerState;
 
 // The example in the README runs as a test.
 #[cfg(doctest)]

@@ -13,7 +13,6 @@ use gc_core::{DependentSearch, OrphanAttempt, State};
 use gc_fair::{Search, SearchSchedule, SearchStatus};
 use gc_graph::{Graph, Uid};
 use gc_queue::Queue;
-use gc_telemetry::sources::Sources;
 use gc_threads::lock;
 use log::warn;
 
@@ -49,9 +48,13 @@ impl WaitingOwners {
 }
 
 impl Searches {
-    /// Creates the search runner. When a search ends, its owners are requeued in [`Sources::to_orphan`].
-    pub(crate) fn new(context: Arc<Context>, sources: &Sources, waiting: WaitingOwners) -> Searches {
-        let (state, to_orphan) = (sources.state.clone(), sources.to_orphan.clone());
+    /// Creates the search runner. When a search ends, its owners are requeued in `to_orphan`.
+    pub(crate) fn new(
+        context: Arc<Context>,
+        state: Arc<Mutex<State>>,
+        to_orphan: Queue<Uid>,
+        waiting: WaitingOwners,
+    ) -> Searches {
         Searches { context, state, to_orphan, waiting, start: Instant::now() }
     }
 

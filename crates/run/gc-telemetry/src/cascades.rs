@@ -137,11 +137,12 @@ pub fn describe_hold(
 }
 
 /// Like [`describe`], for a dry run, which cannot stop another collector.
+#[deprecated = "use describe_hold_in_dry_run"]
 pub fn describe_in_dry_run(cascade: &HeldCascade) -> String {
     describe_hold_in_dry_run(&cascade.clone().into())
 }
 
-/// Like [`describe_in_dry_run`], with the data at stake.
+/// Like [`describe`], for a dry run, which cannot stop another collector. It also names the data at stake.
 pub fn describe_hold_in_dry_run(HeldWithData { cascade, data, .. }: &HeldWithData) -> String {
     format!(
         "would have held {}, because {}; a dry run holds nothing, so the cluster's garbage collector deletes them; \
@@ -220,7 +221,7 @@ mod tests {
         let lease = Some(&lease);
         expect!["5001 dependents of Deployment.apps/v1 shop/web (0d5f-1) are not deleted with it, because --cascade-limit allows fewer: 5000 pods, 1 replicasets.apps; to keep them, run: kubectl gc held keep 0d5f-1; to delete them, run: kubectl gc held confirm 0d5f-1, or: kubectl -n kube-system annotate lease gc-daemon --overwrite gc-daemon/release-cascade=0d5f-1:5001"].assert_eq(&describe(&cascade, lease));
         expect!["5001 dependents of Deployment.apps/v1 shop/web (0d5f-1) are not deleted with it, because --cascade-limit allows fewer: 5000 pods, 1 replicasets.apps; to keep them, run: kubectl gc held keep 0d5f-1; to delete them, restart gc-daemon with a higher --cascade-limit"].assert_eq(&describe(&cascade, None));
-        expect!["would have held 5001 dependents of Deployment.apps/v1 shop/web (0d5f-1), because --cascade-limit allows fewer: 5000 pods, 1 replicasets.apps; a dry run holds nothing, so the cluster's garbage collector deletes them; to see what was deleted, run: kubectl gc deleted"].assert_eq(&describe_in_dry_run(&cascade));
+        expect!["would have held 5001 dependents of Deployment.apps/v1 shop/web (0d5f-1), because --cascade-limit allows fewer: 5000 pods, 1 replicasets.apps; a dry run holds nothing, so the cluster's garbage collector deletes them; to see what was deleted, run: kubectl gc deleted"].assert_eq(&describe_hold_in_dry_run(&cascade.clone().into()));
         let restored = HeldCascade { cause: CascadeCause::Restored, ..cascade };
         expect!["5001 restored objects in shop are not deleted, because --cascade-limit allows fewer: 5000 pods, 1 replicasets.apps; they name owners that were gone before them; to keep them, run: kubectl gc held keep 0d5f-1; to delete them, run: kubectl gc held confirm 0d5f-1, or: kubectl -n kube-system annotate lease gc-daemon --overwrite gc-daemon/release-cascade=0d5f-1:5001"].assert_eq(&describe(&restored, lease));
         assert!(!describe(&held("x; rm -rf /", size.clone()), lease).contains("kubectl"));

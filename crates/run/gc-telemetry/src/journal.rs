@@ -4,7 +4,6 @@
 mod parameters;
 
 use std::collections::BTreeSet;
-use std::fmt;
 use std::hash::{BuildHasher, RandomState};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock};
@@ -32,16 +31,9 @@ const READ_BYTES_MAX: usize = 64 << 20;
 const OWNER_SEARCHES_MAX: usize = 4;
 
 /// A query parameter that [`SharedJournal::find`] does not know.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("unknown parameter {0:?}; use uid, resource, namespace, name or auditID")]
 pub struct UnknownParameter(String);
-
-impl fmt::Display for UnknownParameter {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "unknown parameter {:?}; use uid, resource, namespace, name or auditID", self.0)
-    }
-}
-
-impl std::error::Error for UnknownParameter {}
 
 /// A thread-safe journal, with the clock that timestamps its entries.
 #[derive(Debug)]
@@ -56,15 +48,20 @@ pub struct SharedJournal {
 
 impl Default for SharedJournal {
     fn default() -> SharedJournal {
-        // `instance` is the prefix of all audit IDs. It is random, so that different processes use different IDs.
-        let random = RandomState::new().hash_one(0) as u32;
-        let instance = format!("gc-daemon-{random:08x}");
-        let journal = Mutex::new(Journal::new(instance, Timestamp::now(), BYTES_MAX));
-        SharedJournal { start: Instant::now(), journal, file: OnceLock::new(), reading: Mutex::default() }
+        SharedJournal::starting_at(Instant::now())
     }
 }
 
 impl SharedJournal {
+    /// An empty journal. `start` is the present, and the origin of the times in the evidence of attempts.
+    pub fn starting_at(start: Instant) -> SharedJournal {
+        // `instance` is the prefix of all audit IDs. It is random, so that different processes use different IDs.
+        let random = RandomState::new().hash_one(0) as u32;
+        let instance = format!("gc-daemon-{random:08x}");
+        let journal = Mutex::new(Journal::new(instance, Timestamp::now(), BYTES_MAX));
+        SharedJournal { start, journal, file: OnceLock::new(), reading: Mutex::default() }
+    }
+
     /// The instant from which journal times are measured. The times in an attempt's evidence must use the same origin.
     pub fn start(&self) -> Instant {
         self.start

@@ -224,12 +224,11 @@ impl Rotating {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fixture::TempDir;
 
     #[test]
     fn r5c_old_journal_files_are_deleted() {
-        let dir = TempDir::new("rotation");
-        let path = dir.0.join("journal");
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("journal");
         for number in 0..9 {
             // The size limit fits only one line, so each further line rotates the file. Creating a new `Rotating`
             // simulates a restart.
@@ -243,8 +242,8 @@ mod tests {
 
     #[test]
     fn r5c_lost_journal_entries_are_counted() {
-        let dir = TempDir::new("lost");
-        let path = dir.0.join("missing").join("journal");
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("missing").join("journal");
         let mut file = Rotating::new(path.clone(), 100);
         file.write_lines(b"a\nb\n");
         assert_eq!(file.lost.load(Ordering::Relaxed), 2);
@@ -256,8 +255,8 @@ mod tests {
 
     #[test]
     fn r5c_a_deleted_journal_file_is_created_again() {
-        let dir = TempDir::new("deleted");
-        let path = dir.0.join("journal");
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("journal");
         let mut file = Rotating::new(path.clone(), 100);
         for line in ["a\n", "b\n"] {
             file.write_lines(line.as_bytes());

@@ -8,8 +8,6 @@ pub mod cascades;
 pub mod deletion_log;
 pub mod events;
 pub mod failures;
-#[cfg(test)]
-mod fixture;
 pub mod health;
 pub mod journal;
 mod journal_file;

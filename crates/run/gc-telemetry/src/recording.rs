@@ -4,7 +4,6 @@
 //! is locked. A dedicated thread encodes and writes the lines. If that thread falls behind, lines are dropped, and the
 //! next file begins with a new snapshot of the state.
 
-use std::fmt;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
@@ -39,27 +38,16 @@ const ENTRY_BYTES: usize = 1_000;
 const REFERENCE_BYTES: usize = 200;
 
 /// A recording cannot start. The message is one line that says what to do.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum RecordingError {
     /// This directory cannot be created.
+    #[error("--record {path}: {1}; use another directory", path = .0.display())]
     Directory(PathBuf, io::Error),
     /// The thread that writes the files cannot be started.
+    #[error(transparent)]
     Thread(ThreadError),
 }
-
-impl fmt::Display for RecordingError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            RecordingError::Directory(path, error) => {
-                write!(f, "--record {}: {error}; use another directory", path.display())
-            }
-            RecordingError::Thread(error) => error.fmt(f),
-        }
-    }
-}
-
-impl std::error::Error for RecordingError {}
 
 /// A handle that queues lines for the thread that writes the recording.
 #[derive(Debug)]
@@ -302,11 +290,11 @@ mod tests {
     use gc_core::Options;
 
     use super::*;
-    use crate::fixture::TempDir;
 
     #[test]
     fn r5d_old_files_of_a_recording_are_deleted() {
-        let TempDir(directory) = &TempDir::new("ring");
+        let temporary = tempfile::tempdir().unwrap();
+        let directory = temporary.path();
         let mut files = Files::new(directory, 10_000).unwrap();
         fs::write(directory.join("journal.jsonl"), "").unwrap();
         let line = Line { at: Duration::ZERO, what: Entry::Releases("x".repeat(1_000)) };
@@ -326,7 +314,8 @@ mod tests {
 
     #[test]
     fn r5d_a_slow_disk_leaves_a_gap() {
-        let TempDir(directory) = &TempDir::new("slow");
+        let temporary = tempfile::tempdir().unwrap();
+        let directory = temporary.path();
         let (queue, messages) = unbounded();
         let mut recording = Recording { queue, started: String::new(), progress: Arc::default() };
         let (state, builder) = (State::new(Options::default()), GraphBuilder::default());

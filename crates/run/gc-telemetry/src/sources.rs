@@ -14,7 +14,8 @@ use crate::failures::Failures;
 use crate::health::Health;
 use crate::journal::SharedJournal;
 
-/// The state that the daemon's threads share and that each scrape reads. Clones refer to the same data.
+/// What metrics and pages read. The state and the queues belong to the controllers, and only they change them. Clones
+/// refer to the same data.
 #[derive(Clone, Debug)]
 pub struct Sources {
     /// The graph and the caches.
@@ -38,7 +39,7 @@ pub struct Sources {
 }
 
 impl Sources {
-    /// Creates the initial shared data, with default queues and without a scheduler.
+    /// Sources that no controller changes, with empty queues and without a scheduler.
     pub fn new(state: State) -> Sources {
         Sources {
             state: Arc::new(Mutex::new(state)),

@@ -1,4 +1,5 @@
 //! Finds out whether the controller that has to remove a finalizer is running.
+#![allow(deprecated, reason = "one deprecated type contains the other")]
 
 use jiff::Timestamp;
 use serde_json::Value;
@@ -77,6 +78,7 @@ impl Health {
 
 /// Who holds a controller's leader election Lease, and when the holder last renewed it.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "gc_why::diagnose judges controllers, from more evidence"]
 pub struct LeaseStatus {
     /// `NAMESPACE/NAME`.
     pub name: String,
@@ -88,6 +90,7 @@ pub struct LeaseStatus {
 
 /// What is known about the controllers of a cluster.
 #[derive(Clone, Debug, Default)]
+#[deprecated = "gc_why::diagnose judges controllers, from more evidence"]
 pub struct ControllerEvidence {
     /// The current time, in seconds since the Unix epoch.
     pub now_s: i64,

@@ -1,9 +1,9 @@
-//! Explains why an object still exists: what blocks its deletion, which controller has to act, and whether that
-//! controller is running. Also previews deletions, and finds an object's owners and dependents.
+//! Explains why an object still exists: what blocks its deletion, and which controller has to act.
+//! Also previews deletions, and finds an object's owners and dependents.
 //!
 //! [`Inventory::scopes`] says which objects are relevant, and the caller lists them into the [`Inventory`]. Then
-//! [`Inventory::causes`] finds the objects that block the target, and [`ControllerEvidence::health`] checks whether
-//! their controllers are running. This module sends no requests, and works with any garbage collector.
+//! [`Inventory::causes`] finds the objects that block the target.
+//! This module sends no requests, and works with any garbage collector.
 //!
 //! ```
 //! use gc_core::api::{ApiResource, MetaRef};
@@ -32,10 +32,13 @@ mod relatives;
 mod remaining;
 mod stuck;
 
+pub use super::holders::{Holder, WaitingObject};
 pub use causes::{Cause, FoundCause};
 pub use finalizers::{FinalizerEntry, FoundBy, KnownFinalizer};
 pub use gc_api::NAMESPACE_FINALIZER;
-pub use health::{ControllerEvidence, FieldManager, Health, LeaseStatus, ObjectHistory, Outlook, age};
+#[expect(deprecated, reason = "released programs use them")]
+pub use health::{ControllerEvidence, LeaseStatus};
+pub use health::{FieldManager, Health, ObjectHistory, Outlook, age};
 pub use inventory::{Inventory, Scope};
 pub use preview::Preview;
 pub use relatives::{FOUND_MAX, Relative, RelativeState, Relatives, search};

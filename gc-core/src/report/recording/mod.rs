@@ -31,7 +31,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::api::{Discovery, Malformed, MetaBatch, MetaRef, WatchEvent};
 use crate::journal::{FactSource, OwnerFact, Reason};
-use crate::watches::{GraphBuilder, MonitorId, Notice, Output};
+use crate::watches::{GraphBuilder, Input, MonitorId, Notice, Output};
 use crate::{
     Class, DeleteAttempt, FOREGROUND_FINALIZER, Finding, FoundDependents, HeldCascade, ORPHAN_FINALIZER,
     ObjectMeta, Options, OrphanAttempt, OrphanStep, PROOF_AGE_MAX, ReleaseAttempt, Reply, State, Step,
@@ -139,36 +139,55 @@ pub enum AttemptId {
 }
 
 impl Entry {
-    /// Applies the recorded call to the state. Both the event loop and the replay use this method, so they cannot
-    /// diverge. It ignores `Start`, `Step` and `Controller`, which only [`Replay`] handles.
+    /// Repeats the recorded call. It ignores `Start`, `Step` and `Controller`, which only [`Replay`] handles.
     pub fn apply(&self, state: &mut State, builder: &mut GraphBuilder, out: &mut Output) {
-        let now = state.now();
-        match self {
-            Entry::Start(_) | Entry::Controller { .. } | Entry::Step(_) => {}
-            Entry::Object { source, api_version, kind, has_two_kinds, meta } => meta.lend(&[], |meta| {
-                let mut seen = meta.observation(*source, api_version, kind);
-                state.graph.observe(&seen, &mut Vec::new());
-                if *has_two_kinds {
-                    (seen.source, seen.kind) = (SourceId(source.0 ^ 1), "");
+        let input = match self.clone() {
+            Entry::Start(_) | Entry::Controller { .. } | Entry::Step(_) => return,
+            Entry::Object { source, api_version, kind, has_two_kinds, meta } => {
+                return meta.lend(&[], |meta| {
+                    let mut seen = meta.observation(source, &api_version, &kind);
                     state.graph.observe(&seen, &mut Vec::new());
-                }
-            }),
-            Entry::Unobserved(owner) => state.graph.restore_unobserved(owner),
-            Entry::Watch { monitor, received_at, event } => {
-                builder.handle_event(state, now, *received_at, *monitor, event, out);
+                    if has_two_kinds {
+                        (seen.source, seen.kind) = (SourceId(source.0 ^ 1), "");
+                        state.graph.observe(&seen, &mut Vec::new());
+                    }
+                });
             }
-            Entry::Discovery(discovery) => builder.discovered(state, now, discovery, out),
+            Entry::Unobserved(owner) => return state.graph.restore_unobserved(&owner),
+            Entry::Watch { monitor, received_at, event } => Input::Watch { monitor, received_at, event },
+            Entry::Discovery(discovery) => Input::Discovery(discovery),
             Entry::Definition { name, resource_version, is_served } => {
-                builder.definition_read(state, (name, resource_version, *is_served), out);
+                Input::Definition { name, resource_version, is_served }
             }
-            Entry::ApiServices(found) => builder.api_services_listed(state, found, out),
-            Entry::FirstListsDue => builder.first_lists_due(now, out),
-            Entry::CouldNotCollect => builder.could_not_collect(now),
-            Entry::CouldNotStart(monitor) => builder.could_not_start(*monitor),
-            Entry::Finding(finding) => state.apply(finding, &mut out.effects),
-            Entry::Releases(releases) => state.recheck_cascades(releases, &mut out.effects),
-            Entry::Inherited(cascades) => state.inherit_cascades(cascades),
-            Entry::Options(options) => state.set_options(options.clone()),
+            Entry::ApiServices(found) => Input::ApiServices(found),
+            Entry::FirstListsDue => Input::FirstListsDue,
+            Entry::CouldNotCollect => Input::CouldNotCollect,
+            Entry::CouldNotStart(monitor) => Input::CouldNotStart(monitor),
+            Entry::Finding(finding) => Input::Finding(finding),
+            Entry::Releases(releases) => Input::Releases(releases),
+            Entry::Inherited(cascades) => Input::Inherited(cascades),
+            Entry::Options(options) => Input::Options(options),
+        };
+        state.apply_input(builder, &input, out);
+    }
+}
+
+impl From<Input> for Entry {
+    fn from(input: Input) -> Entry {
+        match input {
+            Input::Watch { monitor, received_at, event } => Entry::Watch { monitor, received_at, event },
+            Input::Discovery(discovery) => Entry::Discovery(discovery),
+            Input::Definition { name, resource_version, is_served } => {
+                Entry::Definition { name, resource_version, is_served }
+            }
+            Input::ApiServices(found) => Entry::ApiServices(found),
+            Input::FirstListsDue => Entry::FirstListsDue,
+            Input::CouldNotCollect => Entry::CouldNotCollect,
+            Input::CouldNotStart(monitor) => Entry::CouldNotStart(monitor),
+            Input::Finding(finding) => Entry::Finding(finding),
+            Input::Releases(releases) => Entry::Releases(releases),
+            Input::Inherited(cascades) => Entry::Inherited(cascades),
+            Input::Options(options) => Entry::Options(options),
         }
     }
 }

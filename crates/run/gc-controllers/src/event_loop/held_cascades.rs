@@ -1,6 +1,6 @@
 //! Passes the cascading deletions that `--cascade-limit` holds between the state, the Lease and the user (R5).
 
-use gc_core::recording::Entry;
+use gc_core::watches::Input;
 use gc_core::{CascadeCause, HeldWithData};
 use gc_graph::printable;
 use gc_telemetry::cascades;
@@ -20,7 +20,7 @@ impl Loop<'_> {
         let cascades = held_annotation::from_annotation(&self.context.leadership.inherited_cascades());
         if self.is_leader && self.builder.is_collecting() && !cascades.is_empty() {
             let mut state = self.shared.state();
-            self.change(&mut state, Entry::Inherited(cascades));
+            self.change(&mut state, Input::Inherited(cascades));
             self.context.leadership.save_cascades(state.cascades(), Requests::new());
         }
     }
@@ -47,7 +47,7 @@ impl Loop<'_> {
         }
         let mut state = self.shared.state();
         if state.cascades().needs_recheck() || !releases.is_empty() {
-            self.change(&mut state, Entry::Releases(releases));
+            self.change(&mut state, Input::Releases(releases));
         }
         if !self.is_leader {
             return None;

@@ -20,7 +20,7 @@ impl MalformedObjects {
     /// Reports an object that cannot be read in full (S9). A tenant can create many such objects, so the warning has a
     /// constant text, which the logger prints at most once a minute.
     pub(super) fn report(&mut self, shared: &Shared, is_leader: bool, object: Coordinate, why: &str) {
-        let effect = if shared.sources.health.is_dry_run() {
+        let effect = if shared.health.is_dry_run() {
             "gc-daemon would never delete it, and its owners would wait for it"
         } else {
             "the garbage collector never deletes it, and its owners wait for it"
@@ -45,7 +45,7 @@ impl MalformedObjects {
         drop(state);
         let name =
             |(object, _): &(Coordinate, _)| format!("{} {}/{}", object.kind, object.namespace, object.name);
-        shared.sources.health.state().malformed = (count, self.0.iter().map(name).collect());
+        shared.health.state().malformed = (count, self.0.iter().map(name).collect());
     }
 
     /// Posts the Events for the objects that this instance has found on standby. The graph builder does not report these

@@ -24,11 +24,9 @@ use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, Sender, bounded, never, select, tick};
 use gc_client::Discovery;
-use gc_core::recording::Entry;
-use gc_core::watches::{GraphBuilder, MonitorId, Output};
+use gc_core::watches::{GraphBuilder, Input, MonitorId, Output};
 use gc_core::{Finding, State};
 use gc_telemetry::health::Health;
-use gc_telemetry::sources::Sources;
 use gc_threads::ThreadError;
 use log::{debug, info, warn};
 
@@ -37,8 +35,8 @@ use crate::controllers::Controllers;
 use crate::discovery::{self, Question};
 use crate::error::Error;
 use crate::leader_election::{Election, Requests};
-use crate::scheduling::Scheduling;
 use crate::settings::Reloadable;
+use crate::state::ControllerState;
 use crate::workers::{Shared, Workers, drop_stale_items};
 use limit_names::LimitNames;
 use malformed::MalformedObjects;
@@ -66,7 +64,7 @@ enum Event {
     /// invalid or its kind is not served.
     Finding(Finding),
     /// The discovery thread has answered.
-    Answer(Entry),
+    Answer(Input),
     /// This instance has gained or lost leadership.
     LeadershipChanged,
     /// The configuration file has changed.
@@ -85,8 +83,8 @@ enum Event {
 /// # Errors
 ///
 /// A required thread could not be started, or has ended.
-pub fn run(
-    (sources, scheduling): (Sources, Arc<Scheduling>),
+pub fn run_event_loop(
+    owned: ControllerState,
     context: Arc<Context>,
     watches_max: usize,
     reloads: &Receiver<Box<Reloadable>>,
@@ -94,14 +92,14 @@ pub fn run(
     election: Option<&Election>,
     stop: &Receiver<()>,
 ) -> Result<(), Error> {
-    let (readers, events) = Readers::new(context.client.clone(), sources.changes.clone(), watches_max);
+    let (readers, events) = Readers::new(context.client.clone(), owned.reports.changes.clone(), watches_max);
     let (findings_in, findings) = bounded(FINDINGS_MAX);
-    let shared = &Arc::new(Shared::new(sources, scheduling, context.clone(), findings_in));
+    let shared = &Arc::new(Shared::new(owned, context.clone(), findings_in));
     let (answers_in, answers) = bounded(1);
     let (questions, received_questions) = bounded(QUESTIONS_MAX);
     let discovery =
         gc_threads::spawn("discovery", move || discovery::run(&context, &received_questions, &answers_in))?;
-    let (context, health) = (&*shared.context, &*shared.sources.health);
+    let (context, health) = (&*shared.context, &*shared.health);
     let mut daemon = Loop {
         shared,
         context,
@@ -180,26 +178,26 @@ struct Loop<'a> {
 }
 
 impl Loop<'_> {
-    /// Applies `entry` to the state, and adds it to the recording (R5d).
-    fn change(&mut self, state: &mut State, entry: Entry) {
-        entry.apply(state, &mut self.builder, &mut self.output);
-        self.shared.record(state, || entry);
+    /// Applies `input` to the state, and adds it to the recording (R5d).
+    fn change(&mut self, state: &mut State, input: Input) {
+        state.apply_input(&mut self.builder, &input, &mut self.output);
+        self.shared.record(state, || input.into());
     }
 
     fn handle_finding(&mut self, finding: Finding) {
         debug!("{finding:?}");
-        self.change(&mut self.shared.state(), Entry::Finding(finding));
+        self.change(&mut self.shared.state(), Input::Finding(finding));
         self.apply_output();
     }
 
-    fn handle_answer(&mut self, answer: Entry) {
-        if let Entry::Definition { name, is_served: false, .. } = &answer {
+    fn handle_answer(&mut self, answer: Input) {
+        if let Input::Definition { name, is_served: false, .. } = &answer {
             info!(
                 "the definition {name} is not accepted by the server or has no served version: it is ignored"
             );
         }
         match answer {
-            Entry::Discovery(discovery) => self.handle_discovery(discovery),
+            Input::Discovery(discovery) => self.handle_discovery(discovery),
             answer => self.change(&mut self.shared.state(), answer),
         }
         self.apply_output();
@@ -228,9 +226,9 @@ impl Loop<'_> {
             self.named_resources.warn();
         }
         if let Some(options) = self.limit_names.discovered(&discovery) {
-            self.change(&mut self.shared.state(), Entry::Options(options));
+            self.change(&mut self.shared.state(), Input::Options(options));
         }
-        self.change(&mut self.shared.state(), Entry::Discovery(discovery));
+        self.change(&mut self.shared.state(), Input::Discovery(discovery));
     }
 
     /// Tells the journal whether this instance is the cluster's garbage collector.
@@ -268,7 +266,7 @@ impl Loop<'_> {
     /// Applies the settings of a changed configuration file (R1b).
     fn reload(&mut self, settings: Reloadable) {
         let options = self.limit_names.reloaded(settings.options);
-        self.change(&mut self.shared.state(), Entry::Options(options));
+        self.change(&mut self.shared.state(), Input::Options(options));
         self.named_resources.unchecked = settings.named_resources;
     }
 
@@ -301,7 +299,7 @@ impl Loop<'_> {
         }
         self.report_leader();
         if self.builder.due().is_some_and(|due| due <= self.shared.now()) {
-            self.change(&mut self.shared.state(), Entry::FirstListsDue);
+            self.change(&mut self.shared.state(), Input::FirstListsDue);
         }
         self.apply_output();
         self.continue_recording();

@@ -1,8 +1,7 @@
 //! Carries out what the graph builder has decided: queues objects, starts and ends watches, and pauses the workers.
 
 use gc_client::ApiResource;
-use gc_core::recording::Entry;
-use gc_core::watches::{MonitorId, Notice};
+use gc_core::watches::{Input, MonitorId, Notice};
 use log::{error, info, warn};
 
 use super::Loop;
@@ -98,7 +97,7 @@ impl Loop<'_> {
             self.lease_monitor = Some(id);
         }
         if !self.readers.start(id, resource) {
-            self.change(&mut self.shared.state(), Entry::CouldNotStart(id));
+            self.change(&mut self.shared.state(), Input::CouldNotStart(id));
         }
     }
 
@@ -120,7 +119,7 @@ impl Loop<'_> {
             && self.workers.threads.is_empty()
         {
             error!("{error}; trying again");
-            return self.change(&mut self.shared.state(), Entry::CouldNotCollect);
+            return self.change(&mut self.shared.state(), Input::CouldNotCollect);
         }
         let nodes = self.shared.state().graph().len();
         let resources = self.builder.monitors().iter().count();

@@ -13,10 +13,10 @@ pub(super) fn report_long_waits(shared: &Shared) {
     let waits = state.take_long_waits(REPORTED_WAITS_MAX);
     let (waiting, kinds) = (state.watches().orphaning_len(), state.watches().waited_for());
     drop(state);
-    shared.sources.health.state().waiting_owners = (waiting, kinds.clone());
+    shared.health.state().waiting_owners = (waiting, kinds.clone());
     let Some(first) = waits.first() else { return };
     let (keeps, wait) =
-        if shared.sources.health.is_dry_run() { ("would keep", "would wait") } else { ("keeps", "wait") };
+        if shared.health.is_dry_run() { ("would keep", "would wait") } else { ("keeps", "wait") };
     warn!(
         "{first} {keeps} the finalizer orphan until these kinds have been listed, because they may hold its dependents: {}; \
          {} other owners {wait} too",

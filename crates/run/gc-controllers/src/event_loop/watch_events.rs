@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::Receiver;
-use gc_core::recording::Entry;
+use gc_core::watches::Input;
 use gc_queue::Snapshot;
 use gc_threads::lock;
 
@@ -20,7 +20,7 @@ impl Loop<'_> {
     /// Applies `first` and a limited number of queued watch events, and takes the state lock only once for all of them.
     pub(super) fn handle_events(&mut self, first: Received, events: &Receiver<Received>) {
         let mut state = self.shared.state();
-        let mut received_metrics = lock(&self.shared.sources.changes.received);
+        let mut received_metrics = lock(&self.shared.changes.received);
         let mut last = Instant::now();
         let (mut next, mut objects) = (Some(first), 0);
         while let Some(received) = next {
@@ -35,14 +35,14 @@ impl Loop<'_> {
             if self.builder.monitors().get(monitor).is_some() {
                 self.context.metrics.observed.observe(&self.context.journal, &state, monitor.source, &event);
             }
-            let received_at = at.saturating_duration_since(self.context.journal.start());
-            let entry = Entry::Watch { monitor, received_at, event };
-            entry.apply(&mut state, &mut self.builder, &mut self.output);
+            let received_at = at.saturating_duration_since(self.shared.start);
+            let input = Input::Watch { monitor, received_at, event };
+            state.apply_input(&mut self.builder, &input, &mut self.output);
             let began = std::mem::replace(&mut last, Instant::now());
             record_metrics(&mut received_metrics, count, waited, last.saturating_duration_since(began));
             if self.context.recording.is_some() {
-                self.shared.record(&state, || entry);
-            } else if let Entry::Watch { event, .. } = entry {
+                self.shared.record(&state, || input.into());
+            } else if let Input::Watch { event, .. } = input {
                 self.readers.reuse(event);
             }
             if is_large {

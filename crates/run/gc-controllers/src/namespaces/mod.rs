@@ -12,6 +12,7 @@ mod worker;
 
 use std::ops::ControlFlow;
 use std::sync::{Arc, Mutex};
+use std::thread::JoinHandle;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use gc_client::{ApiResource, MetaRef, ReflectorOptions, WatchEvent, Writer};
@@ -23,7 +24,9 @@ use hashbrown::{HashMap, HashSet};
 use log::{debug, warn};
 
 use crate::context::Context;
+use crate::controller::{Controller, Threads};
 use crate::error::Error;
+use crate::settings::NamespaceSettings;
 use crate::watch::{Watch, WatchStatus};
 use kinds::KindsCache;
 pub use worker::REQUESTS_IN_PARALLEL;
@@ -36,7 +39,7 @@ const WAKE_AFTER: Duration = Duration::from_millis(100);
 pub(crate) struct NamespaceController {
     context: Arc<Context>,
     writer: Writer,
-    finalize_delay: Duration,
+    settings: NamespaceSettings,
     queue: Queue<Uid>,
     /// The state of each terminating namespace. A worker removes the entry when it has finished with the namespace, and
     /// the watch removes it when the namespace is deleted.
@@ -55,20 +58,20 @@ fn namespaces() -> ApiResource {
 }
 
 impl NamespaceController {
-    /// Creates the controller. The caller starts its workers and its watch.
+    /// Creates the controller.
     ///
     /// # Errors
     ///
     /// This is a dry run, which this controller does not support.
     pub(crate) fn new(
         context: &Arc<Context>,
-        finalize_delay: Duration,
+        settings: NamespaceSettings,
         queue: Queue<Uid>,
     ) -> Result<NamespaceController, Error> {
         Ok(NamespaceController {
             context: Arc::clone(context),
             writer: context.writer.clone().ok_or(Error::NamespacesInDryRun)?,
-            finalize_delay,
+            settings,
             queue,
             terminations: Mutex::default(),
             kinds: KindsCache::default(),
@@ -78,44 +81,12 @@ impl NamespaceController {
         })
     }
 
-    /// Starts the watch of namespaces.
-    ///
-    /// # Errors
-    ///
-    /// The thread could not be started.
-    pub(crate) fn watch(self: &Arc<Self>) -> Result<Watch, ThreadError> {
-        let controller = Arc::clone(self);
-        let mut unlisted = HashSet::new();
-        Watch::start(&self.context.client, &namespaces(), ReflectorOptions::default(), move |event| {
-            controller.observe(&event, &mut unlisted);
-            ControlFlow::Continue(())
-        })
-    }
-
-    /// Whether namespaces have been listed, and their watch is healthy or has only been failing briefly; see
-    /// [`WatchStatus::works`].
-    pub(crate) fn is_watched(&self) -> bool {
-        lock(&self.status).works()
-    }
-
-    /// Drops the queue items of namespaces that no longer exist (F3). Otherwise, the queue would grow without limit on
-    /// a standby instance, whose workers process nothing.
-    pub(crate) fn drop_stale_items(&self) {
-        let terminations = lock(&self.terminations);
-        self.queue.retain(|uid| terminations.contains_key(uid));
-    }
-
     /// Ends the back-off of a terminating namespace, because an object in it is gone.
     pub(crate) fn wake(&self, name: &str) {
         let terminations = lock(&self.terminations);
         for (uid, _) in terminations.iter().filter(|(_, termination)| termination.name() == name) {
             self.queue.add_after(uid.clone(), WAKE_AFTER);
         }
-    }
-
-    /// Shuts down the queue, so that the workers exit.
-    pub(crate) fn stop(&self) {
-        self.queue.shut_down();
     }
 
     /// Handles an event of the namespace watch. During a relist, `unlisted` contains the known terminating namespaces
@@ -137,7 +108,7 @@ impl NamespaceController {
                 // be ignored, because each attempt rereads the namespace.
                 if !terminations.contains_key(&uid) {
                     debug!("namespace {} is being deleted", meta.name);
-                    let delay = self.finalize_delay;
+                    let delay = self.settings.finalize_delay;
                     terminations.insert(uid.clone(), Termination::new(meta.name, uid.clone(), delay));
                     self.queue.add(uid);
                 }
@@ -155,5 +126,38 @@ impl NamespaceController {
 
     fn now(&self) -> Duration {
         self.start_since_epoch + self.start.elapsed()
+    }
+}
+
+impl Controller for NamespaceController {
+    fn start(self: Arc<Self>, threads: &mut Threads) -> Result<(), ThreadError> {
+        threads.start_workers("namespace", self.settings.workers, &self, Self::work)?;
+        let (client, mut unlisted) = (self.context.client.clone(), HashSet::new());
+        threads.watches.push(Watch::start(
+            &client,
+            &namespaces(),
+            ReflectorOptions::default(),
+            move |event| {
+                self.observe(&event, &mut unlisted);
+                ControlFlow::Continue(())
+            },
+        )?);
+        Ok(())
+    }
+
+    fn is_watched(&self) -> bool {
+        lock(&self.status).works()
+    }
+
+    /// Drops the queue items of namespaces that no longer exist (F3). Otherwise, the queue would grow without limit on a
+    /// standby instance, whose workers process nothing.
+    fn tick(&self) {
+        let terminations = lock(&self.terminations);
+        self.queue.retain(|uid| terminations.contains_key(uid));
+    }
+
+    fn stop(&self) -> Option<JoinHandle<()>> {
+        self.queue.shut_down();
+        None
     }
 }

@@ -14,15 +14,17 @@ mod worker;
 use std::hash::{BuildHasher, RandomState};
 use std::ops::ControlFlow;
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
 
 use gc_client::{ApiResource, MetaRef, ReflectorOptions, WatchEvent};
-use gc_protection::{Controller, Key, Tracker};
+use gc_protection::{Key, Tracker};
 use gc_queue::{Config, Limit, Queue, RateLimiter, TokenBucket};
 use gc_threads::{ThreadError, lock};
 use log::{debug, warn};
 
 use crate::context::Context;
+use crate::controller::{Controller, Threads};
 use crate::namespaces::NamespaceController;
 use crate::watch::{Watch, WatchStatus};
 
@@ -35,7 +37,7 @@ const BACK_OFF_MAX: Duration = Duration::from_secs(30);
 #[derive(Debug)]
 pub(crate) struct ProtectionController {
     context: Arc<Context>,
-    controller: Controller,
+    controller: gc_protection::Controller,
     /// The namespace controller, if it runs. It does not watch the pods and claims that it waits for.
     namespaces: Option<Arc<NamespaceController>>,
     tracker: Mutex<Tracker>,
@@ -44,13 +46,15 @@ pub(crate) struct ProtectionController {
     flows: RandomState,
     objects_status: Mutex<WatchStatus>,
     blockers_status: Mutex<WatchStatus>,
+    /// The origin of the time that attempts get.
+    start: Instant,
 }
 
 impl ProtectionController {
-    /// Creates the controller. The caller starts its workers and its watches.
+    /// Creates the controller.
     pub(crate) fn new(
         context: &Arc<Context>,
-        controller: Controller,
+        controller: gc_protection::Controller,
         namespaces: Option<Arc<NamespaceController>>,
     ) -> ProtectionController {
         let back_off = Limit::Exponential { base: Duration::from_millis(5), max: BACK_OFF_MAX };
@@ -65,46 +69,8 @@ impl ProtectionController {
             flows: RandomState::new(),
             objects_status: Mutex::default(),
             blockers_status: Mutex::default(),
+            start: Instant::now(),
         }
-    }
-
-    /// Starts both watches.
-    ///
-    /// # Errors
-    ///
-    /// A thread could not be started.
-    pub(crate) fn watch(self: &Arc<Self>) -> Result<[Watch; 2], ThreadError> {
-        let start = |resource: ApiResource, observe: fn(&Self, &ApiResource, &WatchEvent<MetaRef<'_>>)| {
-            let this = Arc::clone(self);
-            Watch::start(&self.context.client, &resource.clone(), ReflectorOptions::default(), move |event| {
-                observe(&this, &resource, &event);
-                if let (WatchEvent::Deleted(object), Some(namespaces)) = (&event, &this.namespaces) {
-                    namespaces.wake(object.namespace);
-                }
-                ControlFlow::Continue(())
-            })
-        };
-        Ok([
-            start(self.controller.resource(), Self::observe)?,
-            start(self.controller.blocker_resource(), Self::observe_blocker)?,
-        ])
-    }
-
-    /// Whether both watches work; see [`WatchStatus::works`].
-    pub(crate) fn is_watched(&self) -> bool {
-        lock(&self.objects_status).works() && lock(&self.blockers_status).works()
-    }
-
-    /// Drops the queue items that need no attempt any more (F3). Otherwise, the queue would grow without limit on a
-    /// standby instance, whose workers process nothing.
-    pub(crate) fn drop_stale_items(&self) {
-        let tracker = lock(&self.tracker);
-        self.queue.retain(|key| tracker.contains(key));
-    }
-
-    /// Shuts down the queue, so that the workers exit.
-    pub(crate) fn stop(&self) {
-        self.queue.shut_down();
     }
 
     fn observe(&self, resource: &ApiResource, event: &WatchEvent<MetaRef<'_>>) {
@@ -126,6 +92,41 @@ impl ProtectionController {
             let flow = self.flows.hash_one(key.namespace());
             self.queue.add_to_flow(key, flow);
         }
+    }
+}
+
+impl Controller for ProtectionController {
+    fn start(self: Arc<Self>, threads: &mut Threads) -> Result<(), ThreadError> {
+        threads.start_workers("protect", WORKERS, &self, Self::work)?;
+        let start = |resource: ApiResource, observe: fn(&Self, &ApiResource, &WatchEvent<MetaRef<'_>>)| {
+            let this = Arc::clone(&self);
+            Watch::start(&self.context.client, &resource.clone(), ReflectorOptions::default(), move |event| {
+                observe(&this, &resource, &event);
+                if let (WatchEvent::Deleted(object), Some(namespaces)) = (&event, &this.namespaces) {
+                    namespaces.wake(object.namespace);
+                }
+                ControlFlow::Continue(())
+            })
+        };
+        threads.watches.push(start(self.controller.resource(), Self::observe)?);
+        threads.watches.push(start(self.controller.blocker_resource(), Self::observe_blocker)?);
+        Ok(())
+    }
+
+    fn is_watched(&self) -> bool {
+        lock(&self.objects_status).works() && lock(&self.blockers_status).works()
+    }
+
+    /// Drops the queue items that need no attempt any more (F3). Otherwise, the queue would grow without limit on a
+    /// standby instance, whose workers process nothing.
+    fn tick(&self) {
+        let tracker = lock(&self.tracker);
+        self.queue.retain(|key| tracker.contains(key));
+    }
+
+    fn stop(&self) -> Option<JoinHandle<()>> {
+        self.queue.shut_down();
+        None
     }
 }
 

@@ -41,6 +41,13 @@ pub(super) fn report_write(context: &Context, write: &Write, send: impl FnOnce(&
             None => info!("deleted the terminating {target}: {reason}"),
             Some(it) => info!("removed the grace period of {target}: {reason}; it waits for {it}"),
         },
+        (Change::AddFinalizer(finalizer), Reply::DryRun) => {
+            info!("would add the finalizer {finalizer} to {target}: {reason}");
+        }
+        (Change::RemoveFinalizer(finalizer), Reply::DryRun) => {
+            info!("would remove the finalizer {finalizer} from {target}: {reason}");
+        }
+        (Change::EndGracePeriod, Reply::DryRun) => info!("would end the grace period of {target}: {reason}"),
         _ => trace!("{request:?} -> {reply:?}"),
     }
     reply

@@ -60,7 +60,7 @@ impl ProtectionController {
         let context = &*self.context;
         let (mut attempt, mut answer) = (Attempt::new(self.controller, key), None);
         loop {
-            let step = attempt.step(context.journal.now(), &lock(&self.tracker), answer.take());
+            let step = attempt.step(self.start.elapsed(), &lock(&self.tracker), answer.take());
             answer = Some(match step {
                 Step::Done(outcome) => return Some(outcome),
                 _ if context.is_stopping() => return None,

@@ -1,33 +1,39 @@
 //! The errors of `--ttl-config`. Each message is one line that names the file and, where possible, the profile and the
 //! key (R7).
 
-use std::fmt;
 use std::path::PathBuf;
 
 use gc_core::ttl::ProfileError;
 
 /// A `--ttl-config` file that cannot be used.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("--ttl-config {}: {problem}", .file.display())]
 pub struct ConfigError {
     pub(super) file: PathBuf,
     pub(super) problem: Problem,
 }
 
 /// What is wrong with a `--ttl-config` file. Each `usize` in a tuple is the index of a profile.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Problem {
     /// The file cannot be read, for this reason.
+    #[error("{0}")]
     Unreadable(String),
     /// The file is not UTF-8.
+    #[error("it is not a text file; write profiles in YAML, see docs/ttl.md")]
     NotText,
     /// The file has only white space.
+    #[error("it is empty; add profiles, see docs/ttl.md")]
     Empty,
     /// The file has several YAML documents.
+    #[error("it has several YAML documents; write all profiles into one list")]
     SeveralDocuments,
     /// The message of the YAML parser.
+    #[error("{0}")]
     Yaml(String),
     /// The file has no profile, or too many.
+    #[error("profiles: there are {count}; write 1 to {max}")]
     ProfileCount {
         /// The number of profiles.
         count: usize,
@@ -35,44 +41,15 @@ pub enum Problem {
         max: usize,
     },
     /// A profile is refused.
+    #[error("profiles[{0}].{1}")]
     Profile(usize, ProfileError),
     /// An earlier profile has the same name.
+    #[error("profiles[{0}].resource: {1} already has a profile; merge the two")]
     Duplicate(usize, String),
     /// A field of a profile cannot be requested, for this reason.
+    #[error("profiles[{0}]: {1}")]
     Fields(usize, String),
     /// `--ttl-allowed-resources` names this resource, which has no profile.
+    #[error("profiles: there is none for {0}; remove it from --ttl-allowed-resources")]
     AllowedWithoutProfile(String),
 }
-
-impl fmt::Display for ConfigError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "--ttl-config {}: {}", self.file.display(), self.problem)
-    }
-}
-
-impl fmt::Display for Problem {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Problem::Unreadable(why) | Problem::Yaml(why) => f.write_str(why),
-            Problem::NotText => f.write_str("it is not a text file; write profiles in YAML, see docs/ttl.md"),
-            Problem::Empty => f.write_str("it is empty; add profiles, see docs/ttl.md"),
-            Problem::SeveralDocuments => {
-                f.write_str("it has several YAML documents; write all profiles into one list")
-            }
-            Problem::ProfileCount { count, max } => {
-                write!(f, "profiles: there are {count}; write 1 to {max}")
-            }
-            Problem::Profile(index, error) => write!(f, "profiles[{index}].{error}"),
-            Problem::Duplicate(index, name) => {
-                write!(f, "profiles[{index}].resource: {name} already has a profile; merge the two")
-            }
-            Problem::Fields(index, why) => write!(f, "profiles[{index}]: {why}"),
-            Problem::AllowedWithoutProfile(name) => {
-                write!(f, "profiles: there is none for {name}; remove it from --ttl-allowed-resources")
-            }
-        }
-    }
-}
-
-impl std::error::Error for ConfigError {}
-impl std::error::Error for Problem {}

@@ -20,6 +20,7 @@ use log::{debug, info, trace, warn};
 
 use super::{now_ms, unserved_profile};
 use crate::context::Context;
+use crate::controller::{Controller, Threads};
 use crate::error::Error;
 use crate::send::send;
 use crate::settings::TtlSettings;
@@ -38,6 +39,7 @@ const CLOCK_CHECK_MS: i64 = 5_000;
 pub(crate) struct TtlController {
     /// The controller's name in `--controllers`. It prefixes log lines and is the source of Events.
     name: &'static str,
+    workers: usize,
     allows_cluster_scoped: bool,
     profile: Arc<Profile>,
     fields: Fields,
@@ -89,6 +91,7 @@ impl TtlController {
         };
         Ok(TtlController {
             name: settings.name,
+            workers: settings.workers,
             allows_cluster_scoped: settings.allows_cluster_scoped,
             profile,
             fields,
@@ -100,7 +103,7 @@ impl TtlController {
     }
 
     /// Puts due jobs into the queue until the program stops.
-    pub(crate) fn schedule(&self) {
+    fn schedule(&self) {
         let mut state = lock(&self.state);
         while !self.context.is_stopping() {
             if !self.context.leadership.is_leader() {
@@ -123,7 +126,7 @@ impl TtlController {
     }
 
     /// Deletes due jobs until the program stops.
-    pub(crate) fn work(&self) {
+    fn work(&self) {
         self.context.run_worker(&self.queue, |item| {
             let job = Job::clone(&item);
             let Some(outcome) = self.attempt(&job) else { return };
@@ -224,8 +227,43 @@ impl TtlController {
         ControlFlow::Continue(())
     }
 
-    /// Starts or stops the watch after a discovery (T4).
-    pub(crate) fn discovered(self: &Arc<Self>, discovery: &Discovery) {
+    fn watch(self: &Arc<Self>, generation: u64, resource: &ApiResource) -> Result<Watch, ThreadError> {
+        let fields = Some(self.fields.clone());
+        let options = ReflectorOptions { fields, page_size: PAGE_SIZE, ..ReflectorOptions::default() };
+        let controller = Arc::clone(self);
+        let handle = move |event: WatchEvent<MetaRef<'_>>| controller.handle_event(generation, &event);
+        Watch::start(&self.context.client, resource, options, handle)
+    }
+
+    /// Wakes the scheduler if a job is now due before its next wakeup. Logs the engine's reports and posts them as
+    /// Events.
+    fn after_change(&self, state: &mut State, reports: Vec<Report>) {
+        state.needs_recount = true;
+        if state.engine.next_due_ms().is_some_and(|due_ms| due_ms < state.wakes_at_ms) {
+            self.has_earlier_job.notify_one();
+        }
+        for Report { job, reason, message } in reports {
+            warn!("{}: {} {job}: {}: {message}", self.name, self.profile.name(), reason.as_str());
+            // Post no Event for `TooManyJobs`, because it concerns the whole cluster and not this job.
+            if let Some(resource) = state.resource.as_ref().filter(|_| reason != Reason::TooManyJobs) {
+                let (api_version, kind) = (resource.api_version(), resource.kind.clone());
+                let Job { namespace, name, uid, .. } = job;
+                let object = Coordinate { api_version, kind, namespace, name, uid };
+                self.context.recorder.warning(self.name, object, reason.as_str(), &message);
+            }
+        }
+    }
+}
+
+impl Controller for TtlController {
+    fn start(self: Arc<Self>, threads: &mut Threads) -> Result<(), ThreadError> {
+        threads.start_workers("expire", self.workers, &self, Self::work)?;
+        threads.workers.push(gc_threads::spawn("ttl", move || self.schedule())?);
+        Ok(())
+    }
+
+    /// Starts or stops the watch (T4).
+    fn discovered(self: Arc<Self>, discovery: &Discovery) {
         let (mut guard, name) = (lock(&self.state), self.profile.name());
         let state = &mut *guard;
         if state.generation == 0 {
@@ -266,50 +304,21 @@ impl TtlController {
         }
     }
 
-    fn watch(self: &Arc<Self>, generation: u64, resource: &ApiResource) -> Result<Watch, ThreadError> {
-        let fields = Some(self.fields.clone());
-        let options = ReflectorOptions { fields, page_size: PAGE_SIZE, ..ReflectorOptions::default() };
-        let controller = Arc::clone(self);
-        let handle = move |event: WatchEvent<MetaRef<'_>>| controller.handle_event(generation, &event);
-        Watch::start(&self.context.client, resource, options, handle)
-    }
-
-    /// Wakes the scheduler if a job is now due before its next wakeup. Logs the engine's reports and posts them as
-    /// Events.
-    fn after_change(&self, state: &mut State, reports: Vec<Report>) {
-        state.needs_recount = true;
-        if state.engine.next_due_ms().is_some_and(|due_ms| due_ms < state.wakes_at_ms) {
-            self.has_earlier_job.notify_one();
-        }
-        for Report { job, reason, message } in reports {
-            warn!("{}: {} {job}: {}: {message}", self.name, self.profile.name(), reason.as_str());
-            // Post no Event for `TooManyJobs`, because it concerns the whole cluster and not this job.
-            if let Some(resource) = state.resource.as_ref().filter(|_| reason != Reason::TooManyJobs) {
-                let (api_version, kind) = (resource.api_version(), resource.kind.clone());
-                let Job { namespace, name, uid, .. } = job;
-                let object = Coordinate { api_version, kind, namespace, name, uid };
-                self.context.recorder.warning(self.name, object, reason.as_str(), &message);
-            }
-        }
-    }
-
-    /// Whether the resource has been listed and is watched. Also true if no watch is needed, because the resource is
-    /// not served or its objects must not be deleted (T7).
-    pub(crate) fn is_watched(&self) -> bool {
+    /// Also true if no watch is needed, because the resource is not served or its objects must not be deleted (T7).
+    fn is_watched(&self) -> bool {
         let state = lock(&self.state);
         !state.needs_setup && (state.watch.is_none() || state.status.works())
     }
 
-    /// Updates the job counts in the metrics. Counting iterates over all jobs, so call this only about once per second.
-    pub(crate) fn count_jobs(&self) {
+    /// Updates the job counts in the metrics, which iterates over all jobs.
+    fn tick(&self) {
         let mut state = lock(&self.state);
         if std::mem::take(&mut state.needs_recount) {
             self.context.metrics.ttl.jobs(self.profile.name(), state.engine.counts(now_ms()));
         }
     }
 
-    /// Wakes the threads that wait for jobs, and stops the watch. Returns the thread of the watch.
-    pub(crate) fn stop(&self) -> Option<JoinHandle<()>> {
+    fn stop(&self) -> Option<JoinHandle<()>> {
         self.queue.shut_down();
         let mut state = lock(&self.state);
         self.has_earlier_job.notify_one();

@@ -1,7 +1,6 @@
 //! `--ttl-list`: prints every job with its phase, its finish time, its TTL and the time when it is due for deletion. It
 //! changes nothing in the cluster.
 
-use std::fmt;
 use std::io::{self, Write};
 use std::ops::ControlFlow;
 
@@ -14,28 +13,19 @@ use crate::discovery;
 use crate::ttl::now_ms;
 
 /// Why the jobs cannot be printed. The message is one line.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ListError {
     /// The output cannot be written.
+    #[error("{0}")]
     Write(io::Error),
     /// A field of the profile with this name cannot be requested, for this reason.
+    #[error("{0}: {1}")]
     Fields(String, String),
     /// The objects of the profile with this name cannot be listed.
+    #[error("{0}: {1}{hint}", hint = discovery::hint(.1))]
     List(String, Error),
 }
-
-impl fmt::Display for ListError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            ListError::Write(error) => error.fmt(f),
-            ListError::Fields(profile, why) => write!(f, "{profile}: {why}"),
-            ListError::List(profile, error) => write!(f, "{profile}: {error}{}", discovery::hint(error)),
-        }
-    }
-}
-
-impl std::error::Error for ListError {}
 
 /// Prints a line for each object that one of the profiles covers.
 ///

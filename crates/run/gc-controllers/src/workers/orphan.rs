@@ -41,9 +41,7 @@ pub(super) fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
     let slot = OnceLock::new();
     let take_slot = || shared.take_slot(Class::LongOrphaning, uid);
     let must_yield = || {
-        turn_ends_at <= shared.now()
-            && !shared.sources.to_orphan.is_empty()
-            && slot.get_or_init(take_slot).is_err()
+        turn_ends_at <= shared.now() && !shared.to_orphan.is_empty() && slot.get_or_init(take_slot).is_err()
     };
     let (mut reply, mut is_replayable) = (None, true);
     loop {

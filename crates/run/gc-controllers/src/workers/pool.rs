@@ -61,9 +61,9 @@ fn start_missing(
 ) -> Result<(), ThreadError> {
     for i in workers.len()..wanted {
         let (queue, body): (_, fn(&Shared)) = match i % 2 {
-            0 => ("delete", |shared| work(shared, &shared.sources.to_delete, attempt_to_delete)),
+            0 => ("delete", |shared| work(shared, &shared.to_delete, attempt_to_delete)),
             _ => ("orphan", |shared| {
-                work(shared, &shared.sources.to_orphan, |shared, uid, _| attempt_to_orphan(shared, uid));
+                work(shared, &shared.to_orphan, |shared, uid, _| attempt_to_orphan(shared, uid));
             }),
         };
         workers.push(spawn(&format!("{queue}-{}", i / 2), body)?);
@@ -90,7 +90,7 @@ fn work(shared: &Shared, queue: &Queue<Uid>, attempt: fn(&Shared, &Uid, &mut boo
         if polls_owner {
             trace!("{}: {outcome}", *item);
             let attempts = item.num_requeues() + 1;
-            shared.sources.failures.record(&item, attempts, None);
+            shared.failures.record(&item, attempts, None);
             lock(&shared.polls).insert(Uid::clone(&item), attempts);
             item.retry();
             return;
@@ -100,13 +100,13 @@ fn work(shared: &Shared, queue: &Queue<Uid>, attempt: fn(&Shared, &Uid, &mut boo
         log_outcome(&item, &outcome, attempts);
         match outcome {
             Outcome::Retry(reason) => {
-                shared.sources.failures.record(&item, attempts, Some(&reason));
+                shared.failures.record(&item, attempts, Some(&reason));
                 item.retry();
             }
             // Do not clear the last error from the status page: the object is only postponed, and may fail again.
             Outcome::RetryAfter(delay, _) => item.requeue_after(delay),
             outcome => {
-                shared.sources.failures.record(&item, attempts, None);
+                shared.failures.record(&item, attempts, None);
                 lock(&shared.polls).remove(&*item);
                 item.finish_ok();
                 match outcome {

@@ -33,9 +33,9 @@ pub(crate) fn apply_effects(shared: &Shared, effects: &mut Vec<Effect>) {
     }));
     for (effect, flow) in effects.drain(..).zip(flows) {
         match effect {
-            Effect::AttemptToDelete(uid) => shared.sources.to_delete.add_to_flow(uid, flow),
+            Effect::AttemptToDelete(uid) => shared.to_delete.add_to_flow(uid, flow),
             Effect::AttemptToDeleteRateLimited(uid) => queue_rate_limited(shared, uid, flow),
-            Effect::AttemptToOrphan(uid) => shared.sources.to_orphan.add_to_flow(uid, flow),
+            Effect::AttemptToOrphan(uid) => shared.to_orphan.add_to_flow(uid, flow),
             Effect::InvalidOwnerReference(invalid) => {
                 debug!(
                     "{} names {} {}, which lives in namespace {:?}: such a reference never reaches its owner",
@@ -58,29 +58,29 @@ pub(crate) fn apply_effects(shared: &Shared, effects: &mut Vec<Effect>) {
 
 pub(super) fn queue_deletes(shared: &Shared, uids: &[Uid]) {
     for (uid, flow) in uids.iter().zip(shared.flows(uids.iter().map(Some))) {
-        shared.sources.to_delete.add_to_flow(uid.clone(), flow);
+        shared.to_delete.add_to_flow(uid.clone(), flow);
     }
 }
 
 /// Queues an owner whose check may scan all references to it. A tenant can cause such checks again and again, so
 /// the delay grows with the number of references (F2).
 fn queue_rate_limited(shared: &Shared, owner: Uid, flow: u64) {
-    let references = lock(&shared.sources.state).graph().get(&owner).map_or(0, Node::incoming_references_len);
+    let references = lock(&shared.state).graph().get(&owner).map_or(0, Node::incoming_references_len);
     if references < HUGE_OBJECT_THRESHOLD {
-        return shared.sources.to_delete.add_rate_limited_to_flow(owner, flow);
+        return shared.to_delete.add_rate_limited_to_flow(owner, flow);
     }
     let references = u32::try_from(references).unwrap_or(u32::MAX);
     let delay = DELAY_PER_REFERENCE.saturating_mul(references).max(RECHECK_DELAY_MIN);
-    shared.sources.to_delete.add_after_to_flow(owner, delay, flow);
+    shared.to_delete.add_after_to_flow(owner, delay, flow);
 }
 
 /// Drops the work that is left from this instance's time as the leader, and what its attempts have learned. The new
 /// leader does this work, and an instance that leads again queues all unfinished work anew.
 pub(crate) fn drop_all_items(shared: &Shared) {
-    shared.sources.to_delete.retain(|_| false);
-    shared.sources.to_orphan.retain(|_| false);
+    shared.to_delete.retain(|_| false);
+    shared.to_orphan.retain(|_| false);
     lock(&shared.polls).clear();
-    shared.sources.failures.clear();
+    shared.failures.clear();
     shared.scheduling.permits.reset();
 }
 
@@ -88,12 +88,12 @@ pub(crate) fn drop_all_items(shared: &Shared) {
 /// Without this purge, an object whose owner references keep changing would fill the queue with the UIDs of its
 /// former owners.
 pub(crate) fn drop_stale_items(shared: &Shared) {
-    for queue in [&shared.sources.to_delete, &shared.sources.to_orphan] {
-        let state = lock(&shared.sources.state);
+    for queue in [&shared.to_delete, &shared.to_orphan] {
+        let state = lock(&shared.state);
         if STALE_ITEMS_KEPT + 2 * state.graph().len() < queue.items_len() {
             queue.retain(|uid| state.graph().get(uid).is_some());
             lock(&shared.polls).retain(|uid, _| state.graph().get(uid).is_some());
         }
     }
-    shared.searches.drop_old_results(lock(&shared.sources.state).graph());
+    shared.searches.drop_old_results(lock(&shared.state).graph());
 }

@@ -3,7 +3,7 @@
 use std::fmt::Display;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::{Arc, Mutex, MutexGuard};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crossbeam_channel::Sender;
 use gc_client::Writer;
@@ -13,7 +13,10 @@ use gc_core::recording::{AttemptStep, Entry};
 use gc_core::{Finding, HUGE_OBJECT_THRESHOLD, Reply, Request, State, Target};
 use gc_fair::Class;
 use gc_graph::Uid;
-use gc_telemetry::sources::Sources;
+use gc_queue::Queue;
+use gc_telemetry::failures::Failures;
+use gc_telemetry::health::Health;
+use gc_telemetry::sources::GraphChanges;
 use gc_threads::lock;
 use hashbrown::HashMap;
 
@@ -25,6 +28,7 @@ use crate::scheduling::Scheduling;
 use crate::searches::Searches;
 use crate::send::send_unless_paused;
 use crate::slots::{SharedSlots, SlotGuard};
+use crate::state::{ControllerState, Reports};
 
 /// Limits the retries after conflicts, because each retry may read all owners again (F2). The limit applies to long
 /// delete attempts, and to orphan attempts that must yield their worker. The first retry is cheap, because it uses the
@@ -34,8 +38,15 @@ pub(super) const LONG_CONFLICTS_MAX: usize = 1;
 /// What the event loop and the workers share.
 #[derive(Debug)]
 pub(crate) struct Shared {
-    /// The state and the queues. Metrics and the debug graph read them too.
-    pub sources: Sources,
+    /// Metrics and pages read the state and the queues too.
+    pub state: Arc<Mutex<State>>,
+    pub to_delete: Queue<Uid>,
+    pub to_orphan: Queue<Uid>,
+    /// The origin of [`Shared::now`].
+    pub start: Instant,
+    pub health: Arc<Health>,
+    pub failures: Arc<Failures>,
+    pub changes: Arc<GraphChanges>,
     /// The limits on requests and searches.
     pub scheduling: Arc<Scheduling>,
     /// What the garbage collector shares with the other controllers.
@@ -55,16 +66,24 @@ pub(crate) struct Shared {
 
 impl Shared {
     /// Creates the shared state. `findings` is the channel from the workers to the event loop.
-    pub(crate) fn new(
-        sources: Sources,
-        scheduling: Arc<Scheduling>,
-        context: Arc<Context>,
-        findings: Sender<Finding>,
-    ) -> Shared {
+    pub(crate) fn new(owned: ControllerState, context: Arc<Context>, findings: Sender<Finding>) -> Shared {
+        let ControllerState { state, to_delete, to_orphan, scheduling, start, reports, .. } = owned;
+        let Reports { health, failures, changes } = reports;
         Shared {
-            searches: Searches::new(context.clone(), &sources, scheduling.waiting_owners.clone()),
+            searches: Searches::new(
+                context.clone(),
+                state.clone(),
+                to_orphan.clone(),
+                scheduling.waiting_owners.clone(),
+            ),
             slots: SharedSlots::new(context.settings.concurrent_gc_syncs),
-            sources,
+            state,
+            to_delete,
+            to_orphan,
+            start,
+            health,
+            failures,
+            changes,
             scheduling,
             context,
             pause: Pause::default(),
@@ -77,12 +96,12 @@ impl Shared {
 
     /// The time since the daemon started, which is what `gc_core` uses as the current time.
     pub(crate) fn now(&self) -> Duration {
-        self.sources.journal.now()
+        self.start.elapsed()
     }
 
     /// Locks the state and sets the current time. Never hold this lock during a request.
     pub(crate) fn state(&self) -> MutexGuard<'_, State> {
-        let mut state = lock(&self.sources.state);
+        let mut state = lock(&self.state);
         state.set_now(self.now());
         state
     }
@@ -127,7 +146,7 @@ impl Shared {
 
     /// The flow ID of each object. Every namespace is a flow, and flows share the workers equally (F2).
     pub(super) fn flows<'u>(&self, uids: impl Iterator<Item = Option<&'u Uid>>) -> Vec<u64> {
-        let state = lock(&self.sources.state);
+        let state = lock(&self.state);
         let namespace = |uid| {
             let node = state.graph().get(uid)?;
             // A cluster-scoped owner that is known only from references uses the flow of its first dependent. Any
@@ -145,7 +164,7 @@ impl Shared {
 
     /// Whether this object has more than [`HUGE_OBJECT_THRESHOLD`] owner references, according to the graph.
     pub(super) fn is_huge(&self, object: &Uid) -> bool {
-        let state = lock(&self.sources.state);
+        let state = lock(&self.state);
         state.graph().get(object).is_some_and(|node| node.named_owners().nth(HUGE_OBJECT_THRESHOLD).is_some())
     }
 
@@ -154,7 +173,7 @@ impl Shared {
     pub(super) fn is_excluded(&self, object: &Uid) -> bool {
         let filter = self.context.writer.as_ref().map(Writer::namespaces);
         let Some(filter) = filter.filter(|it| !it.is_unlimited()) else { return false };
-        let state = lock(&self.sources.state);
+        let state = lock(&self.state);
         state.graph().get(object).filter(|node| !node.is_virtual()).is_some_and(|node| {
             let is_namespace = (node.api_version(), node.kind()) == ("v1", "Namespace");
             !filter.has_namespace(if is_namespace { node.name() } else { node.namespace() })
@@ -189,8 +208,8 @@ impl Shared {
     pub(crate) fn stop(&self) {
         self.context.begin_stop();
         self.pause.end();
-        self.sources.to_delete.shut_down();
-        self.sources.to_orphan.shut_down();
+        self.to_delete.shut_down();
+        self.to_orphan.shut_down();
     }
 }
 

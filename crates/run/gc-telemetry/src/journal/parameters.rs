@@ -1,6 +1,5 @@
 //! The URL query parameters of `/debug/journal/deleted`.
 
-use std::fmt;
 use std::time::Duration;
 
 use gc_core::journal::DeletionQuery;
@@ -13,20 +12,13 @@ const DEFAULT_PERIOD: Duration = Duration::from_secs(3_600);
 const DEFAULT_LIMIT: usize = 100;
 
 /// A query parameter that is unknown or has an invalid value.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("invalid parameter {key:?} with the value {value:?}; use {expected}")]
 pub struct InvalidParameter {
     key: String,
     value: String,
     expected: &'static str,
 }
-
-impl fmt::Display for InvalidParameter {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "invalid parameter {:?} with the value {:?}; use {}", self.key, self.value, self.expected)
-    }
-}
-
-impl std::error::Error for InvalidParameter {}
 
 pub(super) fn parse(
     parameters: &[(String, String)],

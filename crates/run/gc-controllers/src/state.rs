@@ -1,0 +1,87 @@
+//! The state behind its lock, the work queues, and the clock by which proofs expire.
+
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use gc_core::State;
+use gc_graph::Uid;
+use gc_queue::{Config, Limit, Queue, RateLimiter, TokenBucket};
+use gc_telemetry::failures::Failures;
+use gc_telemetry::health::Health;
+use gc_telemetry::journal::SharedJournal;
+use gc_telemetry::sources::{GraphChanges, Sources};
+
+use crate::scheduling::Scheduling;
+use crate::settings::Settings;
+
+/// The longest back-off of an object that cannot be deleted, as in client-go.
+const DELETE_BACK_OFF_MAX: Duration = Duration::from_secs(1_000);
+/// The longest back-off of an owner whose dependents cannot be orphaned (O2). It is short, because no watch event
+/// requeues the owner when somebody repairs or deletes such a dependent.
+const ORPHAN_BACK_OFF_MAX: Duration = Duration::from_secs(60);
+
+/// What the controllers own, and only they change. Pass it to [`run_event_loop`](crate::run_event_loop).
+#[derive(Debug)]
+pub struct ControllerState {
+    pub(crate) state: Arc<Mutex<State>>,
+    pub(crate) to_delete: Queue<Uid>,
+    pub(crate) to_orphan: Queue<Uid>,
+    pub(crate) namespaces: Queue<Uid>,
+    pub(crate) scheduling: Arc<Scheduling>,
+    /// The origin of [`State::now`].
+    pub(crate) start: Instant,
+    pub(crate) reports: Reports,
+}
+
+/// Where the garbage collector reports how its work goes.
+#[derive(Debug)]
+pub(crate) struct Reports {
+    pub health: Arc<Health>,
+    pub failures: Arc<Failures>,
+    pub changes: Arc<GraphChanges>,
+}
+
+impl ControllerState {
+    /// Creates the empty graph, the queues and the limits. Metrics and pages read them through the [`Sources`].
+    pub fn new(settings: &Settings) -> (ControllerState, Sources) {
+        let start = Instant::now();
+        let health = Arc::new(Health::new(start));
+        let owned = ControllerState {
+            state: Arc::new(Mutex::new(State::new(settings.reloadable.options.clone()))),
+            to_delete: queue(DELETE_BACK_OFF_MAX),
+            to_orphan: queue(ORPHAN_BACK_OFF_MAX),
+            namespaces: Queue::default(),
+            scheduling: Arc::new(Scheduling::new(settings)),
+            start,
+            reports: Reports { health, failures: Arc::default(), changes: Arc::default() },
+        };
+        let sources = Sources {
+            state: owned.state.clone(),
+            to_delete: owned.to_delete.clone(),
+            to_orphan: owned.to_orphan.clone(),
+            namespaces: owned.namespaces.clone(),
+            scheduler: Some(owned.scheduling.clone()),
+            changes: owned.reports.changes.clone(),
+            health: owned.reports.health.clone(),
+            journal: Arc::new(SharedJournal::starting_at(start)),
+            failures: owned.reports.failures.clone(),
+        };
+        (owned, sources)
+    }
+
+    /// The queue of terminating namespaces, for [`Controllers::start`](crate::Controllers::start).
+    pub fn namespace_queue(&self) -> &Queue<Uid> {
+        &self.namespaces
+    }
+}
+
+/// Creates a queue with client-go's rate limits for controllers: an exponential back-off per object, and a token bucket
+/// for the whole queue. `back_off_max` caps only the back-off. If it also capped the bucket's delay, a tenant could get
+/// more retries per second by creating more failing objects (F2).
+fn queue(back_off_max: Duration) -> Queue<Uid> {
+    let back_off = Limit::Exponential { base: Duration::from_millis(5), max: back_off_max };
+    let limit = Limit::MaxOf(vec![back_off, Limit::TokenBucket(TokenBucket::per_second(10, 100))]);
+    // A watch event can requeue an object before its back-off ends. Such an early retry must not lengthen the back-off,
+    // or a tenant could delay the object by causing many events (F2).
+    Queue::new(Config { rate_limiter: RateLimiter::new(limit).ignoring_early_retries(), ..Config::default() })
+}
