@@ -103,6 +103,8 @@ fn incomplete_list_releases_no_claim() {
 #[test]
 fn s7_old_list_of_pods_releases_no_claim() {
     let mut world = world(&["a", "b", "c"].map(|name| claim(name).deleted(0)));
+    world.delay = ("list pods", 5);
+    assert!(run(&mut world).contains("release a"), "a list of exactly the maximum age counts");
     world.delay = ("list pods", 6);
     expect![[r#"
         list persistentvolumeclaims in shop
@@ -150,4 +152,22 @@ fn kubernetes_98471_denied_release_is_tried_again() {
     let mut world = world(&[claim("data").deleted(0)]);
     world.fault = Some(("release", Answer::Reply(Reply::NotFound { proof: true })));
     assert!(run(&mut world).contains("retry: persistentvolumeclaims shop/data: it was not found"));
+}
+
+#[test]
+fn pods_are_listed_only_for_deleted_claims() {
+    let mut world = world(&[object("persistentvolumeclaims", "data", json!({}))]);
+    assert!(!run(&mut world).contains("list pods"));
+    assert_eq!(world.requests.len(), 1);
+}
+
+#[test]
+fn claims_and_pods_are_read_in_their_namespace() {
+    let key = Key::new("shop", "data");
+    let path = |resource: gc_api::ApiResource| (resource.namespaced, resource.path(key.namespace(), ""));
+    assert_eq!(
+        path(Controller::Claims.resource()),
+        (true, "/api/v1/namespaces/shop/persistentvolumeclaims".into())
+    );
+    assert_eq!(path(Controller::Claims.blocker_resource()), (true, "/api/v1/namespaces/shop/pods".into()));
 }

@@ -88,6 +88,8 @@ fn kubernetes_98471_wrong_404_ends_no_pod() {
 #[test]
 fn s7_old_proof_ends_no_pod() {
     let mut world = world(&[web().deleted(30)]);
+    world.delay = ("read nodes", 5);
+    assert!(run(&mut world).contains("end web"), "a proof of exactly the maximum age counts");
     world.delay = ("read nodes", 6);
     assert!(run(&mut world).ends_with("read nodes n\nretry: the API server answers too slowly\n"));
 }
@@ -111,4 +113,18 @@ fn kubernetes_98471_denied_pod_is_tried_again() {
         pod.meta.lend(&[], |meta| world.tracker.observe(&gc_api::WatchEvent::Applied(*meta)));
         assert!(run(&mut world).contains("retry: it was not found"), "{denied_step}");
     }
+}
+
+#[test]
+fn d16_unfinished_list_of_nodes_confirms_nothing() {
+    let mut world = world(&[web().deleted(30)]);
+    world.tracker.observe_blocker(&gc_api::WatchEvent::ListStarted);
+    assert!(run(&mut world).ends_with("retry: no watch has confirmed that n does not exist\n"));
+}
+
+#[test]
+fn failed_read_of_the_pod_names_its_cause() {
+    let mut world = world(&[web().deleted(30)]);
+    world.fault = Some(("read pods", Answer::Reply(Reply::Failed("timeout".into()))));
+    assert!(run(&mut world).ends_with("timeout\n"));
 }

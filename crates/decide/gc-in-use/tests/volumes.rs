@@ -73,6 +73,9 @@ fn bound_volume_goes_after_its_claim() {
 fn bound_volume_without_a_known_claim_stays() {
     expect!["finished; disk stays: its phase is Bound, and spec.claimRef names no claim"]
         .assert_eq(&steps(&[volume("Bound", &Value::Null).deleted(0)]));
+    for half in [json!({ "name": "data" }), json!({ "namespace": "shop" })] {
+        assert!(steps(&[volume("Bound", &half).deleted(0)]).ends_with("names no claim"), "{half}");
+    }
     expect!["finished; disk stays: its phase or its claim cannot be read"].assert_eq(&steps(&[volume(
         TOO_LARGE,
         &Value::Null,
