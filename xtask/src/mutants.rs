@@ -15,9 +15,18 @@ use crate::dirs;
 use crate::failure::{Doing, Failure};
 use crate::flags::Mutants;
 
-/// The crates in which a bug can delete the wrong object or leave garbage behind.
-const CRATES: [&str; 8] =
-    ["gc-queue", "gc-api", "gc-election", "gc-fair", "gc-namespaces", "gc-ttl", "gc-core", "gc-graph"];
+/// The crates in which a bug can delete the wrong object or leave garbage behind, with their folders.
+const CRATES: [(&str, &str); 9] = [
+    ("gc-queue", "gc-queue"),
+    ("gc-api", "crates/decide/gc-api"),
+    ("gc-election", "crates/decide/gc-election"),
+    ("gc-fair", "crates/decide/gc-fair"),
+    ("gc-namespaces", "crates/decide/gc-namespaces"),
+    ("gc-ttl", "crates/decide/gc-ttl"),
+    ("gc-protection", "crates/decide/gc-in-use"),
+    ("gc-core", "gc-core"),
+    ("gc-graph", "gc-graph"),
+];
 /// The file that lists the known surviving mutants, each with a reason.
 const LIST: &str = "docs/dev/mutants.md";
 /// The minimum share of a crate's mutants that the tests must catch. Mutants that do not compile are not counted.
@@ -39,7 +48,8 @@ pub fn run(flags: &Mutants) -> Result<bool, Failure> {
         ));
     }
     let listed = listed(&lines(&dirs::workspace().join(LIST))?);
-    let crates = if flags.only.is_empty() { CRATES.map(str::to_owned).to_vec() } else { flags.only.clone() };
+    let all = CRATES.map(|(name, _)| name.to_owned());
+    let crates = if flags.only.is_empty() { all.to_vec() } else { flags.only.clone() };
     let mut is_good = true;
     for name in &crates {
         let (viable, missed) = test(name, &flags.args)?;
@@ -55,8 +65,10 @@ pub fn run(flags: &Mutants) -> Result<bool, Failure> {
                 is_good = false;
             }
         }
-        if flags.args.is_empty() {
-            let of_crate = listed.keys().filter(|description| description.starts_with(&format!("{name}/")));
+        if flags.args.is_empty()
+            && let Some((_, folder)) = CRATES.iter().find(|(known, _)| known == name)
+        {
+            let of_crate = listed.keys().filter(|description| description.starts_with(&format!("{folder}/")));
             for description in of_crate.filter(|description| !found.contains_key(*description)) {
                 println!("the tests detect it now, so remove it from {LIST}: {description}");
             }
@@ -101,9 +113,9 @@ fn test(name: &str, args: &[String]) -> Result<(usize, Vec<String>), Failure> {
     Ok((viable, missed))
 }
 
-/// The Cargo package name of the crate in `directory`.
-fn package(directory: &str) -> &str {
-    if directory == "gc-core" { "gc-decisions" } else { directory }
+/// The Cargo package name of a crate.
+fn package(name: &str) -> &str {
+    if name == "gc-core" { "gc-decisions" } else { name }
 }
 
 fn mutants(name: &str, out: &Path) -> Result<Command, Failure> {
@@ -162,6 +174,14 @@ fn escaped(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_crate_is_in_its_folder() {
+        for (name, folder) in CRATES {
+            let manifest = lines(&dirs::workspace().join(folder).join("Cargo.toml")).unwrap();
+            assert!(manifest.contains(&format!("name = \"{}\"", package(name))), "{folder} is not {name}");
+        }
+    }
 
     #[test]
     fn undetected_mutants_are_compared_with_the_list() {

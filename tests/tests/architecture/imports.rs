@@ -33,14 +33,14 @@ struct Module {
     paths: BTreeSet<Segments>,
 }
 
-/// The modules of a library.
+/// The modules of a library or a program.
 pub struct Library(BTreeMap<Segments, Module>);
 
 impl Library {
-    /// Reads `lib.rs` in the folder `source`, and all modules that it declares.
-    pub fn read(source: &Path) -> Library {
+    /// Reads `file`, which is a `lib.rs` or a `main.rs`, and all modules that it declares.
+    pub fn read(file: &Path) -> Library {
         let mut library = Library(BTreeMap::new());
-        library.read_file(&[], &source.join("lib.rs"), source);
+        library.read_file(&[], file, file.parent().unwrap());
         library
     }
 
@@ -147,7 +147,7 @@ impl Library {
 }
 
 fn display(module: &[String]) -> String {
-    if module.is_empty() { "lib.rs".into() } else { module.join("::") }
+    if module.is_empty() { "the root".into() } else { module.join("::") }
 }
 
 impl Module {

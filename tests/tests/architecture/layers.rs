@@ -4,23 +4,8 @@ use std::collections::BTreeSet;
 use std::fs;
 
 use crate::imports::{Import, Library};
-use crate::{CRATES, dependencies, quoted, read, root, rust_files};
-
-/// The crates that decide. They do no I/O.
-const PURE_CRATES: [&str; 12] = [
-    "gc-graph",
-    "gc-loss",
-    "gc-api",
-    "gc-election",
-    "gc-fair",
-    "gc-namespaces",
-    "gc-ttl",
-    "gc-protection",
-    "gc-core",
-    "gc-why",
-    "gc-uninstall",
-    "gc-restore",
-];
+use crate::quoted;
+use crate::tree::{Crate, crate_of, crates, read, root, rust_files};
 
 /// The cells of each row of the first table after this heading of ARCHITECTURE.md.
 fn table(heading: &str) -> Vec<Vec<String>> {
@@ -31,47 +16,48 @@ fn table(heading: &str) -> Vec<Vec<String>> {
     rows.map(|row| row.trim_matches('|').split('|').map(|cell| cell.trim().to_owned()).collect()).collect()
 }
 
-fn own_dependencies(name: &str) -> BTreeSet<String> {
-    let all = dependencies(&read(format!("{name}/Cargo.toml")), "dependencies");
-    all.into_iter().filter(|it| it.starts_with("gc-")).collect()
-}
-
-fn products() -> impl Iterator<Item = &'static str> {
-    CRATES.into_iter().filter(|name| name.starts_with("gc-"))
-}
-
-fn library(name: &str) -> Library {
-    Library::read(&root().join(name).join("src"))
+fn library(folder: &str) -> Library {
+    Library::read(&root().join(folder).join("src/lib.rs"))
 }
 
 #[test]
 fn crates_depend_as_the_architecture_says() {
+    let products: Vec<Crate> = crates().into_iter().filter(Crate::is_product).collect();
     let mut above: BTreeSet<String> = BTreeSet::new();
     for row in table("Crates") {
         let name = row[0].trim_start_matches('[').split(']').next().unwrap();
-        let listed = row[2].split(", ").filter(|it| !it.is_empty()).map(|it| format!("gc-{it}")).collect();
-        assert_eq!(own_dependencies(name), listed, "the dependencies of {name} differ from ARCHITECTURE.md");
+        let package = products.iter().find(|package| package.name == name).expect(name);
+        let listed =
+            row[2].split(", ").filter(|short| !short.is_empty()).map(|short| format!("gc-{short}")).collect();
+        assert_eq!(
+            package.own_dependencies(),
+            listed,
+            "the dependencies of {name} differ from ARCHITECTURE.md"
+        );
         assert!(listed.is_subset(&above), "{name} may depend only on the crates above it in the table");
         above.insert(name.to_owned());
     }
-    let folders = fs::read_dir(root()).unwrap().map(|it| it.unwrap().file_name().into_string().unwrap());
-    assert_eq!(above, folders.filter(|name| name.starts_with("gc-")).collect());
-    assert_eq!(above, products().map(String::from).collect());
+    assert_eq!(above, products.into_iter().map(|package| package.name).collect());
 }
 
 #[test]
 fn lower_layers_do_not_know_the_daemon() {
-    let pure = |name| (name, &PURE_CRATES[..]);
-    let others: [(&str, &[&str]); 6] = [
-        ("gc-graph", &[]),
-        ("gc-queue", &[]),
-        ("gc-client", &["gc-api"]),
-        ("tests", &["gc-client", "gc-core", "gc-graph", "gc-queue"]),
-        ("playground", &["gc-client", "gc-graph", "gc-tests"]),
-        ("xtask", &["gc-client", "gc-tests"]),
-    ];
-    for (name, allowed) in PURE_CRATES.map(pure).into_iter().chain(others) {
-        for dependency in own_dependencies(name) {
+    let crates = crates();
+    let pure: Vec<&str> =
+        crates.iter().filter(|package| package.is_pure()).map(|package| &*package.name).collect();
+    for package in &crates {
+        let name = package.name.as_str();
+        let allowed = match name {
+            "gc-graph" | "gc-queue" => Vec::new(),
+            "gc-client" | "gc-fixtures" => vec!["gc-api"],
+            "gc-tests" => [&pure[..], &["gc-client", "gc-fixtures", "gc-queue", "gc-threads"]].concat(),
+            "playground" => vec!["gc-client", "gc-graph", "gc-tests"],
+            _ if package.is_pure() => pure.clone(),
+            _ if package.is_product() => continue,
+            // The suites test the programs from outside.
+            _ => vec!["gc-client", "gc-tests"],
+        };
+        for dependency in package.own_dependencies() {
             assert!(allowed.contains(&dependency.as_str()), "{name} must not depend on {dependency}");
         }
     }
@@ -79,10 +65,15 @@ fn lower_layers_do_not_know_the_daemon() {
 
 #[test]
 fn modules_form_no_import_circle() {
-    for name in products() {
-        let circles = library(name).circles();
-        assert!(circles.is_empty(), "{name} has import circles; move what is shared down: {circles:#?}");
+    let mut circles = Vec::new();
+    for package in crates().into_iter().filter(Crate::is_product) {
+        for file in package.root_files() {
+            circles.extend(
+                Library::read(&file).circles().iter().map(|import| format!("{}: {import}", package.name)),
+            );
+        }
     }
+    assert!(circles.is_empty(), "these imports form circles; move what is shared down: {circles:#?}");
 }
 
 #[test]
@@ -97,7 +88,7 @@ fn circles_are_found_through_re_exports() {
         mod c { use super::{A, d::D}; pub struct C; }
         mod d { pub struct D; #[cfg(test)] mod tests { use crate::c::C; } }";
     fs::write(source.join("lib.rs"), text).unwrap();
-    assert_eq!(Library::read(&source).circles(), ["a uses b::inner", "b::inner uses a"]);
+    assert_eq!(Library::read(&source.join("lib.rs")).circles(), ["a uses b::inner", "b::inner uses a"]);
 }
 
 fn is_report(import: &Import) -> bool {
@@ -130,7 +121,7 @@ fn audited_files_neither_schedule_nor_report() {
     let files: Vec<&str> = rows.iter().flat_map(|row| quoted(&row[0])).collect();
     assert!(files.contains(&"gc-core/src/collect/verdict.rs"), "the list of files has moved");
     for file in files {
-        let library = library(file.split('/').next().unwrap());
+        let library = library(&crate_of(file).folder);
         let (.., imports) = library.imports().find(|(_, path, _)| path.ends_with(file)).expect(file);
         for import in imports {
             let is_external = matches!(&import, Import::External(path) if schedules_or_reports(path));
@@ -153,8 +144,8 @@ fn pure_crates_do_no_io() {
         "Mutex",
         "RwLock",
     ];
-    for name in PURE_CRATES {
-        for (file, source) in rust_files(&format!("{name}/src")) {
+    for Crate { name, folder, .. } in crates().into_iter().filter(Crate::is_pure) {
+        for (file, source) in rust_files(&format!("{folder}/src")) {
             // Tests may use clocks and files.
             let code = source.split("#[cfg(test)]").next().unwrap();
             if file.contains("/tests") {

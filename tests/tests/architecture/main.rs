@@ -4,79 +4,45 @@
 
 mod imports;
 mod layers;
+mod tree;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 use std::process::Command;
 
-fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_owned()
+use crate::tree::{all_rust_files, crate_of, crates, dependencies, entries, read, root, rust_files};
+
+#[test]
+fn top_level_has_at_most_13_folders() {
+    let folders: Vec<String> = entries("").into_iter().filter(|path| root().join(path).is_dir()).collect();
+    assert!(folders.len() <= 13, "put new crates below crates/ or tests/: {folders:?}");
 }
 
-fn read(path: impl AsRef<Path>) -> String {
-    let path = root().join(path);
-    fs::read_to_string(&path).unwrap_or_else(|e| panic!("{}: {e}", path.display()))
-}
-
-/// The path (relative to the repository root) and the contents of every Rust file in `folder` and its subfolders.
-fn rust_files(folder: &str) -> Vec<(String, String)> {
-    let mut files = Vec::new();
-    let mut folders = vec![root().join(folder)];
-    while let Some(folder) = folders.pop() {
-        let Ok(entries) = fs::read_dir(&folder) else { continue };
-        for entry in entries {
-            let path = entry.unwrap().path();
-            if path.is_dir() {
-                folders.push(path);
-            } else if path.extension().is_some_and(|e| e == "rs") {
-                let name = path.strip_prefix(root()).unwrap().display().to_string();
-                files.push((name, fs::read_to_string(&path).unwrap()));
-            }
+/// Resolves `..` in a relative path. Returns an empty path if it leaves the repository.
+fn normalized(path: &Path) -> PathBuf {
+    let mut result = PathBuf::new();
+    for component in path.components() {
+        match component {
+            Component::ParentDir if !result.pop() => return PathBuf::new(),
+            Component::ParentDir | Component::CurDir => {}
+            _ => result.push(component),
         }
     }
-    files.sort();
-    files
+    result
 }
 
-const CRATES: [&str; 24] = [
-    "gc-loss",
-    "gc-api",
-    "gc-election",
-    "gc-namespaces",
-    "gc-ttl",
-    "gc-protection",
-    "gc-core",
-    "gc-graph",
-    "gc-queue",
-    "gc-fair",
-    "gc-why",
-    "gc-uninstall",
-    "gc-restore",
-    "gc-client",
-    "gc-threads",
-    "gc-telemetry",
-    "gc-controllers",
-    "gc-serve",
-    "gc-daemon",
-    "gc-envtest",
-    "gc-cli",
-    "playground",
-    "tests",
-    "xtask",
-];
-
-/// The dependencies in a section of a Cargo.toml file.
-fn dependencies(manifest: &str, section: &str) -> BTreeSet<String> {
-    manifest
-        .split_once(&format!("\n[{section}]\n"))
-        .map_or("", |(_, rest)| rest)
-        .lines()
-        .take_while(|line| !line.starts_with('['))
-        .filter_map(|line| line.split(['.', '=', ' ']).next())
-        .filter(|name| !name.is_empty() && !name.starts_with('#'))
-        .map(Into::into)
-        .collect()
+#[test]
+fn no_path_attribute_leaves_its_crate() {
+    for (file, source) in all_rust_files() {
+        for rest in source.lines().filter_map(|line| line.trim_start().strip_prefix("#[path = \"")) {
+            let module = normalized(&Path::new(&file).with_file_name(rest.split('"').next().unwrap()));
+            let folder = crate_of(&file).folder;
+            let is_inside =
+                module.starts_with(&folder) && crate_of(module.to_str().unwrap()).folder == folder;
+            assert!(is_inside, "{file} includes {}; share it through tests/fixtures", module.display());
+        }
+    }
 }
 
 #[test]
@@ -119,11 +85,12 @@ fn no_dependency_is_an_async_runtime() {
 
 #[test]
 fn crates_forbid_unsafe_code_and_have_readmes() {
-    for name in CRATES {
-        for file in ["src/lib.rs", "src/main.rs"] {
-            let Ok(source) = fs::read_to_string(root().join(name).join(file)) else { continue };
-            assert!(source.contains("#![forbid(unsafe_code)]"), "{name}/{file} does not forbid unsafe code");
+    for package in crates() {
+        for file in package.root_files() {
+            assert!(read(&file).contains("#![forbid(unsafe_code)]"), "{} allows unsafe code", file.display());
         }
+        // A package inside of xtask is described there.
+        let name = if package.folder.starts_with("xtask/") { "xtask" } else { &package.folder };
         let readme = read(format!("{name}/README.md"));
         assert!(readme.contains(" not "), "{name}/README.md does not say what the crate is not");
         assert!(readme.contains("```"), "{name}/README.md has no example");
@@ -147,14 +114,12 @@ fn gc_queue_does_not_mention_kubernetes() {
 
 #[test]
 fn no_test_is_ignored_and_no_todo_left() {
-    for name in CRATES {
-        for (file, source) in rust_files(name) {
-            if file.ends_with("architecture/main.rs") {
-                continue;
-            }
-            for word in ["#[ignore", "FIXME", "XXX", "todo!(", "unimplemented!("] {
-                assert!(!source.contains(word), "{file} has {word}");
-            }
+    for (file, source) in all_rust_files() {
+        if file.ends_with("architecture/main.rs") {
+            continue;
+        }
+        for word in ["#[ignore", "FIXME", "XXX", "todo!(", "unimplemented!("] {
+            assert!(!source.contains(word), "{file} has {word}");
         }
     }
 }
@@ -163,8 +128,8 @@ fn no_test_is_ignored_and_no_todo_left() {
 /// are not declared as a module or a test target.
 #[test]
 fn every_test_file_is_compiled() {
-    for name in CRATES {
-        let manifest = read(format!("{name}/Cargo.toml"));
+    for package in crates() {
+        let (name, manifest) = (package.folder, package.manifest);
         let files = rust_files(&format!("{name}/tests"));
         let declared: String =
             files.iter().filter(|(file, _)| file.ends_with("main.rs")).map(|f| &*f.1).collect();
@@ -192,7 +157,7 @@ fn variants(enumeration: &str) -> BTreeSet<String> {
     let opening = format!("pub enum {enumeration} {{\n");
     let is_name = |line: &str| line.starts_with(|first: char| first.is_ascii_uppercase());
     let mut found = BTreeSet::new();
-    for (_, source) in CRATES.iter().flat_map(|name| rust_files(name)) {
+    for (_, source) in all_rust_files() {
         let Some((_, body)) = source.split_once(&opening) else { continue };
         let body = body.split_once("\n}").map_or(body, |(body, _)| body);
         let names = body.lines().map(str::trim).filter(|line| is_name(line));
@@ -234,7 +199,7 @@ fn is_tried_by(way: &str, name: &str) -> bool {
 
 #[test]
 fn safety_page_names_existing_tests_and_code() {
-    let sources: String = CRATES.iter().flat_map(|name| rust_files(name)).map(|(_, source)| source).collect();
+    let sources: String = all_rust_files().into_iter().map(|(_, source)| source).collect();
     let page = read("docs/dev/hazards.md");
     let hazards = page.split_once("## Hazards and their tests").expect("a section on hazards").1;
     let rows: Vec<Vec<&str>> = hazards
@@ -275,7 +240,7 @@ fn exists(place: &str, sources: &str) -> bool {
 
 #[test]
 fn each_assumption_about_servers_has_a_check() {
-    let sources: String = CRATES.iter().flat_map(|name| rust_files(name)).map(|(_, source)| source).collect();
+    let sources: String = all_rust_files().into_iter().map(|(_, source)| source).collect();
     let list = read("xtask/src/assumptions/mod.rs");
     let names = list.split(" name: \"").skip(1).map(|rest| rest.split('"').next().unwrap());
     let checks: BTreeSet<&str> = names.collect();
@@ -322,7 +287,7 @@ fn every_requirement_is_defined_and_tested() {
     let definitions = page.lines().filter_map(|line| line.strip_prefix("**")?.split_once(". "));
     let definitions: BTreeMap<&str, &str> = definitions.filter(|(id, _)| is_requirement_id(id)).collect();
     let mut tested = BTreeSet::new();
-    for (file, source) in CRATES.iter().flat_map(|name| rust_files(name)) {
+    for (file, source) in all_rust_files() {
         for comment in source.lines().filter_map(|line| Some(line.split_once("// ")?.1)) {
             let words = comment.split(|c: char| !c.is_ascii_alphanumeric());
             for id in words.filter(|word| is_requirement_id(word)) {
