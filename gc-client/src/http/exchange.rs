@@ -7,8 +7,8 @@ use ureq::http::{self, Method};
 
 use super::body::Body;
 use super::message::{Request, Response, invalid};
-use crate::session::Snapshot;
-use crate::warnings::Warnings;
+use crate::http::warnings::Warnings;
+use crate::login::session::Snapshot;
 use crate::{Error, RequestCounts};
 
 /// The size limit for a body that is not streamed. An object has a few megabytes at most, and the discovery document
@@ -149,13 +149,13 @@ impl Server {
         let kind = match error {
             // The user's time limit covers the request as a whole, so no other connection is tried.
             ureq::Error::Timeout(ureq::Timeout::Global) => FailureKind::Other,
-            _ if crate::tls::is_untrusted(error) => FailureKind::Untrusted,
+            _ if crate::tls::connector::is_untrusted(error) => FailureKind::Untrusted,
             ureq::Error::Timeout(_) => FailureKind::TimedOut,
             ureq::Error::Io(error) if is_timeout(error) => FailureKind::TimedOut,
             ureq::Error::Io(error) if is_closed(error.kind()) => FailureKind::Closed,
             _ => FailureKind::Other,
         };
-        let (label, cause) = (request.label(), crate::tls::explain(error));
+        let (label, cause) = (request.label(), crate::tls::connector::explain(error));
         let too_large = match error {
             ureq::Error::BodyExceedsLimit(_) => Some("the answer is larger than 16 MiB"),
             ureq::Error::LargeResponseHeader(..) => Some("the headers of the answer are larger than 8 KiB"),

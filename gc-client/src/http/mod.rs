@@ -1,9 +1,16 @@
-//! The client: sends requests within its limits, and retries reads.
+//! The minimal client: [`Client`] sends requests within its limits, and retries reads. It knows nothing about
+//! resources.
 
 mod body;
 mod exchange;
 mod message;
+mod outages;
+pub(crate) mod rate_token;
+pub(crate) mod request_counts;
+pub(crate) mod retry;
 mod stream;
+pub(crate) mod timeout_reader;
+mod warnings;
 
 use std::fmt;
 use std::sync::Arc;
@@ -16,15 +23,15 @@ use self::message::invalid;
 pub(crate) use self::message::{ACCEPT_JSON, format_of, require_success};
 pub use self::message::{Request, Response};
 pub use self::stream::Stream;
-use crate::config::Config;
-use crate::config_error::ConfigError;
-use crate::gate::Gate;
-use crate::options::Options;
-use crate::outages::Outages;
-use crate::retry::Retry;
-use crate::semaphore::Permit;
-use crate::session::{self, Session, Snapshot};
-use crate::warnings::Warnings;
+use crate::http::outages::Outages;
+use crate::http::retry::Retry;
+use crate::http::warnings::Warnings;
+use crate::limits::gate::Gate;
+use crate::limits::options::Options;
+use crate::limits::semaphore::Permit;
+use crate::login::config::Config;
+use crate::login::session::{self, Session, Snapshot};
+use crate::settings::error::ConfigError;
 use crate::{Error, RequestCounts};
 
 /// A blocking client for one API server.

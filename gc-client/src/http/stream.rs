@@ -12,7 +12,7 @@ use super::body::Body;
 use super::exchange::{Failure, Head, header, is_timeout, ureq_error};
 use super::message::{Request, invalid};
 use crate::Error;
-use crate::session::Agents;
+use crate::login::session::Agents;
 
 /// The stack size of a thread that opens a stream. A TLS handshake needs less than a twentieth of it.
 const OPENER_STACK_BYTES: usize = 1 << 20;
@@ -129,7 +129,7 @@ impl Read for Stream {
         match result {
             // Not `TimedOut`, after which the caller would read again.
             Err(error) if matches!(ureq_error(&error), Some(ureq::Error::Timeout(ureq::Timeout::Global))) => {
-                Err(io::Error::other(crate::tls::explain(&error.into())))
+                Err(io::Error::other(crate::tls::connector::explain(&error.into())))
             }
             Err(error) if is_timeout(&error) => Err(io::Error::new(io::ErrorKind::TimedOut, "timed out")),
             result => result,

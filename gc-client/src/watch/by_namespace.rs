@@ -13,8 +13,8 @@ use crossbeam_channel::{Receiver, RecvTimeoutError};
 use super::list_watch::{RETRY_AFTER_MAX, Sink};
 use super::slow_namespaces::SLOW_AFTER;
 use super::{LIST_WITHIN, Reflector};
-use crate::api::ACCEPT_METADATA_LIST;
-use crate::list::{is_cache_behind, is_cache_initializing};
+use crate::api::list::{is_cache_behind, is_cache_initializing};
+use crate::api::read::ACCEPT_METADATA_LIST;
 use crate::{ApiResource, Error, WatchEvent};
 
 /// The pause between the lists of two namespaces. Each list reads from etcd, and a cluster can have thousands of

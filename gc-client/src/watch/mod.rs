@@ -16,11 +16,11 @@ use std::time::{Duration, Instant};
 use crossbeam_channel::{Receiver, RecvTimeoutError};
 use gc_api::escape_into;
 
-use crate::api::ACCEPT_METADATA_LIST;
+use crate::api::list::is_cache_behind;
+use crate::api::read::ACCEPT_METADATA_LIST;
 use crate::http::format_of;
-use crate::list::is_cache_behind;
-use crate::semaphore::Permit;
-use crate::timeout_reader::{TimeoutReader, is_stopped};
+use crate::http::timeout_reader::{TimeoutReader, is_stopped};
+use crate::limits::semaphore::Permit;
 use crate::wire::{ListEnd, WatchReader, WireError};
 use crate::{ApiResource, Client, Error, Fields, MetaRef};
 use list_watch::{Call, Close, ListWatch, Sink};

@@ -45,10 +45,12 @@
 //! # Ok::<(), wire::WireError>(())
 //! ```
 
+pub(crate) mod fields;
 mod json;
 mod meta_buffer;
 mod protobuf;
 mod source;
+pub(crate) mod status;
 
 #[cfg(test)]
 mod tests;
@@ -57,7 +59,7 @@ use std::fmt;
 use std::io::{self, Read};
 use std::ops::ControlFlow;
 
-use crate::error::shorten;
+use crate::wire::status::shorten;
 use crate::{Field, Fields, MetaRef, ObjectMeta, Status};
 use meta_buffer::MetaBuffer;
 use source::Source;

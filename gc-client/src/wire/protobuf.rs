@@ -10,7 +10,7 @@ use std::time::Duration;
 use super::meta_buffer::{METADATA_BYTES_MAX, MetaBuffer, OwnerSpans, Span};
 use super::source::Source;
 use super::{ItemSink, WireError};
-use crate::error::fit_to_show;
+use crate::wire::status::fit_to_show;
 use crate::{Malformed, Status};
 
 /// The prefix of each envelope (the `runtime.Unknown` message that wraps an object): `k8s` and the encoding style 0.

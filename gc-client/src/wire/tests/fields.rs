@@ -3,7 +3,7 @@
 use expect_test::expect;
 use serde_json::json;
 
-use crate::fields::FIELD_BYTES_MAX;
+use crate::wire::fields::FIELD_BYTES_MAX;
 use crate::wire::*;
 
 fn fields(paths: &[&str]) -> Fields {

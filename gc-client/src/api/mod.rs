@@ -1,0 +1,12 @@
+//! The requests of the Kubernetes API that end after one response or one list: discovery, reads, lists and reviews.
+//! Only `writer` changes objects.
+
+mod delete_response;
+pub(crate) mod discovery;
+mod dry_run;
+pub(crate) mod list;
+mod list_objects;
+pub(crate) mod read;
+pub(crate) mod review;
+pub(crate) mod similar;
+pub(crate) mod writer;

@@ -1,0 +1,6 @@
+//! Limits the number and the rate of requests. [`Options`](options::Options) has the limits and the timeouts.
+
+pub(crate) mod gate;
+pub(crate) mod options;
+pub(crate) mod rate_limit;
+pub(crate) mod semaphore;

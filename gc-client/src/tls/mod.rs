@@ -1,0 +1,5 @@
+//! Opens connections, with TLS and through proxies. Reads certificates and keys, and decides whether to trust a server.
+
+pub(crate) mod certificates;
+pub(crate) mod connector;
+pub(crate) mod pem;
