@@ -6,17 +6,20 @@ use std::path::Path;
 
 use clap::{CommandFactory, FromArgMatches};
 
-use crate::args::{Format, Preview};
+use crate::args::{Format, Preview, advice};
 use crate::cluster::Cluster;
-use crate::command::{Args, Command};
-use crate::failure::Failure;
-use crate::layout::Layout;
-use crate::plan::Edit;
-use crate::preview::Deletion;
-use crate::progress::Progress;
-use crate::report::Report;
-use crate::{advice, change, complete, jobs, lint, orphans, preview, report, selector, tree, ui, wait, why};
-use crate::{delete, deleted, held, restore};
+use crate::commands::change::plan::Edit;
+use crate::commands::preview::Deletion;
+use crate::commands::{
+    Args, Command, change, complete, delete, deleted, held, jobs, lint, orphans, preview, restore, tree, ui,
+    wait, why,
+};
+use crate::output::failure::Failure;
+use crate::output::layout::Layout;
+use crate::output::progress::Progress;
+use crate::output::report;
+use crate::output::report::Report;
+use crate::select::selector;
 
 /// The interactive features of the user's terminal.
 #[derive(Default)]

@@ -1,0 +1,72 @@
+//! Queries the HTTP endpoints of gc-daemon.
+
+use gc_client::{Client, Config, Error, Options, Request};
+use gc_core::api::escape_into;
+use gc_graph::Coordinate;
+use serde::de::DeserializeOwned;
+
+use crate::output::failure::Failure;
+
+/// A client for the HTTP endpoints of gc-daemon.
+pub(crate) struct Daemon {
+    /// How errors name this gc-daemon.
+    label: String,
+    client: Client,
+    /// Keeps the port forwarded while the client exists.
+    _forward: Option<Box<dyn Send + Sync>>,
+}
+
+impl Daemon {
+    pub(crate) fn new(url: &str) -> Result<Daemon, Failure> {
+        let client = Client::new(&Config::plain(url), &Options::default());
+        let client = client.map_err(|error| Failure::Other(format!("--daemon {url}: {error}")))?;
+        Ok(Daemon { label: format!("--daemon {url}"), client, _forward: None })
+    }
+
+    /// Names this gc-daemon by its pod, and keeps `forward` while the client exists.
+    pub(crate) fn in_pod(self, pod: &str, forward: Box<dyn Send + Sync>) -> Daemon {
+        Daemon { label: format!("gc-daemon in {pod}"), _forward: Some(forward), ..self }
+    }
+
+    pub(crate) fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
+        let failed = |why: String| Failure::Other(format!("{}: {why}", self.label));
+        let answer = self.client.send_ok(&Request::get(path, "application/json"));
+        let answer = answer.map_err(|error| match error {
+            Error::Status(status) if status.code == 404 => {
+                let path = path.split('?').next().unwrap_or_default();
+                failed(format!("there is no page {path}; upgrade gc-daemon to the version of this plugin"))
+            }
+            error => failed(error.to_string()),
+        })?;
+        serde_json::from_slice(&answer.body)
+            .map_err(|error| failed(format!("the answer is not from gc-daemon: {error}")))
+    }
+
+    /// The patterns of `--namespaces`. Empty if there are none, or if gc-daemon does not say.
+    pub(crate) fn namespaces(&self) -> Vec<String> {
+        let flags: serde_json::Value = self.get("/configz").unwrap_or_default();
+        flags["namespaces"].as_str().unwrap_or_default().split_terminator(',').map(String::from).collect()
+    }
+
+    /// The namespace and the name of the Lease. `None` without leader election, or if gc-daemon does not say.
+    pub(crate) fn lease(&self) -> Option<(String, String)> {
+        let flags: serde_json::Value = self.get("/configz").ok()?;
+        let flag = |name: &str| flags[format!("leader-elect{name}")].as_str().map(String::from);
+        flag("").filter(|is_on| is_on == "true").and(flag("-resource-namespace").zip(flag("-resource-name")))
+    }
+
+    /// Asks gc-daemon for the objects that match `text`. [`gc_core::explain::search`] describes the matching.
+    pub(crate) fn search(&self, text: &str) -> Result<Vec<Coordinate>, Failure> {
+        self.get(&path("/ui/search", &[("text", text)]))
+    }
+}
+
+/// Appends the parameters that are not empty to the path of a page.
+pub(crate) fn path(page: &str, parameters: &[(&str, &str)]) -> String {
+    let mut path = page.to_owned();
+    for (index, (key, value)) in parameters.iter().filter(|(_, value)| !value.is_empty()).enumerate() {
+        path.extend([if index == 0 { "?" } else { "&" }, key, "="]);
+        escape_into(&mut path, value);
+    }
+    path
+}

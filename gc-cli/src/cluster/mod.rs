@@ -1,0 +1,14 @@
+//! Connects to the API server and to gc-daemon, and reads from them with the user's permissions. Changes no object.
+
+pub(crate) mod connection;
+mod coverage;
+pub(crate) mod daemon;
+pub(crate) mod leases;
+pub(crate) mod owners;
+pub(crate) mod port_forward;
+mod reach;
+mod reader;
+pub(crate) mod types;
+pub(crate) mod users;
+
+pub(crate) use self::reader::{Broken, Cluster, in_parallel, lock};

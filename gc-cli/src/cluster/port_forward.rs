@@ -1,0 +1,214 @@
+//! Finds gc-daemon in the cluster, and forwards its port with kubectl.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::fmt;
+use std::io::{self, BufRead, BufReader};
+use std::process::{Child, ChildStdout, Command, Stdio};
+
+use gc_client::{Error, Review};
+use serde_json::{Value, json};
+
+use crate::cluster::connection::Connection;
+use crate::cluster::{Cluster, leases};
+use crate::output::text::shorten;
+
+/// The default port of gc-daemon's `--metrics-bind-address`, where it also serves the web UI and the journal.
+const PORT: u16 = 10_262;
+/// The namespace that is searched first. Only administrators can create pods there.
+const DEFAULT_NAMESPACE: &str = "kube-system";
+/// The maximum number of service accounts that are checked, because tenants can create any number of pods.
+const ACCOUNTS_MAX: usize = 20;
+
+/// Why no port can be forwarded to gc-daemon.
+pub(crate) enum ForwardError {
+    PodsNotServed,
+    Search(Error),
+    /// No pod runs in this namespace, or in any.
+    NotRunning {
+        namespace: Option<String>,
+    },
+    MayNotSearch,
+    Untrusted {
+        namespaces: String,
+    },
+    CannotRunKubectl(io::Error),
+    NoOutput,
+    KubectlFailed {
+        pod: String,
+    },
+}
+
+impl fmt::Display for ForwardError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            ForwardError::PodsNotServed => f.write_str("pods are not served"),
+            ForwardError::Search(error) => write!(f, "cannot search for gc-daemon: {error}"),
+            ForwardError::NotRunning { namespace: Some(namespace) } => {
+                write!(f, "no running pod of gc-daemon was found in the namespace {namespace}")
+            }
+            ForwardError::NotRunning { namespace: None } => {
+                f.write_str("no running pod of gc-daemon was found")
+            }
+            ForwardError::MayNotSearch => write!(
+                f,
+                "no running pod of gc-daemon was found in {DEFAULT_NAMESPACE}, and you may not search all \
+                 namespaces; name its namespace with --daemon-namespace"
+            ),
+            ForwardError::Untrusted { namespaces } => write!(
+                f,
+                "a pod in {namespaces} has the label of gc-daemon, but nothing shows that it has gc-daemon's \
+                 permissions; if you trust it, name its namespace with --daemon-namespace"
+            ),
+            ForwardError::CannotRunKubectl(error) => write!(f, "cannot run kubectl: {error}"),
+            ForwardError::NoOutput => f.write_str("kubectl has no output"),
+            ForwardError::KubectlFailed { pod } => write!(f, "kubectl cannot forward a port to {pod}"),
+        }
+    }
+}
+
+/// A running `kubectl port-forward`. Dropping it kills the process.
+pub(crate) struct PortForward {
+    pub(crate) pod: String,
+    pub(crate) url: String,
+    child: Child,
+    output: BufReader<ChildStdout>,
+}
+
+impl PortForward {
+    /// Forwards the local `port` to the gc-daemon leader; 0 means any free port.
+    pub(crate) fn start(
+        cluster: &Cluster,
+        connection: &Connection,
+        port: u16,
+    ) -> Result<PortForward, ForwardError> {
+        PortForward::to(&find(cluster, connection)?, connection, port, Stdio::inherit())
+    }
+
+    /// Forwards the local `port` to a pod. `errors` receives the error messages of kubectl.
+    pub(crate) fn to(
+        DaemonPod { namespace, name }: &DaemonPod,
+        connection: &Connection,
+        port: u16,
+        errors: Stdio,
+    ) -> Result<PortForward, ForwardError> {
+        let pod = format!("pod/{name}");
+        let mut kubectl = Command::new("kubectl");
+        kubectl.args([
+            "port-forward",
+            "--address=127.0.0.1",
+            "--namespace",
+            namespace,
+            &pod,
+            &format!("{port}:{PORT}"),
+        ]);
+        kubectl.args(connection.kubectl_arguments()).stderr(errors);
+        let mut child = kubectl.stdout(Stdio::piped()).spawn().map_err(ForwardError::CannotRunKubectl)?;
+        let output = BufReader::new(child.stdout.take().ok_or(ForwardError::NoOutput)?);
+        let mut forward = PortForward { pod, url: String::new(), child, output };
+        let url = |line: String| {
+            Some(format!("http://{}", line.strip_prefix("Forwarding from ")?.split(' ').next()?))
+        };
+        let url = (&mut forward.output).lines().map_while(Result::ok).find_map(url);
+        forward.url = url.ok_or_else(|| ForwardError::KubectlFailed { pod: forward.pod.clone() })?;
+        Ok(forward)
+    }
+
+    /// Blocks until kubectl exits, and discards its output. kubectl prints a line for each connection, so it would
+    /// block on a full pipe if nothing read the output.
+    pub(crate) fn wait(&mut self) {
+        let _ = io::copy(&mut self.output, &mut io::sink());
+    }
+}
+
+impl Drop for PortForward {
+    fn drop(&mut self) {
+        // Ignore errors, because `drop` cannot return them.
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
+
+/// A running pod of gc-daemon.
+pub(crate) struct DaemonPod {
+    pub(crate) namespace: String,
+    pub(crate) name: String,
+}
+
+/// Finds the pod of gc-daemon that holds the Lease, or else any running one, because a dry run uses no Lease.
+///
+/// Any tenant can give a pod gc-daemon's label. So a pod counts only if it is in kube-system or `--daemon-namespace`,
+/// or if its service account may list all objects of the cluster.
+pub(crate) fn find(cluster: &Cluster, connection: &Connection) -> Result<DaemonPod, ForwardError> {
+    let given = connection.daemon_namespace.as_deref().filter(|it| !it.is_empty());
+    let namespace = given.unwrap_or(DEFAULT_NAMESPACE);
+    let mut pods = running_pods(cluster, namespace)?;
+    if pods.is_empty() && given.is_none() {
+        pods = match running_pods(cluster, "") {
+            Ok(pods) => trusted(cluster, pods)?,
+            Err(ForwardError::Search(Error::Status(status))) if status.code == 403 => {
+                return Err(ForwardError::MayNotSearch);
+            }
+            Err(error) => return Err(error),
+        };
+    }
+    // The Lease is usually beside the pods. A Lease elsewhere only chooses among pods that are trusted anyway.
+    let namespaces: BTreeSet<&str> = pods.iter().map(|pod| text(&pod["metadata"]["namespace"])).collect();
+    let leader = namespaces.into_iter().chain([DEFAULT_NAMESPACE, ""]).filter(|_| 1 < pods.len()).find_map(
+        |namespace| {
+            let mut leases = leases::in_namespace(cluster, connection, namespace).unwrap_or_default();
+            leases.sort_by_key(|lease| Reverse(text(&lease["spec"]["renewTime"]).to_owned()));
+            leases.iter().find_map(|lease| pods.iter().find(|pod| holds(pod, lease)))
+        },
+    );
+    let pod = leader.or(pods.last());
+    let pod = pod.ok_or_else(|| ForwardError::NotRunning { namespace: given.map(str::to_owned) })?;
+    let [namespace, name] = ["namespace", "name"].map(|key| text(&pod["metadata"][key]).to_owned());
+    Ok(DaemonPod { namespace, name })
+}
+
+/// The running pods with gc-daemon's label. An empty `namespace` means all.
+fn running_pods(cluster: &Cluster, namespace: &str) -> Result<Vec<Value>, ForwardError> {
+    let path = cluster.built_in("", "pods").ok_or(ForwardError::PodsNotServed)?.path(namespace, "");
+    // With the version 0, the API server answers from its cache and does not read all pods from etcd.
+    let query = "labelSelector=app.kubernetes.io%2Fname%3Dgc-daemon&resourceVersion=0";
+    let mut pods = cluster.list_objects(&format!("{path}?{query}")).map_err(ForwardError::Search)?;
+    pods.retain(|pod| pod["status"]["phase"] == "Running");
+    Ok(pods)
+}
+
+/// Keeps the pods whose service account may list everything, as that of gc-daemon may. Whoever can create such a pod
+/// can already read all Secrets. Fails if there are pods, but none is trusted.
+fn trusted(cluster: &Cluster, mut pods: Vec<Value>) -> Result<Vec<Value>, ForwardError> {
+    let account_of = |pod: &Value| {
+        [&pod["metadata"]["namespace"], &pod["spec"]["serviceAccountName"]].map(|it| text(it).to_owned())
+    };
+    let accounts: BTreeSet<[String; 2]> = pods.iter().map(account_of).collect();
+    let mut allowed = BTreeSet::new();
+    for account @ [namespace, name] in accounts.iter().take(ACCOUNTS_MAX) {
+        let spec = json!({
+            "user": format!("system:serviceaccount:{namespace}:{name}"),
+            "resourceAttributes": {"verb": "list", "group": "*", "resource": "*"},
+        });
+        match cluster.client.review(Review::SubjectAccess, &spec) {
+            Ok(status) => allowed.extend(Some(account).filter(|_| status["allowed"] == true)),
+            Err(_) => break,
+        }
+    }
+    pods.retain(|pod| allowed.contains(&account_of(pod)));
+    if pods.is_empty() && !accounts.is_empty() {
+        let namespaces: BTreeSet<&str> = accounts.iter().map(|[namespace, _]| namespace.as_str()).collect();
+        return Err(ForwardError::Untrusted { namespaces: shorten(namespaces.into_iter().collect(), 3) });
+    }
+    Ok(pods)
+}
+
+/// A Lease identifies its holder by host name: the pod's name, or the node's name with `hostNetwork`.
+fn holds(pod: &Value, lease: &Value) -> bool {
+    let host = text(&lease["spec"]["holderIdentity"]).split('_').next().unwrap_or_default();
+    !host.is_empty() && (pod["metadata"]["name"] == host || pod["spec"]["nodeName"] == host)
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}

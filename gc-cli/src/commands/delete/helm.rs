@@ -1,0 +1,96 @@
+//! Runs the user's `helm`, against the same cluster as this command.
+
+use std::ffi::OsString;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use gc_core::Propagation;
+use jiff::Timestamp;
+use serde_json::Value;
+
+use crate::cluster::connection::Connection;
+use crate::output::failure::Failure;
+use crate::select::helm::Release;
+
+/// Helm, for one revision of one release.
+pub(crate) struct Helm {
+    environment: Vec<(&'static str, OsString)>,
+    name: String,
+    namespace: String,
+    revision: i64,
+    deployed: Option<Timestamp>,
+}
+
+impl Helm {
+    /// Fails if Helm cannot be run, or does not see `release`.
+    pub(crate) fn new(connection: &Connection, release: &Release) -> Result<Helm, Failure> {
+        let environment = connection.helm_environment().map_err(|flag| {
+            Failure::Other(format!(
+                "--helm cannot be combined with {flag}, which Helm lacks; use a context instead"
+            ))
+        })?;
+        let Release { name, namespace, revision, deployed, .. } = release;
+        let helm = Helm {
+            environment,
+            name: name.clone(),
+            namespace: namespace.clone(),
+            revision: *revision,
+            deployed: *deployed,
+        };
+        helm.check_revision().map(|()| helm)
+    }
+
+    /// The command for the user's eyes.
+    pub(crate) fn describe(&self) -> String {
+        format!("helm uninstall {} -n {}", self.name, self.namespace)
+    }
+
+    /// Returns what Helm has printed.
+    ///
+    /// Helm names no precondition. So the revision is checked just before, which also proves that it is the same cluster.
+    pub(crate) fn uninstall(
+        &self,
+        cascade: Propagation,
+        timeout: Option<Duration>,
+    ) -> Result<String, Failure> {
+        self.check_revision()?;
+        let mut flags = Vec::new();
+        // Helm has this flag since 3.12.
+        if cascade != Propagation::Background {
+            flags.push(format!("--cascade={}", cascade.as_str().to_lowercase()));
+        }
+        flags.extend(timeout.map(|timeout| format!("--timeout={}s", timeout.as_secs().max(1))));
+        self.run("uninstall", &flags)
+    }
+
+    fn check_revision(&self) -> Result<(), Failure> {
+        let history = self.run("history", &["--max=1".into(), "--output=json".into()])?;
+        let last = &serde_json::from_str::<Value>(&history).unwrap_or_default()[0];
+        let deployed = last["updated"].as_str().and_then(|time| time.parse::<Timestamp>().ok());
+        if last["revision"] == self.revision && deployed == self.deployed {
+            return Ok(());
+        }
+        Err(Failure::Refused(format!(
+            "Helm does not see the revision {} of {} that was shown; if the release has changed, run the command again",
+            self.revision, self.name
+        )))
+    }
+
+    fn run(&self, verb: &str, flags: &[String]) -> Result<String, Failure> {
+        let mut command = Command::new("helm");
+        command.arg(verb).args(flags).arg(format!("--namespace={}", self.namespace)).args(["--", &self.name]);
+        let output = command.envs(self.environment.iter().cloned()).stdin(Stdio::null()).output();
+        let output = output.map_err(|cause| {
+            Failure::Other(format!("--helm needs helm in the PATH, but it cannot be run: {cause}"))
+        })?;
+        if !output.status.success() {
+            let message =
+                String::from_utf8_lossy(&output.stderr).split_whitespace().collect::<Vec<_>>().join(" ");
+            return Err(Failure::Other(format!(
+                "helm {verb} has failed: {}",
+                message.trim_start_matches("Error: ")
+            )));
+        }
+        Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    }
+}

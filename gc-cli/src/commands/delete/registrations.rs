@@ -1,0 +1,150 @@
+//! Watches for webhook configurations and API services that call a deleted Service. An operator can create them again
+//! until its last pod is gone, and one such webhook can make the API server refuse every new pod.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use gc_client::Error;
+use gc_core::Target;
+use gc_graph::Uid;
+use gc_uninstall::references::{self, Service};
+use serde_json::Value;
+
+use super::object::Object;
+use super::{send, waiting};
+use crate::cluster::Cluster;
+use crate::commands::preview::{LostServices, Survey};
+
+const RESOURCES: [(&str, &str); 3] = [
+    ("admissionregistration.k8s.io", "validatingwebhookconfigurations"),
+    ("admissionregistration.k8s.io", "mutatingwebhookconfigurations"),
+    ("apiregistration.k8s.io", "apiservices"),
+];
+
+pub(super) struct Registrations {
+    /// The Services that the plan breaks, each with the workloads behind it.
+    services: BTreeMap<Service, Vec<Object>>,
+    /// The registrations of the plan, by their path.
+    shown: BTreeMap<String, Uid>,
+    /// The stranded objects that the user has accepted.
+    accepted: BTreeSet<Uid>,
+    /// The deleted pods beside the Services.
+    pub(super) pods: Vec<Object>,
+}
+
+/// The result of one look at the registrations.
+#[derive(Default)]
+pub(super) struct Sweep {
+    pub(super) deleted_again: Vec<Object>,
+    /// Those that call a deleted Service, and are still there.
+    pub(super) broken: Vec<Object>,
+    /// The reason why one of them is still there, or why they cannot be listed.
+    pub(super) error: Option<Error>,
+}
+
+impl Registrations {
+    /// `survey` is the plan that the user has confirmed.
+    pub(super) fn new(cluster: &Cluster, survey: &Survey) -> Registrations {
+        let LostServices { backends, .. } = &survey.lost_services;
+        let services: BTreeMap<Service, Vec<Object>> = backends
+            .iter()
+            .map(|(service, workloads)| (service.clone(), Object::find_all(cluster, workloads)))
+            .collect();
+        let (mut shown, mut pods) = (BTreeMap::new(), Vec::new());
+        let deleted = if services.is_empty() { &[] } else { &survey.plan.preview.deleted[..] };
+        for object in Object::find_all(cluster, deleted) {
+            let Target { resource, namespace, .. } = &object.target;
+            match (resource.group.as_str(), resource.resource.as_str()) {
+                key if RESOURCES.contains(&key) => shown.extend([(object.path(), object.uid)]),
+                ("", "pods") if services.keys().any(|(home, _)| home == namespace) => pods.push(object),
+                _ => {}
+            }
+        }
+        let accepted =
+            survey.plan.stranded.iter().flat_map(|stranded| stranded.objects.iter().cloned()).collect();
+        Registrations { services, shown, accepted, pods }
+    }
+
+    /// Whether the plan has a registration that its operator could create again.
+    pub(super) fn can_return(&self) -> bool {
+        !self.shown.is_empty()
+    }
+
+    /// Whether this is a new object with the name of a registration of the plan.
+    pub(super) fn has_returned(&self, object: &Object) -> bool {
+        self.shown.get(&object.path()).is_some_and(|old| *old != object.uid)
+    }
+
+    /// Deletes the registrations that have returned, if they call only Services that are gone, and finds other ones that
+    /// call such a Service.
+    pub(super) fn sweep(&self, cluster: &Cluster) -> Sweep {
+        let mut sweep = Sweep::default();
+        let mut is_dead: BTreeMap<Service, bool> = BTreeMap::new();
+        for (object, whole) in self.list(cluster, &mut sweep) {
+            let mut check = |service: &Service| {
+                *is_dead.entry(service.clone()).or_insert_with(|| self.is_dead(cluster, service))
+            };
+            let called = references::called_services(&whole).filter(|services| !services.is_empty());
+            let is_useless = called.as_ref().is_some_and(|services| services.iter().all(&mut check));
+            if is_useless && self.has_returned(&object) {
+                match send::delete_version(
+                    cluster,
+                    &object,
+                    whole["metadata"]["resourceVersion"].as_str().unwrap_or_default(),
+                ) {
+                    Ok(()) => sweep.deleted_again.push(object),
+                    Err(error) => {
+                        sweep.error = Some(error);
+                        sweep.broken.push(object);
+                    }
+                }
+            } else if (is_useless && whole["kind"] == "APIService")
+                || references::webhook_services(&whole).iter().any(check)
+            {
+                sweep.broken.push(object);
+            }
+        }
+        sweep
+    }
+
+    /// The registrations that are neither being deleted nor accepted. The user knows already what they may not list.
+    fn list(&self, cluster: &Cluster, sweep: &mut Sweep) -> Vec<(Object, Value)> {
+        let mut found = Vec::new();
+        let resources = RESOURCES.iter().filter_map(|(group, resource)| cluster.built_in(group, resource));
+        for resource in resources.filter(|_| !self.services.is_empty()).cloned().map(Arc::new) {
+            let listed = cluster.client.list_objects(&resource, "", &mut |whole| {
+                let [uid, name] =
+                    ["uid", "name"].map(|key| whole["metadata"][key].as_str().unwrap_or_default());
+                let target =
+                    Target { resource: Arc::clone(&resource), namespace: String::new(), name: name.into() };
+                let object = Object { uid: Uid::new(uid), target };
+                if whole["metadata"]["deletionTimestamp"].is_null() && !self.accepted.contains(&object.uid) {
+                    found.push((object, whole));
+                }
+            });
+            match listed {
+                Err(Error::Status(status)) if status.code == 403 => {}
+                listed => sweep.error = sweep.error.take().or(listed.err()),
+            }
+        }
+        found
+    }
+
+    /// Whether a Service of the plan is proved to be gone, or has lost all workloads that were behind it.
+    fn is_dead(&self, cluster: &Cluster, service: &Service) -> bool {
+        let (Some(workloads), Some(resource)) =
+            (self.services.get(service), cluster.built_in("", "services"))
+        else {
+            return false;
+        };
+        match cluster.client.read(resource, &service.0, &service.1) {
+            Err(Error::Status(status)) => status.proves_absent(resource, &service.1),
+            Err(_) => false,
+            // A workload with the name of an old one is a new installation.
+            Ok(meta) => {
+                meta.being_deleted
+                    || (!workloads.is_empty() && waiting::all_names_are_free(&cluster.client, workloads))
+            }
+        }
+    }
+}

@@ -1,0 +1,105 @@
+//! Checks the cluster after the last stage, before the command says "Done."
+
+use std::thread;
+use std::time::{Duration, Instant};
+
+use gc_core::Target;
+use gc_graph::Uid;
+
+use super::object::Object;
+use super::registrations::{Registrations, Sweep};
+use super::waiting;
+use crate::cluster::Cluster;
+use crate::commands::shared::save::read_objects;
+use crate::output::failure::Failure;
+use crate::output::report::Report;
+use crate::output::text::with_others;
+
+/// How long the operator's pods get to stop. The usual grace period is 30 s.
+const PODS_WAIT_MAX: Duration = Duration::from_secs(45);
+/// How long the garbage collector gets to reach these pods.
+const COLLECTOR_WAIT_MAX: Duration = Duration::from_secs(3);
+const PAUSE: Duration = Duration::from_millis(250);
+
+/// Deletes the registrations that have returned, and says so.
+pub(super) fn sweep(cluster: &Cluster, registrations: &Registrations, out: &mut Report<'_>) -> Sweep {
+    let sweep = registrations.sweep(cluster);
+    for object in &sweep.deleted_again {
+        out.warn(format!(
+            "{} was created again, and called a deleted Service; deleted it again",
+            object.name(cluster)
+        ));
+    }
+    sweep
+}
+
+/// Waits until no deleted pod can create a registration again, but at most for `limit`.
+pub(super) fn outlast_pods(
+    cluster: &Cluster,
+    registrations: &Registrations,
+    limit: Option<Duration>,
+    out: &mut Report<'_>,
+) {
+    let (start, mut pods) = (Instant::now(), registrations.pods.clone());
+    let is_terminating = |Object { target, .. }: &Object| {
+        cluster
+            .client
+            .read(&target.resource, &target.namespace, &target.name)
+            .is_ok_and(|meta| meta.being_deleted)
+    };
+    while registrations.can_return() {
+        waiting::remove_gone(&cluster.client, &mut pods);
+        let Some(first) = pods.first() else { return };
+        let patience = if pods.iter().any(is_terminating) { PODS_WAIT_MAX } else { COLLECTOR_WAIT_MAX };
+        if limit.unwrap_or(patience).min(patience) <= start.elapsed() {
+            let names = with_others(first.name(cluster), pods.len() - 1);
+            return out.warn(format!(
+                "{names} has not stopped yet; if it creates a webhook again, delete that by hand"
+            ));
+        }
+        sweep(cluster, registrations, out);
+        thread::sleep(PAUSE);
+    }
+}
+
+/// Fails if a webhook configuration or an API service calls a deleted Service.
+pub(super) fn check_registrations(
+    cluster: &Cluster,
+    registrations: &Registrations,
+    out: &mut Report<'_>,
+) -> Result<(), Failure> {
+    let mut last = sweep(cluster, registrations, out);
+    if last.error.is_some() {
+        thread::sleep(PAUSE);
+        last = sweep(cluster, registrations, out);
+    }
+    let cause = last.error.map(|error| error.to_string());
+    if last.broken.is_empty() {
+        return cause.map_or(Ok(()), |cause| {
+            Err(Failure::Other(format!("cannot check for webhooks that were left behind: {cause}")))
+        });
+    }
+    let names: Vec<String> = last.broken.iter().map(|object| object.name(cluster)).collect();
+    Err(Failure::Other(format!(
+        "the API server will refuse requests, because these still call a deleted Service{}; check that nothing else \
+         needs them, and run: kubectl delete {}{}",
+        cause.map(|cause| format!(" ({cause})")).unwrap_or_default(),
+        names.join(" "),
+        cluster.cluster_flags
+    )))
+}
+
+/// Warns about the `selected` objects that somebody has created again, for example from Git.
+pub(super) fn warn_about_returned(cluster: &Cluster, selected: &[Object], out: &mut Report<'_>) {
+    let targets: Vec<Target> = selected.iter().map(|object| object.target.clone()).collect();
+    let uids =
+        read_objects(&cluster.client, &targets, |_, object| object["metadata"]["uid"].as_str().map(Uid::new));
+    let is_new = |(object, uid): &(&Object, _)| matches!(uid, Ok(Some(uid)) if *uid != object.uid);
+    let returned: Vec<&Object> = selected.iter().zip(uids).filter(is_new).map(|(object, _)| object).collect();
+    if let Some(first) = returned.first() {
+        let names = with_others(first.name(cluster), returned.len() - 1);
+        let (verb, rest) =
+            if returned.len() == 1 { ("was", "object stays") } else { ("were", "objects stay") };
+        out.warn(format!("{names} {verb} created again in the meantime; the new {rest}"));
+    }
+}

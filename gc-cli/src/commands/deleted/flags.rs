@@ -1,0 +1,122 @@
+//! The arguments of `kubectl gc deleted`, and the query parameters that they stand for.
+
+use std::time::Duration;
+
+use gc_why::shell_word;
+use jiff::Timestamp;
+
+use crate::args::values::parse_timeout;
+use crate::cluster::Cluster;
+use crate::cluster::connection::Connection;
+use crate::output::failure::Failure;
+
+const DEFAULT_SINCE: &str = "1h";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Flags {
+    /// Show only objects of this type, or with this type and name. The type does not have to be served any more.
+    #[arg(value_name = "TYPE[/NAME]", num_args = 0..=2)]
+    pub(super) words: Vec<String>,
+    /// The period to show, such as 10m, 6h or 2d, or its start, such as 2026-01-31T08:00:00Z.
+    #[arg(long, value_name = "TIME", default_value = DEFAULT_SINCE, value_parser = parse_since)]
+    pub(super) since: Since,
+    /// List every object that was deleted because of this one. A UID is accepted, too.
+    #[arg(long, value_name = "TYPE/NAME", default_value = "", hide_default_value = true)]
+    pub(super) because: String,
+    /// The address of gc-daemon, for example http://127.0.0.1:10262. Without it, gc-daemon is found in the cluster.
+    #[arg(long, value_name = "URL")]
+    pub(super) daemon: Option<String>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Since {
+    /// What the user wrote.
+    text: String,
+    /// Seconds or a timestamp. gc-daemon subtracts the seconds from its own clock.
+    pub(super) parameter: String,
+}
+
+fn parse_since(text: &str) -> Result<Since, &'static str> {
+    let days = text.strip_suffix('d').and_then(|days| days.parse::<u32>().ok());
+    let period = days.map(|days| Duration::from_secs(86_400) * days);
+    let period =
+        period.or_else(|| parse_timeout(text).ok().filter(|it| !it.is_zero() && !text.starts_with('-')));
+    let seconds = period.map(|period| period.as_secs().max(1).to_string());
+    let parameter = seconds.or_else(|| Some(text.parse::<Timestamp>().ok()?.to_string()));
+    let parameter =
+        parameter.ok_or("must be a period such as 10m or 2d, or a time such as 2026-01-31T08:00:00Z")?;
+    Ok(Since { text: text.to_owned(), parameter })
+}
+
+impl Flags {
+    /// The type and the name in the arguments. Each is empty if it is not given.
+    pub(super) fn type_and_name(&self) -> (&str, &str) {
+        match &self.words[..] {
+            [word] => word.split_once('/').unwrap_or((word, "")),
+            [type_name, name] => (type_name, name),
+            _ => ("", ""),
+        }
+    }
+
+    /// The query parameters that select objects.
+    pub(super) fn filters(&self, cluster: &Cluster) -> Result<Vec<(&'static str, String)>, Failure> {
+        let (type_name, name) = self.type_and_name();
+        if type_name.contains(['/', ',']) || name.contains('/') {
+            let given = self.words.join(" ");
+            return Err(Failure::Other(format!(
+                "{given:?} is not one type or one object; write TYPE or TYPE/NAME"
+            )));
+        }
+        let is_uid =
+            self.because.len() == 36 && self.because.chars().all(|it| it == '-' || it.is_ascii_hexdigit());
+        let because = match self.because.split_once('/') {
+            Some((type_name, name)) if !type_name.is_empty() && !name.is_empty() => {
+                format!("{}/{name}", exact_type(cluster, type_name))
+            }
+            None if is_uid || self.because.is_empty() => self.because.clone(),
+            _ => {
+                return Err(Failure::Other(format!(
+                    "--because {:?} names no object; write TYPE/NAME",
+                    self.because
+                )));
+            }
+        };
+        let namespace = cluster.searched_namespace().to_owned();
+        let type_name = if type_name.is_empty() { String::new() } else { exact_type(cluster, type_name) };
+        Ok(vec![
+            ("namespace", namespace),
+            ("because", because),
+            ("type", type_name),
+            ("name", name.to_owned()),
+        ])
+    }
+
+    /// The types in the arguments that the API server does not serve.
+    pub(super) fn unserved_types(&self, cluster: &Cluster) -> Vec<&str> {
+        let because = self.because.split_once('/').unwrap_or_default().0;
+        let types = [self.type_and_name().0, because].into_iter();
+        types.filter(|it| !it.is_empty() && cluster.resource(it).is_none()).collect()
+    }
+
+    /// The start of a command that asks the same gc-daemon about the same period.
+    pub(super) fn repeated(&self, program: &str, cluster: &Cluster, connection: &Connection) -> String {
+        let since = Some(&self.since.text).filter(|it| *it != DEFAULT_SINCE);
+        let flags = [
+            ("since", since),
+            ("daemon", self.daemon.as_ref()),
+            ("daemon-namespace", connection.daemon_namespace.as_ref()),
+            ("daemon-lease", connection.daemon_lease.as_ref()),
+        ];
+        let flag = |(name, value): (&str, Option<&String>)| Some(format!(" --{name}={}", shell_word(value?)));
+        format!(
+            "{program} deleted{}{}",
+            cluster.cluster_flags,
+            flags.into_iter().filter_map(flag).collect::<String>()
+        )
+    }
+}
+
+/// Expands a served type, such as `deploy`, to its kind and group. The journal compares other types by their names.
+fn exact_type(cluster: &Cluster, word: &str) -> String {
+    cluster.resource(word).map_or_else(|| word.to_owned(), |it| format!("{}.{}", it.kind, it.group))
+}

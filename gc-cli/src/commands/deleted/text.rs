@@ -1,0 +1,292 @@
+//! The text output of `kubectl gc deleted`.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::io::{self, Write};
+
+use gc_core::journal::{DeletedObject, Deletions, ReasonName};
+use gc_graph::{group_of, quoted};
+use gc_why::shell_word;
+use jiff::Timestamp;
+
+use super::risk::Assessed;
+use super::{Flags, volumes};
+use crate::cluster::Cluster;
+use crate::commands::shared::audit;
+use crate::output::text::{self, printable, with_others, write_table};
+
+/// How many causes, and how many other deletions, the overview shows.
+const SHOWN_MAX: usize = 10;
+/// How many names of each type the overview shows.
+const NAMES_MAX: usize = 3;
+
+/// A root cause, and the objects that it took along.
+struct Group<'a> {
+    root: DeletedObject,
+    objects: Vec<&'a DeletedObject>,
+    /// At least this many more objects are no longer in the journal.
+    lost: usize,
+    /// Whether the root is among the selected objects.
+    is_selected: bool,
+}
+
+struct Printer<'a> {
+    /// The start of a command that asks about the same period.
+    command: &'a str,
+    /// The namespace of `-n`, or empty.
+    namespace: &'a str,
+    since: Timestamp,
+    /// Whether every object gets a line.
+    lists_all: bool,
+    /// Whether the arguments select a type or a name, and so only a part of each cascade.
+    is_by_type: bool,
+    is_by_cause: bool,
+}
+
+pub(super) fn write(
+    cluster: &Cluster,
+    (flags, command): (&Flags, &str),
+    (deletions, volumes): (&Deletions, &[Assessed]),
+    gaps: &[String],
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let is_about_one = !flags.because.is_empty() || !flags.type_and_name().1.is_empty();
+    let lists_all = cluster.is_wide || is_about_one || !flags.words.is_empty();
+    let printer = Printer {
+        command,
+        namespace: cluster.searched_namespace(),
+        since: deletions.since,
+        lists_all,
+        is_by_type: !flags.words.is_empty(),
+        is_by_cause: !flags.because.is_empty(),
+    };
+    line(out, &printer.heading(deletions))?;
+    for type_name in flags.unserved_types(cluster).iter().filter(|_| deletions.objects.is_empty()) {
+        line(
+            out,
+            &format!("The type {type_name:?} is not served. If it was, write its kind or its plural."),
+        )?;
+    }
+    gaps.iter().try_for_each(|gap| line(out, gap))?;
+    volumes::write(cluster, (volumes, deletions.volumes.counts.values().sum()), lists_all, out)?;
+
+    let (mut groups, mut others) = group(cluster, deletions);
+    if is_about_one {
+        groups.extend(others.drain(..).map(|it| Group {
+            root: it.clone(),
+            objects: Vec::new(),
+            lost: 0,
+            is_selected: true,
+        }));
+    }
+    let shown = if lists_all { groups.len() } else { groups.len().min(SHOWN_MAX) };
+    groups.iter().take(shown).try_for_each(|group| printer.write_group(group, out))?;
+    if shown < groups.len() {
+        let objects: usize = groups.iter().skip(shown).map(|group| group.objects.len()).sum();
+        let causes = counted(groups.len() - shown, "smaller cause");
+        writeln!(out, "\n{causes} took {} along; -o wide shows them.", counted(objects, "object"))?;
+    }
+    printer.write_others(&others, groups.is_empty(), out)
+}
+
+/// Returns the groups, largest first, and the objects that belong to none.
+fn group<'a>(cluster: &Cluster, deletions: &'a Deletions) -> (Vec<Group<'a>>, Vec<&'a DeletedObject>) {
+    let new = |root: &DeletedObject, lost| Group {
+        root: root.clone(),
+        objects: Vec::new(),
+        lost,
+        is_selected: false,
+    };
+    let mut groups: Vec<Group<'a>> = deletions.causes.iter().map(|it| new(&it.object, it.lost)).collect();
+    let places: BTreeMap<&str, usize> = deletions.causes.iter().map(|it| &*it.object.uid).zip(0..).collect();
+    let mut others = Vec::new();
+    for object in &deletions.objects {
+        let place = places.get(&*object.cause).or_else(|| places.get(&*object.uid));
+        match place.and_then(|place| groups.get_mut(*place)) {
+            Some(group) if group.root.uid == object.uid => group.is_selected = true,
+            Some(group) => group.objects.push(object),
+            None => others.push(object),
+        }
+    }
+    // The journal does not know the namespace of an owner that it has not seen. It is that of the dependents.
+    for Group { root, objects, .. } in groups.iter_mut().filter(|it| it.root.namespace.is_empty()) {
+        if cluster.resource_named(&root.resource).is_some_and(|it| it.namespaced) {
+            root.namespace = objects.first().map(|it| it.namespace.clone()).unwrap_or_default();
+        }
+    }
+    (groups, others)
+}
+
+impl Printer<'_> {
+    fn heading(&self, deletions: &Deletions) -> String {
+        let (count, is_narrow) = (deletions.objects.len(), self.is_by_cause || self.is_by_type);
+        let objects = counted(count, if is_narrow { "matching deletion" } else { "deletion" });
+        let place = if self.namespace.is_empty() {
+            String::new()
+        } else {
+            format!(" in the namespace {}", self.namespace)
+        };
+        let has_earlier = deletions.complete_since < self.since;
+        let advice = if count == 0 && has_earlier { " To look further back, use --since." } else { "" };
+        format!("gc-daemon knows of {objects}{place} since {:.0}.{advice}", self.since)
+    }
+
+    fn write_group(&self, group: &Group<'_>, out: &mut dyn Write) -> io::Result<()> {
+        let Group { root, objects, lost, is_selected } = group;
+        let spans_namespaces = root.namespace.is_empty() && root.resource != "namespaces";
+        let is_partial = self.is_by_type
+            || (spans_namespaces && !self.namespace.is_empty())
+            || (self.is_by_cause && !is_selected && root.was_observed && *lost == 0);
+        let (name, time) = (name(root, self.namespace), root.time);
+        let when = if root.was_seen_late { "before" } else { "at" };
+        let mut heading = match (root.was_observed, root.reason) {
+            (false, _) => {
+                format!("{name} was found missing at {time:.0}; the journal has no deletion of it.")
+            }
+            (true, ReasonName::Expired) => {
+                format!("{name} was deleted at {time:.0}, when its time to live was over.")
+            }
+            (true, _) if root.is_terminating => {
+                format!("{name} was deleted {when} {time:.0}, and is still terminating.")
+            }
+            (true, _) => format!("{name} was deleted {when} {time:.0}."),
+        };
+        if !objects.is_empty() {
+            heading += &format!(
+                " {} went with it:",
+                counted(objects.len(), if is_partial { "matching object" } else { "object" })
+            );
+        }
+        writeln!(out)?;
+        line(out, &heading)?;
+        let contents = if root.resource == "namespaces" { &root.name } else { &root.namespace };
+        let shown_namespace = if contents.is_empty() { self.namespace } else { contents };
+        let rows = if self.lists_all {
+            object_rows(objects, shown_namespace)
+        } else {
+            type_rows(objects, shown_namespace)
+        };
+        if !objects.is_empty() {
+            write_table(out, "  ", &rows)?;
+            writeln!(out)?;
+        }
+        let mut notes = Vec::new();
+        if 0 < *lost {
+            notes.push([
+                "Missing".into(),
+                format!("at least {} that the journal has dropped", counted(*lost, "more object")),
+            ]);
+        }
+        if time < self.since {
+            notes.push(["Earlier".into(), format!("it began before this period; add --since={time:.0}")]);
+        }
+        if is_partial || !self.lists_all {
+            notes.push(["List all".into(), self.command_for(root)]);
+        }
+        if !root.was_observed {
+            notes.push(["Reason".into(), audit::WHY_MISSING.into()]);
+        }
+        if root.reason != ReasonName::Expired && !root.resource.is_empty() {
+            let label = if root.was_observed { "Who did it" } else { "If deleted" };
+            notes.push([label.into(), audit::query(&root.resource, &root.namespace, &root.name)]);
+        }
+        write_table(out, "  ", &notes.into_iter().map(Vec::from).collect::<Vec<_>>())
+    }
+
+    /// The command that lists everything that `root` took along.
+    fn command_for(&self, root: &DeletedObject) -> String {
+        let because =
+            if root.name.is_empty() { root.uid.clone() } else { format!("{}/{}", type_of(root), root.name) };
+        let namespace = &root.namespace;
+        let namespace =
+            if namespace.is_empty() { String::new() } else { format!(" -n {}", shell_word(namespace)) };
+        format!("{} --because {}{namespace}", self.command, shell_word(&because))
+    }
+
+    fn write_others(&self, others: &[&DeletedObject], is_all: bool, out: &mut dyn Write) -> io::Result<()> {
+        if others.is_empty() {
+            return Ok(());
+        }
+        let hidden = if self.lists_all { 0 } else { others.len().saturating_sub(SHOWN_MAX) };
+        let count = counted(others.len(), if is_all { "deletion" } else { "other deletion" });
+        let end = if hidden == 0 {
+            String::new()
+        } else {
+            format!("; these are the newest {SHOWN_MAX}, and -o wide shows all")
+        };
+        writeln!(out, "\n{count}, not caused by another one{end}:")?;
+        write_table(out, "  ", &object_rows(others.get(hidden..).unwrap_or_default(), self.namespace))?;
+        writeln!(out)?;
+        write_table(out, "  ", &[vec!["Who did it".into(), format!("{} TYPE/NAME", self.command)]])
+    }
+}
+
+/// A table with a line for each object.
+fn object_rows(objects: &[&DeletedObject], shown_namespace: &str) -> Vec<Vec<String>> {
+    let row = |object: &&DeletedObject| {
+        let note = match object.reason {
+            _ if object.is_terminating => "still terminating",
+            ReasonName::Expired => "its time to live was over",
+            _ => "",
+        };
+        let notes = [claim_of(object, shown_namespace).unwrap_or_default(), note.into()];
+        let notes: Vec<String> = notes.into_iter().filter(|note| !note.is_empty()).collect();
+        vec![format!("{:.0}", object.time), name(object, shown_namespace), notes.join(", ")]
+    };
+    [vec!["TIME".into(), "OBJECT".into()]].into_iter().chain(objects.iter().map(row)).collect()
+}
+
+/// A table with a line for each type, the most frequent first.
+fn type_rows(objects: &[&DeletedObject], shown_namespace: &str) -> Vec<Vec<String>> {
+    let mut by_type: BTreeMap<String, Vec<&DeletedObject>> = BTreeMap::new();
+    objects.iter().for_each(|object| by_type.entry(type_of(object)).or_default().push(object));
+    let mut by_type: Vec<_> = by_type.into_iter().collect();
+    by_type.sort_by_key(|(_, objects)| Reverse(objects.len()));
+    let row = |(type_name, mut objects): (String, Vec<&DeletedObject>)| {
+        objects.sort_by_key(|it| (&it.namespace, &it.claim, &it.name));
+        let name = |it: &&DeletedObject| match it.namespace.as_str() {
+            _ if !it.claim.is_empty() => claim_of(it, shown_namespace).unwrap_or_default(),
+            namespace if namespace.is_empty() || namespace == shown_namespace => {
+                quoted(&it.name).into_owned()
+            }
+            namespace => format!("{namespace}/{}", quoted(&it.name)),
+        };
+        let names: Vec<String> = objects.iter().take(NAMES_MAX).map(name).collect();
+        let mut names = with_others(names.join(", "), objects.len() - names.len());
+        let terminating = objects.iter().filter(|it| it.is_terminating).count();
+        names.extend((0 < terminating).then(|| format!(" ({terminating} still terminating)")));
+        vec![objects.len().to_string(), type_name, names]
+    };
+    [["COUNT", "TYPE", "NAMES"].map(String::from).into()]
+        .into_iter()
+        .chain(by_type.into_iter().map(row))
+        .collect()
+}
+
+/// Names a volume by its claim, as in "of shop/data".
+fn claim_of(volume: &DeletedObject, shown_namespace: &str) -> Option<String> {
+    let (namespace, name) = volume.claim.split_once('/')?;
+    Some(format!("of {}", if namespace == shown_namespace { name } else { &volume.claim }))
+}
+
+/// The type as kubectl prints it, for example `deployment.apps`.
+fn type_of(object: &DeletedObject) -> String {
+    let (kind, group) = (object.kind.to_lowercase(), group_of(&object.api_version));
+    if group.is_empty() { kind } else { format!("{kind}.{group}") }
+}
+
+fn name(object: &DeletedObject, shown_namespace: &str) -> String {
+    text::name(&object.kind, &object.api_version, &object.namespace, &object.name, shown_namespace)
+}
+
+fn counted(count: usize, noun: &str) -> String {
+    match count {
+        0 => format!("no {noun}"),
+        1 => format!("1 {noun}"),
+        _ => format!("{count} {noun}s"),
+    }
+}
+
+fn line(out: &mut dyn Write, text: &str) -> io::Result<()> {
+    writeln!(out, "{}", printable(text))
+}

@@ -1,0 +1,100 @@
+//! The first sections of `kubectl gc deleted`: each deleted claim, with its volume below it.
+
+use std::io::{self, Write};
+
+use gc_core::journal::{DeletedVolume, Fate};
+use gc_graph::Coordinate;
+
+use super::risk::{Assessed, Risk, retain_all};
+use crate::cluster::Cluster;
+use crate::output::text::{self, write_table};
+
+/// How many claims each section of the overview shows.
+const SHOWN_MAX: usize = 10;
+
+/// `count` includes the claims and volumes that gc-daemon has not named.
+pub(super) fn write(
+    cluster: &Cluster,
+    (all, count): (&[Assessed], usize),
+    lists_all: bool,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let sections = [
+        (Risk::Gone, "Claims and volumes that are gone"),
+        (Risk::CanBeSaved, "Volumes that can still be saved"),
+        (Risk::None, "Claims and volumes whose data is not at risk"),
+    ];
+    for (risk, heading) in sections {
+        let section: Vec<&Assessed> = all.iter().filter(|assessed| assessed.risk == risk).collect();
+        if section.is_empty() {
+            continue;
+        }
+        let shown = if lists_all { section.len() } else { section.len().min(SHOWN_MAX) };
+        writeln!(out, "\n{heading}: {}", section.len())?;
+        let rows =
+            section.iter().take(shown).flat_map(|assessed| rows(assessed, cluster.searched_namespace()));
+        write_table(out, "  ", &rows.collect::<Vec<_>>())?;
+        if shown < section.len() {
+            writeln!(out, "  and {} more; -o wide shows them.", section.len() - shown)?;
+        }
+        if risk == Risk::CanBeSaved {
+            write_commands(cluster, &section, out)?;
+        }
+    }
+    if all.len() < count {
+        let more = count - all.len();
+        writeln!(
+            out,
+            "\n{more} more claims and volumes are not named above; select fewer with -n or --since."
+        )?;
+    }
+    Ok(())
+}
+
+fn write_commands(cluster: &Cluster, section: &[&Assessed], out: &mut dyn Write) -> io::Result<()> {
+    let items = section.iter().map(|assessed| &assessed.item);
+    let mut known = items.clone().filter_map(|item| item.volume.as_ref()).peekable();
+    let for_known = known.peek().is_some().then(|| retain_all(cluster, known));
+    let for_unknown = items.filter(|item| item.volume.is_none()).map(|item| item.retain_command.clone());
+    let rows = for_known.into_iter().chain(for_unknown).map(|command| vec!["Keep the data".into(), command]);
+    writeln!(out)?;
+    write_table(out, "  ", &rows.collect::<Vec<_>>())
+}
+
+fn rows(Assessed { item, risk, reclaim_policy }: &Assessed, namespace: &str) -> Vec<Vec<String>> {
+    let DeletedVolume { time, fate, claim, is_claim_deleted, volume, cause, .. } = item;
+    let name = |object: &Coordinate| {
+        text::name(&object.kind, &object.api_version, &object.namespace, &object.name, namespace)
+    };
+    let with = cause.as_ref().map(|cause| format!(", with {}", name(cause))).unwrap_or_default();
+    let when = match fate {
+        Fate::ClaimTerminating | Fate::VolumeTerminating => format!("terminating since {time:.0}{with}"),
+        Fate::NamespaceTerminating => format!("its namespace is terminating since {time:.0}"),
+        _ => format!("deleted at {time:.0}{with}"),
+    };
+    let state = match (fate, volume, reclaim_policy.as_str()) {
+        (Fate::Destroyed, ..) => "destroyed, with its disk".to_owned(),
+        (Fate::VolumeDeleted, ..) => "gone; its disk may be destroyed".into(),
+        (Fate::VolumeReclaiming, ..) => "terminating; its disk may be destroyed already".into(),
+        (Fate::ClaimDeleted, ..) => "no volume of it is known".into(),
+        (_, None, _) if *risk == Risk::None => "it has no volume".into(),
+        (_, None, _) => "its volume is unknown, because volumes cannot be listed".into(),
+        (_, _, "") if *risk == Risk::None => "exists, and no longer belongs to this claim".into(),
+        (_, _, "") => "its reclaim policy cannot be read".into(),
+        (Fate::VolumeTerminating, _, policy) if *is_claim_deleted => {
+            format!("terminating; its reclaim policy is {policy}")
+        }
+        (_, _, policy) => format!("its reclaim policy is {policy}"),
+    };
+    let below = |volume: &Coordinate| format!("  {}", name(volume));
+    match (claim, volume) {
+        (Some(claim), Some(volume)) if *is_claim_deleted || *fate == Fate::NamespaceTerminating => {
+            vec![vec![name(claim), when], vec![below(volume), state]]
+        }
+        (Some(claim), Some(volume)) => {
+            vec![vec![name(claim), "not deleted".into()], vec![below(volume), format!("{when}; {state}")]]
+        }
+        (Some(object), None) | (None, Some(object)) => vec![vec![name(object), format!("{when}; {state}")]],
+        (None, None) => Vec::new(),
+    }
+}

@@ -1,0 +1,77 @@
+//! What a confirmation destroys. The answer is that of `preview delete`, completed by what only gc-daemon can see.
+
+use std::collections::BTreeSet;
+use std::io::Write;
+
+use gc_core::{DataAtStake, Propagation};
+use gc_graph::Uid;
+use serde_json::Value;
+
+use super::text::rows_by_resource;
+use crate::args::Format;
+use crate::cluster::Cluster;
+use crate::commands::shared::loss::{Assessor, Consequences, Request, write_losses};
+use crate::output::failure::Failure;
+use crate::output::report::Report;
+use crate::output::text::write_table;
+
+pub(super) struct Data {
+    consequences: Consequences,
+    /// The objects that go with the confirmed ones, but not as dependents: the contents of a namespace, for example.
+    others: Vec<Uid>,
+}
+
+impl Data {
+    pub(super) fn assess(cluster: &mut Cluster, deleted: Vec<Uid>) -> Data {
+        let mut request = Request::new(deleted, Propagation::Background);
+        let confirmed = std::mem::take(&mut request.options.selected);
+        let mut assessor = Assessor::new(&request);
+        let assessment = assessor.assess(cluster, &[]);
+        let others = assessment.deleted.iter().filter(|uid| !confirmed.contains(uid)).cloned().collect();
+        Data { consequences: assessor.consequences(cluster, assessment, &[]), others }
+    }
+
+    /// Writes the sections that precede the plans.
+    pub(super) fn show(&self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
+        if out.format == Format::Text {
+            let mut text = Vec::new();
+            write_losses(cluster, &self.consequences, false, &mut text)?;
+            if !self.others.is_empty() {
+                writeln!(text, "ALSO DELETED, BUT NOT COUNTED")?;
+                let rows = rows_by_resource(cluster, "", &self.others, "");
+                write_table(
+                    &mut text,
+                    "  ",
+                    &Vec::from_iter(rows.into_iter().map(|mut row| row.split_off(1))),
+                )?;
+            }
+            if !text.is_empty() {
+                writeln!(out, "{}", String::from_utf8_lossy(&text).trim_end())?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The objects with data, for the digest of the plan.
+    pub(super) fn objects(&self) -> BTreeSet<&Uid> {
+        self.consequences.assessment.losses.iter().map(|loss| &loss.object).collect()
+    }
+
+    pub(super) fn add_json(&self, cluster: &Cluster, result: &mut Value) {
+        self.consequences.add_json(cluster, result);
+    }
+}
+
+/// The entries that gc-daemon has `counted` in resources of which the user's lists show fewer `objects`.
+pub(super) fn unlisted<'a>(
+    cluster: &Cluster,
+    objects: &[Uid],
+    counted: &'a [DataAtStake],
+) -> Vec<&'a DataAtStake> {
+    let nodes = objects.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
+    let resources: Vec<String> =
+        nodes.filter_map(|node| Some(cluster.inventory.resource(node)?.to_string())).collect();
+    let listed =
+        |entry: &DataAtStake| resources.iter().filter(|resource| **resource == entry.resource).count();
+    counted.iter().filter(|entry| listed(entry) < entry.count).collect()
+}

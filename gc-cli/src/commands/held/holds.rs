@@ -1,0 +1,297 @@
+//! Finds the held deletions. The Lease names up to 32 and can be read while gc-daemon is stopped. gc-daemon itself
+//! names up to 100 with their resources, and is the only source for a dry run, which has no Lease.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use gc_core::{CascadeCause, CascadeSize, DataAtStake, HeldCascade, HeldWithData};
+use gc_graph::{Coordinate, group_of};
+use gc_why::shell_word;
+use serde::Deserialize;
+
+use super::Selection;
+use super::lease::Lease;
+use super::search::{Found, search};
+use crate::cluster::Cluster;
+use crate::cluster::connection::Connection;
+use crate::cluster::daemon::Daemon;
+use crate::output::failure::Failure;
+
+/// The fields of `/status` that are needed here.
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Status {
+    #[serde(default)]
+    dry_run: bool,
+    held_cascades: Items,
+}
+
+#[derive(Default, Deserialize)]
+struct Items {
+    count: usize,
+    items: Vec<Item>,
+}
+
+#[derive(Deserialize)]
+struct Item {
+    since: String,
+    /// `None` from a gc-daemon that is older than this command.
+    hold: Option<Hold>,
+}
+
+#[derive(Deserialize)]
+struct Hold {
+    key: String,
+    cause: CascadeCause,
+    namespace: String,
+    objects: usize,
+    resources: BTreeMap<String, usize>,
+    #[serde(default)]
+    data: Vec<DataAtStake>,
+}
+
+pub(super) struct Holds {
+    /// The largest first.
+    pub(super) held: Vec<HeldCascade>,
+    /// What a dry run would have held, each with the time, the largest first.
+    pub(super) would_have_held: Vec<(String, HeldCascade)>,
+    pub(super) is_dry_run: bool,
+    /// How many more deletions gc-daemon holds than it has named.
+    unnamed: usize,
+    pub(super) lease: Option<Lease>,
+    daemon: Option<Daemon>,
+    /// The data at stake, by key.
+    data: BTreeMap<String, Vec<DataAtStake>>,
+    /// A Lease of another installation that holds deletions too.
+    other_lease: Option<Lease>,
+    /// The flags with which the user has selected the installation, for commands that are printed.
+    pub(super) flags: String,
+}
+
+impl Holds {
+    /// `url` is the value of `--daemon`.
+    pub(super) fn find(
+        cluster: &Cluster,
+        connection: &Connection,
+        url: Option<&str>,
+    ) -> Result<Holds, Failure> {
+        let found = search(cluster, connection);
+        let lease = found.as_ref().ok().and_then(|found| found.trusted.first().cloned());
+        let daemon = cluster.tolerating_failures(|| match (&lease, url) {
+            // The Lease is enough, so kubectl need not say why it cannot forward a port.
+            (Some(_), None) => {
+                Daemon::reach_quietly(cluster, connection).ok_or(Failure::Other(String::new()))
+            }
+            _ => Daemon::reach(cluster, connection, url),
+        });
+        let (given_namespace, given_name) = connection.daemon_place();
+        let others: Vec<Lease> = found
+            .iter()
+            .flat_map(Found::with_holds)
+            .filter(|other| other.has_leader(cluster))
+            .cloned()
+            .collect();
+        let mut holds = match daemon.and_then(|daemon| Ok((status(&daemon)?, daemon))) {
+            // A dry run has no use for the Lease, so the user needs no permission to read it.
+            Ok((status, daemon)) if status.dry_run => Holds::new(lease, Some(daemon), status),
+            Ok((status, daemon)) => match daemon.lease() {
+                // The pod belongs to another installation than the Lease that the user has named.
+                Some((_, name)) if url.is_none() && !["", &name].contains(&given_name) => {
+                    let missing =
+                        || Failure::Other(format!("--daemon-lease: the Lease {given_name} was not found"));
+                    Holds::new(Some(lease.ok_or_else(missing)?), None, Status::default())
+                }
+                Some((namespace, name)) => {
+                    Holds::new(Lease::read(cluster, &namespace, &name)?, Some(daemon), status)
+                }
+                None => Holds::new(lease, Some(daemon), status),
+            },
+            Err(failure) if url.is_some() => Err(failure),
+            Err(_) if lease.is_some() => Holds::new(lease, None, Status::default()),
+            Err(failure) => Err(match found?.untrusted.first() {
+                Some(other) => Failure::Other(format!(
+                    "gc-daemon was not found, but {} may be its own; if you trust it, add {}",
+                    other.name(),
+                    other.flags()
+                )),
+                None => failure,
+            }),
+        }?;
+        let is_other = |other: &Lease| holds.lease.as_ref().is_none_or(|lease| lease.target != other.target);
+        holds.other_lease = others.into_iter().find(is_other);
+        let given = [("namespace", given_namespace), ("lease", given_name)]
+            .into_iter()
+            .filter(|(_, value)| !value.is_empty());
+        holds.flags = given.map(|(flag, value)| format!(" --daemon-{flag}={}", shell_word(value))).collect();
+        Ok(holds)
+    }
+
+    fn new(lease: Option<Lease>, daemon: Option<Daemon>, status: Status) -> Result<Holds, Failure> {
+        let Status { dry_run, held_cascades: Items { count, items } } = status;
+        let mut data = BTreeMap::new();
+        let named = items.into_iter().filter_map(|Item { since, hold }| {
+            let Hold { key, cause, namespace, objects, resources, data: at_stake } = hold?;
+            data.insert(key.clone(), at_stake);
+            Some((
+                since,
+                HeldCascade::new(cause, key, namespace, CascadeSize { objects, by_resource: resources }),
+            ))
+        });
+        let (mut held, would_have_held): (Vec<HeldCascade>, Vec<_>) = if dry_run {
+            (Vec::new(), named.collect())
+        } else {
+            (named.map(|(_, it)| it).collect(), Vec::new())
+        };
+        let in_lease = lease.as_ref().map(Lease::saved_with_data).transpose()?.unwrap_or_default();
+        for HeldWithData { cascade: saved, data: at_stake, .. } in in_lease {
+            data.entry(saved.key.clone()).or_insert(at_stake);
+            match held.iter_mut().find(|it| it.key == saved.key) {
+                Some(named) => named.is_inherited = saved.is_inherited,
+                None => held.push(saved),
+            }
+        }
+        held.sort_by(|a, b| (Reverse(a.size.objects), &a.key).cmp(&(Reverse(b.size.objects), &b.key)));
+        let unnamed = if dry_run { 0 } else { count.saturating_sub(held.len()) };
+        Ok(Holds {
+            held,
+            would_have_held,
+            is_dry_run: dry_run,
+            unnamed,
+            lease,
+            daemon,
+            data,
+            other_lease: None,
+            flags: String::new(),
+        })
+    }
+
+    pub(super) fn read_again(&mut self, cluster: &Cluster) -> Result<(), Failure> {
+        let lease = self.lease.as_ref().map(|it| it.read_again(cluster)).transpose()?;
+        let status = self.daemon.as_ref().map(status).transpose()?.unwrap_or_default();
+        let new = Holds::new(lease, self.daemon.take(), status)?;
+        *self = Holds { other_lease: self.other_lease.take(), flags: std::mem::take(&mut self.flags), ..new };
+        Ok(())
+    }
+
+    /// Says so if more deletions can be held than `held` has.
+    pub(super) fn gap(&self) -> Option<String> {
+        if let Some(other) = &self.other_lease {
+            return Some(format!(
+                "{} names held deletions too; to select it, add {}",
+                other.name(),
+                other.flags()
+            ));
+        }
+        if 0 < self.unnamed {
+            return Some(format!(
+                "{} smaller deletions are held too; they are listed after larger ones are kept or confirmed",
+                self.unnamed
+            ));
+        }
+        (self.daemon.is_none() && HeldCascade::SAVED_MAX <= self.held.len()).then(|| {
+            format!(
+                "more deletions may be held, because the Lease names at most {}; add --daemon with the address of \
+                 gc-daemon, or run the command again when others are kept or confirmed",
+                HeldCascade::SAVED_MAX
+            )
+        })
+    }
+
+    /// Says which held deletions `--all` leaves out, although they can have objects in its scope.
+    pub(super) fn left_out(&self, cluster: &Cluster) -> Vec<String> {
+        let spanning = self.held.iter().filter(|it| is_relevant(cluster, it) && !is_in_scope(cluster, it));
+        let describe = |it: &HeldCascade| {
+            let (subject, key) = (super::text::subject(it), &it.key);
+            format!(
+                "{subject} are held too, and -n leaves them out because they can span namespaces; their key is {key}"
+            )
+        };
+        spanning.map(describe).chain(self.gap()).collect()
+    }
+
+    /// The data that gc-daemon has found in `hold`.
+    pub(super) fn data(&self, hold: &HeldCascade) -> &[DataAtStake] {
+        self.data.get(&hold.key).map_or(&[], Vec::as_slice)
+    }
+
+    pub(super) fn has_other_lease(&self) -> bool {
+        self.other_lease.is_some()
+    }
+
+    pub(super) fn get(&self, key: &str) -> Option<&HeldCascade> {
+        self.held.iter().find(|it| it.key == key)
+    }
+
+    /// The held deletions that the command line means.
+    pub(super) fn select(
+        &self,
+        cluster: &Cluster,
+        program: &str,
+        selection: &Selection,
+    ) -> Result<Vec<HeldCascade>, Failure> {
+        let none = |what: String| match self.is_dry_run {
+            true => Failure::Refused(format!(
+                "gc-daemon runs with --dry-run and holds nothing, so there is nothing to keep or to confirm; the \
+                 cluster's garbage collector deletes the objects, and {program} deleted lists them"
+            )),
+            false => Failure::Other(format!("{what}; {program} held lists the held deletions")),
+        };
+        let mut selected: Vec<HeldCascade> = Vec::new();
+        if selection.all {
+            selected.extend(self.held.iter().filter(|it| is_in_scope(cluster, it)).cloned());
+        }
+        for word in &selection.words {
+            match self.held.iter().filter(|it| is_named(cluster, it, word)).collect::<Vec<_>>()[..] {
+                [] => {
+                    return Err(match self.gap() {
+                        Some(gap) => {
+                            Failure::Other(format!("{word:?} is not among the listed deletions: {gap}"))
+                        }
+                        None => none(format!("no deletion is held for {word:?}")),
+                    });
+                }
+                [hold] if selected.contains(hold) => {}
+                [hold] => selected.push(hold.clone()),
+                ref several => {
+                    let keys: Vec<&str> = several.iter().map(|it| it.key.as_str()).collect();
+                    return Err(Failure::Other(format!(
+                        "several deletions are held for {word:?}; name them by their keys: {}",
+                        keys.join(" ")
+                    )));
+                }
+            }
+        }
+        match self.left_out(cluster).join("; ") {
+            _ if !selected.is_empty() => Ok(selected),
+            left_out if left_out.is_empty() => Err(none("no deletion is held".into())),
+            left_out => Err(Failure::Other(format!("nothing is selected: {left_out}"))),
+        }
+    }
+}
+
+fn status(daemon: &Daemon) -> Result<Status, Failure> {
+    daemon.get("/status?format=json")
+}
+
+/// Whether `hold` belongs to the namespace of `-n`, if there is one.
+pub(super) fn is_in_scope(cluster: &Cluster, hold: &HeldCascade) -> bool {
+    ["", hold.namespace.as_str()].contains(&cluster.searched_namespace())
+}
+
+/// Whether `hold` can have objects in the namespace of `-n`, if there is one.
+pub(super) fn is_relevant(cluster: &Cluster, hold: &HeldCascade) -> bool {
+    is_in_scope(cluster, hold) || (hold.namespace.is_empty() && hold.cause != CascadeCause::Restored)
+}
+
+/// Whether `word` is the key of `hold`, or `TYPE/NAME` of its owner in the current namespace.
+fn is_named(cluster: &Cluster, hold: &HeldCascade, word: &str) -> bool {
+    let is_owner = |owner: &Coordinate| {
+        let (kind, name) = word.split_once('/').unwrap_or_default();
+        let is_kind =
+            |it: &gc_client::ApiResource| it.kind == owner.kind && it.group == group_of(&owner.api_version);
+        (word == hold.title() || (name == owner.name && cluster.resource(kind).is_some_and(is_kind)))
+            && (cluster.is_all_namespaces
+                || ["", cluster.namespace.as_str()].contains(&hold.namespace.as_str()))
+    };
+    word == hold.key || matches!(&hold.cause, CascadeCause::Owner(owner) if is_owner(owner))
+}

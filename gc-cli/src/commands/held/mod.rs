@@ -1,0 +1,145 @@
+//! `kubectl gc held`: lists the deletions that `--cascade-limit` holds, and keeps their objects or confirms them.
+
+mod cascade;
+mod confirm;
+mod data;
+mod holds;
+mod keep;
+mod lease;
+mod list;
+mod search;
+mod send;
+mod text;
+
+use std::io::{BufRead, Write};
+
+use clap::Subcommand;
+use gc_core::HeldCascade;
+
+use crate::args::{Confirmation, DryRun, Format};
+use crate::cluster::Cluster;
+use crate::cluster::connection::Connection;
+use crate::commands::shared::confirmation::{ask, check_digest};
+use crate::output::failure::Failure;
+use crate::output::report::Report;
+use holds::Holds;
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Flags {
+    /// The address of gc-daemon, for example http://127.0.0.1:10262, if it does not run as a pod.
+    #[arg(long, global = true, value_name = "URL")]
+    daemon: Option<String>,
+    #[command(subcommand)]
+    action: Option<Action>,
+}
+
+#[derive(Debug, Subcommand)]
+enum Action {
+    /// Save the objects of a held deletion: hand them to the recreated owner, or remove their owner references.
+    Keep {
+        #[command(flatten)]
+        selection: Selection,
+        /// Remove the references even if an owner of the same name exists again.
+        #[arg(long)]
+        orphan: bool,
+        #[command(flatten)]
+        confirmation: Confirmation,
+    },
+    /// Let gc-daemon delete the objects of a held deletion.
+    Confirm {
+        #[command(flatten)]
+        selection: Selection,
+        #[command(flatten)]
+        confirmation: Confirmation,
+    },
+}
+
+#[derive(Debug, clap::Args)]
+struct Selection {
+    /// The held deletions, each as its key or as TYPE/NAME of the deleted owner.
+    #[arg(value_name = "KEY|TYPE/NAME", required_unless_present = "all")]
+    words: Vec<String>,
+    /// All held deletions, or with -n those of one namespace.
+    #[arg(long, conflicts_with = "words")]
+    all: bool,
+}
+
+/// Returns whether a deletion is held, or would have been held, when the command ends.
+pub(crate) fn run(
+    cluster: &mut Cluster,
+    (program, flags): (&str, &Flags),
+    connection: &Connection,
+    input: Option<&mut dyn BufRead>,
+    out: &mut Report<'_>,
+) -> Result<bool, Failure> {
+    let mut holds = Holds::find(cluster, connection, flags.daemon.as_deref().filter(|url| !url.is_empty()))?;
+    let Some(action) = &flags.action else { return list::list(cluster, program, &holds, out) };
+    let (Action::Keep { selection, .. } | Action::Confirm { selection, .. }) = action;
+    let selected = holds.select(cluster, program, selection)?;
+    let left_out = if selection.all { holds.left_out(cluster) } else { Vec::new() };
+    let needs_attention = act(cluster, (program, action), (&mut holds, selected), input, out);
+    // These come last, where a long plan does not hide them.
+    let _ = out.print(cluster);
+    let is_partial = !left_out.is_empty();
+    left_out.into_iter().for_each(|it| out.warn(it));
+    Ok(needs_attention? || is_partial)
+}
+
+fn act(
+    cluster: &mut Cluster,
+    (program, action): (&str, &Action),
+    (holds, selected): (&mut Holds, Vec<HeldCascade>),
+    input: Option<&mut dyn BufRead>,
+    out: &mut Report<'_>,
+) -> Result<bool, Failure> {
+    match action {
+        Action::Keep { orphan, confirmation, .. } => {
+            let plan = keep::Plan::new(cluster, holds, selected, *orphan);
+            plan.show(cluster, out)?;
+            if confirmation.dry_run == DryRun::Server {
+                plan.check(cluster)?;
+            }
+            let Some(question) = plan.question() else { return plan.nothing_to_change(cluster, out) };
+            if is_approved(cluster, confirmation, (&plan.digest(), &question), input, out)? {
+                return plan.apply(cluster, program, holds, out);
+            }
+            text::add_result(out, plan.to_json(cluster, &plan.objects()));
+            Ok(false)
+        }
+        Action::Confirm { confirmation, .. } => {
+            let plan = confirm::Plan::new(cluster, holds, &selected)?;
+            let result = plan.to_json(cluster);
+            plan.show(cluster, out)?;
+            if confirmation.dry_run == DryRun::Server {
+                plan.check(cluster)?;
+            }
+            if is_approved(cluster, confirmation, (&plan.digest(), &plan.question()), input, out)? {
+                plan.apply(cluster, program, holds, out)?;
+            }
+            text::add_result(out, result);
+            Ok(false)
+        }
+    }
+}
+
+/// Whether the plan that was just shown is to be applied. Fails if the user says no.
+fn is_approved(
+    cluster: &Cluster,
+    confirmation: &Confirmation,
+    (digest, question): (&str, &str),
+    input: Option<&mut dyn BufRead>,
+    out: &mut Report<'_>,
+) -> Result<bool, Failure> {
+    out.print(cluster)?;
+    check_digest(confirmation, digest)?;
+    if confirmation.dry_run != DryRun::None {
+        if out.format == Format::Text {
+            writeln!(out, "\nTo make exactly this change, replace --dry-run with --expect {digest}")?;
+        }
+        return Ok(false);
+    }
+    if !confirmation.yes && !ask(cluster, question, input, out)? {
+        return Err(Failure::Refused("nothing was changed".into()));
+    }
+    Ok(true)
+}

@@ -1,0 +1,55 @@
+//! `kubectl gc orphans`: finds objects with an owner that is missing, invalid or in foreground deletion.
+
+use std::collections::BTreeMap;
+use std::io::Write;
+
+use gc_graph::{OwnerState, Uid};
+use serde_json::{Value, json};
+
+use crate::args::Format;
+use crate::cluster::Cluster;
+use crate::commands::lint::{Problem, reference_problem};
+use crate::output::failure::Failure;
+use crate::output::json;
+use crate::output::report::Report;
+use crate::output::text::{name, write_table};
+
+/// Prints each owner that is missing, invalid or in foreground deletion, with its dependents. Returns whether there are
+/// any.
+pub(crate) fn orphans(cluster: &mut Cluster, out: &mut Report<'_>) -> Result<bool, Failure> {
+    cluster.list_all()?;
+    cluster.read_missing_owners();
+    let mut found: BTreeMap<(String, String), Vec<Uid>> = BTreeMap::new();
+    for node in cluster.inventory.graph().nodes() {
+        for (reference, owner) in node.owner_states() {
+            let text = match (reference_problem(cluster, node, &reference, owner), owner) {
+                (Some(Problem { text, .. }), _) => text,
+                (None, OwnerState::Observed(owner)) if owner.is_in_foreground_deletion() => {
+                    "is being deleted, with its dependents".into()
+                }
+                _ => continue,
+            };
+            let owner = name(&reference.kind, &reference.api_version, node.namespace(), &reference.name, "");
+            found.entry((owner, text)).or_default().push(node.uid());
+        }
+    }
+    if out.format != Format::Text {
+        let owners = found.iter().map(|((owner, problem), uids)| {
+            json!({"owner": owner, "problem": problem, "dependents": json::objects(&cluster.inventory, uids)})
+        });
+        out.add(json!({"owners": owners.collect::<Value>()}));
+        return Ok(!found.is_empty());
+    }
+    if found.is_empty() {
+        writeln!(out, "No missing owners were found.")?;
+    } else {
+        let mut rows = vec![["OWNER", "PROBLEM", "DEPENDENTS"].map(str::to_owned).to_vec()];
+        rows.extend(
+            found.iter().map(|((owner, problem), uids)| {
+                vec![owner.clone(), problem.clone(), cluster.names(uids, "")]
+            }),
+        );
+        write_table(out, "", &rows)?;
+    }
+    Ok(!found.is_empty())
+}

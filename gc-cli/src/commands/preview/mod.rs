@@ -1,0 +1,78 @@
+//! `kubectl gc preview delete`: which objects a deletion would cascade to, and who would miss them.
+
+mod controllers;
+mod print;
+mod protection;
+mod services;
+mod survey;
+mod table;
+mod volumes;
+
+use gc_core::Propagation;
+use gc_graph::Uid;
+
+pub(crate) use self::print::{Audience, Description};
+pub(crate) use self::services::LostServices;
+pub(crate) use self::survey::Survey;
+use crate::args::{Format, Objects};
+use crate::cluster::Cluster;
+use crate::commands::shared::loss::Request;
+use crate::output::failure::Failure;
+use crate::output::report::Report;
+use crate::select::helm;
+use crate::select::selector::{KEEP_ANNOTATION, select};
+
+/// The deletion to preview.
+pub(crate) struct Deletion<'a> {
+    pub(crate) objects: &'a Objects,
+    /// The value of `--helm`.
+    pub(crate) release: Option<&'a str>,
+    pub(crate) cascade: Propagation,
+    /// The digest from `--expect`, which the preview must match.
+    pub(crate) expected: Option<&'a str>,
+}
+
+/// Prints what would be deleted, what stays, and which controllers have to clean up first. Returns whether the deletion
+/// would get stuck, be refused, or strand other objects.
+pub(crate) fn preview(
+    cluster: &mut Cluster,
+    deletion: &Deletion<'_>,
+    out: &mut Report<'_>,
+) -> Result<bool, Failure> {
+    let request = match deletion.release {
+        Some(name) => {
+            let release = helm::select(cluster, name, out)?;
+            release.warn_about_kept(cluster, out);
+            release.request(deletion.cascade)
+        }
+        None => Request::new(select_targets(cluster, deletion.objects, out)?, deletion.cascade),
+    };
+    if request.targets.is_empty() && out.has_failed() {
+        return Ok(false);
+    }
+    let survey = Survey::new(cluster, &request);
+    survey.check_digest(deletion.expected)?;
+    let description = Description::new(cluster, &survey, Audience::Preview);
+    if out.format != Format::Text {
+        out.add(description.to_json());
+    } else if !request.targets.is_empty() {
+        description.write(out)?;
+    }
+    Ok(survey.needs_attention())
+}
+
+fn select_targets(
+    cluster: &mut Cluster,
+    objects: &Objects,
+    out: &mut Report<'_>,
+) -> Result<Vec<Uid>, Failure> {
+    let selection = select(cluster, objects, out)?;
+    if !selection.kept.is_empty() {
+        let names = cluster.names(&selection.kept, &cluster.namespace);
+        out.warn(format!(
+            "kubectl delete removes these objects, but Helm and this plugin's delete skip them, because of \
+             {KEEP_ANNOTATION}: {names}"
+        ));
+    }
+    Ok(selection.existing(out).iter().map(|it| Uid::new(&it.meta.uid)).collect())
+}

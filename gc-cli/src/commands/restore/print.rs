@@ -1,0 +1,152 @@
+//! Prints the plan and the result of a restore.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, Write};
+
+use gc_restore::{Action, Entry, Remark};
+use serde_json::{Value, json};
+
+use crate::cluster::Cluster;
+use crate::output::text::{self, printable, shorten};
+
+/// How many names of a group, and how many messages with one reason, are shown without `-o wide`.
+const SHOWN_MAX: usize = 3;
+
+pub(super) fn count(objects: usize) -> String {
+    if objects == 1 { "1 object".into() } else { format!("{objects} objects") }
+}
+
+pub(super) fn plan(cluster: &Cluster, entries: &[Entry], out: &mut dyn Write) -> io::Result<()> {
+    let titles = [
+        (Action::Create, "Create"),
+        (Action::Update, "Update"),
+        (Action::Keep, "Already in the cluster:"),
+        (Action::Skip, "Skip"),
+        (Action::Fail, "Cannot restore"),
+    ];
+    for (action, title) in titles {
+        let chosen: Vec<&Entry> = entries.iter().filter(|it| it.action == action).collect();
+        if chosen.is_empty() {
+            continue;
+        }
+        writeln!(out, "{title} {}", count(chosen.len()))?;
+        if matches!(action, Action::Create | Action::Keep) {
+            write_kinds(cluster, &chosen, out)?;
+        }
+        write_remarks(cluster, chosen.iter().flat_map(|entry| remarks(entry)), out)?;
+        writeln!(out)?;
+    }
+    Ok(())
+}
+
+/// Prints what has happened, without the remarks that the plan had already.
+pub(super) fn result(
+    cluster: &Cluster,
+    plan: &[Entry],
+    result: &[Entry],
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let number = |action| result.iter().filter(|it| it.action == action).count();
+    let updated = match number(Action::Update) {
+        0 => String::new(),
+        updated => format!(", and updated {updated}"),
+    };
+    writeln!(out, "Created {}{updated}.", count(number(Action::Create)))?;
+    let known: BTreeSet<_> =
+        plan.iter().flat_map(remarks).map(|(entry, remark)| (&entry.key, remark)).collect();
+    let (failed, others): (Vec<&Entry>, Vec<&Entry>) =
+        result.iter().partition(|it| it.action == Action::Fail);
+    let new =
+        others.into_iter().flat_map(remarks).filter(|(entry, remark)| !known.contains(&(&entry.key, remark)));
+    write_remarks(cluster, new, out)?;
+    if !failed.is_empty() {
+        writeln!(out, "\nNot restored: {}", count(failed.len()))?;
+        write_remarks(cluster, failed.into_iter().flat_map(remarks), out)?;
+    }
+    Ok(())
+}
+
+pub(super) fn waits(cluster: &Cluster, entries: &[Entry], out: &mut dyn Write) -> io::Result<()> {
+    if !entries.is_empty() {
+        writeln!(out, "Waiting to restore {}", count(entries.len()))?;
+    }
+    write_remarks(cluster, entries.iter().flat_map(remarks), out)
+}
+
+fn remarks(entry: &Entry) -> impl Iterator<Item = (&Entry, &Remark)> {
+    entry.remarks.iter().map(move |remark| (entry, remark))
+}
+
+fn shown_max(cluster: &Cluster) -> usize {
+    if cluster.is_wide { usize::MAX } else { SHOWN_MAX }
+}
+
+/// One row for each kind in each namespace.
+fn write_kinds(cluster: &Cluster, entries: &[&Entry], out: &mut dyn Write) -> io::Result<()> {
+    let mut groups: BTreeMap<[&str; 3], Vec<&str>> = BTreeMap::new();
+    for Entry { key, .. } in entries {
+        groups.entry([&key.namespace, &key.kind, &key.group]).or_default().push(&key.name);
+    }
+    let rows = groups.into_iter().map(|([namespace, kind, _], names)| {
+        let place = if namespace.is_empty() { String::new() } else { format!("-n {namespace}") };
+        vec![kind.to_owned(), place, shorten(names, shown_max(cluster))]
+    });
+    text::write_table(out, "  ", &rows.collect::<Vec<_>>())
+}
+
+/// One line for each message, with the objects that it is about. Warnings come last.
+fn write_remarks<'a>(
+    cluster: &Cluster,
+    remarks: impl Iterator<Item = (&'a Entry, &'a Remark)>,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let mut reasons: BTreeMap<(bool, &str), BTreeMap<&str, Vec<String>>> = BTreeMap::new();
+    for (Entry { key, api_version, action, .. }, remark) in remarks {
+        let name = text::name(&key.kind, api_version, &key.namespace, &key.name, &cluster.namespace);
+        let messages =
+            reasons.entry((remark.is_warning && *action != Action::Fail, remark.reason)).or_default();
+        messages.entry(&remark.message).or_default().push(name);
+    }
+    for ((is_warning, _), messages) in reasons {
+        let prefix = if is_warning { "Warning: " } else { "" };
+        for (message, names) in messages.iter().take(shown_max(cluster)) {
+            let names = shorten(names.iter().map(String::as_str).collect(), shown_max(cluster));
+            writeln!(out, "  {prefix}{}: {}", printable(&names), printable(message))?;
+        }
+        let hidden: usize = messages.values().skip(shown_max(cluster)).map(Vec::len).sum();
+        if 0 < hidden {
+            writeln!(out, "  {prefix}{hidden} more like these; -o wide shows all")?;
+        }
+    }
+    Ok(())
+}
+
+/// `objects` has what is created or updated, as in the output of the other commands that change objects.
+pub(super) fn json(entries: &[Entry], digest: &str) -> Value {
+    let with = |actions: &[Action]| -> Vec<Value> {
+        entries.iter().filter(|it| actions.contains(&it.action)).map(entry_json).collect()
+    };
+    json!({
+        "objects": with(&[Action::Create, Action::Update]),
+        "existing": with(&[Action::Keep]),
+        "skipped": with(&[Action::Skip]),
+        "failed": with(&[Action::Fail]),
+        "digest": digest,
+    })
+}
+
+fn entry_json(Entry { key, api_version, uid, action, remarks, .. }: &Entry) -> Value {
+    let remarks = remarks
+        .iter()
+        .map(|it| json!({"reason": it.reason, "message": it.message, "warning": it.is_warning}));
+    let mut fields = json!({
+        "apiVersion": api_version, "kind": key.kind, "name": key.name,
+        "action": format!("{action:?}"), "remarks": remarks.collect::<Vec<_>>(),
+    });
+    for (field, text) in
+        [("namespace", &key.namespace), ("uid", uid)].into_iter().filter(|it| !it.1.is_empty())
+    {
+        fields[field] = text.as_str().into();
+    }
+    fields
+}

@@ -1,0 +1,142 @@
+//! Answers the questions of gc-why from the cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Mutex;
+
+use gc_core::explain::FoundCause;
+use gc_graph::{Node, Uid};
+use gc_why::{Answer, Facts, Group, Holders, ObjectId, Question};
+
+use super::holders;
+use super::losses::Appraiser;
+use super::requests::{self, object_id};
+use crate::cluster::users::find_users;
+use crate::cluster::{Broken, Cluster, in_parallel, lock};
+use crate::output::failure::Failure;
+
+#[derive(Default)]
+pub(super) struct Gaps {
+    /// The resources that the user may not list.
+    pub(super) forbidden: BTreeSet<String>,
+    /// The error of a request to the gc-daemon of `--daemon`.
+    pub(super) failure: Option<Failure>,
+}
+
+pub(crate) fn new_facts(cluster: &Cluster) -> Facts {
+    Facts::new(cluster.now_s(), &cluster.discovery.resources)
+}
+
+/// Runs a function of gc-why until `facts` has all that it needs. Records failed requests in `cluster`.
+pub(crate) fn gather<T>(cluster: &mut Cluster, facts: &mut Facts, diagnose: impl Fn(&Facts) -> T) -> T {
+    gather_all(cluster, facts, false, diagnose).0
+}
+
+/// Like [`gather`], but also returns what is missing. With `needs_all`, groups name all their
+/// objects, even if gc-daemon has only counted them.
+pub(super) fn gather_all<T>(
+    cluster: &mut Cluster,
+    facts: &mut Facts,
+    needs_all: bool,
+    diagnose: impl Fn(&Facts) -> T,
+) -> (T, Gaps) {
+    let (mut gaps, mut appraiser) = (Gaps::default(), Appraiser::default());
+    let ask = |questions: &[Question]| {
+        let answers = Mutex::new(BTreeMap::new());
+        in_parallel(questions.iter().collect(), |question| {
+            let answer = requests::answer(cluster, question).or_else(|| owners(cluster, question));
+            lock(&answers).extend(answer.map(|answer| (question, answer)));
+        });
+        let answer = |question: &Question| {
+            if let Question::Losses(deletion) = question {
+                return Answer::Losses(appraiser.answer(cluster, deletion));
+            }
+            let answer = lock(&answers)
+                .remove(question)
+                .unwrap_or_else(|| from_inventory(cluster, question, needs_all, &mut gaps));
+            if let (Question::List { resource, .. }, Answer::Failed(403, _)) = (question, &answer) {
+                gaps.forbidden.insert(resource.clone());
+            }
+            answer
+        };
+        questions.iter().map(answer).collect()
+    };
+    (facts.gather(ask, diagnose), gaps)
+}
+
+fn owners(cluster: &Cluster, question: &Question) -> Option<Answer> {
+    let Question::Owners(id) = question else { return None };
+    let resource = cluster.kinds.resolve(&id.api_version, &id.kind)?;
+    let object = cluster.read_if_possible(resource, &id.namespace, &id.name)?;
+    Some(requests::owners(cluster, id, &object))
+}
+
+fn from_inventory(cluster: &mut Cluster, question: &Question, needs_all: bool, gaps: &mut Gaps) -> Answer {
+    match question {
+        Question::Terminating => {
+            let nodes = cluster.inventory.graph().nodes();
+            let targets: Vec<Uid> = nodes.filter(|node| node.is_being_deleted()).map(Node::uid).collect();
+            find_users(cluster, &targets);
+            Answer::Holders(describe(cluster, &targets))
+        }
+        Question::Holders(id) => {
+            let uid = observe(cluster, id);
+            if let Err(error) = holders::find(cluster, &uid, needs_all) {
+                gaps.failure = Some(error);
+                return Answer::Failed(0, "gc-daemon does not answer".into());
+            }
+            Answer::Holders(describe(cluster, &[uid]))
+        }
+        Question::Dependents(id) => {
+            let uid = observe(cluster, id);
+            holders::forget_report(cluster);
+            if !cluster.listed.contains(&gc_core::explain::Scope::Cluster) {
+                cluster.list_families(std::slice::from_ref(&uid));
+            }
+            let dependents = cluster.inventory.graph().get(&uid).into_iter().flat_map(|it| it.dependents());
+            let mut dependents: Vec<(ObjectId, bool)> =
+                dependents.map(|it| (object_id(it), it.is_being_deleted())).collect();
+            dependents.sort_unstable();
+            Answer::Dependents(dependents)
+        }
+        _ => Answer::Failed(0, "the object cannot be read".into()),
+    }
+}
+
+/// Adds a terminating object to the inventory, unless it is there already.
+fn observe(cluster: &mut Cluster, id: &ObjectId) -> Uid {
+    let uid = Uid::new(&id.uid);
+    if !cluster.inventory.graph().get(&uid).is_some_and(|it| it.is_being_deleted())
+        && let Some(resource) = cluster.kinds.resolve(&id.api_version, &id.kind).cloned()
+        && let Err(error) = cluster.read(&resource, &id.namespace, &id.name)
+        && !matches!(&error, gc_client::Error::Status(status) if status.proves_absent(&resource, &id.name))
+    {
+        cluster.note_read_failure(&resource, &error);
+    }
+    uid
+}
+
+fn describe(cluster: &Cluster, targets: &[Uid]) -> Holders {
+    let ids = |uids: &[Uid]| {
+        uids.iter().filter_map(|uid| cluster.inventory.graph().get(uid)).map(object_id).collect()
+    };
+    let group = |found: &FoundCause| {
+        let mut group = Group::new(
+            (&found.cause).into(),
+            ids(&found.objects),
+            ids(found.path.get(1..).unwrap_or_default()),
+        );
+        group.count = holders::count(cluster, found);
+        group
+    };
+    let broken = cluster.broken.iter().filter_map(|(name, broken)| match broken {
+        Broken::NotFound => None,
+        Broken::Other(reason) => Some((name.clone(), reason.clone())),
+    });
+    let mut holders = Holders::default();
+    holders.terminating = targets.len();
+    holders.groups = cluster.inventory.causes_by_api_group(targets).iter().map(group).collect();
+    holders.forbidden = cluster.forbidden.iter().cloned().collect();
+    holders.broken = broken.collect();
+    holders.last_gone_seconds = cluster.remaining.last_gone_seconds;
+    holders
+}

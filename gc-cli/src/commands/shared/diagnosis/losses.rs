@@ -1,0 +1,242 @@
+//! Answers the question of gc-why what a deletion destroys, with the model that `preview delete` uses.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use gc_client::Error;
+use gc_core::{Propagation, Target};
+use gc_graph::{Node, Uid};
+use gc_loss::{Assessment, Claim, Class, RETAIN_PATCH, Remedy, Rule};
+use gc_why::{Deletion, Facts, Loss, Losses, ObjectId, is_built_in, protected_objects};
+
+use super::candidates::{Candidates, can_have_data};
+use super::holders;
+use super::requests::{self, object_id};
+use crate::cluster::Cluster;
+use crate::commands::shared::loss::{Assessor, Request};
+use crate::select::helm::{Driver, Release};
+
+/// Answers the questions of one command, and remembers what it has read for them.
+#[derive(Default)]
+pub(super) struct Appraiser {
+    candidates: Candidates,
+    /// The facts about protection.
+    facts: Option<Facts>,
+    /// The resources that are missing from the current answer.
+    unlisted: BTreeSet<String>,
+}
+
+impl Appraiser {
+    /// A list that fails is part of the answer. It does not make the command incomplete, so that `release` still works
+    /// while an unrelated API is down.
+    pub(super) fn answer(&mut self, cluster: &mut Cluster, deletion: &Deletion) -> Losses {
+        holders::forget_report(cluster);
+        let before = (cluster.forbidden.clone(), cluster.broken.clone());
+        let mut roots = self.roots(cluster, deletion);
+        let owners =
+            roots.iter().filter_map(|uid| cluster.inventory.graph().get(uid)).map(object_id).collect();
+        self.unlisted.extend(self.candidates.list_below(cluster, owners));
+        let mut unprotected: &[ObjectId] = &[];
+        match deletion {
+            Deletion::Objects { objects, unprotected: ids } => {
+                roots.extend(self.dependents_of_gone(cluster, objects));
+                unprotected = ids;
+            }
+            Deletion::WithoutFinalizer { finalizer, released, .. } if !finalizer.is_empty() => {
+                let spared: Vec<Uid> =
+                    released.iter().filter_map(|id| remove_finalizer(cluster, id, finalizer)).collect();
+                roots.retain(|uid| !spared.contains(uid));
+            }
+            _ => {}
+        }
+        let mut answer = Losses::default();
+        let (orphaning, others) =
+            roots.into_iter().partition(|uid| cluster.inventory.policy_of(uid) == Propagation::Orphan);
+        for request in
+            [Request::new(others, Propagation::Background), Request::new(orphaning, Propagation::Orphan)]
+        {
+            let mut losses = self.assess(cluster, &request, unprotected);
+            losses.retain(|loss| !answer.losses.contains(loss));
+            answer.losses.extend(losses);
+        }
+        answer.losses.sort_by(|a, b| (&a.object, &a.destroys).cmp(&(&b.object, &b.destroys)));
+        let failed = cluster
+            .forbidden
+            .difference(&before.0)
+            .chain(cluster.broken.keys().filter(|name| !before.1.contains_key(*name)));
+        self.unlisted
+            .extend(failed.filter(|name| cluster.resource_named(name).is_some_and(can_have_data)).cloned());
+        (cluster.forbidden, cluster.broken) = before;
+        answer.unlisted = std::mem::take(&mut self.unlisted).into_iter().collect();
+        answer
+    }
+
+    /// The objects at which a deletion begins. Adds them to the inventory.
+    fn roots(&mut self, cluster: &mut Cluster, deletion: &Deletion) -> Vec<Uid> {
+        let terminating = |cluster: &Cluster, is_meant: &dyn Fn(Node<'_>) -> bool| {
+            let nodes = cluster.inventory.graph().nodes();
+            nodes.filter(|node| node.is_being_deleted() && is_meant(*node)).map(Node::uid).collect()
+        };
+        match deletion {
+            Deletion::Objects { objects, .. } => self.read(cluster, objects),
+            Deletion::WithoutFinalizer { released, others, .. } => {
+                self.read(cluster, &[&released[..], others].concat())
+            }
+            Deletion::Terminating => {
+                // With `--namespace`, the lists do not have the namespace itself.
+                let namespace = ObjectId::new("v1", "Namespace", "", cluster.searched_namespace(), "");
+                if !namespace.name.is_empty() {
+                    self.read(cluster, &[namespace]);
+                }
+                terminating(cluster, &|_| true)
+            }
+            Deletion::Finalized { group, kind, finalizer } => {
+                let is_meant = |resource: &gc_client::ApiResource| {
+                    resource.group == *group && (!is_built_in(group) || resource.kind == *kind)
+                };
+                self.unlisted.extend(self.candidates.list(cluster, &[String::new()].into(), is_meant));
+                let inventory = &cluster.inventory;
+                terminating(cluster, &|node| {
+                    inventory.resource(node).is_some_and(is_meant)
+                        && inventory.finalizers(&node.uid()).contains(finalizer)
+                })
+            }
+            Deletion::Release { namespace, name } => {
+                let release = Release::read(cluster, Driver::Secrets, namespace, name);
+                self.unlisted.extend(release.is_err().then(|| format!("those of the release {name}")));
+                let Ok(Some(release)) = release else { return Vec::new() };
+                let ids = release.deleted_manifests().map(|manifest| {
+                    let id = ObjectId::of(&manifest.object);
+                    ObjectId::new(&id.api_version, &id.kind, release.namespace_of(manifest), &id.name, "")
+                });
+                self.read(cluster, &ids.collect::<Vec<_>>())
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// The UIDs of those objects that exist. An object without a UID is found by its name.
+    fn read(&mut self, cluster: &mut Cluster, objects: &[ObjectId]) -> Vec<Uid> {
+        let (known, open): (Vec<&ObjectId>, Vec<_>) = objects.iter().partition(|id| exists(cluster, id));
+        let mut uids: Vec<Uid> = known.iter().map(|id| Uid::new(&id.uid)).collect();
+        let (open, targets): (Vec<&ObjectId>, Vec<Target>) =
+            open.into_iter().filter_map(|id| Some((id, target(cluster, id)?))).unzip();
+        for ((id, target), reply) in open.iter().zip(&targets).zip(cluster.read_each(&targets)) {
+            match reply {
+                Ok((meta, _)) => {
+                    uids.extend((id.uid.is_empty() || id.uid == meta.uid).then(|| Uid::new(&meta.uid)));
+                }
+                Err(Error::Status(status)) if status.code == 404 => {}
+                Err(_) => {
+                    self.unlisted
+                        .extend(can_have_data(&target.resource).then(|| target.resource.to_string()));
+                }
+            }
+        }
+        uids
+    }
+
+    /// The objects that the garbage collector deletes because one of `owners` is gone.
+    fn dependents_of_gone(&mut self, cluster: &mut Cluster, owners: &[ObjectId]) -> Vec<Uid> {
+        let gone: Vec<&ObjectId> =
+            owners.iter().filter(|id| !id.uid.is_empty() && !exists(cluster, id)).collect();
+        self.unlisted.extend(self.candidates.list_below(cluster, gone.iter().copied().cloned().collect()));
+        let mut dependents = Vec::new();
+        for owner in gone {
+            let (graph, uid) = (cluster.inventory.graph(), Uid::new(&owner.uid));
+            graph.cascade(&uid, &owner.namespace, usize::MAX, |node| dependents.push(node.uid()));
+        }
+        dependents
+    }
+
+    fn assess(&mut self, cluster: &mut Cluster, request: &Request, unprotected: &[ObjectId]) -> Vec<Loss> {
+        if request.targets.is_empty() {
+            return Vec::new();
+        }
+        let mut assessor = Assessor::new(request);
+        let all = assessor.assess(cluster, &[]);
+        let mut protected = self.protected(cluster, &all);
+        protected.retain(|uid| unprotected.iter().all(|id| Uid::new(&id.uid) != *uid));
+        let consequences = assessor.consequences(cluster, all, &protected);
+        let stored = |uid: &Uid, class: Class, destroys: String, remedy: Remedy| {
+            let mut loss = Loss::default();
+            loss.object = object_id(cluster.inventory.graph().get(uid)?);
+            (loss.class, loss.destroys) = (format!("{class:?}"), destroys);
+            loss.keep = match remedy {
+                Remedy::Retain => RETAIN_PATCH,
+                Remedy::Patch(patch) => patch,
+                _ => "",
+            }
+            .into();
+            loss.is_protected = consequences.spared.contains(uid);
+            Some(loss)
+        };
+        let claim = |claim: &Claim| {
+            (
+                ObjectId::new("v1", "PersistentVolumeClaim", &claim.namespace, &claim.name, ""),
+                claim.volume.clone(),
+            )
+        };
+        let losses = consequences.assessment.losses.iter().filter_map(|found| {
+            let mut loss = stored(&found.object, found.class, found.destroys.into(), found.remedy)?;
+            (loss.claims, loss.doubt) = (found.claims.iter().map(claim).collect(), found.doubt.clone());
+            Some(loss)
+        });
+        let prunings = consequences.assessment.prunings.iter().filter_map(|pruning| {
+            let destroys =
+                format!("what {} has deployed: {}", pruning.vendor, cluster.names(&pruning.objects, ""));
+            // A holder that is pruned itself needs no change. The holders above it are losses of their own.
+            let own = pruning.keep.iter().find(|(holder, _)| *holder == pruning.holder);
+            stored(&pruning.holder, Class::Objects, destroys, own.map_or(Remedy::None, |(_, remedy)| *remedy))
+        });
+        losses.chain(prunings).collect()
+    }
+
+    /// The deleted objects that the API server refuses to delete. Only those count that have data or other objects below.
+    fn protected(&mut self, cluster: &Cluster, all: &Assessment) -> Vec<Uid> {
+        if all.losses.is_empty() && all.prunings.is_empty() {
+            return Vec::new();
+        }
+        let nodes = || all.deleted.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
+        // The API server deletes the objects of a definition without asking any policy.
+        let definitions: BTreeSet<&str> = nodes()
+            .filter(|node| node.kind() == "CustomResourceDefinition")
+            .map(|node| node.name())
+            .collect();
+        let matters = |node: &Node<'_>| {
+            let Some(resource) = cluster.inventory.resource(*node) else { return false };
+            let is_container = matches!(node.kind(), "Namespace" | "CustomResourceDefinition");
+            !node.is_being_deleted()
+                && (can_have_data(resource) || is_container || node.dependents().next().is_some())
+                && !definitions.contains(&*resource.to_string())
+        };
+        let objects: Vec<ObjectId> = nodes().filter(matters).map(object_id).collect();
+        let facts = self.facts.get_or_insert_with(|| Facts::new(0, &cluster.discovery.resources));
+        let ask = |questions: &[_]| {
+            questions.iter().map_while(|question| requests::answer(cluster, question)).collect()
+        };
+        facts.gather(ask, |facts| protected_objects(facts, &objects))
+    }
+}
+
+fn exists(cluster: &Cluster, id: &ObjectId) -> bool {
+    cluster.inventory.graph().get(&Uid::new(&id.uid)).is_some_and(|node| !node.is_virtual())
+}
+
+fn target(cluster: &Cluster, id: &ObjectId) -> Option<Target> {
+    let resource = Arc::clone(cluster.kinds.resolve(&id.api_version, &id.kind)?);
+    let namespace = if resource.namespaced { id.namespace.clone() } else { String::new() };
+    Some(Target { resource, namespace, name: id.name.clone() })
+}
+
+/// Removes a finalizer from the inventory's copy of an object. Returns the UID of a volume that then goes without its
+/// disk, because no provisioner holds it any more.
+fn remove_finalizer(cluster: &mut Cluster, id: &ObjectId, finalizer: &str) -> Option<Uid> {
+    let Target { resource, namespace, name } = target(cluster, id)?;
+    let mut meta = cluster.client.read(&resource, &namespace, &name).ok()?;
+    meta.finalizers.retain(|other| other != finalizer);
+    cluster.observe(&resource, &meta);
+    let deletes_disk = Rule::of_object(&id.kind, id.group(), meta.finalizers.iter().map(String::as_str))
+        .any(|rule| rule.class == Class::Followed);
+    (id.is("", "PersistentVolume") && !deletes_disk).then(|| Uid::new(&id.uid))
+}

@@ -1,0 +1,44 @@
+//! Runs the diagnoses of gc-why, and gathers the facts that they ask for.
+
+mod candidates;
+mod gather;
+mod holders;
+mod losses;
+mod requests;
+
+use gc_why::{Controller, Diagnosis, Facts, ObjectId, Style, Subject, find_controller};
+
+pub(crate) use self::gather::{gather, new_facts};
+pub(crate) use self::requests::object_id;
+use crate::args::Format;
+use crate::cluster::Cluster;
+use crate::output::failure::Failure;
+
+/// Diagnoses all subjects together, so that they share their requests. The results have the order of `subjects`.
+pub(crate) fn diagnose(
+    cluster: &mut Cluster,
+    facts: &mut Facts,
+    subjects: &[Subject],
+    format: Format,
+) -> Result<Vec<Diagnosis>, Failure> {
+    let is_wide = cluster.is_wide;
+    let diagnose = |facts: &Facts| subjects.iter().map(|it| gc_why::diagnose(facts, it, is_wide)).collect();
+    let (diagnoses, gaps) = gather::gather_all(cluster, facts, is_wide || format != Format::Text, diagnose);
+    cluster.forbidden.extend(gaps.forbidden);
+    gaps.failure.map_or(Ok(diagnoses), Err)
+}
+
+/// Finds the controller of each pair of a finalizer and an object that has it.
+pub(crate) fn controllers(
+    cluster: &mut Cluster,
+    facts: &mut Facts,
+    pairs: &[(&str, ObjectId)],
+) -> Vec<Controller> {
+    gather(cluster, facts, |facts| {
+        pairs.iter().map(|(finalizer, id)| find_controller(facts, finalizer, id)).collect()
+    })
+}
+
+pub(crate) fn style(cluster: &Cluster) -> Style<'_> {
+    Style { has_color: cluster.has_color, cluster_flags: &cluster.cluster_flags }
+}

@@ -1,0 +1,132 @@
+//! Sends the requests for the questions of [`gc_loss`], and adds the objects that it reads to the inventory.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use gc_client::{ApiResource, Error};
+use gc_core::Target;
+use gc_core::api::escape_into;
+use gc_core::explain::Scope;
+use gc_graph::{Uid, group_of};
+use gc_loss::{Answer, Facts, Question, Reference};
+use serde_json::{Value, json};
+
+use crate::cluster::Cluster;
+use crate::commands::shared::save::read_objects;
+use crate::select::helm::{Driver, Release};
+
+/// Where an answer comes from. Single objects are read together, because a list can be faster.
+enum Source {
+    Known(Answer),
+    Read(Target),
+}
+
+const NOTHING: Source = Source::Known(Ok(Vec::new()));
+
+/// Returns an answer for each question.
+pub(super) fn answer(cluster: &mut Cluster, questions: BTreeSet<Question>) -> Facts {
+    let (mut facts, mut reads, mut families) = (Facts::new(), Vec::new(), Vec::new());
+    for question in questions {
+        let source = match &question {
+            Question::Object(uid) => source_of_uid(cluster, uid),
+            Question::Named(reference) => source_of_reference(cluster, reference),
+            Question::Family(uid) => {
+                families.push(uid.clone());
+                NOTHING
+            }
+            Question::Volumes => Source::Known(volumes(cluster)),
+            Question::Kind(kind, group) => Source::Known(objects_of_kind(cluster, kind, group)),
+            Question::PodsOnNode(node) => Source::Known(pods_on_node(cluster, node)),
+            Question::Release { namespace, name } => Source::Known(release(cluster, namespace, name)),
+        };
+        match source {
+            Source::Read(target) => reads.push((question, target)),
+            Source::Known(answer) => facts.extend([(question, answer)]),
+        }
+    }
+    let (questions, targets): (Vec<Question>, Vec<Target>) = reads.into_iter().unzip();
+    let replies = read_objects(&cluster.client, &targets, |_, object| Some(object));
+    for ((question, target), reply) in questions.into_iter().zip(&targets).zip(replies) {
+        let is_meant = |object: &Value| match &question {
+            Question::Object(uid) => object["metadata"]["uid"].as_str().map(Uid::new).as_ref() == Some(uid),
+            _ => true,
+        };
+        let objects = reply.map(|object| object.into_iter().filter(is_meant).collect());
+        facts.insert(question, observed(cluster, &target.resource, objects));
+    }
+    let has_all = cluster.listed.contains(&Scope::Cluster) && cluster.forbidden.is_empty();
+    if !families.is_empty() && !has_all {
+        cluster.list_families(&families);
+        cluster.read_missing_owners();
+    }
+    facts
+}
+
+fn source_of_uid(cluster: &Cluster, uid: &Uid) -> Source {
+    cluster.target_of(uid).map_or(NOTHING, Source::Read)
+}
+
+fn source_of_reference(cluster: &Cluster, Reference { group, kind, namespace, name }: &Reference) -> Source {
+    match resource_of(cluster, kind, group) {
+        Some(resource) if resource.namespaced && namespace.is_empty() => NOTHING,
+        Some(resource) => {
+            let namespace = if resource.namespaced { namespace.clone() } else { String::new() };
+            Source::Read(Target { resource: Arc::new(resource), namespace, name: name.clone() })
+        }
+        None if cluster.note_unavailable(|version| group_of(version) == group) => {
+            Source::Known(Err(format!("the API {group} is not available")))
+        }
+        None => NOTHING,
+    }
+}
+
+fn resource_of(cluster: &Cluster, kind: &str, group: &str) -> Option<ApiResource> {
+    let mut resources = cluster.discovery.resources.iter();
+    resources.find(|resource| resource.preferred && resource.group == group && resource.kind == kind).cloned()
+}
+
+fn volumes(cluster: &mut Cluster) -> Answer {
+    let resource =
+        cluster.built_in("", "persistentvolumes").ok_or("persistentvolumes are not served")?.clone();
+    let mut volumes = Vec::new();
+    let listed = cluster.client.list_objects(&resource, "", &mut |volume| volumes.push(volume));
+    observed(cluster, &resource, listed.map(|()| volumes))
+}
+
+/// A failure is not recorded, because the answer only adds names to a loss that is known.
+fn objects_of_kind(cluster: &mut Cluster, kind: &str, group: &str) -> Answer {
+    let Some(resource) = resource_of(cluster, kind, group) else { return Ok(Vec::new()) };
+    let source = cluster.inventory.add_resource(&resource).ok_or("there are too many resources")?;
+    let mut objects = Vec::new();
+    let listed = cluster.client.list(&resource, "", &mut |meta| {
+        cluster.inventory.observe(source, &meta);
+        objects.push(json!({"metadata": {"name": meta.name, "uid": meta.uid}}));
+    });
+    listed.map(|()| objects).map_err(|error| error.to_string())
+}
+
+fn pods_on_node(cluster: &mut Cluster, node: &str) -> Answer {
+    let Some(resource) = cluster.built_in("", "pods").cloned() else { return Ok(Vec::new()) };
+    let mut path = resource.path("", "") + "?fieldSelector=";
+    escape_into(&mut path, &format!("spec.nodeName={node}"));
+    let pods = cluster.list_objects(&path);
+    observed(cluster, &resource, pods)
+}
+
+fn release(cluster: &Cluster, namespace: &str, name: &str) -> Answer {
+    let Some(release) = Release::read(cluster, Driver::Secrets, namespace, name)? else {
+        return Ok(Vec::new());
+    };
+    let manifests = release.deleted_manifests().map(|manifest| {
+        let mut object = manifest.object.clone();
+        object["metadata"]["namespace"] = release.namespace_of(manifest).into();
+        object
+    });
+    Ok(manifests.chain(release.records.iter().cloned()).collect())
+}
+
+fn observed(cluster: &mut Cluster, resource: &ApiResource, read: Result<Vec<Value>, Error>) -> Answer {
+    let objects = read.map_err(|error| cluster.describe_read_failure(resource, &error))?;
+    objects.iter().for_each(|object| cluster.observe_object(resource, object));
+    Ok(objects)
+}

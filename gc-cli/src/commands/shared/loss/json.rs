@@ -1,0 +1,78 @@
+//! What a deletion destroys, for scripts.
+
+use std::collections::BTreeSet;
+
+use gc_graph::Uid;
+use gc_loss::{Claim, Loss, Pruning, Remedy, Route, Unseen};
+use serde_json::{Value, json};
+
+use super::consequences::Consequences;
+use super::remedies::commands;
+use crate::cluster::Cluster;
+use crate::output::json;
+
+impl Consequences {
+    /// Adds the fields `destroyed`, `pruned`, `unseen` and `volumes` to `result`.
+    pub(crate) fn add_json(&self, cluster: &Cluster, result: &mut Value) {
+        let object = |uid: &Uid| cluster.inventory.graph().get(uid).map(json::object);
+        let keep = |changes: &[(Uid, Remedy)]| {
+            commands(cluster, &Vec::from_iter(changes.iter().map(|(uid, remedy)| (uid, *remedy))))
+        };
+        let claim =
+            |claim: &Claim| json!({"namespace": claim.namespace, "name": claim.name, "volume": claim.volume});
+        let loss = |loss: &Loss| {
+            json!({
+                "object": object(&loss.object),
+                "class": format!("{:?}", loss.class),
+                "destroys": loss.destroys,
+                "claims": loss.claims.iter().map(claim).collect::<Value>(),
+                "doubt": loss.doubt,
+                "isSelected": loss.is_selected,
+                "isProtected": self.spared.contains(&loss.object),
+                "keep": keep(&[(loss.object.clone(), loss.remedy)]),
+            })
+        };
+        let pruning = |pruning: &Pruning| {
+            json!({
+                "object": object(&pruning.holder),
+                "controller": pruning.vendor,
+                "objects": json::objects(&cluster.inventory, &pruning.objects),
+                "keep": keep(&pruning.keep),
+            })
+        };
+        let unseen =
+            |unseen: &Unseen| json!({"object": object(&unseen.object), "finalizer": unseen.finalizer});
+        let mut losses: Vec<&Loss> = self.assessment.losses.iter().collect();
+        losses.sort_by_cached_key(|loss| (loss.class, cluster.names(std::slice::from_ref(&loss.object), "")));
+        result["destroyed"] = losses.into_iter().map(loss).collect();
+        result["pruned"] = self.assessment.prunings.iter().map(pruning).collect();
+        result["unseen"] = super::print::unseen(cluster, self).map(unseen).collect();
+        result["volumes"] = self.volumes(cluster);
+    }
+
+    /// The names of the volumes of the deleted claims. Null if no claim is deleted.
+    fn volumes(&self, cluster: &Cluster) -> Value {
+        let (graph, assessment) = (cluster.inventory.graph(), &self.assessment);
+        let is_kind = |uid: &Uid, kind| graph.get(uid).is_some_and(|node| node.kind() == kind);
+        if !assessment.deleted.iter().any(|uid| is_kind(uid, "PersistentVolumeClaim")) {
+            return Value::Null;
+        }
+        if let Some(error) = &self.volume_error {
+            return json!({ "error": error });
+        }
+        let name = |uid: &Uid| graph.get(uid).map(|node| node.name());
+        let reclaimed = assessment.effects.iter().filter(|effect| effect.route == Route::Reclaim);
+        let reclaimed = reclaimed.filter(|effect| is_kind(&effect.object, "PersistentVolume"));
+        let reclaimed = reclaimed.filter_map(|effect| Some((&effect.object, name(&effect.object)?)));
+        let lost = assessment
+            .losses
+            .iter()
+            .flat_map(|loss| loss.claims.iter().map(|claim| (&loss.object, &*claim.volume)));
+        let (spared, destroyed): (Vec<_>, Vec<_>) =
+            reclaimed.chain(lost).partition(|(uid, _)| self.spared.contains(uid));
+        let destroyed: BTreeSet<&str> = destroyed.into_iter().map(|(_, name)| name).collect();
+        let kept = assessment.retained.iter().chain(&assessment.to_retain).filter_map(name);
+        let kept: BTreeSet<&str> = kept.chain(spared.into_iter().map(|(_, name)| name)).collect();
+        json!({"destroyed": destroyed, "kept": &kept - &destroyed})
+    }
+}

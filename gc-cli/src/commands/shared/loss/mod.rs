@@ -1,0 +1,112 @@
+//! Finds out what a deletion destroys: answers the questions of [`gc_loss`] from the cluster.
+
+mod answers;
+mod companions;
+mod consequences;
+mod json;
+mod print;
+mod remedies;
+
+use std::collections::BTreeSet;
+
+use gc_core::Propagation;
+use gc_graph::{Graph, Uid};
+use gc_loss::{Assessment, Effect, Facts, Question};
+use gc_uninstall::Deletion;
+
+pub(crate) use self::consequences::Consequences;
+pub(crate) use self::print::{loss_names, write_losses};
+pub(crate) use self::remedies::{VolumeAdvice, write_remedies};
+use crate::cluster::Cluster;
+pub(crate) use crate::select::request::Request;
+
+/// Assesses one request, and remembers what it has read.
+pub(crate) struct Assessor<'a> {
+    request: &'a Request,
+    facts: Facts,
+    companions: Vec<(Uid, Uid)>,
+}
+
+impl<'a> Assessor<'a> {
+    pub(crate) fn new(request: &'a Request) -> Assessor<'a> {
+        Assessor { request, facts: Facts::new(), companions: Vec::new() }
+    }
+
+    /// What the deletion destroys if the API server refuses to delete the `protected` objects. The families of the
+    /// targets must be listed.
+    pub(crate) fn assess(&mut self, cluster: &mut Cluster, protected: &[Uid]) -> Assessment {
+        loop {
+            let listed = Listed { cluster, assessor: self, protected };
+            match gc_loss::assess(&listed, &self.facts, &self.request.options) {
+                Err(questions) => self.facts.extend(answers::answer(cluster, questions)),
+                Ok(mut assessment) => {
+                    let mut new = companions::find(cluster, &assessment.deleted);
+                    new.retain(|pair| !self.companions.contains(pair));
+                    if new.is_empty() {
+                        // The only Secrets among the companions are tokens, which Kubernetes makes again.
+                        let companions: BTreeSet<&Uid> =
+                            self.companions.iter().map(|(_, second)| second).collect();
+                        assessment.losses.retain(|loss| !companions.contains(&loss.object));
+                        return assessment;
+                    }
+                    self.companions.extend(new);
+                }
+            }
+        }
+    }
+
+    /// Completes an assessment without protected objects. The API server refuses to delete those in `protected`.
+    pub(crate) fn consequences(
+        &mut self,
+        cluster: &mut Cluster,
+        all: Assessment,
+        protected: &[Uid],
+    ) -> Consequences {
+        let mut spared = BTreeSet::new();
+        if !protected.is_empty() {
+            let actual = self.assess(cluster, protected);
+            spared.extend(all.deleted.iter().chain(all.losses.iter().map(|loss| &loss.object)).cloned());
+            for uid in actual.deleted.iter().chain(actual.losses.iter().map(|loss| &loss.object)) {
+                spared.remove(uid);
+            }
+        }
+        let volume_error = self.facts.get(&Question::Volumes).and_then(|answer| answer.clone().err());
+        Consequences { assessment: all, spared, volume_error }
+    }
+
+    /// The request with all that controllers add to it.
+    pub(crate) fn deletion<'c>(&'c self, cluster: &'c Cluster, effects: &[Effect]) -> Deletion<'c> {
+        let Request { targets, cascade, at_risk, .. } = self.request;
+        let mut deletion = Deletion::new(&cluster.inventory, &cluster.kinds, targets, *cascade);
+        deletion.companions.clone_from(&self.companions);
+        let of_controllers = effects.iter().map(|effect| {
+            let policy = if effect.orphans { Propagation::Orphan } else { Propagation::Background };
+            (effect.cause.clone(), effect.object.clone(), policy)
+        });
+        let of_programs = at_risk.iter().map(|(cause, object)| (cause.clone(), object.clone(), *cascade));
+        deletion.effects = of_controllers.chain(of_programs).collect();
+        deletion
+    }
+}
+
+struct Listed<'a> {
+    cluster: &'a Cluster,
+    assessor: &'a Assessor<'a>,
+    protected: &'a [Uid],
+}
+
+impl gc_loss::Cluster for Listed<'_> {
+    fn graph(&self) -> &Graph {
+        self.cluster.inventory.graph()
+    }
+
+    fn finalizers(&self, uid: &Uid) -> &[String] {
+        self.cluster.inventory.finalizers(uid)
+    }
+
+    fn cascade(&self, effects: &[Effect]) -> Vec<Uid> {
+        let mut deletion = self.assessor.deletion(self.cluster, effects);
+        deletion.protected = self.protected.to_vec();
+        deletion.preview().deleted
+    }
+}

@@ -1,0 +1,155 @@
+//! Names what a deletion destroys. Data is never shortened to "and 5 more".
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, Write};
+
+use gc_core::explain::FinalizerEntry;
+use gc_graph::{Node, Uid, group_of};
+use gc_loss::{Claim, Class, Loss, Pruning, Rule, Unseen};
+
+use super::consequences::{Consequences, is_volume_or_claim};
+use crate::cluster::Cluster;
+use crate::output::text::{name, node_name, shorten};
+
+/// How many of the objects of an inventory are named. The table of deleted objects counts all of them.
+const PRUNED_NAMES_MAX: usize = 8;
+
+/// Writes the sections about data, each followed by an empty line. With `is_saved`, the objects can be restored.
+pub(crate) fn write_losses(
+    cluster: &Cluster,
+    consequences: &Consequences,
+    is_saved: bool,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let Consequences { assessment, spared, .. } = consequences;
+    let (protected, lost): (Vec<&Loss>, Vec<_>) =
+        assessment.losses.iter().partition(|loss| spared.contains(&loss.object));
+    let (saved, lost): (Vec<_>, Vec<_>) = lost.into_iter().partition(|loss| is_saved && loss.is_in_object);
+    write_section(cluster, "DESTROYED FOR GOOD", &lost, out)?;
+    write_section(cluster, "DESTROYED IF THE PROTECTION LABEL IS REMOVED", &protected, out)?;
+    write_section(cluster, "LOST WITHOUT THE SAVED FILE", &saved, out)?;
+    if !assessment.prunings.is_empty() {
+        writeln!(out, "PRUNED")?;
+        assessment.prunings.iter().try_for_each(|pruning| write_pruning(cluster, pruning, out))?;
+        writeln!(out)?;
+    }
+    write_unseen(cluster, consequences, out)?;
+    for (volumes, sentence) in [
+        (&assessment.retained, "The data of these volumes stays, because their policy is Retain"),
+        (&assessment.to_retain, "These volumes are set to Retain first, so that their data stays"),
+    ] {
+        if !volumes.is_empty() {
+            writeln!(
+                out,
+                "{}\n",
+                cluster.layout.fill("", "  ", &format!("{sentence}: {}", cluster.names(volumes, "")))
+            )?;
+        }
+    }
+    Ok(())
+}
+
+fn write_section(cluster: &Cluster, title: &str, losses: &[&Loss], out: &mut dyn Write) -> io::Result<()> {
+    if losses.is_empty() {
+        return Ok(());
+    }
+    let mut groups: BTreeMap<(Class, String), Vec<&Loss>> = BTreeMap::new();
+    losses.iter().for_each(|loss| groups.entry((loss.class, heading(loss))).or_default().push(loss));
+    writeln!(out, "{title}")?;
+    for ((_, heading), losses) in groups {
+        cluster.layout.lines(out, "  ", &heading)?;
+        let (of_claims, others): (Vec<_>, Vec<_>) =
+            losses.into_iter().partition(|loss| !loss.claims.is_empty());
+        let mut lines: BTreeSet<String> =
+            of_claims.into_iter().flat_map(|loss| claim_lines(cluster, loss)).collect();
+        let names: BTreeSet<String> = others.iter().map(|loss| object_name(cluster, &loss.object)).collect();
+        lines.extend((!names.is_empty()).then(|| Vec::from_iter(names).join(", ")));
+        lines.iter().try_for_each(|line| writeln!(out, "{}", cluster.layout.fill("    ", "      ", line)))?;
+    }
+    writeln!(out)
+}
+
+fn heading(loss: &Loss) -> String {
+    match &loss.doubt {
+        Some(doubt) => format!("Perhaps {} ({doubt}):", loss.destroys),
+        None => {
+            let mut letters = loss.destroys.chars();
+            format!("{}{}:", letters.next().unwrap_or_default().to_uppercase(), letters.as_str())
+        }
+    }
+}
+
+/// People know their claims, not the names of volumes. So each line begins with a claim.
+fn claim_lines<'a>(cluster: &'a Cluster, loss: &'a Loss) -> impl Iterator<Item = String> + 'a {
+    let is_of_driver = !is_volume_or_claim(cluster, &loss.object);
+    loss.claims.iter().map(move |claim| {
+        let size = if claim.size.is_empty() { String::new() } else { format!("{} ", claim.size) };
+        let place = if is_of_driver {
+            format!("{}, whatever the volume's reclaim policy", object_name(cluster, &loss.object))
+        } else {
+            name("PersistentVolume", "v1", "", &claim.volume, "")
+        };
+        format!("{}: {size}in {place}", claim_name(cluster, claim))
+    })
+}
+
+fn write_pruning(cluster: &Cluster, pruning: &Pruning, out: &mut dyn Write) -> io::Result<()> {
+    let holder = object_name(cluster, &pruning.holder);
+    cluster.layout.lines(out, "  ", &format!("With {holder}, {} deletes:", pruning.vendor))?;
+    let nodes = pruning.objects.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
+    // Custom resources come early too, because they can have inventories and data of their own.
+    let is_plain = |node: Node<'_>| match group_of(node.api_version()) {
+        "" => !matches!(node.kind(), "Namespace" | "PersistentVolumeClaim"),
+        group => !group.contains('.') || group.ends_with(".k8s.io"),
+    };
+    let names: BTreeSet<(bool, String)> =
+        nodes.map(|node| (is_plain(node), node_name(node, &cluster.namespace))).collect();
+    let shown = if cluster.is_wide { usize::MAX } else { PRUNED_NAMES_MAX };
+    cluster.layout.lines(out, "    ", &shorten(names.iter().map(|(_, name)| name.as_str()).collect(), shown))
+}
+
+/// The finalizers about which nothing is known, and those whose work depends on the user's own code.
+pub(super) fn unseen<'a>(
+    cluster: &'a Cluster,
+    consequences: &'a Consequences,
+) -> impl Iterator<Item = &'a Unseen> {
+    consequences.assessment.unseen.iter().filter(|Unseen { object, finalizer, .. }| {
+        let Some(node) = cluster.inventory.graph().get(object) else { return false };
+        let group = group_of(node.api_version());
+        Rule::of_finalizer(finalizer, node.kind(), group).is_some()
+            || FinalizerEntry::find(finalizer, group).is_none()
+    })
+}
+
+fn write_unseen(cluster: &Cluster, consequences: &Consequences, out: &mut dyn Write) -> io::Result<()> {
+    let mut objects: BTreeMap<&str, Vec<Uid>> = BTreeMap::new();
+    for Unseen { object, finalizer, .. } in unseen(cluster, consequences) {
+        objects.entry(finalizer).or_default().push(object.clone());
+    }
+    if objects.is_empty() {
+        return Ok(());
+    }
+    writeln!(out, "NOT KNOWN")?;
+    for (finalizer, objects) in objects {
+        let line = format!(
+            "What the finalizer {finalizer} destroys with {}",
+            cluster.names(&objects, &cluster.namespace)
+        );
+        writeln!(out, "{}", cluster.layout.fill("  ", "    ", &line))?;
+    }
+    writeln!(out)
+}
+
+pub(super) fn object_name(cluster: &Cluster, uid: &Uid) -> String {
+    cluster.names(std::slice::from_ref(uid), &cluster.namespace)
+}
+
+fn claim_name(cluster: &Cluster, claim: &Claim) -> String {
+    name("PersistentVolumeClaim", "v1", &claim.namespace, &claim.name, &cluster.namespace)
+}
+
+/// The names by which the user knows the data: its claims, or else its object.
+pub(crate) fn loss_names(cluster: &Cluster, loss: &Loss) -> Vec<String> {
+    let claims: Vec<String> = loss.claims.iter().map(|claim| claim_name(cluster, claim)).collect();
+    if claims.is_empty() { vec![object_name(cluster, &loss.object)] } else { claims }
+}

@@ -1,0 +1,9 @@
+//! The steps that several commands have in common. No module here imports a command.
+
+pub(crate) mod audit;
+pub(crate) mod confirmation;
+pub(crate) mod diagnosis;
+pub(crate) mod loss;
+pub(crate) mod save;
+pub(crate) mod ttl;
+pub(crate) mod wake;

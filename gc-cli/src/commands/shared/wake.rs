@@ -1,0 +1,189 @@
+//! Makes a StatefulSet create its pods after their claims were kept. Its controller does not watch claims, and would
+//! notice the change only at its resync after 12 to 24 hours.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::Write;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use gc_client::{Error, OwnerReference};
+use gc_core::Target;
+use gc_why::{WAKE_ANNOTATION, deletes_scaled_claims, desired_pods, shell_word, stateful_set_of};
+use serde_json::{Value, json};
+
+use crate::args::Format;
+use crate::cluster::Cluster;
+use crate::output::report::Report;
+use crate::output::text::printable;
+
+/// How often a patch is tried if the controller keeps changing the status.
+const TRIES_MAX: usize = 5;
+/// How long to wait for pods after each of the two patches.
+const WAIT: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Patches the metadata of an object. The caller passes it in, because only a few modules may write.
+pub(crate) type Patch = fn(&Cluster, &Target, &Value, &str) -> Result<(), Error>;
+
+/// The StatefulSets that may wait for claims which a command changes, by namespace and name.
+#[derive(Default)]
+pub(crate) struct Wakeups(BTreeMap<(String, String), Wakeup>);
+
+#[derive(Clone)]
+struct Wakeup {
+    target: Target,
+    /// Null if the StatefulSet cannot be read. Then the user has to change it.
+    uid: Value,
+    /// The pods whose claims change.
+    pods: BTreeSet<String>,
+}
+
+/// The name of the StatefulSet, if `object` looks like one of its claims, and `owner` like the pod of that claim.
+pub(crate) fn stateful_set<'a>(object: &Target, owner: &'a OwnerReference) -> Option<&'a str> {
+    let is_claim = object.resource.group.is_empty() && object.resource.kind == "PersistentVolumeClaim";
+    stateful_set_of(&object.name, &owner.name)
+        .filter(|_| is_claim && owner.api_version == "v1" && owner.kind == "Pod")
+}
+
+impl Wakeups {
+    /// Notes that `object` loses `owner`.
+    pub(crate) fn add(&mut self, cluster: &Cluster, object: &Target, owner: &OwnerReference) {
+        let (Some(name), Some(sets)) =
+            (stateful_set(object, owner), cluster.built_in("apps", "statefulsets"))
+        else {
+            return;
+        };
+        let key = (object.namespace.clone(), name.to_owned());
+        if !self.0.contains_key(&key) {
+            let uid = match cluster.client.read_object(sets, &key.0, name) {
+                Ok(set) if deletes_scaled_claims(&set) => set["metadata"]["uid"].clone(),
+                Ok(_) => return,
+                Err(Error::Status(status)) if status.proves_absent(sets, name) => return,
+                Err(_) => Value::Null,
+            };
+            let target =
+                Target { resource: Arc::new(sets.clone()), namespace: key.0.clone(), name: name.into() };
+            self.0.insert(key.clone(), Wakeup { target, uid, pods: BTreeSet::new() });
+        }
+        self.0.entry(key).and_modify(|wakeup| wakeup.pods.extend([owner.name.clone()]));
+    }
+
+    pub(crate) fn merge(&mut self, other: &Wakeups) {
+        for (key, wakeup) in &other.0 {
+            self.0.entry(key.clone()).or_insert_with(|| wakeup.clone()).pods.extend(wakeup.pods.clone());
+        }
+    }
+
+    /// One sentence for each StatefulSet that [`Wakeups::apply`] may change.
+    pub(crate) fn describe(&self) -> impl Iterator<Item = String> {
+        self.0.values().filter(|wakeup| !wakeup.uid.is_null()).map(|Wakeup { target, .. }| {
+            format!(
+                "if statefulset.apps/{} lacks pods, annotate it for a moment, so that it creates them",
+                target.name
+            )
+        })
+    }
+
+    /// Annotates each StatefulSet that lacks one of the pods, and reports the result. A failure is only a warning,
+    /// because the claims are safe.
+    pub(crate) fn apply(mut self, cluster: &Cluster, patch: Patch, out: &mut Report<'_>) {
+        let mut woken = Vec::new();
+        for wakeup in self.0.values_mut() {
+            match wakeup.begin(cluster, patch) {
+                Ok(true) => woken.push(&*wakeup),
+                Ok(false) => {}
+                Err(error) => out.warn(wakeup.manual_step(cluster, &error)),
+            }
+        }
+        wait_for_pods(cluster, &woken);
+        // This is also the second attempt, in case the controller's cache of claims was stale at the first.
+        for wakeup in &woken {
+            if let Err(error) = wakeup.annotate(cluster, patch, false) {
+                let name = wakeup.name();
+                out.warn(format!(
+                    "{name} keeps the annotation {WAKE_ANNOTATION}, which has no effect: {error}"
+                ));
+            }
+        }
+        wait_for_pods(cluster, &woken);
+        woken.iter().for_each(|wakeup| wakeup.report(cluster, out));
+    }
+}
+
+fn wait_for_pods(cluster: &Cluster, woken: &[&Wakeup]) {
+    let (deadline, mut waiting) = (Instant::now() + WAIT, woken.to_vec());
+    loop {
+        waiting.retain(|wakeup| wakeup.created(cluster).next().is_none());
+        if waiting.is_empty() || deadline <= Instant::now() {
+            return;
+        }
+        std::thread::sleep(POLL_INTERVAL);
+    }
+}
+
+impl Wakeup {
+    /// Reduces `pods` to those that are missing, and sets the annotation if there are any.
+    fn begin(&mut self, cluster: &Cluster, patch: Patch) -> Result<bool, String> {
+        let set = self.read(cluster)?;
+        let created: BTreeSet<String> = self.created(cluster).cloned().collect();
+        self.pods.retain(|pod| !created.contains(pod) && desired_pods(&set).any(|desired| desired == *pod));
+        if self.pods.is_empty() {
+            return Ok(false);
+        }
+        self.annotate(cluster, patch, true).map(|()| true)
+    }
+
+    fn read(&self, cluster: &Cluster) -> Result<Value, String> {
+        let Target { resource, namespace, name } = &self.target;
+        let set = cluster.client.read_object(resource, namespace, name).map_err(|error| error.to_string())?;
+        if set["metadata"]["uid"] == self.uid { Ok(set) } else { Err("it was not part of the plan".into()) }
+    }
+
+    /// Sets or removes the annotation.
+    fn annotate(&self, cluster: &Cluster, patch: Patch, is_set: bool) -> Result<(), String> {
+        for _ in 0..TRIES_MAX {
+            let set = self.read(cluster)?;
+            let version = &set["metadata"]["resourceVersion"];
+            let annotations = json!({ WAKE_ANNOTATION: is_set.then_some(version) });
+            let metadata = json!({"uid": self.uid, "resourceVersion": version, "annotations": annotations});
+            match patch(cluster, &self.target, &metadata, "") {
+                Err(Error::Status(status)) if status.code == 409 => {}
+                result => return result.map_err(|error| error.to_string()),
+            }
+        }
+        Err("it has changed again and again".into())
+    }
+
+    fn created(&self, cluster: &Cluster) -> impl Iterator<Item = &String> {
+        let pods = cluster.built_in("", "pods");
+        self.pods.iter().filter(move |name| {
+            pods.is_some_and(|pods| cluster.client.read(pods, &self.target.namespace, name).is_ok())
+        })
+    }
+
+    /// The name with `-n`, as in a command.
+    fn name(&self) -> String {
+        let name = shell_word(&format!("statefulset.apps/{}", self.target.name));
+        format!("{name} -n {}", self.target.namespace)
+    }
+
+    fn manual_step(&self, cluster: &Cluster, error: &str) -> String {
+        let (name, now_s, flags) = (self.name(), cluster.now_s(), &cluster.cluster_flags);
+        format!(
+            "{name} may not create its pods until it changes, and cannot be annotated: {error}. Have this run: \
+             kubectl annotate --overwrite {name} {WAKE_ANNOTATION}={now_s}{flags}"
+        )
+    }
+
+    fn report(&self, cluster: &Cluster, out: &mut Report<'_>) {
+        let (name, flags) = (self.name(), &cluster.cluster_flags);
+        let created: Vec<String> = self.created(cluster).map(|pod| format!("pod/{pod}")).collect();
+        if created.is_empty() {
+            out.warn(format!("{name} has not created its pods yet; see kubectl gc why {name}{flags}"));
+        } else if out.format == Format::Text {
+            let line = printable(&format!("{name} has created {}.", created.join(", ")));
+            // Ignore write errors: the change has been made, whether or not anybody reads on.
+            let _ = writeln!(out, "{line}");
+        }
+    }
+}

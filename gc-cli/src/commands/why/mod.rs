@@ -1,0 +1,142 @@
+//! `kubectl gc why` and `kubectl gc stuck`. gc-why diagnoses; this module selects the objects, and prints the answers.
+
+mod journal;
+mod print;
+pub(crate) mod snapshot;
+
+use std::io::Write;
+use std::path::PathBuf;
+
+use gc_client::Error;
+use gc_core::Target;
+use gc_core::explain::ObjectHistory;
+use gc_why::{Answer, Diagnosis, Facts, ObjectId, Question, Subject};
+
+use self::journal::Deleted;
+use self::print::print;
+use crate::args::{Format, Objects};
+use crate::cluster::Cluster;
+use crate::cluster::connection::Connection;
+use crate::cluster::daemon::Daemon;
+use crate::commands::shared::diagnosis::{diagnose, new_facts, style};
+use crate::output::failure::Failure;
+use crate::output::report::Report;
+use crate::select::selector::{Selected, select};
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Flags {
+    #[command(flatten)]
+    objects: Objects,
+    /// The address of gc-daemon, for example http://127.0.0.1:10262. Asking it is faster than listing objects.
+    #[arg(long, value_name = "URL")]
+    daemon: Option<String>,
+    /// Also save the facts behind the answer in this new file, without the data of Secrets.
+    #[arg(long, value_name = "FILE")]
+    snapshot: Option<PathBuf>,
+    /// Answer from a file of --snapshot, without a cluster.
+    #[arg(long, value_name = "FILE")]
+    #[arg(conflicts_with_all = ["snapshot", "daemon", "words", "filename", "kustomize", "selector", "field_selector", "all"])]
+    pub(crate) from: Option<PathBuf>,
+}
+
+/// Prints for each selected object why it still exists, or why it was deleted. Returns whether any needs attention.
+pub(crate) fn why(
+    cluster: &mut Cluster,
+    flags: &Flags,
+    connection: &Connection,
+    out: &mut Report<'_>,
+) -> Result<bool, Failure> {
+    cluster.daemon = flags.daemon.as_deref().filter(|url| !url.is_empty()).map(Daemon::new).transpose()?;
+    let mut facts = new_facts(cluster);
+    facts.record_daemon_lease(connection.daemon_place());
+    let mut earlier: Vec<Option<String>> = Vec::new();
+    let (subjects, missing): (Vec<Subject>, _) = match select(cluster, &flags.objects, out) {
+        Ok(selection) => {
+            out.has_items = cluster.selects_many;
+            for Selected { target, meta, object } in &selection.found {
+                let created_s = object.as_ref().and_then(|it| ObjectHistory::new(it).created_s);
+                let ask =
+                    |created_s| journal::earlier_object(cluster, connection, (target, &meta.uid), created_s);
+                earlier.push(created_s.filter(|_| out.format == Format::Text).and_then(ask));
+            }
+            let subjects = selection.found.into_iter().map(|it| existing(cluster, it, &mut facts));
+            (subjects.collect(), selection.missing)
+        }
+        Err(Failure::UnknownUid(uid)) if flags.snapshot.is_none() => {
+            return journal::why_it_was_deleted(cluster, &Deleted::Uid(&uid), connection, out)
+                .map(|()| false);
+        }
+        Err(failure @ Failure::Other(_)) if flags.snapshot.is_none() => {
+            let told = journal::why_unserved(cluster, &flags.objects.words, connection, out);
+            return told.unwrap_or(Err(failure)).map(|()| false);
+        }
+        Err(failure) => (vec![unconvertible(cluster, &failure).ok_or(failure)?], Vec::new()),
+    };
+    if !subjects.is_empty() {
+        facts.record_daemon_namespaces(cluster.daemon.as_ref().map(Daemon::namespaces).unwrap_or_default());
+    }
+    let gone =
+        missing.iter().map(|(target, _)| Subject::Gone(id_of(target, ""), cluster.target_name(target)));
+    let subjects: Vec<Subject> = subjects.into_iter().chain(gone).collect();
+    let diagnoses = diagnose(cluster, &mut facts, &subjects, out.format)?;
+    let (found, gone) = diagnoses.split_at(diagnoses.len() - missing.len());
+    for (index, diagnosis) in found.iter().enumerate() {
+        print(diagnosis, style(cluster), out)?;
+        if let Some(Some(line)) = earlier.get(index) {
+            writeln!(out, "\n{line}")?;
+        }
+    }
+    for ((target, error), diagnosis) in missing.into_iter().zip(gone) {
+        // Without `--daemon`, each look at the journal starts `kubectl port-forward`, which is too slow for many.
+        let told = match cluster.selects_many && cluster.daemon.is_none() {
+            true => Err(error.into()),
+            false => journal::why_it_was_deleted(cluster, &Deleted::Named(&target), connection, out),
+        };
+        if told.is_err() || (diagnosis.has_cause() && out.format == Format::Text) {
+            print(diagnosis, style(cluster), out)?;
+        }
+        told.err().filter(|_| !diagnosis.has_cause()).into_iter().for_each(|it| out.fail(it));
+    }
+    if let Some(path) = &flags.snapshot {
+        snapshot::save(cluster, (subjects, facts), path, out);
+    }
+    Ok(diagnoses.iter().any(Diagnosis::needs_attention))
+}
+
+/// Prints what blocks each terminating object, grouped by cause, oldest first. Returns whether any is terminating.
+pub(crate) fn stuck(
+    cluster: &mut Cluster,
+    connection: &Connection,
+    out: &mut Report<'_>,
+) -> Result<bool, Failure> {
+    cluster.list_all()?;
+    let subject = Subject::Terminating(cluster.searched_namespace().to_owned());
+    let mut facts = new_facts(cluster);
+    facts.record_daemon_lease(connection.daemon_place());
+    let diagnoses = diagnose(cluster, &mut facts, &[subject], out.format)?;
+    diagnoses.iter().try_for_each(|it| print(it, style(cluster), out))?;
+    Ok(diagnoses.iter().any(Diagnosis::needs_attention))
+}
+
+fn existing(cluster: &Cluster, Selected { target, meta, object }: Selected, facts: &mut Facts) -> Subject {
+    let (resource, namespace, name) =
+        (target.resource.to_string(), target.namespace.clone(), target.name.clone());
+    if let Some(object) = object {
+        facts.record(Question::Get { resource, namespace, name }, Answer::Objects(vec![object]));
+    }
+    Subject::Object(id_of(&target, &meta.uid), cluster.target_name(&target))
+}
+
+fn id_of(Target { resource, namespace, name }: &Target, uid: &str) -> ObjectId {
+    ObjectId::new(&resource.api_version(), &resource.kind, namespace, name, uid)
+}
+
+/// Recognizes the error "conversion webhook for example.com/v1, Kind=Widget failed: …".
+fn unconvertible(cluster: &Cluster, failure: &Failure) -> Option<Subject> {
+    let Failure::Request(Error::Status(status)) = failure else { return None };
+    let (_, rest) = status.message.split_once("conversion webhook for ")?;
+    let (api_version, rest) = rest.split_once(", Kind=")?;
+    let kind = rest.split(' ').next()?;
+    cluster.note_read_failure(&kind, &Error::Status(status.clone()));
+    Some(Subject::Unconvertible(ObjectId::new(api_version, kind, "", "", ""), status.message.clone()))
+}

@@ -1,0 +1,97 @@
+//! `why --snapshot FILE` and `why --from FILE`.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::path::Path;
+
+use gc_why::{Diagnosis, Facts, Snapshot, Style, Subject, diagnose};
+
+use super::print::print;
+use crate::cluster::Cluster;
+use crate::output::coverage::Coverage;
+use crate::output::failure::Failure;
+use crate::output::report::Report;
+
+pub(super) fn save(
+    cluster: &Cluster,
+    (subjects, facts): (Vec<Subject>, Facts),
+    path: &Path,
+    out: &mut Report<'_>,
+) {
+    let mut snapshot = Snapshot::default();
+    (snapshot.subjects, snapshot.facts, snapshot.selects_many) = (subjects, facts, cluster.selects_many);
+    (snapshot.failures, snapshot.footer) = (cluster.failures(), cluster.footer());
+    snapshot.not_included = cluster.not_included();
+    match create(path, &snapshot.to_text()) {
+        Ok(()) => out.warn(format!(
+            "{} has no data of Secrets, but names, statuses, events and lines of logs; read it before you share it",
+            path.display()
+        )),
+        Err(error) => out.fail(Failure::Other(format!("--snapshot: cannot create {}: {error}", path.display()))),
+    }
+}
+
+/// Creates a file that only the user can read. An existing file stays as it is.
+fn create(path: &Path, text: &str) -> io::Result<()> {
+    let mut options = File::options();
+    options.write(true).create_new(true);
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    options.open(path)?.write_all(text.as_bytes())
+}
+
+/// A snapshot in place of a cluster.
+struct Stored {
+    snapshot: Snapshot,
+    is_wide: bool,
+}
+
+/// Prints the answers to the questions in a snapshot, and returns the exit status.
+pub(crate) fn replay(
+    path: &Path,
+    style: Style<'_>,
+    is_wide: bool,
+    mut out: Report<'_>,
+) -> Result<u8, Failure> {
+    let text = fs::read_to_string(path).map_err(|error| error.to_string());
+    let snapshot = text.and_then(|text| Snapshot::from_text(&text));
+    let mut snapshot = snapshot
+        .map_err(|error| Failure::Other(format!("--from: cannot read {}: {error}", path.display())))?;
+    let diagnoses: Vec<Diagnosis> =
+        snapshot.subjects.iter().map(|it| diagnose(&snapshot.facts, it, is_wide)).collect();
+    if !snapshot.facts.take_open_questions().is_empty() {
+        let reason = "this version needs facts that it does not have";
+        snapshot.failures.insert("the snapshot".into(), reason.into());
+    }
+    out.has_items = snapshot.selects_many;
+    for (subject, diagnosis) in snapshot.subjects.iter().zip(&diagnoses) {
+        print(diagnosis, style, &mut out)?;
+        if let (Subject::Gone(_, name), false) = (subject, diagnosis.has_cause()) {
+            out.fail(Failure::Other(format!("{name} did not exist, and the snapshot does not say why")));
+        }
+    }
+    Ok(out.finish(&Stored { snapshot, is_wide }, Ok(diagnoses.iter().any(Diagnosis::needs_attention))))
+}
+
+impl Coverage for Stored {
+    fn failures(&self) -> BTreeMap<String, String> {
+        self.snapshot.failures.clone()
+    }
+
+    fn not_included(&self) -> Vec<String> {
+        self.snapshot.not_included.clone()
+    }
+
+    fn footer(&self) -> Vec<String> {
+        self.snapshot.footer.clone()
+    }
+
+    fn is_wide(&self) -> bool {
+        self.is_wide
+    }
+
+    fn implied_namespace(&self) -> &str {
+        ""
+    }
+}

@@ -1,0 +1,12 @@
+//! Prints results and errors: as text for people, as JSON or YAML for scripts, or as a graph. Sends no request.
+
+pub(crate) mod coverage;
+pub(crate) mod failure;
+pub(crate) mod graph;
+pub(crate) mod json;
+pub(crate) mod layout;
+pub(crate) mod progress;
+pub(crate) mod report;
+pub(crate) mod row;
+pub(crate) mod section;
+pub(crate) mod text;

@@ -1,0 +1,166 @@
+//! Holds back the output of a command until it is known whether the answer is complete, and decides the exit status.
+
+use std::io::{self, ErrorKind, Write};
+
+use serde_json::{Value, json};
+
+use crate::args::Format;
+use crate::output::coverage::Coverage;
+use crate::output::failure::Failure;
+use crate::output::json;
+use crate::output::layout::Layout;
+use crate::output::text::with_others;
+
+/// The output of a command. Text is written to it, and results for scripts are added with [`Report::add`].
+pub(crate) struct Report<'a> {
+    pub(crate) format: Format,
+    /// Whether the results form one document with the field `items`, however many there are.
+    pub(crate) has_items: bool,
+    pub(crate) layout: Layout,
+    out: &'a mut dyn Write,
+    err: &'a mut dyn Write,
+    text: Vec<u8>,
+    results: Vec<Value>,
+    warnings: Vec<String>,
+    /// The errors that did not end the command.
+    errors: Vec<Failure>,
+    /// The failed requests that the user was last told about.
+    told_failures: Option<String>,
+}
+
+impl<'a> Report<'a> {
+    pub(crate) fn new(format: Format, out: &'a mut dyn Write, err: &'a mut dyn Write) -> Report<'a> {
+        let (layout, text, results, warnings, errors) = Default::default();
+        Report {
+            format,
+            has_items: false,
+            layout,
+            out,
+            err,
+            text,
+            results,
+            warnings,
+            errors,
+            told_failures: None,
+        }
+    }
+
+    /// Adds a result for `-o json`, `yaml` or `name`.
+    pub(crate) fn add(&mut self, fields: Value) {
+        self.results.push(fields);
+    }
+
+    /// Separates the text about the next object from earlier text.
+    pub(crate) fn separate(&mut self) {
+        if !self.text.is_empty() {
+            self.text.push(b'\n');
+        }
+    }
+
+    pub(crate) fn warn(&mut self, warning: String) {
+        if !self.warnings.contains(&warning) {
+            self.warnings.push(warning);
+        }
+    }
+
+    /// Records an error about one of several objects. The command can continue, but does not succeed.
+    pub(crate) fn fail(&mut self, failure: Failure) {
+        self.errors.push(failure);
+    }
+
+    pub(crate) fn has_failed(&self) -> bool {
+        !self.errors.is_empty()
+    }
+
+    /// Prints the warnings and the text so far. If requests have failed, the first line says so.
+    pub(crate) fn print(&mut self, cluster: &dyn Coverage) -> io::Result<()> {
+        let failures = describe_failures(cluster);
+        if let Some(failures) = failures.as_ref().filter(|_| failures != self.told_failures) {
+            let line = self.layout.fill("", "  ", &format!("This answer is incomplete, because {failures}"));
+            // In text, the line must reach whoever reads the answer. Other formats have to stay parsable.
+            if self.format == Format::Text && !self.text.is_empty() {
+                writeln!(self.out, "{line}\n")?;
+            } else {
+                let _ = writeln!(self.err, "{line}");
+            }
+        }
+        self.told_failures = failures;
+        // Ignore errors of the standard error, because there is nowhere left to report them.
+        for warning in self.warnings.drain(..) {
+            let _ = writeln!(self.err, "{}", self.layout.fill("Warning: ", "  ", &warning));
+        }
+        self.out.write_all(&std::mem::take(&mut self.text))?;
+        self.out.flush()
+    }
+
+    /// Prints the rest of the output, and returns the exit status. `result` is whether the command has found something
+    /// that needs attention.
+    pub(crate) fn finish(mut self, cluster: &dyn Coverage, result: Result<bool, Failure>) -> u8 {
+        let has_ended = result.is_ok();
+        let needs_attention = result.unwrap_or_else(|failure| {
+            self.fail(failure);
+            false
+        });
+        let has_answer = has_ended && !(self.has_failed() && self.text.is_empty() && self.results.is_empty());
+        if self.errors.iter().any(|it| matches!(it, Failure::Incomplete(_))) {
+            self.told_failures = describe_failures(cluster);
+        }
+        let formatted = if has_answer { self.format_results(cluster) } else { Ok(()) };
+        match formatted.and_then(|()| self.print(cluster)) {
+            // The reader has seen enough, as in `kubectl gc stuck | head`. The status is still that of the answer.
+            Err(error) if error.kind() == ErrorKind::BrokenPipe => {}
+            Err(error) => self.fail(error.into()),
+            Ok(()) => {}
+        }
+        if has_answer && !matches!(self.format, Format::Json | Format::Yaml) {
+            for line in cluster.footer() {
+                let _ = self.layout.paragraph(self.err, &line);
+            }
+        }
+        // An error (1) takes precedence over a refusal (3).
+        match self.errors.iter().map(|failure| print_wrapped(failure, self.layout, self.err)).min() {
+            Some(status) => status,
+            None if needs_attention => 2,
+            None => u8::from(!cluster.failures().is_empty()),
+        }
+    }
+
+    fn format_results(&mut self, cluster: &dyn Coverage) -> io::Result<()> {
+        let mut results = std::mem::take(&mut self.results);
+        if self.has_items && self.format != Format::Text {
+            results = vec![json!({"items": results})];
+        }
+        results.into_iter().try_for_each(|fields| json::write(cluster, self.format, fields, &mut self.text))
+    }
+}
+
+impl Write for Report<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.text.write(bytes)
+    }
+
+    /// Does nothing: only [`Report::print`] knows what has to precede the text.
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// Prints an error, and returns its exit status.
+pub(crate) fn print_failure(failure: &Failure, err: &mut dyn Write) -> u8 {
+    print_wrapped(failure, Layout::default(), err)
+}
+
+fn print_wrapped(failure: &Failure, layout: Layout, err: &mut dyn Write) -> u8 {
+    let _ = writeln!(err, "{}", layout.fill("", "  ", &failure.to_string()));
+    if matches!(failure, Failure::Refused(_)) { 3 } else { 1 }
+}
+
+/// Says in one line which requests have failed, and why. Returns `None` if none has.
+pub(crate) fn describe_failures(cluster: &dyn Coverage) -> Option<String> {
+    let failures = cluster.failures();
+    let shown = if cluster.is_wide() { failures.len() } else { failures.len().min(3) };
+    let named: Vec<String> =
+        failures.iter().take(shown).map(|(what, reason)| format!("{what} ({reason})")).collect();
+    (!failures.is_empty())
+        .then(|| format!("requests failed for {}", with_others(named.join(", "), failures.len() - shown)))
+}

@@ -1,0 +1,136 @@
+//! Reads a release from the records that Helm keeps in the cluster.
+
+use std::io::Read;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use flate2::read::GzDecoder;
+use gc_core::api::escape_into;
+use jiff::Timestamp;
+use serde_json::Value;
+
+use crate::cluster::Cluster;
+use crate::select::manifests::{self, Manifest};
+
+/// The limit for an unpacked record. A packed one has at most 1 MiB.
+const RECORD_BYTES_MAX: u64 = 128 << 20;
+const GZIP_START: [u8; 3] = [0x1f, 0x8b, 0x08];
+
+/// Where Helm keeps its records.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Driver {
+    Secrets,
+    ConfigMaps,
+}
+
+impl Driver {
+    /// The driver that Helm would use in this environment.
+    pub(crate) fn of_environment() -> Result<Driver, String> {
+        match std::env::var("HELM_DRIVER").unwrap_or_default().as_str() {
+            "" | "secret" | "secrets" => Ok(Driver::Secrets),
+            "configmap" | "configmaps" => Ok(Driver::ConfigMaps),
+            other => Err(format!("HELM_DRIVER is {other:?}, but only secret and configmap can be read")),
+        }
+    }
+
+    fn resource(self) -> &'static str {
+        if self == Driver::Secrets { "secrets" } else { "configmaps" }
+    }
+}
+
+/// The last revision of a release, which is the one that `helm uninstall` removes.
+pub(crate) struct Release {
+    pub(crate) name: String,
+    pub(crate) namespace: String,
+    pub(crate) revision: i64,
+    pub(crate) deployed: Option<Timestamp>,
+    /// Empty if the release was uninstalled with `--keep-history`.
+    pub(crate) manifests: Vec<Manifest>,
+    /// The hooks that run before and after the deletion, each as `kind/name`.
+    pub(crate) hooks: Vec<String>,
+    /// The Secrets or ConfigMaps of all revisions, without their data.
+    pub(crate) records: Vec<Value>,
+}
+
+impl Release {
+    /// Returns `None` if there is no such release. An error is a clause for the user.
+    pub(crate) fn read(
+        cluster: &Cluster,
+        driver: Driver,
+        namespace: &str,
+        name: &str,
+    ) -> Result<Option<Release>, String> {
+        let resource = cluster.built_in("", driver.resource()).ok_or("the records of Helm are not served")?;
+        let mut path = resource.path(namespace, "") + "?labelSelector=";
+        escape_into(&mut path, &format!("owner=helm,name={name}"));
+        let mut records =
+            cluster.list_objects(&path).map_err(|error| cluster.describe_read_failure(resource, &error))?;
+        records.retain(|record| record["metadata"]["labels"]["name"] == name);
+        let revision =
+            |record: &&Value| record["metadata"]["labels"]["version"].as_str()?.parse::<i64>().ok();
+        let Some(last) = records.iter().max_by_key(revision) else { return Ok(None) };
+        let source = format!("the record {}", last["metadata"]["name"].as_str().unwrap_or_default());
+        let stored = decode(last, driver).map_err(|cause| format!("{source} is damaged: {cause}"))?;
+        let manifest = stored["manifest"].as_str().filter(|_| stored["info"]["status"] != "uninstalled");
+        let manifests = manifests::read_text(&source, manifest.unwrap_or_default());
+        for record in &mut records {
+            *record = serde_json::json!({"apiVersion": "v1", "kind": resource.kind, "metadata": record["metadata"]});
+        }
+        Ok(Some(Release {
+            name: name.into(),
+            namespace: namespace.into(),
+            revision: stored["version"].as_i64().unwrap_or_default(),
+            deployed: stored["info"]["last_deployed"].as_str().and_then(|time| time.parse().ok()),
+            manifests: manifests.map_err(|failure| failure.to_string().replacen("error: ", "", 1))?,
+            hooks: manifest.map(|_| delete_hooks(&stored)).unwrap_or_default(),
+            records,
+        }))
+    }
+
+    /// The manifests without a resource policy. Helm deletes no object that has one, whatever its value.
+    pub(crate) fn deleted_manifests(&self) -> impl Iterator<Item = &Manifest> {
+        self.manifests.iter().filter(|manifest| !has_resource_policy(manifest))
+    }
+
+    /// The namespace of a manifest's object, if its kind has namespaces.
+    pub(crate) fn namespace_of<'a>(&'a self, manifest: &'a Manifest) -> &'a str {
+        if manifest.namespace().is_empty() { &self.namespace } else { manifest.namespace() }
+    }
+
+    /// Whether the label and the annotations of a live object say that it belongs to this release.
+    pub(crate) fn owns(&self, object: &Value) -> bool {
+        let metadata = &object["metadata"];
+        metadata["labels"]["app.kubernetes.io/managed-by"] == "Helm"
+            && metadata["annotations"]["meta.helm.sh/release-name"] == self.name
+            && metadata["annotations"]["meta.helm.sh/release-namespace"] == self.namespace
+    }
+}
+
+pub(super) fn has_resource_policy(manifest: &Manifest) -> bool {
+    !manifest.object["metadata"]["annotations"]["helm.sh/resource-policy"].is_null()
+}
+
+/// A record is JSON, usually in gzip, in base64. The API encodes the data of a Secret once more.
+fn decode(record: &Value, driver: Driver) -> Result<Value, String> {
+    let mut bytes = record["data"]["release"].as_str().ok_or("it has no data")?.as_bytes().to_vec();
+    for _ in 0..if driver == Driver::Secrets { 2 } else { 1 } {
+        bytes = STANDARD.decode(&bytes).map_err(|error| error.to_string())?;
+    }
+    if bytes.starts_with(&GZIP_START) {
+        let mut unpacked = Vec::new();
+        let mut decoder = GzDecoder::new(bytes.as_slice()).take(RECORD_BYTES_MAX);
+        decoder.read_to_end(&mut unpacked).map_err(|error| error.to_string())?;
+        bytes = unpacked;
+    }
+    serde_json::from_slice(&bytes).map_err(|error| error.to_string())
+}
+
+fn delete_hooks(stored: &Value) -> Vec<String> {
+    let runs = |hook: &&Value| {
+        let mut events = hook["events"].as_array().into_iter().flatten();
+        events.any(|event| event == "pre-delete" || event == "post-delete")
+    };
+    let name =
+        |hook: &Value| Some(format!("{}/{}", hook["kind"].as_str()?.to_lowercase(), hook["name"].as_str()?));
+    stored["hooks"].as_array().into_iter().flatten().filter(runs).filter_map(name).collect()
+}

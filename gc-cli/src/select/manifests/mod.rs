@@ -1,0 +1,241 @@
+//! Finds and reads the manifests of `-f` and `-k`, as kubectl does.
+
+mod dialect;
+mod parse;
+
+use std::ffi::{OsStr, OsString};
+use std::fmt;
+use std::fs::{self, File};
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use gc_client::file_error;
+use gc_restore::file;
+use serde_json::Value;
+
+use crate::args::SelectorFlags;
+use crate::output::failure::Failure;
+
+/// The size limit for one file, for the standard input, and for the output of `kubectl kustomize`.
+const BYTES_MAX: u64 = 128 << 20;
+/// The same for saved objects. It is far above the size of a cluster's storage, so every saved file can be restored.
+const SAVED_BYTES_MAX: u64 = 32 << 30;
+/// The files of a directory that are manifests.
+const EXTENSIONS: [&str; 3] = ["json", "yaml", "yml"];
+
+/// An object in a file. It has an `apiVersion` and a `kind`, and its name and namespace, if present, are strings.
+pub(crate) struct Manifest {
+    /// The path of the file, `-` for the standard input, or the directory of `-k`.
+    pub(crate) source: String,
+    pub(crate) object: Value,
+}
+
+impl Manifest {
+    pub(crate) fn api_version(&self) -> &str {
+        self.object["apiVersion"].as_str().unwrap_or_default()
+    }
+
+    pub(crate) fn kind(&self) -> &str {
+        self.object["kind"].as_str().unwrap_or_default()
+    }
+
+    /// Empty if the manifest has no name, for example because it has a `generateName`.
+    pub(crate) fn name(&self) -> &str {
+        self.object["metadata"]["name"].as_str().unwrap_or_default()
+    }
+
+    /// Empty if the manifest has no namespace.
+    pub(crate) fn namespace(&self) -> &str {
+        self.object["metadata"]["namespace"].as_str().unwrap_or_default()
+    }
+
+    /// An error about this manifest.
+    pub(crate) fn error(&self, cause: &str) -> Failure {
+        error(&self.source, cause)
+    }
+}
+
+/// Why the bytes of a manifest cannot be read.
+enum InputError {
+    File(PathBuf, io::Error),
+    /// With the limit.
+    TooLarge(u64),
+    CannotRunKubectl(io::Error),
+    /// With the message of `kubectl kustomize`.
+    Kustomize(String),
+}
+
+impl fmt::Display for InputError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            InputError::File(path, cause) => f.write_str(&file_error(path, cause, "check the path")),
+            InputError::TooLarge(bytes_max) => {
+                write!(
+                    f,
+                    "it is larger than the limit of {} MiB; split it into several files",
+                    bytes_max >> 20
+                )
+            }
+            InputError::CannotRunKubectl(cause) => {
+                write!(f, "-k needs kubectl in the PATH, but it cannot be run: {cause}")
+            }
+            InputError::Kustomize(message) => write!(f, "kubectl kustomize has failed: {message}"),
+        }
+    }
+}
+
+/// Reads all objects of `-f` or `-k`, in the order in which kubectl reads them. Lists are replaced with their items.
+pub(crate) fn read(flags: &SelectorFlags) -> Result<Vec<Manifest>, Failure> {
+    let arguments: Vec<&OsStr> = flags.filename.iter().flat_map(|it| split_at_commas(it)).collect();
+    if let Some(directory) = flags.kustomize.as_ref().filter(|it| !it.is_empty()) {
+        if !arguments.is_empty() || flags.recursive {
+            return Err(Failure::Other("-k cannot be combined with -f or -R".into()));
+        }
+        let source = directory.display().to_string();
+        return manifests_in(&source, kustomize(directory));
+    }
+    read_files(&arguments, flags.recursive, BYTES_MAX)
+}
+
+/// Like [`read`], for the files of `kubectl gc restore`.
+pub(crate) fn read_saved(files: &[OsString], is_recursive: bool) -> Result<Vec<Manifest>, Failure> {
+    let arguments: Vec<&OsStr> = files.iter().flat_map(|it| split_at_commas(it)).collect();
+    read_files(&arguments, is_recursive, SAVED_BYTES_MAX)
+}
+
+/// The objects in a text that comes from `source`.
+pub(crate) fn read_text(source: &str, text: &str) -> Result<Vec<Manifest>, Failure> {
+    manifests_in(source, Ok(text.into()))
+}
+
+fn read_files(arguments: &[&OsStr], is_recursive: bool, bytes_max: u64) -> Result<Vec<Manifest>, Failure> {
+    if 1 < arguments.iter().filter(|it| **it == "-").count() {
+        return Err(Failure::Other("the standard input (-) can be read only once".into()));
+    }
+    let (mut manifests, mut has_input) = (Vec::new(), false);
+    for argument in arguments {
+        if *argument == "-" {
+            manifests.extend(manifests_in("-", read_limited(io::stdin().lock(), Path::new("-"), bytes_max))?);
+            has_input = true;
+            continue;
+        }
+        for file in files_of(argument, is_recursive)? {
+            manifests.extend(manifests_in(&file.display().to_string(), read_file(&file, bytes_max))?);
+            has_input = true;
+        }
+    }
+    if let Some(directory) = arguments.first().filter(|_| !has_input) {
+        let advice = if is_recursive { "" } else { "; to read its subdirectories, add -R" };
+        return Err(error(
+            &directory.display().to_string(),
+            &format!("it has no .json, .yaml or .yml file{advice}"),
+        ));
+    }
+    Ok(manifests)
+}
+
+/// Whether the name of a file says that it is a manifest.
+pub(crate) fn has_extension(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| EXTENSIONS.iter().any(|it| extension == *it))
+}
+
+fn error(source: &str, cause: &str) -> Failure {
+    let source = if source == "-" { "standard input" } else { source };
+    Failure::Other(format!("{source}: {cause}"))
+}
+
+fn manifests_in(source: &str, bytes: Result<Vec<u8>, InputError>) -> Result<Vec<Manifest>, Failure> {
+    let bytes = bytes.map_err(|cause| error(source, &cause.to_string()))?;
+    let (start, _, _) = encoding_rs::UTF_8.decode(&bytes[..bytes.len().min(200)]);
+    if let Some(version) = file::version(&start).filter(|it| file::VERSION < *it) {
+        return Err(error(source, &format!("it has the format {version}, which needs a newer kubectl gc")));
+    }
+    let objects = parse::objects(&bytes).map_err(|cause| error(source, &cause.to_string()))?;
+    drop(bytes);
+    Ok(objects.into_iter().map(|object| Manifest { source: source.to_owned(), object }).collect())
+}
+
+/// `-f a.yaml,b.yaml` names two files, unless a file has this name.
+fn split_at_commas(argument: &OsStr) -> Vec<&OsStr> {
+    match argument.to_str().filter(|_| !Path::new(argument).exists()) {
+        Some(text) => text.split(',').filter(|it| !it.is_empty()).map(OsStr::new).collect(),
+        None => vec![argument],
+    }
+}
+
+/// The files that a file name, a directory or a pattern such as `*.yaml` stands for.
+fn files_of(argument: &OsStr, is_recursive: bool) -> Result<Vec<PathBuf>, Failure> {
+    let text = argument.display().to_string();
+    if text.starts_with("http://") || text.starts_with("https://") {
+        return Err(error(&text, "URLs are not downloaded; download the file, or pipe it into -f -"));
+    }
+    let mut paths = Vec::new();
+    if !Path::new(argument).exists() {
+        // In kubectl, `**` is no more than `*`, and `[^a]` is the negation.
+        let pattern = text.replace("**", "*").replace("[^", "[!");
+        paths.extend(glob::glob(&pattern).into_iter().flatten().flatten());
+    }
+    if paths.is_empty() {
+        paths.push(argument.into());
+    }
+    let mut files = Vec::new();
+    for path in paths {
+        if path.is_dir() { add_directory(&path, is_recursive, &mut files)? } else { files.push(path) }
+    }
+    Ok(files)
+}
+
+/// Adds the manifests in a directory, sorted by name. Links to directories are not followed, so there is no loop.
+fn add_directory(directory: &Path, is_recursive: bool, files: &mut Vec<PathBuf>) -> Result<(), Failure> {
+    let failed =
+        |cause| error(&directory.display().to_string(), &file_error(directory, &cause, "check the path"));
+    let mut entries =
+        fs::read_dir(directory).and_then(Iterator::collect::<io::Result<Vec<_>>>).map_err(failed)?;
+    entries.sort_by_key(fs::DirEntry::file_name);
+    for entry in entries {
+        let path = entry.path();
+        match entry.file_type().map_err(failed)?.is_dir() {
+            true if is_recursive => add_directory(&path, true, files)?,
+            false if has_extension(&path) => files.push(path),
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+fn read_file(path: &Path, bytes_max: u64) -> Result<Vec<u8>, InputError> {
+    let file = File::open(path).map_err(|cause| InputError::File(path.to_owned(), cause))?;
+    check_size(file.metadata().map_or(0, |it| it.len()), bytes_max)?;
+    read_limited(file, path, bytes_max)
+}
+
+fn read_limited(input: impl Read, path: &Path, bytes_max: u64) -> Result<Vec<u8>, InputError> {
+    let mut bytes = Vec::new();
+    input
+        .take(bytes_max + 1)
+        .read_to_end(&mut bytes)
+        .map_err(|cause| InputError::File(path.to_owned(), cause))?;
+    check_size(bytes.len() as u64, bytes_max).map(|()| bytes)
+}
+
+fn check_size(bytes: u64, bytes_max: u64) -> Result<(), InputError> {
+    if bytes_max < bytes {
+        return Err(InputError::TooLarge(bytes_max));
+    }
+    Ok(())
+}
+
+/// Runs `kubectl kustomize`, so that the result is exactly what `kubectl -k` would use.
+fn kustomize(directory: &OsStr) -> Result<Vec<u8>, InputError> {
+    let output =
+        Command::new("kubectl").args(["kustomize", "--"]).arg(directory).stdin(Stdio::null()).output();
+    let output = output.map_err(InputError::CannotRunKubectl)?;
+    if !output.status.success() {
+        let message = String::from_utf8_lossy(&output.stderr);
+        // Warnings about deprecated fields begin with `#`.
+        let lines: Vec<&str> = message.lines().map(str::trim).filter(|line| !line.starts_with('#')).collect();
+        return Err(InputError::Kustomize(lines.join(" ").trim_start_matches("error: ").to_owned()));
+    }
+    check_size(output.stdout.len() as u64, BYTES_MAX).map(|()| output.stdout)
+}
