@@ -2,7 +2,6 @@
 //! release.
 
 pub(crate) mod helm;
-mod labels;
 pub(crate) mod manifests;
 pub(crate) mod request;
 pub(crate) mod selector;

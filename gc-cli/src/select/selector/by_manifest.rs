@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use gc_api::LabelSelector;
 use gc_client::{ApiResource, Discovery};
 use gc_core::Target;
 use gc_graph::group_of;
@@ -12,7 +13,6 @@ use crate::args::SelectorFlags;
 use crate::cluster::Cluster;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
-use crate::select::labels::LabelSelector;
 use crate::select::manifests::{self, Manifest};
 
 /// `helm uninstall` leaves an object whose manifest has this annotation.
