@@ -150,3 +150,10 @@ fn x9_global_flags_of_kubectl_are_accepted() {
         > exit status 1
     "#]]);
 }
+
+#[test]
+fn durations_have_the_notation_of_go() {
+    let (front, _) = crate::world::start("ns/shop");
+    let wait = |timeout| crate::world::run(&front, &format!("wait cm/gone --timeout={timeout}")).0;
+    assert_eq!(wait(".5s"), wait("500ms"));
+}

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::{Arg, ArgAction};
-use jiff::SignedDuration;
+use gc_api::parse_duration;
 
 /// The spellings of booleans in Go.
 pub(crate) const TRUE: [&str; 6] = ["true", "True", "TRUE", "t", "T", "1"];
@@ -33,36 +33,6 @@ pub(crate) fn parse_boolean(text: &str) -> Result<bool, &'static str> {
 }
 
 pub(crate) fn parse_timeout(text: &str) -> Result<Duration, &'static str> {
-    let duration =
-        text.parse().ok().or_else(|| go_duration(text)).ok_or("must be a duration such as 30s or 5m")?;
+    let duration = parse_duration(text).ok_or("must be a duration such as 30s or 5m")?;
     Ok(Duration::try_from(duration).unwrap_or(WEEK))
-}
-
-/// Parses the durations of Go that jiff refuses: `0`, `.5s`, a fraction before the last unit, and units in any order.
-fn go_duration(text: &str) -> Option<SignedDuration> {
-    let is_number = |it: char| it.is_ascii_digit() || it == '.';
-    let mut rest = text.strip_prefix(['-', '+']).unwrap_or(text);
-    if rest == "0" {
-        return Some(SignedDuration::ZERO);
-    }
-    let mut seconds = 0.0;
-    loop {
-        let (number, after) = rest.split_at(rest.find(|it| !is_number(it))?);
-        let unit;
-        (unit, rest) = after.split_at(after.find(is_number).unwrap_or(after.len()));
-        let unit_s = match unit {
-            "h" => 3_600.0,
-            "m" => 60.0,
-            "s" => 1.0,
-            "ms" => 1e-3,
-            "us" | "\u{b5}s" | "\u{3bc}s" => 1e-6,
-            "ns" => 1e-9,
-            _ => return None,
-        };
-        seconds += number.parse::<f64>().ok()? * unit_s;
-        if rest.is_empty() {
-            return SignedDuration::try_from_secs_f64(if text.starts_with('-') { -seconds } else { seconds })
-                .ok();
-        }
-    }
 }

@@ -158,6 +158,19 @@ fn protection_controllers_run_only_if_named() {
 }
 
 #[test]
+fn r7_durations_have_the_notation_of_go() {
+    for (text, ms) in [(".5s", 500), ("1.5m1s", 91_000), ("1s1m", 61_000), ("PT2S", 2_000)] {
+        let flags = parse(&format!(
+            "--leader-elect-retry-period={text} --leader-elect-renew-deadline=5m --leader-elect-lease-duration=6m"
+        ));
+        assert_eq!(flags.unwrap().leader_elect_retry_period.as_millis(), ms, "{text}");
+    }
+    check_errors(&expect![[r#"
+        --namespace-finalize-delay=-.5s: --namespace-finalize-delay -.5s: must be a duration such as 45s, 10m or 1h30m
+    "#]]);
+}
+
+#[test]
 fn t5_r7_bad_flags_for_finished_jobs_get_one_line() {
     check_errors(&expect![[r#"
         --controllers gc: is not a controller; use garbage-collector-controller, ttl-after-finished-controller, volcano-gc-controller, namespace-controller, persistentvolumeclaim-protection-controller, persistentvolume-protection-controller, nodeless-pod-controller, or * for the first four

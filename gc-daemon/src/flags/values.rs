@@ -5,10 +5,10 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use gc_api::parse_duration;
 use gc_core::{CASCADE_LIMIT_MAX, CascadeLimit, RESTORED};
 use gc_telemetry::logging::{LogFormat, VERBOSITY_MAX};
 use gc_telemetry::text::{DNS_SUBDOMAIN_BYTES_MAX, is_dns_subdomain};
-use jiff::SignedDuration;
 
 use super::controllers::{Controller, ControllerChoice};
 
@@ -169,8 +169,7 @@ pub(super) fn bind_address(text: &str) -> Result<IpAddr, Invalid> {
 
 /// Parses a duration in Go's notation, such as `1h30m`, `45s` or `0`.
 pub(super) fn duration(text: &str) -> Result<Duration, Invalid> {
-    let text = if text == "0" { "0s" } else { text };
-    let duration = text.parse::<SignedDuration>().ok().and_then(|duration| Duration::try_from(duration).ok());
+    let duration = parse_duration(text).and_then(|duration| Duration::try_from(duration).ok());
     let duration = duration.filter(|duration| *duration <= DURATION_MAX);
     duration.ok_or(Invalid::Rule("must be a duration such as 45s, 10m or 1h30m"))
 }

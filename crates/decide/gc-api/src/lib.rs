@@ -2,6 +2,7 @@
 #![doc = include_str!("../README.md")]
 
 mod batch;
+mod duration;
 mod error;
 mod event;
 mod evidence;
@@ -23,6 +24,7 @@ mod write;
 pub use batch::MetaBatch;
 #[doc(hidden)]
 pub use batch::append;
+pub use duration::parse_duration;
 pub use error::{Error, Status};
 pub use event::WatchEvent;
 pub use evidence::{Clock, Evidence, PROOF_AGE_MAX, WAITING_AGE_MAX, valid_until};

@@ -1,6 +1,6 @@
 //! Tests of the notations that the programs share.
 
-use gc_api::LabelSelector;
+use gc_api::{LabelSelector, parse_duration};
 use serde_json::json;
 
 #[test]
@@ -23,4 +23,12 @@ fn selector_means_the_same_in_both_notations() {
         assert_eq!(LabelSelector::from_json(&selector).matches(&object), expected, "{selector}");
     }
     assert!(!LabelSelector::from_json(&expression("app", "Like")).matches(&object));
+}
+
+#[test]
+fn durations_of_go_and_jiff_are_accepted() {
+    let ms = |text| parse_duration(text).map(|duration| duration.as_millis());
+    assert_eq!(["0", ".5s", "-.5s", "1.5m1s", "1s1m"].map(ms), [0, 500, -500, 91_000, 61_000].map(Some));
+    assert_eq!(["1h30m", "5 minutes", "PT5M"].map(ms), [5_400_000, 300_000, 300_000].map(Some));
+    assert_eq!(["", "5", "s", ".s", "1d", "1s5", "99999999999999999999h"].map(ms), [None; 7]);
 }
