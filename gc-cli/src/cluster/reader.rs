@@ -209,7 +209,7 @@ impl Cluster {
         names.sort_unstable();
         let count = count.max(names.len());
         names.truncate(if self.is_wide { count } else { 3 });
-        text::with_others(names.join(", "), count - names.len())
+        text::and_more(names.join(", "), count - names.len())
     }
 
     /// Reads an object and adds it to the inventory.

@@ -12,7 +12,7 @@ use crate::cluster::Cluster;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::row::Row;
-use crate::output::text::{node_name, write_table};
+use crate::output::text::{and_more, node_name, write_table};
 use crate::output::{graph, json};
 use crate::select::selector::select;
 
@@ -220,10 +220,7 @@ impl<'a> Printer<'a> {
 
     fn describe(&self, line: &Line<'_>, is_repeated: bool) -> String {
         let node = line.node;
-        let mut text = node_name(node, self.namespace);
-        if 0 < line.others {
-            text.push_str(&format!(" and {} more", line.others));
-        }
+        let mut text = and_more(node_name(node, self.namespace), line.others);
         if node.is_virtual() {
             let is_absent = self.inventory.is_absent(&node.coordinate());
             text.push_str(if is_absent { " (does not exist)" } else { " (unknown)" });

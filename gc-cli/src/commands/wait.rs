@@ -15,7 +15,7 @@ use crate::cluster::Cluster;
 use crate::output::failure::Failure;
 use crate::output::json::{self, Document};
 use crate::output::report::{Report, describe_failures};
-use crate::output::text::{contents_namespace, printable, with_others};
+use crate::output::text::{and_more, contents_namespace, printable};
 use crate::select::selector::{Selection, manifest_filter, select};
 
 /// The initial polling interval. It doubles after each poll, up to `PAUSE_MAX`, because polls can be expensive: waiting
@@ -79,7 +79,7 @@ pub(crate) fn wait(
         let left = timeout.map_or(pause, |timeout| timeout.saturating_sub(start.elapsed()));
         if left.is_zero() {
             let exist = if awaited.len() == 1 { "exists" } else { "exist" };
-            let names = with_others(cluster.target_name(&first.target), awaited.len() - 1);
+            let names = and_more(cluster.target_name(&first.target), awaited.len() - 1);
             return Err(Failure::Other(format!("timed out; {names} still {exist}")));
         }
         thread::sleep(pause.min(left));

@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use textwrap::{Options, WordSplitter};
 
-use crate::output::text::{printable, with_others, write_table};
+use crate::output::text::{and_more, printable, write_table};
 
 /// Stands for a space at which no line may end. `printable` has escaped all control characters before.
 const GLUE: &str = "\u{1}";
@@ -87,7 +87,7 @@ impl Layout {
 
 /// Joins as many names as fit into `width` columns, but at least one, as in "a, b and 5 more".
 pub(crate) fn fit(names: &[String], width: Option<usize>) -> String {
-    let joined = |count: usize| with_others(names[..count].join(", "), names.len() - count);
+    let joined = |count: usize| and_more(names[..count].join(", "), names.len() - count);
     let Some(width) = width else { return joined(names.len().min(NAMES_IN_PIPE)) };
     let count = (1..=names.len().min(width)).rev().find(|count| joined(*count).chars().count() <= width);
     joined(count.unwrap_or(names.len().min(1)))

@@ -9,7 +9,7 @@ use crate::output::coverage::Coverage;
 use crate::output::failure::Failure;
 use crate::output::json;
 use crate::output::layout::Layout;
-use crate::output::text::with_others;
+use crate::output::text::and_more;
 
 /// The output of a command. Text is written to it, and results for scripts are added with [`Report::add`].
 pub(crate) struct Report<'a> {
@@ -162,5 +162,5 @@ pub(crate) fn describe_failures(cluster: &dyn Coverage) -> Option<String> {
     let named: Vec<String> =
         failures.iter().take(shown).map(|(what, reason)| format!("{what} ({reason})")).collect();
     (!failures.is_empty())
-        .then(|| format!("requests failed for {}", with_others(named.join(", "), failures.len() - shown)))
+        .then(|| format!("requests failed for {}", and_more(named.join(", "), failures.len() - shown)))
 }

@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 
+pub(crate) use gc_api::and_more;
 use gc_core::Target;
 pub(crate) use gc_graph::printable;
 use gc_graph::{Node, group_of, quoted};
@@ -40,11 +41,7 @@ pub(crate) fn contents_namespace(target: &Target) -> &str {
 pub(crate) fn shorten(mut names: Vec<&str>, shown_max: usize) -> String {
     let hidden = names.len().saturating_sub(shown_max);
     names.truncate(shown_max);
-    with_others(names.join(", "), hidden)
-}
-
-pub(crate) fn with_others(names: String, others: usize) -> String {
-    if others == 0 { names } else { format!("{names} and {others} more") }
+    and_more(names.join(", "), hidden)
 }
 
 /// Writes rows with aligned columns, three spaces apart like kubectl. Each line begins with `indent`.

@@ -19,6 +19,7 @@ mod request;
 mod resource;
 mod step;
 mod terminating;
+mod text;
 mod write;
 
 pub use batch::MetaBatch;
@@ -39,4 +40,5 @@ pub use request::{PatchedField, RETRY_AFTER_MAX, Reply, Request, Target};
 pub use resource::{ApiResource, Discovery, NAME_BYTES_MAX, escape_into};
 pub use step::Step;
 pub use terminating::Terminating;
+pub use text::and_more;
 pub use write::{PatchType, Propagation};

@@ -4,6 +4,8 @@ use std::fmt;
 
 use gc_graph::quoted;
 
+use crate::text::and_more;
+
 /// How many finalizers the text names.
 const NAMED_FINALIZERS_MAX: usize = 5;
 
@@ -36,9 +38,6 @@ impl fmt::Display for Terminating {
         for finalizer in self.finalizers.iter().take(NAMED_FINALIZERS_MAX) {
             write!(f, "{}{}", std::mem::replace(&mut separator, ", "), quoted(finalizer))?;
         }
-        match self.finalizers.len().saturating_sub(NAMED_FINALIZERS_MAX) {
-            0 => Ok(()),
-            more => write!(f, " and {more} more"),
-        }
+        f.write_str(&and_more("", self.finalizers.len().saturating_sub(NAMED_FINALIZERS_MAX)))
     }
 }

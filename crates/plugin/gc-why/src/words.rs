@@ -105,10 +105,7 @@ pub(crate) fn one_line(message: &str) -> String {
 pub(crate) fn shorten(mut names: Vec<String>, count: usize, shown_max: usize) -> String {
     let count = count.max(names.len());
     names.truncate(shown_max);
-    match count - names.len() {
-        0 => names.join(", "),
-        others => format!("{} and {others} more", names.join(", ")),
-    }
+    gc_api::and_more(names.join(", "), count - names.len())
 }
 
 /// The words of a name that tell one product from another: `strimzi` of `kafka.strimzi.io/finalizer`, but not `io`.

@@ -11,7 +11,7 @@ use crate::commands::preview::Survey;
 use crate::commands::shared::loss::Request;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
-use crate::output::text::with_others;
+use crate::output::text::and_more;
 use crate::select::helm::{self, ReleaseObjects};
 use crate::select::selector::{KEEP_ANNOTATION, RemovedKinds, Selection, select_with};
 
@@ -78,7 +78,7 @@ fn of_arguments(cluster: &mut Cluster, flags: &Flags, out: &mut Report<'_>) -> R
     } else if let Some((first, _)) = missing.first() {
         out.warn(format!(
             "not found, and skipped: {}",
-            with_others(cluster.target_name(first), missing.len() - 1)
+            and_more(cluster.target_name(first), missing.len() - 1)
         ));
     }
     if flags.include_kept {

@@ -13,7 +13,7 @@ use super::object::{Object, Options};
 use crate::cluster::{Cluster, in_parallel, lock};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
-use crate::output::text::with_others;
+use crate::output::text::and_more;
 
 /// How often a request is sent if the server answers 429. kubectl does the same.
 const ATTEMPTS_MAX: usize = 10;
@@ -61,7 +61,7 @@ pub(super) fn send(
     });
     let tolerated = lock(&tolerated);
     if let Some((name, error)) = tolerated.iter().min_by_key(|(name, _)| name) {
-        let names = with_others(name.clone(), tolerated.len() - 1);
+        let names = and_more(name.clone(), tolerated.len() - 1);
         out.warn(format!("{names} cannot be deleted now; unless the earlier stages change that, the command will stop there: {error}"));
     }
     for object in lock(&replaced).iter() {

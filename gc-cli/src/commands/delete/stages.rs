@@ -28,7 +28,7 @@ use crate::commands::shared::diagnosis;
 use crate::commands::shared::loss::Request;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
-use crate::output::text::with_others;
+use crate::output::text::and_more;
 use crate::select::helm::ReleaseObjects;
 
 /// The pause between two looks at the objects of a stage. It doubles after each look.
@@ -323,7 +323,7 @@ impl<'a> Execution<'a> {
                 diagnosed = Instant::now();
             }
             if told != objects.len() && PROGRESS_EVERY <= told_at.elapsed() {
-                let names = with_others(first.name(cluster), objects.len() - 1);
+                let names = and_more(first.name(cluster), objects.len() - 1);
                 self.tell(cluster, &format!("Stage {}: waiting for {names}", self.stages), out);
                 (told, told_at) = (objects.len(), Instant::now());
             }

@@ -13,7 +13,7 @@ use crate::cluster::Cluster;
 use crate::commands::shared::save::read_objects;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
-use crate::output::text::with_others;
+use crate::output::text::and_more;
 
 /// How long the operator's pods get to stop. The usual grace period is 30 s.
 const PODS_WAIT_MAX: Duration = Duration::from_secs(45);
@@ -52,7 +52,7 @@ pub(super) fn outlast_pods(
         let Some(first) = pods.first() else { return };
         let patience = if pods.iter().any(is_terminating) { PODS_WAIT_MAX } else { COLLECTOR_WAIT_MAX };
         if limit.unwrap_or(patience).min(patience) <= start.elapsed() {
-            let names = with_others(first.name(cluster), pods.len() - 1);
+            let names = and_more(first.name(cluster), pods.len() - 1);
             return out.warn(format!(
                 "{names} has not stopped yet; if it creates a webhook again, delete that by hand"
             ));
@@ -97,7 +97,7 @@ pub(super) fn warn_about_returned(cluster: &Cluster, selected: &[Object], out: &
     let is_new = |(object, uid): &(&Object, _)| matches!(uid, Ok(Some(uid)) if *uid != object.uid);
     let returned: Vec<&Object> = selected.iter().zip(uids).filter(is_new).map(|(object, _)| object).collect();
     if let Some(first) = returned.first() {
-        let names = with_others(first.name(cluster), returned.len() - 1);
+        let names = and_more(first.name(cluster), returned.len() - 1);
         let (verb, rest) =
             if returned.len() == 1 { ("was", "object stays") } else { ("were", "objects stay") };
         out.warn(format!("{names} {verb} created again in the meantime; the new {rest}"));

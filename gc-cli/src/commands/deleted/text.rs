@@ -13,7 +13,7 @@ use super::risk::Assessed;
 use super::{Flags, volumes};
 use crate::cluster::Cluster;
 use crate::commands::shared::audit;
-use crate::output::text::{self, printable, with_others, write_table};
+use crate::output::text::{self, and_more, printable, write_table};
 
 /// How many causes, and how many other deletions, the overview shows.
 const SHOWN_MAX: usize = 10;
@@ -252,7 +252,7 @@ fn type_rows(objects: &[&DeletedObject], shown_namespace: &str) -> Vec<Vec<Strin
             namespace => format!("{namespace}/{}", quoted(&it.name)),
         };
         let names: Vec<String> = objects.iter().take(NAMES_MAX).map(name).collect();
-        let mut names = with_others(names.join(", "), objects.len() - names.len());
+        let mut names = and_more(names.join(", "), objects.len() - names.len());
         let terminating = objects.iter().filter(|it| it.is_terminating).count();
         names.extend((0 < terminating).then(|| format!(" ({terminating} still terminating)")));
         vec![objects.len().to_string(), type_name, names]

@@ -35,7 +35,7 @@ pub(super) fn write(
             section.iter().take(shown).flat_map(|assessed| rows(assessed, cluster.searched_namespace()));
         write_table(out, "  ", &rows.collect::<Vec<_>>())?;
         if shown < section.len() {
-            writeln!(out, "  and {} more; -o wide shows them.", section.len() - shown)?;
+            writeln!(out, " {}; -o wide shows them.", text::and_more("", section.len() - shown))?;
         }
         if risk == Risk::CanBeSaved {
             write_commands(cluster, &section, out)?;

@@ -11,7 +11,7 @@ use crate::args::Format;
 use crate::cluster::Cluster;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
-use crate::output::text::{printable, with_others, write_table};
+use crate::output::text::{and_more, printable, write_table};
 
 /// What is held, as in "the dependents of deployment.apps/web in shop".
 pub(super) fn subject(hold: &HeldCascade) -> String {
@@ -35,7 +35,7 @@ pub(super) fn resources(size: &CascadeSize, is_wide: bool) -> String {
     let all = size.resources();
     let shown = if is_wide { all.len() } else { all.len().min(3) };
     let names: Vec<String> = all[..shown].iter().map(|(name, count)| format!("{count} {name}")).collect();
-    with_others(names.join(", "), all.len() - shown)
+    and_more(names.join(", "), all.len() - shown)
 }
 
 /// One row for each resource among `objects`, with their number and names. Only the first row has the `label`.
