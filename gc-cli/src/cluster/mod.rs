@@ -11,4 +11,4 @@ mod reader;
 pub(crate) mod types;
 pub(crate) mod users;
 
-pub(crate) use self::reader::{Broken, Cluster, in_parallel, lock};
+pub(crate) use self::reader::{Broken, Cluster, send_in_parallel};

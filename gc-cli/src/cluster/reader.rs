@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::thread;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use gc_client::wire::{self, Format};
@@ -11,6 +10,7 @@ use gc_client::{ApiResource, Client, Discovery, Error, ObjectMeta, Options, Requ
 use gc_core::explain::{Inventory, Remaining, Scope};
 use gc_core::{Kinds, Target};
 use gc_graph::{Coordinate, OwnerState, Uid};
+use gc_threads::lock;
 use serde_json::Value;
 
 use crate::cluster::connection::Connection;
@@ -23,6 +23,8 @@ use crate::output::text;
 
 /// The maximum number of concurrent requests.
 const THREADS: usize = 8;
+/// The stack size of a thread that sends requests. It is Rust's default, because these threads parse whole objects.
+const STACK_BYTES: usize = 2 << 20;
 /// The maximum number of GET requests per namespace for owners that no list returned. Without a limit, a hostile tenant
 /// could cause any number of requests with made-up owner references.
 const OWNER_READS_MAX: usize = 1_000;
@@ -227,7 +229,7 @@ impl Cluster {
     /// Reads objects in parallel and adds them to the inventory. The results have the order of `targets`.
     pub(crate) fn read_each(&mut self, targets: &[Target]) -> Vec<Result<(ObjectMeta, Value), Error>> {
         let replies = Mutex::new(BTreeMap::new());
-        in_parallel(targets.iter().enumerate().collect(), |(index, target)| {
+        send_in_parallel(targets.iter().enumerate().collect(), |(index, target)| {
             let reply = self.fetch(&target.resource, &target.namespace, &target.name);
             lock(&replies).insert(index, reply);
         });
@@ -374,7 +376,7 @@ impl Cluster {
         let inventory = Mutex::new(&mut self.inventory);
         let failures = Mutex::new(Vec::new());
         let scan = Scan::new(self.progress, self.started, lists.len());
-        in_parallel(lists, |(resource, namespace)| {
+        send_in_parallel(lists, |(resource, namespace)| {
             let Some(source) = lock(&inventory).add_resource(resource) else { return };
             let listed = self.client.list(resource, namespace, &mut |meta| {
                 lock(&inventory).observe(source, &meta);
@@ -412,7 +414,7 @@ impl Cluster {
         self.broken.extend(self.discovery.failed.iter().filter(is_needed).map(unavailable));
         let located = owners.into_iter().filter_map(|owner| Some((self.kinds.resource_at(&owner)?, owner)));
         let replies = Mutex::new(Vec::new());
-        in_parallel(located.collect(), |(resource, owner)| {
+        send_in_parallel(located.collect(), |(resource, owner)| {
             let reply = self.client.read(resource, &owner.namespace, &owner.name);
             lock(&replies).push((Arc::clone(resource), owner, reply));
         });
@@ -431,7 +433,7 @@ impl Cluster {
     /// Reads full objects in parallel, and skips objects that cannot be read.
     pub(crate) fn read_all(&self, objects: Vec<Uid>) -> BTreeMap<Uid, Value> {
         let found = Mutex::new(BTreeMap::new());
-        in_parallel(objects, |uid| {
+        send_in_parallel(objects, |uid| {
             let Some(node) = self.inventory.graph().get(&uid) else { return };
             let Some(resource) = self.inventory.resource(node) else { return };
             if let Some(object) = self.read_if_possible(resource, node.namespace(), node.name()) {
@@ -558,30 +560,8 @@ fn is_relevant(resource: &ApiResource) -> bool {
 }
 
 /// Calls `handle` for each item, on up to `THREADS` threads.
-pub(crate) fn in_parallel<T: Send>(items: Vec<T>, handle: impl Fn(T) + Sync) {
-    let threads = items.len().min(THREADS);
-    let queue = Mutex::new(items.into_iter());
-    let work = || {
-        loop {
-            let Some(item) = lock(&queue).next() else { return };
-            handle(item);
-        }
-    };
-    thread::scope(|scope| {
-        // Ignore spawn errors: the calling thread works too, so it can handle all items alone.
-        for number in 1..threads {
-            let builder = thread::Builder::new().name(format!("request-{number}"));
-            if builder.spawn_scoped(scope, work).is_err() {
-                break;
-            }
-        }
-        work();
-    });
-}
-
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
-    // Poisoning can be ignored: `in_parallel` propagates the panic, so the command prints no result.
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+pub(crate) fn send_in_parallel<T: Send>(items: Vec<T>, handle: impl Fn(T) + Sync) {
+    gc_threads::for_each_in_parallel(items.into_iter(), THREADS, "request", STACK_BYTES, handle);
 }
 
 fn local_time_s() -> i64 {

@@ -1,12 +1,14 @@
 #![forbid(unsafe_code)]
 #![warn(unreachable_pub)]
-//! Starts and joins the threads of gc-daemon, and locks its mutexes.
+//! Starts and joins the threads of gc-daemon and kubectl gc, and locks their mutexes.
 
 mod error;
 mod threads;
 
 pub use error::ThreadError;
-pub use threads::{STACK_BYTES, first_ended, in_parallel, join_within, lock, spawn, wait_for};
+pub use threads::{
+    STACK_BYTES, first_ended, for_each_in_parallel, in_parallel, join_within, lock, spawn, wait_for,
+};
 
 // The example in the README runs as a test.
 #[cfg(doctest)]

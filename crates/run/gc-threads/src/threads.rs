@@ -1,6 +1,5 @@
 //! Spawns and joins threads, and locks mutexes.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread::{Builder, JoinHandle};
 use std::time::{Duration, Instant};
@@ -32,23 +31,40 @@ pub fn in_parallel<T: Sync, R: Send>(
     name: &str,
     work: impl Fn(&T) -> R + Sync,
 ) -> Vec<R> {
-    let next = AtomicUsize::new(0);
     let results = Mutex::new(Vec::with_capacity(items.len()));
+    for_each_in_parallel(items.iter(), threads, name, STACK_BYTES, |item| {
+        let result = work(item);
+        lock(&results).push(result);
+    });
+    results.into_inner().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Calls `work` for each item on at most `threads` threads, including the caller's. Each new thread has a stack of
+/// `stack_bytes`. A panic in `work` reaches the caller when all threads have ended.
+pub fn for_each_in_parallel<T>(
+    items: impl ExactSizeIterator<Item = T> + Send,
+    threads: usize,
+    name: &str,
+    stack_bytes: usize,
+    work: impl Fn(T) + Sync,
+) {
+    let threads = threads.min(items.len());
+    let items = Mutex::new(items);
     let worker = || {
-        while let Some(item) = items.get(next.fetch_add(1, Ordering::Relaxed)) {
-            let result = work(item);
-            lock(&results).push(result);
+        loop {
+            // With `while let`, the lock would be held during the work.
+            let Some(item) = lock(&items).next() else { return };
+            work(item);
         }
     };
     std::thread::scope(|scope| {
-        for i in 1..threads.min(items.len()) {
+        for i in 1..threads {
             // If a thread cannot be started, the others process its items.
-            let thread = Builder::new().name(format!("{name}-{i}")).stack_size(STACK_BYTES);
+            let thread = Builder::new().name(format!("{name}-{i}")).stack_size(stack_bytes);
             let _ = thread.spawn_scoped(scope, worker);
         }
         worker();
     });
-    results.into_inner().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Locks a mutex and ignores poisoning, so that the other threads continue after a panic. This is safe because each

@@ -7,10 +7,11 @@ use std::time::Duration;
 use gc_client::{Error, MERGE_PATCH, Method, Request, Writer};
 use gc_core::{Propagation, Target};
 use gc_graph::Uid;
+use gc_threads::lock;
 use serde_json::{Value, json};
 
 use super::object::{Object, Options};
-use crate::cluster::{Cluster, in_parallel, lock};
+use crate::cluster::{Cluster, send_in_parallel};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::text::and_more;
@@ -36,7 +37,7 @@ pub(super) fn send(
     let writer = Writer::new(cluster.client.clone());
     let (failure, replaced) = (Mutex::new(None), Mutex::new(Vec::new()));
     let (is_dry_run, tolerated) = (matches!(mode, Mode::DryRun(_)), Mutex::new(Vec::new()));
-    in_parallel(batch.iter().collect(), |(object, options)| {
+    send_in_parallel(batch.iter().collect(), |(object, options)| {
         if lock(&failure).is_some() {
             return;
         }

@@ -6,9 +6,10 @@ use std::sync::Mutex;
 use gc_client::{Client, Error};
 use gc_core::Target;
 use gc_graph::Uid;
+use gc_threads::lock;
 
 use super::object::Object;
-use crate::cluster::{in_parallel, lock};
+use crate::cluster::send_in_parallel;
 
 /// From this number of objects of one resource in one namespace, a list is faster than a read of each.
 const LIST_FROM: usize = 20;
@@ -31,7 +32,7 @@ pub(super) fn remove_gone(client: &Client, objects: &mut Vec<Object>) -> Option<
         }
     }
     let (existing, failure) = (Mutex::new(existing), Mutex::new(None));
-    in_parallel(unlisted, |Object { uid, target: Target { resource, namespace, name } }| {
+    send_in_parallel(unlisted, |Object { uid, target: Target { resource, namespace, name } }| {
         match client.read(resource, namespace, name) {
             Ok(meta) if Uid::new(&meta.uid) != *uid => return,
             // After the deletion of a definition, the 404 does not name the object. No request depends on this answer

@@ -8,10 +8,11 @@ use std::time::{Duration, Instant};
 use gc_client::{Error, MERGE_PATCH, Method, Request, Writer};
 use gc_core::{HeldCascade, OwnerReference, Target};
 use gc_graph::Uid;
+use gc_threads::lock;
 use serde_json::{Map, Value, json};
 
 use super::lease::Lease;
-use crate::cluster::{Cluster, in_parallel, lock};
+use crate::cluster::{Cluster, send_in_parallel};
 use crate::output::failure::Failure;
 use crate::output::text::{self, digest};
 
@@ -142,7 +143,7 @@ pub(super) fn edit_all(
     is_dry_run: bool,
 ) -> BTreeMap<Uid, Result<(), Failure>> {
     let (results, is_unreachable) = (Mutex::new(BTreeMap::new()), AtomicBool::new(false));
-    in_parallel(edits.iter().collect(), |(uid, edit)| {
+    send_in_parallel(edits.iter().collect(), |(uid, edit)| {
         if !is_unreachable.load(Ordering::Relaxed) {
             let result = send_edit(cluster, uid, edit, is_dry_run);
             is_unreachable.fetch_or(

@@ -5,9 +5,10 @@ use std::sync::Mutex;
 use gc_client::{Error, MERGE_PATCH, Request, Writer};
 use gc_core::Target;
 use gc_restore::{FIELD_MANAGER, Method, Write};
+use gc_threads::lock;
 use serde_json::Value;
 
-use crate::cluster::{Cluster, in_parallel, lock};
+use crate::cluster::{Cluster, send_in_parallel};
 
 /// The progress line is redrawn after this number of writes.
 const PROGRESS_EVERY: usize = 100;
@@ -22,7 +23,7 @@ pub(super) fn send_all(
     let progress = cluster.progress.filter(|_| PROGRESS_EVERY < total);
     let show = |text: &str| progress.iter().for_each(|it| (it.write)(&format!("\r{text:40}\r")));
     let replies = Mutex::new(Vec::new());
-    in_parallel(writes, |write| {
+    send_in_parallel(writes, |write| {
         let reply = send(&writer, &write, is_dry_run);
         let mut replies = lock(&replies);
         replies.push((write, reply));

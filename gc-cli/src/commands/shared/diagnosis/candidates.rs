@@ -9,10 +9,11 @@ use std::sync::Mutex;
 use gc_client::ApiResource;
 use gc_core::explain::Scope;
 use gc_graph::{Node, OwnerState};
+use gc_threads::lock;
 use gc_why::{ObjectId, is_built_in};
 
 use super::requests::object_id;
-use crate::cluster::{Cluster, in_parallel, lock};
+use crate::cluster::{Cluster, send_in_parallel};
 
 const CLAIMS: &str = "persistentvolumeclaims";
 /// From this number of namespaces, one list of the whole cluster is faster.
@@ -91,7 +92,7 @@ impl Candidates {
         }
         let open = lists.iter().filter(|list| !self.0.contains_key(&key(list))).collect();
         let (inventory, results) = (Mutex::new(&mut cluster.inventory), Mutex::new(&mut self.0));
-        in_parallel(open, |list @ (resource, namespace): &(&ApiResource, &String)| {
+        send_in_parallel(open, |list @ (resource, namespace): &(&ApiResource, &String)| {
             let source = lock(&inventory).add_resource(resource);
             let is_listed = source.is_some_and(|source| {
                 cluster

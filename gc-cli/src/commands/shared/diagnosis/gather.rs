@@ -5,13 +5,14 @@ use std::sync::Mutex;
 
 use gc_core::explain::FoundCause;
 use gc_graph::{Node, Uid};
+use gc_threads::lock;
 use gc_why::{Answer, Facts, Group, Holders, ObjectId, Question};
 
 use super::holders;
 use super::losses::Appraiser;
 use super::requests::{self, object_id};
 use crate::cluster::users::find_users;
-use crate::cluster::{Broken, Cluster, in_parallel, lock};
+use crate::cluster::{Broken, Cluster, send_in_parallel};
 use crate::output::failure::Failure;
 
 #[derive(Default)]
@@ -42,7 +43,7 @@ pub(super) fn gather_all<T>(
     let (mut gaps, mut appraiser) = (Gaps::default(), Appraiser::default());
     let ask = |questions: &[Question]| {
         let answers = Mutex::new(BTreeMap::new());
-        in_parallel(questions.iter().collect(), |question| {
+        send_in_parallel(questions.iter().collect(), |question| {
             let answer = requests::answer(cluster, question).or_else(|| owners(cluster, question));
             lock(&answers).extend(answer.map(|answer| (question, answer)));
         });

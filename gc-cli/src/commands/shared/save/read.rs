@@ -5,9 +5,10 @@ use std::sync::Mutex;
 
 use gc_client::{Client, Error};
 use gc_core::Target;
+use gc_threads::lock;
 use serde_json::Value;
 
-use crate::cluster::{in_parallel, lock};
+use crate::cluster::send_in_parallel;
 
 /// From this number of objects of one resource in one namespace, a list is faster than a read of each.
 const LIST_FROM: usize = 20;
@@ -29,14 +30,14 @@ pub(crate) fn read_objects<T: Send>(
     };
     let (large, small): (Vec<_>, Vec<_>) = groups.into_values().partition(|it| LIST_FROM <= it.len());
     let singles = Mutex::new(small.concat());
-    in_parallel(large, |group| match list(client, targets, &group, &record) {
+    send_in_parallel(large, |group| match list(client, targets, &group, &record) {
         Ok(()) => {}
         // The user may be allowed to read what they may not list, and one broken object fails the whole list.
         Err(Error::Status(_) | Error::Decode { .. }) => lock(&singles).extend(group),
         Err(error) => group.into_iter().for_each(|index| record(index, Err(error.clone()))),
     });
     let singles = std::mem::take(&mut *lock(&singles));
-    in_parallel(singles, |index| {
+    send_in_parallel(singles, |index| {
         let Target { resource, namespace, name } = &targets[index];
         match client.read_object(resource, namespace, name) {
             Err(Error::Status(status)) if status.proves_absent(resource, name) => record(index, Ok(None)),
