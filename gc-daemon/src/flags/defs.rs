@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use clap::{Arg, Parser};
 use gc_client::NamespaceFilter;
-use gc_core::CascadeLimit;
 use gc_core::leader_election::Timing;
+use gc_core::{CascadeLimit, lease};
 use gc_graph::Coordinate;
 use gc_telemetry::logging::LogFormat;
 
@@ -258,11 +258,11 @@ pub struct Flags {
     pub(crate) leader_elect_retry_period: Duration,
 
     /// The name of the Lease.
-    #[arg(long, value_name = "NAME", help_heading = "Operation", default_value = "gc-daemon", value_parser = values::object_name)]
+    #[arg(long, value_name = "NAME", help_heading = "Operation", default_value = lease::DEFAULT_NAME, value_parser = values::object_name)]
     pub(crate) leader_elect_resource_name: String,
 
     /// The namespace of the Lease.
-    #[arg(long, value_name = "NAME", help_heading = "Operation", default_value = "kube-system", value_parser = values::namespace_name)]
+    #[arg(long, value_name = "NAME", help_heading = "Operation", default_value = lease::DEFAULT_NAMESPACE, value_parser = values::namespace_name)]
     pub(crate) leader_elect_resource_namespace: String,
 
     /// The address for metrics, health checks and the debug graph; 0 turns them off.
