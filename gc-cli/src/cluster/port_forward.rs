@@ -2,7 +2,6 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
-use std::fmt;
 use std::io::{self, BufRead, BufReader};
 use std::process::{Child, ChildStdout, Command, Stdio};
 
@@ -21,50 +20,33 @@ const DEFAULT_NAMESPACE: &str = "kube-system";
 const ACCOUNTS_MAX: usize = 20;
 
 /// Why no port can be forwarded to gc-daemon.
+#[derive(Debug, thiserror::Error)]
 pub(crate) enum ForwardError {
+    #[error("pods are not served")]
     PodsNotServed,
+    #[error("cannot search for gc-daemon: {0}")]
     Search(Error),
     /// No pod runs in this namespace, or in any.
-    NotRunning {
-        namespace: Option<String>,
-    },
+    #[error(
+        "no running pod of gc-daemon was found{}", namespace.as_ref().map_or(String::new(), |name| format!(" in the namespace {name}"))
+    )]
+    NotRunning { namespace: Option<String> },
+    #[error(
+        "no running pod of gc-daemon was found in {DEFAULT_NAMESPACE}, and you may not search all \
+         namespaces; name its namespace with --daemon-namespace"
+    )]
     MayNotSearch,
-    Untrusted {
-        namespaces: String,
-    },
+    #[error(
+        "a pod in {namespaces} has the label of gc-daemon, but nothing shows that it has gc-daemon's \
+         permissions; if you trust it, name its namespace with --daemon-namespace"
+    )]
+    Untrusted { namespaces: String },
+    #[error("cannot run kubectl: {0}")]
     CannotRunKubectl(io::Error),
+    #[error("kubectl has no output")]
     NoOutput,
-    KubectlFailed {
-        pod: String,
-    },
-}
-
-impl fmt::Display for ForwardError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            ForwardError::PodsNotServed => f.write_str("pods are not served"),
-            ForwardError::Search(error) => write!(f, "cannot search for gc-daemon: {error}"),
-            ForwardError::NotRunning { namespace: Some(namespace) } => {
-                write!(f, "no running pod of gc-daemon was found in the namespace {namespace}")
-            }
-            ForwardError::NotRunning { namespace: None } => {
-                f.write_str("no running pod of gc-daemon was found")
-            }
-            ForwardError::MayNotSearch => write!(
-                f,
-                "no running pod of gc-daemon was found in {DEFAULT_NAMESPACE}, and you may not search all \
-                 namespaces; name its namespace with --daemon-namespace"
-            ),
-            ForwardError::Untrusted { namespaces } => write!(
-                f,
-                "a pod in {namespaces} has the label of gc-daemon, but nothing shows that it has gc-daemon's \
-                 permissions; if you trust it, name its namespace with --daemon-namespace"
-            ),
-            ForwardError::CannotRunKubectl(error) => write!(f, "cannot run kubectl: {error}"),
-            ForwardError::NoOutput => f.write_str("kubectl has no output"),
-            ForwardError::KubectlFailed { pod } => write!(f, "kubectl cannot forward a port to {pod}"),
-        }
-    }
+    #[error("kubectl cannot forward a port to {pod}")]
+    KubectlFailed { pod: String },
 }
 
 /// A running `kubectl port-forward`. Dropping it kills the process.

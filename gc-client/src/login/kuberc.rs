@@ -1,6 +1,5 @@
 //! Enforces the policy for exec plugins in kubectl's file of preferences, the kuberc.
 
-use std::fmt;
 use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
@@ -57,22 +56,14 @@ pub(crate) fn check_plugin(
 }
 
 /// Why a kuberc cannot be used.
+#[derive(Debug, thiserror::Error)]
 enum Unusable {
+    #[error("{0}")]
     File(FileError<'static>),
+    #[error("it is not a text file; use a kuberc in YAML")]
     NotText,
+    #[error("it has no valid document with kind: Preference; check it with kubectl")]
     NoPreference,
-}
-
-impl fmt::Display for Unusable {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Unusable::File(error) => error.fmt(f),
-            Unusable::NotText => f.write_str("it is not a text file; use a kuberc in YAML"),
-            Unusable::NoPreference => {
-                f.write_str("it has no valid document with kind: Preference; check it with kubectl")
-            }
-        }
-    }
 }
 
 /// Returns the first document that is a `Preference`.

@@ -7,7 +7,8 @@ use crate::Error;
 use crate::settings::files;
 
 /// An invalid configuration. `Display` shows the file, the field, the cause and the fix in one line, and no secrets.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{subject}: {cause}")]
 pub struct ConfigError {
     /// What the error is about, usually a file or a plugin.
     subject: String,
@@ -28,14 +29,6 @@ fn one_line(text: &str) -> String {
     }
     line
 }
-
-impl fmt::Display for ConfigError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.subject, self.cause)
-    }
-}
-
-impl std::error::Error for ConfigError {}
 
 impl From<ConfigError> for Error {
     fn from(ConfigError { subject, cause }: ConfigError) -> Error {

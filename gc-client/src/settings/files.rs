@@ -1,7 +1,6 @@
 //! Reads and decodes configuration files.
 
 use std::borrow::Cow;
-use std::fmt;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
@@ -10,23 +9,12 @@ use std::path::{Path, PathBuf};
 const FILE_BYTES_MAX: u64 = 4 << 20;
 
 /// Why a configuration file cannot be read. `Display` shows the cause and advice.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub(crate) enum FileError<'a> {
+    #[error("{}", file_error(path, error, default_fix))]
     Unreadable { path: PathBuf, error: io::Error, default_fix: &'a str },
+    #[error("it is larger than {} MiB; check that this is the right file", FILE_BYTES_MAX >> 20)]
     TooLarge,
-}
-
-impl fmt::Display for FileError<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            FileError::Unreadable { path, error, default_fix } => {
-                f.write_str(&file_error(path, error, default_fix))
-            }
-            FileError::TooLarge => {
-                write!(f, "it is larger than {} MiB; check that this is the right file", FILE_BYTES_MAX >> 20)
-            }
-        }
-    }
 }
 
 /// Reads a configuration file of at most 4 MiB.

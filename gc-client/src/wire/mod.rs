@@ -55,7 +55,6 @@ pub(crate) mod status;
 #[cfg(test)]
 mod tests;
 
-use std::fmt;
 use std::io::{self, Read};
 use std::ops::ControlFlow;
 
@@ -101,11 +100,13 @@ impl Format {
 }
 
 /// Why a body could not be read.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub enum WireError {
     /// The connection failed, or timed out.
+    #[error("{0}")]
     Io(io::Error),
     /// The body is invalid.
+    #[error("{what} (after {offset} bytes)")]
     Malformed {
         /// How many bytes of the body had been read.
         offset: u64,
@@ -113,8 +114,10 @@ pub enum WireError {
         what: String,
     },
     /// The server answered with a Status instead of an object or a list.
+    #[error("{0}")]
     Status(Box<Status>),
     /// The sink asked to stop.
+    #[error("stopped")]
     Stopped,
 }
 
@@ -318,19 +321,6 @@ impl WireError {
         WireError::Malformed { offset, what: shorten(&what.into()) }
     }
 }
-
-impl fmt::Display for WireError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            WireError::Io(error) => error.fmt(f),
-            WireError::Malformed { offset, what } => write!(f, "{what} (after {offset} bytes)"),
-            WireError::Status(status) => status.fmt(f),
-            WireError::Stopped => f.write_str("stopped"),
-        }
-    }
-}
-
-impl std::error::Error for WireError {}
 
 impl From<io::Error> for WireError {
     fn from(error: io::Error) -> WireError {

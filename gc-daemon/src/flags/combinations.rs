@@ -1,7 +1,5 @@
 //! Finds flags that are valid alone, but contradict each other or have no effect.
 
-use std::fmt;
-
 use clap::ArgMatches;
 use clap::parser::ValueSource;
 use gc_core::leader_election::Timing;
@@ -103,50 +101,33 @@ impl Flags {
 }
 
 /// A combination of flags that is refused.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub(super) enum Conflict<'f> {
+    #[error("--controllers: contains both {0} and -{0}; remove one")]
     OnAndOff(&'static str),
+    #[error("--dry-run: {0} does not support it; remove this controller from --controllers")]
     NoDryRun(&'static str),
+    #[error("--namespaces: a dry run always covers all namespaces; remove one of the flags")]
     NamespacesInDryRun,
+    #[error("--controllers: turns off all controllers; add one, or *")]
     NoController,
+    #[error(
+        "--gc-ignored-resources {0}: cannot be ignored, because its objects define which resources \
+         exist; remove it"
+    )]
     NeverIgnored(&'f str),
+    #[error("{0}; set that, too")]
     MissingFlag(String),
+    #[error("--gc-ignored-resources: has {0} resources; {IGNORED_RESOURCES_MAX} are allowed")]
     TooManyIgnored(usize),
+    #[error(
+        "--leader-elect-lease-duration {seconds}s: must be longer than --leader-elect-renew-deadline \
+         {deadline}s; change one of them"
+    )]
     LeaseDuration { seconds: f32, deadline: f32 },
+    #[error(
+        "--leader-elect-retry-period {seconds}s: must be above zero and at most half of \
+         --leader-elect-renew-deadline {deadline}s; change one of them"
+    )]
     RetryPeriod { seconds: f32, deadline: f32 },
-}
-
-impl fmt::Display for Conflict<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::OnAndOff(name) => write!(f, "--controllers: contains both {name} and -{name}; remove one"),
-            Self::NoDryRun(name) => {
-                write!(f, "--dry-run: {name} does not support it; remove this controller from --controllers")
-            }
-            Self::NamespacesInDryRun => {
-                f.write_str("--namespaces: a dry run always covers all namespaces; remove one of the flags")
-            }
-            Self::NoController => f.write_str("--controllers: turns off all controllers; add one, or *"),
-            Self::NeverIgnored(resource) => write!(
-                f,
-                "--gc-ignored-resources {resource}: cannot be ignored, because its objects define which resources \
-                 exist; remove it"
-            ),
-            Self::MissingFlag(missing) => write!(f, "{missing}; set that, too"),
-            Self::TooManyIgnored(count) => write!(
-                f,
-                "--gc-ignored-resources: has {count} resources; {IGNORED_RESOURCES_MAX} are allowed"
-            ),
-            Self::LeaseDuration { seconds, deadline } => write!(
-                f,
-                "--leader-elect-lease-duration {seconds}s: must be longer than --leader-elect-renew-deadline \
-                 {deadline}s; change one of them"
-            ),
-            Self::RetryPeriod { seconds, deadline } => write!(
-                f,
-                "--leader-elect-retry-period {seconds}s: must be above zero and at most half of \
-                 --leader-elect-renew-deadline {deadline}s; change one of them"
-            ),
-        }
-    }
 }

@@ -1,6 +1,5 @@
 //! Parses the value of each kind of flag, and checks its limits.
 
-use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -28,38 +27,20 @@ const DURATION_MAX: Duration = Duration::from_secs(10 * 365 * 86_400);
 pub(crate) type MetricsBindAddress = Option<SocketAddr>;
 
 /// Why a value is refused. The message follows the flag and its value.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub(super) enum Invalid {
     /// The value breaks a rule whose text is constant.
+    #[error("{0}")]
     Rule(&'static str),
-    WholeNumber {
-        min: usize,
-        max: usize,
-    },
+    #[error("must be a whole number from {min} to {max}")]
+    WholeNumber { min: usize, max: usize },
+    #[error("must be data, a whole number from 1 to {CASCADE_LIMIT_MAX}, or RESOURCE=N such as pods=10")]
     TotalLimit,
+    #[error("must be a number from {QPS_MIN} to {REQUESTS_MAX}, or 0 for no limit")]
     Qps,
+    #[error("is not a controller; use {}, or * for the first four", Controller::ALL.map(Controller::name).join(", "))]
     Controller,
 }
-
-impl fmt::Display for Invalid {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Rule(rule) => f.write_str(rule),
-            Self::WholeNumber { min, max } => write!(f, "must be a whole number from {min} to {max}"),
-            Self::TotalLimit => write!(
-                f,
-                "must be data, a whole number from 1 to {CASCADE_LIMIT_MAX}, or RESOURCE=N such as pods=10"
-            ),
-            Self::Qps => write!(f, "must be a number from {QPS_MIN} to {REQUESTS_MAX}, or 0 for no limit"),
-            Self::Controller => {
-                let names = Controller::ALL.map(Controller::name).join(", ");
-                write!(f, "is not a controller; use {names}, or * for the first four")
-            }
-        }
-    }
-}
-
-impl std::error::Error for Invalid {}
 
 pub(super) fn path(text: &str) -> Result<PathBuf, Invalid> {
     // An empty path may come from an unset shell variable. Ignoring the flag, as kubectl does, could then select the

@@ -8,12 +8,14 @@ use serde::{Deserialize, Serialize};
 use crate::ApiResource;
 
 /// Why a request failed.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Error {
     /// The server answered with an error status.
+    #[error("{0}")]
     Status(Box<Status>),
     /// There is no complete answer, for example after a refused or reset connection, a timeout, or a TLS error. The
     /// server may have processed the request.
+    #[error("{request}: {cause}")]
     Transport {
         /// Method and path, without the query, and the server's host and port.
         request: String,
@@ -21,6 +23,7 @@ pub enum Error {
         cause: String,
     },
     /// The answer cannot be decoded.
+    #[error("{request}: cannot read the answer: {cause}")]
     Decode {
         /// Method and path, without the query.
         request: String,
@@ -28,14 +31,17 @@ pub enum Error {
         cause: String,
     },
     /// The credentials cannot be read, for example because a token file is missing or an exec plugin fails.
+    #[error("credentials from {source}: {cause}")]
     Credentials {
         /// The file or the command.
-        source: String,
+        // With `r#`, thiserror does not take this field for the `source()` of the error.
+        r#source: String,
         /// The cause. It never contains a secret.
         cause: String,
     },
     /// The request was not sent, because it is invalid or not permitted. For example, with an empty name its path would
     /// address the whole collection.
+    #[error("{request}: not sent: {cause}")]
     Invalid {
         /// Method and path, without the query.
         request: String,
@@ -43,6 +49,7 @@ pub enum Error {
         cause: String,
     },
     /// The client has been shut down.
+    #[error("the client has been shut down")]
     ShutDown,
 }
 
@@ -109,19 +116,6 @@ impl Status {
     }
 }
 
-impl fmt::Display for Error {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Error::Status(status) => status.fmt(f),
-            Error::Transport { request, cause } => write!(f, "{request}: {cause}"),
-            Error::Decode { request, cause } => write!(f, "{request}: cannot read the answer: {cause}"),
-            Error::Credentials { source, cause } => write!(f, "credentials from {source}: {cause}"),
-            Error::Invalid { request, cause } => write!(f, "{request}: not sent: {cause}"),
-            Error::ShutDown => f.write_str("the client has been shut down"),
-        }
-    }
-}
-
 impl fmt::Display for Status {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "the server answered {}", self.code)?;
@@ -134,5 +128,3 @@ impl fmt::Display for Status {
         Ok(())
     }
 }
-
-impl std::error::Error for Error {}

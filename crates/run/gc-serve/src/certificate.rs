@@ -1,6 +1,5 @@
 //! The certificate of the secure port (R13).
 
-use std::fmt;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -96,49 +95,31 @@ fn server_config(
 }
 
 /// There is no usable certificate. The message is one line that names the file and says how to fix it.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
 pub struct CertificateError(Cause);
 
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 enum Cause {
+    #[error("--tls-cert-file {path}: {1}", path = .0.display())]
     Certificate(PathBuf, Problem),
+    #[error("--tls-private-key-file {path}: {1}", path = .0.display())]
     Key(PathBuf, Problem),
+    #[error(
+        "cannot make a certificate for --secure-port: {0}; set --tls-cert-file and --tls-private-key-file"
+    )]
     SelfSigned(Box<dyn std::error::Error + Send + Sync>),
 }
 
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 enum Problem {
     /// Has the message of [`gc_client::read_file`].
+    #[error("{0}")]
     Unreadable(String),
+    #[error("it contains no certificate; use a file in PEM, which begins with -----BEGIN CERTIFICATE-----")]
     NoCertificate,
+    #[error("it contains no private key; use an unencrypted key in PEM")]
     NoKey,
+    #[error("{0}; use the key of the certificate in --tls-cert-file")]
     Rejected(rustls::Error),
 }
-
-impl fmt::Display for CertificateError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.0 {
-            Cause::Certificate(path, problem) => write!(f, "--tls-cert-file {}: {problem}", path.display()),
-            Cause::Key(path, problem) => write!(f, "--tls-private-key-file {}: {problem}", path.display()),
-            Cause::SelfSigned(error) => write!(
-                f,
-                "cannot make a certificate for --secure-port: {error}; set --tls-cert-file and --tls-private-key-file"
-            ),
-        }
-    }
-}
-
-impl fmt::Display for Problem {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Problem::Unreadable(why) => f.write_str(why),
-            Problem::NoCertificate => f.write_str(
-                "it contains no certificate; use a file in PEM, which begins with -----BEGIN CERTIFICATE-----",
-            ),
-            Problem::NoKey => f.write_str("it contains no private key; use an unencrypted key in PEM"),
-            Problem::Rejected(error) => write!(f, "{error}; use the key of the certificate in --tls-cert-file"),
-        }
-    }
-}
-
-impl std::error::Error for CertificateError {}

@@ -1,7 +1,5 @@
 //! The limits of a request, and the parameters in its URL.
 
-use std::fmt;
-
 /// The maximum size of a request's head, from the first byte to the blank line. Browsers send less than 2 KiB.
 pub(crate) const HEAD_BYTES_MAX: usize = 8 * 1024;
 /// The maximum number of request headers, which sizes httparse's buffer. A browser sends about 20.
@@ -21,14 +19,9 @@ pub(crate) fn parameter<'q>(query: &'q Query, name: &str) -> Option<&'q str> {
 }
 
 /// A key or a value of a query that cannot be decoded.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("the query has a broken %-escape in {0:?}")]
 pub(crate) struct BrokenEscape<'q>(&'q str);
-
-impl fmt::Display for BrokenEscape<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "the query has a broken %-escape in {:?}", self.0)
-    }
-}
 
 /// Splits a query such as `a=1&b` into decoded pairs.
 pub(crate) fn parse_query(query: &str) -> Result<Vec<(String, String)>, BrokenEscape<'_>> {

@@ -1,8 +1,6 @@
 //! `PUT /debug/flags/v`, which changes how much is logged. The path, the body and the status codes are those of
 //! kube-controller-manager.
 
-use std::fmt;
-
 use gc_telemetry::logging::{self, VERBOSITY_MAX};
 use gc_threads::lock;
 use httparse::{Header, Request, Status};
@@ -14,23 +12,15 @@ use crate::request::{HEADERS_MAX, Query, parameter};
 pub(crate) const PATH: &str = "/debug/flags/v";
 
 /// The part of a request that is not a valid level.
+#[derive(Debug, thiserror::Error)]
 enum InvalidLevel {
+    #[error("?to= must be a whole number from 0 to {VERBOSITY_MAX}")]
     Parameter,
     /// The length or the chunks of the body.
+    #[error("the body is incomplete, malformed or too long; send only the level, such as 4")]
     Framing,
+    #[error("the body must be a whole number, such as 4")]
     Body,
-}
-
-impl fmt::Display for InvalidLevel {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            InvalidLevel::Parameter => write!(f, "?to= must be a whole number from 0 to {VERBOSITY_MAX}"),
-            InvalidLevel::Framing => {
-                f.write_str("the body is incomplete, malformed or too long; send only the level, such as 4")
-            }
-            InvalidLevel::Body => f.write_str("the body must be a whole number, such as 4"),
-        }
-    }
 }
 
 /// Whether these bytes begin a request that sets the verbosity, and its body has not arrived in full.

@@ -1,12 +1,16 @@
 //! The failures of a required thread, after which the program exits (R8).
 
-use std::{fmt, io};
+use std::io;
 
 /// A required thread does not run. The message is one line that says what to do.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ThreadError {
     /// The system has refused to start the thread.
+    #[error(
+        "cannot start thread {name}: {cause}; raise the limit on threads (ulimit -u, TasksMax= of systemd, or \
+         the process limit of the pod)"
+    )]
     CannotStart {
         /// The name of the thread.
         name: String,
@@ -14,6 +18,7 @@ pub enum ThreadError {
         cause: String,
     },
     /// The thread has ended although the program is not stopping.
+    #[error("thread {name} ended unexpectedly; this is a fault in gc-daemon, please report it with the log")]
     Ended {
         /// The name of the thread.
         name: String,
@@ -31,21 +36,3 @@ impl ThreadError {
         ThreadError::Ended { name: name.to_owned() }
     }
 }
-
-impl fmt::Display for ThreadError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            ThreadError::CannotStart { name, cause } => write!(
-                f,
-                "cannot start thread {name}: {cause}; raise the limit on threads (ulimit -u, TasksMax= of systemd, or \
-                 the process limit of the pod)"
-            ),
-            ThreadError::Ended { name } => write!(
-                f,
-                "thread {name} ended unexpectedly; this is a fault in gc-daemon, please report it with the log"
-            ),
-        }
-    }
-}
-
-impl std::error::Error for ThreadError {}

@@ -4,7 +4,6 @@ mod dialect;
 mod parse;
 
 use std::ffi::{OsStr, OsString};
-use std::fmt;
 use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -57,32 +56,18 @@ impl Manifest {
 }
 
 /// Why the bytes of a manifest cannot be read.
+#[derive(Debug, thiserror::Error)]
 enum InputError {
+    #[error("{}", file_error(.0, .1, "check the path"))]
     File(PathBuf, io::Error),
     /// With the limit.
+    #[error("it is larger than the limit of {} MiB; split it into several files", .0 >> 20)]
     TooLarge(u64),
+    #[error("-k needs kubectl in the PATH, but it cannot be run: {0}")]
     CannotRunKubectl(io::Error),
     /// With the message of `kubectl kustomize`.
+    #[error("kubectl kustomize has failed: {0}")]
     Kustomize(String),
-}
-
-impl fmt::Display for InputError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            InputError::File(path, cause) => f.write_str(&file_error(path, cause, "check the path")),
-            InputError::TooLarge(bytes_max) => {
-                write!(
-                    f,
-                    "it is larger than the limit of {} MiB; split it into several files",
-                    bytes_max >> 20
-                )
-            }
-            InputError::CannotRunKubectl(cause) => {
-                write!(f, "-k needs kubectl in the PATH, but it cannot be run: {cause}")
-            }
-            InputError::Kustomize(message) => write!(f, "kubectl kustomize has failed: {message}"),
-        }
-    }
 }
 
 /// Reads all objects of `-f` or `-k`, in the order in which kubectl reads them. Lists are replaced with their items.

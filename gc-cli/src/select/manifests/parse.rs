@@ -31,16 +31,19 @@ pub(super) enum YamlFault {
 }
 
 /// Why a document is not a Kubernetes object. `Display` completes the sentence "the document ...".
+#[derive(Debug, thiserror::Error)]
 pub(super) enum DocumentFault {
+    #[error("is not a Kubernetes object: it has no {}", .0.join(" and no "))]
     Missing(Vec<&'static str>),
+    #[error("has metadata that is not a mapping")]
     MetadataNotMapping,
+    #[error("has a metadata.{0} that is not a string; put it in quotes")]
     NotString(&'static str),
+    #[error("has metadata.ownerReferences that are not a list; begin each reference with -")]
     ReferencesNotList,
     /// The first item of a list has the number 1.
-    InItem {
-        number: usize,
-        fault: Box<DocumentFault>,
-    },
+    #[error("has an item, number {number}, that {fault}")]
+    InItem { number: usize, fault: Box<DocumentFault> },
 }
 
 impl fmt::Display for ParseError {
@@ -68,26 +71,6 @@ impl fmt::Display for ParseError {
                 YamlFault::Other(cause) => write!(f, "line {line} is not valid YAML: {cause}"),
             },
             ParseError::Document { line, fault } => write!(f, "the document at line {line} {fault}"),
-        }
-    }
-}
-
-impl fmt::Display for DocumentFault {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            DocumentFault::Missing(keys) => {
-                write!(f, "is not a Kubernetes object: it has no {}", keys.join(" and no "))
-            }
-            DocumentFault::MetadataNotMapping => f.write_str("has metadata that is not a mapping"),
-            DocumentFault::NotString(key) => {
-                write!(f, "has a metadata.{key} that is not a string; put it in quotes")
-            }
-            DocumentFault::ReferencesNotList => {
-                f.write_str("has metadata.ownerReferences that are not a list; begin each reference with -")
-            }
-            DocumentFault::InItem { number, fault } => {
-                write!(f, "has an item, number {number}, that {fault}")
-            }
         }
     }
 }

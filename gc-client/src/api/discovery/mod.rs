@@ -196,22 +196,16 @@ fn add_group(
 }
 
 /// Why the resources of a version are unknown.
+#[derive(Debug, thiserror::Error)]
 enum VersionError {
+    #[error("the server gives a name that cannot stand in a path")]
     InvalidName,
+    #[error("the server has too many versions")]
     TooManyVersions,
+    #[error("{0}")]
     Request(Error),
+    #[error("the API server cannot reach this API")]
     Stale,
-}
-
-impl std::fmt::Display for VersionError {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            VersionError::InvalidName => f.write_str("the server gives a name that cannot stand in a path"),
-            VersionError::TooManyVersions => f.write_str("the server has too many versions"),
-            VersionError::Request(error) => error.fmt(f),
-            VersionError::Stale => f.write_str("the API server cannot reach this API"),
-        }
-    }
 }
 
 /// Returns the resources of a version, or the reason why they are unknown. With plain discovery, this sends a request.

@@ -1,7 +1,6 @@
 //! Parses one kubeconfig file.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
@@ -115,34 +114,22 @@ pub(super) struct ExecEnv {
 }
 
 /// Why a file is not a valid kubeconfig. It contains no secret from the file.
+#[derive(Debug, thiserror::Error)]
 pub(super) enum ParseError {
+    #[error("it is not a text file; use a kubeconfig in YAML")]
     NotText,
+    #[error("it is a certificate or a key; use the kubeconfig that refers to it")]
     Pem,
+    #[error("it is a web page; download the kubeconfig again, logged in")]
     WebPage,
+    #[error("it is encoded in base64, as in a Secret; decode it with `base64 -d`")]
     Base64,
     /// The position and the parser's message.
+    #[error("{0}; fix the YAML there")]
     Yaml(String),
     /// A Kubernetes object of this kind.
+    #[error("it is a {0}, not a kubeconfig; a kubeconfig has kind: Config")]
     OtherKind(String),
-}
-
-impl fmt::Display for ParseError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            ParseError::NotText => f.write_str("it is not a text file; use a kubeconfig in YAML"),
-            ParseError::Pem => {
-                f.write_str("it is a certificate or a key; use the kubeconfig that refers to it")
-            }
-            ParseError::WebPage => f.write_str("it is a web page; download the kubeconfig again, logged in"),
-            ParseError::Base64 => {
-                f.write_str("it is encoded in base64, as in a Secret; decode it with `base64 -d`")
-            }
-            ParseError::Yaml(message) => write!(f, "{message}; fix the YAML there"),
-            ParseError::OtherKind(kind) => {
-                write!(f, "it is a {kind}, not a kubeconfig; a kubeconfig has kind: Config")
-            }
-        }
-    }
 }
 
 pub(super) fn parse(bytes: &[u8]) -> Result<Kubeconfig, ParseError> {

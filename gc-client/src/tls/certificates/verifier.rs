@@ -1,6 +1,5 @@
 //! Decides whether to trust a server's certificate.
 
-use std::fmt;
 use std::sync::Arc;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -84,19 +83,12 @@ impl ServerCertVerifier for Verifier {
 }
 
 /// A signature cannot be checked, because ring does not support the type or size of its key.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("the key of {holder} is {kind}, which is not supported")]
 pub(crate) struct UnsupportedKey {
     holder: &'static str,
     kind: String,
 }
-
-impl fmt::Display for UnsupportedKey {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "the key of {} is {}, which is not supported", self.holder, self.kind)
-    }
-}
-
-impl std::error::Error for UnsupportedKey {}
 
 /// Replaces an error about a signature with [`UnsupportedKey`], if one of `signers` has such a key.
 fn blame_key<'a>(
