@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::{Deserialize, Serialize};
 
 /// The maximum length of a URL-escaped object name in a request. gc-client and common proxies limit the request line to
@@ -98,14 +99,10 @@ pub struct Discovery {
 /// Appends `segment` to `path`, percent-encoding all bytes that are not unreserved (RFC 3986). A segment that consists
 /// only of dots is encoded too, because servers and proxies would treat `.` and `..` as relative paths.
 pub fn escape_into(path: &mut String, segment: &str) {
+    const ALL_BUT_UNRESERVED: &AsciiSet =
+        &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
     let only_dots = segment.bytes().all(|b| b == b'.');
-    for byte in segment.bytes() {
-        match byte {
-            b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_' | b'~' => path.push(char::from(byte)),
-            b'.' if !only_dots => path.push('.'),
-            _ => path.push_str(&format!("%{byte:02X}")),
-        }
-    }
+    path.extend(utf8_percent_encode(segment, if only_dots { NON_ALPHANUMERIC } else { ALL_BUT_UNRESERVED }));
 }
 
 #[cfg(test)]

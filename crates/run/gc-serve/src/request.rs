@@ -1,5 +1,7 @@
 //! The limits of a request, and the parameters in its URL.
 
+use percent_encoding::percent_decode_str;
+
 /// The maximum size of a request's head, from the first byte to the blank line. Browsers send less than 2 KiB.
 pub(crate) const HEAD_BYTES_MAX: usize = 8 * 1024;
 /// The maximum number of request headers, which sizes httparse's buffer. A browser sends about 20.
@@ -33,13 +35,10 @@ pub(crate) fn parse_query(query: &str) -> Result<Vec<(String, String)>, BrokenEs
 
 /// Decodes percent-encoding, and `+` as a space.
 fn decode(text: &str) -> Option<String> {
-    let text = text.replace('+', " ");
-    let mut parts = text.split('%');
-    let mut decoded = Vec::from(parts.next()?);
-    for part in parts {
-        let (digits, rest) = part.split_at_checked(2)?;
-        decoded.push(u8::from_str_radix(digits, 16).ok()?);
-        decoded.extend(rest.bytes());
+    // percent-encoding would keep a broken escape as it is.
+    let is_escape = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
+    if !text.split('%').skip(1).all(is_escape) {
+        return None;
     }
-    String::from_utf8(decoded).ok()
+    Some(percent_decode_str(&text.replace('+', " ")).decode_utf8().ok()?.into_owned())
 }
