@@ -28,7 +28,8 @@ pub(crate) enum ForwardError {
     Search(Error),
     /// No pod runs in this namespace, or in any.
     #[error(
-        "no running pod of gc-daemon was found{}", namespace.as_ref().map_or(String::new(), |name| format!(" in the namespace {name}"))
+        "no running pod of gc-daemon was found{}",
+        namespace.as_ref().map_or(String::new(), |name| format!(" in the namespace {name}"))
     )]
     NotRunning { namespace: Option<String> },
     #[error(

@@ -38,7 +38,10 @@ pub(super) enum Invalid {
     TotalLimit,
     #[error("must be a number from {QPS_MIN} to {REQUESTS_MAX}, or 0 for no limit")]
     Qps,
-    #[error("is not a controller; use {}, or * for the first four", Controller::ALL.map(Controller::name).join(", "))]
+    #[error(
+        "is not a controller; use {}, or * for the first four",
+        Controller::ALL.map(Controller::name).join(", ")
+    )]
     Controller,
 }
 
