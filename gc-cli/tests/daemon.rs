@@ -2,7 +2,6 @@
 
 use std::io::{BufRead, BufReader};
 use std::os::unix::fs::symlink;
-use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 use std::{env, fs, thread};
@@ -11,25 +10,32 @@ use expect_test::expect;
 use gc_client::{Client, Config, Options, Request};
 use gc_tests::http::Front;
 use gc_tests::sim::{Method, Timestamp};
+use tempfile::{NamedTempFile, TempPath};
 
 use crate::world::{apply, kubeconfig, run, start};
 
 /// Runs the `kubectl-gc` executable with `PATH` set to `tests/bin`, whose scripts replace kubectl and the browser.
 struct Plugin {
-    kubeconfig: PathBuf,
+    kubeconfig: TempPath,
+    /// The file in which the browser of the tests writes its URL.
+    opened: TempPath,
     ui: Option<Child>,
 }
 
 impl Plugin {
     fn new(front: &Front) -> Plugin {
-        Plugin { kubeconfig: kubeconfig(front), ui: None }
+        Plugin {
+            kubeconfig: kubeconfig(front),
+            opened: NamedTempFile::new().unwrap().into_temp_path(),
+            ui: None,
+        }
     }
 
     fn command(&self, args: &str) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_kubectl-gc"));
         command.args(args.split(' ')).args(["--context=test", "--kubeconfig"]).arg(&self.kubeconfig);
         command.env("PATH", concat!(env!("CARGO_MANIFEST_DIR"), "/tests/bin"));
-        command.env("OPENED", self.kubeconfig.with_extension("opened"));
+        command.env("OPENED", &self.opened);
         command
     }
 
@@ -38,7 +44,7 @@ impl Plugin {
         let ui = self.ui.insert(self.command("ui").stdout(Stdio::piped()).spawn().unwrap());
         let line = BufReader::new(ui.stdout.as_mut().unwrap()).lines().nth(1).unwrap().unwrap();
         let page = line.split(' ').find(|word| word.starts_with("http://")).unwrap();
-        eventually(page, || fs::read_to_string(self.kubeconfig.with_extension("opened")).unwrap_or_default());
+        eventually(page, || fs::read_to_string(&self.opened).unwrap_or_default());
         let url = page.strip_suffix("/ui?cluster=test").unwrap();
         eventually("ready: yes", || get(url, "/status"));
         url.to_owned()
@@ -50,7 +56,6 @@ impl Drop for Plugin {
         if let Some(ui) = &mut self.ui {
             let _ = (ui.kill(), ui.wait());
         }
-        let _ = [self.kubeconfig.clone(), self.kubeconfig.with_extension("opened")].map(fs::remove_file);
     }
 }
 
@@ -173,16 +178,15 @@ fn x1d_journal_shows_that_a_deletion_progresses() {
 
 #[test]
 fn x7_plugin_has_the_name_of_its_file() {
-    let directory = env::temp_dir().join(format!("kubectl-gc-name-{}", std::process::id()));
-    fs::create_dir(&directory).unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let root = env!("CARGO_MANIFEST_DIR");
-    let [program, completion] = ["kubectl-cascade", "kubectl_complete-cascade"].map(|it| directory.join(it));
+    let [program, completion] =
+        ["kubectl-cascade", "kubectl_complete-cascade"].map(|name| directory.path().join(name));
     symlink(env!("CARGO_BIN_EXE_kubectl-gc"), &program).unwrap();
     symlink(format!("{root}/../deploy/kubectl_complete-gc"), &completion).unwrap();
     let path = format!("{root}/tests/bin:{}", env::var("PATH").unwrap());
     let errors = [completion, program]
         .map(|it| Command::new(it).arg("stukc").env("PATH", &path).output().unwrap().stderr);
-    fs::remove_dir_all(&directory).unwrap();
     expect![[r#"
         kubectl cascade __complete -- stukc
         error: unrecognized subcommand 'stukc'

@@ -1,10 +1,10 @@
 //! `kubectl gc delete`.
 
 use std::io::{self, BufRead, BufReader, Read};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use std::{fs, process, thread};
+use std::{fs, thread};
 
 use expect_test::{Expect, expect};
 use gc_tests::http::Front;
@@ -129,13 +129,6 @@ fn cluster(objects: &str) -> Front {
     let (front, _) = start(&format!("{WIDGETS}\n{objects}"));
     front.with(install_operator);
     front
-}
-
-fn directory(name: &str) -> PathBuf {
-    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("delete-{name}-{}", process::id()));
-    let _ = fs::remove_dir_all(&directory);
-    fs::create_dir_all(&directory).unwrap();
-    directory
 }
 
 /// A user who answers yes, after the cluster has changed.
@@ -404,8 +397,8 @@ fn missing_names_fail_only_if_all_are_missing() {
 
 #[test]
 fn manifests_can_be_deleted_twice() {
-    let (front, directory) = (cluster("widgets/a @shop"), directory("twice"));
-    let file = directory.join("bundle.yaml");
+    let (front, directory) = (cluster("widgets/a @shop"), tempfile::tempdir().unwrap());
+    let file = directory.path().join("bundle.yaml");
     let definition = "apiVersion: apiextensions.k8s.io/v1\nkind: CustomResourceDefinition\nmetadata: {name: widgets.example.com}";
     fs::write(
         &file,
@@ -425,7 +418,6 @@ fn manifests_can_be_deleted_twice() {
     fs::write(&file, "apiVersion: rbac.authorization.k8s.io/v1beta1\nkind: ClusterRole\nmetadata: {name: a}")
         .unwrap();
     assert!(run().ends_with("nothing was deleted\nexit status 1\n"));
-    fs::remove_dir_all(directory).unwrap();
 }
 
 #[test]
@@ -540,20 +532,20 @@ fn refused_request_stops_the_later_ones() {
 
 #[test]
 fn objects_are_saved_or_nothing_is_deleted() {
-    let (front, directory) = (cluster("cm/a @shop\nsecret/b @shop owners=[cm/a]"), directory("save"));
+    let (front, directory) =
+        (cluster("cm/a @shop\nsecret/b @shop owners=[cm/a]"), tempfile::tempdir().unwrap());
     let run = |file: &Path| {
         run_beside(&front, &format!("delete cm/a --yes -o json --save {}", file.display()), None, reconcile)
     };
-    let output = run(&directory.join("no/such/directory"));
+    let output = run(&directory.path().join("no/such/directory"));
     assert!(
         output.contains(r#""outcome": "Failed""#) && output.ends_with("--no-save\nexit status 1\n"),
         "{output}"
     );
-    let output = run(&directory.join("saved.yaml"));
+    let output = run(&directory.path().join("saved.yaml"));
     assert!(output.contains(r#""outcome": "Deleted""#) && output.contains("exit status 0"), "{output}");
-    let saved = fs::read_to_string(directory.join("saved.yaml")).unwrap();
+    let saved = fs::read_to_string(directory.path().join("saved.yaml")).unwrap();
     assert!(saved.contains("kind: ConfigMap") && saved.contains("kind: Secret"), "{saved}");
-    fs::remove_dir_all(directory).unwrap();
 }
 
 #[test]
@@ -718,9 +710,10 @@ fn tokens_of_an_account_are_shown() {
 
 #[test]
 fn objects_that_helm_keeps_stay() {
-    let (front, directory) = (cluster("ns/shop\ncm/a @shop\ncm/b @shop"), directory("keep"));
+    let (front, directory) = (cluster("ns/shop\ncm/a @shop\ncm/b @shop"), tempfile::tempdir().unwrap());
     let map = "---\napiVersion: v1\nkind: ConfigMap\nmetadata:";
-    let (release, namespace) = (directory.join("release.yaml"), directory.join("namespace.yaml"));
+    let (release, namespace) =
+        (directory.path().join("release.yaml"), directory.path().join("namespace.yaml"));
     fs::write(
         &release,
         format!("{map} {{name: a, annotations: {{helm.sh/resource-policy: keep}}}}\n{map} {{name: b}}"),
@@ -735,7 +728,6 @@ fn objects_that_helm_keeps_stay() {
         ["Delete /api/v1/namespaces/shop/configmaps/b 200"]
     );
     assert_eq!(delete(&front, &format!("{args} --include-kept"), 0, "Done.").len(), 1);
-    fs::remove_dir_all(directory).unwrap();
 }
 
 #[test]

@@ -110,10 +110,9 @@ fn x4b_names_can_be_used_in_kubectl_commands() {
 #[test]
 fn x4b_names_are_single_words() {
     let manifest = r#"{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a -n kube-system\n'$(b)", "ownerReferences": [{}]}}"#;
-    let file = std::env::temp_dir().join(format!("kubectl-gc-names-{}.json", std::process::id()));
+    let file = tempfile::NamedTempFile::with_suffix(".json").unwrap().into_temp_path();
     std::fs::write(&file, manifest).unwrap();
     let output = run(&start("").0, &format!("lint {} -o name", file.display())).0;
-    std::fs::remove_file(&file).unwrap();
     expect![[r#"
         configmap/a�-n�kube-system����b�
         exit status 2

@@ -233,7 +233,6 @@ fn x4_closed_pipe_keeps_the_exit_status() {
             ),
         )
     });
-    std::fs::remove_file(file).unwrap();
     assert_eq!(statuses, cases);
     assert_eq!(patches(&front), 0);
 }

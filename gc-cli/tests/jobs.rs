@@ -66,7 +66,7 @@ fn x2_lint_finds_wrong_references() {
 
 #[test]
 fn x2_lint_checks_manifests_before_they_are_applied() {
-    let file = std::env::temp_dir().join(format!("kubectl-gc-lint-{}.yaml", std::process::id()));
+    let file = tempfile::NamedTempFile::with_suffix(".yaml").unwrap().into_temp_path();
     let manifests = "apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -83,7 +83,6 @@ metadata:
     std::fs::write(&file, manifests).unwrap();
     let (front, _) = start("deploy/web @shop");
     let output = run(&front, &format!("lint {}", file.display())).0;
-    std::fs::remove_file(&file).unwrap();
     expect![[r#"
         CODE    OBJECT                       PROBLEM                                                                FILE
         GC101   configmap/settings -n shop   owner deployment.apps/web: does not exist                              web.yaml
@@ -172,7 +171,7 @@ fn x2_wait_succeeds_if_the_object_is_gone_already() {
 
 #[test]
 fn x2_lint_checks_manifests_with_the_same_name() {
-    let file = std::env::temp_dir().join(format!("kubectl-gc-lint-same-{}.yaml", std::process::id()));
+    let file = tempfile::NamedTempFile::with_suffix(".yaml").unwrap().into_temp_path();
     let manifest = |name: &str, owner: &str| {
         let owner = json!({"apiVersion": "v1", "kind": "ConfigMap", "name": owner, "uid": owner});
         json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {name: "a-", "ownerReferences": [owner]}})
@@ -182,7 +181,6 @@ fn x2_lint_checks_manifests_with_the_same_name() {
     std::fs::write(&file, json!({"items": manifests.concat()}).to_string()).unwrap();
     let (front, _) = start("ns/shop\nforbidden configmaps/unreadable");
     let output = run(&front, &format!("lint {}", file.display())).0;
-    std::fs::remove_file(&file).unwrap();
     expect![[r#"
         CODE    OBJECT                 PROBLEM                                FILE
         GC101   configmap/a- -n shop   owner configmap/gone: does not exist   all.json

@@ -1,19 +1,17 @@
 //! Tests of `deploy/krew-manifest`.
 
+use std::fs;
 use std::process::Command;
-use std::{env, fs, process};
 
 use expect_test::expect;
 
 #[test]
 fn x7_krew_manifest_describes_each_archive() {
-    let directory = env::temp_dir().join(format!("kubectl-gc-krew-{}", process::id()));
-    fs::create_dir(&directory).unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let archives = ["kubectl-gc-linux-amd64.tar.gz", "kubectl-gc-windows-arm64.tar.gz"];
-    archives.iter().for_each(|name| fs::write(directory.join(name), name).unwrap());
+    archives.iter().for_each(|name| fs::write(directory.path().join(name), name).unwrap());
     let mut command = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy/krew-manifest"));
     let output = command.arg("https://ADDRESS").args(archives).current_dir(&directory).output().unwrap();
-    fs::remove_dir_all(&directory).unwrap();
     let version = concat!("v", env!("CARGO_PKG_VERSION"));
     expect![[r#"
         apiVersion: krew.googlecontainertools.github.com/v1alpha2

@@ -65,12 +65,6 @@ fn writes(front: &Front) -> Vec<String> {
     })
 }
 
-fn directory(name: &str) -> String {
-    let directory = format!("{}/loss-{name}-{}", env!("CARGO_TARGET_TMPDIR"), std::process::id());
-    std::fs::create_dir_all(&directory).unwrap();
-    directory
-}
-
 #[test]
 fn x10_unselected_volume_stops_delete() {
     let front = database("");
@@ -122,7 +116,8 @@ fn x10_unreadable_volume_may_be_destroyed() {
 
 #[test]
 fn x10_kept_volume_gets_its_policy_back_once_bound() {
-    let (front, directory) = (database(""), directory("kept"));
+    let (front, temporary) = (database(""), tempfile::tempdir().unwrap());
+    let directory = temporary.path().display();
     let output =
         run(&front, &format!("delete pvc/data --yes --keep-volumes --save {directory}/saved.yaml")).0;
     assert!(output.contains("kubectl patch pv disk -p") && output.ends_with("exit status 0\n"), "{output}");
@@ -154,7 +149,6 @@ fn x10_kept_volume_gets_its_policy_back_once_bound() {
         "{output}"
     );
     assert_eq!(policy(), "Delete");
-    std::fs::remove_dir_all(directory).unwrap();
 }
 
 #[test]
@@ -231,7 +225,8 @@ fn x10_uninstalling_flux_does_not_prune_unasked() {
 
 #[test]
 fn x10_pruned_objects_are_saved_but_get_no_request() {
-    let (front, directory) = (flux(), directory("pruned"));
+    let (front, temporary) = (flux(), tempfile::tempdir().unwrap());
+    let directory = temporary.path().display();
     run(
         &front,
         &format!("delete ns/flux-system --yes --allow-data-loss --timeout 0 --save {directory}/saved.yaml"),
@@ -242,7 +237,6 @@ fn x10_pruned_objects_are_saved_but_get_no_request() {
         writes(&front),
         ["Delete /apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations/apps"]
     );
-    std::fs::remove_dir_all(directory).unwrap();
 }
 
 #[test]
@@ -284,7 +278,6 @@ fn x10_no_line_is_wider_than_the_terminal() {
         // The path of the kubeconfig can have any length.
         assert!(text.lines().all(|line| line.len() <= columns || line.contains("--kubeconfig")), "{text}");
     }
-    std::fs::remove_file(file).unwrap();
 }
 
 /// Stores a revision of the release `web` as Helm does.
@@ -354,7 +347,8 @@ fn x10_claim_that_git_has_recreated_gets_its_volume() {
         ("{}", "bound to persistentvolume/disk again"),
         (r#"{"volumeName": "empty"}"#, "its saved data is in persistentvolume/disk"),
     ] {
-        let (front, directory) = (database(""), directory("recreated"));
+        let (front, temporary) = (database(""), tempfile::tempdir().unwrap());
+        let directory = temporary.path().display();
         run(&front, &format!("delete pvc/data --yes --keep-volumes --save {directory}/saved.yaml"));
         let claim = format!(
             r#"post /api/v1/namespaces/shop/persistentvolumeclaims {{"metadata": {{"name": "data"}}, "spec": {spec}}}"#
@@ -365,7 +359,6 @@ fn x10_claim_that_git_has_recreated_gets_its_volume() {
         let volume = front.with(|server| server.object("persistentvolumes", "", "disk").unwrap());
         assert_eq!(volume["spec"]["claimRef"]["uid"].is_null(), spec == "{}");
         assert_eq!(volume["spec"]["persistentVolumeReclaimPolicy"], "Retain");
-        std::fs::remove_dir_all(directory).unwrap();
     }
 }
 

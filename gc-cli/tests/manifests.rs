@@ -2,24 +2,24 @@
 
 use std::fs::{self, File};
 use std::io::Write;
-use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 use expect_test::{Expect, expect};
 use serde_json::json;
+use tempfile::TempDir;
 
 use crate::world::{check_with, kubeconfig, run, start};
 
 /// A temporary directory. Dropping it removes the directory.
-struct Directory(PathBuf);
+struct Directory(TempDir);
 
 impl Directory {
-    fn new(name: &str) -> Directory {
-        Directory(std::env::temp_dir().join(format!("kubectl-gc-{name}-{}", std::process::id())))
+    fn new() -> Directory {
+        Directory(TempDir::new().unwrap())
     }
 
     fn write(&self, name: &str, content: impl AsRef<[u8]>) -> &Directory {
-        let path = self.0.join(name);
+        let path = self.0.path().join(name);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(path, content).unwrap();
         self
@@ -28,16 +28,10 @@ impl Directory {
     /// Runs a script in which `DIR` stands for this directory.
     #[track_caller]
     fn check(&self, script: &Expect) {
-        let path = self.0.display().to_string();
+        let path = self.0.path().display().to_string();
         check_with(script, |(front, _), args| {
             run(front, &args.replace("DIR", &path)).0.replace(&path, "DIR")
         });
-    }
-}
-
-impl Drop for Directory {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0);
     }
 }
 
@@ -50,7 +44,7 @@ const GONE: &str = "ownerReferences: [{apiVersion: v1, kind: ConfigMap, name: go
 
 #[test]
 fn x2_files_directories_and_patterns() {
-    Directory::new("files")
+    Directory::new()
         .write("a.yaml", config_map("a", ""))
         .write("b.yml", config_map("b", "namespace: other"))
         .write("notes.txt", config_map("notes", ""))
@@ -102,7 +96,7 @@ fn x2_files_directories_and_patterns() {
 #[test]
 fn x2_manifests_without_an_object_in_the_cluster() {
     let widget = "apiVersion: example.com/v1\nkind: Widget\nmetadata: {name: w}\n";
-    Directory::new("missing")
+    Directory::new()
         .write("missing.yaml", [config_map("a", ""), config_map("gone", "")].join("---\n"))
         .write(
             "unknown.yaml",
@@ -127,7 +121,7 @@ fn x2_manifests_without_an_object_in_the_cluster() {
 
 #[test]
 fn x2_wait_selects_manifests_by_live_labels() {
-    Directory::new("live").write("a.yaml", config_map("a", "labels: {app: old}")).check(&expect![[r#"
+    Directory::new().write("a.yaml", config_map("a", "labels: {app: old}")).check(&expect![[r#"
         cm/a @shop
         label cm/a @shop app=new
         $ wait -f DIR -l app=old --timeout=0 -o name
@@ -141,7 +135,7 @@ fn x2_wait_selects_manifests_by_live_labels() {
 #[test]
 fn x2_label_selectors_filter_manifests() {
     let labels = [("a", "labels: {app: web, rank: '1'}"), ("b", "labels: {app: db, rank: '5'}"), ("c", "")];
-    let directory = Directory::new("labels");
+    let directory = Directory::new();
     directory.write("all.yaml", labels.map(|(name, labels)| config_map(name, labels)).join("---\n"));
     let (front, _) = start("cm/a @shop\ncm/b @shop\ncm/c @shop");
     let config = kubeconfig(&front);
@@ -161,16 +155,15 @@ fn x2_label_selectors_filter_manifests() {
     gc_fixtures::script::check_table(&table, |selector| {
         let args = ["kubectl-gc", "preview", "delete", "-o=name", "-l", selector, "-f"].map(Into::into);
         let args = args.into_iter().chain([
-            directory.0.clone().into(),
+            directory.0.path().into(),
             "--kubeconfig".into(),
-            config.clone().into(),
+            config.as_os_str().into(),
         ]);
         let mut out = Vec::new();
         let status = gc_cli::run(args, Default::default(), &mut out, &mut Vec::new());
         let names = String::from_utf8(out).unwrap().replace("configmap/", "").replace('\n', " ");
         format!("{names}exit status {status}")
     });
-    fs::remove_file(config).unwrap();
 }
 
 #[test]
@@ -209,9 +202,9 @@ fn x2_lint_reads_files_as_people_save_them() {
                 .into(),
         ),
     ];
-    let (directory, (front, _)) = (Directory::new("saved"), start("ns/shop"));
+    let (directory, (front, _)) = (Directory::new(), start("ns/shop"));
     let outputs = files.map(|(name, content)| {
-        let file = directory.write("a.yaml", content).0.join("a.yaml");
+        let file = directory.write("a.yaml", content).0.path().join("a.yaml");
         (name, run(&front, &format!("lint {} -o name", file.display())).0)
     });
     let wrong: Vec<_> =
@@ -221,7 +214,7 @@ fn x2_lint_reads_files_as_people_save_them() {
 
 #[test]
 fn r7_invalid_manifests_get_one_line() {
-    let directory = Directory::new("invalid");
+    let directory = Directory::new();
     directory
         .write("values.yaml", "replicas: 2\n")
         .write("text.yaml", "hello\n")
@@ -236,7 +229,7 @@ fn r7_invalid_manifests_get_one_line() {
         .write("deep.yaml", format!("a: {}", "[".repeat(200) + &"]".repeat(200)))
         .write("cut.json", "{\"kind\": \"Pod\",\n")
         .write("no-mark.yaml", b"k\0i\0n\0d\0");
-    File::create(directory.0.join("huge.yaml")).unwrap().set_len((128 << 20) + 1).unwrap();
+    File::create(directory.0.path().join("huge.yaml")).unwrap().set_len((128 << 20) + 1).unwrap();
     directory.check(&expect![[r#"
         $ lint DIR/values.yaml
         > error: DIR/values.yaml: the document at line 1 is not a Kubernetes object: it has no apiVersion and no kind
@@ -289,7 +282,7 @@ fn r7_invalid_manifests_get_one_line() {
 fn x2_standard_input_and_kustomize() {
     let (front, _) = start("cm/a @shop");
     let config = kubeconfig(&front);
-    let directory = Directory::new("kustomize");
+    let directory = Directory::new();
     directory.write("deploy/kustomization.yaml", config_map("a", ""));
     let script = expect![[r#"
         preview delete -f - -o name
@@ -326,5 +319,4 @@ fn x2_standard_input_and_kustomize() {
         let output = child.wait_with_output().unwrap();
         format!("{}{}", String::from_utf8([output.stdout, output.stderr].concat()).unwrap(), output.status)
     });
-    fs::remove_file(config).unwrap();
 }

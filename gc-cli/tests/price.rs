@@ -427,7 +427,8 @@ fn x1_earlier_snapshot_still_finds_protected_objects() {
         "stopped namespace-controller\n{}\n{claims}label persistentvolumeclaim/c11 @shop gc-daemon/protected=true\ndelete ns/shop",
         POLICIES.replace("SELECTOR", "matchLabels")
     ));
-    let file = std::env::temp_dir().join(format!("kubectl-gc-earlier-{}.json", std::process::id()));
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("snapshot.json");
     run(&front, &format!("why ns/shop --snapshot {}", file.display()));
     let text = std::fs::read_to_string(&file).unwrap();
     let mut snapshot: serde_json::Value = serde_json::from_str(
@@ -437,7 +438,6 @@ fn x1_earlier_snapshot_still_finds_protected_objects() {
     snapshot["facts"]["answers"].as_array_mut().unwrap().retain(|pair| pair[0]["losses"].is_null());
     std::fs::write(&file, snapshot.to_string()).unwrap();
     let output = run(&front, &format!("why --from {}", file.display())).0;
-    std::fs::remove_file(&file).unwrap();
     assert!(output.starts_with("This answer is incomplete"), "{output}");
     assert!(output.contains("Protected from deletion: persistentvolumeclaim/c11"), "{output}");
 }

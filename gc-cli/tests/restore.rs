@@ -5,15 +5,14 @@ mod files;
 mod random;
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::fs;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering};
-use std::{fs, process};
 
 use expect_test::Expect;
 use gc_tests::http::Front;
 use gc_tests::sim::{ApiServer, Method, Request, Timestamp};
 use serde_json::{Value, json};
+use tempfile::TempDir;
 
 use crate::world::{apply, run, start};
 
@@ -35,26 +34,22 @@ const RESOURCES: [(&str, &str); 11] = [
 /// A simulated cluster, and a directory that is removed with it.
 struct Lab {
     front: Front,
-    directory: PathBuf,
+    directory: TempDir,
 }
 
 impl Lab {
     fn new(world: &str) -> Lab {
-        static NUMBER: AtomicU32 = AtomicU32::new(0);
-        let name = format!("restore-{}-{}", process::id(), NUMBER.fetch_add(1, Ordering::Relaxed));
-        let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
-        fs::create_dir_all(&directory).unwrap();
-        Lab { front: start(world).0, directory }
+        Lab { front: start(world).0, directory: TempDir::new().unwrap() }
     }
 
     /// Runs `kubectl gc`. `DIR` stands for the directory.
     fn run(&self, args: &str) -> String {
-        let path = self.directory.display().to_string();
+        let path = self.directory.path().display().to_string();
         run(&self.front, &args.replace("DIR", &path)).0.replace(&path, "DIR")
     }
 
     fn write(&self, name: &str, content: impl AsRef<[u8]>) {
-        fs::write(self.directory.join(name), content).unwrap();
+        fs::write(self.directory.path().join(name), content).unwrap();
     }
 
     fn object(&self, resource: &str, namespace: &str, name: &str) -> Value {
@@ -80,12 +75,6 @@ impl Lab {
             server.forget_requests();
             writes
         })
-    }
-}
-
-impl Drop for Lab {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.directory);
     }
 }
 

@@ -403,7 +403,6 @@ fn x6_question_names_the_context_and_the_server() {
     let (mut out, mut input) = (Vec::new(), &b"n\n"[..]);
     let terminal = gc_cli::Terminal { input: Some(&mut input), ..Default::default() };
     assert_eq!(gc_cli::run(args.split(' ').map(Into::into), terminal, &mut out, &mut Vec::new()), 3);
-    std::fs::remove_file(file).unwrap();
     let out = String::from_utf8(out).unwrap();
     assert!(out.ends_with(&format!("change it in context test, server {}? [y/N] ", front.url())), "{out}");
 }

@@ -361,7 +361,8 @@ fn x3_color_adds_nothing_to_the_words() {
 #[test]
 fn x1_snapshot_gives_the_same_answer_offline() {
     let (front, _) = start("secret/tls @shop finalizers=[example.com/hold]\nforbidden pods\ndelete ns/shop");
-    let file = std::env::temp_dir().join(format!("kubectl-gc-snapshot-{}", std::process::id()));
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("snapshot.json");
     let name = file.display();
     let (output, live) = run(&front, &format!("why ns/shop --snapshot {name}"));
     assert!(
@@ -382,7 +383,6 @@ fn x1_snapshot_gives_the_same_answer_offline() {
 
     std::fs::write(&file, &saved[..saved.len() / 2]).unwrap();
     assert!(run(&front, &format!("why --from {name}")).0.contains("it is damaged"));
-    std::fs::remove_file(&file).unwrap();
 }
 
 #[test]

@@ -37,10 +37,8 @@
 //! Unless the list above gives another time, everything happened three days ago. A line that begins with `$` runs
 //! `kubectl gc` with the rest of the line as its arguments (`''` is an empty one), and `---` begins a new cluster.
 
+use std::fs;
 use std::io::BufRead;
-use std::path::PathBuf;
-use std::sync::atomic::{AtomicU32, Ordering};
-use std::{env, fs, process};
 
 use expect_test::Expect;
 use gc_cli::Terminal;
@@ -48,6 +46,7 @@ use gc_tests::http::Front;
 use gc_tests::sim::{ApiServer, Effect, FaultRule, Method, Request, Timestamp};
 use jiff::SignedDuration;
 use serde_json::{Value, json};
+use tempfile::{NamedTempFile, TempPath};
 
 /// Runs the commands in `script`, and compares their output and exit status with the lines that follow each command.
 #[track_caller]
@@ -135,11 +134,9 @@ pub fn run_with(front: &Front, args: &str, input: Option<&mut dyn BufRead>) -> (
     run_on(front, args, Terminal { input, ..Terminal::default() })
 }
 
-/// Writes a temporary kubeconfig for `front` and returns its path. The caller must delete the file.
-pub fn kubeconfig(front: &Front) -> PathBuf {
-    static NUMBER: AtomicU32 = AtomicU32::new(0);
-    let number = NUMBER.fetch_add(1, Ordering::Relaxed);
-    let file = env::temp_dir().join(format!("kubectl-gc-{}-{number}", process::id()));
+/// Writes a temporary kubeconfig for `front` and returns its path. Dropping the path deletes the file.
+pub fn kubeconfig(front: &Front) -> TempPath {
+    let file = NamedTempFile::new().unwrap().into_temp_path();
     let config = json!({
         "apiVersion": "v1", "kind": "Config", "current-context": "test",
         "clusters": [{"name": "test", "cluster": {"server": front.url()}}],
@@ -161,7 +158,6 @@ pub fn run_on(front: &Front, args: &str, terminal: Terminal<'_>) -> (String, Str
         &mut out,
         &mut err,
     );
-    fs::remove_file(&file).unwrap();
     let text = |bytes| {
         let text = String::from_utf8(bytes).unwrap().replace(&front.url().to_string(), "URL");
         text.replace(&file.display().to_string(), "KUBECONFIG")

@@ -510,7 +510,7 @@ fn change_during_the_question_is_noticed() {
     }
     let lab = Lab::new("ns/shop");
     lab.write("a.yaml", "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}, data: {key: saved}}");
-    let args = format!("restore -f {}", lab.directory.display());
+    let args = format!("restore -f {}", lab.directory.path().display());
     let (output, _) = run_with(&lab.front, &args, Some(&mut std::io::BufReader::new(Slow(&lab, b"y\n"))));
     expect![[r#"
         Create 1 object
@@ -532,7 +532,7 @@ fn nothing_changes_without_consent() {
     };
     lab.write("a.yaml", config_map("first"));
     assert!(lab.run("restore -f DIR").ends_with("add --yes\nexit status 3\n"));
-    let args = format!("restore -f {}", lab.directory.display());
+    let args = format!("restore -f {}", lab.directory.path().display());
     assert!(run_with(&lab.front, &args, Some(&mut &b"n\n"[..])).0.ends_with("exit status 3\n"));
     let plan = run_with(&lab.front, &format!("{args} --dry-run=client -o json"), None).1;
     let mut plan: Value = serde_json::from_str(&plan).unwrap();

@@ -128,11 +128,11 @@ fn saved_file_is_private_and_never_overwritten() {
         output.contains("Saved 2 objects in DIR/saved-2.yaml. The file has 1 Secret, not encrypted,"),
         "{output}"
     );
-    assert_eq!(fs::read_to_string(lab.directory.join("saved.yaml")).unwrap(), "earlier");
+    assert_eq!(fs::read_to_string(lab.directory.path().join("saved.yaml")).unwrap(), "earlier");
     assert_eq!(fs::read_dir(&lab.directory).unwrap().count(), 2);
     #[cfg(unix)]
     {
-        let permissions = fs::metadata(lab.directory.join("saved-2.yaml")).unwrap().permissions();
+        let permissions = fs::metadata(lab.directory.path().join("saved-2.yaml")).unwrap().permissions();
         assert_eq!(std::os::unix::fs::PermissionsExt::mode(&permissions) & 0o777, 0o600);
     }
 }

@@ -357,7 +357,8 @@ mod tests {
 
     #[test]
     fn r1_token_files_are_reread_every_minute() {
-        let path = std::env::temp_dir().join(format!("gc-client-session-{}", std::process::id()));
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("token");
         std::fs::write(&path, "old").unwrap();
         let location = Location::new("test", "token");
         let mut config = Config::plain("http://127.0.0.1:1");

@@ -8,8 +8,8 @@
 use std::fmt::Write as _;
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
-use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread::Builder;
 use std::time::Duration;
@@ -18,6 +18,7 @@ pub mod pki;
 
 use gc_client::{ApiResource, Client, Config, ConfigError, Error, Options, Request};
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
+use tempfile::TempDir;
 
 pub fn config_maps() -> ApiResource {
     ApiResource { namespaced: true, ..ApiResource::new("", "v1", "configmaps", "ConfigMap") }
@@ -262,19 +263,15 @@ fn read_request(stream: &mut impl BufRead) -> io::Result<Option<Seen>> {
 }
 
 /// A directory for one test, removed when the test ends.
-pub struct Scratch(PathBuf);
+pub struct Scratch(TempDir);
 
 impl Scratch {
     pub fn new() -> Scratch {
-        static COUNT: AtomicUsize = AtomicUsize::new(0);
-        let name = format!("gc-client-{}-{}", std::process::id(), COUNT.fetch_add(1, Ordering::SeqCst));
-        let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
-        std::fs::create_dir_all(&path).unwrap();
-        Scratch(path)
+        Scratch(TempDir::new_in(env!("CARGO_TARGET_TMPDIR")).unwrap())
     }
 
     pub fn path(&self, name: &str) -> PathBuf {
-        self.0.join(name)
+        self.0.path().join(name)
     }
 
     pub fn write(&self, name: &str, text: impl AsRef<[u8]>) -> PathBuf {
@@ -311,12 +308,6 @@ impl Scratch {
 
     pub fn client(&self, cluster: &str, user: &str) -> Client {
         Client::new(&self.load(cluster, user).unwrap(), &Options::default()).unwrap()
-    }
-}
-
-impl Drop for Scratch {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.0);
     }
 }
 

@@ -2,6 +2,7 @@
 
 use expect_test::expect;
 use hashbrown::HashMap;
+use tempfile::TempDir;
 
 use super::*;
 use crate::login::exec::Terminal;
@@ -10,31 +11,29 @@ use crate::login::kubectl_flags::KubectlFlags;
 
 /// A temporary directory and fake environment variables for one test.
 struct World {
-    root: PathBuf,
+    root: TempDir,
     variables: HashMap<&'static str, String>,
 }
 
 impl World {
-    fn new(name: &str) -> World {
-        let root = std::env::temp_dir().join(format!("gc-client-{name}-{}", std::process::id()));
-        std::fs::create_dir_all(&root).unwrap();
-        World { root, variables: HashMap::new() }
+    fn new() -> World {
+        World { root: TempDir::new().unwrap(), variables: HashMap::new() }
     }
 
     fn write(&self, name: &str, text: &str) -> PathBuf {
-        let path = self.root.join(name);
+        let path = self.root.path().join(name);
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(&path, text).unwrap();
         path
     }
 
     fn set(&mut self, name: &'static str, value: &str) {
-        self.variables.insert(name, value.replace("ROOT", &self.root.display().to_string()));
+        self.variables.insert(name, value.replace("ROOT", &self.root.path().display().to_string()));
     }
 
     fn load(&self, kubeconfig: Option<&Path>, context: Option<&str>) -> Result<Config, ConfigError> {
         let get = |name: &str| self.variables.get(name).cloned();
-        let environment = Environment { get: &get, service_account: self.root.join("account") };
+        let environment = Environment { get: &get, service_account: self.root.path().join("account") };
         Config::load_from(&environment, kubeconfig, context)
     }
 
@@ -47,7 +46,7 @@ impl World {
             }
             Err(error) => error.to_string(),
         };
-        found.replace(&self.root.display().to_string(), "ROOT")
+        found.replace(&self.root.path().display().to_string(), "ROOT")
     }
 
     fn load_like_kubectl(
@@ -56,11 +55,11 @@ impl World {
         terminal: Terminal,
     ) -> Result<Config, String> {
         let get = |name: &str| self.variables.get(name).cloned();
-        let environment = Environment { get: &get, service_account: self.root.join("account") };
+        let environment = Environment { get: &get, service_account: self.root.path().join("account") };
         let mut flags = KubectlFlags::default();
         set(&mut flags);
         let hide_root =
-            |error: ConfigError| error.to_string().replace(&self.root.display().to_string(), "ROOT");
+            |error: ConfigError| error.to_string().replace(&self.root.path().display().to_string(), "ROOT");
         kubectl::load(&environment, &flags, terminal).map_err(hide_root)
     }
 
@@ -85,12 +84,6 @@ impl World {
     }
 }
 
-impl Drop for World {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.root);
-    }
-}
-
 /// A kubeconfig with one context, cluster and user, all called `name`.
 fn kubeconfig(name: &str, host: &str, token: &str) -> String {
     format!(
@@ -107,7 +100,7 @@ fn authority() -> String {
 
 #[test]
 fn r1_configuration_sources_have_an_order() {
-    let mut world = World::new("order");
+    let mut world = World::new();
     expect!["found no kubeconfig: $KUBECONFIG is not set, ~/.kube/config does not exist, and this is not a pod with a service account; set --kubeconfig FILE"]
         .assert_eq(&world.found(None, None));
 
@@ -139,7 +132,7 @@ fn r1_configuration_sources_have_an_order() {
 
 #[test]
 fn r1_several_files_are_merged_and_the_first_wins() {
-    let mut world = World::new("merge");
+    let mut world = World::new();
     world.write("one/config", &kubeconfig("a", "one", "{tokenFile: token}"));
     world.write("one/token", "of one");
     world.write("two", &kubeconfig("b", "two", "{token: t2}"));
@@ -153,7 +146,7 @@ fn r1_several_files_are_merged_and_the_first_wins() {
 
 #[test]
 fn r7_kubeconfig_variable_with_only_missing_files() {
-    let mut world = World::new("only-missing");
+    let mut world = World::new();
     world.set("KUBECONFIG", "ROOT/a:ROOT/b");
     expect!["ROOT/a, ROOT/b: none of these files exists; correct $KUBECONFIG, or set --kubeconfig FILE"]
         .assert_eq(&world.found(None, None));
@@ -166,7 +159,7 @@ fn r7_kubeconfig_variable_with_only_missing_files() {
 fn r7_kubeconfig_given_as_path_is_not_shown() {
     use base64::Engine;
 
-    let mut world = World::new("contents");
+    let mut world = World::new();
     let yaml = format!("apiVersion: v1\n{}", kubeconfig("a", "a", "{token: s3cr3t}"));
     let json = r#"{"users":[{"user":{"token":"s3cr3t"}}]}"#;
     let encoded = |text: &str| base64::prelude::BASE64_STANDARD.encode(text);
@@ -181,7 +174,7 @@ fn r7_kubeconfig_given_as_path_is_not_shown() {
 
 #[test]
 fn r7_incomplete_service_account_is_explained() {
-    let mut world = World::new("pod");
+    let mut world = World::new();
     world.set("KUBERNETES_SERVICE_HOST", "10.0.0.1");
     world.write("account/token", "t");
     expect!["in-cluster configuration: $KUBERNETES_SERVICE_PORT: it is not set; it is set in every pod; outside of a cluster, set --kubeconfig FILE"]
@@ -199,7 +192,7 @@ fn r7_incomplete_service_account_is_explained() {
 
 #[test]
 fn r1_proxy_variables_do_not_apply_in_cluster() {
-    let mut world = World::new("proxy");
+    let mut world = World::new();
     world.set("HTTPS_PROXY", "http://proxy:3128");
     world.set("HTTP_PROXY", "http://proxy:3128");
     let file = world.write("config", &kubeconfig("a", "prod.example", "{}"));
@@ -219,7 +212,7 @@ fn r1_proxy_variables_do_not_apply_in_cluster() {
 
 #[test]
 fn x9_plugin_prefers_the_kubeconfig_to_the_pod() {
-    let mut world = World::new("plugin-order");
+    let mut world = World::new();
     world.set("HOME", "ROOT/home");
     expect![
         "found no kubeconfig: there is no file ROOT/home/.kube/config; set $KUBECONFIG, or --kubeconfig FILE"
@@ -261,7 +254,7 @@ fn x9_plugin_prefers_the_kubeconfig_to_the_pod() {
 
 #[test]
 fn x9_flags_override_the_kubeconfig() {
-    let mut world = World::new("flags");
+    let mut world = World::new();
     world.write(
         "a",
         &kubeconfig("a", "one", "{token: t1, as: joe, as-groups: [x], as-user-extra: {k: [v], l: [w]}}"),
@@ -300,7 +293,7 @@ fn x9_flags_override_the_kubeconfig() {
 
 #[test]
 fn x9_plugin_refuses_two_clusters_of_one_name() {
-    let mut world = World::new("twice");
+    let mut world = World::new();
     let file = kubeconfig("a", "one", "{}")
         .replace("clusters: [", "clusters: [{name: a, cluster: {server: 'http://two'}}, ");
     world.write("config", &file);
@@ -311,7 +304,7 @@ fn x9_plugin_refuses_two_clusters_of_one_name() {
 
 #[test]
 fn r2_only_loopback_gets_credentials_without_tls() {
-    let mut world = World::new("plain");
+    let mut world = World::new();
     world.set("KUBECONFIG", "ROOT/config");
     world.write("config", &kubeconfig("a", "prod", "{token: t}").replace("https", "http"));
     assert_eq!(world.found(None, None), r#"http://prod "a" "#);
@@ -328,7 +321,7 @@ fn with_exec_plugin(interactive_mode: &str) -> String {
 
 #[test]
 fn x9_interactive_mode_decides_about_the_terminal() {
-    let mut world = World::new("interactive");
+    let mut world = World::new();
     world.set("KUBECONFIG", "ROOT/config");
     let terminal_of = |mode, terminal| {
         world.write("config", &with_exec_plugin(mode));
@@ -345,7 +338,7 @@ fn x9_interactive_mode_decides_about_the_terminal() {
 
 #[test]
 fn x9_kuberc_decides_which_exec_plugins_run() {
-    let mut world = World::new("kuberc");
+    let mut world = World::new();
     world.set("HOME", "ROOT");
     world.write(".kube/config", &with_exec_plugin("Never"));
     let outcome = |world: &World, policy: &str| {

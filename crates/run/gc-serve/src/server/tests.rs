@@ -529,10 +529,9 @@ fn secure_client(address: SocketAddr) -> Client {
         }}],
         "users": [{"name": "x", "user": {"token": "x"}}],
     });
-    let file = std::env::temp_dir().join(format!("gc-daemon-{}-{}", std::process::id(), address.port()));
+    let file = tempfile::NamedTempFile::new().unwrap().into_temp_path();
     std::fs::write(&file, config.to_string()).unwrap();
     let config = Config::load(Some(&file), None).unwrap();
-    std::fs::remove_file(file).unwrap();
     Client::new(&config, &Options::default()).unwrap()
 }
 
@@ -629,7 +628,8 @@ fn is_trusted(config: Arc<ServerConfig>, certificate: &str) -> bool {
 fn r13_replaced_certificate_is_used() {
     let made = [(); 2].map(|()| rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap());
     let [old, new] = made.map(|it| (it.cert.pem(), it.signing_key.serialize_pem()));
-    let file = |name| std::env::temp_dir().join(format!("gc-daemon-{}.{name}", std::process::id()));
+    let directory = tempfile::tempdir().unwrap();
+    let file = |name| directory.path().join(name);
     let files = Files { certificate: file("crt"), key: file("key") };
     std::fs::write(&files.certificate, &old.0).unwrap();
     std::fs::write(&files.key, &old.1).unwrap();
@@ -642,7 +642,4 @@ fn r13_replaced_certificate_is_used() {
     assert!(error.ends_with("; use the key of the certificate in --tls-cert-file"), "{error}");
     std::fs::write(&files.certificate, &new.0).unwrap();
     assert!(is_trusted(later(40), &new.0) && !is_trusted(later(40), &old.0));
-    for file in [files.certificate, files.key] {
-        std::fs::remove_file(file).unwrap();
-    }
 }
