@@ -1,14 +1,13 @@
 //! Parses the value of each kind of flag, and checks its limits.
 
-use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use gc_api::parse_duration;
 use gc_core::{CASCADE_LIMIT_MAX, CascadeLimit, RESTORED};
 use gc_telemetry::logging::{LogFormat, VERBOSITY_MAX};
 use gc_telemetry::text::{DNS_SUBDOMAIN_BYTES_MAX, is_dns_subdomain};
-use jiff::SignedDuration;
 
 use super::controllers::{Controller, ControllerChoice};
 
@@ -28,38 +27,23 @@ const DURATION_MAX: Duration = Duration::from_secs(10 * 365 * 86_400);
 pub(crate) type MetricsBindAddress = Option<SocketAddr>;
 
 /// Why a value is refused. The message follows the flag and its value.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub(super) enum Invalid {
     /// The value breaks a rule whose text is constant.
+    #[error("{0}")]
     Rule(&'static str),
-    WholeNumber {
-        min: usize,
-        max: usize,
-    },
+    #[error("must be a whole number from {min} to {max}")]
+    WholeNumber { min: usize, max: usize },
+    #[error("must be data, a whole number from 1 to {CASCADE_LIMIT_MAX}, or RESOURCE=N such as pods=10")]
     TotalLimit,
+    #[error("must be a number from {QPS_MIN} to {REQUESTS_MAX}, or 0 for no limit")]
     Qps,
+    #[error(
+        "is not a controller; use {}, or * for the first four",
+        Controller::ALL.map(Controller::name).join(", ")
+    )]
     Controller,
 }
-
-impl fmt::Display for Invalid {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Rule(rule) => f.write_str(rule),
-            Self::WholeNumber { min, max } => write!(f, "must be a whole number from {min} to {max}"),
-            Self::TotalLimit => write!(
-                f,
-                "must be data, a whole number from 1 to {CASCADE_LIMIT_MAX}, or RESOURCE=N such as pods=10"
-            ),
-            Self::Qps => write!(f, "must be a number from {QPS_MIN} to {REQUESTS_MAX}, or 0 for no limit"),
-            Self::Controller => {
-                let names = Controller::ALL.map(Controller::name).join(", ");
-                write!(f, "is not a controller; use {names}, or * for the first four")
-            }
-        }
-    }
-}
-
-impl std::error::Error for Invalid {}
 
 pub(super) fn path(text: &str) -> Result<PathBuf, Invalid> {
     // An empty path may come from an unset shell variable. Ignoring the flag, as kubectl does, could then select the
@@ -169,8 +153,7 @@ pub(super) fn bind_address(text: &str) -> Result<IpAddr, Invalid> {
 
 /// Parses a duration in Go's notation, such as `1h30m`, `45s` or `0`.
 pub(super) fn duration(text: &str) -> Result<Duration, Invalid> {
-    let text = if text == "0" { "0s" } else { text };
-    let duration = text.parse::<SignedDuration>().ok().and_then(|duration| Duration::try_from(duration).ok());
+    let duration = parse_duration(text).and_then(|duration| Duration::try_from(duration).ok());
     let duration = duration.filter(|duration| *duration <= DURATION_MAX);
     duration.ok_or(Invalid::Rule("must be a duration such as 45s, 10m or 1h30m"))
 }

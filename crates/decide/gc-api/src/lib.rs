@@ -2,6 +2,7 @@
 #![doc = include_str!("../README.md")]
 
 mod batch;
+mod duration;
 mod error;
 mod event;
 mod evidence;
@@ -9,6 +10,7 @@ pub mod expected;
 mod finalizers;
 pub mod json_patch;
 mod k8s;
+mod label_selector;
 mod limits;
 mod meta;
 mod namespace_filter;
@@ -17,16 +19,19 @@ mod request;
 mod resource;
 mod step;
 mod terminating;
+mod text;
 mod write;
 
 pub use batch::MetaBatch;
 #[doc(hidden)]
 pub use batch::append;
+pub use duration::parse_duration;
 pub use error::{Error, Status};
 pub use event::WatchEvent;
 pub use evidence::{Clock, Evidence, PROOF_AGE_MAX, WAITING_AGE_MAX, valid_until};
 pub use finalizers::{FOREGROUND_FINALIZER, NAMESPACE_FINALIZER, ORPHAN_FINALIZER, policy_of_finalizers};
 pub use gc_graph::{OwnerReference, OwnerReferenceRef};
+pub use label_selector::LabelSelector;
 pub use limits::{HUGE_OBJECT_THRESHOLD, MANY_OWNERS_THRESHOLD};
 pub use meta::{Field, Malformed, MetaRef, ObjectFields, ObjectMeta};
 pub use namespace_filter::NamespaceFilter;
@@ -35,4 +40,5 @@ pub use request::{PatchedField, RETRY_AFTER_MAX, Reply, Request, Target};
 pub use resource::{ApiResource, Discovery, NAME_BYTES_MAX, escape_into};
 pub use step::Step;
 pub use terminating::Terminating;
+pub use text::and_more;
 pub use write::{PatchType, Propagation};

@@ -1,6 +1,6 @@
 //! The limits of a request, and the parameters in its URL.
 
-use std::fmt;
+use percent_encoding::percent_decode_str;
 
 /// The maximum size of a request's head, from the first byte to the blank line. Browsers send less than 2 KiB.
 pub(crate) const HEAD_BYTES_MAX: usize = 8 * 1024;
@@ -21,14 +21,9 @@ pub(crate) fn parameter<'q>(query: &'q Query, name: &str) -> Option<&'q str> {
 }
 
 /// A key or a value of a query that cannot be decoded.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("the query has a broken %-escape in {0:?}")]
 pub(crate) struct BrokenEscape<'q>(&'q str);
-
-impl fmt::Display for BrokenEscape<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "the query has a broken %-escape in {:?}", self.0)
-    }
-}
 
 /// Splits a query such as `a=1&b` into decoded pairs.
 pub(crate) fn parse_query(query: &str) -> Result<Vec<(String, String)>, BrokenEscape<'_>> {
@@ -40,13 +35,10 @@ pub(crate) fn parse_query(query: &str) -> Result<Vec<(String, String)>, BrokenEs
 
 /// Decodes percent-encoding, and `+` as a space.
 fn decode(text: &str) -> Option<String> {
-    let text = text.replace('+', " ");
-    let mut parts = text.split('%');
-    let mut decoded = Vec::from(parts.next()?);
-    for part in parts {
-        let (digits, rest) = part.split_at_checked(2)?;
-        decoded.push(u8::from_str_radix(digits, 16).ok()?);
-        decoded.extend(rest.bytes());
+    // percent-encoding would keep a broken escape as it is.
+    let is_escape = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
+    if !text.split('%').skip(1).all(is_escape) {
+        return None;
     }
-    String::from_utf8(decoded).ok()
+    Some(percent_decode_str(&text.replace('+', " ")).decode_utf8().ok()?.into_owned())
 }

@@ -1,0 +1,73 @@
+//! Formats object names, lists of names and tables for text output, and computes the digests for `--expect`.
+
+use std::io::{self, Write};
+
+pub(crate) use gc_api::and_more;
+use gc_core::Target;
+pub(crate) use gc_graph::printable;
+use gc_graph::{Node, group_of, quoted};
+
+/// The name of an object as kubectl prints it, for example `deployment.apps/web`. If the object is not in
+/// `shown_namespace`, `-n NAMESPACE` is appended, so that the name can be pasted into a command.
+pub(crate) fn name(
+    kind: &str,
+    api_version: &str,
+    namespace: &str,
+    name: &str,
+    shown_namespace: &str,
+) -> String {
+    let kind = kind.to_lowercase();
+    let group = group_of(api_version);
+    let dot = if group.is_empty() { "" } else { "." };
+    let flag = if namespace.is_empty() || namespace == shown_namespace { "" } else { " -n " };
+    let namespace = if flag.is_empty() { "" } else { namespace };
+    let name = format!("{kind}{dot}{group}/{name}");
+    format!("{}{flag}{namespace}", quoted(&name))
+}
+
+/// Like `name`, for a node of the graph.
+pub(crate) fn node_name(node: Node<'_>, shown_namespace: &str) -> String {
+    name(node.kind(), node.api_version(), node.namespace(), node.name(), shown_namespace)
+}
+
+/// The namespace in which the target's blockers usually are: the target itself if it is a Namespace, otherwise the
+/// target's namespace. The output omits this namespace from object names.
+pub(crate) fn contents_namespace(target: &Target) -> &str {
+    let is_namespace = target.resource.kind == "Namespace" && target.resource.group.is_empty();
+    if is_namespace { &target.name } else { &target.namespace }
+}
+
+/// Joins the first `shown_max` names, as in "a, b and 5 more".
+pub(crate) fn shorten(mut names: Vec<&str>, shown_max: usize) -> String {
+    let hidden = names.len().saturating_sub(shown_max);
+    names.truncate(shown_max);
+    and_more(names.join(", "), hidden)
+}
+
+/// Writes rows with aligned columns, three spaces apart like kubectl. Each line begins with `indent`.
+pub(crate) fn write_table(out: &mut dyn Write, indent: &str, rows: &[Vec<String>]) -> io::Result<()> {
+    let rows: Vec<Vec<String>> =
+        rows.iter().map(|row| row.iter().map(|it| printable(it)).collect()).collect();
+    let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
+    let width = |column: usize| {
+        rows.iter().filter_map(|row| Some(row.get(column)?.chars().count())).max().unwrap_or(0)
+    };
+    let widths: Vec<usize> = (0..columns).map(width).collect();
+    for row in &rows {
+        let mut line = indent.to_owned();
+        for (cell, width) in row.iter().zip(&widths) {
+            line.push_str(&format!("{cell:width$}   "));
+        }
+        writeln!(out, "{}", line.trim_end())?;
+    }
+    Ok(())
+}
+
+/// Hashes the description of a plan for `--expect`. FNV-1a gives the same result on all machines, so a digest from one
+/// run can be checked in another.
+pub(crate) fn digest(plan: &str) -> String {
+    let hash = plan.bytes().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
+        (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
+    });
+    format!("{hash:016x}")
+}
