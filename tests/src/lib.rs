@@ -10,7 +10,7 @@ pub mod experiment;
 #[cfg(feature = "simulation")]
 pub mod fuzz;
 pub mod http;
-mod random;
+pub mod random;
 pub mod sim;
 #[cfg(feature = "simulation")]
 pub mod simulation;

@@ -1,13 +1,14 @@
 //! Reproducible random numbers: splitmix64.
 
-use std::time::Duration;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// A random number generator. The same seed always gives the same numbers.
 #[derive(Clone, Debug)]
-pub(crate) struct Random(u64);
+pub struct Random(u64);
 
 impl Random {
-    pub(crate) fn new(seed: u64) -> Random {
+    /// A generator with this seed.
+    pub fn new(seed: u64) -> Random {
         Random(seed)
     }
 
@@ -26,10 +27,20 @@ impl Random {
     }
 
     /// A number less than `limit`, or 0 if `limit` is 0.
-    pub(crate) fn below(&mut self, limit: usize) -> usize {
+    pub fn below(&mut self, limit: usize) -> usize {
+        usize::try_from(self.number_below(u64::try_from(limit).unwrap_or(u64::MAX))).unwrap_or_default()
+    }
+
+    /// Like [`Random::below`], for a number that is no index.
+    pub fn number_below(&mut self, limit: u64) -> u64 {
         // Modulo bias does not matter here.
-        let limit = u64::try_from(limit).unwrap_or(u64::MAX);
-        usize::try_from(self.next().checked_rem(limit).unwrap_or_default()).unwrap_or_default()
+        self.next().checked_rem(limit).unwrap_or_default()
+    }
+
+    /// A new seed for each run, short enough to type.
+    pub fn fresh_seed() -> u64 {
+        let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        u64::from(since.subsec_nanos()) ^ u64::from(std::process::id())
     }
 
     /// A number between `from` and `to`, inclusive.
@@ -43,7 +54,8 @@ impl Random {
         self.within(1, 1000) <= share
     }
 
-    pub(crate) fn pick<'t, T>(&mut self, of: &'t [T]) -> Option<&'t T> {
+    /// A random element, or `None` if there is none.
+    pub fn pick<'t, T>(&mut self, of: &'t [T]) -> Option<&'t T> {
         of.get(self.below(of.len()))
     }
 

@@ -1,81 +1,50 @@
-//! The development commands of this repository. `cargo xtask --help` lists them.
+//! The commands of `cargo xtask` that check a change and build a release.
 
 #![forbid(unsafe_code)]
 
-mod api;
-mod assumptions;
-mod bench;
-mod cargo;
-mod chaos;
-mod collector;
-mod conformance;
-mod differential;
-mod dirs;
-mod e2e;
-mod extension;
-mod failure;
-mod flags;
-mod fuzz;
-mod interrupt;
-mod json;
-mod kinds;
-mod kubeconfig;
-mod mistakes;
+mod ci;
 mod mutants;
-mod net;
-mod poll;
-mod process;
-mod random;
-mod rig;
-mod rig_command;
-mod scripts;
-mod simulate;
-mod suite;
-mod threads;
-mod ttl_kinds;
-mod usage;
-mod workloads;
+mod workspace;
 
+use std::os::unix::process::CommandExt;
 use std::process::ExitCode;
 
 use clap::Parser;
 
-use crate::failure::Result;
-use crate::flags::{Command, Xtask};
-
-fn main() -> ExitCode {
-    let xtask = Xtask::parse();
-    if xtask.keep {
-        dirs::keep();
-    }
-    match run(&xtask) {
-        Ok(true) => ExitCode::SUCCESS,
-        Ok(false) => ExitCode::FAILURE,
-        Err(failure) => {
-            eprintln!("error: {failure}");
-            ExitCode::FAILURE
-        }
-    }
+#[derive(Debug, Parser)]
+#[command(name = "cargo xtask", bin_name = "cargo xtask", disable_help_subcommand = true)]
+enum Command {
+    /// Run the checks that a change must pass; all, the quick ones, or single steps
+    Ci(ci::Flags),
+    /// Change the code that decides in thousands of small ways, and check that the tests notice; takes hours
+    Mutants(mutants::Mutants),
+    /// Build the archives of a release into target/dist, and check them
+    Dist {
+        /// linux-amd64, linux-arm64, darwin-amd64, darwin-arm64 or windows-amd64; by default all of them
+        platforms: Vec<String>,
+        /// Build everything a second time in another directory, and check that the files are the same
+        #[arg(long)]
+        verify: bool,
+    },
 }
 
-/// Runs a command. Returns whether everything that it tests has passed.
-fn run(xtask: &Xtask) -> Result<bool> {
-    interrupt::install()?;
-    match &xtask.command {
-        Command::Rig(flags) => rig_command::run(flags),
-        Command::E2e(flags) => e2e::run(flags, xtask.keep),
-        Command::Differential(flags) => differential::run(flags),
-        Command::Conformance(flags) => conformance::run(flags),
-        Command::Simulate(flags) => simulate::run(flags),
-        Command::Chaos(flags) => chaos::run(flags),
-        Command::Soak(flags) => chaos::soak::run(flags),
-        Command::Assumptions(flags) => assumptions::run(flags),
-        Command::Bench(flags) => bench::run(flags),
-        Command::BenchWhy(flags) => bench::why::run(flags),
-        Command::BenchDelete(flags) => bench::delete::run(flags),
-        Command::Fuzz(flags) => fuzz::run(flags),
-        Command::Dist(flags) => Err(scripts::dist(flags)),
-        Command::Deploy(flags) => scripts::deploy(flags),
-        Command::Mutants(flags) => mutants::run(flags),
+fn main() -> ExitCode {
+    // Each suite has the flag `--keep`. These commands accept it too, but have no temporary directory.
+    let result = match Command::parse_from(std::env::args_os().filter(|argument| argument != "--keep")) {
+        Command::Ci(flags) => ci::run(&flags),
+        Command::Mutants(flags) => mutants::run(&flags),
+        Command::Dist { platforms, verify } => {
+            let mut script = workspace::command(workspace::root().join("xtask/scripts/dist"));
+            let error = script.args(platforms).args(verify.then_some("--verify")).exec();
+            Err(format!("cannot start xtask/scripts/dist: {error}"))
+        }
+    };
+    match result {
+        Ok(true) => ExitCode::SUCCESS,
+        Ok(false) => ExitCode::FAILURE,
+        Err(error) => {
+            eprintln!("error: {error}");
+            ExitCode::FAILURE
+        }
     }
 }

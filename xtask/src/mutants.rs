@@ -10,10 +10,18 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use crate::cargo::{self, cargo};
-use crate::dirs;
-use crate::failure::{Doing, Failure};
-use crate::flags::Mutants;
+use crate::workspace::{self, cargo};
+
+/// `cargo xtask mutants`
+#[derive(clap::Args, Debug)]
+pub struct Mutants {
+    /// Only this crate; may be given several times
+    #[arg(long = "crate", value_name = "NAME")]
+    only: Vec<String>,
+    /// Arguments for `cargo mutants` itself, for example `--file gc-core/src/collect/verdict.rs` or `--jobs 4`
+    #[arg(last = true, value_name = "ARGUMENT")]
+    args: Vec<String>,
+}
 
 /// The crates in which a bug can delete the wrong object or leave garbage behind, with their folders.
 const CRATES: [(&str, &str); 9] = [
@@ -41,13 +49,14 @@ const FAST_PROPTEST_CASES: &str = "32";
 
 /// Runs cargo-mutants on each crate and prints the results. Returns whether the tests catch enough mutants and every
 /// survivor is listed in `docs/dev/mutants.md`.
-pub fn run(flags: &Mutants) -> Result<bool, Failure> {
-    if !cargo::run(cargo(&["mutants", "--version"]))?.success() {
-        return Err(Failure::new(
-            "cargo-mutants is not installed; this does it: cargo install --locked cargo-mutants@27.1.0",
-        ));
+pub fn run(flags: &Mutants) -> Result<bool, String> {
+    if !workspace::run(cargo(&["mutants", "--version"]))?.success() {
+        return Err(
+            "cargo-mutants is not installed; this does it: cargo install --locked cargo-mutants@27.1.0"
+                .into(),
+        );
     }
-    let listed = listed(&lines(&dirs::workspace().join(LIST))?);
+    let listed = listed(&lines(&workspace::root().join(LIST))?);
     let all = CRATES.map(|(name, _)| name.to_owned());
     let crates = if flags.only.is_empty() { all.to_vec() } else { flags.only.clone() };
     let mut is_good = true;
@@ -79,13 +88,13 @@ pub fn run(flags: &Mutants) -> Result<bool, Failure> {
 }
 
 /// Tests the mutants of one crate. Returns the number of mutants that compile, and the surviving mutants.
-fn test(name: &str, args: &[String]) -> Result<(usize, Vec<String>), Failure> {
-    let out = dirs::workspace().join("target/mutants").join(name);
+fn test(name: &str, args: &[String]) -> Result<(usize, Vec<String>), String> {
+    let out = workspace::root().join("target/mutants").join(name);
     let mut fast = mutants(name, &out)?;
     fast.args(["--timeout", FAST_TIMEOUT_S]).args(args).env("PROPTEST_CASES", FAST_PROPTEST_CASES);
     finish(fast)?;
     // A mutant that makes the tests time out counts as detected.
-    let detected = |out: &Path| -> Result<Vec<String>, Failure> {
+    let detected = |out: &Path| -> Result<Vec<String>, String> {
         let results = out.join("mutants.out");
         Ok([lines(&results.join("caught.txt"))?, lines(&results.join("timeout.txt"))?].concat())
     };
@@ -118,26 +127,27 @@ fn package(name: &str) -> &str {
     if name == "gc-core" { "gc-decisions" } else { name }
 }
 
-fn mutants(name: &str, out: &Path) -> Result<Command, Failure> {
-    fs::create_dir_all(out).doing(|| format!("cannot create {}", out.display()))?;
+fn mutants(name: &str, out: &Path) -> Result<Command, String> {
+    fs::create_dir_all(out).map_err(|error| format!("cannot create {}: {error}", out.display()))?;
     let mut command = cargo(&["mutants", "--package", package(name), "--output"]);
     // cargo-mutants builds a copy of the source tree, which needs its own target directory.
     command.arg(out).env_remove("CARGO_TARGET_DIR");
     Ok(command)
 }
 
-fn finish(command: Command) -> Result<(), Failure> {
-    let status = cargo::run(command)?;
+fn finish(command: Command) -> Result<(), String> {
+    let status = workspace::run(command)?;
     // cargo-mutants exits with 2 if some mutants survived, and with 3 if some tests timed out. Both are normal results
     // here.
     match status.code() {
         Some(0 | 2 | 3) => Ok(()),
-        _ => Err(Failure::new(format!("cargo mutants ended with {status}"))),
+        _ => Err(format!("cargo mutants ended with {status}")),
     }
 }
 
-fn lines(path: &Path) -> Result<Vec<String>, Failure> {
-    let text = fs::read_to_string(path).doing(|| format!("cannot read {}", path.display()))?;
+fn lines(path: &Path) -> Result<Vec<String>, String> {
+    let text =
+        fs::read_to_string(path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
     Ok(text.lines().map(Into::into).collect())
 }
 
@@ -178,7 +188,7 @@ mod tests {
     #[test]
     fn each_crate_is_in_its_folder() {
         for (name, folder) in CRATES {
-            let manifest = lines(&dirs::workspace().join(folder).join("Cargo.toml")).unwrap();
+            let manifest = lines(&workspace::root().join(folder).join("Cargo.toml")).unwrap();
             assert!(manifest.contains(&format!("name = \"{}\"", package(name))), "{folder} is not {name}");
         }
     }

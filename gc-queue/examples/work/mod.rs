@@ -1,4 +1,4 @@
-//! The benchmark workloads. `xtask/rig/queue` runs the same workloads on client-go's work queue. Items have 16 bytes,
+//! The benchmark workloads. `tests/suites/go/queue` runs the same workloads on client-go's work queue. Items have 16 bytes,
 //! like a UID.
 
 use std::time::Duration;
@@ -104,7 +104,7 @@ fn after(timing: bool) -> u64 {
     let queue = queue(timing);
     for number in 0..DELAYED {
         let item = item(number);
-        // Derive the delay from the item's low 64 bits, as `xtask/rig/queue` does.
+        // Derive the delay from the item's low 64 bits, as `tests/suites/go/queue` does.
         let nanos = 1_000_000 + item as u64 % 4_000_000;
         queue.add_after(item, Duration::from_nanos(nanos));
     }

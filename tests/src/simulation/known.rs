@@ -264,7 +264,7 @@ pub const KNOWN: &[Known] = &[
             },
         ],
     ),
-    // gc-daemon really had the next three bugs (S8, O3, S9). See "The simulation" in xtask/README.md.
+    // gc-daemon really had the next three bugs (S8, O3, S9). See "The simulation" in tests/suites/README.md.
     client(
         "DefinitionsIgnored",
         Mistake::DefinitionsIgnored,

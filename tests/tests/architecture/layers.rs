@@ -55,7 +55,7 @@ fn lower_layers_do_not_know_the_daemon() {
             _ if package.is_pure() => pure.clone(),
             _ if package.is_product() => continue,
             // The suites test the programs from outside.
-            _ => vec!["gc-client", "gc-tests"],
+            _ => vec!["gc-client", "gc-tests", "gc-threads"],
         };
         for dependency in package.own_dependencies() {
             assert!(allowed.contains(&dependency.as_str()), "{name} must not depend on {dependency}");
@@ -66,7 +66,7 @@ fn lower_layers_do_not_know_the_daemon() {
 #[test]
 fn modules_form_no_import_circle() {
     let mut circles = Vec::new();
-    for package in crates().into_iter().filter(Crate::is_product) {
+    for package in crates() {
         for file in package.root_files() {
             circles.extend(
                 Library::read(&file).circles().iter().map(|import| format!("{}: {import}", package.name)),

@@ -184,14 +184,14 @@ fn is_tried_by(way: &str, name: &str) -> bool {
             read("tests/examples/find-mistake.rs").contains(&format!("\"{variant}\""))
         }
         ("differential", "") => {
-            read("xtask/src/differential/intended.rs").contains(&format!("name: \"{name}\""))
-                || root().join(format!("xtask/src/differential/{name}.rs")).exists()
+            read("tests/suites/src/differential/intended.rs").contains(&format!("name: \"{name}\""))
+                || root().join(format!("tests/suites/src/differential/{name}.rs")).exists()
         }
-        ("e2e" | "chaos", "") => rust_files(&format!("xtask/src/{way}"))
+        ("e2e" | "chaos", "") => rust_files(&format!("tests/suites/src/{way}"))
             .iter()
             .any(|(file, source)| file.contains("scenarios") && source.contains(&format!("\"{name}\""))),
         ("assumptions", "") => {
-            read("xtask/src/assumptions/mod.rs").contains(&format!("Check {{ name: \"{name}\""))
+            read("tests/suites/src/assumptions/mod.rs").contains(&format!("Check {{ name: \"{name}\""))
         }
         _ => false,
     }
@@ -241,7 +241,7 @@ fn exists(place: &str, sources: &str) -> bool {
 #[test]
 fn each_assumption_about_servers_has_a_check() {
     let sources: String = all_rust_files().into_iter().map(|(_, source)| source).collect();
-    let list = read("xtask/src/assumptions/mod.rs");
+    let list = read("tests/suites/src/assumptions/mod.rs");
     let names = list.split(" name: \"").skip(1).map(|rest| rest.split('"').next().unwrap());
     let checks: BTreeSet<&str> = names.collect();
     assert!(20 < checks.len(), "the list of checks is not where this test looks for it");
@@ -300,7 +300,7 @@ fn every_requirement_is_defined_and_tested() {
         let functions = source.lines().filter_map(|line| line.trim_start().strip_prefix("fn "));
         tested.extend(functions.flat_map(requirements_of_test));
     }
-    for script in ["xtask/scripts/deploy", "xtask/scripts/dist"].map(read) {
+    for script in ["tests/suites/scripts/deploy", "xtask/scripts/dist"].map(read) {
         let functions = script.lines().filter_map(|line| line.strip_suffix("() {"));
         tested.extend(functions.flat_map(requirements_of_test));
     }
@@ -401,10 +401,10 @@ fn r11_each_alert_has_a_section() {
 
 #[test]
 fn ci_runs_the_commands_of_the_readme() {
-    let (readme, gate) = (read("README.md"), read(".ci/run"));
+    let (readme, gate) = (read("README.md"), read(".ci/run") + &read("xtask/src/ci/steps.rs"));
     for command in ["cargo xtask demo", "cargo xtask play", "cargo test --workspace"] {
         assert!(readme.contains(&format!("\n$ {command}\n")), "README.md does not show {command}");
-        assert!(gate.contains(&format!("\nstep {command}")), ".ci/run does not run {command}");
+        assert!(gate.contains(&format!("\"{command}")), ".ci/run does not run {command}");
     }
     assert!(gate.contains(" --example tree "), ".ci/run does not run the example of gc-graph/README.md");
     let example = readme.split_once("```go\n").expect("README.md has an example in Go").1;

@@ -1,8 +1,8 @@
 //! `cargo xtask`: builds and runs the binary that implements the given command.
 //!
 //! This launcher has no dependencies, so it starts within a second in a fresh clone, and can tell the user that a slow
-//! build follows. The commands `demo` and `play` are in the package `playground`. All other commands are in the package
-//! `xtask`, which takes much longer to build.
+//! build follows. `demo` and `play` are in the package `playground`, and `ci`, `dist` and `mutants` in `xtask`. All
+//! other commands are in the package `suites`, which takes much longer to build.
 
 #![forbid(unsafe_code)]
 
@@ -14,8 +14,11 @@ use std::process::{Command, ExitCode};
 
 fn main() -> ExitCode {
     let arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
-    let is_playground = arguments.first().is_some_and(|command| command == "demo" || command == "play");
-    let result = if is_playground { run_playground(&arguments) } else { run_xtask(&arguments) };
+    let result = match arguments.first().and_then(|command| command.to_str()) {
+        Some("demo" | "play") => run_playground(&arguments),
+        Some("ci" | "dist" | "mutants") => run_package("xtask", &arguments),
+        _ => run_package("suites", &arguments),
+    };
     match result {
         Ok(code) => code,
         Err(error) => {
@@ -25,10 +28,10 @@ fn main() -> ExitCode {
     }
 }
 
-fn run_xtask(arguments: &[OsString]) -> io::Result<ExitCode> {
+fn run_package(package: &str, arguments: &[OsString]) -> io::Result<ExitCode> {
     let mut run = cargo();
-    run.args(["run", "--package", "xtask"]);
-    if program("xtask")?.exists() {
+    run.args(["run", "--package", package]);
+    if program(package)?.exists() {
         run.arg("--quiet");
     } else {
         eprintln!("Building this command. The first time, this takes one or two minutes.");

@@ -1,0 +1,103 @@
+//! Checks how API servers respond after etcd is restored from a snapshot.
+
+use std::fs;
+use std::path::Path;
+
+use gc_client::Propagation;
+use serde_json::{Value, json};
+
+use crate::assumptions::ask::{self, Reply, delete, get, version_of};
+use crate::assumptions::servers::{DEADLINE, NAMESPACE, ensure_refused};
+use crate::support::api::Api;
+use crate::support::failure::{Doing, Result, ensure};
+use crate::support::flags::Storage;
+use crate::support::json::ValueExt;
+use crate::support::kinds;
+use crate::support::poll::{Poll, eventually};
+use crate::support::rig::Rig;
+
+/// The number of updates after the snapshot, which the restore discards.
+const LOST_CHANGES: usize = 500;
+
+pub fn restored_etcd(rig: &mut Rig, api: &Api) -> Result<String> {
+    let resource = kinds::config_map();
+    let collection = resource.path(NAMESPACE, "");
+    let create = |name: &str| ask::create_named(api, &resource, NAMESPACE, name).expect(name);
+    let (before, after) = (resource.path(NAMESPACE, "before"), resource.path(NAMESPACE, "after"));
+    create("before")?;
+    let snapshot = rig.dir().join("etcd-snapshot");
+    rig.etcd.signal("STOP")?;
+    let copied = copy(&rig.dir().join("etcd"), &snapshot);
+    rig.etcd.signal("CONT")?;
+    copied.doing(|| "cannot copy etcd's data".into())?;
+
+    create("after")?;
+    // Raise the resourceVersion far above that of the snapshot. Otherwise the writes that the server makes when it
+    // restarts could bring the restored resourceVersion back up to `version_before`.
+    for number in 0..LOST_CHANGES {
+        let change = json!({ "metadata": { "labels": { "changed": number.to_string() } } });
+        ask::patch(api, &after, &change).expect(&after)?;
+    }
+    delete(api, &before, Propagation::Background, &Value::Null).expect(&before)?;
+    let version_before = version_of(&get(api, &collection).expect(&collection)?);
+    rig.etcd.kill();
+    fs::remove_dir_all(rig.dir().join("etcd"))
+        .and_then(|()| fs::rename(&snapshot, rig.dir().join("etcd")))
+        .doing(|| "cannot restore etcd's data".into())?;
+    rig.restart_etcd()?;
+
+    eventually("the server reads from etcd again", DEADLINE, || get(api, &before).poll())?;
+    ensure_refused(&get(api, &after), &[404], "a read of an object that the snapshot does not have")?;
+    let until = if rig.binaries().storage == Storage::Kine {
+        wait_for_restored_list(api, &collection, version_before)?;
+        "the server noticed it"
+    } else {
+        let list = get(api, &collection).expect("a list after the restore")?;
+        let is_old = shows(&list, "after", "before") && version_of(&list) >= version_before;
+        ensure(is_old, || format!("the list shows the restored state: version {}", version_of(&list)))?;
+        "the server started again"
+    };
+
+    rig.restart_apiserver()?;
+    eventually("the server starts again", DEADLINE, || get(api, "/readyz").poll())?;
+    let version = version_of(&get(api, &collection).expect(&collection)?);
+    ensure(version < version_before, || {
+        format!("version {version} after the restart, {version_before} before")
+    })?;
+    Ok(format!("version {version_before} until {until}, then {version}"))
+}
+
+/// Waits until lists return the restored state. With kine, the API server detects the lower resourceVersion after a few
+/// seconds and rebuilds its watch cache.
+fn wait_for_restored_list(api: &Api, collection: &str, version_before: u64) -> Result<()> {
+    eventually("the server lists the restored state", DEADLINE, || {
+        Ok(match get(api, collection) {
+            Reply::Ok(list) if shows(&list, "before", "after") && version_of(&list) < version_before => {
+                Poll::Done(())
+            }
+            Reply::Ok(list) => Poll::NotYet(format!("a list of version {}", version_of(&list))),
+            reply => Poll::NotYet(reply.to_string()),
+        })
+    })
+}
+
+/// Whether `list` contains the object named `present`, but not the object named `absent`.
+fn shows(list: &Value, present: &str, absent: &str) -> bool {
+    let has = |name| list["items"].elements().any(|item| item.meta("name") == name);
+    has(present) && !has(absent)
+}
+
+/// Copies a directory recursively.
+fn copy(from: &Path, to: &Path) -> std::io::Result<()> {
+    fs::create_dir_all(to)?;
+    for entry in fs::read_dir(from)? {
+        let entry = entry?;
+        let target = to.join(entry.file_name());
+        if entry.file_type()?.is_dir() {
+            copy(&entry.path(), &target)?;
+        } else {
+            fs::copy(entry.path(), target)?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,129 @@
+//! `cargo xtask e2e`: runs the end-to-end tests against a real API server.
+//!
+//! The tests start or connect to a cluster (see [`cluster`]) and start a collector (see [`crate::support::collector`]). Then the
+//! scenarios run one after the other, each in a namespace of its own. At the end, the plugin is compared with kubectl,
+//! on a rig without a collector.
+
+mod cluster;
+mod existing;
+mod kind;
+mod object;
+mod scenario;
+mod scenarios;
+mod world;
+
+pub use object::State;
+pub use world::HOLD;
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use crate::e2e::cluster::Cluster;
+use crate::e2e::existing::PREFIX;
+use crate::e2e::scenario::Scenario;
+use crate::e2e::scenarios::kubectl::{self, TABLES, Table};
+use crate::e2e::world::World;
+use crate::support::cargo::build_daemon;
+use crate::support::collector::Supervisor;
+use crate::support::dirs::RunDir;
+use crate::support::failure::Result;
+use crate::support::flags::{CollectorKind, E2e, Provider};
+use crate::support::interrupt;
+use crate::support::suite::{self, Tally};
+
+/// Runs the tests. Returns whether all scenarios passed. With `keep`, a kind cluster is not deleted.
+pub fn run(flags: &E2e, keep: bool) -> Result<bool> {
+    let (suite, provider) = (&flags.suite, cluster::provider(flags)?);
+    let names = scenarios::all().map(|scenario| scenario.name).chain(TABLES.iter().map(|table| table.name));
+    let names: Vec<&str> = names.collect();
+    let names = suite::choose(&names, |name| name, &suite.only)?;
+    let tests_daemon = flags.collector == CollectorKind::Daemon;
+    let scenarios =
+        scenarios::all().filter(|it| flags.row.is_empty() && (tests_daemon || it.suits_reference));
+    let mut scenarios: Vec<&Scenario> = scenarios.filter(|it| names.contains(&&it.name)).collect();
+    let mut tables: Vec<&Table> =
+        TABLES.iter().filter(|it| tests_daemon && names.contains(&&it.name)).collect();
+    if suite.list {
+        scenarios.iter().for_each(|scenario| println!("{}", scenario.name));
+        tables.iter().for_each(|table| println!("{}", table.name));
+        return Ok(true);
+    }
+    if provider == Provider::Kind && !flags.dry_run {
+        kind::check_is_installed()?;
+    }
+    scenarios.retain(|scenario| !is_skipped(scenario.name, scenario.unmet_need_of(provider)));
+    let tables_need =
+        (provider != Provider::Rig).then(|| "--provider rig: it starts its own API server".to_owned());
+    tables.retain(|table| !is_skipped(table.name, tables_need.clone()));
+    let replaced: BTreeSet<&str> = scenarios.iter().flat_map(|it| it.replaces).copied().collect();
+    let replaced = Vec::from_iter(replaced);
+    if flags.dry_run {
+        kind::print_plan(&replaced);
+        return Ok(true);
+    }
+    let mut tally = Tally::default();
+    if !scenarios.is_empty() {
+        let daemon = tests_daemon.then(|| suite.daemon.clone().map_or_else(build_daemon, Ok)).transpose()?;
+        let cluster = match provider {
+            Provider::Rig => Cluster::rig(flags),
+            Provider::Kind => Cluster::kind(&replaced, keep),
+            Provider::Kubeconfig => Cluster::existing(flags),
+        }?;
+        let ran = run_scenarios(flags, &cluster, daemon, &scenarios, &mut tally);
+        // The removal can take minutes, so give the reason first.
+        if let (Err(failure), true) = (&ran, cluster.is_existing()) {
+            eprintln!("e2e: removing the objects of the tests, because of this error: {failure}");
+        }
+        ran?;
+        cluster.remove()?;
+    }
+    if !tables.is_empty() {
+        kubectl::run(flags, &tables, &mut tally)?;
+    }
+    Ok(tally.finish())
+}
+
+/// Prints the unmet need of a test, and returns whether there is one.
+fn is_skipped(name: &str, need: Option<String>) -> bool {
+    need.inspect(|need| println!("SKIPPED {name}: it needs {need}")).is_some()
+}
+
+fn run_scenarios(
+    flags: &E2e,
+    cluster: &Cluster,
+    daemon: Option<PathBuf>,
+    scenarios: &[&Scenario],
+    tally: &mut Tally,
+) -> Result<()> {
+    let run_dir = RunDir::new("gc-e2e")?;
+    eprintln!("e2e: the collector's logs are in {}", run_dir.path().display());
+    // `supervisor` is dropped first, so the collector exits before its logs are removed and its server stops.
+    let mut supervisor = Supervisor::new(cluster.launcher(daemon, &run_dir)?);
+    for scenario in scenarios {
+        if is_skipped(scenario.name, scenario.unmet_need(&cluster.version)) {
+            continue;
+        }
+        tally.add(suite::run(scenario.name, || run_scenario(scenario, flags, cluster, &mut supervisor)));
+        interrupt::check()?;
+    }
+    Ok(())
+}
+
+fn run_scenario(
+    scenario: &Scenario,
+    flags: &E2e,
+    cluster: &Cluster,
+    supervisor: &mut Supervisor,
+) -> Result<String> {
+    // Start the shared collector whenever it is not running, so that one crash does not fail all later scenarios.
+    let is_alive = supervisor.running().is_ok_and(|collector| collector.process.check_alive().is_ok());
+    if !is_alive || !scenario.shares_collector {
+        supervisor.kill();
+    }
+    if !is_alive && scenario.shares_collector {
+        supervisor.start()?;
+    }
+    let namespace = format!("{PREFIX}-{}", scenario.name.replace('_', "-"));
+    let result = (scenario.run)(&mut World::new(flags, cluster, supervisor, namespace)?);
+    result.map(|()| String::new()).map_err(|failure| failure.with_log(&supervisor.log_tail()))
+}

@@ -1,0 +1,72 @@
+//! Several instances, of which only the leader writes (R3).
+
+use std::time::{Duration, Instant};
+
+use crate::e2e::world::{DEADLINE, World};
+use crate::support::collector::Collector;
+use crate::support::failure::{Failure, Result, ensure};
+use crate::support::interrupt::sleep;
+use crate::support::kinds;
+
+/// Short durations, so that the Lease expires quickly.
+const ELECTION: [&str; 4] = [
+    "--leader-elect",
+    "--leader-elect-lease-duration=6s",
+    "--leader-elect-renew-deadline=4s",
+    "--leader-elect-retry-period=1s",
+];
+/// The takeover deadline after a graceful shutdown. It is short enough to detect a leader that does not release its
+/// Lease, because the takeover would then take at least 5 s.
+const TAKEN_OVER_AFTER_RELEASE: Duration = Duration::from_secs(4);
+/// The takeover deadline after a crash of the leader: the Lease duration plus a margin for a busy machine.
+const TAKEN_OVER_AFTER_CRASH: Duration = Duration::from_secs(10);
+
+/// The page that says whether an instance is the leader.
+const ROLE: &str = "/readyz?verbose";
+const LEADS: &str = "this instance is the leader";
+const ON_STANDBY: &str = "on standby, ";
+
+pub fn takes_over(world: &mut World<'_>) -> Result<()> {
+    let first = start(world, LEADS)?;
+    let second = start(world, ON_STANDBY)?;
+    let stopped = Instant::now();
+    first.terminate(DEADLINE)?;
+    garbage_is_collected(world, "after-release", stopped, TAKEN_OVER_AFTER_RELEASE)?;
+
+    let third = start(world, ON_STANDBY)?;
+    let stopped = Instant::now();
+    second.kill();
+    garbage_is_collected(world, "after-crash", stopped, TAKEN_OVER_AFTER_CRASH)?;
+
+    let fourth = start(world, ON_STANDBY)?;
+    third.process.signal("STOP")?;
+    world.wait_for_instance_page(&fourth, ROLE, LEADS)?;
+    let fifth = start(world, ON_STANDBY)?;
+    // Pause the new leader too, so that no instance may write. When the former leader resumes, it must not delete the
+    // garbage.
+    fourth.process.signal("STOP")?;
+    let garbage = world.garbage(&kinds::config_map(), "after-pause").create()?;
+    third.process.signal("CONT")?;
+    world.wait_for_instance_page(&third, ROLE, ON_STANDBY)?;
+    sleep(Duration::from_secs(2))?;
+    if garbage.state(world.api())?.is_none() {
+        return Err(Failure::new("the former leader has deleted an object after its pause"));
+    }
+    fourth.process.signal("CONT")?;
+    world.all_gone(&[&garbage])?;
+    fifth.kill();
+    Ok(())
+}
+
+fn start(world: &mut World<'_>, role: &str) -> Result<Collector> {
+    let instance = world.start_instance(&ELECTION)?;
+    world.wait_for_instance_page(&instance, ROLE, role)?;
+    Ok(instance)
+}
+
+fn garbage_is_collected(world: &mut World<'_>, name: &str, since: Instant, limit: Duration) -> Result<()> {
+    let garbage = world.garbage(&kinds::config_map(), name).create()?;
+    world.all_gone(&[&garbage])?;
+    let took = since.elapsed();
+    ensure(took <= limit, || format!("another instance took over after {took:?}"))
+}

@@ -1,0 +1,132 @@
+//! Asks the plugin, and compares its answer with the expectation.
+
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use serde_json::Value;
+
+use super::files::{Alternatives, Expectation};
+use crate::support::failure::{Doing, Result, ensure};
+use crate::support::json::ValueExt;
+
+pub struct Plugin {
+    program: PathBuf,
+    /// False for an earlier build that is measured with `--cli`.
+    has_snapshots: bool,
+}
+
+pub struct Answer {
+    /// The standard output, followed by the standard error.
+    pub text: String,
+    /// Empty if the object is not terminating.
+    pub outlook: String,
+    /// What `--from` has printed, if it differs.
+    pub other_offline_text: Option<String>,
+}
+
+/// What is wrong with an answer.
+pub struct Verdict {
+    pub misses: Vec<String>,
+    pub false_texts: Vec<String>,
+}
+
+impl Plugin {
+    pub fn new(program: PathBuf) -> Result<Plugin> {
+        let mut plugin = Plugin { program, has_snapshots: false };
+        plugin.has_snapshots = plugin.run(None, &["--help"])?.0.contains("--snapshot");
+        Ok(plugin)
+    }
+
+    /// Runs `why` with the words of `question`. The facts are saved in `snapshot`.
+    pub fn ask(&self, kubeconfig: &Path, question: &str, snapshot: &Path) -> Result<Answer> {
+        let live = |more: &[&str]| {
+            self.run(
+                Some(kubeconfig),
+                &question.split_whitespace().chain(more.iter().copied()).collect::<Vec<_>>(),
+            )
+        };
+        let file = &*snapshot.to_string_lossy();
+        std::fs::remove_file(snapshot).ok();
+        let (text, errors) = if self.has_snapshots { live(&["--snapshot", file]) } else { live(&[]) }?;
+        let (json, other_offline_text) = if self.has_snapshots && !text.is_empty() {
+            let (offline, errors) = self.run(None, &["--from", file])?;
+            (self.run(None, &["--from", file, "-o", "json"])?.0, (offline != text).then(|| offline + &errors))
+        } else {
+            (live(&["-o", "json"])?.0, None)
+        };
+        let outlook = serde_json::from_str::<Value>(&json).unwrap_or_default()["outlook"].text().to_owned();
+        // The warning about sharing the snapshot is no part of the answer.
+        let errors: String = errors.split_inclusive('\n').filter(|line| !line.contains(file)).collect();
+        Ok(Answer { text: text + &errors, outlook, other_offline_text })
+    }
+
+    /// Returns the standard output and the standard error. Without `kubeconfig`, the plugin has no cluster.
+    fn run(&self, kubeconfig: Option<&Path>, arguments: &[&str]) -> Result<(String, String)> {
+        let mut command = Command::new(&self.program);
+        command.env_clear().env("KUBECONFIG", kubeconfig.unwrap_or(Path::new("/dev/null")));
+        let output = command.arg("why").args(arguments).stdin(Stdio::null()).output();
+        let output = output.doing(|| format!("cannot run {}", self.program.display()))?;
+        let [text, errors] =
+            [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it).into_owned());
+        let has_crashed = output.status.code().is_none() || errors.contains("panicked");
+        ensure(!has_crashed, || format!("the plugin ended with {}: {errors}", output.status))?;
+        Ok((text, errors))
+    }
+}
+
+pub fn judge(answer: &Answer, expected: &Expectation) -> Verdict {
+    let mut misses = Vec::new();
+    if !expected.outlook.is_empty() && !expected.outlook.contains(&answer.outlook) {
+        misses.push(format!("outlook {:?} instead of {}", answer.outlook, expected.outlook.join(" or ")));
+    }
+    for (what, all) in [("cause", &expected.cause), ("step", &expected.step)] {
+        let missing = all
+            .iter()
+            .map(Alternatives::texts)
+            .filter(|texts| !texts.iter().any(|it| answer.text.lines().any(|line| contains(line, it))));
+        misses.extend(missing.map(|texts| format!("{what} {texts:?}")));
+    }
+    let never = expected.never.iter().flat_map(Alternatives::texts);
+    let false_lines =
+        never.filter_map(|pattern| answer.text.lines().find(|line| starts_a_word(line, pattern)));
+    Verdict { misses, false_texts: false_lines.map(|line| line.trim().into()).collect() }
+}
+
+/// Whether `line` contains the parts of `pattern` in their order.
+fn contains(line: &str, pattern: &str) -> bool {
+    let (line, pattern) = (line.to_lowercase(), pattern.to_lowercase());
+    pattern.split(" ... ").try_fold(line.as_str(), |rest, part| Some(rest.split_once(part)?.1)).is_some()
+}
+
+/// Like [`contains`], but "start it" is not found in "restart it".
+fn starts_a_word(line: &str, pattern: &str) -> bool {
+    let (line, pattern) = (line.to_lowercase(), pattern.to_lowercase());
+    let mut starts = line.match_indices(pattern.split(" ... ").next().unwrap_or_default());
+    let is_word = pattern.starts_with(char::is_alphanumeric);
+    starts.any(|(at, _)| {
+        !(is_word && line[..at].ends_with(char::is_alphanumeric)) && contains(&line[at..], &pattern)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::e2e::scenarios::reports::files::parse;
+
+    #[test]
+    fn verdict_names_misses_and_false_texts() {
+        let text = "keda-operator is Scaled to zero\n  Fix  kubectl scale deploy/keda-operator\n".to_owned();
+        let answer = Answer { text, outlook: "Unknown".into(), other_offline_text: None };
+        let expected = json!({
+            "outlook": ["Stuck"],
+            "cause": [["0 replicas", "scaled to zero"], "zero ... Fix"],
+            "step": ["kubectl scale ... keda-operator"],
+            "never": ["fix ... scale", "scale ... fix", "ale deploy"],
+        });
+        let verdict = judge(&answer, &parse("it", &expected).unwrap());
+        assert_eq!(verdict.misses, ["outlook \"Unknown\" instead of Stuck", "cause [\"zero ... Fix\"]"]);
+        assert_eq!(verdict.false_texts, ["Fix  kubectl scale deploy/keda-operator"]);
+    }
+}

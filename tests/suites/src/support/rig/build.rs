@@ -1,0 +1,334 @@
+//! Builds the servers from Go modules and caches them by version in `target/rig`.
+//!
+//! A Kubernetes release pins all its dependencies in its `go.mod`, so this file only needs to pin the release. The
+//! module proxy, GOFLAGS and other Go settings come from the caller's environment.
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::str::FromStr;
+use std::time::{Duration, Instant};
+
+use serde_json::Value;
+
+use crate::support::dirs;
+use crate::support::failure::{Doing, Failure, Result, ensure};
+use crate::support::flags::{Servers, Storage};
+use crate::support::json::ValueExt;
+use crate::support::poll::eventually;
+use crate::support::process::{Process, is_installed, output, tied};
+
+/// The patch release that is built for each minor version. `docs/compatibility.md` has the test results for these
+/// releases.
+const RELEASES: [&str; 6] = ["v1.29.4", "v1.32.3", "v1.34.4", "v1.35.4", DEFAULT_RELEASE, "v1.37.2"];
+pub const DEFAULT_RELEASE: &str = "v1.36.3";
+const KUBERNETES: &str = "k8s.io/kubernetes";
+const KINE_VERSION: &str = "v0.17.6";
+
+const QUEUE_GO: &str = include_str!("../../../go/queue/main.go");
+const E2E_GO: &str = include_str!("../../../go/e2e/main_test.go");
+
+/// The build timeout. A build from scratch takes about ten minutes on two cores.
+const BUILD_DEADLINE: Duration = Duration::from_secs(60 * 60);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(15);
+
+/// A Kubernetes release, for example `v1.36.3`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Release(String);
+
+impl Default for Release {
+    fn default() -> Release {
+        Release(DEFAULT_RELEASE.into())
+    }
+}
+
+impl FromStr for Release {
+    type Err = String;
+
+    /// Accepts a full version such as `1.36.1`, or a minor version such as `1.36`. For a minor version, looks up the
+    /// patch release in [`RELEASES`].
+    fn from_str(text: &str) -> Result<Release, String> {
+        let version = format!("v{}", text.trim_start_matches('v'));
+        let numbers: Vec<&str> = version[1..].split('.').collect();
+        let is_version = numbers.iter().all(|number| number.parse::<u32>().is_ok());
+        let listed = RELEASES.iter().find(|release| release.rsplit_once('.').is_some_and(|r| r.0 == version));
+        match (listed, numbers.as_slice()) {
+            (Some(release), _) => Ok(Release((*release).into())),
+            (None, ["1", _, _]) if is_version => Ok(Release(version)),
+            (None, _) => {
+                Err(format!("expected one of {RELEASES:?}, its minor version, or another full version"))
+            }
+        }
+    }
+}
+
+/// A program that is built from Go sources for the test cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Program {
+    Etcd,
+    /// Implements the etcd API on an SQLite database, as in k3s.
+    Kine,
+    KubeApiserver,
+    KubeControllerManager,
+    Kubectl,
+    /// Kubernetes' own end-to-end tests of API machinery.
+    E2eTest,
+}
+
+impl Program {
+    fn file_name(self) -> &'static str {
+        match self {
+            Program::Etcd => "etcd",
+            Program::Kine => "kine",
+            Program::KubeApiserver => "kube-apiserver",
+            Program::KubeControllerManager => "kube-controller-manager",
+            Program::Kubectl => "kubectl",
+            Program::E2eTest => "e2e.test",
+        }
+    }
+
+    fn package(self) -> &'static str {
+        match self {
+            Program::Etcd => "go.etcd.io/etcd/server/v3",
+            Program::Kine => "github.com/k3s-io/kine",
+            Program::KubeApiserver => "k8s.io/kubernetes/cmd/kube-apiserver",
+            Program::KubeControllerManager => "k8s.io/kubernetes/cmd/kube-controller-manager",
+            Program::Kubectl => "k8s.io/kubernetes/cmd/kubectl",
+            Program::E2eTest => "./e2e",
+        }
+    }
+}
+
+/// Locates the binaries for one release of kube-apiserver and one storage backend.
+#[derive(Clone, Debug)]
+pub struct Binaries {
+    /// For example `v1.36.3`.
+    pub version: String,
+    /// Where kube-apiserver stores objects.
+    pub storage: Storage,
+}
+
+impl Binaries {
+    /// The directory of this release, for example `target/rig/v1.36.3`.
+    pub fn dir(&self) -> PathBuf {
+        self.module(Program::KubeApiserver).dir()
+    }
+
+    /// The path of a program, which may not have been built yet.
+    pub fn path(&self, program: Program) -> PathBuf {
+        self.module(program).dir().join(program.file_name())
+    }
+
+    /// Builds the programs that are not cached yet. If another process is building, waits for it.
+    fn build_missing(&self, programs: &[Program]) -> Result<()> {
+        let is_missing = |program: &Program| !self.path(*program).is_file();
+        if !programs.iter().any(is_missing) {
+            return Ok(());
+        }
+        let _lock = lock()?;
+        programs.iter().copied().filter(is_missing).try_for_each(|program| self.build(program))
+    }
+
+    /// Builds `program` under a temporary name and then renames it, so that an interrupted build never looks finished.
+    fn build(&self, program: Program) -> Result<()> {
+        let module = self.module(program);
+        let source = module.write_source()?;
+        let (name, path) = (program.file_name(), self.path(program));
+        let unfinished = path.with_extension("unfinished");
+        // Embed the release that this program is built from, because the embedded version selects the feature gates.
+        let release = if module.path == KUBERNETES { module.version } else { DEFAULT_RELEASE };
+        let flags = format!("-s -w {}", version_stamp(release)?);
+        let verb: &[&str] = if program == Program::E2eTest {
+            write(&source.join("e2e/main_test.go"), E2E_GO)?;
+            &["test", "-c", "-vet=off"]
+        } else {
+            &["build", "-v"]
+        };
+        let mut command = go(&source, verb);
+        command.args(["-trimpath", "-mod=mod", "-ldflags", &flags, "-o"]).arg(&unfinished);
+        command.arg(program.package());
+        run_go(&format!("{name} {}", module.version), command, &source)?;
+        fs::rename(&unfinished, &path).doing(|| format!("cannot move the build to {}", path.display()))
+    }
+
+    fn module(&self, program: Program) -> Module<'_> {
+        let version = match program {
+            Program::Kine => return Module { path: program.package(), version: KINE_VERSION },
+            Program::KubeApiserver => &self.version,
+            // These programs work with every API server release, so only their default release is built.
+            Program::Etcd | Program::KubeControllerManager | Program::Kubectl | Program::E2eTest => {
+                DEFAULT_RELEASE
+            }
+        };
+        Module { path: KUBERNETES, version }
+    }
+}
+
+/// For example 36 for `v1.36.3`.
+pub fn minor_version(version: &str) -> u32 {
+    version.split('.').nth(1).and_then(|minor| minor.parse().ok()).unwrap_or_default()
+}
+
+/// Returns the binaries that `servers` selects. Builds etcd or kine, kube-apiserver and the programs in `more`,
+/// unless they are cached.
+pub fn binaries_of(servers: &Servers, more: &[Program]) -> Result<Binaries> {
+    let Release(version) = servers.kubernetes.clone().unwrap_or_default();
+    let binaries = Binaries { version, storage: servers.storage.unwrap_or_default() };
+    let storage = match binaries.storage {
+        Storage::Etcd => Program::Etcd,
+        Storage::Kine => Program::Kine,
+    };
+    binaries.build_missing(&[storage, Program::KubeApiserver])?;
+    binaries.build_missing(more)?;
+    Ok(binaries)
+}
+
+/// Returns the binaries of the default Kubernetes release: kube-apiserver, etcd and kube-controller-manager. Builds
+/// them if necessary.
+pub fn binaries() -> Result<Binaries> {
+    binaries_of(&Servers::default(), &[Program::KubeControllerManager])
+}
+
+/// Builds the benchmark of client-go's work queue, with the client-go of the default Kubernetes release, and returns
+/// its path. The build takes seconds.
+pub fn queue() -> Result<PathBuf> {
+    let _lock = lock()?;
+    let module = Module { path: KUBERNETES, version: DEFAULT_RELEASE };
+    let source = module.write_source()?;
+    write(&source.join("queue/main.go"), QUEUE_GO)?;
+    let path = rig_dir().join("queue");
+    let mut command = go(&source, &["build", "-v", "-trimpath", "-mod=mod", "-o"]);
+    command.arg(&path).arg("./queue");
+    run_go("client-go's work queue", command, &source)?;
+    Ok(path)
+}
+
+fn rig_dir() -> PathBuf {
+    dirs::workspace().join("target/rig")
+}
+
+/// Takes the build lock, so that concurrent runs do not compile the same packages twice.
+fn lock() -> Result<File> {
+    if !is_installed("go") {
+        return Err(Failure::new(
+            "the rig is built with Go, which is not installed: install Go 1.21 or later (it fetches the version that \
+             a Kubernetes release needs)",
+        ));
+    }
+    let rig_dir = rig_dir();
+    fs::create_dir_all(&rig_dir).doing(|| format!("cannot create {}", rig_dir.display()))?;
+    let lock = File::create(rig_dir.join(".lock")).doing(|| "cannot create the rig's lock file".into())?;
+    lock.lock().doing(|| "cannot lock the rig's directory".into())?;
+    Ok(lock)
+}
+
+/// A version of a Go module: Kubernetes or kine.
+struct Module<'v> {
+    path: &'static str,
+    version: &'v str,
+}
+
+impl Module<'_> {
+    /// The build directory, for example `target/rig/v1.36.3` for Kubernetes or `target/rig/kine-v0.17.6` for kine.
+    fn dir(&self) -> PathBuf {
+        let name = self.path.rsplit('/').next().filter(|name| *name != "kubernetes");
+        rig_dir().join(name.map_or_else(|| self.version.into(), |name| format!("{name}-{}", self.version)))
+    }
+
+    /// Writes a wrapper module that requires this module and the same dependencies, and returns its directory. The
+    /// wrapper is needed because `go install PACKAGE@VERSION` rejects Kubernetes' `go.mod`, which replaces modules with
+    /// local directories.
+    fn write_source(&self) -> Result<PathBuf> {
+        let source = self.dir().join("src");
+        fs::create_dir_all(&source).doing(|| format!("cannot create {}", source.display()))?;
+        let module = format!("{}@{}", self.path, self.version);
+        eprintln!("rig: fetching {module}");
+        let download = output("go mod download", go(&source, &["mod", "download", "-json", &module]))?;
+        let download: Value = serde_json::from_str(&download).doing(|| "go mod download".into())?;
+        let original = Path::new(download["Dir"].text());
+        let read = |name: &str| {
+            let path = original.join(name);
+            fs::read_to_string(&path).doing(|| format!("cannot read {}", path.display()))
+        };
+        write(&source.join("go.mod"), &self.go_mod(&read("go.mod")?))?;
+        write(&source.join("go.sum"), &read("go.sum")?)?;
+        Ok(source)
+    }
+
+    /// Rewrites `go.mod` to use the published versions of the staging modules, such as client-go, instead of local
+    /// directories. For Kubernetes v1.36.3, their version is v0.36.3. The `require` lines get this version too, not
+    /// only the `replace` lines, so that the tests of `contrib/gctest` can reuse the compiled packages in Go's build
+    /// cache.
+    fn go_mod(&self, original: &str) -> String {
+        let staging_version = self.version.replacen("v1", "v0", 1);
+        let mut go_mod = String::new();
+        for line in original.lines() {
+            let requirement = line.trim_end_matches(" // indirect");
+            if line.starts_with("module ") {
+                go_mod.push_str("module rig");
+            } else if let Some((replaced, _)) = line.split_once(" => ./staging/") {
+                go_mod.push_str(&format!("{replaced} => {} {staging_version}", replaced.trim()));
+            } else if let Some(module) = requirement.strip_suffix(" v0.0.0") {
+                go_mod.push_str(&format!("{module} {staging_version}"));
+            } else {
+                go_mod.push_str(line);
+            }
+            go_mod.push('\n');
+        }
+        go_mod + &format!("\nrequire {} {}\n", self.path, self.version)
+    }
+}
+
+/// A `go` command with cgo disabled, so that no C compiler is needed. kine then uses a pure Go port of SQLite.
+fn go(source: &Path, args: &[&str]) -> Command {
+    let mut command = tied("go");
+    command.current_dir(source).env("CGO_ENABLED", "0").args(args);
+    command
+}
+
+/// Runs a build and reports its progress: `go build -v` writes a line for each package that it compiles.
+fn run_go(what: &str, command: Command, source: &Path) -> Result<()> {
+    eprintln!("rig: building {what} (minutes, once)");
+    let log = source.join("build.log");
+    fs::remove_file(&log).ok();
+    let mut process = Process::start("go", command, &log)?;
+    let start = Instant::now();
+    let mut reported = start;
+    let status = eventually(&format!("go builds {what}"), BUILD_DEADLINE, || {
+        if reported.elapsed() >= PROGRESS_INTERVAL {
+            reported = Instant::now();
+            let packages = process.whole_log().lines().count();
+            eprintln!("rig: {what}: {packages} packages compiled, {} s", start.elapsed().as_secs());
+        }
+        process.poll()
+    })?;
+    ensure(status.success(), || format!("go build of {what} ended with {status}\n{}", process.log_tail()))?;
+    eprintln!("rig: built {what} in {} s", start.elapsed().as_secs());
+    Ok(())
+}
+
+/// Writes a file, and creates its directory if necessary.
+fn write(path: &Path, text: &str) -> Result<()> {
+    if let Some(dir) = path.parent() {
+        fs::create_dir_all(dir).doing(|| format!("cannot create {}", dir.display()))?;
+    }
+    fs::write(path, text).doing(|| format!("cannot write {}", path.display()))
+}
+
+/// Linker flags that embed the Kubernetes version. Without them, a server reports `v0.0.0-master+$Format:%H$`, which
+/// kubectl cannot parse.
+fn version_stamp(version: &str) -> Result<String> {
+    let mut numbers = version.trim_start_matches('v').split('.');
+    let (Some(major), Some(minor)) = (numbers.next(), numbers.next()) else {
+        return Err(Failure::new(format!("{version} is not a Kubernetes version")));
+    };
+    let set = |name: &str, value: &str| format!("-X k8s.io/component-base/version.{name}={value}");
+    let stamps = [
+        set("gitVersion", version),
+        set("gitMajor", major),
+        set("gitMinor", minor),
+        set("gitCommit", "0"),
+        set("gitTreeState", "clean"),
+    ];
+    Ok(stamps.join(" "))
+}

@@ -1,0 +1,110 @@
+//! `cargo xtask ci`: the checks that a change must pass.
+
+mod runner;
+mod steps;
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use signal_hook::consts::{SIGINT, SIGTERM};
+
+use crate::workspace;
+use runner::Runner;
+use steps::Step;
+
+/// `cargo xtask ci`
+#[derive(clap::Args, Debug)]
+pub struct Flags {
+    /// Run only these steps, and those that they need; by default all
+    #[arg(value_name = "STEP")]
+    steps: Vec<String>,
+    /// Check the format, the lints of Rust, and the tests that need no server, with a short simulation
+    #[arg(long)]
+    quick: bool,
+    /// Print the chosen steps with their commands, and exit
+    #[arg(long)]
+    list: bool,
+    /// The command of the step `test`
+    #[arg(long, value_name = "COMMAND", default_value = "cargo test --workspace --locked")]
+    test_command: String,
+}
+
+/// Returns whether all chosen steps have passed.
+pub fn run(flags: &Flags) -> Result<bool, String> {
+    let steps = choose(steps::all(&flags.test_command), &flags.steps, flags.quick)?;
+    if flags.list {
+        steps.iter().for_each(|step| println!("{}\n    {}", step.name, step.commands.join("\n    ")));
+        return Ok(true);
+    }
+    let is_interrupted = Arc::<AtomicBool>::default();
+    for signal in [SIGINT, SIGTERM] {
+        // The first handler ends the process at the second signal, because the flag is set by then.
+        signal_hook::flag::register_conditional_shutdown(signal, 130, Arc::clone(&is_interrupted))
+            .and_then(|_| signal_hook::flag::register(signal, Arc::clone(&is_interrupted)))
+            .map_err(|error| format!("cannot install a signal handler: {error}"))?;
+    }
+    let logs = workspace::root().join("target/ci");
+    std::fs::create_dir_all(&logs).map_err(|error| format!("cannot create {}: {error}", logs.display()))?;
+    let outcome = Runner::new(&logs, &is_interrupted, &mut |line| println!("{line}")).run(&steps);
+    Ok(outcome.inspect_err(|failure| println!("ci: FAILED {failure}")).is_ok())
+}
+
+/// Chosen steps all run in the foreground, one after the other.
+fn choose(mut steps: Vec<Step>, names: &[String], is_quick: bool) -> Result<Vec<Step>, String> {
+    let known: Vec<&str> = steps.iter().map(|step| step.name).collect();
+    if let Some(name) = names.iter().find(|name| !known.contains(&name.as_str())) {
+        return Err(format!("there is no step {name:?}; use {}", known.join(", ")));
+    }
+    if names.is_empty() && !is_quick {
+        return Ok(steps);
+    }
+    let mut wanted: Vec<&str> = names.iter().map(String::as_str).collect();
+    for step in steps.iter_mut().rev() {
+        if wanted.contains(&step.name) || (is_quick && step.is_quick) {
+            wanted.extend(step.needs.iter().chain([&step.name]));
+        }
+        step.background = None;
+    }
+    steps.retain(|step| wanted.contains(&step.name));
+    Ok(steps)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn chosen(names: &[&str], is_quick: bool) -> Result<Vec<&'static str>, String> {
+        let names: Vec<String> = names.iter().map(|&name| name.to_owned()).collect();
+        Ok(choose(steps::all("true"), &names, is_quick)?.iter().map(|step| step.name).collect())
+    }
+
+    #[test]
+    fn chosen_steps_bring_what_they_need() {
+        assert_eq!(
+            chosen(&["chaos", "e2e"], false).unwrap(),
+            ["tools", "programs", "optimized", "e2e", "chaos"]
+        );
+        assert_eq!(chosen(&["doc"], true).unwrap(), ["format", "clippy", "doc", "test"]);
+        assert_eq!(chosen(&[], false).unwrap().len(), steps::all("true").len());
+        assert!(
+            chosen(&["e3e"], false).unwrap_err().starts_with("there is no step \"e3e\"; use tools, format")
+        );
+    }
+
+    #[test]
+    fn needed_steps_have_ended_in_time() {
+        let steps = steps::all("true");
+        let place = |name| steps.iter().position(|step| step.name == name).unwrap();
+        for (begins, step) in steps.iter().enumerate() {
+            assert!(
+                step.background.is_none_or(|background| begins < place(background.ends_before)),
+                "{step:?}"
+            );
+            for needed in step.needs.iter().map(|name| place(name)) {
+                let ends =
+                    steps[needed].background.map_or(needed + 1, |background| place(background.ends_before));
+                assert!(ends <= begins, "{step:?}");
+            }
+        }
+    }
+}

@@ -1,0 +1,167 @@
+//! The steps of `cargo xtask ci`, in their order.
+//!
+//! Tests with real servers wait much of the time. Steps that only compute run beside them, at the lowest priority.
+
+/// A check, or a build that checks need.
+#[derive(Clone, Debug)]
+pub struct Step {
+    pub name: &'static str,
+    /// Lines for bash, in the root of the workspace. Each must succeed.
+    pub commands: Vec<String>,
+    /// The steps that must run first, if this one is chosen by name.
+    pub needs: &'static [&'static str],
+    /// `None` for a step in the foreground.
+    pub background: Option<Background>,
+    pub is_quick: bool,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct Background {
+    /// The step that waits for this one.
+    pub ends_before: &'static str,
+    /// Whether the step gets only CPU time that no other step needs, so that it makes no test miss a deadline. It must
+    /// have no short deadline itself.
+    pub is_idle: bool,
+}
+
+impl Step {
+    pub fn new(name: &'static str, commands: &[&str]) -> Step {
+        let commands = commands.iter().map(|&command| command.to_owned()).collect();
+        Step { name, commands, needs: &[], background: None, is_quick: false }
+    }
+
+    pub fn until(self, ends_before: &'static str) -> Step {
+        Step { background: Some(Background { ends_before, is_idle: false }), ..self }
+    }
+
+    pub fn idle_until(self, ends_before: &'static str) -> Step {
+        Step { background: Some(Background { ends_before, is_idle: true }), ..self }
+    }
+
+    fn needs(self, needs: &'static [&'static str]) -> Step {
+        Step { needs, ..self }
+    }
+
+    fn quick(self) -> Step {
+        Step { is_quick: true, ..self }
+    }
+}
+
+/// The programs of the step `programs`. gctest and `.ci/test-providers` read these variables.
+const PROGRAMS: &str =
+    "GC_DAEMON_BINARY=$PWD/target/ci/gc-daemon KUBECTL_GC_BINARY=$PWD/target/ci/kubectl-gc";
+/// The program of the step `optimized`. The limits of `bench --quick` are far below the goals, so it needs no release.
+const OPTIMIZED: &str = "--daemon $PWD/target/simulation/gc-daemon";
+const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+pub fn all(test_command: &str) -> Vec<Step> {
+    [without_servers(test_command), with_servers()].concat()
+}
+
+fn without_servers(test_command: &str) -> Vec<Step> {
+    let doctests = "cargo test --doc --locked --offline --target-dir target";
+    vec![
+        Step::new("tools", &[".ci/install-tools"]).until("lint"),
+        Step::new("format", &["cargo fmt --all --check"]).quick(),
+        Step::new("clippy", &["cargo clippy --workspace --all-targets --locked -- -D warnings"]).quick(),
+        Step::new("lint", &[".ci/lint"]).needs(&["tools"]),
+        Step::new("build", &["cargo build --workspace --bins --locked"]),
+        // Not through cargo, which would wait for the lock that the next steps hold.
+        Step::new("rig", &["target/debug/suites rig"]).needs(&["build"]).idle_until("optimized"),
+        Step::new("doc", &["RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --locked"]),
+        // These tests include the first 50 seeds of the simulation.
+        Step::new("test", &[test_command]).quick(),
+        Step::new("compat", &[".ci/compat"]),
+        // A fixed seed, so that only a change in the code can make this fail.
+        Step::new("fuzz", &["cargo xtask fuzz --seed 1 --cases 2000"]),
+        // This also builds the unpacked packages, which shows that they need no other file of this repository.
+        Step::new(
+            "package",
+            &[
+                "cargo package --package gc-queue --package gc-graph --locked --offline --allow-dirty",
+                &format!(
+                    "{doctests} --all-features --manifest-path target/package/gc-queue-{VERSION}/Cargo.toml"
+                ),
+                &format!(
+                    "{doctests} --features fixture,serde --manifest-path target/package/gc-graph-{VERSION}/Cargo.toml"
+                ),
+                "cargo run --package gc-graph --features fixture --example tree --locked",
+            ],
+        ),
+        Step::new(
+            "playground",
+            &[
+                "cargo xtask demo",
+                "cargo xtask play --check",
+                "cargo xtask play --browser",
+                "cargo xtask play --background",
+                "cargo xtask play --stop",
+            ],
+        )
+        .needs(&["tools"]),
+        // Without the feature `fixture`, which a build of the whole workspace enables. The copies stay the same while
+        // later steps build these programs in other ways.
+        Step::new(
+            "programs",
+            &[
+                "cargo build --package gc-daemon --package gc-cli --locked",
+                "cp target/debug/{gc-daemon,kubectl-gc} target/ci/",
+            ],
+        ),
+    ]
+}
+
+fn with_servers() -> Vec<Step> {
+    let daemon = "--daemon $PWD/target/ci/gc-daemon";
+    // With the flags that the rig is built with, Go reuses the packages that it has compiled for kube-apiserver.
+    let envtest =
+        "KUBEBUILDER_ASSETS=$(cargo xtask rig) KUBEBUILDER_CONTROLPLANE_START_TIMEOUT=90s CGO_ENABLED=0";
+    vec![
+        // With the profile of the simulation, so that all dependencies are optimized only once.
+        Step::new("optimized", &["cargo build --package gc-daemon --locked --profile simulation"]).idle_until("conformance"),
+        Step::new("small-worlds", &["cargo xtask simulate --small-worlds"]).idle_until("conformance"),
+        Step::new("msrv", &[".ci/msrv"]).until("chaos"),
+        // The same macros serve the other versions of k8s-openapi, each of which takes as long to build.
+        Step::new(
+            "k8s-openapi",
+            &["K8S_OPENAPI_ENABLED_VERSION=1.36 cargo test --package gc-api --lib --features k8s-openapi-0_29 --locked \
+               --target-dir target/k8s-openapi converted"],
+        )
+        .idle_until("chaos"),
+        // This also installs promtool, with which e2e evaluates the alert rules.
+        Step::new("deploy", &[&format!("{PROGRAMS} .ci/with-deploy-tools cargo xtask deploy")]).needs(&["tools", "programs"]),
+        Step::new("e2e", &[&format!("{PROGRAMS} cargo xtask e2e {daemon} --cli $PWD/target/ci/kubectl-gc")])
+            .needs(&["tools", "programs"]),
+        // The deadlines of these tests are minutes, so other steps at normal priority do not disturb them.
+        Step::new("conformance", &[&format!("cargo xtask conformance {OPTIMIZED}")]).needs(&["optimized"]).until("differential"),
+        // As many as fit, of those that are known to pass: a fault that only chance finds is no fault of the change.
+        Step::new("simulate", &["cargo xtask simulate --minutes 2 --seeds 10000"]),
+        // After the other simulations, because it replaces their build. Takes longer if a change of the decisions hides
+        // a mistake from the seed that found it before.
+        Step::new("mistakes", &["cargo xtask simulate --mistakes"]).idle_until("chaos"),
+        Step::new("providers", &[&format!("{PROGRAMS} .ci/test-providers")]).needs(&["programs"]),
+        // The tests of gctest need envtest, which only the module of its example depends on. The second command uses
+        // the oldest client-go and Go language that gctest supports.
+        Step::new(
+            "gctest",
+            &[
+                "CGO_ENABLED=0 go -C contrib/gctest/example vet -trimpath gc-daemon/contrib/gctest .",
+                "CGO_ENABLED=0 go -C contrib/gctest vet -trimpath .",
+                &format!("{PROGRAMS} {envtest} go -C contrib/gctest/example test -trimpath -count=1 gc-daemon/contrib/gctest ."),
+            ],
+        )
+        .needs(&["programs"]),
+        Step::new("differential", &[&format!("cargo xtask differential --histories 60 --dry-runs {daemon}")]).needs(&["programs"]),
+        // The remaining steps measure time, so nothing runs beside them. This is one scenario of each sort.
+        Step::new(
+            "chaos",
+            &[&format!(
+                "cargo xtask chaos {OPTIMIZED} --only mixed --only apiserver-killed --only certificate-rotates \
+                 --only fair-absent-owners --only restarts"
+            )],
+        )
+        .needs(&["optimized"]),
+        Step::new("assumptions", &["cargo xtask assumptions"]),
+        Step::new("bench", &[&format!("cargo xtask bench --quick {OPTIMIZED}")]).needs(&["optimized"]),
+    ]
+}
