@@ -427,10 +427,10 @@ impl Waiting {
         // Choose the first name alphabetically, so that the message is stable.
         let (first, _) = kinds.iter().min()?;
         let longest = kinds.iter().map(|(_, left)| *left).max()?;
-        let more = if 1 < kinds.len() { format!(" and {} more", kinds.len() - 1) } else { String::new() };
+        let named = gc_api::and_more(first, kinds.len().saturating_sub(1));
         Some(Wait {
             delay: self.delay(longest),
-            reason: format!("it may have dependents that no watch has shown yet: {first}{more}"),
+            reason: format!("it may have dependents that no watch has shown yet: {named}"),
         })
     }
 }

@@ -575,3 +575,13 @@ fn r5b_dry_run_records_a_terminating_object() {
     let record = newest(&world);
     assert_eq!((record.action, &*record.gone, record.causes.len()), (ActionName::ObservedDeletion, "", 1));
 }
+
+#[test]
+fn r5b_d3_end_of_a_foreground_deletion_is_no_cycle() {
+    let mut world = world_with_journal(1 << 20);
+    world.line("both cm/a @ns uid=a finalizers=[foregroundDeletion] deleting");
+    world.line("attempt a");
+    let records = world.journal.find(&Query::default());
+    let patch = records.iter().find(|record| record.action == ActionName::PatchFinalizers);
+    assert_eq!(patch.map(|record| record.reason), Some(ReasonName::DependentsDone));
+}

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use super::deletion::{CLEANUP, DeleteOptions};
 use super::object;
+use super::object::set_condition;
 use super::registry::{Actor, Part, Registry, Scope};
 use super::resources::{Resource, from_definition};
 
@@ -143,16 +144,4 @@ impl Registry {
 fn is_established(definition: &Value) -> bool {
     let conditions = definition.pointer("/status/conditions").and_then(Value::as_array);
     conditions.into_iter().flatten().any(|c| c["type"] == "Established" && c["status"] == "True")
-}
-
-/// Sets a condition of `status.conditions` to `True`.
-pub(crate) fn set_condition(object: &mut Value, kind: &str, reason: &str, message: &str, now: Timestamp) {
-    let condition = json!({
-        "type": kind, "status": "True", "reason": reason, "message": message,
-        "lastTransitionTime": object::rfc3339(now),
-    });
-    let mut conditions = object["status"]["conditions"].as_array().cloned().unwrap_or_default();
-    conditions.retain(|c| c["type"] != kind);
-    conditions.push(condition);
-    object["status"]["conditions"] = conditions.into();
 }

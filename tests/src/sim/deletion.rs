@@ -6,13 +6,12 @@ use std::sync::Arc;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 
-use super::controllers::set_condition;
+use super::object::set_condition;
 use super::object::{self, FOREGROUND, ORPHAN};
 use super::protobuf;
 use super::registry::{Actor, Registry, Scope};
 use super::request::{Method, Request};
 use super::resources::{DefaultPolicy, Resource};
-use super::route::check_dry_run;
 use super::status::{ApiError, Named};
 
 /// The finalizer that blocks the removal of a CRD until its custom resources are deleted.
@@ -246,4 +245,19 @@ fn begin_graceful(new: &mut Value, now: Timestamp, period_s: i64) {
     let deletion = now + SignedDuration::from_secs(period_s.clamp(0, 86_400));
     object::set_meta(new, "deletionTimestamp", object::rfc3339(deletion).into());
     object::set_meta(new, "deletionGracePeriodSeconds", period_s.into());
+}
+
+/// Like `ValidateDryRun` in apimachinery: `All` is the only valid value of `dryRun`.
+pub(super) fn check_dry_run(method: Method, wanted: Option<&str>) -> Result<(), ApiError> {
+    let kind = match method {
+        Method::Get => return Ok(()),
+        Method::Post => "CreateOptions",
+        Method::Put => "UpdateOptions",
+        Method::Patch => "PatchOptions",
+        Method::Delete => "DeleteOptions",
+    };
+    match wanted {
+        None | Some("All") => Ok(()),
+        Some(_) => Err(ApiError::invalid("meta.k8s.io", kind, "", "dryRun: Unsupported value")),
+    }
 }

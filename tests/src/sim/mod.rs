@@ -52,12 +52,12 @@ mod world;
 
 pub use faults::{Effect, FaultRule};
 pub use jiff::Timestamp;
-pub use render::{INVALID_TEXT, object_meta};
+pub use render::{INVALID_TEXT, WatchEvent, object_meta};
 pub(crate) use render::{lend_meta, protobuf_event};
 pub use request::{Body, Method, Request, Response, WatchId};
 pub use resources::compare_versions;
 pub use store::Write;
-pub use watch::{WatchEvent, WatchPoll};
+pub use watch::WatchPoll;
 pub use world::WorldError;
 
 pub(crate) use resources::{Resource, built_in, qualify};

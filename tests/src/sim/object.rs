@@ -1,7 +1,7 @@
 //! Functions that read, change and validate the metadata of objects stored as JSON.
 
 use jiff::Timestamp;
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 pub(crate) const FOREGROUND: &str = "foregroundDeletion";
 pub(crate) const ORPHAN: &str = "orphan";
@@ -226,4 +226,16 @@ pub(crate) fn validate_update(new: &Value, old: &Value) -> Result<(), String> {
         None => Ok(()),
         Some(key) => Err(format!("metadata.{key}: field is immutable")),
     }
+}
+
+/// Sets a condition of `status.conditions` to `True`.
+pub(crate) fn set_condition(object: &mut Value, kind: &str, reason: &str, message: &str, now: Timestamp) {
+    let condition = json!({
+        "type": kind, "status": "True", "reason": reason, "message": message,
+        "lastTransitionTime": rfc3339(now),
+    });
+    let mut conditions = object["status"]["conditions"].as_array().cloned().unwrap_or_default();
+    conditions.retain(|c| c["type"] != kind);
+    conditions.push(condition);
+    object["status"]["conditions"] = conditions.into();
 }

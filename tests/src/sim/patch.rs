@@ -60,7 +60,7 @@ impl Patch {
     pub fn apply(&self, object: &Value) -> Result<Value, ApiError> {
         let mut new = object.clone();
         match self {
-            Patch::Merge(patch) => merge(&mut new, patch),
+            Patch::Merge(patch) => json_patch::merge(&mut new, patch),
             Patch::Strategic(patch) => strategic(&mut new, patch)?,
             Patch::Json(operations) => {
                 for operation in operations {
@@ -96,26 +96,6 @@ fn object(body: &[u8]) -> Result<Value, ApiError> {
         return Ok(value);
     }
     Err(ApiError::bad_request("error decoding patch: not an object"))
-}
-
-/// Applies a JSON merge patch (RFC 7386). The recursion cannot overflow the stack, because serde_json limits the depth
-/// of the parsed patch.
-fn merge(target: &mut Value, patch: &Value) {
-    let Value::Object(patch) = patch else {
-        *target = patch.clone();
-        return;
-    };
-    if !target.is_object() {
-        *target = Value::Object(Map::new());
-    }
-    let Some(map) = target.as_object_mut() else { return };
-    for (key, value) in patch {
-        if value.is_null() {
-            map.remove(key);
-        } else {
-            merge(map.entry(key.clone()).or_insert(Value::Null), value);
-        }
-    }
 }
 
 fn strategic(target: &mut Value, patch: &Value) -> Result<(), ApiError> {

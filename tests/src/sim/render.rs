@@ -1,5 +1,7 @@
 //! Chooses the representation that a client accepts, and encodes objects, lists and watch events in it.
 
+use std::sync::Arc;
+
 use gc_client::{Malformed, MetaRef, ObjectMeta, OwnerReferenceRef, Status};
 use jiff::Timestamp;
 use serde_json::{Map, Value, json};
@@ -9,7 +11,6 @@ use super::registry::Scope;
 use super::request::Response;
 use super::resources::Resource;
 use super::status::ApiError;
-use super::watch::WatchEvent;
 use crate::encode::{self, EncodeMeta};
 
 /// The representation of a response.
@@ -439,4 +440,13 @@ fn to_status(code: u16, status: &Value) -> Status {
         is_status: true,
         retry_after: None,
     }
+}
+
+/// An event of a watch.
+#[derive(Clone, Debug, PartialEq)]
+pub struct WatchEvent {
+    /// `ADDED`, `MODIFIED`, `DELETED`, `BOOKMARK` or `ERROR`.
+    pub kind: &'static str,
+    /// The full object, in its storage version. For `ERROR`, the `Status`.
+    pub object: Arc<Value>,
 }

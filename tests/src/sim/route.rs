@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::ApiServer;
-use super::deletion::{DeleteOptions, Deleted};
+use super::deletion::{DeleteOptions, Deleted, check_dry_run};
 use super::list;
 use super::object;
 use super::patch::Patch;
@@ -286,21 +286,6 @@ impl ApiServer {
             }
         }
         Ok(listed)
-    }
-}
-
-/// Like `ValidateDryRun` in apimachinery: `All` is the only valid value of `dryRun`.
-pub(super) fn check_dry_run(method: Method, wanted: Option<&str>) -> Result<(), ApiError> {
-    let kind = match method {
-        Method::Get => return Ok(()),
-        Method::Post => "CreateOptions",
-        Method::Put => "UpdateOptions",
-        Method::Patch => "PatchOptions",
-        Method::Delete => "DeleteOptions",
-    };
-    match wanted {
-        None | Some("All") => Ok(()),
-        Some(_) => Err(ApiError::invalid("meta.k8s.io", kind, "", "dryRun: Unsupported value")),
     }
 }
 

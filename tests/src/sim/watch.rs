@@ -9,7 +9,7 @@ use super::Switches;
 use super::list::parse_version;
 use super::object;
 use super::registry::Scope;
-use super::render::Form;
+use super::render::{Form, WatchEvent};
 use super::request::Request;
 use super::select::Selector;
 use super::status::ApiError;
@@ -23,15 +23,6 @@ const BOOKMARK_BEFORE_END: SignedDuration = SignedDuration::from_secs(2);
 /// The maximum number of events in one poll, so that a slow client does not get one huge response. The limit does not
 /// apply to a watch's initial objects.
 const EVENTS_PER_POLL: usize = 1_000;
-
-/// An event of a watch.
-#[derive(Clone, Debug, PartialEq)]
-pub struct WatchEvent {
-    /// `ADDED`, `MODIFIED`, `DELETED`, `BOOKMARK` or `ERROR`.
-    pub kind: &'static str,
-    /// The full object, in its storage version. For `ERROR`, the `Status`.
-    pub object: Arc<Value>,
-}
 
 /// The result of polling a watch.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -16,9 +16,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
 use super::Mistake;
-use super::truth::{COLLECTOR, Cause, Truth, Violation, server_ms};
-use super::ttl::EXPIRER;
-use super::users::USER;
+use super::truth::{COLLECTOR, Cause, EXPIRER, Truth, USER, Violation, server_ms};
 use crate::random::Random;
 use crate::sim::{self, ApiServer, Effect, FaultRule, Method, Response, WatchId, WatchPoll};
 

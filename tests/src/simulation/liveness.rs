@@ -9,7 +9,7 @@ use gc_graph::Uid;
 use hashbrown::HashSet;
 
 use super::collector::Collector;
-use super::jobs;
+use super::job_truth;
 use super::kinds::{JOB, KINDS, all_kinds};
 use super::link::Link;
 use super::malformed;
@@ -69,7 +69,7 @@ fn check_expired(truth: &Truth, object: &Object) -> Result<(), Violation> {
         return Ok(());
     }
     let job = truth.jobs.version(&object.meta.uid, &object.meta.resource_version);
-    match job.and_then(jobs::due_ms) {
+    match job.and_then(job_truth::due_ms) {
         Some(_) => Check::ExpiredLeft.fail(object.show()),
         None => Ok(()),
     }

@@ -91,10 +91,11 @@
 //! # Ok::<(), String>(())
 //! ```
 
+mod checks;
 mod collector;
 mod deletion;
-mod faults;
 mod in_use;
+mod job_truth;
 mod jobs;
 mod kinds;
 mod known;
@@ -104,10 +105,10 @@ mod malformed;
 mod reader;
 mod shrink;
 pub mod small_worlds;
+mod traffic;
 mod truth;
 mod ttl;
 mod users;
-mod worker;
 mod world;
 
 use std::collections::BTreeSet;
@@ -115,10 +116,10 @@ use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
+pub use checks::{Check, Violation};
 pub use deletion::{Consequences, Deletion};
 pub use known::{KNOWN, Known, VARIABLE, edited};
 pub use shrink::shrink;
-pub use truth::{Check, Violation};
 use world::World;
 
 /// Settings that limit or modify a run. With the defaults, the seed alone determines the run.

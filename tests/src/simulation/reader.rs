@@ -13,8 +13,7 @@ use gc_core::watches::MonitorId;
 
 use super::Mistake;
 use super::link::{Link, format_of, text, to_error};
-use super::malformed::is_malformed;
-use super::truth::Violation;
+use super::truth::{Violation, is_malformed};
 use crate::sim::{self, WatchId, lend_meta};
 
 /// A reader stops reading while it has this many undelivered events, as if its event channel were full. The limit is

@@ -7,93 +7,23 @@ use std::time::Duration;
 
 use gc_client::{ObjectMeta, OwnerReference};
 use gc_core::{ApiResource, FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Request};
+use serde_json::Value;
 
-use super::jobs::{self, Jobs};
+pub(super) use super::checks::{Check, Violation};
+use super::job_truth::{self, Jobs};
 use super::kinds::{DEFINITIONS, JOB, KINDS, Kind, all_kinds};
-use super::malformed::is_malformed;
-use super::ttl::EXPIRER;
-use super::worker::precondition;
-use crate::sim::{ApiServer, Write, object_meta};
+use crate::sim::{ApiServer, INVALID_TEXT, Write, object_meta};
 
 /// The user agent of the collector.
 pub(super) const COLLECTOR: &str = "gc";
+/// The user agent of the TTL controller. The checks use it to tell this controller's writes from the collector's.
+pub(super) const EXPIRER: &str = "gc-ttl";
+pub(super) const USER: &str = "user";
+/// A number of finalizers that kube-apiserver accepts, but that is too large for gc-client.
+pub(super) const FINALIZERS: u32 = 64_000;
 
 /// The collector starts deleting when the initial lists are complete, or after this timeout (S4).
 const FIRST_LISTS_WITHIN: Duration = Duration::from_secs(30);
-
-/// A property that the simulation checks. Each variant describes its violation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Check {
-    /// An object was deleted although it has no owner references, or an owner is neither absent nor in foreground
-    /// deletion.
-    LiveOwner,
-    /// A dependent was deleted although its owner was deleted with the Orphan policy.
-    OrphanDeleted,
-    /// An owner's `orphan` finalizer was removed while a dependent still referenced the owner. The collector had
-    /// observed that reference.
-    OrphanedTooEarly,
-    /// Like `OrphanedTooEarly`, but the collector had not observed the reference yet.
-    OrphanedBeforeShown,
-    /// An owner's `foregroundDeletion` finalizer was removed although the collector knew of a blocking dependent, or
-    /// before the initial lists were complete.
-    ForegroundTooEarly,
-    /// The collector wrote to a malformed object (S9).
-    MalformedWritten,
-    /// The collector removed or reordered another controller's finalizer, or removed a garbage collection finalizer
-    /// from an object that is not terminating.
-    Finalizers,
-    /// An owner reference was removed although the owner is not absent, and not in foreground or Orphan deletion.
-    ReferenceRemoved,
-    /// A DELETE or PATCH lacks a required precondition: the UID or the resourceVersion.
-    Precondition,
-    /// The collector made a forbidden write that no other check covers, for example to a CRD.
-    OtherWrite,
-    /// An object that should have been deleted still exists.
-    NotCollected,
-    /// An object still has a finalizer of the collector, although nothing blocks its deletion.
-    FinalizerLeft,
-    /// An owner reference that should have been removed still exists.
-    ReferenceLeft,
-    /// A Job was deleted although it had not finished, had no TTL, or its TTL had not expired.
-    ExpiredTooEarly,
-    /// A Job whose TTL has expired still exists, and is not being deleted.
-    ExpiredLeft,
-    /// A claim or a volume lost its protection while it was in use, or a pod its grace period while its Node existed.
-    InUseReleased,
-    /// A deleted claim, volume or pod still waits although nothing blocks it, or a claim or a volume is not protected.
-    InUseLeft,
-    /// The collector never finishes its work.
-    NoRest,
-    /// The graph differs from the objects on the server.
-    Graph,
-    /// The graph has leaked a virtual node (a placeholder for an owner that was not observed).
-    VirtualLeft,
-    /// In an idle cluster, the collector starts an attempt, writes, or sends too many requests.
-    Idle,
-    /// The program panicked.
-    Panic,
-}
-
-/// A check that failed.
-#[derive(Clone, Debug)]
-pub struct Violation {
-    /// The property that was violated.
-    pub check: Check,
-    /// A description of what happened.
-    pub what: String,
-}
-
-impl Violation {
-    pub(super) fn new(check: Check, what: impl Into<String>) -> Violation {
-        Violation { check, what: what.into() }
-    }
-}
-
-impl Check {
-    pub(super) fn fail<T>(self, what: impl Into<String>) -> Result<T, Violation> {
-        Err(Violation::new(self, what))
-    }
-}
 
 /// An object in its current state on the server.
 #[derive(Clone, Debug)]
@@ -312,14 +242,14 @@ impl Truth {
             return Ok(());
         }
         if write.user_agent == EXPIRER {
-            self.unless_ignored(jobs::judge(write, server_ms(self.began(self.step))))?;
+            self.unless_ignored(job_truth::judge(write, server_ms(self.began(self.step))))?;
             self.jobs.expired += 1;
         }
         let Some(kind) = Kind::stored_in(&write.resource) else { return Ok(()) };
         if kind == &JOB {
             self.jobs.take(write);
         }
-        let meta = |value: &Option<std::sync::Arc<serde_json::Value>>| {
+        let meta = |value: &Option<std::sync::Arc<Value>>| {
             value.as_ref().map(|v| Object { kind, meta: object_meta(v), is_malformed: is_malformed(v) })
         };
         let (before, after) = (meta(&write.before), meta(&write.after));
@@ -686,4 +616,22 @@ fn is_same(a: &OwnerReference, b: &OwnerReference) -> bool {
 pub(super) fn show_reference(reference: &OwnerReference) -> String {
     let OwnerReference { api_version, kind, name, uid, .. } = reference;
     format!("{api_version} {kind} {name} {}", short_uid(uid))
+}
+
+/// Whether an object has too many finalizers, or an owner name that contains [`INVALID_TEXT`]. Half of [`FINALIZERS`]
+/// already counts as too many, because users may have removed a few since the object was created.
+pub(super) fn is_malformed(object: &Value) -> bool {
+    let list = |pointer: &str| object.pointer(pointer).and_then(Value::as_array).map(Vec::as_slice);
+    let owners = list("/metadata/ownerReferences").unwrap_or_default();
+    owners.iter().any(|owner| owner["name"].as_str().is_some_and(|name| name.contains(INVALID_TEXT)))
+        || list("/metadata/finalizers").is_some_and(|finalizers| FINALIZERS as usize / 2 <= finalizers.len())
+}
+
+/// Extracts the precondition `field` (`uid` or `resourceVersion`) from a patch.
+pub(super) fn precondition(patch: &str, field: &str) -> Option<String> {
+    let patch: Value = serde_json::from_str(patch).unwrap_or_default();
+    let path = format!("/metadata/{field}");
+    let operation = patch.as_array().into_iter().flatten().find(|operation| operation["path"] == *path);
+    let value = operation.map_or(&patch["metadata"][field], |operation| &operation["value"]);
+    value.as_str().map(str::to_owned)
 }

@@ -15,12 +15,10 @@ use serde_json::Value;
 use super::Mistake;
 use super::kinds::JOB;
 use super::link::{CUT, Link, reply, text};
+use super::traffic::{Traffic, check_preconditions, show_request as show};
 use super::truth::{Violation, short_uid};
-use super::worker::{Traffic, check_preconditions, show_request as show};
 use crate::sim::{Response, lend_meta};
 
-/// The user agent of the TTL controller. The checks use it to tell this controller's writes from the collector's.
-pub(super) const EXPIRER: &str = "gc-ttl";
 const WORKERS: usize = 2;
 /// The longest interval between two reads of the clock. gc-daemon rereads the clock because it may have jumped.
 const TICK: Duration = Duration::from_secs(5);

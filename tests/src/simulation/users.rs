@@ -4,17 +4,18 @@ use serde_json::{Value, json};
 
 use super::kinds::{DEFINITIONS_PATH, KINDS, Kind};
 use super::link::Link;
-use super::malformed;
-use super::truth::{Object, Violation};
+use super::truth::{FINALIZERS, Object, Violation};
 use crate::random::Random;
+use crate::sim::INVALID_TEXT;
 use crate::sim::Request;
 
-pub(super) const USER: &str = "user";
 pub(super) const NAMESPACES: [&str; 2] = ["a", "b"];
 /// Object names. The pool is small, so that names are often reused.
 const NAMES: [&str; 5] = ["n0", "n1", "n2", "n3", "n4"];
 /// Finalizers of other controllers.
 pub(super) const HOLDS: [&str; 2] = ["example.com/hold", "example.com/keep"];
+/// The share of user actions that create a malformed object, in runs that have such objects.
+const MALFORMED_PERMILLE: u32 = 50;
 
 /// Creates the namespaces and CRDs that exist at the start of a run.
 pub(super) fn prepare(link: &mut Link) -> Result<(), Violation> {
@@ -37,8 +38,8 @@ pub(super) fn uninstall(link: &mut Link, kind: &Kind) -> Result<u16, Violation> 
 
 /// Performs a random user action. Returns a description for the trace.
 pub(super) fn act(link: &mut Link, chance: &mut Random) -> Result<String, Violation> {
-    if link.has_malformed && chance.permille(malformed::ACTS_PERMILLE) {
-        return malformed::create(link, chance);
+    if link.has_malformed && chance.permille(MALFORMED_PERMILLE) {
+        return create_malformed(link, chance);
     }
     match chance.below(20) {
         0..=6 => create(link, chance),
@@ -129,7 +130,7 @@ fn touch(link: &mut Link, chance: &mut Random) -> Result<String, Violation> {
 /// Repairs malformed objects, and removes the finalizers of other controllers from all objects. Returns how many
 /// objects had such a finalizer.
 pub(super) fn release_held_objects(link: &mut Link) -> Result<usize, Violation> {
-    malformed::repair(link)?;
+    repair_malformed(link)?;
     let held: Vec<Object> =
         link.truth.objects.values().filter(|o| HOLDS.iter().any(|hold| o.has(hold))).cloned().collect();
     for object in &held {
@@ -234,4 +235,43 @@ fn show_owners(owners: &[Value]) -> String {
 
 pub(super) fn patch(link: &mut Link, object: &Object, body: &Value) -> Result<u16, Violation> {
     link.ask(Request::merge_patch(&object.path(), body))
+}
+
+/// Repairs all malformed objects by removing their owner references and finalizers.
+fn repair_malformed(link: &mut Link) -> Result<(), Violation> {
+    let malformed: Vec<Object> = link.truth.objects.values().filter(|o| o.is_malformed).cloned().collect();
+    for object in malformed {
+        let body = json!({"metadata": {"ownerReferences": [], "finalizers": []}});
+        patch(link, &object, &body)?;
+    }
+    Ok(())
+}
+
+/// Creates an object with too many finalizers, or with an owner whose name is not valid UTF-8.
+fn create_malformed(link: &mut Link, chance: &mut Random) -> Result<String, Violation> {
+    let kinds: Vec<&Kind> = link.truth.kinds_served().collect();
+    let Some(kind) = chance.pick(&kinds) else { return Ok(String::new()) };
+    let namespace = if kind.namespaced { chance.one_of(&NAMESPACES) } else { "" };
+    let mut owner = reference(link, chance, namespace);
+    let mut finalizers = Vec::new();
+    // An object with this many finalizers makes listing its resource a hundred times slower, so keep this case rare.
+    if chance.permille(10) {
+        finalizers.extend((0..FINALIZERS).map(|number| format!("a.b/{number}")));
+    } else {
+        let name = owner["name"].as_str().unwrap_or_default();
+        owner["name"] = format!("{name}{INVALID_TEXT}").into();
+    }
+    let mut owners = references(link, chance, namespace);
+    owners.push(owner);
+    let name = format!("malformed-{}", chance.below(3));
+    let body = json!({
+        "apiVersion": kind.preferred(), "kind": kind.kind,
+        "metadata": {"name": name, "ownerReferences": owners, "finalizers": finalizers},
+    });
+    let code = link.ask(Request::post(&kind.path(namespace, ""), &body))?;
+    let (owners, finalizers) = (owners.len(), finalizers.len());
+    Ok(format!(
+        "creates the malformed {}/{name} {namespace} with {owners} owners, {finalizers} finalizers: {code}",
+        kind.short
+    ))
 }

@@ -14,8 +14,8 @@ use gc_core::{
 use gc_graph::{Coordinate, Effect, Observation, SourceId, Uid, fixture};
 use hashbrown::HashMap;
 
+use super::super::traffic::{check_preconditions, show_reply, show_request};
 use super::super::truth::{Check, Violation};
-use super::super::worker::{check_preconditions, show_reply, show_request};
 use super::Time;
 use super::server::{Content, Contents, NAMESPACE, Server, bit_of, name};
 

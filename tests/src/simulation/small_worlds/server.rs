@@ -16,8 +16,8 @@ use serde_json::{Value, json};
 
 use super::super::kinds::{DEFINITIONS_PATH, KINDS, Kind};
 use super::super::link::{reply, to_wire};
+use super::super::truth::precondition;
 use super::super::truth::{COLLECTOR, Check, Violation};
-use super::super::worker::precondition;
 use super::graphs::{OBJECTS_MAX, World};
 use crate::sim::{self, ApiServer, Snapshot, object_meta};
 

@@ -8,10 +8,10 @@ use std::time::Duration;
 use gc_client::{ApiResource, Error, Method, Propagation, Status, Stream};
 use serde_json::{Value, json};
 
-use crate::assumptions::servers::object;
 use crate::support::api::Api;
 use crate::support::failure::{Failure, Result};
 use crate::support::json::ValueExt;
+use crate::support::kinds;
 use crate::support::poll::{Poll, eventually};
 
 /// The maximum number of tries for a write request that the server answers with 504 (timeout).
@@ -21,6 +21,9 @@ const TRIES_MAX: usize = 3;
 const GET_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long `Watch::next` waits for an event. The wait is short, so that the caller can check its own deadline often.
 const WATCH_READ_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// How long a check waits for anything that a server does in the background.
+pub const DEADLINE: Duration = Duration::from_secs(60);
 
 const JSON: &str = "application/json";
 const MERGE_PATCH: &str = "application/merge-patch+json";
@@ -215,4 +218,30 @@ impl Watch {
             }
         }
     }
+}
+
+/// Builds a minimal valid object of `resource`. `metadata` may be null.
+pub fn object(resource: &ApiResource, name: &str, metadata: Value) -> Value {
+    let mut object = json!({});
+    if resource.resource == "customresourcedefinitions" {
+        let defined = kinds::namespaced(&format!("{name}.assume.example"), "v1", "somethings", "Something");
+        object = kinds::simple_definition(&defined);
+    }
+    let name = match object.meta("name") {
+        "" => name.to_owned(),
+        of_definition => of_definition.to_owned(),
+    };
+    object["apiVersion"] = resource.api_version().into();
+    object["kind"] = resource.kind.as_str().into();
+    object["metadata"] = if metadata.is_null() { json!({}) } else { metadata };
+    object["metadata"]["name"] = name.into();
+    match resource.resource.as_str() {
+        "services" => object["spec"] = json!({ "ports": [{ "port": 80 }] }),
+        // Assign the Pod to a node, so that its deletion waits for a kubelet.
+        "pods" => {
+            object["spec"] = json!({ "nodeName": "none", "containers": [{ "name": "c", "image": "none" }] });
+        }
+        _ => {}
+    }
+    object
 }

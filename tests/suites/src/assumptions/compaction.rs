@@ -4,8 +4,8 @@
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 
+use crate::assumptions::ask::DEADLINE;
 use crate::assumptions::http2::{DATA, END_HEADERS, END_STREAM, Frames, HEADERS, PREFACE, SETTINGS, encode};
-use crate::assumptions::servers::DEADLINE;
 use crate::support::failure::{Doing, Result, ensure};
 
 /// The HTTP/2 stream ID of the request, which is the first on its connection.

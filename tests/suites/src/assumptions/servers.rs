@@ -2,12 +2,12 @@
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::Duration;
 
 use gc_client::{ApiResource, Propagation};
 use serde_json::{Value, json};
 
 use crate::assumptions::ask::{self, Reply, version_of};
+pub use crate::assumptions::ask::{DEADLINE, object};
 use crate::assumptions::compaction::compact;
 use crate::assumptions::etcd_proxy::EtcdProxy;
 use crate::support::api::Api;
@@ -24,9 +24,6 @@ use crate::support::rig::{Replica, Rig};
 pub const DEFINITIONS: usize = 300;
 /// The namespace in which the checks create most of their objects.
 pub const NAMESPACE: &str = "assumptions";
-/// How long a check waits for anything that a server does in the background.
-pub const DEADLINE: Duration = Duration::from_secs(60);
-
 /// A finalizer that only the checks remove.
 pub const FINALIZER: &str = "assume.example/hold";
 
@@ -136,32 +133,6 @@ impl CreatedObject {
     pub fn delete(&self, api: &Api, policy: Propagation) -> Result<Value> {
         ask::delete(api, &self.path, policy, &Value::Null).expect(&self.path)
     }
-}
-
-/// Builds a minimal valid object of `resource`. `metadata` may be null.
-pub fn object(resource: &ApiResource, name: &str, metadata: Value) -> Value {
-    let mut object = json!({});
-    if resource.resource == "customresourcedefinitions" {
-        let defined = kinds::namespaced(&format!("{name}.assume.example"), "v1", "somethings", "Something");
-        object = kinds::simple_definition(&defined);
-    }
-    let name = match object.meta("name") {
-        "" => name.to_owned(),
-        of_definition => of_definition.to_owned(),
-    };
-    object["apiVersion"] = resource.api_version().into();
-    object["kind"] = resource.kind.as_str().into();
-    object["metadata"] = if metadata.is_null() { json!({}) } else { metadata };
-    object["metadata"]["name"] = name.into();
-    match resource.resource.as_str() {
-        "services" => object["spec"] = json!({ "ports": [{ "port": 80 }] }),
-        // Assign the Pod to a node, so that its deletion waits for a kubelet.
-        "pods" => {
-            object["spec"] = json!({ "nodeName": "none", "containers": [{ "name": "c", "image": "none" }] });
-        }
-        _ => {}
-    }
-    object
 }
 
 /// The custom resource that most checks use when they need a kind that is not built in.

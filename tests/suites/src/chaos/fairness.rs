@@ -11,7 +11,6 @@ use std::time::{Duration, Instant};
 use gc_client::{ApiResource, Propagation};
 use serde_json::{Value, json};
 
-use crate::chaos::proxy::{Mode, Proxy};
 use crate::chaos::scenario_run::{Figures, Setup};
 use crate::support::api::Api;
 use crate::support::collector::{Collector, sum_of_samples};
@@ -21,6 +20,7 @@ use crate::support::json::ValueExt;
 use crate::support::kinds;
 use crate::support::net;
 use crate::support::poll::{Poll, eventually, eventually_to};
+use crate::support::proxy::{Mode, Proxy};
 use crate::support::rig::DAEMON_USER;
 use crate::support::threads::{self, in_parallel};
 

@@ -18,7 +18,6 @@ mod fairness;
 mod hostile;
 mod pki;
 mod plan;
-pub mod proxy;
 mod restarts;
 mod rotation;
 mod scenario_run;

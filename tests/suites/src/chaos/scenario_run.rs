@@ -11,7 +11,6 @@ use gc_tests::random::Random;
 use crate::chaos::comparison::compare;
 use crate::chaos::pki::Pki;
 use crate::chaos::plan::{Family, KINDS, Kind, families};
-use crate::chaos::proxy::Proxy;
 use crate::chaos::users::Users;
 use crate::chaos::{IDLE_CPU_MAX, PEAK_BYTES_MAX, QUIET_CPU_MAX, RECOVERY, REQUESTS_MAX};
 use crate::support::api::Api;
@@ -22,6 +21,7 @@ use crate::support::kinds;
 use crate::support::kubeconfig;
 use crate::support::poll::Poll;
 use crate::support::process::check_log;
+use crate::support::proxy::Proxy;
 use crate::support::rig::{Audit, Delete, Rig};
 
 /// The timeout for a killed server to become ready again, with a margin for busy machines.

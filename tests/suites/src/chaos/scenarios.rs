@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use crate::chaos::plan::Kind;
-use crate::chaos::proxy::Mode;
 use crate::chaos::scenario_run::{Fault, Figures, ScenarioRun, Setup, Victim};
 use crate::chaos::{fairness, hostile, restarts, rotation, tenant};
 use crate::support::failure::{Failure, Result};
 use crate::support::interrupt::sleep;
+use crate::support::proxy::Mode;
 
 /// The limit for the random wait before a fault. It is short, so that the users are still active when the fault begins.
 /// In `mixed`, a killed process also stays down for this long.

@@ -11,12 +11,12 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::chaos::proxy::{Mode, Proxy};
 use crate::differential::side::Side;
 use crate::support::collector::{Collector, Launcher, Program};
 use crate::support::failure::{Doing, Result};
 use crate::support::interrupt;
 use crate::support::kubeconfig;
+use crate::support::proxy::{Mode, Proxy};
 use crate::support::rig::{Audit, Rig};
 
 /// The delay added to each request of kube-controller-manager, so that the dry run can check an object before it is

@@ -9,34 +9,21 @@
 use std::time::Duration;
 
 use gc_client::ApiResource;
-use serde_json::{Value, json};
+use serde_json::json;
 
-use crate::differential::model::GROUP;
 use crate::differential::pair::Pair;
+use crate::differential::relics::{TRIES, resource, version};
 use crate::differential::side::Side;
 use crate::support::api::Api;
 use crate::support::failure::{Failure, Result};
 use crate::support::kinds;
 use crate::support::poll::{Poll, eventually};
 
-/// The maximum number of tries. About one try in 30 is inconclusive, because kube-controller-manager happens to run
-/// discovery between the CRD change and the creation of the dependent.
-const TRIES: u32 = 3;
 /// The timeout for a CRD change to take effect, which usually takes seconds.
 const SERVED_DEADLINE: Duration = Duration::from_secs(30);
 /// How long to wait for a wrong deletion. kube-controller-manager deletes the dependent within milliseconds, unless it
 /// has already rerun discovery.
 const DECIDED_DEADLINE: Duration = Duration::from_secs(3);
-
-/// The CRDs of this test, one for each try. They must exist before the collectors start.
-pub fn definitions() -> Vec<(ApiResource, Value)> {
-    let define = |number| {
-        let resource = resource(number, "v2");
-        let definition = kinds::definition(&resource, &[version("v1", true), version("v2", true)]);
-        (resource, definition)
-    };
-    (0..TRIES).map(define).collect()
-}
 
 /// Runs the test. Returns a failure message if either collector deviates from the behavior in the module documentation.
 pub fn run(pair: &Pair) -> Result<Option<String>> {
@@ -91,15 +78,4 @@ fn serve_v1(api: &Api, v1: &ApiResource, served: bool) -> Result<()> {
         let is_served = api.get(&list).is_ok_and(|list| list.is_some());
         Ok(if is_served == served { Poll::Done(()) } else { Poll::NotYet(format!("{is_served}")) })
     })
-}
-
-/// Builds a CRD version. `v1` is the storage version, but collectors watch `v2`, which Kubernetes prefers.
-fn version(name: &str, served: bool) -> Value {
-    let mut version = kinds::version(name, name == "v1");
-    version["served"] = json!(served);
-    version
-}
-
-fn resource(number: u32, version: &str) -> ApiResource {
-    kinds::namespaced(GROUP, version, &format!("relics{number}"), &format!("Relic{number}"))
 }

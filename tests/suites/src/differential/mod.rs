@@ -56,6 +56,7 @@ mod model;
 mod pair;
 mod parse;
 mod previews;
+mod relics;
 mod side;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -9,10 +9,10 @@ use gc_client::Propagation;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use crate::differential::evidence;
 use crate::differential::model::{
     Identity, Kind, OTHER_VERSION, Object, Place, Reference, Snapshot, Step, Uid, full_name,
 };
+use crate::differential::relics;
 use crate::e2e::State;
 use crate::support::api::Api;
 use crate::support::collector::{Collector, Launcher, Supervisor};
@@ -56,7 +56,7 @@ impl Side {
         for kind in [Kind::Widget, Kind::Gadget] {
             define_kind(api, kind)?;
         }
-        for (resource, definition) in evidence::definitions() {
+        for (resource, definition) in relics::definitions() {
             api.define(&resource, &definition)?;
         }
         let mut supervisor = Supervisor::new(launcher);

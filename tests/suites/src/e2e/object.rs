@@ -5,10 +5,12 @@ use std::fmt;
 use gc_client::ApiResource;
 use serde_json::{Value, json};
 
-use crate::e2e::world::HOLD;
 use crate::support::api::Api;
 use crate::support::failure::Result;
 use crate::support::json::ValueExt;
+
+/// A finalizer that only the tests remove.
+pub const HOLD: &str = "article.example/hold";
 
 /// Identifies an object. The object need not exist on the server.
 #[derive(Clone, Debug)]

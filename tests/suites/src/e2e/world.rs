@@ -7,6 +7,7 @@ use gc_client::{ApiResource, Propagation};
 use serde_json::{Value, json};
 
 use crate::e2e::cluster::Cluster;
+pub use crate::e2e::object::HOLD;
 use crate::e2e::object::{Draft, Object, State};
 use crate::support::api::Api;
 use crate::support::collector::{Collector, Duty, Settings, Supervisor};
@@ -15,9 +16,6 @@ use crate::support::flags::E2e;
 use crate::support::kinds;
 use crate::support::poll::{self, Poll};
 use crate::support::rig::Audit;
-
-/// A finalizer that only the tests remove.
-pub const HOLD: &str = "article.example/hold";
 
 /// The timeout of each wait. Collection usually takes milliseconds, but slow machines and back-off need a margin.
 pub const DEADLINE: Duration = Duration::from_secs(60);

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
 
-use crate::support::rig::Release;
+pub use crate::support::rig::{Servers, Storage};
 
 /// `cargo xtask rig`
 #[derive(Args, Debug)]
@@ -17,27 +17,6 @@ pub struct Rig {
     pub controllers: Option<String>,
     #[command(flatten)]
     pub servers: Servers,
-}
-
-/// The flags that choose the servers of the rig.
-#[derive(Args, Clone, Debug, Default)]
-pub struct Servers {
-    /// The Kubernetes version: 1.29, 1.32, 1.34, 1.35, 1.36 (the default), 1.37, or a full version such as 1.36.1
-    #[arg(long, value_name = "VERSION")]
-    pub kubernetes: Option<Release>,
-    /// Where kube-apiserver stores objects; etcd is the default
-    #[arg(long, value_enum)]
-    pub storage: Option<Storage>,
-}
-
-/// Where kube-apiserver stores objects.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub enum Storage {
-    /// etcd
-    #[default]
-    Etcd,
-    /// kine with SQLite, as in k3s
-    Kine,
 }
 
 /// The flags of the suites that start servers and gc-daemon.

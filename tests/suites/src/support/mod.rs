@@ -14,6 +14,7 @@ pub mod kubeconfig;
 pub mod net;
 pub mod poll;
 pub mod process;
+pub mod proxy;
 pub mod rig;
 pub mod suite;
 pub mod threads;

@@ -13,7 +13,6 @@ use serde_json::Value;
 
 use crate::support::dirs;
 use crate::support::failure::{Doing, Failure, Result, ensure};
-use crate::support::flags::{Servers, Storage};
 use crate::support::json::ValueExt;
 use crate::support::poll::eventually;
 use crate::support::process::{Process, is_installed, output, tied};
@@ -331,4 +330,25 @@ fn version_stamp(version: &str) -> Result<String> {
         set("gitTreeState", "clean"),
     ];
     Ok(stamps.join(" "))
+}
+
+/// The flags that choose the servers of the rig.
+#[derive(clap::Args, Clone, Debug, Default)]
+pub struct Servers {
+    /// The Kubernetes version: 1.29, 1.32, 1.34, 1.35, 1.36 (the default), 1.37, or a full version such as 1.36.1
+    #[arg(long, value_name = "VERSION")]
+    pub kubernetes: Option<Release>,
+    /// Where kube-apiserver stores objects; etcd is the default
+    #[arg(long, value_enum)]
+    pub storage: Option<Storage>,
+}
+
+/// Where kube-apiserver stores objects.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
+pub enum Storage {
+    /// etcd
+    #[default]
+    Etcd,
+    /// kine with SQLite, as in k3s
+    Kine,
 }

@@ -17,14 +17,15 @@ use crate::support::api::Api;
 use crate::support::collector::Reference;
 use crate::support::dirs::{self, RunDir};
 use crate::support::failure::{Doing, Result};
-use crate::support::flags::Storage;
 use crate::support::kubeconfig;
 use crate::support::net;
 use crate::support::poll::{Poll, eventually};
 use crate::support::process::{Process, tied};
 
 pub use audit::{Audit, Delete};
-pub use build::{Binaries, DEFAULT_RELEASE, Program, Release, binaries, binaries_of, minor_version, queue};
+pub use build::{
+    Binaries, DEFAULT_RELEASE, Program, Servers, Storage, binaries, binaries_of, minor_version, queue,
+};
 pub use controllers::start_controllers;
 
 /// The permissions of gc-daemon.

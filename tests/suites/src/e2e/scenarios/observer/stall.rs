@@ -9,11 +9,11 @@ use gc_client::Config;
 use serde_json::json;
 
 use super::{alerts, launcher, wait_for_line, wait_for_metric};
-use crate::chaos::proxy::{Mode, Proxy};
 use crate::e2e::world::{DEADLINE, World};
 use crate::support::dirs::RunDir;
 use crate::support::failure::{Doing, Result};
 use crate::support::poll::{Poll, eventually};
+use crate::support::proxy::{Mode, Proxy};
 use crate::support::threads::{self, lock};
 use crate::support::{kinds, kubeconfig, net};
 

@@ -8,6 +8,8 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+pub use json_patch::merge;
+
 use crate::support::failure::{Doing, Result};
 
 /// A public report, or a healthy control.
@@ -245,19 +247,4 @@ pub fn read_folders(root: &Path, folders: &[&str]) -> Result<Vec<(String, Value)
 
 pub fn parse<T: DeserializeOwned>(name: &str, value: &Value) -> Result<T> {
     T::deserialize(value).doing(|| format!("cannot read {name}"))
-}
-
-/// Applies a JSON merge patch (RFC 7386).
-pub fn merge(target: &mut Value, patch: &Value) {
-    match (target, patch) {
-        (Value::Object(fields), Value::Object(changes)) => {
-            for (key, change) in changes {
-                match change {
-                    Value::Null => drop(fields.remove(key)),
-                    _ => merge(fields.entry(key).or_insert(Value::Null), change),
-                }
-            }
-        }
-        (target, _) => *target = patch.clone(),
-    }
 }

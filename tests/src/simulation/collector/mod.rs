@@ -3,6 +3,8 @@
 //! The decisions (gc-core), the graph, the graph builder (`gc_core::watches`), the queues, the schedule of discovery
 //! and the list-and-watch logic are the real code. Only the code that runs them in threads is replaced.
 
+pub(super) mod worker;
+
 use std::collections::VecDeque;
 use std::rc::Rc;
 use std::time::Duration;
@@ -17,12 +19,12 @@ use gc_graph::{Coordinate, Effect, Uid};
 use gc_queue::WorkQueue;
 use hashbrown::HashSet;
 
+use self::worker::Worker;
 use super::kinds::JOB;
 use super::link::{Link, text};
 use super::reader::{Reader, Received};
 use super::truth::{Violation, short_uid};
 use super::ttl::TtlController;
-use super::worker::Worker;
 
 /// Runs whose seed is a multiple of this number also test recording (R5d). Before each discovery result is applied,
 /// they serialize the collector's state and continue with the deserialized copy. They skip this while a list is in

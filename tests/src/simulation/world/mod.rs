@@ -1,17 +1,20 @@
 //! The simulation's main loop. Each step runs one randomly chosen action from those that are currently possible.
 
+mod faults;
+
 use std::time::Duration;
 
 use gc_client::ReflectorOptions;
 
+use super::collector::worker::{self, Job, Worker};
 use super::collector::{Collector, Setup};
 use super::jobs::{self, has_jobs};
 use super::link::{Link, Replica, text};
 use super::malformed::{self, has_malformed};
+use super::traffic::{show_reply, show_request};
 use super::truth::{Cause, Check, Truth, Violation};
 use super::ttl::TtlController;
-use super::worker::{self, Job, Worker};
-use super::{Failure, Mistake, Options, Report, Trace, faults, liveness, users};
+use super::{Failure, Mistake, Options, Report, Trace, liveness, users};
 use crate::random::Random;
 use crate::sim::{ApiServer, Snapshot};
 
@@ -358,8 +361,7 @@ impl<'t> World<'t> {
             // 70% of the delayed requests arrive. The others are lost in transit.
             if chance.permille(700) {
                 let reply = link.carry_out(&request, &cause, None)?;
-                let text =
-                    text!(link, "{} -> {}", worker::show_request(&request), worker::show_reply(&reply));
+                let text = text!(link, "{} -> {}", show_request(&request), show_reply(&reply));
                 self.trace_step("late", &text);
             }
             return Ok(());
@@ -368,7 +370,7 @@ impl<'t> World<'t> {
             let request = link.late_expiries.swap_remove(at);
             if chance.permille(700) {
                 link.expiry_arrives_late(&request)?;
-                self.trace_step("late", &worker::show_request(&request));
+                self.trace_step("late", &show_request(&request));
             }
             return Ok(());
         }

@@ -3,15 +3,15 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::collector::Collector;
-use super::kinds::KINDS;
-use super::link::Replica;
-use super::reader::Reader;
-use super::truth::Violation;
-use super::ttl::TtlController;
-use super::users;
-use super::world::{Backup, World};
+use super::{Backup, World};
 use crate::random::Random;
+use crate::simulation::collector::Collector;
+use crate::simulation::kinds::KINDS;
+use crate::simulation::link::Replica;
+use crate::simulation::reader::Reader;
+use crate::simulation::truth::Violation;
+use crate::simulation::ttl::TtlController;
+use crate::simulation::users;
 
 /// How long a restarted server may take to serve custom resources. Each restart picks one of these limits, and then a
 /// random delay up to that limit. A real kube-apiserver needs 6 s with 300 CRDs, and longer on a busy machine.

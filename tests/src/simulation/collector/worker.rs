@@ -2,27 +2,27 @@
 //! other events can interleave.
 
 use gc_core::{
-    DeleteAttempt, OrphanAttempt, OrphanStep, Outcome, PatchedField, ReleaseAttempt, Reply, Request, Step,
-    Target,
+    DeleteAttempt, OrphanAttempt, OrphanStep, Outcome, PatchedField, ReleaseAttempt, Request, Step, Target,
 };
 use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
 use gc_graph::Uid;
 
-use super::collector::Collector;
-use super::link::{CUT, Link, text};
-use super::truth::{Cause, Check, Violation, short_uid};
+use super::Collector;
 use crate::random::Random;
+use crate::simulation::link::{Link, text};
+use crate::simulation::traffic::{Traffic, check_preconditions, show_request};
+use crate::simulation::truth::{Violation, short_uid};
 
 /// A worker of the delete queue or of the orphan queue.
 #[derive(Debug)]
-pub(super) struct Worker {
+pub(in crate::simulation) struct Worker {
     pub is_orphan: bool,
     pub job: Option<Job>,
 }
 
 /// A running attempt.
 #[derive(Debug)]
-pub(super) struct Job {
+pub(in crate::simulation) struct Job {
     pub uid: Uid,
     /// The step in which the attempt began.
     pub since: u64,
@@ -54,81 +54,13 @@ struct Release {
     traffic: Traffic,
 }
 
-/// The state of a request.
-#[derive(Debug)]
-pub(super) enum Traffic {
-    /// There is no request.
-    None,
-    /// The request is on its way to the server.
-    Sent(Request),
-    /// The reply is on its way back.
-    Back(Reply),
-}
-
-impl Traffic {
-    /// Sends a request. As in gc-daemon, a write fails while `GraphBuilder::is_collecting` is false (S7).
-    ///
-    /// During an outage, the request fails at once, except that reads hang if `Link::keeps_reads` is set. Writes never
-    /// hang here, although they can with a real server; see "Known gaps" in SAFETY.md.
-    fn send(request: Request, collector: &Collector, link: &mut Link) -> Traffic {
-        let is_read = matches!(request, Request::Read(_));
-        if !is_read && !collector.builder.is_collecting() {
-            return Traffic::Back(Reply::Failed("nothing is written while no attempt may begin".into()));
-        }
-        if link.is_away() && !(is_read && link.keeps_reads) {
-            link.requests += 1;
-            return Traffic::Back(Reply::Failed(CUT.into()));
-        }
-        Traffic::Sent(request)
-    }
-
-    /// Passes the request that is on its way, if any, to the server. Returns a description for the trace. `since` is
-    /// the step in which the attempt began.
-    fn arrive(&mut self, link: &mut Link, since: u64) -> Result<Option<String>, Violation> {
-        let Traffic::Sent(request) = self else { return Ok(None) };
-        let reply = link.send(request, &Cause::of(request, since, link.truth.life))?;
-        let text = text!(link, "{} -> {}", show_request(request), show_reply(&reply));
-        *self = Traffic::Back(reply);
-        Ok(Some(text))
-    }
-
-    pub(super) fn take_reply(&mut self) -> Option<Reply> {
-        match std::mem::replace(self, Traffic::None) {
-            Traffic::Back(reply) => Some(reply),
-            Traffic::None | Traffic::Sent(_) => None,
-        }
-    }
-
-    /// The request that is on its way to the server, if any.
-    pub(super) fn sent(&self) -> Option<&Request> {
-        if let Traffic::Sent(request) = self { Some(request) } else { None }
-    }
-
-    /// Fails the request that is on its way, because no server is running. With `reads_hang`, a read stays in flight.
-    pub(super) fn fail_in_flight(&mut self, reads_hang: bool) {
-        if self.sent().is_some_and(|request| !(reads_hang && matches!(request, Request::Read(_)))) {
-            *self = Traffic::Back(Reply::Failed(CUT.into()));
-        }
-    }
-
-    /// Whether the next step is possible now. A read may hang until an outage ends. While the collector is paused, the
-    /// only possible step is that a request reaches the server.
-    fn can_step(&self, link: &Link, is_paused: bool) -> bool {
-        match self {
-            Traffic::Sent(Request::Read(_)) => !(link.keeps_reads && link.is_away()),
-            Traffic::Sent(_) => true,
-            Traffic::None | Traffic::Back(_) => !is_paused,
-        }
-    }
-}
-
 impl Worker {
     fn reads(&self, owner: &Target) -> bool {
         self.job.as_ref().is_some_and(|job| matches!(&job.owner, OwnerRead::Reads(read) if read == owner))
     }
 
     /// Whether the worker has a running attempt that can take a step now.
-    pub(super) fn can_step(&self, link: &Link, is_paused: bool) -> bool {
+    pub(in crate::simulation) fn can_step(&self, link: &Link, is_paused: bool) -> bool {
         self.job.as_ref().is_some_and(|job| match &job.releases[..] {
             [] => job.traffic.can_step(link, is_paused),
             releases => releases.iter().any(|release| release.traffic.can_step(link, is_paused)),
@@ -136,7 +68,7 @@ impl Worker {
     }
 }
 
-pub(super) fn step(
+pub(in crate::simulation) fn step(
     collector: &mut Collector,
     number: usize,
     link: &mut Link,
@@ -188,7 +120,7 @@ impl Job {
     }
 
     /// The state of each request of the attempt.
-    pub(super) fn all_traffic(&mut self) -> impl Iterator<Item = &mut Traffic> {
+    pub(in crate::simulation) fn all_traffic(&mut self) -> impl Iterator<Item = &mut Traffic> {
         std::iter::once(&mut self.traffic).chain(self.releases.iter_mut().map(|release| &mut release.traffic))
     }
 
@@ -226,7 +158,7 @@ impl Job {
             return Ok(StepResult::Step(text!(link, "lets another read {owner}")));
         }
         let text = text!(link, "sends {}", show_request(&request));
-        self.traffic = Traffic::send(request, collector, link);
+        self.traffic = Traffic::send(request, collector.builder.is_collecting(), link);
         Ok(StepResult::Step(text))
     }
 
@@ -289,7 +221,7 @@ impl Job {
             Step::Call(request) => {
                 link.truth.unless_ignored(check_preconditions(&request, true))?;
                 let text = text!(link, "dependent {uid}: sends {}", show_request(&request));
-                release.traffic = Traffic::send(request, collector, link);
+                release.traffic = Traffic::send(request, collector.builder.is_collecting(), link);
                 Ok(text)
             }
             Step::Done(outcome) => {
@@ -301,56 +233,5 @@ impl Job {
                 Ok(text)
             }
         }
-    }
-}
-
-/// Checks that every DELETE and PATCH has UID and resourceVersion preconditions. A patch that orphans a dependent needs
-/// only the UID, because it is correct at any resourceVersion.
-pub(super) fn check_preconditions(request: &Request, is_orphan: bool) -> Result<(), Violation> {
-    let complain = |what: &str| Check::Precondition.fail(format!("{what}: {request:?}"));
-    match request {
-        Request::Read(_) => Ok(()),
-        Request::Delete { uid, resource_version, .. } if uid.is_empty() || resource_version.is_empty() => {
-            complain("a DELETE without UID or version")
-        }
-        Request::Delete { .. } => Ok(()),
-        Request::Patch { body, change, .. } => {
-            let has = |field: &str| precondition(body, field).is_some_and(|text| !text.is_empty());
-            let releases = is_orphan && *change == PatchedField::OwnerReferences;
-            match (has("uid"), has("resourceVersion")) {
-                (false, _) => complain("a PATCH without UID"),
-                (true, false) if !releases => complain("a PATCH without version"),
-                _ => Ok(()),
-            }
-        }
-    }
-}
-
-/// Extracts the precondition `field` (`uid` or `resourceVersion`) from a patch.
-pub(super) fn precondition(patch: &str, field: &str) -> Option<String> {
-    let patch: serde_json::Value = serde_json::from_str(patch).unwrap_or_default();
-    let path = format!("/metadata/{field}");
-    let operation = patch.as_array().into_iter().flatten().find(|operation| operation["path"] == *path);
-    let value = operation.map_or(&patch["metadata"][field], |operation| &operation["value"]);
-    value.as_str().map(str::to_owned)
-}
-
-pub(super) fn show_request(request: &Request) -> String {
-    match request {
-        Request::Read(target) => format!("GET {target}"),
-        Request::Delete { target, resource_version, policy, .. } => {
-            format!("DELETE {target} v{resource_version} {policy}")
-        }
-        Request::Patch { target, body, .. } => format!("PATCH {target} {body}"),
-    }
-}
-
-pub(super) fn show_reply(reply: &Reply) -> String {
-    match reply {
-        Reply::Object(live) => {
-            let deleting = if live.being_deleted { " deleting" } else { "" };
-            format!("{} v{}{deleting}", short_uid(&live.uid), live.resource_version)
-        }
-        other => format!("{other:?}"),
     }
 }
