@@ -1,4 +1,4 @@
-//! OwnerReference helpers for controller authors (P1), like `controllerutil` of controller-runtime and `meta/v1` of
+//! OwnerReference helpers for controller authors, like `controllerutil` of controller-runtime and `meta/v1` of
 //! apimachinery.
 //!
 //! ```

@@ -34,7 +34,7 @@ const IN_FLIGHT_PER_WORKER: usize = 2;
 
 /// The timeout for releasing the Lease at shutdown.
 const RELEASE_WITHIN: Duration = Duration::from_millis(500);
-/// How long the main thread waits for [`daemon`] to return after a signal. The process must exit within 5 s (R6), even
+/// How long the main thread waits for [`daemon`] to return after a signal. The process must exit within 5 s, even
 /// if a thread hangs, for example on an unresponsive file system. The rest of the 5 s is for flushing the log, which
 /// takes up to 0.3 s.
 pub const STOP_WITHIN: Duration = Duration::from_millis(4_600);
@@ -44,7 +44,7 @@ const _: () = assert!(
         < STOP_WITHIN.as_millis()
 );
 
-/// Runs the controllers until `stop` receives a message or is disconnected, then stops within 5 s (R6).
+/// Runs the controllers until `stop` receives a message or is disconnected, then stops within 5 s.
 ///
 /// # Errors
 /// A one-line message that says what to do: the configuration or the address is invalid, or a required thread could not

@@ -1,6 +1,6 @@
 //! The command-line flags, their limits, and the one-line errors for invalid flags.
 //!
-//! Flags that also exist in kube-controller-manager have the same names here (R1). Parsing opens no sockets, and reads
+//! Flags that also exist in kube-controller-manager have the same names here. Parsing opens no sockets, and reads
 //! no file except the `--config` file.
 
 mod combinations;

@@ -24,7 +24,7 @@ pub mod logging {
     pub use gc_telemetry::logging::{init, log_panics};
 }
 
-/// The limit on open files (F4).
+/// The limit on open files.
 pub mod open_files {
     #[cfg(unix)]
     pub use gc_controllers::open_files::raise_limit;

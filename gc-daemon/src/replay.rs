@@ -1,4 +1,4 @@
-//! The command `gc-daemon replay`, which replays the decisions in a recording (R5d).
+//! The command `gc-daemon replay`, which replays the decisions in a recording.
 
 use std::fmt;
 use std::fs::File;

@@ -1,4 +1,4 @@
-//! Starts threads, with errors as one-line messages (R8).
+//! Starts threads, with errors as one-line messages.
 
 use std::io;
 use std::thread::JoinHandle;

@@ -17,10 +17,10 @@ pub fn group_of(api_version: &str) -> &str {
 /// The apiVersion, kind and name of an object. An owner reference has these, but no namespace.
 pub(crate) type TypedName<'a> = [&'a str; 3];
 
-/// The coordinates that identify an object (G1).
+/// The coordinates that identify an object.
 ///
 /// The field order defines the sort order. If dependents refer to an unobserved owner by different coordinates, the
-/// garbage collector checks them in this order (G9).
+/// garbage collector checks them in this order.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[cfg_attr(feature = "serde", serde(rename_all = "camelCase"))]
@@ -182,7 +182,7 @@ pub struct Observation<'a> {
     pub has_orphan_finalizer: bool,
     /// The owner references, in order.
     pub owner_references: &'a [OwnerReferenceRef<'a>],
-    /// Whether some of the metadata could not be read (S9). Such an object blocks the deletion of its owners, and is
+    /// Whether some of the metadata could not be read. Such an object blocks the deletion of its owners, and is
     /// never deleted by the garbage collector.
     pub is_malformed: bool,
 }
@@ -245,14 +245,14 @@ pub enum Effect {
     /// Add the object to the attempt-to-delete queue.
     AttemptToDelete(Uid),
     /// Add the object to the attempt-to-delete queue after a rate-limited delay. This happens if dependents refer to an
-    /// unobserved owner by different coordinates, and the next one must be checked (G9). It also happens if an owner
-    /// with many dependents enters foreground deletion again (F2).
+    /// unobserved owner by different coordinates, and the next one must be checked. It also happens if an owner
+    /// with many dependents enters foreground deletion again.
     AttemptToDeleteRateLimited(Uid),
     /// Add the object to the attempt-to-orphan queue.
     AttemptToOrphan(Uid),
-    /// Remember that no object with this coordinate exists (G8, G9, G10).
+    /// Remember that no object with this coordinate exists.
     Absent(Box<Coordinate>),
-    /// Report that an owner reference can never be resolved (G4, G5).
+    /// Report that an owner reference can never be resolved.
     InvalidOwnerReference(Box<InvalidOwnerReference>),
 }
 

@@ -60,7 +60,7 @@ impl Graph {
         Graph::default()
     }
 
-    /// Adds or updates an object that a list or watch has reported (G3 to G7). The effects have this order:
+    /// Adds or updates an object that a list or watch has reported. The effects have this order:
     ///
     /// 1. the dependents whose owner references do not match the object; a dependent in a wrong namespace is reported
     ///    before it is queued
@@ -98,7 +98,7 @@ impl Graph {
         self.end_change();
     }
 
-    /// Applies a deletion event from a watch (G8). The object's dependents are added to the attempt-to-delete queue,
+    /// Applies a deletion event from a watch. The object's dependents are added to the attempt-to-delete queue,
     /// then its owners that are in foreground deletion. Does nothing if the UID is not in the graph.
     pub fn delete(&mut self, seen: &Observation<'_>, effects: &mut Vec<Effect>) {
         let Some(index) = self.find_present(UidRef::new(seen.uid)) else {
@@ -114,7 +114,7 @@ impl Graph {
         self.end_change();
     }
 
-    /// Records that a worker found no object at the coordinate `absent` (G9). A virtual node stays while dependents
+    /// Records that a worker found no object at the coordinate `absent`. A virtual node stays while dependents
     /// refer to it by other coordinates ([`Node::coordinates`]). The caller then chooses the next coordinate to check.
     pub fn virtual_delete(&mut self, absent: &Coordinate, effects: &mut Vec<Effect>) {
         let Some(index) = self.find_present(absent.uid.as_ref()) else {
@@ -134,8 +134,7 @@ impl Graph {
         self.end_change();
     }
 
-    /// Sets the coordinate at which a worker looks for a virtual node next, and requeues the node with rate limiting
-    /// (G9). `coordinate` is one of those that the dependents use in their owner references.
+    /// Sets the coordinate at which a worker looks for a virtual node next, and requeues the node with rate limiting. `coordinate` is one of those that the dependents use in their owner references.
     pub fn choose_coordinate(&mut self, coordinate: &Coordinate, effects: &mut Vec<Effect>) {
         if let Some(index) = self.store.find_with(&coordinate.uid, VIRTUAL) {
             self.store.set_coordinate(index, coordinate.typed_name(), &coordinate.namespace);
@@ -158,7 +157,7 @@ impl Graph {
         }
     }
 
-    /// Treats a virtual node as deleted (G8). Call this when the object was found absent at every coordinate by which
+    /// Treats a virtual node as deleted. Call this when the object was found absent at every coordinate by which
     /// dependents refer to it.
     pub fn virtual_delete_all(&mut self, uid: &Uid, effects: &mut Vec<Effect>) {
         if let Some(index) = self.store.find_with(uid, VIRTUAL) {
@@ -174,7 +173,7 @@ impl Graph {
     }
 
     /// Discards the proofs of absence after the server was restored from a backup, because deleted objects may exist
-    /// again (S7). Absent owners become virtual. Observed nodes lose their resourceVersion, because the server may
+    /// again. Absent owners become virtual. Observed nodes lose their resourceVersion, because the server may
     /// reuse that number. If `group` is given, only the nodes of that API group change.
     ///
     /// Then, in all groups, requeues the nodes whose last attempt to delete depended on a read from the server: virtual
@@ -556,8 +555,8 @@ impl Graph {
 
 /// Removal of objects that were deleted, found absent, or are no longer served.
 impl Graph {
-    /// Removes the nodes `indexes`. `is_proved` is true if the objects were deleted (G8), and false if their resource
-    /// is no longer served (S2). A node with dependents outside `indexes` stays: it becomes absent if `is_proved` is
+    /// Removes the nodes `indexes`. `is_proved` is true if the objects were deleted, and false if their resource
+    /// is no longer served. A node with dependents outside `indexes` stays: it becomes absent if `is_proved` is
     /// true, and virtual otherwise.
     pub(crate) fn remove(&mut self, indexes: &[u32], is_proved: bool, effects: &mut Vec<Effect>) {
         let owners = self.remove_references(indexes);
@@ -647,7 +646,7 @@ impl Graph {
         self.sources.get(usize::from(source.0)).map_or(0, |state| state.nodes as usize)
     }
 
-    /// Begins a list or relist of a source (S5). Its objects that are not observed again before [`Graph::end_list`]
+    /// Begins a list or relist of a source. Its objects that are not observed again before [`Graph::end_list`]
     /// count as deleted. If the previous list has not ended, the new list replaces it.
     pub fn begin_list(&mut self, source: SourceId) {
         let state = self.source_mut(source);
@@ -672,7 +671,7 @@ impl Graph {
     }
 
     /// Ends the list of `source`. Every node of the source that was not observed since [`Graph::begin_list`] is treated
-    /// as deleted (G8), in a single change and in storage order. Does nothing if no list is in progress.
+    /// as deleted, in a single change and in storage order. Does nothing if no list is in progress.
     pub fn end_list(&mut self, source: SourceId, effects: &mut Vec<Effect>) {
         self.delete_unlisted(source, |_| true, effects);
         self.source_mut(source).listing = false;
@@ -696,7 +695,7 @@ impl Graph {
         self.end_change();
     }
 
-    /// Handles a resource that is no longer served (S2). This does not prove that its objects are deleted, so no node
+    /// Handles a resource that is no longer served. This does not prove that its objects are deleted, so no node
     /// becomes absent.
     ///
     /// A node of this resource becomes virtual if it owns an object of another resource. It loses its owner references

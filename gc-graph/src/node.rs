@@ -41,7 +41,7 @@ pub enum OwnerState<'g> {
     Observed(Node<'g>),
     /// The owner is known only from owner references.
     Virtual(Node<'g>),
-    /// The owner is known not to exist at the coordinate in the reference (D15).
+    /// The owner is known not to exist at the coordinate in the reference.
     Absent,
     /// The reference has no UID, or the owner was proved absent only at a coordinate that the reference does not use.
     Unknown,
@@ -122,7 +122,7 @@ impl<'g> Node<'g> {
     }
 
     /// Whether the object has the finalizer `orphan` or `foregroundDeletion` but is not being deleted. The finalizer
-    /// then decides the propagation policy of a later deletion (D10).
+    /// then decides the propagation policy of a later deletion.
     pub fn has_policy_finalizer(self) -> bool {
         self.store.is(self.index, HAS_POLICY_FINALIZER)
     }
@@ -133,7 +133,7 @@ impl<'g> Node<'g> {
         self.store.is(self.index, TWO_KINDS)
     }
 
-    /// Whether some of the object's metadata could not be read (S9). Such an object can still block the deletion of its
+    /// Whether some of the object's metadata could not be read. Such an object can still block the deletion of its
     /// owners, but must not be deleted or changed.
     pub fn is_malformed(self) -> bool {
         self.store.is(self.index, MALFORMED)
@@ -253,7 +253,7 @@ impl<'g> Node<'g> {
         store.references_to(self.index).take(count)
     }
 
-    /// The distinct coordinates by which dependents refer to a virtual node (G9). Empty for an observed node.
+    /// The distinct coordinates by which dependents refer to a virtual node. Empty for an observed node.
     pub fn coordinates(self) -> impl Iterator<Item = Coordinate> + 'g {
         let store = self.store;
         let mut found = HashSet::new();

@@ -74,12 +74,12 @@ impl Graph {
         self.find_present(uid.as_ref()).map(|index| Node::new(&self.store, index))
     }
 
-    /// Number of malformed nodes (S9).
+    /// Number of malformed nodes.
     pub fn malformed_len(&self) -> usize {
         self.store.malformed_len
     }
 
-    /// The time at which exactly this coordinate was proved absent (D15); see [`Graph::set_proof_time`]. `None` if the
+    /// The time at which exactly this coordinate was proved absent; see [`Graph::set_proof_time`]. `None` if the
     /// node is not absent. The graph keeps a proof only while an owner reference has the object's UID.
     pub fn absent_since(&self, coordinate: &Coordinate) -> Option<u32> {
         let index = self.store.find_with(&coordinate.uid, ABSENT)?;

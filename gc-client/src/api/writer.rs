@@ -13,7 +13,7 @@ use crate::http::{ACCEPT_JSON, Client, Method, Request, Response, require_succes
 use crate::wire::Parts;
 use crate::{ApiResource, Error, NamespaceFilter, ObjectMeta, PatchType, Propagation, Terminating};
 
-/// The options of a delete request. The UID and the resourceVersion are always sent as preconditions (D11), so the
+/// The options of a delete request. The UID and the resourceVersion are always sent as preconditions, so the
 /// server answers 409 if the object was recreated or changed after the caller decided to delete it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DeleteOptions<'a> {

@@ -14,7 +14,7 @@ use crate::limits::semaphore::{Limiter, Permit};
 const LISTS_MAX: usize = 16;
 
 /// How long the next list waits for a permit before it starts without one. Slow lists can hold all permits for seconds,
-/// and must not block the others (S3). One extra list per 6.25 ms adds at most 160 requests in a second; the API server
+/// and must not block the others. One extra list per 6.25 ms adds at most 160 requests in a second; the API server
 /// can queue a few hundred.
 const LIST_WAIT_MAX: Duration = Duration::from_micros(6_250);
 

@@ -84,7 +84,7 @@ impl Default for ReflectorOptions {
     }
 }
 
-/// Lists one resource in all namespaces, watches it, and relists when necessary, like client-go's Reflector (S5).
+/// Lists one resource in all namespaces, watches it, and relists when necessary, like client-go's Reflector.
 ///
 /// Lists are consistent reads. If a list has a lower resourceVersion than an earlier response, the server was restored
 /// from a backup. After a failure the reflector waits with an exponential, jittered back-off of at most 30 s, or for
@@ -95,7 +95,7 @@ impl Default for ReflectorOptions {
 ///
 /// Any number of reflectors can share a client. The client limits concurrent lists to sixteen, since a server answers
 /// 429 to requests that it cannot queue. If all sixteen lists are slow, the client admits one more every six
-/// milliseconds, so that slow resources do not delay the others (S3).
+/// milliseconds, so that slow resources do not delay the others.
 ///
 /// # Example
 ///

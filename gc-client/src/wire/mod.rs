@@ -10,7 +10,7 @@
 //! # Malformed objects
 //!
 //! Any tenant can store an object that cannot be read in full, for example one with half a million finalizers or with
-//! an owner name that is not valid UTF-8. Such an object must not fail the list of its kind (S9). As long as the
+//! an owner name that is not valid UTF-8. Such an object must not fail the list of its kind. As long as the
 //! decoder can tell where each field ends, invalid metadata affects only its own object: that object is passed on with
 //! [`MetaRef::malformed`](crate::MetaRef::malformed) set, and decoding continues.
 //!
@@ -186,7 +186,7 @@ pub fn read_object_fields<R: Read>(
 pub enum Parts<'f> {
     /// The metadata.
     Metadata,
-    /// The metadata without the owner references. In a large object, they can take 20 MB of memory (F3).
+    /// The metadata without the owner references. In a large object, they can take 20 MB of memory.
     WithoutOwners,
     /// The metadata and these fields.
     Fields(&'f Fields),

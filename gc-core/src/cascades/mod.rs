@@ -1,11 +1,11 @@
-//! The limit on mass deletion (R5). A cascade is everything that is deleted because of one owner. If it has more
+//! The limit on mass deletion. A cascade is everything that is deleted because of one owner. If it has more
 //! objects than a limit allows, it is held: none of its objects is deleted until a user confirms it.
 //! A *release* is the budget of deletions that a confirmation gives to a cascade.
 //!
 //! A cascade is counted in the graph before its first object is deleted. A held cascade stays held even if it shrinks
 //! below the limit, so the list of held cascades must survive a restart (R5g).
 //!
-//! Objects restored from a backup (R5e) refer to owners that were gone before the objects appeared. Each of these
+//! Objects restored from a backup refer to owners that were gone before the objects appeared. Each of these
 //! owners may have only a few dependents, so all restored objects of a namespace count as one cascade.
 //!
 //! With [`CascadeLimit::data`], a cascade of any size is held if it can destroy data (R5i).
@@ -101,7 +101,7 @@ pub enum CascadeCause {
     Owner(Coordinate),
     /// Owners of this kind were deleted together (R5f).
     Kind(GroupKind),
-    /// The objects were restored into a namespace without their owners (R5e).
+    /// The objects were restored into a namespace without their owners.
     Restored,
 }
 

@@ -23,7 +23,7 @@ pub struct Kinds {
 impl Kinds {
     /// Creates the mapping. `resources` has every served version of every resource, without subresources. If two
     /// resources have the same version and kind, like OpenShift's `templates` and `processedtemplates`, the mapping
-    /// uses the one that can be listed, watched and deleted (D18).
+    /// uses the one that can be listed, watched and deleted.
     pub fn new(resources: impl IntoIterator<Item = ApiResource>) -> Kinds {
         let mut kinds = Kinds::default();
         let is_complete = |r: &ApiResource| r.can_list && r.can_watch && r.can_delete;
@@ -41,7 +41,7 @@ impl Kinds {
         kinds
     }
 
-    /// Sets the resources that are temporarily unserved: they are missing from discovery, but may return (S8).
+    /// Sets the resources that are temporarily unserved: they are missing from discovery, but may return.
     #[must_use]
     pub fn with_unserved(mut self, resources: impl IntoIterator<Item = ApiResource>) -> Kinds {
         self.unserved = resources.into_iter().map(|resource| (resource.group, resource.kind)).collect();
@@ -81,8 +81,8 @@ impl Kinds {
         plausible.min_by_key(|it| (it.group != group, it.group.len(), &it.group, &it.resource))
     }
 
-    /// The resource that could have an object at this coordinate. `None` if the kind is not served (D7), if it is
-    /// namespaced and the coordinate has no namespace, or if the name is invalid (D6).
+    /// The resource that could have an object at this coordinate. `None` if the kind is not served, if it is
+    /// namespaced and the coordinate has no namespace, or if the name is invalid.
     pub fn resource_at(&self, coordinate: &Coordinate) -> Option<&Arc<ApiResource>> {
         let resource = self.resolve(&coordinate.api_version, &coordinate.kind)?;
         let is_in_place = !resource.namespaced || !coordinate.namespace.is_empty();

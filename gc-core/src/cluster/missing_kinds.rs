@@ -1,4 +1,4 @@
-//! The kinds that a CRD or an APIService defines, but that discovery does not return (S8).
+//! The kinds that a CRD or an APIService defines, but that discovery does not return.
 
 use std::collections::BTreeSet;
 use std::ops::Deref;

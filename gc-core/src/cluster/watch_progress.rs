@@ -1,8 +1,8 @@
-//! Tracks which watches are caught up, and which owners wait for them (O3).
+//! Tracks which watches are caught up, and which owners wait for them.
 //!
 //! An owner in foreground deletion waits until each watch is caught up to the owner's deletion, so that all of its
 //! blocking dependents are known. It waits for a limited time: only the order of deletions is at stake, and a broken
-//! kind must not stop the others (S3).
+//! kind must not stop the others.
 //!
 //! An owner that was deleted with the Orphan policy does not rely on watches: if a watch missed a dependent, that
 //! dependent would be garbage collected. The owner waits until a search of all expected kinds finds no dependent
@@ -258,7 +258,7 @@ impl WatchProgress {
         self.watches.remove(&source);
     }
 
-    /// Records the kinds that a CRD or an APIService defines, but that discovery did not return (S8).
+    /// Records the kinds that a CRD or an APIService defines, but that discovery did not return.
     pub(crate) fn set_missing_kinds(&mut self, kinds: &MissingKinds) {
         if self.missing_kinds != *kinds {
             self.missing_kinds.clone_from(kinds);
@@ -277,7 +277,7 @@ impl WatchProgress {
         self.missing_kinds.len()
     }
 
-    /// Resets the progress of all watches and forgets the waiting owners, after a restore from a backup (S7).
+    /// Resets the progress of all watches and forgets the waiting owners, after a restore from a backup.
     pub(crate) fn begin_epoch(&mut self) {
         self.owners.clear();
         for watch in self.watches.values_mut() {

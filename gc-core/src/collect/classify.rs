@@ -22,7 +22,7 @@ pub(crate) enum Known {
     /// The owner's kind is not served, and the proof that the owner is absent has expired. A restore from a backup may
     /// have brought back the kind and the owner.
     KindMayReturn,
-    /// The item is cluster-scoped and the owner's kind is namespaced, or the owner's name is invalid (D6).
+    /// The item is cluster-scoped and the owner's kind is namespaced, or the owner's name is invalid.
     Unresolvable,
 }
 

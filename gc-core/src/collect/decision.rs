@@ -109,7 +109,7 @@ impl Decision {
         }
     }
 
-    /// Computes the verdict, once all owner references are classified (D8 to D10).
+    /// Computes the verdict, once all owner references are classified.
     pub(super) fn conclude(&mut self, state: &State) {
         self.keep_orphaned_dependents(state);
         let node = state.graph().get(&self.item.coordinate.uid);

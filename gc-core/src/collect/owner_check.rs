@@ -281,7 +281,7 @@ impl OwnerCheck {
 
 /// Execution of the verdict.
 impl OwnerCheck {
-    /// Executes the verdict (D8 to D10). Metadata from a watch is sufficient to keep or delete an object (D15). For a
+    /// Executes the verdict. Metadata from a watch is sufficient to keep or delete an object. For a
     /// patch, the object is read first.
     pub(super) fn execute(&mut self, state: &State, decision: Decision) -> Progress {
         let blocks = decision.live.owner_references.iter().any(OwnerReference::blocks);

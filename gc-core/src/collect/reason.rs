@@ -37,16 +37,16 @@ pub enum FactSource {
 /// Why a request changes an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reason<'a> {
-    /// The decision follows from the state of the object's owners (D8 to D10). Each slice has one element per owner.
+    /// The decision follows from the state of the object's owners. Each slice has one element per owner.
     Owners(&'a [OwnerReference], &'a [Class], &'a [OwnerFact]),
-    /// This owner was deleted with the policy Orphan (O1).
+    /// This owner was deleted with the policy Orphan.
     Orphaned(&'a Uid),
-    /// The object is being deleted and no longer waits for its dependents (D3, O2).
+    /// The object is being deleted and no longer waits for its dependents.
     DependentsDone,
-    /// The object is in a cycle of objects in foreground deletion that block each other (D3).
+    /// The object is in a cycle of objects in foreground deletion that block each other.
     BlockingCycle,
-    /// The object has finished, and its time to live has passed (T2).
+    /// The object has finished, and its time to live has passed.
     Expired,
-    /// The object's namespace is being deleted (N1).
+    /// The object's namespace is being deleted.
     NamespaceDeleted,
 }

@@ -16,7 +16,7 @@ pub(crate) fn retry(reason: impl Into<String>) -> Step {
 }
 
 /// Turns a reply whose object has no UID into an error. Otherwise the empty UID would differ from the expected one,
-/// which would count as proof that the requested object is absent (D16). Such replies come from a proxy, or from an
+/// which would count as proof that the requested object is absent. Such replies come from a proxy, or from an
 /// aggregated API server that sets no UIDs.
 pub(crate) fn require_uid(reply: Option<Reply>) -> Option<Reply> {
     match reply {

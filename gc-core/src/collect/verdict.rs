@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Propagation;
 
-/// The state of the owner that an owner reference points to (D5). The serialized names appear in the journal.
+/// The state of the owner that an owner reference points to. The serialized names appear in the journal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Class {
     /// The owner exists, and is not in foreground deletion.
@@ -28,9 +28,9 @@ pub enum Class {
 pub struct Facts<'a> {
     /// One class for each owner reference of the live object, in order.
     pub classes: &'a [Class],
-    /// Whether the object has dependents in the graph, or may have some that are not listed yet (S11).
+    /// Whether the object has dependents in the graph, or may have some that are not listed yet.
     pub has_dependents: bool,
-    /// Whether a dependent of the object is in foreground deletion. The two may then be in an ownership cycle (D9).
+    /// Whether a dependent of the object is in foreground deletion. The two may then be in an ownership cycle.
     pub has_dependent_in_foreground_deletion: bool,
     /// The propagation policy that the finalizers of the live object imply ([`crate::policy_of_finalizers`]).
     pub finalizer_policy: Propagation,
@@ -41,9 +41,9 @@ pub struct Facts<'a> {
 pub enum Verdict {
     /// Do nothing.
     Keep,
-    /// Keep the object, and remove the owner references with these indexes, which are in ascending order (D8).
+    /// Keep the object, and remove the owner references with these indexes, which are in ascending order.
     RemoveReferences(Vec<usize>),
-    /// Delete the object with this policy (D9, D10).
+    /// Delete the object with this policy.
     Delete {
         /// What happens to the object's own dependents.
         policy: Propagation,

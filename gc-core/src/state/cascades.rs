@@ -1,4 +1,4 @@
-//! Applies the limit on mass deletion (R5) to the state.
+//! Applies the limit on mass deletion to the state.
 
 use gc_graph::{Effect, OwnerState, Uid};
 

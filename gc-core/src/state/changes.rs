@@ -10,7 +10,7 @@ use super::{State, to_proof_time};
 use crate::{ApiResource, Kinds};
 
 impl State {
-    /// Applies an object from a list or a watch event (G3 to G7).
+    /// Applies an object from a list or a watch event.
     pub fn observe(&mut self, seen: &Observation<'_>, effects: &mut Vec<Effect>) {
         self.owners.observe(seen, &self.graph);
         self.cascades.groups.definitions.observe(seen, seen.being_deleted, &self.graph, self.clock.now());
@@ -41,7 +41,7 @@ impl State {
         }
     }
 
-    /// Applies a `DELETED` watch event (G8).
+    /// Applies a `DELETED` watch event.
     pub fn delete(&mut self, seen: &Observation<'_>, effects: &mut Vec<Effect>) {
         let uid = Uid::new(seen.uid);
         self.owners.forget_unconfirmed(&uid);
@@ -52,7 +52,7 @@ impl State {
         self.change(self.clock.received_at(), effects, |graph, effects| graph.delete(seen, effects));
     }
 
-    /// Records the start of a full list of this source (S5).
+    /// Records the start of a full list of this source.
     pub fn begin_list(&mut self, source: SourceId) {
         self.watches.begin_list(source, self.clock.received_at(), self.clock.now());
         self.graph.begin_list(source);
@@ -68,7 +68,7 @@ impl State {
         self.delete_unlisted(source, since, effects, |graph, effects| graph.end_list(source, effects));
     }
 
-    /// Completes a list that covers only the namespaces in `listed` (S11).
+    /// Completes a list that covers only the namespaces in `listed`.
     pub fn end_list_by_namespace(
         &mut self,
         source: SourceId,
@@ -104,8 +104,8 @@ impl State {
     }
 
     /// Registers or replaces the watch of a resource. The watch's objects are read, patched and deleted through
-    /// `resource`, even if another resource has the same kind (D18). Owners in foreground deletion wait a limited time
-    /// for registered watches to catch up (O3).
+    /// `resource`, even if another resource has the same kind. Owners in foreground deletion wait a limited time
+    /// for registered watches to catch up.
     pub fn begin_watch(&mut self, source: SourceId, resource: ApiResource) {
         self.watches.begin(source, resource, self.clock.now());
     }
@@ -116,7 +116,7 @@ impl State {
         self.watches.open(source, self.clock.now());
     }
 
-    /// Records that a resource is no longer served. This does not prove that its objects are gone (S2).
+    /// Records that a resource is no longer served. This does not prove that its objects are gone.
     pub fn unserve(&mut self, source: SourceId, effects: &mut Vec<Effect>) {
         let (cascades, context) = self.split_cascades();
         cascades.groups.add_unserved(source, &context);
@@ -162,7 +162,7 @@ impl State {
         }
     }
 
-    /// Applies a new discovery result, and requeues the objects that waited for a kind that is now served (D17).
+    /// Applies a new discovery result, and requeues the objects that waited for a kind that is now served.
     pub fn set_kinds(&mut self, kinds: Kinds, effects: &mut Vec<Effect>) {
         self.json_patch_only.retain(|resource| {
             kinds.resolve(&resource.api_version(), &resource.kind).is_some_and(|now| now == resource)
@@ -188,7 +188,7 @@ impl State {
     }
 
     /// Queues all nodes that may need an attempt. A new leader calls this first, because it discarded all effects while
-    /// it was on standby (R3).
+    /// it was on standby.
     pub fn unfinished(&self, effects: &mut Vec<Effect>) {
         for node in self.graph.nodes() {
             if node.is_orphaning() {
@@ -199,7 +199,7 @@ impl State {
         }
     }
 
-    /// Invalidates earlier evidence after a restore from a backup, which can bring back deleted objects (S7). `group`
+    /// Invalidates earlier evidence after a restore from a backup, which can bring back deleted objects. `group`
     /// is the restored aggregated API group, or `None` if kube-apiserver was restored. The caller must relist the
     /// restored resources and, for `None`, pause all attempts meanwhile.
     pub fn begin_epoch(&mut self, group: Option<&str>, effects: &mut Vec<Effect>) {

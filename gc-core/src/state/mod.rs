@@ -120,7 +120,7 @@ impl State {
         self.owners.absent_len()
     }
 
-    /// The number of reads that found no object, but needed a second read to confirm the absence (D16).
+    /// The number of reads that found no object, but needed a second read to confirm the absence.
     pub fn absence_unconfirmed_total(&self) -> u64 {
         self.absence_unconfirmed_total
     }
@@ -150,7 +150,7 @@ impl State {
         long.iter().filter_map(|owner| self.graph.get(owner).map(Node::coordinate)).collect()
     }
 
-    /// The number of entries in each cache besides the graph (F3).
+    /// The number of entries in each cache besides the graph.
     pub fn cache_entries(&self) -> Vec<(&'static str, usize)> {
         let (items, kinds) = self.kind_queue.len();
         let mut entries = self.owners.entries().to_vec();

@@ -9,17 +9,17 @@ use crate::CascadeLimit;
 /// Settings of the garbage collector.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Options {
-    /// Size of the cache of absent owners (G10), which saves a read for each dependent. An entry takes about 400 bytes,
+    /// Size of the cache of absent owners, which saves a read for each dependent. An entry takes about 400 bytes,
     /// so 5,000 entries take 2 MB. kube-controller-manager caches 500.
     pub absent_owners_max: usize,
-    /// Whether an object may be deleted at its last observed resourceVersion, without reading it first (D15). If the
+    /// Whether an object may be deleted at its last observed resourceVersion, without reading it first. If the
     /// object has changed, the server refuses the delete, and the object is read.
     pub decides_from_graph: bool,
-    /// How long an owner keeps the finalizer `orphan` while a kind that may hold dependents cannot be listed (O3).
+    /// How long an owner keeps the finalizer `orphan` while a kind that may hold dependents cannot be listed.
     /// There is no limit by default: once the finalizer is removed, any dependent that was missed may be garbage
     /// collected.
     pub orphan_wait_limit: Option<Duration>,
-    /// A cascade that exceeds any of these limits is held (R5). Empty means no limit.
+    /// A cascade that exceeds any of these limits is held. Empty means no limit.
     pub cascade_limits: Vec<CascadeLimit>,
 }
 

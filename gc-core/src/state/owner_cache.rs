@@ -17,7 +17,7 @@ const ORPHANED_OWNERS_MAX: usize = 5_000;
 /// Size of the cache of absences that wait for a second read to confirm them (D16).
 const UNCONFIRMED_MAX: usize = 10_000;
 
-/// The minimum time between a read that finds no object and the second read that confirms the absence (D16). The delay
+/// The minimum time between a read that finds no object and the second read that confirms the absence. The delay
 /// gives a lagging watch time to report the deletion.
 pub(crate) const CONFIRM_DELAY: Duration = Duration::from_secs(2);
 
@@ -187,7 +187,7 @@ impl OwnerCache {
         }
     }
 
-    /// Clears the caches after a restore from a backup (S7). `orphaned` is kept, because its entries can only prevent
+    /// Clears the caches after a restore from a backup. `orphaned` is kept, because its entries can only prevent
     /// deletions. Unless only an aggregated API was restored, the `version` and `is_replaced` of each entry are reset,
     /// because the restore may have rolled them back.
     pub(crate) fn begin_epoch(&mut self, is_aggregated: bool) {

@@ -4,7 +4,7 @@ use gc_graph::{Coordinate, Node};
 
 use super::State;
 
-/// An owner reference whose kind is not served, so that its dependent is not collected (D17).
+/// An owner reference whose kind is not served, so that its dependent is not collected.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct UnservedOwner {
@@ -20,7 +20,7 @@ pub struct UnservedOwner {
 
 impl State {
     /// One reference for each apiVersion and kind that objects wait for, at most `max`. Leaves out those for which
-    /// `is_known` is true, and kinds that are only missing for a while (S8).
+    /// `is_known` is true, and kinds that are only missing for a while.
     pub fn unserved_owners(&self, max: usize, is_known: impl Fn(&str, &str) -> bool) -> Vec<UnservedOwner> {
         let kinds = self.kind_queue.kinds();
         let kinds = kinds.filter(|(api_version, kind)| {

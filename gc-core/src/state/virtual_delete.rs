@@ -14,8 +14,8 @@ use crate::{Finding, State};
 const CACHED_COORDINATES_MAX: usize = 64;
 
 impl State {
-    /// Applies an attempt's finding to the graph (G9). If the server was restored from a backup after the read, the
-    /// finding is stale and the object is requeued instead (S7).
+    /// Applies an attempt's finding to the graph. If the server was restored from a backup after the read, the
+    /// finding is stale and the object is requeued instead.
     pub fn apply(&mut self, finding: &Finding, effects: &mut Vec<Effect>) {
         let coordinate = match finding {
             Finding::Absent(coordinate, evidence) if self.clock.is_void(*evidence) => {

@@ -62,7 +62,7 @@ impl GraphBuilder {
     }
 
     /// Whether attempts may start. When this becomes false, the caller must stop new attempts before it unlocks the
-    /// state. Otherwise a worker could decide on stale data (S7).
+    /// state. Otherwise a worker could decide on stale data.
     pub fn is_collecting(&self) -> bool {
         self.phase == Phase::Collecting
     }
@@ -356,7 +356,7 @@ impl GraphBuilder {
     }
 
     /// Call this at the time that [`GraphBuilder::due`] returns. Collection then starts with the resources that have
-    /// been listed (S4). If no server responds or nothing is listed yet, the timeout starts again instead.
+    /// been listed. If no server responds or nothing is listed yet, the timeout starts again instead.
     pub fn first_lists_due(&mut self, now: Duration, out: &mut Output) {
         if self.first_lists_due.is_none_or(|due| now < due) {
             return;
@@ -415,7 +415,7 @@ impl GraphBuilder {
 }
 
 /// Registers and unregisters watches in `state`, according to `out.notices[first..]`. A watch is registered before it
-/// opens, so that owners in foreground deletion already wait for it to catch up (O3).
+/// opens, so that owners in foreground deletion already wait for it to catch up.
 fn update_watches(state: &mut State, first: usize, out: &mut Output) {
     for notice in out.notices.iter().skip(first) {
         match notice {

@@ -83,7 +83,7 @@ pub enum Notice {
     /// The resourceVersion of this watch has decreased too often. Further decreases are not treated as restores from a
     /// backup.
     VersionsKeepDecreasing(MonitorId),
-    /// An object has become malformed (S9). Until it is repaired, it is neither deleted nor patched, and its owners
+    /// An object has become malformed. Until it is repaired, it is neither deleted nor patched, and its owners
     /// wait for it.
     Malformed(Coordinate, Malformed),
     /// Discovery returned no resources. The response is ignored, and the existing watches continue.

@@ -85,7 +85,7 @@ impl Monitor {
     }
 
     /// Whether the resource has been listed, but its server is now unreachable. The resource's objects stay in the
-    /// graph. They are listed again if the server turns out to have been restored from a backup (S7).
+    /// graph. They are listed again if the server turns out to have been restored from a backup.
     pub fn is_lost(&self) -> bool {
         self.is_synced && LOST_MIN <= self.lost
     }
@@ -247,7 +247,7 @@ impl Monitors {
         synced.peek().is_some() && synced.all(Monitor::is_lost)
     }
 
-    /// Restarts the watches that `is_affected` selects, because the server may have been restored from a backup (S7).
+    /// Restarts the watches that `is_affected` selects, because the server may have been restored from a backup.
     pub(crate) fn restart(&mut self, is_affected: impl Fn(&ApiResource) -> bool, notices: &mut Vec<Notice>) {
         let resources = self.iter().map(|monitor| &monitor.resource);
         let affected: Vec<ApiResource> = resources.filter(|it| is_affected(it)).cloned().collect();
@@ -269,7 +269,7 @@ impl Monitors {
         self.ignored.contains(&group_resource(resource))
     }
 
-    /// The expected kinds that discovery does not return (S8), as `resource.group` or as `all kinds of …`. While any is
+    /// The expected kinds that discovery does not return, as `resource.group` or as `all kinds of …`. While any is
     /// missing, the view of the cluster is incomplete.
     pub fn missing(&self) -> &[String] {
         &self.missing
@@ -499,7 +499,7 @@ impl Monitors {
     }
 
     /// Starts a reader for `resource`. Keeps the current reader if the resource is unchanged and `needs_new_reader` is
-    /// false. Set `is_restart` if the server may have been restored from a backup (S7): this always replaces the reader
+    /// false. Set `is_restart` if the server may have been restored from a backup: this always replaces the reader
     /// and discards its last resourceVersion.
     fn start(&mut self, resource: ApiResource, is_restart: bool, notices: &mut Vec<Notice>) {
         let (mut version, mut restores, mut last_decrease_at) = (0, 0, Duration::ZERO);

@@ -84,7 +84,7 @@ impl From<Status> for Error {
 }
 
 impl Status {
-    /// Whether this status proves that `resource` has no object called `name` (D16). The response must be a Status with
+    /// Whether this status proves that `resource` has no object called `name`. The response must be a Status with
     /// code 404 and reason NotFound, whose details match the object's name and kind. Depending on the server,
     /// `details.kind` holds either the kind or the resource name.
     ///

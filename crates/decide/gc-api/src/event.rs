@@ -20,9 +20,9 @@ pub enum WatchEvent<O> {
     /// Objects of the list. The same object can be listed twice if a page had to be read again.
     Listed(O),
     /// The list is complete as of this resourceVersion, which is never empty. If it is lower than an earlier one, the
-    /// server was restored from a backup, and earlier deletions may be undone (S7).
+    /// server was restored from a backup, and earlier deletions may be undone.
     ListDone(String),
-    /// The resource cannot be listed as a whole, so the list is complete only for these namespaces (S11). No watch
+    /// The resource cannot be listed as a whole, so the list is complete only for these namespaces. No watch
     /// follows.
     NamespacesListed(BTreeSet<String>),
     /// Objects were created or changed.
@@ -33,7 +33,7 @@ pub enum WatchEvent<O> {
     /// All changes up to this resourceVersion have been delivered. The value is never empty.
     Bookmark(String),
     /// The server's resourceVersion has decreased to this value: the server was restored from a backup, and earlier
-    /// deletions may be undone (S7). Do not rely on the next `ListDone` to show the decrease, because the
+    /// deletions may be undone. Do not rely on the next `ListDone` to show the decrease, because the
     /// resourceVersion may have caught up by then.
     VersionDecreased(String),
     /// The watch has ended normally, after all of its events. No changes arrive until the next

@@ -1,6 +1,6 @@
 //! Whether the facts behind a decision still hold.
 //!
-//! An API server can be restored from a backup (S7). Deleted objects then exist again, and whatever was read before may
+//! An API server can be restored from a backup. Deleted objects then exist again, and whatever was read before may
 //! be wrong. Two rules prevent decisions on such facts:
 //!
 //! - When a watch notices the restore, a new *epoch* begins, and evidence from earlier epochs is void.
@@ -13,14 +13,14 @@ use serde::{Deserialize, Serialize};
 
 /// How long a proof that an owner is absent, or any other fact in [`Evidence`], stays valid. After that, the owner is
 /// read again before a dependent is deleted. Restoring a server from a backup takes longer than this, so a proof from
-/// before a restore cannot cause the deletion of a restored owner's dependents (S7).
+/// before a restore cannot cause the deletion of a restored owner's dependents.
 pub const PROOF_AGE_MAX: Duration = Duration::from_secs(5);
 /// How long a read that found an owner in foreground deletion is trusted and may be reused for other dependents. This
 /// is about the time of one read and one delete. It is short because a second DELETE can change the owner's policy to
 /// Orphan, and then no dependent should be deleted.
 pub const WAITING_AGE_MAX: Duration = Duration::from_millis(50);
 
-/// The time until which a fact that was established at `since` stays valid (S7).
+/// The time until which a fact that was established at `since` stays valid.
 pub fn valid_until(since: Duration) -> Duration {
     since.saturating_add(PROOF_AGE_MAX)
 }

@@ -1,4 +1,4 @@
-//! The kinds that the server must serve, according to the objects that define them (S8).
+//! The kinds that the server must serve, according to the objects that define them.
 //!
 //! Discovery cannot distinguish a deleted kind from one that is not served yet. An API server that has just started
 //! returns no custom resources for several seconds. Behind a load balancer, one server may know kinds that another one

@@ -10,7 +10,7 @@ pub const ORPHAN_FINALIZER: &str = "orphan";
 /// in its metadata.
 pub const NAMESPACE_FINALIZER: &str = "kubernetes";
 
-/// The propagation policy that an object's finalizers imply (D10). `has` tests for one finalizer by name.
+/// The propagation policy that an object's finalizers imply. `has` tests for one finalizer by name.
 ///
 /// An object whose only finalizer is `orphan` or `foregroundDeletion` cannot be deleted with Background: API servers
 /// answer 409 although the resourceVersion is the current one (`background-delete-refused` in docs/dev/assumptions.md).

@@ -11,7 +11,7 @@ use crate::{ObjectMeta, PatchType, PatchedField, Request, Target};
 /// list is replaced. API servers accept at most 10,000 operations, and copy the list for each operation.
 pub const EDITS_MAX: usize = 1_000;
 
-/// Removes one finalizer at the version that was read, and keeps the order of the others (D13).
+/// Removes one finalizer at the version that was read, and keeps the order of the others.
 pub fn remove_finalizer(target: &Target, live: &ObjectMeta, finalizer: &str) -> Request {
     let places = live.finalizers.iter().enumerate().filter(|(_, held)| *held == finalizer);
     let removals = places.map(|(i, _)| remove(&format!("/metadata/finalizers/{i}")));

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
 
-/// Why an object is malformed (S9): some of its metadata could not be read.
+/// Why an object is malformed: some of its metadata could not be read.
 ///
 /// The rest of the metadata is available, including every owner reference with a plausible UID. Never change such an
 /// object or delete it as garbage, because the missing metadata may forbid that.

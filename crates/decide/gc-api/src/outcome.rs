@@ -11,20 +11,19 @@ use crate::{Evidence, Propagation};
 /// The result of an attempt. It tells the caller what to do with the queue item.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// Nothing more to do until something changes (D17). Reset the item's back-off.
+    /// Nothing more to do until something changes. Reset the item's back-off.
     Forget(Why),
-    /// Add these nodes to the attempt-to-delete queue, and forget the item (D3).
+    /// Add these nodes to the attempt-to-delete queue, and forget the item.
     Enqueue(Vec<Uid>),
     /// Pass this finding to `State::apply`, and forget the item. Findings and other changes of the graph must be
-    /// applied one at a time, in order (G2, G9).
+    /// applied one at a time, in order.
     Found(Finding),
-    /// Add the item again with exponential back-off (D14).
+    /// Add the item again with exponential back-off.
     Retry(String),
-    /// Add the item again after this delay, for example to confirm that an object is absent (D16), or because the
+    /// Add the item again after this delay, for example to confirm that an object is absent, or because the
     /// server is overloaded. The next attempt makes a new decision, because the current decision may be stale by then.
     RetryAfter(Duration, String),
-    /// No resource serves this kind (yet). Forget the item: `State::set_kinds` requeues it when the kind is served
-    /// (D7, D17).
+    /// No resource serves this kind (yet). Forget the item: `State::set_kinds` requeues it when the kind is served.
     WaitForKind {
         /// For example `example.com/v1`.
         api_version: String,

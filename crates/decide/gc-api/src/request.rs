@@ -35,9 +35,9 @@ impl fmt::Display for Target {
 /// The field that a patch changes, for logs and metrics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PatchedField {
-    /// Owner references are removed or made non-blocking (D8, D9, O1).
+    /// Owner references are removed or made non-blocking.
     OwnerReferences,
-    /// The finalizer `orphan` or `foregroundDeletion` is removed (D13).
+    /// The finalizer `orphan` or `foregroundDeletion` is removed.
     Finalizers,
 }
 
@@ -56,7 +56,7 @@ impl PatchedField {
 pub enum Request {
     /// Read the object's metadata, with a quorum read (without the parameter `resourceVersion`).
     Read(Target),
-    /// Delete the object if it still has this UID and this resourceVersion (D11). Both are always sent.
+    /// Delete the object if it still has this UID and this resourceVersion. Both are always sent.
     Delete {
         /// The object to delete.
         target: Target,
@@ -113,7 +113,7 @@ impl fmt::Display for Request {
 pub enum Reply {
     /// The object as it was read, or as it is after the patch.
     Object(ObjectMeta),
-    /// The object was read, but some of its metadata could not be decoded (S9). It exists and has this UID. It must not
+    /// The object was read, but some of its metadata could not be decoded. It exists and has this UID. It must not
     /// be written to, because the missing metadata would be lost.
     Malformed(ObjectMeta),
     /// The object as it was read: its metadata, and the additional fields that the controller requested.
@@ -122,8 +122,7 @@ pub enum Reply {
     Deleted,
     /// 404.
     NotFound {
-        /// Whether the answer proves that the object does not exist, because it is a Status that names the object
-        /// (D16). A plain 404, as for a path that is not served, proves nothing.
+        /// Whether the answer proves that the object does not exist, because it is a Status that names the object. A plain 404, as for a path that is not served, proves nothing.
         proof: bool,
     },
     /// 409: a precondition failed, or another client wrote at the same time.
@@ -139,7 +138,7 @@ pub enum Reply {
         /// The server's message.
         message: String,
     },
-    /// The write was not sent, because this is a dry run (R4).
+    /// The write was not sent, because this is a dry run.
     DryRun,
     /// 403, most other 4xx codes, or an undecodable object of a resource that cannot be watched. A quick retry will not
     /// help. The reply says nothing about whether the object exists.
@@ -157,7 +156,7 @@ const RETRY_AFTER_DEFAULT: Duration = Duration::from_secs(1);
 
 impl Reply {
     /// Converts an error to a reply. A 404 proves that the object does not exist only if it names the object
-    /// ([`Status::proves_absent`](crate::Status::proves_absent), D16).
+    /// ([`Status::proves_absent`](crate::Status::proves_absent)).
     pub fn from_error(target: &Target, error: &Error) -> Reply {
         let status = match error {
             Error::Status(status) => status,
@@ -183,7 +182,7 @@ impl Reply {
         }
     }
 
-    /// Drops the object's owner references and the finalizers of other controllers, which can take megabytes (F3). A
+    /// Drops the object's owner references and the finalizers of other controllers, which can take megabytes. A
     /// `DeleteAttempt` does not need them when it reads an owner.
     ///
     /// ```

@@ -6,7 +6,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::{Deserialize, Serialize};
 
 /// The maximum length of a URL-escaped object name in a request. gc-client and common proxies limit the request line to
-/// 8 KiB. A longer request fails in a way that looks like a broken resource (F1).
+/// 8 KiB. A longer request fails in a way that looks like a broken resource.
 pub const NAME_BYTES_MAX: usize = 7_000;
 
 /// A resource, as described by discovery.
@@ -87,7 +87,7 @@ pub struct Discovery {
     pub names: Vec<(String, usize)>,
     /// The API versions for which discovery failed, each with the reason, for example that an aggregated API is down. A
     /// version has the form `group/version`, or `v1` for the core group. Earlier discovery results for these versions
-    /// remain valid (S3).
+    /// remain valid.
     ///
     /// A resource of a failed version can still be in [`resources`](Discovery::resources) with another version, which
     /// is then marked as preferred.

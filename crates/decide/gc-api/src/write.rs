@@ -35,7 +35,7 @@ impl fmt::Display for Propagation {
     }
 }
 
-/// The format of a patch (D12, D13).
+/// The format of a patch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PatchType {
     /// A strategic merge patch, which leaves all other fields as they are stored. Custom resources do not support it:

@@ -63,14 +63,14 @@ const SLOW_AFTER: Duration = Duration::from_millis(750);
 /// broken resource works again. One is sent each second, or after `Retry-After`.
 ///
 /// A resource may seem broken although only the objects of one tenant fail. Therefore, every other namespace may still
-/// have one request in flight, for as long as its requests are answered (F2). If the tenant's requests fail quickly
+/// have one request in flight, for as long as its requests are answered. If the tenant's requests fail quickly
 /// instead of hanging, the other namespaces share half of the free workers.
 ///
 /// If a resource has the maximum number of requests in flight, the waiting namespace with the fewest requests in flight
-/// sends the next one (F2).
+/// sends the next one.
 ///
 /// A tenant can also create objects that the API server needs seconds to change. Therefore, all slow namespaces
-/// together may use half of the workers, or three quarters while one of them has less than its fair share (F2). The
+/// together may use half of the workers, or three quarters while one of them has less than its fair share. The
 /// limit is not per namespace, because all namespaces are slow when the API server is overloaded.
 ///
 /// The caller starts at least two more threads than `workers`, so that spare threads remain if a resource hangs while
@@ -197,7 +197,7 @@ impl CircuitBreaker {
     /// Like [`CircuitBreaker::admit`], for a read. Report its result with [`CircuitBreaker::finish_read`].
     ///
     /// A tenant can store objects that take the API server seconds of CPU time to read, and name them in thousands of
-    /// owner references. So only one such read may be in flight per namespace and resource (F2).
+    /// owner references. So only one such read may be in flight per namespace and resource.
     pub fn admit_read(&mut self, target: &Target, now: Duration) -> Admission {
         if let Some(slow) = self.slow_object(target).filter(|slow| slow.read_sent_at.is_some()) {
             return postpone_quietly(&mut slow.postponed, now);

@@ -195,7 +195,7 @@ impl<K: Clone + Eq + Hash, A> SearchSchedule<K, A> {
         self.owners.take(owner, now)
     }
 
-    /// Drops the results that have expired, or whose owners no longer exist (F3).
+    /// Drops the results that have expired, or whose owners no longer exist.
     pub fn drop_old_results(&mut self, now: Duration, exists: impl Fn(&K) -> bool) {
         self.owners.drop_old_results(now, exists);
     }

@@ -15,7 +15,7 @@ const RETRY_LATE_MAX: Duration = Duration::from_secs(3);
 /// retries just happen earlier.
 const POSTPONED_NAMESPACES_MAX: usize = 1_000;
 
-/// Decides whether a namespace may take one more slot of a [`Class`] (F2). `N` identifies a namespace, for example by
+/// Decides whether a namespace may take one more slot of a [`Class`]. `N` identifies a namespace, for example by
 /// its name or by a hash of it.
 #[derive(Clone, Debug)]
 pub struct Slots<N> {

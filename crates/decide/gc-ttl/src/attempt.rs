@@ -62,7 +62,7 @@ pub enum Outcome {
         /// When the job is due, in Unix milliseconds.
         due_ms: i64,
         /// When to read the job again: `due_ms` plus `ahead_ms`. The server's clock may be wrong, so this is at most a
-        /// minute from now, unless `due_ms` itself is later (T6).
+        /// minute from now, unless `due_ms` itself is later.
         again_ms: i64,
         /// How far our clock is ahead of the server's; `None` if it is not known to be ahead.
         ahead_ms: Option<i64>,
@@ -72,9 +72,9 @@ pub enum Outcome {
     NotWaiting(Verdict),
     /// The job is already being deleted.
     BeingDeleted,
-    /// The job does not exist any more, which counts as success (T3).
+    /// The job does not exist any more, which counts as success.
     Gone(Gone),
-    /// The job has finished, but has no valid finish time (T3). The value says why.
+    /// The job has finished, but has no valid finish time. The value says why.
     NoFinishTime(String),
     /// The server refused the request. The value is its message.
     Refused(String),

@@ -1,4 +1,4 @@
-//! Builds the profiles that a user has written, with the safety checks of T7.
+//! Builds the profiles that a user has written, and checks that they describe finished jobs.
 
 use crate::eligible::find_violation;
 use crate::min_age::set_min_age;
@@ -7,7 +7,7 @@ use crate::profile_error::ProfileError;
 use crate::spec::{FinishedSpec, ProfileSpec, TtlSpec};
 
 /// Like [`Profile::from_spec`], for a spec that a user has written. It also fills in defaults, and checks that the profile
-/// describes finished jobs and keeps them for a minimum time (T7).
+/// describes finished jobs and keeps them for a minimum time.
 ///
 /// `is_exempt` gets the name of the profile. If it returns true, the objects need not be jobs.
 ///

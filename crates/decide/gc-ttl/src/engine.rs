@@ -167,7 +167,7 @@ impl Engine {
     }
 
     /// Processes an object from a list or watch. `meta` must have the fields of [`Profile::paths`]. A changed due time
-    /// takes effect at once (T2).
+    /// takes effect at once.
     pub fn observe(&mut self, now_ms: i64, meta: &MetaRef<'_>, reports: &mut Vec<Report>) {
         self.set_now(now_ms);
         // Some aggregated APIs have objects without UIDs. They cannot be deleted with a precondition.
@@ -269,12 +269,12 @@ impl Engine {
     }
 
     /// Ends a list that is complete only for `namespaces`. Forgets the jobs in those namespaces that the list did not
-    /// contain (S11).
+    /// contain.
     pub fn end_list_by_namespace(&mut self, namespaces: &BTreeSet<String>) {
         self.remove_all(|job| !job.is_listed && namespaces.contains(job.namespace()));
     }
 
-    /// Forgets all jobs, because the profile's kind is no longer served (T4). Running attempts are not cancelled.
+    /// Forgets all jobs, because the profile's kind is no longer served. Running attempts are not cancelled.
     pub fn stop(&mut self) {
         self.remove_all(|_| true);
     }

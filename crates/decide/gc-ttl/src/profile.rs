@@ -6,7 +6,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use crate::error::SpecError;
 use crate::spec::{ProfileSpec, propagation};
 
-/// The rules for deleting the finished objects of one kind (T1).
+/// The rules for deleting the finished objects of one kind.
 ///
 /// ```
 /// use gc_ttl::{Profile, ProfileSpec, SecondsSpec};

@@ -9,7 +9,7 @@ pub enum ProfileError {
     /// A value is invalid.
     #[error(transparent)]
     Invalid(SpecError),
-    /// The profile does not describe finished jobs (T7).
+    /// The profile does not describe finished jobs.
     #[error("{key}: {why}; to delete them anyway, add --ttl-allowed-resources {name}")]
     NotEligible {
         /// The name of the profile.

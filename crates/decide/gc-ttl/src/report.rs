@@ -26,9 +26,9 @@ pub struct Report {
 pub enum Reason {
     /// The TTL is negative or not a whole number of seconds, or a field cannot be read. The object is not deleted.
     InvalidTtl,
-    /// The object has finished, but has no valid finish time (T3).
+    /// The object has finished, but has no valid finish time.
     NoFinishTime,
-    /// The finish time is in the future, because of clock skew (T3). The object waits.
+    /// The finish time is in the future, because of clock skew. The object waits.
     FinishedInFuture,
     /// The finish time has moved to a later time, which postpones the deletion (volcano-sh/volcano#3715).
     FinishTimeMoved,

@@ -64,7 +64,7 @@ pub struct ProfileSpec {
     /// precedence over one without a namespace.
     pub defaults: Vec<DefaultSpec>,
     /// The minimum time for which a finished object is kept, whatever its TTL is, so that clients can read the result.
-    /// There is none by default, but gc-daemon sets 60 seconds for configured kinds (T7).
+    /// There is none by default, but gc-daemon sets 60 seconds for configured kinds.
     pub min: SecondsSpec,
     /// The propagation policy for deleting expired objects: `Foreground` (the default), `Background` or `Orphan`.
     pub propagation: Option<String>,
@@ -181,7 +181,7 @@ impl SecondsSpec {
 }
 
 impl ProfileSpec {
-    /// The profile of `batch/v1` Jobs (T1). A Job is finished when it has the condition `Complete` or `Failed`.
+    /// The profile of `batch/v1` Jobs. A Job is finished when it has the condition `Complete` or `Failed`.
     pub fn batch_job() -> ProfileSpec {
         ProfileSpec {
             group: "batch".into(),
@@ -198,7 +198,7 @@ impl ProfileSpec {
         }
     }
 
-    /// The profile of `batch.volcano.sh/v1alpha1` Jobs (T1). As in Volcano, they have finished in the phase
+    /// The profile of `batch.volcano.sh/v1alpha1` Jobs. As in Volcano, they have finished in the phase
     /// `Completed`, `Failed` or `Terminated`. An `Aborted` Job can be resumed, so it is not deleted unless the user
     /// adds this phase to `finished.failure` (volcano-sh/volcano#3604).
     pub fn volcano_job() -> ProfileSpec {

@@ -20,11 +20,11 @@ pub enum Verdict {
     NotFinished,
     /// The object has the annotation that the profile names in `protectAnnotation`.
     Protected,
-    /// The object has no TTL, so it stays (T3).
+    /// The object has no TTL, so it stays.
     NoTtl,
     /// The object's TTL or status is invalid, so the object is kept. Contains the message for the user.
     Invalid(String),
-    /// The object has finished, but has no valid finish time (T3). Contains the error message.
+    /// The object has finished, but has no valid finish time. Contains the error message.
     NoFinishTime(String),
     /// The object expires at `due_ms`.
     DueAt {

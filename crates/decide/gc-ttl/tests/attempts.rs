@@ -349,3 +349,12 @@ fn t2_outcomes_have_stable_metric_labels() {
     expect!["deleted not_due not_waiting being_deleted gone no_finish_time refused failed busy"]
         .assert_eq(&names.join(" "));
 }
+
+#[test]
+fn t2_s7_read_of_five_seconds_is_enough() {
+    check(expect![[r#"
+        both job/pi @ns uid=u rv=1 Complete=12:00:00 ttl=10
+        after #1 12:00:15
+        until 12:01:00
+    "#]]);
+}

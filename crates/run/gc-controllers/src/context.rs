@@ -38,7 +38,7 @@ pub struct Context {
     pub settings: Settings,
     /// Reads from the API server.
     pub client: Client,
-    /// The only way to change objects; see [`leader_writer`](crate::leader_writer). `None` in a dry run (R4).
+    /// The only way to change objects; see [`leader_writer`](crate::leader_writer). `None` in a dry run.
     pub writer: Option<Writer>,
     /// The values that `/metrics` serves. Also holds the rate-limited logger for deletions.
     pub metrics: Arc<Metrics>,
@@ -46,9 +46,9 @@ pub struct Context {
     pub recorder: Recorder,
     /// The journal, which records why objects were deleted or changed.
     pub journal: Arc<SharedJournal>,
-    /// Records decisions for `gc-daemon replay`. `None` unless `--record` is set (R5d).
+    /// Records decisions for `gc-daemon replay`. `None` unless `--record` is set.
     pub recording: Option<Recording>,
-    /// Whether this instance is the leader. Only the leader's workers process items (R3).
+    /// Whether this instance is the leader. Only the leader's workers process items.
     pub leadership: Arc<Leadership>,
     /// Whether the shutdown has begun. Initially false.
     pub is_stopping: AtomicBool,

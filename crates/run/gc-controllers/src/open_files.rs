@@ -1,4 +1,4 @@
-//! The limit on open files (F4). Each watch holds a file descriptor for as long as it runs.
+//! The limit on open files. Each watch holds a file descriptor for as long as it runs.
 //!
 //! Shells and systemd usually start programs with a soft limit of 1,024, or 256 on macOS, and a much higher hard limit.
 //! gc-daemon raises its soft limit at startup. If the hard limit is low too, gc-daemon reserves file descriptors for

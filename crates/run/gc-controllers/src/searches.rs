@@ -102,7 +102,7 @@ impl Searches {
         }
     }
 
-    /// Drops the results that have expired, or whose owners have left the graph (F3).
+    /// Drops the results that have expired, or whose owners have left the graph.
     pub(crate) fn drop_old_results(&self, graph: &Graph) {
         lock(&self.waiting.0).drop_old_results(self.start.elapsed(), |uid| graph.get(uid).is_some());
     }

@@ -30,7 +30,7 @@ use crate::pause::Pause;
 use crate::permits::Permits;
 use crate::request_report::report_request;
 
-/// Creates the writer for [`Context::writer`]. It refuses each write unless this instance is the leader (R3), and checks
+/// Creates the writer for [`Context::writer`]. It refuses each write unless this instance is the leader, and checks
 /// this after all waits, directly before it sends the request.
 pub fn leader_writer(client: &Client, leadership: &Arc<Leadership>) -> Writer {
     let leadership = Arc::clone(leadership);

@@ -23,7 +23,7 @@ pub struct Settings {
     pub reloadable: Reloadable,
 }
 
-/// The settings that can change while the controllers run (R1b).
+/// The settings that can change while the controllers run.
 #[derive(Clone, Debug, Default)]
 pub struct Reloadable {
     /// The options of the garbage collector's decisions.
@@ -41,7 +41,7 @@ pub struct TtlSettings {
     pub profile: Profile,
     /// The number of workers.
     pub workers: usize,
-    /// Whether the objects may be deleted even if they are cluster-scoped (T7).
+    /// Whether the objects may be deleted even if they are cluster-scoped.
     pub allows_cluster_scoped: bool,
 }
 

@@ -4,7 +4,7 @@
 //!
 //! It uses only the standard library, httparse and rustls, because its task is simple: the only request body is a
 //! number, each page is a string, and each connection is closed after one response. There are two such servers. The
-//! *secure port* has TLS and authentication (R13). The *plain port* has neither, and listens only on a loopback address.
+//! *secure port* has TLS and authentication. The *plain port* has neither, and listens only on a loopback address.
 
 mod access;
 mod answer;

@@ -20,7 +20,7 @@ const WRITE_BYTES: usize = 64 << 10;
 /// for every line took a tenth of the daemon's CPU time at 1,000 lines per second.
 const WRITE_PAUSE: Duration = Duration::from_millis(5);
 /// How long the log, the journal and the recording may each take to write their queued data at shutdown. The whole
-/// shutdown may take 5 s (R6).
+/// shutdown may take 5 s.
 pub const FLUSH_WITHIN: Duration = Duration::from_millis(300);
 
 /// A bounded queue of lines, which a background thread writes.

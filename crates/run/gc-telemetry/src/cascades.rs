@@ -1,4 +1,4 @@
-//! Messages about cascading deletions that are held because of `--cascade-limit` (R5).
+//! Messages about cascading deletions that are held because of `--cascade-limit`.
 
 use std::cmp::Reverse;
 use std::collections::VecDeque;

@@ -1,4 +1,4 @@
-//! Logs deletions (R9). Up to a rate limit, each deletion gets its own line. The rest are logged as a summary.
+//! Logs deletions. Up to a rate limit, each deletion gets its own line. The rest are logged as a summary.
 //!
 //! At `-v 2` or higher, every deletion is logged individually.
 
@@ -41,7 +41,7 @@ pub struct DeletionLog {
 }
 
 impl DeletionLog {
-    /// Logs a DELETE that has removed its object, or that was skipped in dry-run mode (R4). Other requests are ignored.
+    /// Logs a DELETE that has removed its object, or that was skipped in dry-run mode. Other requests are ignored.
     pub fn record(&self, request: &Request, reply: &Reply, reason: Reason<'_>) {
         match reply {
             Reply::Deleted => self.log(DELETED, request, reason, None),

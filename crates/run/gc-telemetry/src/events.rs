@@ -90,7 +90,7 @@ impl Recorder {
         Ok(Recorder { queue, dropped, thread: Some((thread, stop)) })
     }
 
-    /// Records the warning `OwnerRefInvalidNamespace` on a dependent whose owner is in another namespace (G4).
+    /// Records the warning `OwnerRefInvalidNamespace` on a dependent whose owner is in another namespace.
     pub fn invalid_owner_reference(&self, invalid: &InvalidOwnerReference) {
         let object = &invalid.dependent;
         // An owner reference implicitly uses the namespace of the dependent.
@@ -103,7 +103,7 @@ impl Recorder {
     }
 
     /// Records the warning `OrphaningWaits` on an owner that keeps the finalizer `orphan`, because `kinds` cannot be
-    /// listed and may contain its dependents (O3).
+    /// listed and may contain its dependents.
     pub fn orphaning_waits(&self, owner: Coordinate, kinds: &[String]) {
         let message = format!(
             "the finalizer orphan stays until the objects of these kinds are known, because some may have this owner: {}",
@@ -112,7 +112,7 @@ impl Recorder {
         self.warning(COMPONENT, owner, "OrphaningWaits", &message);
     }
 
-    /// Records the warning `MalformedObject` on an object that cannot be read completely (S9).
+    /// Records the warning `MalformedObject` on an object that cannot be read completely.
     pub fn malformed(&self, object: Coordinate, why: &str) {
         let message = format!(
             "The garbage collector cannot read this object in full: {why}. It never deletes or changes it, and the \
@@ -121,7 +121,7 @@ impl Recorder {
         self.warning(COMPONENT, object, "MalformedObject", &message);
     }
 
-    /// Records the warning `CascadeHeld` for a cascade that exceeds `--cascade-limit` (R5). `object` is the owner, or
+    /// Records the warning `CascadeHeld` for a cascade that exceeds `--cascade-limit`. `object` is the owner, or
     /// the leader election Lease if the cascade has no single owner.
     pub fn cascade_held(&self, object: Coordinate, message: &str) {
         self.warning(COMPONENT, object, "CascadeHeld", message);

@@ -38,18 +38,18 @@ pub struct State {
     /// Why the daemon is not collecting garbage, or `None` if it is collecting.
     pub not_ready: Option<String>,
     /// Describes a shortage of threads or file descriptors that leaves some kinds unwatched. A shortage makes the
-    /// daemon unready, because only the operator can fix it (F4).
+    /// daemon unready, because only the operator can fix it.
     pub shortage: Option<String>,
     /// The watched kinds by `resource.group`.
     kinds: BTreeMap<String, Kind>,
     /// Kinds that are defined (for example by a CRD) but not served, each with the time when this was first noticed.
     missing: Vec<(String, String)>,
-    /// The number of owners whose Orphan deletion is blocked, and the kinds that must be listed to unblock them (O3).
+    /// The number of owners whose Orphan deletion is blocked, and the kinds that must be listed to unblock them.
     pub waiting_owners: (usize, Vec<String>),
-    /// The number of malformed objects, and the names of some of them. They are never deleted (S9).
+    /// The number of malformed objects, and the names of some of them. They are never deleted.
     pub malformed: (usize, Vec<String>),
     /// A message that says who the leader is, or `Err` if there is no leader. `None` without leader election. A
-    /// standby instance is ready, because it can take over (R3).
+    /// standby instance is ready, because it can take over.
     pub leader: Option<Result<String, Failure>>,
     is_standby: bool,
     is_dry_run: bool,
@@ -99,7 +99,7 @@ impl Health {
         *last = now.max(*last);
     }
 
-    /// Records that garbage collection has started or resumed (S4).
+    /// Records that garbage collection has started or resumed.
     pub fn set_ready(&self) {
         self.state().not_ready = None;
     }
@@ -146,7 +146,7 @@ impl Health {
     }
 
     /// Records whether the objects of a watched kind have been listed. Until they are, the daemon is degraded: it
-    /// collects garbage only among the other kinds (S3).
+    /// collects garbage only among the other kinds.
     pub fn set_kind_listed(&self, resource: &ApiResource, is_listed: bool) {
         let kind =
             Kind { resource: resource.clone(), is_listed, since: current_time(), error: String::new() };
@@ -177,8 +177,7 @@ impl Health {
         self.state().kinds.remove(kind);
     }
 
-    /// Sets the kinds, given as `resource.group`, that are defined but not served. `/readyz` reports them as not listed
-    /// (S8).
+    /// Sets the kinds, given as `resource.group`, that are defined but not served. `/readyz` reports them as not listed.
     pub fn set_missing_kinds(&self, kinds: &[String]) {
         let mut state = self.state();
         if state.missing.iter().map(|(kind, _)| kind).ne(kinds) {
@@ -313,7 +312,7 @@ impl Report {
     }
 
     /// Removes remarks and failure reasons, which can contain object names. On the secure port, clients can read the
-    /// health checks without authentication (R13).
+    /// health checks without authentication.
     #[must_use]
     pub fn without_reasons(mut self) -> Report {
         for Check { result, .. } in &mut self.checks {

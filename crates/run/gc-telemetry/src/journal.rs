@@ -1,4 +1,4 @@
-//! The journal (R5b), a log of why objects were deleted or patched. The workers and the event loop append to it, and
+//! The journal, a log of why objects were deleted or patched. The workers and the event loop append to it, and
 //! `/debug/journal` serves it.
 
 mod parameters;

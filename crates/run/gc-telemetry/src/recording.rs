@@ -1,4 +1,4 @@
-//! Writes the recording for `--record` (R5d): a set of rotated files that `gc-daemon replay` reads.
+//! Writes the recording for `--record`: a set of rotated files that `gc-daemon replay` reads.
 //!
 //! Each line describes a state change or a decision. To keep changes in order, their lines are queued while the state
 //! is locked. A dedicated thread encodes and writes the lines. If that thread falls behind, lines are dropped, and the

@@ -1,4 +1,4 @@
-//! The page `/status` (R2b): what keeps objects from being deleted, as JSON or as text.
+//! The page `/status`: what keeps objects from being deleted, as JSON or as text.
 //!
 //! The page is plain text and not HTML, because it contains names and messages that tenants choose.
 

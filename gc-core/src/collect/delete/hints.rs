@@ -20,13 +20,13 @@ impl DeleteAttempt {
     }
 
     /// Whether the attempt has ended with [`crate::Outcome::Retry`] although nothing failed: an owner exists, but its
-    /// kind is not watched, so only further reads can detect its deletion (S1).
+    /// kind is not watched, so only further reads can detect its deletion.
     pub fn polls_owner(&self) -> bool {
         self.check.polls_owner
     }
 
     /// Whether the attempt needs the owner references in the next reply. If not, the caller may skip them to save
-    /// memory (F3).
+    /// memory.
     pub fn needs_owner_references(&self) -> bool {
         match &self.stage {
             Stage::CheckOwners(pending) => pending.needs_owner_references(),

@@ -20,7 +20,7 @@ use crate::{
 /// no request.
 pub(super) const MALFORMED_RETRY: Duration = Duration::from_secs(10);
 
-/// Removes the references to an orphaning owner from one dependent (O1, D12). The same patch also removes references to
+/// Removes the references to an orphaning owner from one dependent. The same patch also removes references to
 /// owners that are absent or in foreground deletion.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReleaseAttempt {

@@ -26,7 +26,7 @@ pub struct DependentSearch {
 pub struct FoundDependents {
     /// Objects with an owner reference to the owner's UID, at most [`FoundDependents::MAX`].
     pub dependents: Vec<Coordinate>,
-    /// A dependent that is malformed (S9), if any was found.
+    /// A dependent that is malformed, if any was found.
     pub malformed: Option<Coordinate>,
     /// A resource that could not be listed, and the reason.
     pub failed: Option<(Arc<ApiResource>, String)>,

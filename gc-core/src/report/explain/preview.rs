@@ -110,7 +110,7 @@ struct Cascade<'a> {
     protected: HashSet<Uid>,
     /// The objects in foreground deletion, owners first.
     waiting: Vec<Uid>,
-    /// Objects whose owner references were made non-blocking to break an ownership cycle (D9).
+    /// Objects whose owner references were made non-blocking to break an ownership cycle.
     unblocking: HashSet<Uid>,
     released: HashSet<Uid>,
     preview: Preview,

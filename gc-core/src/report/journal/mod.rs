@@ -1,4 +1,4 @@
-//! The journal: what was deleted or changed, and why (R5b).
+//! The journal: what was deleted or changed, and why.
 //!
 //! It has an entry for each write request, with the facts that the decision was based on, and for each observed
 //! deletion by another client. When the journal is full, it drops its oldest entries.

@@ -1,4 +1,4 @@
-//! Recordings of everything that the garbage collector's decisions depend on, and their replay (R5d).
+//! Recordings of everything that the garbage collector's decisions depend on, and their replay.
 //!
 //! The decisions are steps of state machines, and all of them happen under the lock of the [`State`]. So a recording
 //! has one [`Line`] for each call that changes the state, in the order in which the calls took the lock: events,

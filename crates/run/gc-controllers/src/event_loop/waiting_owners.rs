@@ -1,4 +1,4 @@
-//! Reports owners whose Orphan deletion is blocked because some kinds cannot be listed (O3).
+//! Reports owners whose Orphan deletion is blocked because some kinds cannot be listed.
 
 use log::warn;
 

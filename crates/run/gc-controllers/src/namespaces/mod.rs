@@ -1,4 +1,4 @@
-//! Deletes terminating namespaces (N1 to N5). One thread watches namespaces, and workers run the attempts.
+//! Deletes terminating namespaces. One thread watches namespaces, and workers run the attempts.
 //!
 //! ```text
 //! watch ─terminating namespace─▶ queue ─▶ workers (gc_core::namespaces) ─▶ API server
@@ -149,7 +149,7 @@ impl Controller for NamespaceController {
         lock(&self.status).works()
     }
 
-    /// Drops the queue items of namespaces that no longer exist (F3). Otherwise, the queue would grow without limit on a
+    /// Drops the queue items of namespaces that no longer exist. Otherwise, the queue would grow without limit on a
     /// standby instance, whose workers process nothing.
     fn tick(&self) {
         let terminations = lock(&self.terminations);

@@ -20,7 +20,7 @@ struct File {
     profiles: Vec<ProfileSpec>,
 }
 
-/// The resources that are exempt from the safety checks of T7. `None` exempts all resources, which is safe
+/// The resources that are exempt from the check that they are finished jobs. `None` exempts all resources, which is safe
 /// for `--ttl-list`, because it only reads.
 pub type Allowed<'a> = Option<&'a [String]>;
 

@@ -1,5 +1,5 @@
 //! The errors of `--ttl-config`. Each message is one line that names the file and, where possible, the profile and the
-//! key (R7).
+//! key.
 
 use std::path::PathBuf;
 

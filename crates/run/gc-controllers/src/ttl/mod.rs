@@ -1,4 +1,4 @@
-//! Deletes finished jobs when their TTL has expired (requirements T1 to T7).
+//! Deletes finished jobs when their TTL has expired.
 //!
 //! ```text
 //! watches ──▶ engine ──due jobs──▶ queue ──▶ workers ──▶ API server

@@ -84,7 +84,7 @@ pub(crate) fn drop_all_items(shared: &Shared) {
     shared.scheduling.permits.reset();
 }
 
-/// Drops old search results. If a queue is too long, also drops the items whose objects have left the graph (F3).
+/// Drops old search results. If a queue is too long, also drops the items whose objects have left the graph.
 /// Without this purge, an object whose owner references keep changing would fill the queue with the UIDs of its
 /// former owners.
 pub(crate) fn drop_stale_items(shared: &Shared) {

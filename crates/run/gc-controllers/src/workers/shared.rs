@@ -106,7 +106,7 @@ impl Shared {
         state
     }
 
-    /// Adds a state change to the recording, if `--record` is set (R5d). The caller must still hold the state lock.
+    /// Adds a state change to the recording, if `--record` is set. The caller must still hold the state lock.
     pub(crate) fn record(&self, state: &State, what: impl FnOnce() -> Entry) {
         if let Some(recording) = &self.context.recording {
             recording.record(state.now(), what());
