@@ -356,5 +356,7 @@ fn t2_s7_read_of_five_seconds_is_enough() {
         both job/pi @ns uid=u rv=1 Complete=12:00:00 ttl=10
         after #1 12:00:15
         until 12:01:00
+        > 12:00:10 ns/pi: read -> u v1
+        > 12:00:15 ns/pi: delete u v1 Foreground -> Deleted; = Deleted { due_ms: 12:00:10, lateness_ms: 5000 }
     "#]]);
 }
