@@ -1,7 +1,6 @@
 //! Reports about what was decided, and why. No decision depends on them: no other module imports this one.
 
 pub mod explain;
-mod holders;
 pub mod journal;
 pub mod recording;
 pub mod tally;

@@ -26,19 +26,20 @@ mod blockers;
 mod causes;
 mod finalizers;
 mod health;
+mod holders;
 mod inventory;
 mod preview;
 mod relatives;
 mod remaining;
 mod stuck;
 
-pub use super::holders::{Holder, WaitingObject};
 pub use causes::{Cause, FoundCause};
 pub use finalizers::{FinalizerEntry, FoundBy, KnownFinalizer};
 pub use gc_api::NAMESPACE_FINALIZER;
 #[expect(deprecated, reason = "released programs use them")]
 pub use health::{ControllerEvidence, LeaseStatus};
 pub use health::{FieldManager, Health, ObjectHistory, Outlook, age};
+pub use holders::{Holder, WaitingObject};
 pub use inventory::{Inventory, Scope};
 pub use preview::Preview;
 pub use relatives::{FOUND_MAX, Relative, RelativeState, Relatives, search};

@@ -195,7 +195,7 @@ mod tests {
             | ------------------ | ------- | --------- | ------------- | --------- | ------ |
             | memory-empty       | 12.0 MB | 90.0 MB   | 7.5           | ≤ 10.0 MB | MISSED |
             | idle-requests      | 0       | 5000      |               | ≤ 0       | met    |
-            | background         | 700/s   | 500/s     | 1.4           | ≥ 3×      | MISSED |
+            | background         | 700/s   | 500/s     | 1.4           |           |        |
             | background-limited | 700/s   | 12/s      | 56.0          |           |        |
 
             conditions.

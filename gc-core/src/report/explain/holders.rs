@@ -4,10 +4,11 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use gc_api::NAMESPACE_FINALIZER;
 use gc_graph::{Coordinate, Node};
 use serde::Serialize;
 
-use super::explain::{KnownFinalizer, NAMESPACE_FINALIZER};
+use super::finalizers::KnownFinalizer;
 use crate::State;
 
 /// An object is shown only after it has been terminating for this long, because most deletions finish sooner. An object
