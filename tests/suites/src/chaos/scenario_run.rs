@@ -31,6 +31,9 @@ const READY_DEADLINE: Duration = Duration::from_secs(90);
 const OBJECTS_PER_SECOND: f64 = 200.0;
 /// How long gc-daemon gets to back off after a fault begins, before its CPU usage is measured.
 const UNTIL_QUIET: Duration = Duration::from_millis(1_500);
+/// A shorter fault may use as much CPU time as one of this length. Its first retries cost the same, and a busy loop
+/// still exceeds the limit.
+const QUIET_MIN: Duration = Duration::from_millis(2_500);
 /// How long the CPU usage of an idle gc-daemon is measured.
 const IDLE: Duration = Duration::from_secs(2);
 
@@ -261,7 +264,9 @@ impl ScenarioRun<'_, '_> {
     pub fn quiet(&mut self, duration: Duration) -> Result<()> {
         let settling = UNTIL_QUIET.min(duration / 2);
         sleep(settling)?;
-        let share = self.daemon.running()?.process.cpu_share(duration.saturating_sub(settling))?;
+        let measured = duration.saturating_sub(settling);
+        let share = self.daemon.running()?.process.cpu_share(measured)?;
+        let share = share * measured.div_duration_f64(measured.max(QUIET_MIN));
         let most = self.figures.quiet_cpu.unwrap_or_default().max(share);
         self.figures.quiet_cpu = Some(most);
         ensure(share <= QUIET_CPU_MAX, || {
@@ -280,6 +285,8 @@ impl ScenarioRun<'_, '_> {
 impl ScenarioRun<'_, '_> {
     /// Sends SIGKILL to a process, and starts it again after `downtime`.
     pub fn kill(&mut self, victim: Victim, downtime: Duration) -> Result<()> {
+        // The server is started again even if the check fails, because later scenarios need it.
+        let outcome;
         match victim {
             Victim::Daemon => {
                 self.note_peak()?;
@@ -289,16 +296,16 @@ impl ScenarioRun<'_, '_> {
             }
             Victim::Etcd => {
                 self.setup.rig.etcd.kill();
-                self.quiet(downtime)?;
+                outcome = self.quiet(downtime);
                 self.setup.rig.restart_etcd()?;
             }
             Victim::ApiServer => {
                 self.setup.rig.apiserver.kill();
-                self.quiet(downtime)?;
+                outcome = self.quiet(downtime);
                 self.setup.rig.restart_apiserver()?;
             }
         }
-        self.setup.rig.wait_until_ready(READY_DEADLINE)
+        outcome.and(self.setup.rig.wait_until_ready(READY_DEADLINE))
     }
 
     /// Pauses a process with SIGSTOP, and resumes it with SIGCONT.
