@@ -3,12 +3,12 @@
 //! A *release* is the budget of deletions that a confirmation gives to a cascade.
 //!
 //! A cascade is counted in the graph before its first object is deleted. A held cascade stays held even if it shrinks
-//! below the limit, so the list of held cascades must survive a restart (R5g).
+//! below the limit, so the list of held cascades must survive a restart.
 //!
 //! Objects restored from a backup refer to owners that were gone before the objects appeared. Each of these
 //! owners may have only a few dependents, so all restored objects of a namespace count as one cascade.
 //!
-//! With [`CascadeLimit::data`], a cascade of any size is held if it can destroy data (R5i).
+//! With [`CascadeLimit::data`], a cascade of any size is held if it can destroy data.
 
 mod data;
 mod data_index;
@@ -99,7 +99,7 @@ pub struct CascadeLimit {
 pub enum CascadeCause {
     /// This owner is gone or in foreground deletion.
     Owner(Coordinate),
-    /// Owners of this kind were deleted together (R5f).
+    /// Owners of this kind were deleted together.
     Kind(GroupKind),
     /// The objects were restored into a namespace without their owners.
     Restored,
@@ -652,7 +652,7 @@ impl Cascades {
         self.held.values().map(|held| &held.cascade)
     }
 
-    /// The held cascades that the next leader must pass to `State::inherit_cascades` (R5g). If there are too many,
+    /// The held cascades that the next leader must pass to `State::inherit_cascades`. If there are too many,
     /// the largest cascade of each namespace has priority, so that one tenant cannot displace the cascades of others.
     /// Only a cascade whose objects are being kept has a higher one.
     pub fn to_save(&self) -> Vec<HeldCascade> {

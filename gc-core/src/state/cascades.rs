@@ -63,7 +63,7 @@ impl State {
         cascades.recheck(releases, &context, effects);
     }
 
-    /// Holds the cascades that the previous leader held, whatever their size is now (R5g). Call this after the initial
+    /// Holds the cascades that the previous leader held, whatever their size is now. Call this after the initial
     /// lists, and before the first attempt.
     pub fn inherit_cascades(&mut self, saved: &[HeldCascade]) {
         let (cascades, context) = self.split_cascades();

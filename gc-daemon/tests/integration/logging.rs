@@ -46,8 +46,11 @@ fn r2_rust_log_gc_daemon_includes_the_controllers() {
 
 #[test]
 fn r4_rust_log_does_not_hide_a_dry_run() {
-    let (mut daemon, _front) = start("warn", &["--dry-run"]);
+    let (mut daemon, front) = start("warn", &["--dry-run", "--controllers=garbagecollector,pvc-protection"]);
     daemon.wait_for_log("would delete secret");
+    let claim = "pvc/unused @ns deleting";
+    front.with(|server| server.load(Timestamp::now(), claim)).unwrap();
+    daemon.wait_for_log("would remove the finalizer kubernetes.io/pvc-protection");
     daemon.terminate();
     assert_eq!(daemon.log_count("collecting: "), 0);
 }

@@ -45,31 +45,43 @@ pub enum Finding {
 /// Why nothing more has to be done for an item.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Why {
-    /// D1: the item has left the graph.
+    // D1
+    /// The item has left the graph.
     LeftGraph,
-    /// D1: the item is already being deleted, and has no finalizer that this attempt must remove.
+    // D1
+    /// The item is already being deleted, and has no finalizer that this attempt must remove.
     BeingDeleted,
-    /// D4: the item has no owners.
+    // D4
+    /// The item has no owners.
     NoOwners,
-    /// D8, D17: an owner exists, and no reference has to be removed.
+    // D8, D17
+    /// An owner exists, and no reference has to be removed.
     OwnerAlive,
-    /// D8, O1: the item stays, and the references to this many owners were removed. Orphaning counts only the owner that
+    // D8, O1
+    /// The item stays, and the references to this many owners were removed. Orphaning counts only the owner that
     /// it releases.
     ReferencesRemoved(usize),
-    /// D3: the item was part of a blocking cycle. This many references were made non-blocking.
+    // D3
+    /// The item was part of a blocking cycle. This many references were made non-blocking.
     ReferencesUnblocked(usize),
-    /// D9, D10: the API server accepted the deletion.
+    // D9, D10
+    /// The API server accepted the deletion.
     Deleted(Propagation),
-    /// D13: the finalizer was removed, now or earlier.
+    // D13
+    /// The finalizer was removed, now or earlier.
     FinalizerRemoved(&'static str),
-    /// D3: all blocking dependents are being deleted.
+    // D3
+    /// All blocking dependents are being deleted.
     WaitsForDependents,
-    /// D6: an owner reference can never be resolved. The item is cluster-scoped and the owner's kind is namespaced, or
+    // D6
+    /// An owner reference can never be resolved. The item is cluster-scoped and the owner's kind is namespaced, or
     /// the owner's name is invalid.
     UnresolvableOwner,
-    /// S9: some of the item's metadata could not be read. The item is checked again when it changes.
+    // S9
+    /// Some of the item's metadata could not be read. The item is checked again when it changes.
     Malformed,
-    /// R4: a dry run changes nothing. The item is checked again when it changes.
+    // R4
+    /// A dry run changes nothing. The item is checked again when it changes.
     DryRun,
     /// The object does not exist any more.
     Gone,

@@ -82,6 +82,7 @@ pub type Get<'g> = &'g dyn Fn(&str, &str) -> Result<Response, Error>;
 /// # Errors
 ///
 /// As [`discover`].
+#[doc(hidden)]
 pub fn discover_with(get: Get<'_>) -> Result<Discovery, Error> {
     Ok(discover_all(get)?.0)
 }

@@ -2,7 +2,7 @@
 
 use gc_core::api::NamespaceFilter;
 use gc_core::explain::{FinalizerEntry, FoundBy, Health};
-use gc_core::lease::{DEFAULT_NAMESPACE, is_of_daemon};
+use gc_core::lease::{DEFAULT_NAME, DEFAULT_NAMESPACE, is_of_daemon};
 use serde_json::Value;
 
 use super::identify::{CERTAIN, Clues, affinity, is_helper};
@@ -128,14 +128,14 @@ fn built_in(facts: &Facts, entry: Option<&FinalizerEntry>, names: &str, id: &Obj
         |it: &&Value| names.split(',').any(|name| name.split_once('/') == Some((it.namespace(), it.name())));
     // gc-daemon's Lease can have any name. Outside kube-system it counts only if there is none inside.
     let mut daemons: Vec<&Value> =
-        all.iter().copied().filter(|lease| names.contains("gc-daemon") && is_of_daemon(lease)).collect();
+        all.iter().copied().filter(|lease| names.contains(DEFAULT_NAME) && is_of_daemon(lease)).collect();
     if daemons.iter().any(|lease| lease.namespace() == DEFAULT_NAMESPACE) {
         daemons.retain(|lease| lease.namespace() == DEFAULT_NAMESPACE);
     }
     let own: Vec<&Value> = all.into_iter().filter(|lease| is_own(lease) || daemons.contains(lease)).collect();
     let evidence = own.iter().map(|it| lease::describe(facts, it)).collect::<Vec<_>>();
     let all_are = |is_held: bool| own.iter().all(|it| lease::is_held(facts, it) == Some(is_held));
-    let is_only_daemon = names.contains("gc-daemon") && missing.is_none() && own.len() == daemons.len();
+    let is_only_daemon = names.contains(DEFAULT_NAME) && missing.is_none() && own.len() == daemons.len();
     if let Some(standing) = excluded(facts, id).filter(|_| is_only_daemon) {
         return standing;
     }
