@@ -24,6 +24,21 @@ fn stored_file_is_restored() {
     assert_eq!(lab.front.with(|it| it.show()), "cm/config @shop owners=[deploy/web*]\ndeploy/web @shop\n");
 }
 
+/// `kubectl gc delete` of commit 5e7b7991 has written this file, on kube-apiserver 1.36 with its controllers.
+#[test]
+fn file_of_a_released_build_is_restored() {
+    let lab = Lab::new("ns/store");
+    lab.write("saved.yaml", include_str!("saved-by-5e7b7991.yaml"));
+    let output = lab.run("restore -f DIR --yes --include-status");
+    assert!(output.contains("Created 10 objects.\n"), "{output}");
+    let database = lab.object("databases.restore.example", "store", "orders");
+    assert_eq!((&database["spec"], &database["status"]), (&json!({"size": 0.5}), &json!({"id": "db-17"})));
+    let secret = lab.object("secrets", "store", "orders");
+    assert_eq!(secret["data"], json!({"password": "ZXhhbXBsZQ=="}));
+    assert_eq!(secret["metadata"]["ownerReferences"][0]["uid"], database["metadata"]["uid"]);
+    assert_eq!(lab.object("configmaps", "store", "odd")["data"]["breaks"], "a\u{2028}b\r\n");
+}
+
 #[test]
 fn stored_file_has_the_current_format() {
     let objects: Vec<Value> = serde_saphyr::from_multiple(FORMAT_1).unwrap();
