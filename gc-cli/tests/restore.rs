@@ -1,8 +1,10 @@
 //! `kubectl gc restore`, and the file that `kubectl gc delete` saves for it.
 
 mod cases;
+mod differences;
 mod files;
 mod random;
+mod selecting;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -17,10 +19,11 @@ use tempfile::TempDir;
 use crate::world::{apply, run, start};
 
 /// The resources of the tests, each with the start of its path.
-const RESOURCES: [(&str, &str); 11] = [
+const RESOURCES: [(&str, &str); 12] = [
     ("namespaces", "/api/v1"),
     ("configmaps", "/api/v1"),
     ("secrets", "/api/v1"),
+    ("services", "/api/v1"),
     ("pods", "/api/v1"),
     ("persistentvolumeclaims", "/api/v1"),
     ("deployments.apps", "/apis/apps/v1"),

@@ -32,6 +32,7 @@ fn owners_come_first_and_references_get_new_uids() {
         >   Deployment                 -n shop   web
         >   Secret                     -n shop   password
         >   Widget                     -n shop   a
+        >   CustomResourceDefinition, Secret, Widget: saved without field managers; if you use Helm 4 or server-side apply, apply once without changes, or the next apply cannot remove or rename anything
         >   namespace/shop: not saved, so it gets no labels or annotations
         >
         > Skip 3 objects
@@ -87,6 +88,7 @@ fn controlled_objects_come_before_their_controller() {
         >   Deployment   -n shop   web
         >   Pod          -n shop   web-1-x
         >   ReplicaSet   -n shop   web-1
+        >   Deployment: saved without field managers; if you use Helm 4 or server-side apply, apply once without changes, or the next apply cannot remove or rename anything
         >   namespace/shop: not saved, so it gets no labels or annotations
         >
         > Created 4 objects.
@@ -247,7 +249,7 @@ fn live_objects_are_not_overwritten() {
         >
         > Already in the cluster: 1 object
         >   ConfigMap   -n shop   a
-        >   Warning: configmap/a: differs from the saved object, and is not overwritten
+        >   Warning: configmap/a: differs from the saved object in data.key, and is not overwritten
         >
         > Created 1 object.
         > exit status 2
@@ -272,6 +274,7 @@ fn terminating_object_holds_back_only_its_dependents() {
         $ restore -f DIR/dump.yaml --yes --timeout 0
         > Create 3 objects
         >   ConfigMap   -n shop   a, b, c
+        >   ConfigMap: saved without field managers; if you use Helm 4 or server-side apply, apply once without changes, or the next apply cannot remove or rename anything
         >   configmap/a: waits until the old object of this name is deleted
         >
         > Created 1 object.
@@ -517,7 +520,7 @@ fn change_during_the_question_is_noticed() {
           ConfigMap   -n shop   a
 
         Do you want to restore 1 object in CLUSTER? [y/N] Created 0 objects.
-          Warning: configmap/a: differs from the saved object, and is not overwritten
+          Warning: configmap/a: differs from the saved object in data.key, and is not overwritten
         exit status 2
     "#]]
     .assert_eq(&output);

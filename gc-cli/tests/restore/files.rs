@@ -34,6 +34,8 @@ fn file_of_a_released_build_is_restored() {
     let database = lab.object("databases.restore.example", "store", "orders");
     assert_eq!((&database["spec"], &database["status"]), (&json!({"size": 0.5}), &json!({"id": "db-17"})));
     let secret = lab.object("secrets", "store", "orders");
+    let template = &lab.object("statefulsets.apps", "store", "orders")["spec"]["volumeClaimTemplates"][0];
+    assert_eq!(template["metadata"]["ownerReferences"][0]["uid"], database["metadata"]["uid"]);
     assert_eq!(secret["data"], json!({"password": "ZXhhbXBsZQ=="}));
     assert_eq!(secret["metadata"]["ownerReferences"][0]["uid"], database["metadata"]["uid"]);
     assert_eq!(lab.object("configmaps", "store", "odd")["data"]["breaks"], "a\u{2028}b\r\n");
@@ -44,6 +46,45 @@ fn stored_file_has_the_current_format() {
     let objects: Vec<Value> = serde_saphyr::from_multiple(FORMAT_1).unwrap();
     let header = file::header("2026-12-27T09:00:00Z, context prod, server https://10.0.0.1");
     assert_eq!(header + &objects.into_iter().map(file::document).collect::<String>(), FORMAT_1);
+}
+
+#[test]
+fn appended_dumps_are_read_whole() {
+    let list = |item: &str| {
+        format!("apiVersion: v1\nitems:\n- {item}\nkind: List\nmetadata:\n  resourceVersion: \"\"\n")
+    };
+    let object = |kind: &str, name: &str| {
+        json!({"apiVersion": "v1", "kind": kind, "metadata": {"name": name}}).to_string()
+    };
+    let role = "aggregationRule:\n  clusterRoleSelectors: []\napiVersion: rbac.authorization.k8s.io/v1\nkind: ClusterRole\n\
+                metadata:\n  name: c\n";
+    let secret = "apiVersion: v1\ndata:\n  kind: YQ==\nkind: Secret\nmetadata:\n  name: d\ntype: Opaque\n";
+    let yaml = list(&object("Secret", "a")) + &list(&object("ConfigMap", "b")) + role + secret;
+    let json = [object("Secret", "a"), object("ConfigMap", "b"), object("Secret", "d")].join("\n");
+    for text in [yaml.clone(), yaml.replace('\n', "\r\n"), json] {
+        let lab = Lab::new("ns/shop");
+        lab.write("b.yaml", &text);
+        assert!(lab.run("restore -f DIR --yes").ends_with("exit status 0\n"));
+        for (resource, name) in [("secrets", "a"), ("configmaps", "b"), ("secrets", "d")] {
+            assert!(lab.object(resource, "shop", name).is_object(), "{name} of {text}");
+        }
+        let role = lab.object("clusterroles.rbac.authorization.k8s.io", "", "c");
+        assert_eq!(role["aggregationRule"].is_object(), text.contains("ClusterRole"));
+        assert!(lab.run("preview delete -f DIR -o name").contains("secret/a\n"));
+    }
+}
+
+#[test]
+fn appended_manifests_whose_boundary_is_unclear_are_refused() {
+    let lab = Lab::new("ns/shop\ncm/a @shop\ncm/b @shop");
+    let manifest = |name| format!("apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: {name}\ndata: {{}}\n");
+    lab.write("joined.yaml", manifest("a") + &manifest("b"));
+    for command in ["restore --yes -f", "delete --yes --no-save -f", "lint"] {
+        let error = "error: DIR/joined.yaml: line 6 repeats a key of the document, so one object would replace another; \
+                     put a line --- between them\nexit status 1\n";
+        assert_eq!(lab.run(&format!("{command} DIR/joined.yaml")), error);
+    }
+    assert_eq!(lab.writes(), [""; 0]);
 }
 
 #[test]
@@ -66,11 +107,12 @@ fn bad_input_changes_nothing() {
         exit status 1
         error: DIR/table: the document at line 1 is not a Kubernetes object: it has no apiVersion and no kind
         exit status 1
-        error: DIR/good: the namespace "shop" of ConfigMap "config" does not match -n other; objects are restored where they were, so leave out -n
+        error: the files have no object in the namespace other; objects are restored where they were: shop
         exit status 1
         error: DIR/absent: no such file; check the path
         exit status 1
-    "#]].assert_eq(&output);
+    "#]]
+    .assert_eq(&output);
     assert!(lab.run("restore -f DIR/good DIR/empty").contains("Warning: DIR/empty has no objects"));
     assert_eq!(lab.writes(), [""; 0]);
 }

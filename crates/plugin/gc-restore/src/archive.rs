@@ -5,14 +5,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use gc_core::ApiResource;
 use serde_json::{Value, json};
 
+use crate::body::is_custom;
+use crate::embedded::{self, Embedded};
 use crate::key::{API_SERVICE, DEFINITION, Key, Kind, NAMESPACE, kind_of};
 use crate::object::{conflict, is_same, is_terminating, references, set, text, uid};
+use crate::plan::Options;
+use crate::selection::with_dependents;
 
 pub(crate) struct Item {
     pub(crate) key: Key,
     pub(crate) object: Value,
     /// The owner that each owner reference names. `None` if the reference cannot name one.
     pub(crate) owners: Vec<Option<Key>>,
+    pub(crate) embedded: Vec<Embedded>,
     /// Whether this is a namespace that saved objects are in, but that was not saved itself.
     pub(crate) is_implied: bool,
 }
@@ -52,6 +57,10 @@ impl<T> ByKind<T> {
 pub(crate) struct Archive {
     /// Sorted by key.
     pub(crate) items: Vec<Item>,
+    /// The saved objects that the user has not selected. They are no items.
+    pub(crate) unselected: BTreeSet<Key>,
+    /// The object that had each UID. Owners that were not saved are included.
+    pub(crate) uids: BTreeMap<String, Key>,
     /// Whether a kind is namespaced.
     scopes: ByKind<bool>,
     /// The saved CustomResourceDefinition of a kind.
@@ -59,34 +68,85 @@ pub(crate) struct Archive {
 }
 
 impl Archive {
-    pub(crate) fn new(objects: Vec<Value>, resources: &[ApiResource], namespace: &str) -> Archive {
+    pub(crate) fn new(objects: Vec<Value>, resources: &[ApiResource], options: &Options) -> Archive {
         let scopes = scopes(&objects, resources);
         let mut copies: BTreeMap<Key, Vec<Value>> = BTreeMap::new();
-        for object in objects {
+        let mut chosen = BTreeSet::new();
+        for (position, object) in objects.into_iter().enumerate() {
             let (kind, metadata) = (kind_of(&object), &object["metadata"]);
             let namespace = match text(&metadata["namespace"]) {
                 _ if scopes.get(kind) != Some(&true) => "",
-                "" => namespace,
+                "" => &options.namespace,
                 own => own,
             };
-            copies.entry(Key::new(kind, namespace, text(&metadata["name"]))).or_default().push(object);
+            let key = Key::new(kind, namespace, text(&metadata["name"]));
+            if options.selected.as_ref().is_some_and(|it| it.contains(&position)) {
+                chosen.insert(key.clone());
+            }
+            copies.entry(key).or_default().push(object);
         }
         let namespaces: BTreeSet<String> = copies.keys().map(|key| key.namespace.clone()).collect();
         for name in namespaces.iter().filter(|it| !it.is_empty()) {
             copies.entry(Key::new(NAMESPACE, "", name)).or_default();
         }
-        let uids: BTreeSet<String> = copies.values().flatten().map(|it| uid(it).to_owned()).collect();
-        let mut archive = Archive { items: Vec::new(), scopes, definitions: ByKind::new() };
+        let uids =
+            copies.iter().flat_map(|(key, copies)| copies.iter().map(|it| (uid(it).to_owned(), key.clone())));
+        let uids = uids.collect();
+        let mut archive = Archive {
+            items: Vec::new(),
+            unselected: BTreeSet::new(),
+            uids,
+            scopes,
+            definitions: ByKind::new(),
+        };
         for (key, copies) in copies {
             let (is_implied, bare) = (copies.is_empty(), || json!({"apiVersion": "v1", "kind": "Namespace"}));
-            let object = merge(copies, &uids).unwrap_or_else(bare);
-            if key.kind() == DEFINITION {
-                archive.definitions.or_insert(defined_kind(&object), archive.items.len());
-            }
+            let object = merge(copies, &archive.uids).unwrap_or_else(bare);
             let owners = references(&object).iter().map(|it| archive.owner_key(&key, it)).collect();
-            archive.items.push(Item { key, object, owners, is_implied });
+            archive.push(Item { key, object, owners, embedded: Vec::new(), is_implied });
+        }
+        archive.find_embedded();
+        if options.selected.is_some() {
+            archive.keep(&with_dependents(&archive, chosen.iter().filter_map(|key| archive.find(key))));
         }
         archive
+    }
+
+    fn push(&mut self, item: Item) {
+        if item.key.kind() == DEFINITION {
+            self.definitions.or_insert(defined_kind(&item.object), self.items.len());
+        }
+        self.items.push(item);
+    }
+
+    /// A template in a custom resource can be meant for another cluster or namespace, so its references count only if
+    /// the file has their UIDs.
+    fn find_embedded(&mut self) {
+        for (reference, key) in self.items.iter().flat_map(Item::references) {
+            if let Some(key) = key {
+                self.uids.entry(text(&reference["uid"]).into()).or_insert_with(|| key.clone());
+            }
+        }
+        self.uids.remove("");
+        for index in 0..self.items.len() {
+            let Item { key, object, .. } = &self.items[index];
+            let by_name = |reference: &Value| self.owner_key(key, reference).filter(|_| !is_custom(key));
+            let found = embedded::find(object, &|it| {
+                self.uids.get(text(&it["uid"])).cloned().or_else(|| by_name(it))
+            });
+            self.items[index].embedded = found;
+        }
+    }
+
+    fn keep(&mut self, selected: &BTreeSet<usize>) {
+        self.definitions = ByKind::new();
+        for (index, item) in std::mem::take(&mut self.items).into_iter().enumerate() {
+            if selected.contains(&index) {
+                self.push(item);
+            } else {
+                self.unselected.insert(item.key);
+            }
+        }
     }
 
     pub(crate) fn find(&self, key: &Key) -> Option<usize> {
@@ -139,7 +199,7 @@ fn scopes(objects: &[Value], resources: &[ApiResource]) -> ByKind<bool> {
 }
 
 /// Chooses the latest copy that is not being deleted. `saved_uids` are the UIDs of all saved objects.
-fn merge(mut copies: Vec<Value>, saved_uids: &BTreeSet<String>) -> Option<Value> {
+fn merge(mut copies: Vec<Value>, saved_uids: &BTreeMap<String, Key>) -> Option<Value> {
     copies.sort_by_cached_key(|copy| {
         let metadata = &copy["metadata"];
         let version: u64 = text(&metadata["resourceVersion"]).parse().unwrap_or(0);
@@ -151,7 +211,7 @@ fn merge(mut copies: Vec<Value>, saved_uids: &BTreeSet<String>) -> Option<Value>
     copies.retain(|copy| is_same(copy, &chosen));
     for reference in copies.iter().flat_map(references) {
         let mut all = references(&chosen).to_vec();
-        if saved_uids.contains(text(&reference["uid"])) && !all.iter().any(|it| conflict(it, reference)) {
+        if saved_uids.contains_key(text(&reference["uid"])) && !all.iter().any(|it| conflict(it, reference)) {
             all.push(reference.clone());
             set(&mut chosen, &["metadata", "ownerReferences"], all);
         }

@@ -4,13 +4,16 @@ use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
 use serde_json::{Value, json};
 
 use crate::archive::Item;
-use crate::key::{ACCOUNT, CLAIM, JOB, Key, POD, SECRET, SERVICE, VOLUME};
+use crate::key::{ACCOUNT, CLAIM, JOB, Key, POD, SECRET, SERVICE, SNAPSHOT_CONTENT, VOLUME};
 use crate::object::{annotation, elements, is_empty, is_terminating, remove, set, text};
 
 /// Marks an object that was created before its owners or without its status. The write that completes the object
 /// removes it, so a later run knows what an interrupted run has left to do.
 pub(crate) const UNFINISHED: &str = "kubectl-gc/restore-unfinished";
 
+pub(crate) const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+
+const TOKEN: &str = "kubernetes.io/service-account-token";
 const JOB_UID_LABELS: [&str; 2] = ["controller-uid", "batch.kubernetes.io/controller-uid"];
 /// With the first two, the volume controller takes a claim for bound, and declares it lost.
 const BINDING_ANNOTATIONS: [&str; 5] = [
@@ -22,36 +25,36 @@ const BINDING_ANNOTATIONS: [&str; 5] = [
 ];
 
 /// The object to create, without owner references.
-pub(crate) fn fresh(item: &Item) -> Value {
-    let (saved, mut body) = (&item.object["metadata"], item.object.clone());
-    set(&mut body, &["metadata"], json!({"name": item.key.name}));
-    if !item.key.namespace.is_empty() {
-        set(&mut body, &["metadata", "namespace"], item.key.namespace.as_str());
+pub(crate) fn fresh(key: &Key, object: &Value) -> Value {
+    let (saved, mut body) = (&object["metadata"], object.clone());
+    set(&mut body, &["metadata"], json!({"name": key.name}));
+    if !key.namespace.is_empty() {
+        set(&mut body, &["metadata", "namespace"], key.namespace.as_str());
     }
     for field in ["generateName", "labels", "annotations"].into_iter().filter(|it| !is_empty(&saved[it])) {
         set(&mut body, &["metadata", field], saved[field].clone());
     }
-    let finalizers = elements(&saved["finalizers"]).iter().filter(|it| !is_stale_finalizer(item, text(it)));
+    let finalizers = elements(&saved["finalizers"]).iter().filter(|it| !is_stale_finalizer(object, text(it)));
     let finalizers: Vec<Value> = finalizers.cloned().collect();
     if !finalizers.is_empty() {
         set(&mut body, &["metadata", "finalizers"], finalizers);
     }
     remove(&mut body, "/metadata/annotations", &[UNFINISHED]);
     // For a custom resource without the subresource, `status` is ordinary data. With it, the server drops the field.
-    if !is_custom(&item.key) {
+    if !is_custom(key) {
         remove(&mut body, "", &["status"]);
     }
-    clean_kind(item, &mut body);
+    clean_kind(key, object, &mut body);
     body
 }
 
-fn is_stale_finalizer(item: &Item, name: &str) -> bool {
+fn is_stale_finalizer(object: &Value, name: &str) -> bool {
     matches!(name, "customresourcecleanup.apiextensions.k8s.io" | "batch.kubernetes.io/job-tracking")
-        || is_terminating(&item.object) && [FOREGROUND_FINALIZER, ORPHAN_FINALIZER].contains(&name)
+        || is_terminating(object) && [FOREGROUND_FINALIZER, ORPHAN_FINALIZER].contains(&name)
 }
 
-fn clean_kind(item: &Item, body: &mut Value) {
-    match item.key.kind() {
+fn clean_kind(key: &Key, object: &Value, body: &mut Value) {
+    match key.kind() {
         JOB if body["spec"]["manualSelector"] != true => {
             // The server gives a Job without labels those of its template, with the new UID.
             if body["metadata"]["labels"] == body["spec"]["template"]["metadata"]["labels"] {
@@ -65,14 +68,14 @@ fn clean_kind(item: &Item, body: &mut Value) {
             // Admission sets the priority, and refuses one that differs from the class.
             remove(body, "/spec", &["ephemeralContainers", "priority"]);
             // Kubernetes deletes a Pod whose node is gone. Keep the node only if the user has chosen it.
-            let applied = annotation(&item.object, "kubectl.kubernetes.io/last-applied-configuration");
+            let applied = annotation(object, LAST_APPLIED);
             let applied: Value = applied.and_then(|it| serde_json::from_str(it).ok()).unwrap_or_default();
             if applied["spec"]["nodeName"].is_null() {
                 remove(body, "/spec", &["nodeName"]);
             }
         }
         // The token controller deletes a Secret that names another UID, and the old token is no longer valid.
-        SECRET if token_account(item).is_some() => {
+        SECRET if object["type"] == TOKEN => {
             remove(body, "/metadata/annotations", &["kubernetes.io/service-account.uid"]);
             remove(body, "/metadata/labels", &["kubernetes.io/legacy-token-invalid-since"]);
             remove(body, "/data", &["token", "ca.crt", "namespace"]);
@@ -83,7 +86,7 @@ fn clean_kind(item: &Item, body: &mut Value) {
             remove(body, "/spec/claimRef", &["uid", "resourceVersion"]);
             remove(body, "/metadata/annotations", &BINDING_ANNOTATIONS);
         }
-        ("snapshot.storage.k8s.io", "VolumeSnapshotContent") => {
+        SNAPSHOT_CONTENT => {
             remove(body, "/spec/volumeSnapshotRef", &["uid", "resourceVersion"]);
         }
         _ => {}
@@ -102,7 +105,7 @@ pub(crate) fn is_custom(key: &Key) -> bool {
 
 /// The service account of a token Secret.
 pub(crate) fn token_account(item: &Item) -> Option<Key> {
-    let is_token = item.key.kind() == SECRET && item.object["type"] == "kubernetes.io/service-account-token";
+    let is_token = item.key.kind() == SECRET && item.object["type"] == TOKEN;
     let name = annotation(&item.object, "kubernetes.io/service-account.name").filter(|_| is_token)?;
     Some(Key::new(ACCOUNT, &item.key.namespace, name))
 }

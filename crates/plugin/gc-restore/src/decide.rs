@@ -4,11 +4,12 @@
 use serde_json::{Value, json};
 
 use crate::archive::{Archive, Item};
-use crate::body::{self, Allocation, UNFINISHED, account_settings, is_custom, is_plain_default_account};
-use crate::key::{CLAIM, ENDPOINTS, JOB, Key, SERVICE};
+use crate::body::{self, Allocation, UNFINISHED, account_settings, is_plain_default_account};
+use crate::embedded::{self, Embedded, Replacements};
+use crate::key::{ENDPOINTS, JOB, Key, SERVICE};
 use crate::live::Seen;
 use crate::object::{
-    annotation, conflict, contains, elements, is_empty, is_same, is_terminating, references, remove, set,
+    annotation, conflict, elements, is_empty, is_same, is_terminating, references, remove, set, text,
 };
 use crate::order::webhook_services;
 use crate::plan::{Action, Remark};
@@ -16,7 +17,8 @@ use crate::risk::is_stale;
 use crate::skip::is_finished;
 use crate::view::{Owner, View};
 use crate::volumes::{Binding, LastStep, UNBOUND, binding, last_step, policy_returns, rebinds, volume_of};
-use crate::write::{Method, Write, managers, patch_for};
+use crate::write::{Method, Write, managers, patch_for, unowned_fields};
+use crate::{needs, status};
 
 /// What this run has done with an item.
 #[derive(Clone, Default)]
@@ -31,6 +33,10 @@ pub(crate) struct History {
     pub(crate) setback: Option<Remark>,
     /// The saved values that the server has refused.
     pub(crate) refused: Vec<Allocation>,
+    /// What has become of the references in its templates.
+    pub(crate) replacements: Replacements,
+    /// Why the fields still belong to the restore, if the server has refused to change that.
+    pub(crate) keeps_fields: Option<Remark>,
     pub(crate) is_status_written: bool,
     /// How many patches have succeeded or met a conflict since the last pause.
     pub(crate) patches: u32,
@@ -63,6 +69,7 @@ pub(crate) enum Next<'a> {
 #[derive(Default)]
 pub(crate) struct Creation {
     references: Vec<Value>,
+    pub(crate) replacements: Replacements,
     is_unfinished: bool,
     drops_volume: bool,
 }
@@ -141,7 +148,7 @@ fn missing<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history: &History)
         }
     };
     decision.needs.extend(view.order.needs[index].iter().filter(|it| !view.is_settled(**it)));
-    let mut creation = Creation { is_unfinished: wants_status(view, item), ..Creation::default() };
+    let mut creation = Creation { is_unfinished: status::is_wanted(view, item), ..Creation::default() };
     for (reference, key) in item.references() {
         match view.owner(reference, key) {
             Owner::Ready(reference) => add_reference(&mut creation.references, reference),
@@ -151,6 +158,11 @@ fn missing<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history: &History)
             Owner::Dropped(remark) => decision.remarks.push(remark),
         }
     }
+    for embedded in &item.embedded {
+        replace_embedded(view, index, embedded, &mut decision, &mut creation.replacements);
+    }
+    decision.remarks.extend(status::remarks(view, item));
+    decision.remarks.extend(needs::missing_claims(view, item).into_iter().chain(unowned_fields(item)));
     decision.remarks.extend(history.refused.iter().map(|allocation| match allocation {
         Allocation::ClusterIp => {
             Remark::warning("NewClusterIP", "the saved cluster IP is not available, and is replaced")
@@ -163,6 +175,33 @@ fn missing<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history: &History)
     let next = bind_volume(view, item, &mut decision, &mut creation).unwrap_or(Next::Create);
     decision.next = (is_served && decision.needs.is_empty()).then_some(next);
     Decision { creation: Some(creation), ..decision }
+}
+
+/// A template cannot get its references later, because some cannot be changed, such as those of claims.
+fn replace_embedded(
+    view: &View<'_>,
+    index: usize,
+    Embedded { path, reference, owner }: &Embedded,
+    decision: &mut Decision<'_>,
+    replacements: &mut Replacements,
+) {
+    let old = text(&reference["uid"]).to_owned();
+    let mut remark = match view.owner(reference, Some(owner)) {
+        Owner::Ready(new) => {
+            replacements.insert(old, Some(new));
+            return;
+        }
+        Owner::Saved(saved) if view.order.circles.contains(&(index, saved)) => Remark::warning(
+            "OwnerLater",
+            format!("without the owner reference to {owner}, which cannot be restored before this object"),
+        ),
+        Owner::Saved(saved) => return decision.needs.push(saved),
+        Owner::Undecided(remark) => return decision.wait = decision.wait.take().or(Some(remark)),
+        Owner::Dropped(remark) => remark,
+    };
+    remark.message = format!("{} ({path})", remark.message);
+    decision.remarks.push(remark);
+    replacements.insert(old, None);
 }
 
 /// The reason of an object whose definition exists, but is not established yet.
@@ -256,7 +295,7 @@ fn existing<'a>(view: &View<'a>, item: &Item, live: &Value, history: &History) -
         decision
             .remarks
             .push(Remark::note(CONTINUED, "an earlier restore was interrupted before it was complete"));
-        if wants_status(view, item) && !history.is_status_written {
+        if status::is_wanted(view, item) && !history.is_status_written {
             set(&mut patch, &["status"], item.object["status"].clone());
             return Decision { next: Some(Next::Patch(Method::PatchStatus, patch)), ..decision };
         }
@@ -275,17 +314,18 @@ fn existing<'a>(view: &View<'a>, item: &Item, live: &Value, history: &History) -
     if is_unfinished && is_complete {
         set(&mut patch, &["metadata", "annotations", UNFINISHED], Value::Null);
     }
-    if let Some(managers) = managers(&item.object, live).filter(|_| is_complete && patch == patch_for(live)) {
+    let is_last = is_complete && patch == patch_for(live) && history.keeps_fields.is_none();
+    if let Some(managers) = managers(&item.object, live).filter(|_| is_last) {
         set(&mut patch, &["metadata", "managedFields"], managers);
-        decision.remarks.push(Remark::note(CONTINUED, "gets its saved field managers"));
+        decision.remarks.push(Remark::note(
+            CONTINUED,
+            "its fields still belong to an earlier restore, and are handed over",
+        ));
     }
     if patch != patch_for(live) {
         decision.next = Some(Next::Patch(Method::Patch, patch));
     } else if is_complete && !complete_volume(view, item, live, &mut decision) {
-        let differs = history.done.is_none() && differs(item, live);
-        let remark = differs
-            .then(|| Remark::warning("Differs", "differs from the saved object, and is not overwritten"));
-        return Decision::new(Action::Keep, remark);
+        return Decision::new(Action::Keep, None);
     }
     decision
 }
@@ -383,28 +423,15 @@ fn add_reference(references: &mut Vec<Value>, new: Value) {
     }
 }
 
-fn wants_status(view: &View<'_>, item: &Item) -> bool {
-    view.options.include_status && is_custom(&item.key) && !is_empty(&item.object["status"])
-}
-
-/// Compares all but the metadata, the status, and what a restore may have replaced.
-fn differs(item: &Item, live: &Value) -> bool {
-    let mut saved = body::fresh(item);
-    remove(&mut saved, "", &["apiVersion", "metadata", "status"]);
-    match item.key.kind() {
-        SERVICE => Allocation::ALL.iter().for_each(|it| it.remove_from(&mut saved)),
-        CLAIM if live["spec"]["volumeName"].is_null() => remove(&mut saved, "/spec", &["volumeName"]),
-        // The server stores `stringData` in `data`.
-        _ => remove(&mut saved, "", &["stringData"]),
-    }
-    !contains(live, &saved)
-}
-
 /// The request that creates an item.
 pub(crate) fn create(view: &View<'_>, index: usize, creation: &Creation, history: &History) -> Option<Write> {
     let item = &view.archive.items[index];
     view.live.resource(item.key.kind(), item.api_version())?;
-    let mut body = body::fresh(item);
+    let mut body = body::fresh(&item.key, &item.object);
+    embedded::replace(&mut body, &creation.replacements);
+    if !view.options.include_status {
+        status::remove_bookkeeping(&mut body);
+    }
     history.refused.iter().for_each(|allocation| allocation.remove_from(&mut body));
     if !creation.references.is_empty() {
         set(&mut body, &["metadata", "ownerReferences"], creation.references.clone());

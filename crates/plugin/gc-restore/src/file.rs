@@ -32,6 +32,14 @@ pub fn document(mut object: Value) -> String {
     yaml::document(&object)
 }
 
+/// Records in an object from such a file that nobody has used server-side apply for it, if it has no `managedFields`.
+/// In the output of kubectl, they are only hidden.
+pub fn complete(object: &mut Value) {
+    if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
+        metadata.entry("managedFields").or_insert_with(|| Value::Array(Vec::new()));
+    }
+}
+
 /// Whether these `managedFields` have an entry of server-side apply, other than for a subresource.
 pub(crate) fn is_applied(managed_fields: &Value) -> bool {
     let mut entries = managed_fields.as_array().into_iter().flatten();

@@ -67,14 +67,15 @@ pub(crate) fn is_made_by(dependent: Kind<'_>, owner: Kind<'_>) -> bool {
 }
 
 /// Whether a dependent must exist before its owner. Otherwise the owner's controller would make another one, with a new
-/// password, an empty volume or a second set of Pods.
+/// password, an empty volume, another address or a second set of Pods.
 fn precedes(dependent: &Item, owner: &Key) -> bool {
-    let holds_data = matches!(dependent.key.kind(), SECRET | CLAIM) && token_account(dependent).is_none();
+    let is_unique =
+        matches!(dependent.key.kind(), SECRET | CLAIM | SERVICE) && token_account(dependent).is_none();
     let is_passive = matches!(
         owner.kind(),
-        NAMESPACE | DEFINITION | VOLUME | ACCOUNT | SECRET | CLAIM | ("", "ConfigMap")
+        NAMESPACE | DEFINITION | VOLUME | ACCOUNT | SECRET | CLAIM | SERVICE | ("", "ConfigMap")
     );
-    holds_data && !is_passive || is_made_by(dependent.key.kind(), owner.kind())
+    is_unique && !is_passive || is_made_by(dependent.key.kind(), owner.kind())
 }
 
 /// What must exist before each item is created.
@@ -83,6 +84,8 @@ pub(crate) struct Order {
     pub(crate) is_early: Vec<bool>,
     /// The items that an item needs, other than its owners and its volume.
     pub(crate) needs: Vec<Vec<usize>>,
+    /// Each item with an owner in its templates for which it must not wait, because the owner waits for the item.
+    pub(crate) circles: BTreeSet<(usize, usize)>,
 }
 
 impl Order {
@@ -103,12 +106,41 @@ impl Order {
                 }
             }
         }
-        Order { is_early, needs }
+        let mut order = Order { is_early, needs, circles: BTreeSet::new() };
+        for (index, item) in archive.items.iter().enumerate() {
+            for owner in item.embedded.iter().filter_map(|it| archive.find(&it.owner)) {
+                if order.waits_for(archive, owner, index) {
+                    order.circles.insert((index, owner));
+                }
+            }
+        }
+        order
+    }
+
+    /// Whether no reference to `owner` can be written before `item` is created.
+    fn waits_for(&self, archive: &Archive, owner: usize, item: usize) -> bool {
+        // Each item that must be created, and whether it must also be safe from a garbage collector.
+        let (mut open, mut seen) = (vec![(owner, true)], BTreeSet::new());
+        while let Some((index, is_owner)) = open.pop() {
+            if index == item {
+                return true;
+            }
+            if !seen.insert((index, is_owner)) {
+                continue;
+            }
+            let other = &archive.items[index];
+            let owners = other.owners.iter().flatten().filter(|_| is_owner || !self.is_early[index]);
+            let embedded = other.embedded.iter().filter_map(|it| archive.find(&it.owner));
+            let embedded = embedded.filter(|it| !self.circles.contains(&(index, *it)));
+            open.extend(owners.filter_map(|it| archive.find(it)).chain(embedded).map(|it| (it, true)));
+            open.extend(self.needs[index].iter().map(|it| (*it, false)));
+        }
+        false
     }
 }
 
 /// The saved claims from the templates of a StatefulSet. They are called `TEMPLATE-SET-NUMBER`.
-fn claims_of(archive: &Archive, set: &Item) -> Vec<usize> {
+pub(crate) fn claims_of(archive: &Archive, set: &Item) -> Vec<usize> {
     let mut claims = Vec::new();
     for template in elements(&set.object["spec"]["volumeClaimTemplates"]) {
         let prefix = format!("{}-{}-", text(&template["metadata"]["name"]), set.key.name);

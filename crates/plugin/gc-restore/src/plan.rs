@@ -1,5 +1,6 @@
 //! What the user asks for, and what a restore says about each object.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::key::Key;
@@ -14,8 +15,10 @@ pub struct Options {
     pub include_controlled: bool,
     /// Also create finished Jobs and Pods, which then run again.
     pub include_finished: bool,
-    /// Also write the status of custom resources.
+    /// Also write the status of custom resources, and keep the annotations in which operators record their work.
     pub include_status: bool,
+    /// Restore only the objects at these positions, with their dependents, volumes, namespaces and definitions.
+    pub selected: Option<BTreeSet<usize>>,
     /// How long to wait while nothing can be written.
     pub timeout: Duration,
 }
@@ -27,6 +30,7 @@ impl Default for Options {
             include_controlled: false,
             include_finished: false,
             include_status: false,
+            selected: None,
             timeout: Duration::from_secs(120),
         }
     }

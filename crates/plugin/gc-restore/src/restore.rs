@@ -9,15 +9,18 @@ use serde_json::Value;
 use crate::archive::Archive;
 use crate::body::{self, Allocation, token_account};
 use crate::decide::{CONTINUED, Decision, History, NOT_SERVED, create, decide, request, webhook_endpoints};
+use crate::embedded::Replacements;
 use crate::key::{ENDPOINTS, Key, NAMESPACE, SERVICE};
 use crate::live::{Live, RequestError, Seen};
 use crate::object::{references, uid};
 use crate::order::{Order, stage};
 use crate::plan::{Action, Entry, Options, Remark};
+use crate::review::review;
 use crate::skip::is_record;
 use crate::view::View;
 use crate::volumes::{POLICY_RESTORED, volume_of};
-use crate::write::{Method, Write};
+use crate::write::{Method, Write, expects_apply};
+use crate::{needs, status};
 
 /// Owners are read again before a write if the last read is older. The user may have thought long about the plan.
 const OWNER_AGE_MAX: Duration = Duration::from_secs(5);
@@ -53,8 +56,8 @@ pub struct Restore {
     live: Live,
     options: Options,
     histories: Vec<History>,
-    /// The action and the remarks of each write in flight.
-    sent: BTreeMap<usize, (Action, Vec<Remark>)>,
+    /// The action, the remarks and the changes in templates of each write in flight.
+    sent: BTreeMap<usize, (Action, Vec<Remark>, Replacements)>,
     /// When the owners were read. `None` while they are being read again.
     owners_read_at: Option<Duration>,
     /// When a write last succeeded. `None` if that was since the last step.
@@ -72,7 +75,7 @@ impl Restore {
         (resources, failed): (&[ApiResource], &[(String, String)]),
         options: Options,
     ) -> Restore {
-        let archive = Archive::new(objects, resources, &options.namespace);
+        let archive = Archive::new(objects, resources, &options);
         let mut live = Live::new();
         live.set_resources(resources, failed);
         Restore {
@@ -98,6 +101,11 @@ impl Restore {
     pub fn unread(&self) -> Vec<Target> {
         let saved = self.archive.items.iter().map(|item| &item.key);
         let mut keys = self.related();
+        for item in &self.archive.items {
+            // Only remarks depend on these, so they are not read again before each write.
+            keys.extend(needs::required(item).into_iter().chain(needs::earlier_claims(item)));
+            keys.extend(status::definition_of(&self.live, item));
+        }
         keys.retain(|key| self.live.needs_read(key));
         keys.extend(saved.filter(|key| self.live.needs_read(key) && !is_record(&self.live, key)).cloned());
         let version =
@@ -110,6 +118,7 @@ impl Restore {
         let mut keys = BTreeSet::new();
         for item in &self.archive.items {
             keys.extend(item.owners.iter().flatten().cloned());
+            keys.extend(item.embedded.iter().map(|it| it.owner.clone()));
             keys.extend(volume_of(item).into_iter().chain(token_account(item)));
             keys.extend(webhook_endpoints(&self.archive, item));
             if item.key.kind() == ENDPOINTS {
@@ -182,9 +191,11 @@ impl Restore {
 
     /// What the restore would do with each object.
     pub fn plan(&self) -> Vec<Entry> {
-        let decisions = self.decisions(&self.view()).into_iter().enumerate();
+        let view = self.view();
+        let decisions = self.decisions(&view).into_iter().enumerate();
         let entry = |(index, it): (usize, Decision<'_>)| {
-            self.entry(index, it.action, it.wait.into_iter().chain(it.remarks).collect())
+            let review = review(&view, &self.archive.items[index], &it, &self.histories[index]);
+            self.entry(index, it.action, it.wait.into_iter().chain(it.remarks).chain(review).collect())
         };
         decisions.filter_map(entry).collect()
     }
@@ -198,7 +209,7 @@ impl Restore {
                 continue;
             };
             let remarks: Vec<&str> = entry.remarks.iter().map(|it| it.message.as_str()).collect();
-            let (body, owners) = (body::fresh(item), &item.owners);
+            let (body, owners) = (body::fresh(&item.key, &item.object), &item.owners);
             lines.push(format!("{:?} {body} {owners:?} {remarks:?}", entry.action));
         }
         lines.join("\n")
@@ -238,8 +249,9 @@ impl Restore {
         let writes = self.next_writes(&view, &decisions, idle);
         if !writes.is_empty() {
             let sent = writes.iter().map(|write| {
-                let Decision { action, remarks, delay, .. } = &decisions[write.item];
-                (write.item, (*action, remarks.iter().chain(delay).cloned().collect()))
+                let Decision { action, remarks, delay, creation, .. } = &decisions[write.item];
+                let replacements = creation.as_ref().map(|it| it.replacements.clone()).unwrap_or_default();
+                (write.item, (*action, remarks.iter().chain(delay).cloned().collect(), replacements))
             });
             (self.sent, self.is_verified) = (sent.collect(), false);
             return Step::Write(writes);
@@ -255,7 +267,7 @@ impl Restore {
             return self.pause(waits, &unsettled);
         }
         if self.is_verified {
-            return Step::Done(self.result(decisions));
+            return Step::Done(self.result(&view, decisions));
         }
         // A garbage collector may have been faster than a patch, or a controller may have deleted a new object.
         self.live.reads.clear();
@@ -307,10 +319,11 @@ impl Restore {
         Step::Pause(pause, waits)
     }
 
-    fn result(&self, decisions: Vec<Decision<'_>>) -> Vec<Entry> {
+    fn result(&self, view: &View<'_>, decisions: Vec<Decision<'_>>) -> Vec<Entry> {
         let entry = |(index, (decision, history)): (usize, (Decision<'_>, &History))| {
             let needed = decision.needs.first().map(|needed| self.needs(*needed));
-            let (action, remarks) = match (decision.action, history.done) {
+            let review = review(view, &self.archive.items[index], &decision, history);
+            let (action, mut remarks): (Action, Vec<Remark>) = match (decision.action, history.done) {
                 (_, done) if decision.waits_for_binding() => {
                     let done_so_far =
                         history.remarks.iter().filter(|it| it.reason != POLICY_RESTORED).cloned();
@@ -328,6 +341,9 @@ impl Restore {
                 (Action::Keep | Action::Skip, Some(done)) => (done, history.remarks.clone()),
                 (action, _) => (action, decision.remarks),
             };
+            if action != Action::Fail {
+                remarks.extend(review.into_iter().chain(history.keeps_fields.clone()));
+            }
             self.entry(index, action, remarks)
         };
         decisions.into_iter().zip(&self.histories).enumerate().filter_map(entry).collect()
@@ -345,10 +361,11 @@ impl Restore {
             Ok(object) => {
                 let is_first = history.done.is_none() || write.method == Method::Create;
                 // The reservation of a volume precedes the claim, and does not count as its creation.
-                if let Some((action, remarks)) =
-                    sent.filter(|(action, _)| key == item.key || *action == Action::Update)
+                if let Some((action, remarks, replacements)) =
+                    sent.filter(|(action, ..)| key == item.key || *action == Action::Update)
                 {
                     record(history, action, remarks);
+                    history.replacements.extend(replacements);
                 }
                 if is_first && key == item.key {
                     (self.progress_at, self.pause) = (None, PAUSE_MIN);
@@ -370,6 +387,12 @@ impl Restore {
             (404, Method::PatchStatus) => history.is_status_written = true,
             (409, _) | (404, Method::Patch) => count_patch(history, &error.message),
             _ if error.is_temporary() => history.setback = Some(Remark::note("Refused", error.message)),
+            // The object itself is complete.
+            (_, Method::Patch) if write.body["metadata"]["managedFields"].is_array() => {
+                let message = format!("a server-side apply will need --force-conflicts: {}", error.message);
+                let remark = if expects_apply(&item.object) { Remark::warning } else { Remark::note };
+                history.keeps_fields = Some(remark("FieldsKept", message));
+            }
             _ => history.failure = Some(Remark::warning("Refused", error.message)),
         }
     }

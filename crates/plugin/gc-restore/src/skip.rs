@@ -11,6 +11,9 @@ use crate::order::{REVISION, is_made_by};
 use crate::plan::{Options, Remark};
 use crate::volumes::goes_with_claim;
 
+/// The ConfigMaps that a controller puts into every namespace.
+pub(crate) const ROOT_CERTIFICATES: [&str; 2] = ["kube-root-ca.crt", "openshift-service-ca.crt"];
+
 /// For each item, why it is left out. `is_going` says whether the live object with a key is about to be deleted.
 pub(crate) fn skips(
     (archive, live, options): (&Archive, &Live, &Options),
@@ -121,7 +124,7 @@ pub(crate) fn is_record(live: &Live, key: &Key) -> bool {
 fn is_automatic(archive: &Archive, live: &Live, item: &Item) -> bool {
     let Item { key, object, .. } = item;
     match key.kind() {
-        ("", "ConfigMap") => matches!(key.name.as_str(), "kube-root-ca.crt" | "openshift-service-ca.crt"),
+        ("", "ConfigMap") => ROOT_CERTIFICATES.contains(&key.name.as_str()),
         ("discovery.k8s.io", "EndpointSlice") => label(object, "endpointslice.kubernetes.io/managed-by")
             .is_some_and(|it| it.ends_with("-controller.k8s.io")),
         ENDPOINTS => {

@@ -104,6 +104,9 @@ impl<'a> View<'a> {
                 format!("cannot read the owner {key}: {}", error.message),
             )),
             (Seen::Unknown(_), None) => dropped("OwnerUnknown", format!("{key}, which you may not read")),
+            (Seen::Absent | Seen::Unserved, None) if self.archive.unselected.contains(key) => {
+                dropped("OwnerMissing", format!("{key}, which is saved, but not selected"))
+            }
             (Seen::Absent | Seen::Unserved, None) => {
                 dropped("OwnerMissing", format!("{key}, which is neither saved nor in the cluster"))
             }

@@ -3,12 +3,18 @@
 use gc_core::Target;
 use serde_json::{Value, json};
 
+use crate::archive::Item;
+use crate::body::LAST_APPLIED;
 use crate::file::is_applied;
-use crate::object::{elements, references, text};
+use crate::object::{annotation, elements, is_same, references, text, uid};
+use crate::plan::Remark;
 
 /// The field manager of the requests that create objects. Patches must use another one: a restore recognizes by this
 /// name that an object still lacks its saved managers.
 pub const FIELD_MANAGER: &str = "kubectl-gc-restore";
+
+/// The field manager of patches.
+pub const PATCH_MANAGER: &str = "kubectl-gc";
 
 /// What a [`Write`] does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,23 +46,52 @@ pub(crate) fn patch_for(live: &Value) -> Value {
     json!({"metadata": {"uid": live["metadata"]["uid"], "resourceVersion": live["metadata"]["resourceVersion"]}})
 }
 
-/// The `managedFields` that give the fields of a restored object back to their saved managers, or `None` if nothing
-/// has to change. Otherwise the next server-side apply of Helm, Flux or kubectl would conflict with the restore.
+/// The `managedFields` that take the fields of a restored object from the restore, or `None` if nothing has to change.
+/// Otherwise the next server-side apply of Helm, Flux or kubectl would conflict with the restore.
+///
+/// The fields go to their saved managers, or else to nobody. A guessed manager would also own what controllers have
+/// added, and its next apply would remove that.
 pub(crate) fn managers(saved: &Value, live: &Value) -> Option<Vec<Value>> {
-    let [saved_entries, live_entries] = [saved, live].map(|it| &it["metadata"]["managedFields"]);
-    let is_ours = |entry: &Value| entry["manager"] == FIELD_MANAGER;
-    if !is_applied(saved_entries) || !elements(live_entries).iter().any(is_ours) {
+    let [saved_entries, live_entries] = [saved, live].map(|it| elements(&it["metadata"]["managedFields"]));
+    if is_same(saved, live) || !live_entries.iter().any(|it| it["manager"] == FIELD_MANAGER) {
         return None;
     }
-    let mut entries: Vec<Value> = elements(live_entries).iter().filter(|it| !is_ours(it)).cloned().collect();
-    for entry in elements(saved_entries).iter().filter(|it| it["subresource"].is_null() && !is_ours(it)) {
+    let is_ours = |entry: &Value| {
+        [FIELD_MANAGER, PATCH_MANAGER].contains(&text(&entry["manager"])) && entry["subresource"].is_null()
+    };
+    let mut entries: Vec<Value> = live_entries.iter().filter(|it| !is_ours(it)).cloned().collect();
+    for entry in saved_entries.iter().filter(|it| it["subresource"].is_null() && !is_ours(it)) {
         let is_same =
             |it: &Value| ["manager", "operation", "subresource"].iter().all(|key| it[key] == entry[key]);
         if !entries.iter().any(is_same) {
             entries.push(with_new_uids(entry, saved, live));
         }
     }
+    // If an object has no entry, its first apply gives all fields to the manager `before-first-apply`, and conflicts with
+    // that. This entry names a field that does not exist.
+    if entries.iter().all(|it| !it["subresource"].is_null()) {
+        entries.push(json!({
+            "manager": PATCH_MANAGER, "operation": "Update", "apiVersion": live["apiVersion"], "fieldsType": "FieldsV1",
+            "fieldsV1": {"f:metadata": {"f:annotations": {"f:kubectl-gc/restored": {}}}},
+        }));
+    }
     Some(entries)
+}
+
+/// Whether somebody is known to use server-side apply for the object. Helm does from version 4.
+pub(crate) fn expects_apply(saved: &Value) -> bool {
+    is_applied(&saved["metadata"]["managedFields"])
+        || annotation(saved, "meta.helm.sh/release-name").is_some()
+}
+
+/// Says what the next apply cannot do, if kubectl has left out the field managers. Client-side apply needs none, and
+/// controllers apply again by themselves.
+pub(crate) fn unowned_fields(item: &Item) -> Option<Remark> {
+    let is_hidden = !uid(&item.object).is_empty() && item.object["metadata"]["managedFields"].is_null();
+    let may_be_applied = annotation(&item.object, LAST_APPLIED).is_none() && item.controller().is_none();
+    let message = "saved without field managers; if you use Helm 4 or server-side apply, apply once without changes, \
+                   or the next apply cannot remove or rename anything";
+    (is_hidden && may_be_applied).then(|| Remark::note("FieldsUnowned", message))
 }
 
 /// An entry names each owner reference by its UID.

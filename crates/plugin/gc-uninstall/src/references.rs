@@ -37,31 +37,54 @@ pub fn selects(service: &Value, workload: &Value) -> bool {
 
 /// The kind and the name of each object in the same namespace that a pod, or the pods of a workload, need to start.
 pub fn used_by_pods(workload: &Value) -> Vec<(&'static str, String)> {
+    let mut used = configuration(workload, &|_| true);
+    let name = workload["metadata"]["name"].as_str().unwrap_or_default();
+    used.extend(claims(name, &pod_template(workload)["spec"]["volumes"]).map(|it| (CLAIM, it)));
+    used
+}
+
+/// Like [`used_by_pods`], without optional objects and the claims that are made for each pod. Empty if `workload` has no
+/// containers.
+pub fn required_by_pods(workload: &Value) -> Vec<(&'static str, String)> {
     let spec = &pod_template(workload)["spec"];
-    let mut used = Vec::new();
-    let mut add = |kind, name: &Value| used.extend(name.as_str().map(|name| (kind, name.to_owned())));
-    add("ServiceAccount", spec.get("serviceAccountName").unwrap_or(&"default".into()));
-    items(&spec["imagePullSecrets"]).for_each(|it| add("Secret", &it["name"]));
+    if !spec["containers"].is_array() {
+        return Vec::new();
+    }
+    let mut required = configuration(workload, &|reference| reference["optional"] != true);
+    let claims = items(&spec["volumes"]).filter_map(|it| it["persistentVolumeClaim"]["claimName"].as_str());
+    required.extend(claims.map(|name| (CLAIM, name.to_owned())));
+    required
+}
+
+const CLAIM: &str = "PersistentVolumeClaim";
+
+fn configuration(workload: &Value, counts: &dyn Fn(&Value) -> bool) -> Vec<(&'static str, String)> {
+    let spec = &pod_template(workload)["spec"];
+    let account = spec.get("serviceAccountName").map_or(Some("default"), Value::as_str);
+    let mut used = Vec::from_iter(account.map(|name| ("ServiceAccount", name.to_owned())));
+    let mut add = |kind, reference: &Value| {
+        let name = reference.get("secretName").unwrap_or(&reference["name"]).as_str();
+        used.extend(name.filter(|_| counts(reference)).map(|name| (kind, name.to_owned())));
+    };
+    items(&spec["imagePullSecrets"]).for_each(|it| add("Secret", it));
     for volume in items(&spec["volumes"]) {
-        add("Secret", &volume["secret"]["secretName"]);
-        add("ConfigMap", &volume["configMap"]["name"]);
+        add("Secret", &volume["secret"]);
+        add("ConfigMap", &volume["configMap"]);
         for source in items(&volume["projected"]["sources"]) {
-            add("Secret", &source["secret"]["name"]);
-            add("ConfigMap", &source["configMap"]["name"]);
+            add("Secret", &source["secret"]);
+            add("ConfigMap", &source["configMap"]);
         }
     }
     for container in items(&spec["containers"]).chain(items(&spec["initContainers"])) {
         for source in items(&container["envFrom"]) {
-            add("Secret", &source["secretRef"]["name"]);
-            add("ConfigMap", &source["configMapRef"]["name"]);
+            add("Secret", &source["secretRef"]);
+            add("ConfigMap", &source["configMapRef"]);
         }
         for variable in items(&container["env"]) {
-            add("Secret", &variable["valueFrom"]["secretKeyRef"]["name"]);
-            add("ConfigMap", &variable["valueFrom"]["configMapKeyRef"]["name"]);
+            add("Secret", &variable["valueFrom"]["secretKeyRef"]);
+            add("ConfigMap", &variable["valueFrom"]["configMapKeyRef"]);
         }
     }
-    let name = workload["metadata"]["name"].as_str().unwrap_or_default();
-    used.extend(claims(name, &spec["volumes"]).map(|it| ("PersistentVolumeClaim", it)));
     used
 }
 

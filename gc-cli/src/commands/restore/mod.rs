@@ -1,5 +1,6 @@
 //! `kubectl gc restore`: reads the files, shows the plan, asks, and steps [`gc_restore::Restore`].
 
+mod choose;
 mod print;
 mod send;
 
@@ -12,7 +13,6 @@ use std::time::{Duration, Instant};
 use gc_client::Error;
 use gc_core::Target;
 use gc_restore::{Action, Entry, Options, RequestError, Restore, Step};
-use serde_json::Value;
 
 use crate::args::values::{OptionalValue, parse_boolean, parse_timeout};
 use crate::args::{Confirmation, DryRun, Format};
@@ -28,6 +28,9 @@ const LONG_PAUSE: Duration = Duration::from_secs(1);
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Flags {
+    /// Restore only these objects of the files, with their dependents.
+    #[arg(value_name = "TYPE/NAME")]
+    words: Vec<String>,
     /// Files that kubectl gc delete has saved, or the output of kubectl get -o yaml or json. Also directories; - is the
     /// standard input.
     #[arg(short, long, value_name = "FILE", required = true, num_args = 1..)]
@@ -35,6 +38,9 @@ pub(crate) struct Flags {
     /// Also read the subdirectories of the directories in -f.
     #[arg(short = 'R', long, value_name = "BOOL", value_parser = parse_boolean, optional_value = "true")]
     recursive: bool,
+    /// Restore only the objects with these labels, for example app=web, with their dependents.
+    #[arg(short = 'l', long, value_name = "LABELS", default_value = "", hide_default_value = true)]
+    selector: String,
     /// Also create the ReplicaSets, ControllerRevisions, Pods and Jobs that a built-in controller would replace. This
     /// keeps the history for kubectl rollout undo.
     #[arg(long)]
@@ -42,7 +48,7 @@ pub(crate) struct Flags {
     /// Also create finished Jobs and Pods. They run again.
     #[arg(long)]
     include_finished: bool,
-    /// Also write the saved status of custom resources.
+    /// Also write the saved status of custom resources, and keep the annotations in which operators record their work.
     #[arg(long)]
     include_status: bool,
     /// Give up if no object can be restored for this long, for example because an old one is still terminating. 0
@@ -60,9 +66,12 @@ pub(crate) fn run(
     input: Option<&mut dyn BufRead>,
     out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
-    let objects = read_files(cluster, flags, out)?;
+    let (files, words) = choose::separate(&flags.filename, &flags.words);
+    let (manifests, mut options) = (read_files(&files, flags.recursive, out)?, options(cluster, flags));
+    options.selected = choose::choose(cluster, &manifests, &words, &flags.selector)?;
+    let objects = manifests.into_iter().map(|manifest| manifest.object).collect();
     let discovery = (&cluster.discovery.resources[..], &cluster.discovery.failed[..]);
-    let (started, mut restore) = (Instant::now(), Restore::new(objects, discovery, options(cluster, flags)));
+    let (started, mut restore) = (Instant::now(), Restore::new(objects, discovery, options));
     read_all(cluster, &mut restore);
     let (Confirmation { yes, dry_run, expect }, digest) =
         (&flags.confirmation, digest(&restore.fingerprint()));
@@ -110,35 +119,26 @@ fn options(cluster: &Cluster, flags: &Flags) -> Options {
     options
 }
 
-fn read_files(cluster: &Cluster, flags: &Flags, out: &mut Report<'_>) -> Result<Vec<Value>, Failure> {
-    let manifests = manifests::read_saved(&flags.filename, flags.recursive)?;
+fn read_files(
+    files: &[OsString],
+    is_recursive: bool,
+    out: &mut Report<'_>,
+) -> Result<Vec<Manifest>, Failure> {
+    let manifests = manifests::read_saved(files, is_recursive)?;
     if manifests.is_empty() {
         return Err(Failure::Other("there are no objects in the files of -f".into()));
     }
     // A failed `kubectl get > FILE` leaves an empty file.
-    for file in flags.filename.iter().map(Path::new).filter(|it| it.is_file()) {
+    for file in files.iter().map(Path::new).filter(|it| it.is_file()) {
         let file = file.display().to_string();
         if !manifests.iter().any(|it| it.source == file) {
             out.warn(format!("{file} has no objects"));
         }
     }
-    manifests.iter().try_for_each(|manifest| check(cluster, manifest))?;
-    Ok(manifests.into_iter().map(|manifest| manifest.object).collect())
-}
-
-fn check(cluster: &Cluster, manifest: &Manifest) -> Result<(), Failure> {
-    let (kind, name, namespace) = (manifest.kind(), manifest.name(), manifest.namespace());
-    if name.is_empty() {
-        return Err(manifest.error(&format!("a {kind} has no metadata.name")));
+    match manifests.iter().find(|it| it.name().is_empty()) {
+        Some(unnamed) => Err(unnamed.error(&format!("a {} has no metadata.name", unnamed.kind()))),
+        None => Ok(manifests),
     }
-    if cluster.is_namespace_given && !["", &cluster.namespace].contains(&namespace) {
-        return Err(manifest.error(&format!(
-            "the namespace {namespace:?} of {kind} {name:?} does not match -n {}; objects are restored where they \
-             were, so leave out -n",
-            cluster.namespace
-        )));
-    }
-    Ok(())
 }
 
 fn read_all(cluster: &Cluster, restore: &mut Restore) {

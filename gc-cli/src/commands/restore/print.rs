@@ -102,15 +102,22 @@ fn write_remarks<'a>(
 ) -> io::Result<()> {
     let mut reasons: BTreeMap<(bool, &str), BTreeMap<&str, Vec<String>>> = BTreeMap::new();
     for (Entry { key, api_version, action, .. }, remark) in remarks {
-        let name = text::name(&key.kind, api_version, &key.namespace, &key.name, &cluster.namespace);
+        let name = match is_about_kind(remark.reason) {
+            true => key.kind.clone(),
+            false => text::name(&key.kind, api_version, &key.namespace, &key.name, &cluster.namespace),
+        };
         let messages =
             reasons.entry((remark.is_warning && *action != Action::Fail, remark.reason)).or_default();
-        messages.entry(&remark.message).or_default().push(name);
+        let names = messages.entry(&remark.message).or_default();
+        if !(is_about_kind(remark.reason) && names.contains(&name)) {
+            names.push(name);
+        }
     }
-    for ((is_warning, _), messages) in reasons {
+    for ((is_warning, reason), messages) in reasons {
+        let names_max = if is_about_kind(reason) { usize::MAX } else { shown_max(cluster) };
         let prefix = if is_warning { "Warning: " } else { "" };
         for (message, names) in messages.iter().take(shown_max(cluster)) {
-            let names = shorten(names.iter().map(String::as_str).collect(), shown_max(cluster));
+            let names = shorten(names.iter().map(String::as_str).collect(), names_max);
             writeln!(out, "  {prefix}{}: {}", printable(&names), printable(message))?;
         }
         let hidden: usize = messages.values().skip(shown_max(cluster)).map(Vec::len).sum();
@@ -119,6 +126,11 @@ fn write_remarks<'a>(
         }
     }
     Ok(())
+}
+
+/// These remarks concern most objects of a file, so the text names only their kinds.
+fn is_about_kind(reason: &str) -> bool {
+    matches!(reason, "StatusDropped" | "StatusRestored" | "FieldsUnowned")
 }
 
 /// `objects` has what is created or updated, as in the output of the other commands that change objects.

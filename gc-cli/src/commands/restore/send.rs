@@ -4,7 +4,7 @@ use std::sync::Mutex;
 
 use gc_client::{Error, MERGE_PATCH, Request, Writer};
 use gc_core::Target;
-use gc_restore::{FIELD_MANAGER, Method, Write};
+use gc_restore::{FIELD_MANAGER, Method, PATCH_MANAGER, Write};
 use gc_threads::lock;
 use serde_json::Value;
 
@@ -39,8 +39,8 @@ fn send(writer: &Writer, write: &Write, is_dry_run: bool) -> Result<Value, Error
     let Target { resource, namespace, name } = &write.target;
     let (path, manager) = match write.method {
         Method::Create => (resource.path(namespace, ""), FIELD_MANAGER),
-        Method::Patch => (resource.path(namespace, name), "kubectl-gc"),
-        Method::PatchStatus => (resource.path(namespace, name) + "/status", "kubectl-gc"),
+        Method::Patch => (resource.path(namespace, name), PATCH_MANAGER),
+        Method::PatchStatus => (resource.path(namespace, name) + "/status", PATCH_MANAGER),
     };
     let url = format!("{path}?fieldManager={manager}{}", if is_dry_run { "&dryRun=All" } else { "" });
     let body = write.body.to_string();

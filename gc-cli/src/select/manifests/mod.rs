@@ -1,5 +1,6 @@
 //! Finds and reads the manifests of `-f` and `-k`, as kubectl does.
 
+mod appended;
 mod dialect;
 mod parse;
 
@@ -133,11 +134,13 @@ fn error(source: &str, cause: &str) -> Failure {
 fn manifests_in(source: &str, bytes: Result<Vec<u8>, InputError>) -> Result<Vec<Manifest>, Failure> {
     let bytes = bytes.map_err(|cause| error(source, &cause.to_string()))?;
     let (start, _, _) = encoding_rs::UTF_8.decode(&bytes[..bytes.len().min(200)]);
-    if let Some(version) = file::version(&start).filter(|it| file::VERSION < *it) {
+    let version = file::version(&start);
+    if let Some(version) = version.filter(|it| file::VERSION < *it) {
         return Err(error(source, &format!("it has the format {version}, which needs a newer kubectl gc")));
     }
-    let objects = parse::objects(&bytes).map_err(|cause| error(source, &cause.to_string()))?;
+    let mut objects = parse::objects(&bytes).map_err(|cause| error(source, &cause.to_string()))?;
     drop(bytes);
+    objects.iter_mut().filter(|_| version.is_some()).for_each(file::complete);
     Ok(objects.into_iter().map(|object| Manifest { source: source.to_owned(), object }).collect())
 }
 

@@ -5,6 +5,7 @@ use std::{fmt, io, thread};
 use serde_json::Value;
 use serde_saphyr::{DuplicateKeyPolicy, Error, NonFiniteFloatPolicy, Options};
 
+use super::appended;
 use super::dialect::as_kubectl_reads;
 
 /// The deepest nesting in YAML. It equals the limit of the JSON parser.
@@ -26,6 +27,7 @@ pub(super) enum YamlFault {
     TooComplex,
     Template,
     NoBreakSpaces,
+    SecondObject,
     /// With the parser's message.
     Other(String),
 }
@@ -67,6 +69,11 @@ impl fmt::Display for ParseError {
                 YamlFault::NoBreakSpaces => write!(
                     f,
                     "line {line} is not valid YAML; replace the no-break spaces (U+00A0) with plain spaces"
+                ),
+                YamlFault::SecondObject => write!(
+                    f,
+                    "line {line} repeats a key of the document, so one object would replace another; put a line --- \
+                     between them"
                 ),
                 YamlFault::Other(cause) => write!(f, "line {line} is not valid YAML: {cause}"),
             },
@@ -118,8 +125,13 @@ fn json_documents(text: &str) -> Result<Vec<(usize, Value)>, ParseError> {
 
 /// Returns each document with the number of its first line. Like kubectl, this parses each document on its own.
 fn yaml_documents(text: &str) -> Result<Vec<(usize, Value)>, ParseError> {
-    let mut documents = Vec::new();
+    let mut parts = Vec::new();
     for (line, part) in split_documents(text) {
+        let split = appended::split(line, part);
+        parts.extend(split.map_err(|line| ParseError::Yaml { line, fault: YamlFault::SecondObject })?);
+    }
+    let mut documents = Vec::new();
+    for (line, part) in parts {
         // Files that were joined with `cat` keep their byte order marks.
         let rewritten = as_kubectl_reads(part.trim_start_matches('\u{feff}'));
         let parsed = serde_saphyr::from_multiple_with_options::<Value>(&rewritten, options());

@@ -66,7 +66,12 @@ pub(crate) fn manifest_filter(flags: &SelectorFlags, out: &mut Report<'_>) -> Re
     if !flags.field_selector.trim().is_empty() {
         out.warn("--field-selector has no effect on the objects of -f and -k, as in kubectl".into());
     }
-    LabelSelector::parse(&flags.selector).map_err(|part| {
+    parse_labels(&flags.selector)
+}
+
+/// Parses the value of `-l`.
+pub(crate) fn parse_labels(selector: &str) -> Result<LabelSelector, Failure> {
+    LabelSelector::parse(selector).map_err(|part| {
         Failure::Other(format!(
             "-l: {part:?} is not valid; write KEY=VALUE, KEY!=VALUE, KEY in (A,B), KEY or !KEY"
         ))

@@ -18,7 +18,7 @@ use crate::cluster::Cluster;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use by_filter::list;
-pub(crate) use by_manifest::{KEEP_ANNOTATION, manifest_filter, namespace_of, target_of};
+pub(crate) use by_manifest::{KEEP_ANNOTATION, manifest_filter, namespace_of, parse_labels, target_of};
 use by_manifest::{path_of, targets_in_manifests};
 use by_uid::{is_uid, target_with_uid};
 

@@ -45,6 +45,7 @@ fn restore_after_delete(world: &mut World<'_>) -> Result<()> {
     lab.kubectl("apply --server-side -f changed.yaml")?;
     lab.kubectl("apply --server-side -f shop.yaml")?;
     dump_with_history(&lab, &before)?;
+    dump_without_managers(&lab)?;
     taken_addresses(&lab)
 }
 
@@ -141,6 +142,28 @@ fn dump_with_history(lab: &Lab, before: &Contents) -> Result<()> {
     lab.gc("restore -f dump.yaml --yes --include-controlled", 0, "bound to persistentvolume/disk-1 again")?;
     is_restored(lab, before)?;
     ensure(pods()? == names, || "the ReplicaSet has not kept the restored Pods".into())
+}
+
+/// A server-side apply meets no conflict although kubectl has hidden the field managers. After one without changes, it
+/// also removes fields.
+fn dump_without_managers(lab: &Lab) -> Result<()> {
+    let apply = |name: &str, data: Value| {
+        let object =
+            json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}, "data": data});
+        lab.write("applied.json", &object.to_string())?;
+        lab.kubectl("apply --server-side -n shop -f applied.json -o jsonpath={.data}")
+    };
+    apply("changed", json!({"a": "1"}))?;
+    apply("shrunk", json!({"a": "1", "b": "1"}))?;
+    lab.write("hidden.yaml", &lab.kubectl("get -n shop cm changed shrunk -o yaml")?)?;
+    lab.kubectl("delete -n shop cm changed shrunk")?;
+    lab.gc("restore -f hidden.yaml --yes", 0, "apply once without changes")?;
+    apply("shrunk", json!({"a": "1", "b": "1"}))?;
+    for name in ["changed", "shrunk"] {
+        let data = apply(name, json!({"a": "2"}))?;
+        ensure(data == r#"{"a":"2"}"#, || format!("configmap/{name} has {data}"))?;
+    }
+    Ok(())
 }
 
 /// Another Service has the cluster IP and the node port by now.

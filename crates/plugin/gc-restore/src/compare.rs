@@ -1,0 +1,154 @@
+//! Compares an object in the cluster with the saved one.
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::{Map, Value};
+
+use crate::body::{self, LAST_APPLIED};
+use crate::key::{ACCOUNT, CLAIM, Key, NAMESPACE, SECRET, SERVICE, VOLUME};
+use crate::object::{elements, is_empty, remove, set, text};
+use crate::{embedded, path, status};
+
+/// The fields in which two objects differ.
+#[derive(Default)]
+pub(crate) struct Differences {
+    /// The saved fields that are missing or have another value.
+    pub(crate) lost: Vec<String>,
+    /// The fields that were not saved, and the annotations that have another value.
+    pub(crate) amended: Vec<String>,
+}
+
+/// `saved` is the object that the restore creates. If it has not come from a server (`is_complete`), it lacks the
+/// default values, and a server writes some of its values in another way.
+pub(crate) fn compare(key: &Key, saved: &Value, live: &Value, is_complete: bool) -> Differences {
+    let [mut saved, mut live] = [saved, live].map(|object| comparable(key, object));
+    // These are filled in when a claim and a volume are bound.
+    let unbound: &[&str] = match key.kind() {
+        CLAIM => &["volumeName", "storageClassName"],
+        VOLUME => &["claimRef"],
+        _ => &[],
+    };
+    for field in unbound {
+        if saved["spec"][field].is_null() || *field == "volumeName" && live["spec"][field].is_null() {
+            [&mut saved, &mut live].into_iter().for_each(|it| remove(it, "/spec", &[field]));
+        }
+    }
+    let mut walk = Walk { is_complete, is_service: key.kind() == SERVICE, found: Differences::default() };
+    walk.compare("", &saved, &live);
+    walk.found
+}
+
+/// Removes what the server or Kubernetes' controllers always write.
+fn comparable(key: &Key, object: &Value) -> Value {
+    let mut object = body::fresh(key, object);
+    status::remove_bookkeeping(&mut object);
+    remove(&mut object, "", &["apiVersion", "status"]);
+    remove(&mut object, "/metadata", &["generateName"]);
+    let counters = ["deployment.kubernetes.io/revision", "deprecated.daemonset.template.generation"];
+    remove(&mut object, "/metadata/annotations", &[&counters[..], &[LAST_APPLIED]].concat());
+    embedded::edit(&mut object, &|reference| {
+        remove(reference, "", &["uid", "apiVersion"]);
+        true
+    });
+    // The order of finalizers means nothing.
+    let finalizers = elements(&object["metadata"]["finalizers"]).iter().map(text);
+    let finalizers =
+        finalizers.filter(|it| !it.starts_with("kubernetes.io/")).map(|it| (it.into(), true.into()));
+    let finalizers: Map<String, Value> = finalizers.collect();
+    set(&mut object, &["metadata", "finalizers"], finalizers);
+    match key.kind() {
+        SECRET => {
+            let plain = object["stringData"].as_object().cloned().unwrap_or_default();
+            plain.iter().for_each(|(name, it)| set(&mut object, &["data", name], STANDARD.encode(text(it))));
+            remove(&mut object, "", &["stringData"]);
+        }
+        SERVICE if elements(&object["spec"]["clusterIPs"]).len() <= 1 => {
+            remove(&mut object, "/spec", &["clusterIPs"]);
+        }
+        ACCOUNT => remove(&mut object, "", &["secrets"]),
+        NAMESPACE | ("coordination.k8s.io", "Lease") => remove(&mut object, "", &["spec"]),
+        ("rbac.authorization.k8s.io", "ClusterRole") if object["aggregationRule"].is_object() => {
+            remove(&mut object, "", &["rules"]);
+        }
+        _ => {}
+    }
+    object
+}
+
+struct Walk {
+    is_complete: bool,
+    is_service: bool,
+    found: Differences,
+}
+
+impl Walk {
+    fn compare(&mut self, path: &str, saved: &Value, live: &Value) {
+        // These mappings are compared by key, also if one of them is absent.
+        let is_open = matches!(path, "metadata.labels" | "metadata.annotations" | "data");
+        match (saved, live) {
+            _ if saved == live || is_empty(saved) && is_empty(live) => {}
+            _ if saved.is_object() && live.is_object()
+                || is_open && (saved.is_object() || live.is_object()) =>
+            {
+                let saved_keys = saved.as_object().into_iter().flat_map(Map::keys);
+                let new_keys =
+                    live.as_object().into_iter().flat_map(Map::keys).filter(|it| saved.get(it).is_none());
+                for key in saved_keys.chain(new_keys) {
+                    self.compare(&path::field(path, key), &saved[key], &live[key]);
+                }
+            }
+            (Value::Array(saved), Value::Array(live)) if saved.len() == live.len() => {
+                for (index, (saved, live)) in saved.iter().zip(live).enumerate() {
+                    self.compare(&path::element(path, index), saved, live);
+                }
+            }
+            (Value::Null, _) => self.found.amended.extend(self.is_complete.then(|| path.into())),
+            (Value::Number(saved), Value::Number(live))
+                if saved.is_f64() != live.is_f64() && saved.as_f64() == live.as_f64() => {}
+            _ if !self.is_complete && is_rewritten(path, saved, live) => {}
+            (_, Value::String(_)) if path.starts_with("metadata.annotations") => {
+                self.found.amended.push(path.into())
+            }
+            // The values of other fields can be secret.
+            _ if self.is_service
+                && !live.is_null()
+                && (path == "spec.clusterIP" || path.ends_with("odePort")) =>
+            {
+                let [saved, live] = [saved, live].map(|it| it.to_string().replace('"', ""));
+                self.found.lost.push(format!("{path} (was {saved}, is {live})"));
+            }
+            _ => self.found.lost.push(path.into()),
+        }
+    }
+}
+
+/// Whether a server stores `saved` as `live`: it leaves out zero values or fills in their defaults, and writes
+/// quantities in one form.
+fn is_rewritten(path: &str, saved: &Value, live: &Value) -> bool {
+    let is_zero = *saved == false || *saved == 0;
+    let is_quantity =
+        ["limits", "requests", "capacity", "hard", "sizeLimit"].iter().any(|it| path.contains(it));
+    let is_same = |(saved, live): (f64, f64)| (saved - live).abs() <= saved.abs() * 1e-9;
+    is_empty(saved)
+        || *saved == ""
+        || is_zero && live.is_null()
+        || is_quantity && quantity(saved).zip(quantity(live)).is_some_and(is_same)
+}
+
+/// The value of `0.5`, `500m` or `1Gi`.
+fn quantity(value: &Value) -> Option<f64> {
+    let Some(text) = value.as_str() else { return value.as_f64() };
+    let number = text.trim_end_matches(char::is_alphabetic);
+    let power =
+        |letter: &str| (1..).zip(["K", "M", "G", "T", "P", "E"]).find(|it| it.1 == letter).map(|it| it.0);
+    let factor = match text.strip_prefix(number)? {
+        "" => 1.0,
+        "m" => 1e-3,
+        "k" => 1e3,
+        unit => match unit.strip_suffix('i') {
+            Some(letter) => 1024_f64.powi(power(letter)?),
+            None => 1000_f64.powi(power(unit)?),
+        },
+    };
+    Some(number.parse::<f64>().ok()? * factor)
+}

@@ -1,0 +1,114 @@
+//! Says where the cluster is not as the file describes it. A restore ends with this, after it has read every object
+//! again.
+
+use serde_json::Value;
+
+use crate::archive::Item;
+use crate::body;
+use crate::compare::{Differences, compare};
+use crate::decide::{Decision, History};
+use crate::embedded;
+use crate::object::{contains, is_same, references, remove, text, uid};
+use crate::plan::{Action, Remark};
+use crate::view::{Owner, View};
+use crate::{needs, old_uids, path, status};
+
+/// The remarks about an item that its decision and its history do not have.
+pub(crate) fn review(
+    view: &View<'_>,
+    item: &Item,
+    decision: &Decision<'_>,
+    history: &History,
+) -> Vec<Remark> {
+    let mut remarks = Vec::new();
+    match (decision.action, view.live.object(&item.key)) {
+        (Action::Create, _) => {
+            let mut body = body::fresh(&item.key, &item.object);
+            let replaced = item.embedded.iter().map(|it| (text(&it.reference["uid"]).to_owned(), None));
+            embedded::replace(&mut body, &replaced.collect());
+            status::remove_bookkeeping(&mut body);
+            if !status::is_wanted(view, item) {
+                remove(&mut body, "", &["status"]);
+            }
+            remarks.extend(old_uids::remarks(view, item, &body));
+            remarks.extend(needs::missing(view, item));
+        }
+        (Action::Keep | Action::Update, Some(live)) if !item.is_implied => {
+            if decision.action == Action::Keep || decision.waits_for_binding() {
+                remarks.extend(differences(view, item, live, decision, history));
+            }
+            remarks.extend(old_uids::remarks(view, item, live));
+            if !is_same(&item.object, live) {
+                remarks.extend(needs::missing(view, item));
+            }
+        }
+        _ => {}
+    }
+    remarks
+}
+
+fn differences(
+    view: &View<'_>,
+    item: &Item,
+    live: &Value,
+    decision: &Decision<'_>,
+    history: &History,
+) -> Vec<Remark> {
+    let is_named = |reason| history.remarks.iter().chain(&decision.remarks).any(|it| it.reason == reason);
+    let mut saved = item.object.clone();
+    embedded::replace(&mut saved, &history.replacements);
+    let mut live_body = live.clone();
+    for object in [&mut saved, &mut live_body] {
+        history.refused.iter().for_each(|allocation| allocation.remove_from(object));
+        if is_named("VolumeLost") || is_named("VolumeDetached") {
+            remove(object, "/spec", &["volumeName"]);
+        }
+        // An object that was never deleted has had a life of its own since it was saved.
+        if is_same(&item.object, live) {
+            remove(object, "/metadata", &["labels", "annotations", "finalizers"]);
+        }
+    }
+    let Differences { mut lost, mut amended } =
+        compare(&item.key, &saved, &live_body, !uid(&item.object).is_empty());
+    if !is_same(&item.object, live) {
+        if lacks_owner(view, item, live) {
+            lost.push("metadata.ownerReferences".into());
+        }
+        status::remove_bookkeeping(&mut saved);
+        if status::has_status(item)
+            && !is_named(status::DROPPED)
+            && !contains(&live["status"], &saved["status"])
+        {
+            amended.push("status".into());
+        }
+    }
+    let mut remarks = Vec::new();
+    if !lost.is_empty() {
+        let fields = path::list(&lost);
+        remarks.push(match history.done {
+            Some(Action::Create) => Remark::warning(
+                "Changed",
+                format!("created, but the cluster has changed or dropped {fields}"),
+            ),
+            _ => Remark::warning(
+                "Differs",
+                format!("differs from the saved object in {fields}, and is not overwritten"),
+            ),
+        });
+    }
+    if !amended.is_empty() {
+        remarks.push(Remark::note(
+            "Amended",
+            format!("the cluster has added or updated {}", path::list(&amended)),
+        ));
+    }
+    remarks
+}
+
+/// Whether a saved owner exists, and `live` does not name it.
+fn lacks_owner(view: &View<'_>, item: &Item, live: &Value) -> bool {
+    item.references().any(|(reference, key)| match view.owner(reference, key) {
+        Owner::Ready(wanted) => !references(live).iter().any(|it| it["uid"] == wanted["uid"]),
+        Owner::Saved(_) | Owner::Undecided(_) | Owner::Dropped(_) => false,
+    })
+}

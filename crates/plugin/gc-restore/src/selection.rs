@@ -1,0 +1,39 @@
+//! What comes along when only some of the saved objects are restored.
+
+use std::collections::BTreeSet;
+
+use crate::archive::Archive;
+use crate::body::token_account;
+use crate::key::{ENDPOINTS, Key, SERVICE, STATEFUL_SET};
+use crate::order::claims_of;
+use crate::volumes::volume_of;
+
+/// The items `chosen`, those that a deletion takes with them, those that hold their data, and those without which they
+/// cannot exist.
+pub(crate) fn with_dependents(archive: &Archive, chosen: impl Iterator<Item = usize>) -> BTreeSet<usize> {
+    let mut followers = vec![Vec::new(); archive.items.len()];
+    for (index, item) in archive.items.iter().enumerate() {
+        let key = &item.key;
+        let service = (key.kind() == ENDPOINTS).then(|| Key::new(SERVICE, &key.namespace, &key.name));
+        let account = token_account(item);
+        let owners = item.owners.iter().flatten().chain(&service).chain(&account);
+        for leader in owners.filter_map(|it| archive.find(it)).chain(archive.containers(key)) {
+            followers[leader].push(index);
+        }
+        followers[index].extend(volume_of(item).and_then(|volume| archive.find(&volume)));
+        if key.kind() == STATEFUL_SET {
+            followers[index].extend(claims_of(archive, item));
+        }
+    }
+    let (mut open, mut selected) = (Vec::from_iter(chosen), BTreeSet::new());
+    while let Some(index) = open.pop() {
+        if selected.insert(index) {
+            open.extend(&followers[index]);
+        }
+    }
+    let items = || selected.iter().map(|index| &archive.items[*index]);
+    let containers: Vec<usize> =
+        items().flat_map(|item| archive.containers(&item.key).chain(archive.provider(item))).collect();
+    selected.extend(containers);
+    selected
+}
