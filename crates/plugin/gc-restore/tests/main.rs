@@ -133,3 +133,35 @@ fn webhook_waits_for_a_ready_pod() {
         assert!(created_s.contains(&cluster.created["ValidatingWebhookConfiguration"].as_secs()));
     }
 }
+
+#[test]
+fn change_after_the_reply_is_found_by_reading_back() {
+    let mut cluster = Cluster::default();
+    let saved =
+        json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}, "data": {"size": "9"}});
+    let restore = cluster.plan(vec![saved]);
+    let result =
+        cluster.run(restore, |cluster| cluster.objects.values_mut().for_each(|it| it["data"] = json!({})));
+    assert_eq!(reasons(&result, "a"), (Action::Create, vec!["Changed"]));
+    assert!(
+        result.iter().flat_map(|it| &it.remarks).any(|it| it.is_warning && it.message.ends_with("data.size"))
+    );
+}
+
+#[test]
+fn object_is_restored_although_its_fields_cannot_be_handed_over() {
+    let mut cluster = Cluster::default();
+    cluster.insert("Namespace", "default", json!({}));
+    let metadata = json!({"name": "a", "annotations": {"meta.helm.sh/release-name": "web"}});
+    let mut restore =
+        cluster.plan(vec![json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata})]);
+    let Step::Write(writes) = restore.step(cluster.now) else { panic!() };
+    let mut created = writes[0].body.clone();
+    created["metadata"]["managedFields"] = json!([{"manager": gc_restore::FIELD_MANAGER}]);
+    restore.written(&writes[0], Ok(cluster.insert("ConfigMap", "a", created)));
+    let Step::Write(writes) = restore.step(cluster.now) else { panic!() };
+    restore.written(&writes[0], Err(gc_restore::RequestError::status(403, "forbidden".into())));
+    let result = cluster.run(restore, |_| {});
+    assert_eq!(reasons(&result, "a"), (Action::Create, vec!["FieldsKept"]));
+    assert!(result[0].remarks[0].is_warning);
+}
