@@ -434,7 +434,7 @@ fn status_is_restored_on_request() {
         saved {apiVersion: example.com/v1, kind: Widget, metadata: {name: b}, status: {id: 2}}
         $ restore -f DIR/dump.yaml --yes -o name --include-status
         > widget.example.com/b
-        > exit status 0
+        > exit status 2
         get widgets.example.com a /status
         > null
         get widgets.example.com b /status /metadata/annotations/kubectl-gc~1restore-unfinished

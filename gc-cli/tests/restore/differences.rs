@@ -114,7 +114,7 @@ fn differences_name_their_fields_but_no_secret_value() {
         >   Pod       -n shop   plain
         >   Secret    -n shop   login
         >   Service   -n shop   web
-        >   service/web: the cluster has added or updated metadata.labels.extra
+        >   service/web: the cluster has added metadata.labels.extra
         >   Warning: secret/login: differs from the saved object in data.password, and is not overwritten
         >   Warning: service/web: differs from the saved object in metadata.labels[app.kubernetes.io/name], spec.clusterIP (was 10.0.0.1, is 10.0.0.9), spec.ports[0].nodePort (was 30001, is 30009), and is not overwritten
         >
@@ -170,5 +170,39 @@ fn what_a_workload_needs_and_the_cluster_lacks_is_named() {
         >
         > Created 4 objects.
         > exit status 2
+    "#]]);
+}
+
+#[test]
+fn empty_false_and_added_values_count() {
+    check(&expect![[r#"
+        define Widget widgets.example.com
+        post /apis/example.com/v1/namespaces/shop/widgets {apiVersion: example.com/v1, kind: Widget, metadata: {name: written}, spec: {ingress: [{}]}}
+        post /apis/example.com/v1/namespaces/shop/widgets {apiVersion: example.com/v1, kind: Widget, metadata: {name: dumped, annotations: {allow: all}}, spec: {from: [{}], open: true}}
+        saved {apiVersion: example.com/v1, kind: Widget, metadata: {name: written}, spec: {ingress: [], backup: false}}
+        saved {apiVersion: example.com/v1, kind: Widget, metadata: {name: dumped, uid: old, annotations: {allow: some}}, spec: {from: [{namespaceSelector: {}}]}, status: {id: 7}}
+        $ restore -f DIR --include-status
+        > Already in the cluster: 2 objects
+        >   Widget   -n shop   dumped, written
+        >   Warning: widget.example.com/written: differs from the saved object in spec.backup, spec.ingress, and is not overwritten
+        >   Warning: widget.example.com/dumped: differs from the saved object in spec.from[0].namespaceSelector, metadata.annotations.allow, spec.open, status.id, and is not overwritten
+        >
+        > Nothing to do.
+        > exit status 2
+    "#]]);
+}
+
+#[test]
+fn what_the_server_adds_to_a_pod_is_no_difference() {
+    check(&expect![[r#"
+        post /api/v1/namespaces/shop/pods {metadata: {name: a}, spec: {imagePullSecrets: [{name: login}], volumes: [{name: kube-api-access-x}], tolerations: [{key: node.kubernetes.io/not-ready, tolerationSeconds: 300}], containers: [{name: a, volumeMounts: [{name: data}, {name: kube-api-access-x}]}]}}
+        saved {apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {imagePullSecrets: [{name: login}], containers: [{name: a, volumeMounts: [{name: data}]}]}}
+        $ restore -f DIR
+        > Already in the cluster: 1 object
+        >   Pod   -n shop   a
+        >   pod/a: pulls its images without secret/login, which the cluster lacks
+        >
+        > Nothing to do.
+        > exit status 0
     "#]]);
 }

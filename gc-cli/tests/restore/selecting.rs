@@ -36,7 +36,7 @@ fn selected_objects_bring_their_dependents_and_their_definition() {
         >   Deployment   -n shop   web
         >   ConfigMap: saved without field managers; if you use Helm 4 or server-side apply, apply once without changes, or the next apply cannot remove or rename anything
         >   namespace/shop: not saved, so it gets no labels or annotations
-        >   Warning: deployment.apps/web: without the owner reference to widget.example.com/a, which is saved, but not selected
+        >   Warning: deployment.apps/web: without the owner reference to widget.example.com/a, which is saved, but not selected; select it too
         >
         > To make exactly this change, replace --dry-run with --expect DIGEST
         > exit status 2
@@ -115,5 +115,33 @@ fn selection_that_is_empty_or_ambiguous_changes_nothing() {
         > error: backups/b.yaml: no such file; check the path
         > exit status 1
         writes
+    "#]]);
+}
+
+#[test]
+fn selection_says_what_else_it_takes() {
+    check(&expect![[r#"
+        saved {apiVersion: batch/v1, kind: CronJob, metadata: {name: backup, labels: {app: a}, annotations: {meta.helm.sh/release-name: a, meta.helm.sh/release-namespace: shop}}}
+        saved {apiVersion: batch/v1, kind: Job, metadata: {name: manual, annotations: {cronjob.kubernetes.io/instantiate: manual}, ownerReferences: [{apiVersion: batch/v1, kind: CronJob, name: backup, uid: old, controller: true}]}}
+        saved {apiVersion: batch/v1, kind: Job, metadata: {name: backup-1, ownerReferences: [{apiVersion: batch/v1, kind: CronJob, name: backup, uid: old, controller: true}]}}
+        saved {apiVersion: v1, kind: Secret, metadata: {name: sh.helm.release.v1.a.v9}}
+        saved {apiVersion: v1, kind: Secret, metadata: {name: sh.helm.release.v1.a.v10}}
+        $ restore -f DIR -l app=a --yes
+        > Create 2 objects
+        >   CronJob   -n shop   backup
+        >   Job       -n shop   manual
+        >   Warning: cronjob.batch/backup: Helm does not know the release without secret/sh.helm.release.v1.a.v10; restore it too
+        >
+        > Skip 1 object
+        >   job.batch/backup-1: a controller makes new ones
+        >
+        > Created 2 objects.
+        > exit status 2
+        $ restore -f DIR job backup-1
+        > Skip 1 object
+        >   job.batch/backup-1: a controller makes new ones; to restore them, add --include-controlled
+        >
+        > Nothing to do.
+        > exit status 0
     "#]]);
 }

@@ -57,6 +57,8 @@ impl<T> ByKind<T> {
 pub(crate) struct Archive {
     /// Sorted by key.
     pub(crate) items: Vec<Item>,
+    /// The objects that the user has selected, without what comes along with them.
+    pub(crate) chosen: BTreeSet<Key>,
     /// The saved objects that the user has not selected. They are no items.
     pub(crate) unselected: BTreeSet<Key>,
     /// The object that had each UID. Owners that were not saved are included.
@@ -94,6 +96,7 @@ impl Archive {
         let uids = uids.collect();
         let mut archive = Archive {
             items: Vec::new(),
+            chosen,
             unselected: BTreeSet::new(),
             uids,
             scopes,
@@ -107,7 +110,8 @@ impl Archive {
         }
         archive.find_embedded();
         if options.selected.is_some() {
-            archive.keep(&with_dependents(&archive, chosen.iter().filter_map(|key| archive.find(key))));
+            archive
+                .keep(&with_dependents(&archive, archive.chosen.iter().filter_map(|key| archive.find(key))));
         }
         archive
     }

@@ -5,7 +5,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::{Map, Value};
 
 use crate::body::{self, LAST_APPLIED};
-use crate::key::{ACCOUNT, CLAIM, Key, NAMESPACE, SECRET, SERVICE, VOLUME};
+use crate::key::{ACCOUNT, CLAIM, Key, NAMESPACE, POD, SECRET, SERVICE, VOLUME};
 use crate::object::{elements, is_empty, remove, set, text};
 use crate::{embedded, path, status};
 
@@ -14,8 +14,10 @@ use crate::{embedded, path, status};
 pub(crate) struct Differences {
     /// The saved fields that are missing or have another value.
     pub(crate) lost: Vec<String>,
-    /// The fields that were not saved, and the annotations that have another value.
+    /// The fields that were not saved, outside the metadata, and the annotations that have another value.
     pub(crate) amended: Vec<String>,
+    /// The labels, annotations and finalizers that were not saved.
+    pub(crate) marks: Vec<String>,
 }
 
 /// `saved` is the object that the restore creates. If it has not come from a server (`is_complete`), it lacks the
@@ -33,7 +35,7 @@ pub(crate) fn compare(key: &Key, saved: &Value, live: &Value, is_complete: bool)
             [&mut saved, &mut live].into_iter().for_each(|it| remove(it, "/spec", &[field]));
         }
     }
-    let mut walk = Walk { is_complete, is_service: key.kind() == SERVICE, found: Differences::default() };
+    let mut walk = Walk { is_complete, key, found: Differences::default() };
     walk.compare("", &saved, &live);
     walk.found
 }
@@ -65,6 +67,7 @@ fn comparable(key: &Key, object: &Value) -> Value {
         SERVICE if elements(&object["spec"]["clusterIPs"]).len() <= 1 => {
             remove(&mut object, "/spec", &["clusterIPs"]);
         }
+        POD => remove_admitted(&mut object),
         ACCOUNT => remove(&mut object, "", &["secrets"]),
         NAMESPACE | ("coordination.k8s.io", "Lease") => remove(&mut object, "", &["spec"]),
         ("rbac.authorization.k8s.io", "ClusterRole") if object["aggregationRule"].is_object() => {
@@ -75,18 +78,48 @@ fn comparable(key: &Key, object: &Value) -> Value {
     object
 }
 
-struct Walk {
+/// Removes the token volume and the tolerations that the server adds to each Pod.
+fn remove_admitted(pod: &mut Value) {
+    let retain = |list: Option<&mut Value>, is_added: fn(&Value) -> bool| {
+        list.and_then(Value::as_array_mut).into_iter().for_each(|list| list.retain(|it| !is_added(it)));
+    };
+    let is_token = |it: &Value| text(&it["name"]).starts_with("kube-api-access-");
+    retain(pod.pointer_mut("/spec/volumes"), is_token);
+    retain(pod.pointer_mut("/spec/tolerations"), |it| {
+        text(&it["key"]).starts_with("node.kubernetes.io/") && it["tolerationSeconds"] == 300
+    });
+    for list in ["/spec/containers", "/spec/initContainers"] {
+        let containers = pod.pointer_mut(list).and_then(Value::as_array_mut).into_iter().flatten();
+        containers.for_each(|it| retain(it.get_mut("volumeMounts"), is_token));
+    }
+}
+
+/// The fields of the mapping `saved` that `live` does not have at all.
+pub(crate) fn absent_fields(path: &str, saved: &Value, live: &Value) -> Vec<String> {
+    let fields = saved.as_object().into_iter().flatten().filter(|(_, value)| !is_empty(value));
+    let absent = fields.flat_map(|(key, saved)| match &live[key] {
+        Value::Null => vec![path::field(path, key)],
+        live => absent_fields(&path::field(path, key), saved, live),
+    });
+    absent.collect()
+}
+
+struct Walk<'a> {
     is_complete: bool,
-    is_service: bool,
+    key: &'a Key,
     found: Differences,
 }
 
-impl Walk {
+impl Walk<'_> {
     fn compare(&mut self, path: &str, saved: &Value, live: &Value) {
         // These mappings are compared by key, also if one of them is absent.
         let is_open = matches!(path, "metadata.labels" | "metadata.annotations" | "data");
+        // An empty mapping can mean something: an empty selector selects everything.
+        let is_selector = path.ends_with("namespaceSelector") || path.ends_with("podSelector");
+        let is_exact = (self.is_complete && !path.contains("metadata") && !is_open || is_selector)
+            && (saved.is_object() || live.is_object());
         match (saved, live) {
-            _ if saved == live || is_empty(saved) && is_empty(live) => {}
+            _ if saved == live || is_empty(saved) && is_empty(live) && !is_exact => {}
             _ if saved.is_object() && live.is_object()
                 || is_open && (saved.is_object() || live.is_object()) =>
             {
@@ -102,15 +135,17 @@ impl Walk {
                     self.compare(&path::element(path, index), saved, live);
                 }
             }
-            (Value::Null, _) => self.found.amended.extend(self.is_complete.then(|| path.into())),
+            (Value::Null, _) if !self.is_complete => {}
+            (Value::Null, _) if path.starts_with("metadata.") => self.found.marks.push(path.into()),
+            (Value::Null, _) => self.found.amended.push(path.into()),
             (Value::Number(saved), Value::Number(live))
                 if saved.is_f64() != live.is_f64() && saved.as_f64() == live.as_f64() => {}
-            _ if !self.is_complete && is_rewritten(path, saved, live) => {}
+            _ if !self.is_complete && !body::is_custom(self.key) && is_rewritten(path, saved, live) => {}
             (_, Value::String(_)) if path.starts_with("metadata.annotations") => {
-                self.found.amended.push(path.into())
+                self.found.amended.push(path.into());
             }
             // The values of other fields can be secret.
-            _ if self.is_service
+            _ if self.key.kind() == SERVICE
                 && !live.is_null()
                 && (path == "spec.clusterIP" || path.ends_with("odePort")) =>
             {
@@ -126,11 +161,11 @@ impl Walk {
 /// quantities in one form.
 fn is_rewritten(path: &str, saved: &Value, live: &Value) -> bool {
     let is_zero = *saved == false || *saved == 0;
-    let is_quantity =
-        ["limits", "requests", "capacity", "hard", "sizeLimit"].iter().any(|it| path.contains(it));
+    let is_quantity = ["limits", "requests", "capacity", "hard", "sizeLimit", "metrics", "overhead"]
+        .iter()
+        .any(|it| path.contains(it));
     let is_same = |(saved, live): (f64, f64)| (saved - live).abs() <= saved.abs() * 1e-9;
-    is_empty(saved)
-        || *saved == ""
+    *saved == ""
         || is_zero && live.is_null()
         || is_quantity && quantity(saved).zip(quantity(live)).is_some_and(is_same)
 }

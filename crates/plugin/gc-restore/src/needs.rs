@@ -4,33 +4,64 @@
 use std::collections::BTreeSet;
 
 use gc_uninstall::references::required_by_pods;
+use serde_json::Value;
 
-use crate::archive::Item;
-use crate::key::{CLAIM, Key, STATEFUL_SET};
+use crate::archive::{Archive, Item};
+use crate::key::{CLAIM, Key, SECRET, STATEFUL_SET};
 use crate::live::Seen;
-use crate::object::{elements, text};
+use crate::object::{annotation, elements, text};
 use crate::path;
 use crate::plan::Remark;
 use crate::skip::ROOT_CERTIFICATES;
 use crate::view::View;
+use crate::write::HELM_RELEASE;
 
 /// How many replicas of a StatefulSet are checked for their claims.
 const REPLICAS_MAX: u64 = 100;
 
+/// The objects whose absence leads to a remark about `item`.
+pub(crate) fn to_read(archive: &Archive, item: &Item) -> impl Iterator<Item = Key> + use<> {
+    required(item)
+        .into_iter()
+        .chain(pull_secrets(item))
+        .chain(earlier_claims(item))
+        .chain(release_record(archive, item))
+}
+
+fn workload(item: &Item) -> &Value {
+    item.object.pointer("/spec/jobTemplate").unwrap_or(&item.object)
+}
+
+fn pull_secrets(item: &Item) -> BTreeSet<Key> {
+    let pod = workload(item).pointer("/spec/template").unwrap_or(&item.object);
+    let names = elements(&pod["spec"]["imagePullSecrets"]).iter().filter_map(|it| it["name"].as_str());
+    names.map(|name| Key::new(SECRET, &item.key.namespace, name)).collect()
+}
+
+/// The Secret with the latest revision of the Helm release of `item`, if it is saved but not selected.
+fn release_record(archive: &Archive, item: &Item) -> Option<Key> {
+    let prefix = format!("sh.helm.release.v1.{}.v", annotation(&item.object, HELM_RELEASE)?);
+    let first = Key::new(SECRET, annotation(&item.object, "meta.helm.sh/release-namespace")?, &prefix);
+    let records = archive.unselected.range(&first..).map_while(|key| {
+        let is_near = key.kind() == SECRET && key.namespace == first.namespace;
+        Some((key.name.strip_prefix(&prefix).filter(|_| is_near)?.parse::<u32>().ok(), key))
+    });
+    records.filter(|(revision, _)| revision.is_some()).max().map(|(_, key)| key.clone())
+}
+
 /// The objects without which the Pods of `item` do not start.
-pub(crate) fn required(item: &Item) -> BTreeSet<Key> {
-    let workload = item.object.pointer("/spec/jobTemplate").unwrap_or(&item.object);
+fn required(item: &Item) -> BTreeSet<Key> {
     let is_automatic = |(kind, name): &(&str, String)| match *kind {
         "ServiceAccount" => name == "default",
         "ConfigMap" => ROOT_CERTIFICATES.contains(&name.as_str()),
         _ => false,
     };
-    let required = required_by_pods(workload).into_iter().filter(|it| !is_automatic(it));
+    let required = required_by_pods(workload(item)).into_iter().filter(|it| !is_automatic(it));
     required.map(|(kind, name)| Key::new(("", kind), &item.key.namespace, &name)).collect()
 }
 
 /// The claims that the replicas of a StatefulSet had when it was saved.
-pub(crate) fn earlier_claims(item: &Item) -> BTreeSet<Key> {
+fn earlier_claims(item: &Item) -> BTreeSet<Key> {
     let (spec, Key { namespace, name, .. }) = (&item.object["spec"], &item.key);
     let replicas = item.object["status"]["replicas"].as_u64().filter(|_| item.key.kind() == STATEFUL_SET);
     let first = spec["ordinals"]["start"].as_u64().unwrap_or(0);
@@ -41,7 +72,7 @@ pub(crate) fn earlier_claims(item: &Item) -> BTreeSet<Key> {
     names.map(|name| Key::new(CLAIM, namespace, &name)).collect()
 }
 
-/// Warnings about the objects of [`required`].
+/// Remarks about what `item` needs, and the cluster lacks.
 pub(crate) fn missing(view: &View<'_>, item: &Item) -> Vec<Remark> {
     let (unselected, unsaved): (Vec<Key>, Vec<Key>) =
         absent(view, required(item)).partition(|key| view.archive.unselected.contains(key));
@@ -49,7 +80,16 @@ pub(crate) fn missing(view: &View<'_>, item: &Item) -> Vec<Remark> {
     let remark = |(keys, cause): (Vec<Key>, &str)| {
         Some(Remark::warning("NeedsMissing", format!("needs what is {cause}: {}", names(keys)?)))
     };
-    cases.into_iter().filter_map(remark).collect()
+    let pull = names(absent(view, pull_secrets(item))).map(|it| {
+        Remark::note("PullSecretMissing", format!("pulls its images without {it}, which the cluster lacks"))
+    });
+    let record = names(absent(view, release_record(view.archive, item).into_iter().collect())).map(|it| {
+        Remark::warning(
+            "ReleaseMissing",
+            format!("Helm does not know the release without {it}; restore it too"),
+        )
+    });
+    cases.into_iter().filter_map(remark).chain(pull).chain(record).collect()
 }
 
 /// A warning about the objects of [`earlier_claims`]. It is valid only before the StatefulSet is created.

@@ -103,7 +103,7 @@ impl Restore {
         let mut keys = self.related();
         for item in &self.archive.items {
             // Only remarks depend on these, so they are not read again before each write.
-            keys.extend(needs::required(item).into_iter().chain(needs::earlier_claims(item)));
+            keys.extend(needs::to_read(&self.archive, item));
             keys.extend(status::definition_of(&self.live, item));
         }
         keys.retain(|key| self.live.needs_read(key));

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use crate::archive::Item;
 use crate::body;
-use crate::compare::{Differences, compare};
+use crate::compare::{Differences, absent_fields, compare};
 use crate::decide::{Decision, History};
 use crate::embedded;
 use crate::object::{contains, is_same, references, remove, text, uid};
@@ -68,39 +68,44 @@ fn differences(
             remove(object, "/metadata", &["labels", "annotations", "finalizers"]);
         }
     }
-    let Differences { mut lost, mut amended } =
+    let Differences { mut lost, mut amended, marks } =
         compare(&item.key, &saved, &live_body, !uid(&item.object).is_empty());
+    let is_created = history.done == Some(Action::Create);
+    // In an object that the restore has created, these come from the server's admission and from controllers.
+    if !is_created {
+        lost.append(&mut amended);
+    }
+    amended.extend(marks);
+    let mut remarks = Vec::new();
     if !is_same(&item.object, live) {
         if lacks_owner(view, item, live) {
             lost.push("metadata.ownerReferences".into());
         }
         status::remove_bookkeeping(&mut saved);
-        if status::has_status(item)
-            && !is_named(status::DROPPED)
-            && !contains(&live["status"], &saved["status"])
-        {
-            amended.push("status".into());
+        let absent = absent_fields("status", &saved["status"], &live["status"]);
+        let is_unnamed = status::has_status(item) && !is_named(status::DROPPED);
+        if status::is_wanted(view, item) && !absent.is_empty() {
+            lost.extend(absent);
+        } else if is_unnamed && !contains(&live["status"], &saved["status"]) {
+            remarks.push(Remark::note("OtherStatus", "does not have the saved status"));
         }
     }
-    let mut remarks = Vec::new();
     if !lost.is_empty() {
         let fields = path::list(&lost);
-        remarks.push(match history.done {
-            Some(Action::Create) => Remark::warning(
+        remarks.push(match is_created {
+            true => Remark::warning(
                 "Changed",
                 format!("created, but the cluster has changed or dropped {fields}"),
             ),
-            _ => Remark::warning(
+            false => Remark::warning(
                 "Differs",
                 format!("differs from the saved object in {fields}, and is not overwritten"),
             ),
         });
     }
     if !amended.is_empty() {
-        remarks.push(Remark::note(
-            "Amended",
-            format!("the cluster has added or updated {}", path::list(&amended)),
-        ));
+        let verb = if is_created { "added or updated" } else { "added" };
+        remarks.push(Remark::note("Amended", format!("the cluster has {verb} {}", path::list(&amended))));
     }
     remarks
 }

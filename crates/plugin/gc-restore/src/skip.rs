@@ -25,7 +25,14 @@ pub(crate) fn skips(
     let needed = needed(archive);
     let reason = |(index, item): (usize, &Item)| {
         let is_recreated = !needed.contains(&index) && is_recreated(archive, live, item, options);
-        let recreated = || is_recreated.then(|| Remark::note("Recreated", "a controller makes new ones"));
+        let advice = if archive.chosen.contains(&item.key) && item.controller().is_some() {
+            "; to restore them, add --include-controlled"
+        } else {
+            ""
+        };
+        let recreated = || {
+            is_recreated.then(|| Remark::note("Recreated", format!("a controller makes new ones{advice}")))
+        };
         of_its_own(archive, live, item, options).or_else(recreated).filter(|_| !stays(item))
     };
     let mut skips: Vec<Option<Remark>> = archive.items.iter().enumerate().map(reason).collect();
@@ -81,7 +88,10 @@ fn is_recreated(archive: &Archive, live: &Live, item: &Item, options: &Options) 
     let deployment = label(&item.object, "pod-template-hash")
         .and_then(|hash| controller.name.strip_suffix(hash)?.strip_suffix('-'))
         .map(|name| Key::new(DEPLOYMENT, &controller.namespace, name));
+    // `kubectl create job --from` gives a Job the CronJob as its controller, which never makes it again.
+    let is_manual = annotation(&item.object, "cronjob.kubernetes.io/instantiate") == Some("manual");
     !options.include_controlled
+        && !is_manual
         && is_made_by(item.key.kind(), controller.kind())
         && (is_there(controller) || deployment.is_some_and(|it| archive.find(&it).is_some()))
 }

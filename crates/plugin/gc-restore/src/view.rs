@@ -105,7 +105,7 @@ impl<'a> View<'a> {
             )),
             (Seen::Unknown(_), None) => dropped("OwnerUnknown", format!("{key}, which you may not read")),
             (Seen::Absent | Seen::Unserved, None) if self.archive.unselected.contains(key) => {
-                dropped("OwnerMissing", format!("{key}, which is saved, but not selected"))
+                dropped("OwnerMissing", format!("{key}, which is saved, but not selected; select it too"))
             }
             (Seen::Absent | Seen::Unserved, None) => {
                 dropped("OwnerMissing", format!("{key}, which is neither saved nor in the cluster"))

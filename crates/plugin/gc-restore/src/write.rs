@@ -16,6 +16,8 @@ pub const FIELD_MANAGER: &str = "kubectl-gc-restore";
 /// The field manager of patches.
 pub const PATCH_MANAGER: &str = "kubectl-gc";
 
+pub(crate) const HELM_RELEASE: &str = "meta.helm.sh/release-name";
+
 /// What a [`Write`] does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Method {
@@ -80,8 +82,7 @@ pub(crate) fn managers(saved: &Value, live: &Value) -> Option<Vec<Value>> {
 
 /// Whether somebody is known to use server-side apply for the object. Helm does from version 4.
 pub(crate) fn expects_apply(saved: &Value) -> bool {
-    is_applied(&saved["metadata"]["managedFields"])
-        || annotation(saved, "meta.helm.sh/release-name").is_some()
+    is_applied(&saved["metadata"]["managedFields"]) || annotation(saved, HELM_RELEASE).is_some()
 }
 
 /// Says what the next apply cannot do, if kubectl has left out the field managers. Client-side apply needs none, and

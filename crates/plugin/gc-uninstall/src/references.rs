@@ -37,20 +37,20 @@ pub fn selects(service: &Value, workload: &Value) -> bool {
 
 /// The kind and the name of each object in the same namespace that a pod, or the pods of a workload, need to start.
 pub fn used_by_pods(workload: &Value) -> Vec<(&'static str, String)> {
-    let mut used = configuration(workload, &|_| true);
+    let mut used = configuration(workload, true);
     let name = workload["metadata"]["name"].as_str().unwrap_or_default();
     used.extend(claims(name, &pod_template(workload)["spec"]["volumes"]).map(|it| (CLAIM, it)));
     used
 }
 
-/// Like [`used_by_pods`], without optional objects and the claims that are made for each pod. Empty if `workload` has no
+/// Like [`used_by_pods`], without optional objects, pull secrets and the claims that are made for each pod. Empty if `workload` has no
 /// containers.
 pub fn required_by_pods(workload: &Value) -> Vec<(&'static str, String)> {
     let spec = &pod_template(workload)["spec"];
     if !spec["containers"].is_array() {
         return Vec::new();
     }
-    let mut required = configuration(workload, &|reference| reference["optional"] != true);
+    let mut required = configuration(workload, false);
     let claims = items(&spec["volumes"]).filter_map(|it| it["persistentVolumeClaim"]["claimName"].as_str());
     required.extend(claims.map(|name| (CLAIM, name.to_owned())));
     required
@@ -58,15 +58,18 @@ pub fn required_by_pods(workload: &Value) -> Vec<(&'static str, String)> {
 
 const CLAIM: &str = "PersistentVolumeClaim";
 
-fn configuration(workload: &Value, counts: &dyn Fn(&Value) -> bool) -> Vec<(&'static str, String)> {
+fn configuration(workload: &Value, includes_optional: bool) -> Vec<(&'static str, String)> {
     let spec = &pod_template(workload)["spec"];
     let account = spec.get("serviceAccountName").map_or(Some("default"), Value::as_str);
     let mut used = Vec::from_iter(account.map(|name| ("ServiceAccount", name.to_owned())));
     let mut add = |kind, reference: &Value| {
         let name = reference.get("secretName").unwrap_or(&reference["name"]).as_str();
-        used.extend(name.filter(|_| counts(reference)).map(|name| (kind, name.to_owned())));
+        used.extend(
+            name.filter(|_| includes_optional || reference["optional"] != true)
+                .map(|name| (kind, name.to_owned())),
+        );
     };
-    items(&spec["imagePullSecrets"]).for_each(|it| add("Secret", it));
+    items(&spec["imagePullSecrets"]).filter(|_| includes_optional).for_each(|it| add("Secret", it));
     for volume in items(&spec["volumes"]) {
         add("Secret", &volume["secret"]);
         add("ConfigMap", &volume["configMap"]);

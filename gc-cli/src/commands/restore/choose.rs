@@ -15,7 +15,7 @@ use crate::select::selector::parse_labels;
 /// How many namespaces an error names.
 const SHOWN_MAX: usize = 5;
 
-/// Returns the files and the words. `-f` takes several values, so it also gets the `TYPE/NAME` that follows it.
+/// Returns the files and the words. `-f` takes several values, so it also gets the types and names that follow it.
 pub(super) fn separate(filenames: &[OsString], words: &[String]) -> (Vec<OsString>, Vec<String>) {
     let (mut files, mut words) = (Vec::new(), words.to_vec());
     for value in filenames {
@@ -29,8 +29,8 @@ pub(super) fn separate(filenames: &[OsString], words: &[String]) -> (Vec<OsStrin
 
 fn as_word(value: &OsStr) -> Option<&str> {
     let (word, path) = (value.to_str()?, Path::new(value));
-    let (kind, name) = word.split_once('/')?;
-    let is_type = kind.starts_with(char::is_alphabetic)
+    let (kind, name) = word.split_once('/').unwrap_or((word, word));
+    let is_type = kind.starts_with(char::is_alphanumeric)
         && kind.chars().all(|it| it.is_alphanumeric() || ".-".contains(it));
     let is_name = !name.is_empty() && !name.contains(['/', '*', '?', '[', ',']);
     (is_type && is_name && !path.exists() && !has_extension(path)).then_some(word)
