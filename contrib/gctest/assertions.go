@@ -23,7 +23,9 @@ type Assertions struct {
 
 // mark has the objects that existed at some time. Timestamps would not do, because they have whole seconds.
 type mark struct {
-	existing uidSet
+	existing *snapshot
+	// The end of the journal after the snapshot.
+	position position
 	// Empty for all.
 	namespaces []string
 }
@@ -55,7 +57,7 @@ func (c *Collector) Except(objects ...Object) Assertions {
 //	mark.AssertCollectedWith(t, owner)
 //
 // If tests run in parallel, name the namespaces of this test. Then new namespaces, and new objects in other namespaces,
-// count only if they refer to the owner. Other cluster-scoped objects always count, even those of another test.
+// count only if they refer to an object of this test. Other cluster-scoped objects always count, even those of another test.
 func (c *Collector) Mark(t TB, namespaces ...string) Assertions {
 	t.Helper()
 	return c.assertions().Mark(t, namespaces...)
@@ -89,13 +91,16 @@ func (c *Collector) AssertNothingLeft(t TB, namespace string) {
 	c.assertions().AssertNothingLeft(t, namespace)
 }
 
-// AssertCollectedWith deletes an owner, and marks the test as failed if an object leaks or has a wrong reference to the
-// owner. It does not matter whether the garbage collector or the operator deletes an object. The policy is that of
+// AssertCollectedWith deletes an owner, and marks the test as failed if an object leaks or an owner reference is wrong. It
+// does not matter whether the garbage collector or the operator deletes an object. The policy is that of
 // [Collector.DeleteAndWait].
 //
 // The owner's direct and indirect dependents must go, and so must all other objects in its namespace, except its own
 // owners. To check the whole cluster, or to share a namespace with older objects, call it on the result of
 // [Collector.Mark]. The mark must be older than the owner. A cluster-scoped owner needs a mark.
+//
+// A wrong reference counts if it leads to one of these objects. With a mark, so does each new object that is collected for a
+// wrong reference or a made-up owner.
 func (c *Collector) AssertCollectedWith(t TB, owner Object) {
 	t.Helper()
 	c.assertions().AssertCollectedWith(t, owner)

@@ -15,8 +15,6 @@ const (
 	lookInterval  = 2 * time.Second
 	// A running operator has this long to create a deleted object again, before an assertion passes.
 	settleTime = 100 * time.Millisecond
-	// How long gc-daemon's journal may lag behind the API server.
-	journalLag = 5 * time.Second
 )
 
 // check is one call of an assertion. This file has the steps that all assertions share.
@@ -133,14 +131,19 @@ func (c *check) delete(o *object) (*object, error) {
 	return o, nil
 }
 
-// failure explains an outcome. The headline is for objects that are left; known has findings from other sources.
+// failure explains an outcome. The headline counts the objects that are left; if it is empty, they are named instead. known
+// has findings from other sources.
 func (c *check) failure(headline string, result outcome, e evidence, known findings) error {
 	if len(result.left) == 0 {
 		return errors.New(known.text(fmt.Sprintf("cannot tell within %v whether everything is gone.", c.timeout), result.gaps))
 	}
+	counted := result.left
+	if headline == "" {
+		headline, counted = c.stillThere(result.left), nil
+	}
 	now, err := c.reader.snapshot("")
 	if err != nil {
-		return errors.New(known.text(headline, append(result.gaps, err.Error())))
+		return errors.New(known.text(headline, append(result.gaps, err.Error()), counted...))
 	}
 	e.now, e.left, e.daemon = now, result.left, c.collector.state(now, result.left)
 	gaps := now.gaps()
@@ -149,7 +152,7 @@ func (c *check) failure(headline string, result outcome, e evidence, known findi
 			gaps = append(gaps, gap)
 		}
 	}
-	return errors.New(append(known, explain(e)...).text(headline, gaps))
+	return errors.New(append(known, explain(e)...).text(headline, gaps, counted...))
 }
 
 // stillThere is the headline for objects that should be gone.

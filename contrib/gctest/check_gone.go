@@ -34,7 +34,7 @@ func (c *check) waitGone(objects []Object) error {
 		return result
 	})
 	if !result.isClean() {
-		return c.failure(c.stillThere(result.left), result, evidence{recreated: recreated}, nil)
+		return c.failure("", result, evidence{recreated: recreated}, nil)
 	}
 	for _, t := range targets {
 		if t.uid == "" {
@@ -68,7 +68,7 @@ func (c *check) findDeletion(t target) (record deletions, err error) {
 		timeout = c.timeout
 	}
 	err = c.retry(timeout, func() error {
-		if record, err = c.collector.deletedSince(time.Unix(0, 0), query); err != nil {
+		if record, err = c.collector.journal().deletedSince(time.Unix(0, 0), query); err != nil {
 			return permanentError{err}
 		}
 		for _, it := range record.Objects {
@@ -86,7 +86,7 @@ func (c *check) isComplete(record deletions, t target) bool {
 	if t.resource.isEvent() {
 		return false
 	}
-	if _, isFirstRun := c.collector.daemonAddress(); isFirstRun && !record.CompleteSince.After(record.StartedAt) {
+	if c.hasWholeJournal(record) {
 		return true
 	}
 	if t.namespace == "" {
@@ -95,6 +95,12 @@ func (c *check) isComplete(record deletions, t target) bool {
 	namespace, err := c.reader.get(namespaceResource, "", t.namespace)
 	// gc-daemon lists the objects a moment after its start.
 	return err == nil && namespace != nil && namespace.CreationTimestamp.After(record.CompleteSince)
+}
+
+// hasWholeJournal is false if gc-daemon has restarted, or has dropped old entries.
+func (c *check) hasWholeJournal(record deletions) bool {
+	_, isFirstRun := c.collector.daemonAddress()
+	return isFirstRun && !record.CompleteSince.After(record.StartedAt)
 }
 
 func (c *check) deleteAndWait(objects []Object) error {
@@ -144,7 +150,7 @@ func (c *check) deleteAndWait(objects []Object) error {
 		})
 	})
 	if !result.isClean() {
-		return c.failure(c.stillThere(result.left), result, evidence{recreated: recreated}, nil)
+		return c.failure("", result, evidence{recreated: recreated}, nil)
 	}
 	return nil
 }

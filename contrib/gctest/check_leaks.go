@@ -12,15 +12,13 @@ func (c *check) newMark(namespaces []string) (*mark, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &mark{existing: uidSet{}, namespaces: append([]string(nil), namespaces...)}
-	for uid := range s.byUID {
-		m.existing[uid] = true
-	}
-	return m, nil
+	// In this order, an object that was collected before the mark is in the snapshot, or its entry is before the position.
+	end, err := c.collector.journal().end()
+	return &mark{existing: s, position: end, namespaces: append([]string(nil), namespaces...)}, err
 }
 
 func (m *mark) has(o *object) bool {
-	return m != nil && m.existing[o.UID]
+	return m != nil && m.existing.byUID[o.UID] != nil
 }
 
 // excepted returns the objects that may stay. An exception for a namespace covers its contents, but not those that the
@@ -85,63 +83,6 @@ func countOf(objects []*object) string {
 	return fmt.Sprintf("%d objects", len(objects))
 }
 
-// leakFilter selects the objects that must go with an owner.
-type leakFilter struct {
-	owner      *object
-	mark       *mark
-	exceptions []target
-	// The owner, and all objects that have had a path of references to it.
-	family uidSet
-	// The owner's owners and namespace, which do not go with it.
-	ancestors uidSet
-}
-
-func newLeakFilter(s *snapshot, owner *object, mark *mark, exceptions []target) *leakFilter {
-	f := &leakFilter{owner, mark, exceptions, uidSet{owner.UID: true}, uidSet{}}
-	f.family.grow(s, f.family.hasAnyOwnerOf)
-	for next := []*object{owner}; len(next) > 0; next = next[1:] {
-		for _, reference := range next[0].OwnerReferences {
-			if it := s.byUID[reference.UID]; it != nil && !f.ancestors[it.UID] {
-				f.ancestors[it.UID] = true
-				next = append(next, it)
-			}
-		}
-	}
-	for _, it := range s.objects {
-		if it.is(namespaceKind) && it.Name == owner.Namespace || it.is(definitionKind) && it.Name == owner.resource.GroupResource().String() {
-			f.ancestors[it.UID] = true
-		}
-	}
-	return f
-}
-
-func (f *leakFilter) excepted(s *snapshot) uidSet {
-	return excepted(s, f.exceptions, func(o *object) bool { return o.Namespace == f.owner.Namespace || f.family[o.UID] })
-}
-
-func (f *leakFilter) left(s *snapshot) []*object {
-	f.family.grow(s, f.family.hasAnyOwnerOf)
-	mayStay := f.excepted(s)
-	return s.filter(func(o *object) bool {
-		if o.UID == f.owner.UID {
-			return true
-		}
-		return !mayStay[o.UID] &&
-			(f.family[o.UID] || f.isInScope(o) && !f.mark.has(o) && !f.ancestors[o.UID] && !o.isFromKubernetes())
-	})
-}
-
-func (f *leakFilter) isInScope(o *object) bool {
-	switch {
-	case o.Namespace != "" && o.Namespace == f.owner.Namespace:
-		return true
-	case f.mark == nil:
-		return false
-	default:
-		return len(f.mark.namespaces) == 0 || hasEntry(f.mark.namespaces, o.Namespace) || o.Namespace == "" && !o.is(namespaceKind)
-	}
-}
-
 func (c *check) collectedWith(given Object) error {
 	targets, err := c.resolve([]Object{given}, false)
 	if err != nil {
@@ -185,25 +126,28 @@ func (c *check) collectedWith(given Object) error {
 	if err != nil {
 		return err
 	}
-	result := c.waitForNone("", filter.left)
-	// The garbage collector removes most wrong references or their objects, so they are not among those that are left.
-	dropped, err := c.droppedSince(owner.CreationTimestamp.Time, before, filter.family)
-	if err != nil && !errors.Is(err, errNotRunning) {
+	past := newHistory()
+	past.addSnapshot(before)
+	result := c.waitForNone("", func(s *snapshot) []*object {
+		past.addSnapshot(s)
+		return filter.left(s)
+	})
+	if err := c.completeHistory(past, filter, len(result.gaps) > 0); err != nil {
 		result.gaps = append(result.gaps, err.Error())
 	}
-	wrong, explained := wrongReferences(before, dropped, filter)
+	wrong, explained := wrongReferences(past, filter)
 	if result.isClean() && len(wrong) == 0 {
 		return nil
 	}
 	if len(result.left) == 0 && len(wrong) > 0 {
-		return errors.New(wrong.text(fmt.Sprintf("%s was deleted, but references to it were wrong.", owner), result.gaps))
+		return errors.New(wrong.text(fmt.Sprintf("%s was deleted, but owner references were wrong.", owner), result.gaps))
 	}
 	headline := fmt.Sprintf("%s was deleted, but left %s behind after %v.", owner, countOf(result.left), c.timeout)
 	recreated := uidSet{}
 	for _, o := range result.left {
 		recreated[o.UID] = t.matches(o) && o.UID != owner.UID
 		if t.matches(o) {
-			headline = c.stillThere(result.left)
+			headline = ""
 		}
 	}
 	orphaning := map[types.UID]*object{}

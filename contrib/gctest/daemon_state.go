@@ -6,11 +6,12 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 )
+
+const statusPath = "/status"
 
 var errNotRunning = errors.New("gc-daemon does not run")
 
@@ -31,32 +32,16 @@ type daemonStatus struct {
 	DryRun                                                            bool
 	NotReady                                                          string
 	FailingKinds, FailingObjects, WaitingOrphanedOwners, HeldCascades statusList
+	Queues                                                            []queueStatus
+}
+
+type queueStatus struct {
+	Processing     int
+	LongestSeconds float64
 }
 
 type statusList struct {
 	Items []struct{ Name, Message string }
-}
-
-// journalEntry is an element of the page /debug/journal.
-type journalEntry struct {
-	Action, Reason, Answer string
-	Time                   time.Time
-	Owners                 []struct {
-		metav1.OwnerReference
-		State string
-	}
-}
-
-// deletions is the page /debug/journal/deleted.
-type deletions struct {
-	StartedAt, CompleteSince time.Time
-	Objects                  []deletedObject
-	Continue                 string
-}
-
-type deletedObject struct {
-	APIVersion, Kind, Namespace, Name, Reason string
-	UID                                       types.UID
 }
 
 func (c *Collector) readPage(path string, query url.Values, page any) error {
@@ -79,30 +64,6 @@ func (c *Collector) readPage(path string, query url.Values, page any) error {
 	return nil
 }
 
-// journalOf returns the entries about an object, the newest first.
-func (c *Collector) journalOf(uid types.UID) ([]journalEntry, error) {
-	var entries []journalEntry
-	err := c.readPage("/debug/journal", url.Values{"uid": {string(uid)}}, &entries)
-	return entries, err
-}
-
-func (c *Collector) deletedSince(since time.Time, query url.Values) (deletions, error) {
-	var all deletions
-	query.Set("since", since.UTC().Format(time.RFC3339Nano))
-	query.Set("limit", "8000")
-	for {
-		var page deletions
-		if err := c.readPage("/debug/journal/deleted", query, &page); err != nil {
-			return all, err
-		}
-		page.Objects = append(all.Objects, page.Objects...)
-		if all = page; page.Continue == "" {
-			return all, nil
-		}
-		query.Set("continue", page.Continue)
-	}
-}
-
 // state asks gc-daemon about the objects that are left, and the terminating ones, which may hold them. If it does not
 // answer, the explanation has fewer details.
 func (c *Collector) state(now *snapshot, left []*object) daemonState {
@@ -111,11 +72,11 @@ func (c *Collector) state(now *snapshot, left []*object) daemonState {
 		isPaused: c.isPaused(), isRunning: address != "", covers: c.covers, runs: c.runs,
 		orphanedBy: map[types.UID]metav1.OwnerReference{}, lastError: map[types.UID]string{},
 	}
-	if c.readPage("/status", url.Values{"format": {"json"}}, &state.status) != nil {
+	if c.readPage(statusPath, url.Values{"format": {"json"}}, &state.status) != nil {
 		return state
 	}
 	for _, o := range append(now.filter((*object).isTerminating), left...) {
-		entries, _ := c.journalOf(o.UID)
+		entries, _ := c.journal().entriesOf(o.UID)
 		lastAnswer := ""
 		for _, entry := range entries {
 			if entry.Reason == "orphaned" && len(entry.Owners) > 0 {
@@ -125,7 +86,7 @@ func (c *Collector) state(now *snapshot, left []*object) daemonState {
 				lastAnswer = entry.Answer
 			}
 		}
-		if lastAnswer != "accepted" {
+		if lastAnswer != accepted {
 			state.lastError[o.UID] = lastAnswer
 		}
 	}

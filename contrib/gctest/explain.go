@@ -1,8 +1,6 @@
 package gctest
 
 import (
-	"strings"
-
 	"k8s.io/apimachinery/pkg/types"
 )
 
@@ -28,6 +26,8 @@ type explainer struct {
 	findings findings
 	isLeft   uidSet
 	visited  uidSet
+	// The objects that wait for a finalizer of an operator.
+	stuck []*object
 }
 
 // link is an object that waits for the next one in a chain.
@@ -38,7 +38,7 @@ type link struct {
 
 // explain is a pure function.
 func explain(e evidence) findings {
-	x := explainer{evidence: e, isLeft: uidSet{}, visited: uidSet{}}
+	x := explainer{evidence: e, isLeft: uidSet{}, visited: uidSet{}, stuck: e.now.filter(waitsForOperator)}
 	var present []*object
 	for _, o := range e.left {
 		if current := e.now.byUID[o.UID]; current != nil {
@@ -71,11 +71,11 @@ func (e evidence) canSee(r *resource) bool {
 }
 
 func (x *explainer) report(o *object, chain []link, cause, fix string) {
-	var held []string
+	var held []link
 	for i := len(chain) - 1; i >= 0; i-- {
-		held = append(held, chain[i].object.String()+chain[i].how)
+		held = append(held, chain[i])
 	}
-	x.findings.add(o.String(), strings.Join(held, ", which holds "), cause, fix)
+	x.findings.add(o.String(), held, cause, fix)
 }
 
 // follow visits the objects that o waits for.

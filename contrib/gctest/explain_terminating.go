@@ -27,6 +27,17 @@ var absentControllers = map[string]string{
 	"resource.kubernetes.io/delete-protection":    "kube-controller-manager",
 }
 
+// waitsForOperator tells whether a terminating object has a finalizer that is not one of Kubernetes.
+func waitsForOperator(o *object) bool {
+	builtIn := []string{metav1.FinalizerDeleteDependents, metav1.FinalizerOrphanDependents, claimFinalizer, volumeFinalizer, cleanupFinalizer}
+	for _, finalizer := range o.Finalizers {
+		if o.isTerminating() && !hasEntry(builtIn, finalizer) && absentControllers[finalizer] == "" {
+			return true
+		}
+	}
+	return false
+}
+
 func (x *explainer) visitTerminating(o *object, chain []link) {
 	waitsForKubelet := o.is(podKind) && o.nodeName != "" && o.hasGracePeriod()
 	if waitsForKubelet {

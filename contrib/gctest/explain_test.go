@@ -131,3 +131,39 @@ func TestLongExplanationsAreShortened(t *testing.T) {
 func TestNamesCannotControlTheTerminal(t *testing.T) {
 	expectExplanation(t, evidenceOf(newObject("ConfigMap", "a\x1b[2J\nb")), "configmap/a [2J b -n shop")
 }
+
+func TestWrongUIDGetsAdviceAboutTheUID(t *testing.T) {
+	for _, kind := range []string{"Secret", "ConfigMap"} {
+		owner, other := newObject("ConfigMap", "owner"), newObject(kind, "other")
+		dependent := newObject("ConfigMap", "a").ownedBy(owner)
+		dependent.OwnerReferences[0].UID = other.UID
+		expectExplanation(t, evidenceOf(dependent, owner, other),
+			"names configmap/owner -n shop, but has the UID of "+other.String()+"\n  Fix     write the UID ")
+	}
+}
+
+func TestObjectBehindAStuckFinalizerIsNoLeak(t *testing.T) {
+	owner := newObject("ConfigMap", "owner")
+	secret, child := newObject("Secret", "password"), newObject("ConfigMap", "child").ownedBy(owner).deleted("example.com/cleanup")
+	const hint = "a finalizer of configmap/child -n shop may still delete it\n  Fix     first correct what holds configmap/child"
+	e := evidenceOf(secret, child)
+	expectExplanation(t, e, hint)
+	e.leaks = newLeakFilter(e.now, owner, nil, nil)
+	expectExplanation(t, e, "give it an owner reference")
+	e.left = append(e.left, child)
+	expectExplanation(t, e, hint)
+}
+
+func TestEachObjectThatIsLeftIsNamedOrCounted(t *testing.T) {
+	stuck := newObject("ConfigMap", "stuck").deleted("example.com/cleanup")
+	left := []*object{stuck}
+	for i := 0; i < 7; i++ {
+		left = append(left, newObject("Secret", fmt.Sprint(i)).ownedBy(stuck))
+	}
+	e := evidenceOf(left...)
+	e.left = left
+	const want = "\n\nand 7 more: secret/0 -n shop, secret/1 -n shop, secret/2 -n shop, secret/3 -n shop, secret/4 -n shop and 2 more"
+	if got := explain(e).text("", nil, left...); !strings.HasSuffix(got, want) {
+		t.Errorf("got:%s", got)
+	}
+}

@@ -25,7 +25,7 @@ func (x *explainer) visitUndeleted(o *object, chain []link) {
 		if found := x.now.mistakeIn(o, reference); found != nil {
 			x.report(o, chain, found.cause, found.fix)
 			// Otherwise the owner counts as deleted, and something else keeps the object.
-			isExplained = isExplained || !x.isResolvable(o, reference)
+			isExplained = isExplained || !x.now.isResolvable(o, reference)
 		} else if owner != nil && !(owner.isTerminating() && hasEntry(owner.Finalizers, metav1.FinalizerDeleteDependents)) {
 			existing = append(existing, owner)
 		} else if owner == nil && (named == nil || !x.canSee(named) || named.isEvent() || !named.isStored) {
@@ -59,17 +59,12 @@ func (x *explainer) visitUndeleted(o *object, chain []link) {
 	}
 }
 
-// isResolvable tells whether a garbage collector can look for the owner.
-func (x *explainer) isResolvable(o *object, reference metav1.OwnerReference) bool {
-	named := x.now.catalog.find(kindOf(reference).GroupKind())
-	return named != nil && hasEntry(named.versions, kindOf(reference).Version) && (o.Namespace != "" || !named.namespaced)
-}
-
 func (x *explainer) visitUnowned(o *object, chain []link) {
 	cause := "it was not deleted, and it has no owner references"
 	fix := "if it should go, delete it, or give it an owner reference"
 	former, isOrphan := x.daemon.orphanedBy[o.UID]
 	isLeak := x.leaks != nil && x.isLeft[o.UID]
+	stuck := x.stuckBefore(o)
 	switch {
 	case isOrphan && x.orphaning[former.UID] != nil:
 		cause = fmt.Sprintf("its owner %s had the finalizer orphan, so the dependents stay", x.orphaning[former.UID])
@@ -83,18 +78,28 @@ func (x *explainer) visitUnowned(o *object, chain []link) {
 	case o.is(leaseKind):
 		// With an owner, a manager would lose its Lease while it runs.
 		fix = "if it is for leader election, it must stay, so name it in Except; otherwise let its creator delete it"
-	case isLeak && x.hasFinalizers(x.leaks.owner):
-		cause += fmt.Sprintf("; a finalizer of %s may still delete it", x.leaks.owner)
-		fix = "first correct what holds " + x.leaks.owner.String()
+	case len(stuck) > 0:
+		cause += fmt.Sprintf("; a finalizer of %s may still delete it", namesOf(stuck))
+		fix = "first correct what holds " + namesOf(stuck)
 	case isLeak:
 		fix = fixLeak(o, x.leaks.owner, x.leaks.mark)
 	}
 	x.report(o, chain, cause, fix)
 }
 
-func (x *explainer) hasFinalizers(o *object) bool {
-	current := x.now.byUID[o.UID]
-	return current != nil && len(current.Finalizers) > 0
+// stuckBefore returns the terminating objects whose controllers may delete o when they continue.
+func (x *explainer) stuckBefore(o *object) []*object {
+	if !x.isLeft[o.UID] {
+		return nil
+	}
+	var stuck []*object
+	for _, it := range x.stuck {
+		// In a search for leaks, all objects of the test are among those that are left.
+		if x.isLeft[it.UID] || x.leaks == nil && it.Namespace == o.Namespace {
+			stuck = append(stuck, it)
+		}
+	}
+	return stuck
 }
 
 // fixLeak begins with a condition, because the object may be an input of the test, or belong to another test.

@@ -15,26 +15,55 @@ const (
 type finding struct {
 	objects []string
 	// The objects that wait for these, the nearest first.
-	holds      string
+	held       []link
 	cause, fix string
 }
 
 type findings []finding
 
-func (f *findings) add(object, holds, cause, fix string) {
+func (f *findings) add(object string, held []link, cause, fix string) {
 	for i := range *f {
-		if it := &(*f)[i]; it.holds == holds && it.cause == cause && it.fix == fix {
+		if it := &(*f)[i]; it.cause == cause && it.fix == fix && chainText(it.held) == chainText(held) {
 			if !hasEntry(it.objects, object) {
 				it.objects = append(it.objects, object)
 			}
 			return
 		}
 	}
-	*f = append(*f, finding{[]string{object}, holds, cause, fix})
+	*f = append(*f, finding{[]string{object}, held, cause, fix})
 }
 
-// text returns the failure message. Gaps are what could not be read.
-func (f findings) text(headline string, gaps []string) string {
+func chainText(chain []link) string {
+	names := make([]string, len(chain))
+	for i, it := range chain {
+		names[i] = it.object.String() + it.how
+	}
+	return strings.Join(names, ", which holds ")
+}
+
+// omitted returns the objects that the text of the findings neither names nor counts.
+func (f findings) omitted(objects []*object) []*object {
+	isShown := map[string]bool{}
+	for i := 0; i < len(f) && i < findingsShown; i++ {
+		for _, name := range f[i].objects {
+			isShown[name] = true
+		}
+		for _, it := range f[i].held {
+			isShown[it.object.String()] = true
+		}
+	}
+	var omitted []*object
+	for _, o := range objects {
+		if !isShown[o.String()] {
+			omitted = append(omitted, o)
+		}
+	}
+	return omitted
+}
+
+// text returns the failure message. It accounts for each of the objects that the headline counts. Gaps are what could not
+// be read.
+func (f findings) text(headline string, gaps []string, counted ...*object) string {
 	lines := []string{headline}
 	for i, it := range f {
 		if i == findingsShown {
@@ -42,10 +71,15 @@ func (f findings) text(headline string, gaps []string) string {
 			break
 		}
 		lines = append(lines, "", shortList(it.objects))
-		if it.holds != "" {
-			lines = append(lines, "  Holds   "+it.holds)
+		if len(it.held) > 0 {
+			lines = append(lines, "  Holds   "+chainText(it.held))
 		}
 		lines = append(lines, "  Cause   "+it.cause, "  Fix     "+it.fix)
+	}
+	if omitted := f.omitted(counted); len(omitted) == len(counted) && len(omitted) > 0 {
+		lines = append(lines, "", "Left: "+namesOf(omitted))
+	} else if len(omitted) > 0 {
+		lines = append(lines, "", fmt.Sprintf("and %d more: %s", len(omitted), namesOf(omitted)))
 	}
 	if len(gaps) > 0 {
 		lines = append(lines, "", "Not everything could be read:")

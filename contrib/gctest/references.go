@@ -25,6 +25,12 @@ func (s *snapshot) ownerName(dependent *object, reference metav1.OwnerReference)
 	return displayName(kind, namespace, reference.Name)
 }
 
+// isResolvable tells whether a garbage collector can look for the owner.
+func (s *snapshot) isResolvable(dependent *object, reference metav1.OwnerReference) bool {
+	named := s.catalog.find(kindOf(reference).GroupKind())
+	return named != nil && hasEntry(named.versions, kindOf(reference).Version) && (dependent.Namespace != "" || !named.namespaced)
+}
+
 // mistakeIn checks a reference against the snapshot. It returns nil for a correct reference, also if the owner is gone.
 func (s *snapshot) mistakeIn(dependent *object, reference metav1.OwnerReference) *mistake {
 	kind, owner := kindOf(reference), s.byUID[reference.UID]
@@ -33,19 +39,28 @@ func (s *snapshot) mistakeIn(dependent *object, reference metav1.OwnerReference)
 		if s.catalog.gaps[kind.Group] != "" {
 			return nil
 		}
-		meant := s.catalog.similarTo(kind.GroupKind())
+		similar := s.catalog.similarTo(kind.GroupKind())
 		if owner != nil {
-			meant = owner.resource
+			similar = owner.resource
 		}
 		fix := "correct the reference, or install the CustomResourceDefinition of this kind"
-		if meant != nil {
-			fix = fmt.Sprintf("write apiVersion %q and kind %q%s", meant.apiVersion(), meant.kind, useSetOwnerReference)
+		if similar != nil {
+			fix = fmt.Sprintf("write apiVersion %q and kind %q%s", similar.apiVersion(), similar.kind, useSetOwnerReference)
 		}
 		return &mistake{fmt.Sprintf("its owner reference has apiVersion %q and kind %q, which the API server does not serve",
 			reference.APIVersion, reference.Kind), fix}
 	}
 	const deleteInCode = "remove the reference, and let the operator delete the object, with a finalizer on the owner"
+	if owner != nil && owner.is(named.groupKind()) && owner.Name == reference.Name && (!named.namespaced || owner.Namespace == dependent.Namespace) {
+		return nil
+	}
+	meant := s.namedBy(dependent, reference)
 	switch {
+	case owner != nil && meant != nil && meant.UID != dependent.UID:
+		return &mistake{
+			fmt.Sprintf("its owner reference names %s, but has the UID of %s", meant, owner),
+			"write the UID of the object that it names, or name the object with this UID" + useSetOwnerReference,
+		}
 	case owner != nil && owner.resource.groupKind() != named.groupKind():
 		return &mistake{
 			fmt.Sprintf("its owner reference has the kind %s, but the UID of %s", kind.GroupKind(), owner),
@@ -68,19 +83,19 @@ func (s *snapshot) mistakeIn(dependent *object, reference metav1.OwnerReference)
 			fmt.Sprintf("write the name %q%s", owner.Name, useSetOwnerReference),
 		}
 	}
-	if namesake := s.namesake(dependent, reference); namesake != nil {
+	if owner == nil && meant != nil {
 		return &mistake{
-			fmt.Sprintf("its owner reference names %s, but with another UID, so the owner counts as deleted", namesake),
+			fmt.Sprintf("its owner reference names %s, but with another UID, so the owner counts as deleted", meant),
 			"unless the owner was deleted and created again, write its UID" + useSetOwnerReference,
 		}
 	}
 	return nil
 }
 
-// namesake returns the object with the kind and the name of a reference whose UID no object has.
-func (s *snapshot) namesake(dependent *object, reference metav1.OwnerReference) *object {
+// namedBy returns the object with the kind and the name of a reference, whatever its UID is.
+func (s *snapshot) namedBy(dependent *object, reference metav1.OwnerReference) *object {
 	named := s.catalog.find(kindOf(reference).GroupKind())
-	if named == nil || s.byUID[reference.UID] != nil {
+	if named == nil {
 		return nil
 	}
 	if !named.namespaced {

@@ -1,116 +1,65 @@
 package gctest
 
 import (
-	"net/url"
-	"time"
+	"fmt"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/types"
 )
 
-// droppedReferences is an object that gc-daemon has deleted or patched, with its references to owners that counted as absent.
-type droppedReferences struct {
-	*object
-	wasDeleted bool
-}
+// This file decides which references in a history are wrong and concern the test. It does no I/O.
 
-// droppedSince reads the journal. It omits the deletions of those members of the family that are in the snapshot.
-func (c *check) droppedSince(since time.Time, s *snapshot, family uidSet) ([]droppedReferences, error) {
-	record, err := c.collector.deletedSince(since, url.Values{})
-	if err != nil {
-		return nil, err
-	}
-	// An object with a wrong reference stays if it has another owner.
-	candidates := s.filter(func(o *object) bool { return len(o.OwnerReferences) > 0 })
-	for _, it := range record.Objects {
-		resource := s.catalog.find(schema.FromAPIVersionAndKind(it.APIVersion, it.Kind).GroupKind())
-		if it.Reason == "owners" && resource != nil && (s.byUID[it.UID] == nil || len(s.byUID[it.UID].OwnerReferences) == 0) {
-			candidates = append(candidates, &object{resource: resource, ObjectMeta: metav1.ObjectMeta{Namespace: it.Namespace, Name: it.Name, UID: it.UID}})
-		}
-	}
-	sortObjects(candidates)
-	var dropped []droppedReferences
-	for _, candidate := range candidates {
-		entries, err := c.collector.journalOf(candidate.UID)
-		if err != nil {
-			return nil, err
-		}
-		for _, entry := range entries {
-			wasDeleted := entry.Action == "delete"
-			if entry.Time.Before(since) || !wasDeleted && entry.Action != "patchOwnerReferences" ||
-				wasDeleted && s.byUID[candidate.UID] != nil && family[candidate.UID] {
-				continue
-			}
-			o := *candidate
-			o.OwnerReferences = nil
-			for _, owner := range entry.Owners {
-				if isEarlier, err := c.isEarlierOwner(s, record, &o, owner.OwnerReference); err != nil {
-					return nil, err
-				} else if owner.State == "absent" && !isEarlier {
-					o.OwnerReferences = append(o.OwnerReferences, owner.OwnerReference)
-				}
-			}
-			dropped = append(dropped, droppedReferences{&o, wasDeleted})
-		}
-	}
-	return dropped, nil
-}
-
-// isEarlierOwner tells whether a reference was right for a deleted owner, whose name another object has taken since.
-func (c *check) isEarlierOwner(s *snapshot, record deletions, dependent *object, reference metav1.OwnerReference) (bool, error) {
-	if s.namesake(dependent, reference) == nil {
-		return false, nil
-	}
-	if c.mark != nil && c.mark.existing[reference.UID] {
-		return true, nil
-	}
-	// After a pause, the journal lacks the deletion of an earlier owner, but its dependents are collected.
-	if isServerUID(reference.UID) && !c.isComplete(record, target{resource: dependent.resource, namespace: dependent.Namespace}) {
-		return true, nil
-	}
-	entries, err := c.collector.journalOf(reference.UID)
-	return len(entries) > 0, err
-}
-
-// isServerUID is false for most UIDs that a test has made up.
-func isServerUID(uid types.UID) bool {
-	return len(uid) == len("00000000-0000-4000-8000-000000000000") && uid[14] == '4'
-}
-
-// wrongReferences checks the references to the owner and its dependents, as they were before the owner's deletion. It also
-// returns the objects in the snapshot that have a wrong one. It is a pure function.
-func wrongReferences(before *snapshot, dropped []droppedReferences, f *leakFilter) (findings, uidSet) {
+// wrongReferences also returns the objects that had a wrong reference when the test read them.
+func wrongReferences(h *history, f *leakFilter) (findings, uidSet) {
 	var wrong findings
-	found, mayStay := uidSet{}, f.excepted(before)
-	for _, o := range before.objects {
-		for _, reference := range o.OwnerReferences {
-			if !f.family[reference.UID] || mayStay[o.UID] {
-				continue
-			}
-			if it := before.mistakeIn(o, reference); it != nil {
-				wrong.add(o.String(), "", it.cause, it.fix)
-				found[o.UID] = true
-			}
-		}
-	}
-	for _, o := range dropped {
-		if found[o.UID] || mayStay[o.UID] && !o.wasDeleted {
+	known, found := h.known(), uidSet{}
+	mayStay := f.excepted(known)
+	for _, use := range h.uses {
+		if use.effect != notDropped && found[use.dependent.UID] {
 			continue
 		}
-		effect := "; gc-daemon has removed the reference for this reason"
-		if o.wasDeleted {
-			effect = "; gc-daemon has deleted the object for this reason"
+		// Without a mark, such an owner may belong to the test before.
+		if f.mark == nil && h.wasDeletedEarlier[use.reference.UID] {
+			continue
 		}
-		for _, reference := range o.OwnerReferences {
-			owner := before.byUID[reference.UID]
-			if owner == nil {
-				owner = before.namesake(o.object, reference)
+		it := known.mistakeIn(use.dependent, use.reference)
+		if known.byUID[use.reference.UID] == nil && known.isResolvable(use.dependent, use.reference) {
+			if !h.neverExisted[use.reference.UID] {
+				continue
 			}
-			if it := before.mistakeIn(o.object, reference); it != nil && owner != nil && f.family[owner.UID] {
-				wrong.add(o.String(), "", it.cause+effect, it.fix)
+			if it == nil {
+				it = madeUpOwner(known, use.dependent, use.reference)
 			}
+		}
+		if it != nil && f.concerns(known, mayStay, use) {
+			wrong.add(use.dependent.String(), nil, it.cause+string(use.effect), it.fix)
+			found[use.dependent.UID] = found[use.dependent.UID] || use.effect == notDropped
 		}
 	}
 	return wrong, found
+}
+
+func madeUpOwner(s *snapshot, dependent *object, reference metav1.OwnerReference) *mistake {
+	return &mistake{
+		fmt.Sprintf("its owner %s does not exist, and gc-daemon has never seen an object with the UID in the reference",
+			s.ownerName(dependent, reference)),
+		"create the owner first, and write its UID" + useSetOwnerReference + "; if the test wants this, name the object in Except",
+	}
+}
+
+// concerns tells whether a reference fails the test if it is wrong. That is so if it leads to an object of the test, or if
+// an object that was created since the mark has it and is collected for it.
+func (f *leakFilter) concerns(known *snapshot, mayStay uidSet, use referenceUse) bool {
+	o, isResolvable := use.dependent, known.isResolvable(use.dependent, use.reference)
+	if !isResolvable && use.effect != notDropped {
+		// gc-daemon has looked for the owner, so its kind was served then.
+		return false
+	}
+	if isResolvable && f.mark != nil && !f.mark.has(o) && f.isInScope(o) && !f.names(o) {
+		return true
+	}
+	leadsToTest := func(owner *object) bool { return owner != nil && f.isSubject(owner, mayStay) }
+	// An exception lets an object stay. It does not let an object go for a wrong reference.
+	isCollected := use.effect == objectDeleted || use.effect == notDropped && isResolvable && len(o.OwnerReferences) == 1
+	return (isCollected || !mayStay[o.UID]) &&
+		(leadsToTest(known.byUID[use.reference.UID]) || isResolvable && leadsToTest(known.namedBy(o, use.reference)))
 }

@@ -46,11 +46,15 @@ func TestAssertions(t *testing.T) {
 		{"leaks", leaksAreNamed},
 		{"references", wrongReferencesAreNamed},
 		{"second-reference", wrongReferenceBesideARightOneIsNamed},
+		{"operator-child", referenceToAnObjectOfTheOperatorIsNamed},
+		{"made-up", madeUpOwnerSinceTheMarkIsNamed},
 		{"policies", finalizersChooseThePolicy},
 		{"retained", retainedDependentsAreNamed},
 		{"pending", pendingFinalizerIsNotALeak},
+		{"stuck-dependent", stuckDependentExplainsWhatIsLeft},
 		{"exceptions", exceptedNamespaceCoversItsContents},
 		{"refused-patch", refusedPatchIsQuoted},
+		{"long-journal", wrongReferenceInALongJournalIsNamed},
 		// This one is the last, because a pause loses the journal.
 		{"paused", pausedCollectorIsNamed},
 	} {
@@ -325,18 +329,32 @@ func wrongReferenceBesideARightOneIsNamed(w world) {
 }
 
 func pendingFinalizerIsNotALeak(w world) {
+	failed := &failedTest{TB: w.T}
+	w.gc.LogOnFailure(failed)
+	w.gc.WaitGone(w, add(w, withMadeUpOwner(w.namespace.Name, "garbage")))
 	mark := w.gc.Mark(w, w.namespace.Name)
 	owner := w.finalized("owner")
 	w.configMap("child", w.referenceTo(owner))
 	role := add(w, &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "reader"}})
 	defer w.remove(role)
-	failed := &failedTest{TB: w.T}
-	w.gc.LogOnFailure(failed)
-	w.gc.WaitGone(w, add(w, withMadeUpOwner(w.namespace.Name, "garbage")))
 	w.expectMessages("pending", func(t tb) { mark.Within(brief).AssertCollectedWith(t, owner) })
 	if failed.cleanup(); !strings.Contains(failed.log, "pending/garbage") || strings.Contains(failed.log, "PauseDuring") {
 		w.Errorf("after a failed assertion, the log should have the change, and not advise a pause:\n%s", failed.log)
 	}
+}
+
+func stuckDependentExplainsWhatIsLeft(w world) {
+	mark := w.gc.Mark(w, w.namespace.Name)
+	owner := w.configMap("owner")
+	// Its controller would delete the Secret.
+	child := w.finalized("child", w.referenceTo(owner))
+	add(w, &corev1.Secret{ObjectMeta: w.meta("password")})
+	for _, name := range []string{"a", "b", "c", "d", "e"} {
+		w.configMap(name, w.referenceTo(child))
+	}
+	// The assertion cannot be repeated, so it cannot wait for gc-daemon to do this.
+	w.remove(child)
+	expectText(w.T, "stuck-dependent", messagesOf(w.T, func(t tb) { mark.Within(brief).AssertCollectedWith(t, owner) }))
 }
 
 func exceptedNamespaceCoversItsContents(w world) {

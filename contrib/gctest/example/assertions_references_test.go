@@ -1,0 +1,141 @@
+package example
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"gc-daemon/contrib/gctest"
+)
+
+// These tests check that no object goes unnoticed for a wrong reference.
+
+// collectedCopy creates a Secret in default with a reference to an object in another namespace, and waits until it is gone.
+func (w world) collectedCopy(of client.Object) {
+	w.Helper()
+	secret := &corev1.Secret{ObjectMeta: w.meta(w.namespace.Name, w.referenceTo(of))}
+	secret.Namespace = "default"
+	waitUntilNotFound(w.T, w.c, add(w, secret))
+}
+
+func (w world) expectCopyIsNamed(assertions gctest.Assertions, owner client.Object) {
+	w.Helper()
+	want := fmt.Sprintf("secret/%s -n default\n  Cause   its owner configmap/child -n %[1]s is in another namespace", w.namespace.Name)
+	if text := messagesOf(w.T, func(t tb) { assertions.AssertCollectedWith(t, owner) }); !strings.Contains(text, want) {
+		w.Errorf("got:\n%s\nwant:\n%s", text, want)
+	}
+}
+
+func referenceToAnObjectOfTheOperatorIsNamed(w world) {
+	for _, assertions := range []func() gctest.Assertions{
+		func() gctest.Assertions { return w.gc.Mark(w) },
+		func() gctest.Assertions { return w.gc.Mark(w, w.namespace.Name) },
+		func() gctest.Assertions { return w.gc.Within(gctest.DefaultTimeout) },
+	} {
+		mark := assertions()
+		owner, child := w.finalized("owner"), w.configMap("child")
+		w.collectedCopy(child)
+		operator := make(chan error)
+		go func() { operator <- w.cleanUpAsOperator(owner.DeepCopy(), child) }()
+		w.expectCopyIsNamed(mark, owner)
+		must(w.T, <-operator)
+	}
+
+	// The assertion never reads this child.
+	mark := w.gc.Mark(w, w.namespace.Name)
+	owner, child := w.configMap("owner"), w.configMap("child")
+	w.collectedCopy(child)
+	w.remove(child)
+	w.expectCopyIsNamed(mark, owner)
+}
+
+// cleanUpAsOperator waits for the deletion of the owner, deletes the child, and removes the owner's finalizer.
+func (w world) cleanUpAsOperator(owner, child client.Object) error {
+	for owner.GetDeletionTimestamp() == nil {
+		if err := w.c.Get(w.Context(), client.ObjectKeyFromObject(owner), owner); err != nil {
+			return err
+		}
+	}
+	if err := w.c.Delete(w.Context(), child); err != nil {
+		return err
+	}
+	return w.c.Patch(w.Context(), owner, withoutFinalizersAndOwners)
+}
+
+func madeUpOwnerSinceTheMarkIsNamed(w world) {
+	collected := func(name string) client.Object {
+		object := add(w, withMadeUpOwner(w.namespace.Name, name))
+		waitUntilNotFound(w.T, w.c, object)
+		return object
+	}
+	collected("before-the-mark")
+	mark := w.gc.Mark(w)
+	collected("garbage")
+	wanted := collected("wanted")
+	owner, other := w.configMap("owner"), w.configMap("other", w.referenceTo(w.namespace))
+	mixedUp := w.referenceTo(owner)
+	mixedUp.UID = w.namespace.UID
+	waitUntilNotFound(w.T, w.c, w.configMap("mixed-up", mixedUp))
+	// Its owner is deleted before the assertion, and its reference is right.
+	right := w.configMap("right", w.referenceTo(other))
+	w.remove(other)
+	waitUntilNotFound(w.T, w.c, right)
+	expectText(w.T, "made-up", messagesOf(w.T, func(t tb) { mark.Except(wanted).AssertCollectedWith(t, owner) }))
+}
+
+func wrongReferenceInALongJournalIsNamed(w world) {
+	mark := w.gc.Mark(w, w.namespace.Name)
+	owner := w.configMap("owner")
+	w.collectedCopy(w.configMap("child", w.referenceTo(owner)))
+	// A page of the journal has 100 entries.
+	for i := range 101 {
+		add(w, &corev1.Secret{ObjectMeta: w.meta(fmt.Sprint(i), w.referenceTo(owner))})
+	}
+	w.expectCopyIsNamed(mark, owner)
+}
+
+// behindProxy returns the configuration of a proxy for the shared server.
+func behindProxy(t *testing.T, wrap func(next http.RoundTripper, request *http.Request) (*http.Response, error)) *rest.Config {
+	cfg := sharedServer(t).Config
+	next, err := rest.TransportFor(cfg)
+	must(t, err)
+	server, err := url.Parse(cfg.Host)
+	must(t, err)
+	proxy := httptest.NewServer(&httputil.ReverseProxy{
+		Rewrite:       func(request *httputil.ProxyRequest) { request.SetURL(server) },
+		Transport:     transportFunc(func(request *http.Request) (*http.Response, error) { return wrap(next, request) }),
+		FlushInterval: -1,
+		ErrorHandler:  func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) },
+	})
+	t.Cleanup(proxy.Close)
+	return &rest.Config{Host: proxy.URL}
+}
+
+// If its watch is behind, gc-daemon can send a DELETE twice. It then records a deletion by somebody else.
+func TestDeletionThatEndsWithNotFoundCounts(t *testing.T) {
+	c := newClient(t, sharedServer(t).Config)
+	cfg := behindProxy(t, func(next http.RoundTripper, request *http.Request) (*http.Response, error) {
+		if request.Method == http.MethodDelete && strings.HasSuffix(request.URL.Path, "/secrets/repeated") {
+			secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "repeated"}}
+			if err := client.IgnoreNotFound(c.Delete(context.Background(), secret)); err != nil {
+				return nil, err
+			}
+		}
+		return next.RoundTrip(request)
+	})
+	w := newWorld(t, gctest.Start(t, cfg), "repeated")
+	mark := w.gc.Mark(w)
+	owner := w.configMap("owner")
+	w.collectedCopy(w.configMap("child", w.referenceTo(owner)))
+	w.expectCopyIsNamed(mark, owner)
+}
