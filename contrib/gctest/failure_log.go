@@ -14,10 +14,7 @@ const (
 	// A test can see a change before gc-daemon has received the response and logged it.
 	logDelay = 200 * time.Millisecond
 
-	remedies = `If the test assumes that there is no garbage collector, do one of these:
-  - create the owners that its objects name, and wait until deleted objects are gone instead of removing finalizers
-  - call collector.PauseDuring(t) at its beginning, or collector.PauseDuring(GinkgoT()) with Ginkgo
-  - keep its namespace out of gctest.WithNamespaces`
+	referencesChange = "removed or unblocked owner references of "
 )
 
 var (
@@ -37,7 +34,8 @@ var (
 //
 //	var _ = BeforeEach(func() { collector.LogOnFailure(GinkgoT()) })
 //
-// The log includes the changes for other tests that run at the same time.
+// With Ginkgo, the report is at the position of this call in the spec's timeline. With -ginkgo.v and with the package
+// testing, it is at the end of the log. It includes the changes for other tests that run at the same time.
 func (c *Collector) LogOnFailure(t TB) {
 	t.Helper()
 	c.logOnFailure(t, false)
@@ -47,6 +45,7 @@ func (c *Collector) logOnFailure(t TB, includesStart bool) {
 	t.Helper()
 	test := &testLog{wasPaused: c.isPaused()}
 	detach := c.log.attach(test, includesStart)
+	write := reserveReport(t)
 	t.Cleanup(func() {
 		t.Helper()
 		if !t.Failed() {
@@ -55,7 +54,7 @@ func (c *Collector) logOnFailure(t TB, includesStart bool) {
 		}
 		time.Sleep(logDelay)
 		detach()
-		t.Logf("gctest: %s", test.report(c.endedUnexpectedly()))
+		write(test.report(c.endedUnexpectedly(), c.journal().ownerCheck(time.Now().Add(journalLag))))
 	})
 }
 
@@ -84,7 +83,7 @@ func (l *testLog) add(line string) {
 	l.wasPaused = l.wasPaused || line == notePrefix+pausedEvent
 }
 
-func (l *testLog) report(hasEnded bool) string {
+func (l *testLog) report(hasEnded bool, wasDeleted ownerCheck) string {
 	var parts []string
 	if hasEnded {
 		parts = append(parts, "gc-daemon has ended unexpectedly, so nothing is collected; Stop returns the cause.")
@@ -102,8 +101,12 @@ func (l *testLog) report(hasEnded bool) string {
 	}
 	if l.wasPaused {
 		parts = append(parts, "It was paused for all or part of the test. It catches up when it is resumed, which can be after the failure.")
-	} else if l.changes.count+l.namespaceChanges.count > 0 && !l.hasFailedAssertion {
-		parts = append(parts, remedies)
+	} else if !l.hasFailedAssertion {
+		parts = append(parts, adviceFor(l.changes.first, wasDeleted)...)
+		// Most tests delete a namespace in their clean-up, so any other change is the likelier cause.
+		if l.changes.count == 0 && l.namespaceChanges.count > 0 {
+			parts = append(parts, adviceForNamespaces)
+		}
 	}
 	if len(l.rest.lines) > 0 {
 		parts = append(parts, "More from gc-daemon's log:\n  "+strings.Join(withoutRepeats(l.rest.lines), "\n  "))
@@ -161,7 +164,7 @@ func describeChange(message string) string {
 	case strings.Contains(body, `/metadata/finalizers`):
 		return "removed the finalizer foregroundDeletion or orphan from " + object
 	case strings.Contains(body, "ownerReferences"):
-		return "removed or unblocked owner references of " + object
+		return referencesChange + object
 	}
 	return message
 }

@@ -14,7 +14,7 @@ func reportOf(lines ...string) string {
 	for _, b := range []byte(strings.Join(lines, "\n") + "\n") {
 		_, _ = log.Write([]byte{b})
 	}
-	return test.report(false)
+	return test.report(false, func(deletedObject) (bool, error) { return true, nil })
 }
 
 const linePrefix = "2026-11-30T03:15:00.123Z DEBUG gc_daemon::deletion_log "
@@ -32,7 +32,7 @@ func TestReportLeadsWithChangesOutsideDeletedNamespaces(t *testing.T) {
   removed the finalizer foregroundDeletion or orphan from jobs.batch ns/c
 and these in deleted namespaces:
   deleted pods old/a (Background): its namespace is being deleted
-` + remedies + `
+` + adviceForFinalizers + `
 More from gc-daemon's log:
   ` + linePrefix + "another line"
 	if got != want {
@@ -51,13 +51,16 @@ func TestLongReportKeepsFirstChangesAndLastLines(t *testing.T) {
 	}
 }
 
-func TestRemediesNeedAChangeAndNoPause(t *testing.T) {
-	for _, got := range []string{
-		reportOf(linePrefix + "another line"),
-		reportOf(notePrefix+pausedEvent, linePrefix+"deleted pods ns/a (Background): why"),
+func TestAdviceNeedsAChangeAndNoPause(t *testing.T) {
+	const collected = linePrefix + "deleted pods ns/a (Background): its owners are gone or wait for it: Job b (uid 1)"
+	for _, test := range []struct{ got, want string }{
+		{reportOf(collected), adviceForDependents},
+		{reportOf(linePrefix + "deleted namespace ns: it was empty"), adviceForNamespaces},
+		{reportOf(linePrefix + "another line"), ""},
+		{reportOf(notePrefix+pausedEvent, collected), ""},
 	} {
-		if strings.Contains(got, remedies) {
-			t.Errorf("got:\n%s", got)
+		if _, advice, _ := strings.Cut(test.got, "\nIf "); advice != strings.TrimPrefix(test.want, "If ") {
+			t.Errorf("got:\n%s\nwant the advice %q", test.got, test.want)
 		}
 	}
 }

@@ -101,10 +101,7 @@ func TestServerStopsAndRestartsUnderARunningCollector(t *testing.T) {
 
 const reportOfMadeUpOwner = `gctest: during this test, the garbage collector made these changes:
 deleted configmaps default/failing (Background): its owners are gone or wait for it: Secret made-up (uid 1234)
-If the test assumes that there is no garbage collector, do one of these:
-- create the owners that its objects name, and wait until deleted objects are gone instead of removing finalizers
-- call collector.PauseDuring(t) at its beginning, or collector.PauseDuring(GinkgoT()) with Ginkgo
-- keep its namespace out of gctest.WithNamespaces
+If the test needs an object whose owner does not exist: create the owner first and use its UID, or call collector.PauseDuring(t).
 `
 
 // failedTest collects the log and the clean-up functions of a test that has failed.
@@ -142,13 +139,44 @@ func TestPatchesAreReportedInWords(t *testing.T) {
 	}
 }
 
+func TestCleanUpByHandGetsItsOwnAdvice(t *testing.T) {
+	w, failed := newWorld(t, gctest.Start(t, sharedServer(t).Config), "by-hand"), &failedTest{TB: t}
+	w.gc.LogOnFailure(failed)
+	owner := w.configMap("owner")
+	dependent := w.configMap("dependent", w.referenceTo(owner))
+	w.remove(owner)
+	eventually(t, "the deletion is logged", func(context.Context) (bool, error) {
+		return strings.Contains(w.gc.Log(), "deleted configmaps by-hand/dependent"), nil
+	})
+	if err := w.c.Delete(t.Context(), dependent); !apierrors.IsNotFound(err) {
+		t.Errorf("the clean-up by hand has returned %v", err)
+	}
+
+	failed.cleanup()
+	if strings.Count(failed.log, "\nIf ") != 1 || !strings.Contains(failed.log, "has failed with NotFound") {
+		t.Errorf("got:\n%s", failed.log)
+	}
+}
+
 func TestOnlyTheFailedTestShowsItsChanges(t *testing.T) {
-	for _, test := range []string{"TestSubtestFailsInChildProcess", "TestSpecFailsInChildProcess"} {
-		t.Run(test, func(t *testing.T) {
-			output, err := childProcess(t, test).CombinedOutput()
+	for _, it := range []struct {
+		test, flag string
+		isFirst    bool
+	}{
+		{"TestSubtestFailsInChildProcess", "-ginkgo.no-color", false},
+		{"TestSpecFailsInChildProcess", "-ginkgo.no-color", true},
+		{"TestSpecFailsInChildProcess", "-ginkgo.v", false},
+	} {
+		t.Run(it.test+it.flag, func(t *testing.T) {
+			child := childProcess(t, it.test)
+			child.Args = append(child.Args, it.flag)
+			output, err := child.CombinedOutput()
 			text := regexp.MustCompile(`(?m)^ +`).ReplaceAllString(string(output), "")
-			if err == nil || !strings.Contains(text, reportOfMadeUpOwner) || strings.Contains(text, "default/passing") {
+			if err == nil || strings.Count(text, reportOfMadeUpOwner) != 1 || strings.Contains(text, "default/passing") {
 				t.Errorf("got %v and:\n%s\nwant a failure with:\n%s", err, output, reportOfMadeUpOwner)
+			}
+			if isFirst := strings.Index(text, reportOfMadeUpOwner) < strings.Index(text, "reconciling failing"); isFirst != it.isFirst {
+				t.Errorf("the report is on the wrong side of the operator's log:\n%s", output)
 			}
 		})
 	}
@@ -168,6 +196,7 @@ func TestSubtestFailsInChildProcess(t *testing.T) {
 	for _, name := range []string{"passing", "failing"} {
 		t.Run(name, func(t *testing.T) {
 			collector.LogOnFailure(t)
+			t.Log("reconciling", name)
 			create(t, c, withMadeUpOwner("default", name))
 			eventually(t, name, func(context.Context) (bool, error) { return deletionIsLogged(collector, name), nil })
 			if name == "failing" {
@@ -186,6 +215,7 @@ func TestSpecFailsInChildProcess(t *testing.T) {
 	ginkgo.Describe("a made-up owner", func() {
 		for _, name := range []string{"passing", "failing"} {
 			ginkgo.It(name, func(ctx context.Context) {
+				ginkgo.GinkgoWriter.Println("reconciling", name)
 				gomega.Expect(c.Create(ctx, withMadeUpOwner("default", name))).To(gomega.Succeed())
 				gomega.Eventually(func() bool { return deletionIsLogged(collector, name) }, time.Minute).Should(gomega.BeTrue())
 				gomega.Expect(name).To(gomega.Equal("passing"))
