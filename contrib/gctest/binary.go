@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"runtime"
 	"sync"
 )
@@ -70,7 +71,7 @@ func buildInCheckout() (string, error) {
 
 // checkout returns the directory of the repository that contains this module.
 func checkout() (string, error) {
-	module, err := moduleDirectory()
+	module, err := packageDirectory()
 	if err != nil {
 		return "", err
 	}
@@ -81,14 +82,15 @@ func checkout() (string, error) {
 	return root, nil
 }
 
-func moduleDirectory() (string, error) {
+func packageDirectory() (string, error) {
 	if _, file, _, ok := runtime.Caller(0); ok && filepath.IsAbs(file) {
 		return filepath.Dir(file), nil
 	}
 	// With -trimpath, the program does not contain the path of this file.
-	directory, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", modulePath).Output()
+	path := reflect.TypeOf(options{}).PkgPath()
+	directory, err := exec.Command("go", "list", "-find", "-f", "{{.Dir}}", path).Output()
 	if err != nil {
-		return "", fmt.Errorf("go list -m %s: %w", modulePath, err)
+		return "", fmt.Errorf("go list %s: %w", path, err)
 	}
 	return string(bytes.TrimSpace(directory)), nil
 }

@@ -6,8 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"k8s.io/client-go/rest"
 )
 
 func TestBuildsTheDaemonFromTheCheckout(t *testing.T) {
@@ -44,14 +42,5 @@ func TestBinaryIsSearchedInTheDocumentedOrder(t *testing.T) {
 		if got, err := findBinary(); err != nil || got != test.want {
 			t.Errorf("%+v: got %s, %v", test, got, err)
 		}
-	}
-}
-
-func TestOlderBinaryIsNamedAsTheCause(t *testing.T) {
-	old := fakeDaemon(t, `[ "$1" = --help ] && echo "Usage: gc-daemon [OPTIONS]" || exit 2`)
-	t.Setenv(binaryVariable, old)
-	_, err := Run(&rest.Config{Host: "127.0.0.1:1"})
-	if want := old + " is older than gctest and does not know " + claimProtection; err == nil || !strings.HasPrefix(err.Error(), want) {
-		t.Errorf("got %v, want %s", err, want)
 	}
 }

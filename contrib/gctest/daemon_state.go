@@ -13,7 +13,10 @@ import (
 
 const statusPath = "/status"
 
-var errNotRunning = errors.New("gc-daemon does not run")
+var (
+	errNotRunning = errors.New("gc-daemon does not run")
+	errNoPage     = errors.New("it has no such page")
+)
 
 // daemonState has what an explanation needs to know about gc-daemon.
 type daemonState struct {
@@ -55,8 +58,11 @@ func (c *Collector) readPage(path string, query url.Values, page any) error {
 		return fmt.Errorf("cannot read %s of gc-daemon: %w", path, err)
 	}
 	defer response.Body.Close()
+	if response.StatusCode == http.StatusNotFound {
+		return fmt.Errorf("cannot read %s of gc-daemon: %w", path, errNoPage)
+	}
 	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("cannot read %s of gc-daemon: %s; is gc-daemon older than gctest?", path, response.Status)
+		return fmt.Errorf("cannot read %s of gc-daemon: %s", path, response.Status)
 	}
 	if err := json.NewDecoder(response.Body).Decode(page); err != nil {
 		return fmt.Errorf("cannot read %s of gc-daemon: %w", path, err)

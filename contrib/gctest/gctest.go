@@ -10,6 +10,7 @@
 package gctest
 
 import (
+	"errors"
 	"os"
 
 	"k8s.io/client-go/rest"
@@ -59,7 +60,8 @@ func WithNodelessPodDeletion() Option {
 //
 // Start runs the program in the environment variable GC_DAEMON_BINARY, or gc-daemon from the directory in
 // KUBEBUILDER_ASSETS or from the PATH. If there is none and this package is in a checkout of gc-daemon's repository, it
-// builds gc-daemon with cargo, which takes a few minutes the first time.
+// builds gc-daemon with cargo, which takes a few minutes the first time. It refuses a gc-daemon that does not fit this version
+// of gctest.
 func Start(t TB, cfg *rest.Config, opts ...Option) *Collector {
 	t.Helper()
 	collector, err := Run(cfg, opts...)
@@ -98,6 +100,9 @@ func Run(cfg *rest.Config, opts ...Option) (*Collector, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := checkVersion(binary); err != nil {
+		return nil, err
+	}
 	// If this fails, gc-daemon inherits the directory.
 	directory, _ := os.Getwd()
 	c := &Collector{config: rest.CopyConfig(cfg), settings: settings}
@@ -109,5 +114,8 @@ func Run(cfg *rest.Config, opts ...Option) (*Collector, error) {
 		return nil, err
 	}
 	c.stopMonitor = monitor.start(c.setServerDown)
+	if err := c.checkPages(); err != nil {
+		return nil, errors.Join(err, c.Stop())
+	}
 	return c, nil
 }

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"os/exec"
-	"strings"
 	"time"
 
 	"k8s.io/client-go/tools/clientcmd/api"
@@ -170,26 +169,11 @@ func (p *process) kill() {
 // endedError may only be called after the process has ended.
 func (p *process) endedError() error {
 	if p.command.ProcessState.ExitCode() == exitInvalidFlag {
-		help, _ := exec.Command(p.command.Path, "--help").Output()
-		if name := unknownName(string(help), p.command.Args[1:]); name != "" {
-			return fmt.Errorf("%s is older than gctest and does not know %s; build gc-daemon from the same version of the "+
-				"repository as gctest, and replace this file or set %s", p.command.Path, name, binaryVariable)
+		if err := checkFlags(p.command.Path, p.command.Args[1:]); err != nil {
+			return err
 		}
 	}
 	return fmt.Errorf("gc-daemon ended unexpectedly (%v):\n%s", p.command.ProcessState, p.log)
-}
-
-// unknownName returns a flag or controller that gctest uses in args and that the help of gc-daemon lacks, or "".
-func unknownName(help string, args []string) string {
-	if !strings.Contains(help, "Usage: gc-daemon") {
-		return ""
-	}
-	for _, name := range []string{claimProtection, volumeProtection, nodelessPods, "--namespaces"} {
-		if strings.Contains(strings.Join(args, " "), name) && !strings.Contains(help, name) {
-			return name
-		}
-	}
-	return ""
 }
 
 func isClosed(channel <-chan struct{}) bool {
