@@ -79,7 +79,8 @@ func checkFlags(binary string, args []string) error {
 	if !strings.Contains(string(help), "Usage: gc-daemon") {
 		return nil
 	}
-	for _, name := range []string{claimProtection, volumeProtection, nodelessPods, "--namespaces", "--namespace-finalize-delay", "--exit-with-stdin"} {
+	needed := []string{claimProtection, volumeProtection, nodelessPods, "--namespaces", "--namespace-finalize-delay", "--exit-with-stdin"}
+	for _, name := range needed {
 		if strings.Contains(strings.Join(args, " "), name) && !strings.Contains(string(help), name) {
 			return misfit(binary, "is older than gctest and does not know "+name)
 		}

@@ -39,6 +39,7 @@ type daemonStatus struct {
 }
 
 type queueStatus struct {
+	Name           string
 	Processing     int
 	LongestSeconds float64
 }

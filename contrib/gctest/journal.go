@@ -22,7 +22,10 @@ const (
 	journalPageSize = 100
 	// How long a watch of gc-daemon may lag behind the API server.
 	journalLag = 5 * time.Second
-	accepted   = "accepted"
+	// The queue of the objects whose owners gc-daemon checks.
+	deleteQueue = "garbage_collector_attempt_to_delete"
+	// The answer to a request that has succeeded.
+	accepted = "accepted"
 )
 
 // journalEntry is an element of the page /debug/journal.
@@ -231,7 +234,7 @@ func (j journal) entriesByObject(resource string, start position, seen *snapshot
 	return all, nil
 }
 
-// waitForRequests returns when the workers of gc-daemon have finished the objects that they are processing now.
+// waitForRequests returns when gc-daemon has finished the objects whose owners it is checking now.
 func (j journal) waitForRequests() error {
 	for began := time.Now(); time.Since(began) < requestTimeout; time.Sleep(checkInterval) {
 		waited, isBusy := time.Since(began), false
@@ -240,7 +243,7 @@ func (j journal) waitForRequests() error {
 			return err
 		}
 		for _, queue := range status.Queues {
-			isBusy = isBusy || queue.Processing > 0 && queue.LongestSeconds >= waited.Seconds()
+			isBusy = isBusy || queue.Name == deleteQueue && queue.Processing > 0 && queue.LongestSeconds >= waited.Seconds()
 		}
 		if !isBusy {
 			return nil

@@ -50,10 +50,11 @@ func (s *snapshot) mistakeIn(dependent *object, reference metav1.OwnerReference)
 		return &mistake{fmt.Sprintf("its owner reference has apiVersion %q and kind %q, which the API server does not serve",
 			reference.APIVersion, reference.Kind), fix}
 	}
-	const deleteInCode = "remove the reference, and let the operator delete the object, with a finalizer on the owner"
-	if owner != nil && owner.is(named.groupKind()) && owner.Name == reference.Name && (!named.namespaced || owner.Namespace == dependent.Namespace) {
+	if owner != nil && owner.is(named.groupKind()) && owner.Name == reference.Name &&
+		(!named.namespaced || owner.Namespace == dependent.Namespace) {
 		return nil
 	}
+	const deleteInCode = "remove the reference, and let the operator delete the object, with a finalizer on the owner"
 	meant := s.namedBy(dependent, reference)
 	switch {
 	case owner != nil && meant != nil && meant.UID != dependent.UID:

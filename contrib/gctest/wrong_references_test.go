@@ -62,7 +62,7 @@ func (j *fakeJournal) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	}
 	var status daemonStatus
 	if j.isBusy {
-		status.Queues = []queueStatus{{Processing: 1, LongestSeconds: 3600}}
+		status.Queues = []queueStatus{{Name: deleteQueue, Processing: 1, LongestSeconds: 3600}}
 	}
 	_ = json.NewEncoder(w).Encode(map[string]any{journalPath: page, deletedPath: record, statusPath: status}[request.URL.Path])
 }
