@@ -29,7 +29,7 @@ func reserveReport(t TB) (write func(text string)) {
 		t.Helper()
 		// The clean-up of a BeforeAll runs in a later spec.
 		if spec.Name() == name && entry.set("gctest: "+text) {
-			text = "the garbage collector's changes are at the beginning of this timeline"
+			text = "the report on the garbage collector is at the beginning of this timeline"
 		}
 		atEnd(text)
 	}
