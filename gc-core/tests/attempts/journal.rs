@@ -168,6 +168,27 @@ fn r5b_lost_race_keeps_the_root_cause() {
     }
 }
 
+/// The DELETE is sent again while the watch is behind, and the watch event arrives before or after its answer.
+#[test]
+fn r5b_repeated_delete_is_not_taken_for_another_client() {
+    for is_watch_first in [true, false] {
+        let mut world = World::deciding_from_graph("both cm/child @ns uid=c owners=[cm/never#n]");
+        let first = record_delete(&mut world, "child", "c", "n");
+        world.journal.answered(first, &Reply::Deleted);
+        let second = record_delete(&mut world, "child", "c", "n");
+        if is_watch_first {
+            run(&mut world, "gone cm/child @ns uid=c");
+        }
+        world.journal.answered(second, &Reply::Conflict);
+        if !is_watch_first {
+            run(&mut world, "gone cm/child @ns uid=c");
+        }
+        let records = world.journal.find(&Query::default());
+        let seen: Vec<_> = records.iter().map(|it| (it.action, it.gone.is_empty())).collect();
+        assert_eq!(seen, [(ActionName::Delete, true), (ActionName::Delete, false)]);
+    }
+}
+
 #[test]
 fn r5b_times_follow_the_system_clock() {
     let mut world = World::deciding_from_graph("graph cm/a @ns uid=a\ngone cm/a @ns uid=a");

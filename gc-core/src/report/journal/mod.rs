@@ -38,7 +38,7 @@ use crate::tables::shrink;
 use crate::text::shorten;
 use crate::{ApiResource, Class, OwnerReference, PatchedField, Reply, Request};
 use containers::Containers;
-use moment::Moment;
+use moment::{Moment, PROVEN_LAG_MAX};
 
 pub use crate::collect::{FactSource, OwnerFact, Reason};
 pub use deletions::{Cause, DELETED_OBJECTS_MAX, DeletedObject, DeletionQuery, Deletions};
@@ -182,7 +182,7 @@ pub struct Journal {
     /// The sequence number of the oldest entry.
     first: u64,
     /// For each object, the sequence number of the entry for its deletion. If another client deleted the object, this
-    /// is the entry for that deletion. Otherwise it is the entry for the latest delete request.
+    /// is the entry for that deletion. Otherwise it is the entry for the accepted delete request, or for the latest one.
     deletions: HashMap<Uid, u64>,
     containers: Containers,
     owners: HashMap<Uid, Owner>,
@@ -345,8 +345,13 @@ impl Journal {
     fn push(&mut self, entry: Entry) -> u64 {
         let number = self.next_number();
         // If the journal already has an entry for a deletion by another client, `deletions` keeps pointing to it.
-        let is_observed = |it: &Entry| it.action == ActionName::ObservedDeletion;
-        if entry.is_deletion() && !self.deletion_entry(&entry.uid).is_some_and(is_observed) {
+        // So it does for an accepted DELETE, which is repeated while the watch is behind. Much later, the object can only
+        // have come back with a restore of the API server.
+        let stays = |it: &Entry| {
+            let is_recent = it.gone_at.is_none_or(|gone| entry.at <= gone + PROVEN_LAG_MAX);
+            it.action == ActionName::ObservedDeletion || *it.answer == *ACCEPTED && is_recent
+        };
+        if entry.is_deletion() && !self.deletion_entry(&entry.uid).is_some_and(stays) {
             self.deletions.insert(entry.uid.clone(), number);
         }
         self.bytes += entry.bytes();
