@@ -1,7 +1,7 @@
 #![forbid(unsafe_code)]
 //! | To | Begin with |
 //! |---|---|
-//! | Set, check and remove owner references | [`owner::set_controller_reference`], [`owner::is_controlled_by`] |
+//! | Set, check and remove owner references | [`owner::metadata`], [`owner::validate`] |
 //! | Decide whether an object is garbage, from the state of its owners | [`verdict`] |
 //! | Run a garbage collector | [`State`], [`watches::GraphBuilder`], [`DeleteAttempt`], [`OrphanAttempt`] |
 //! | Find what blocks a deletion, or what would go with an object | [`explain::Inventory`] |

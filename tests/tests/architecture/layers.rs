@@ -48,7 +48,7 @@ fn lower_layers_do_not_know_the_daemon() {
     for package in &crates {
         let name = package.name.as_str();
         let allowed = match name {
-            "gc-graph" | "gc-queue" => Vec::new(),
+            "gc-graph" | "gc-queue" | "gc-owners" => Vec::new(),
             "gc-client" | "gc-fixtures" => vec!["gc-api"],
             "gc-tests" => [&pure[..], &["gc-client", "gc-fixtures", "gc-queue", "gc-threads"]].concat(),
             "playground" => vec!["gc-client", "gc-graph", "gc-tests"],

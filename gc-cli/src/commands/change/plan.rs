@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 
 use gc_client::{ObjectMeta, OwnerReference};
 use gc_core::explain::{FinalizerEntry, KnownFinalizer};
-use gc_core::owner::{Owner, set_controller_reference, set_owner_reference};
+use gc_core::owner::Owner;
 use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Target, Verdict};
 use gc_graph::group_of;
 use gc_why::ObjectId;
 use serde_json::{Value, json};
 
+use super::adoption::adopt;
 use crate::cluster::Cluster;
 use crate::cluster::owners::{all_are_orphaning, has_solid_owner, is_known_gone, judge};
 use crate::commands::shared::diagnosis;
@@ -296,15 +297,17 @@ fn add_owner(
         name: &read.name,
         uid: &read.uid,
     };
-    let mut references = meta.owner_references.clone();
-    let set = if is_controller { set_controller_reference } else { set_owner_reference };
     let about = if cluster.selects_many { format!("{target}: ") } else { String::new() };
-    set(&mut references, &owner, &meta.namespace)
-        .map_err(|error| Failure::Refused(format!("{about}{error}")))?;
+    let references =
+        adopt(meta, owner, is_controller).map_err(|error| Failure::Refused(format!("{about}{error}")))?;
+    let mut effect = "it is deleted when all of its owners are gone".to_owned();
+    for stale in meta.owner_references.iter().filter(|old| references.iter().all(|new| new.uid != old.uid)) {
+        effect += &format!("; this replaces the reference to an earlier {shown_owner} ({})", stale.uid);
+    }
     let role = if is_controller { "the controller" } else { "an owner" };
     Ok(Plan {
         title: format!("Make {shown_owner} {role} of {target}"),
-        rows: vec![(Label::EFFECT, "it is deleted when all of its owners are gone".into())],
+        rows: vec![(Label::EFFECT, effect)],
         metadata: owner_references(&references),
         wakeups: Wakeups::default(),
         going: None,
