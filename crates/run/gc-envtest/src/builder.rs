@@ -3,10 +3,11 @@
 use std::path::Path;
 use std::time::Duration;
 
-use gc_client::{Client, Config, Options, discover};
+use gc_client::Config;
 use gc_daemon::flags::Flags;
 
 use crate::collector::Collector;
+use crate::daemon::Setup;
 use crate::error::Error;
 
 /// If a resource cannot be listed, gc-daemon starts without it after 30 s. The timeout must be longer.
@@ -98,7 +99,7 @@ impl Builder {
         let config = Config::load(Some(kubeconfig.as_ref()), self.context.as_deref());
         // The client's advice is for programs that have this flag and read this variable.
         let without_flag = |message: String| message.replace(" in --kubeconfig or $KUBECONFIG", "");
-        self.start_with(config.map_err(|error| Error(without_flag(error.to_string())))?)
+        self.start_with(config.map_err(|error| Error::Kubeconfig(without_flag(error.to_string())))?)
     }
 
     /// Like [`Builder::start`], but takes the contents of a kubeconfig. Relative paths in it are resolved against the
@@ -109,7 +110,7 @@ impl Builder {
     /// As [`Builder::start`].
     pub fn start_from_bytes(&self, kubeconfig: impl AsRef<[u8]>) -> Result<Collector, Error> {
         let config = Config::from_kubeconfig_bytes(kubeconfig.as_ref(), self.context.as_deref());
-        self.start_with(config.map_err(|error| Error(error.to_string()))?)
+        self.start_with(config.map_err(|error| Error::Kubeconfig(error.to_string()))?)
     }
 
     fn start_with(&self, config: Config) -> Result<Collector, Error> {
@@ -117,37 +118,41 @@ impl Builder {
         // Each watch needs a file descriptor, and all collectors of the process share the limit.
         #[cfg(unix)]
         gc_daemon::open_files::raise_limit();
-        check_server(&config)?;
-        Collector::run(flags, config, self.ready_timeout.unwrap_or(READY_TIMEOUT))
+        let namespaces =
+            self.namespaces.clone().filter(|_| !self.has_flag("--namespaces")).unwrap_or_default();
+        Collector::start(Setup {
+            namespaces,
+            flags,
+            config,
+            ready_timeout: self.ready_timeout.unwrap_or(READY_TIMEOUT),
+        })
+    }
+
+    fn has_flag(&self, name: &str) -> bool {
+        self.flags.iter().any(|flag| flag.split('=').next() == Some(name))
     }
 
     fn parse_flags(&self) -> Result<Flags, Error> {
-        let has_flag = |name| self.flags.iter().any(|flag| flag.split('=').next() == Some(name));
-        if let Some((name, reason)) = REFUSED_FLAGS.into_iter().find(|(name, _)| has_flag(*name)) {
-            return Err(Error(format!("{name}: not supported in a test: {reason}")));
+        if let Some((name, reason)) = REFUSED_FLAGS.into_iter().find(|(name, _)| self.has_flag(name)) {
+            return Err(Error::Options(format!("{name}: not supported in a test: {reason}")));
         }
         if self.namespaces.as_ref().is_some_and(Vec::is_empty) {
-            return Err(Error(
+            return Err(Error::Options(
                 "`Builder::namespaces`: the list is empty; name at least one namespace".into(),
             ));
         }
         let namespaces = self.namespaces.as_ref().map(|names| format!("--namespaces={}", names.join(",")));
         let args = (["gc-daemon"].into_iter().chain(DEFAULT_FLAGS))
-            .chain((!has_flag("--controllers")).then_some(CONTROLLERS))
+            .chain((!self.has_flag("--controllers")).then_some(CONTROLLERS))
             .chain(self.deletes_nodeless_pods.then_some("--controllers=nodeless-pod-controller"))
             .chain(namespaces.as_deref())
             .chain(self.flags.iter().map(String::as_str));
-        let flags = Flags::from_args(args).map_err(|exit| Error(exit.text))?;
+        let flags = Flags::from_args(args).map_err(|exit| Error::Options(exit.text))?;
         if flags.verbosity != 0 {
-            return Err(Error("-v: not supported in a test: install a logger, and set its level".into()));
+            return Err(Error::Options(
+                "-v: not supported in a test: install a logger, and set its level".into(),
+            ));
         }
         Ok(flags)
     }
-}
-
-/// gc-daemon only logs a failed discovery, and tries again for ever. A test should fail at once, with the cause.
-fn check_server(config: &Config) -> Result<(), Error> {
-    let client = Client::new(config, &Options::default()).map_err(|error| Error(error.to_string()))?;
-    let failed = |error| Error(format!("cannot use the API server {}: {error}", config.server()));
-    discover(&client).map(drop).map_err(failed)
 }

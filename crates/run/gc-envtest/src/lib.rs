@@ -4,10 +4,13 @@
 
 mod builder;
 mod collector;
+mod daemon;
 mod error;
+mod wait;
+mod why;
 
 pub use builder::Builder;
-pub use collector::Collector;
+pub use collector::{Collector, PauseGuard};
 pub use error::Error;
 
 /// Starts a collector with the default options for the API server in the file `kubeconfig`, and blocks until it is

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use expect_test::expect;
-use gc_envtest::Builder;
+use gc_envtest::{Builder, Error};
 use gc_tests::sim::{Effect, FaultRule};
 
 use crate::world::World;
@@ -78,4 +78,26 @@ fn timeout_says_what_the_collector_waits_for() {
     let expected = "the garbage collector is not ready after TIMEOUT: waiting for the first lists; secrets cannot be \
                     listed: the server answered 403 Forbidden: no\n";
     assert!(errors.inspect(|error| println!("{error}")).any(|error| error == expected));
+}
+
+#[test]
+fn causes_can_be_matched() {
+    let (world, refusing) = (World::new(""), refusing("", 401, "Unauthorized"));
+    let start = |flags: &[&str], world: &World| {
+        Builder::new().flags(flags.iter().copied()).start_from_bytes(world.kubeconfig())
+    };
+    assert!(matches!(gc_envtest::start("missing.kubeconfig"), Err(Error::Kubeconfig(_))));
+    assert!(matches!(start(&["--unknown"], &world), Err(Error::Options(_))));
+    assert!(matches!(start(&["--ttl-config=missing.yaml"], &world), Err(Error::Ended(_))));
+    assert!(matches!(start(&[], &refusing), Err(Error::Server { server, .. }) if server == refusing.0.url()));
+}
+
+#[test]
+fn types_can_be_shared_between_threads() {
+    fn is_error(_: &(impl std::error::Error + Clone + Send + Sync + std::panic::UnwindSafe + 'static)) {}
+    is_error(&Error::NotPaused);
+    let world = World::new("");
+    let collector = Builder::new().start_from_bytes(world.kubeconfig()).unwrap();
+    let shown = std::thread::scope(|scope| scope.spawn(|| format!("{collector:?}")).join().unwrap());
+    assert!(!shown.contains("secret-token"), "{shown}");
 }

@@ -2,7 +2,9 @@
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
 mod errors;
+mod pausing;
 #[cfg(target_os = "linux")]
 mod process;
 mod running;
+mod waiting;
 mod world;

@@ -32,6 +32,7 @@ fn run_collectors(kubeconfig: &str) {
     let collectors = [(); 2].map(|()| gc_envtest::start(kubeconfig).unwrap());
     assert!(before[0] + 40 < threads_and_files()[0]);
     assert_eq!(caught_signals(), signals);
+    drop(collectors[0].pause_guard().unwrap());
     drop(collectors);
     println!("end");
     // The kernel can list a thread for a moment after it has been joined.
@@ -51,7 +52,7 @@ fn collector_leaves_no_thread_handler_or_output() {
     let file = world.kubeconfig_file();
     let output = Command::new(env::current_exe().unwrap())
         .args(["collector_leaves_no_thread_handler_or_output", "--nocapture"])
-        .envs([(KUBECONFIG_FILE, &file), ("KUBECONFIG", &file)])
+        .envs([(KUBECONFIG_FILE, file.path()), ("KUBECONFIG", file.path())])
         .output()
         .unwrap();
     let [stdout, stderr] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));

@@ -1,10 +1,11 @@
 //! A simulated API server without controllers.
 
-use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use gc_tests::http::Front;
 use gc_tests::sim::{ApiServer, Request, Timestamp};
+use serde_json::Value;
+use tempfile::NamedTempFile;
 
 pub const FAMILY: &str = "cm/owner @a\ncm/child @a owners=[cm/owner]";
 pub const OWNER: &str = "/api/v1/namespaces/a/configmaps/owner";
@@ -24,11 +25,15 @@ impl World {
         kubeconfig(&self.0.url())
     }
 
-    pub fn kubeconfig_file(&self) -> PathBuf {
-        let path =
-            Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("kubeconfig-{}", self.0.address().port()));
-        std::fs::write(&path, self.kubeconfig()).unwrap();
-        path
+    pub fn kubeconfig_file(&self) -> NamedTempFile {
+        let file = NamedTempFile::new().unwrap();
+        std::fs::write(&file, self.kubeconfig()).unwrap();
+        file
+    }
+
+    pub fn get(&self, path: &str) -> Value {
+        let response = self.0.with(|server| server.handle(Timestamp::now(), &Request::get(path)));
+        serde_json::from_slice(response.body_bytes()).unwrap()
     }
 
     pub fn delete(&self, path: &str) {

@@ -1,0 +1,109 @@
+//! Lists the metadata of all objects, and finds those that hold a terminating object.
+
+use std::collections::BTreeMap;
+use std::ops::ControlFlow;
+
+use gc_client::{ApiResource, Error, Fields};
+use gc_core::explain::{FoundCause, Inventory};
+use gc_graph::{Node, Uid};
+use gc_protection::pod;
+use gc_why::{Answer, Group, Holders, ObjectId};
+
+use super::requests::Server;
+
+#[derive(Default)]
+pub(super) struct Listing {
+    inventory: Inventory,
+    forbidden: Vec<String>,
+    /// The error of each API version and resource that cannot be listed for another reason.
+    broken: BTreeMap<String, String>,
+}
+
+impl Listing {
+    pub(super) fn new(server: &Server<'_>) -> Listing {
+        let mut listing =
+            Listing { broken: server.discovery.failed.iter().cloned().collect(), ..Listing::default() };
+        let resources = server.discovery.resources.iter();
+        for resource in
+            resources.filter(|it| it.preferred && it.can_list && it.can_delete && it.resource != "events")
+        {
+            let Some(source) = listing.inventory.add_resource(resource) else { continue };
+            let listed =
+                server.client.list(resource, "", &mut |meta| listing.inventory.observe(source, &meta));
+            listing.note_failure(resource, listed);
+        }
+        listing.add_users_of_claims(server);
+        listing.add_users_of_volumes(server);
+        listing
+    }
+
+    pub(super) fn holders(&self, id: &ObjectId) -> Answer {
+        let ids = |uids: &[Uid]| {
+            uids.iter().filter_map(|it| self.inventory.graph().get(it)).map(object_id).collect()
+        };
+        let group = |FoundCause { cause, objects, path, .. }: &FoundCause| {
+            Group::new(cause.into(), ids(objects), ids(path.get(1..).unwrap_or_default()))
+        };
+        let mut holders = Holders::default();
+        holders.terminating = 1;
+        holders.groups = self.inventory.causes_by_api_group(&[Uid::new(&id.uid)]).iter().map(group).collect();
+        (holders.forbidden, holders.broken) = (self.forbidden.clone(), self.broken.clone());
+        Answer::Holders(holders)
+    }
+
+    pub(super) fn dependents(&self, id: &ObjectId) -> Answer {
+        let nodes = self.inventory.graph().get(&Uid::new(&id.uid)).into_iter().flat_map(|it| it.dependents());
+        let mut dependents: Vec<_> = nodes.map(|it| (object_id(it), it.is_being_deleted())).collect();
+        dependents.sort_unstable();
+        Answer::Dependents(dependents)
+    }
+
+    fn add_users_of_claims(&mut self, server: &Server<'_>) {
+        let claims = self.terminating("PersistentVolumeClaim");
+        let fields = Fields::new(pod::FIELDS.iter().map(|path| path.iter().copied()));
+        let (Some(pods), Ok(fields), false) = (server.kinds.resolve("v1", "Pod"), fields, claims.is_empty())
+        else {
+            return;
+        };
+        let listed = server.client.list_fields(pods, "", Some(&fields), &mut |pod| {
+            for used in pod::uses(&pod).unwrap_or_default() {
+                for claim in claims.iter().filter(|it| it.namespace == pod.namespace && it.name == used.claim)
+                {
+                    self.inventory.add_user(Uid::new(&claim.uid), Uid::new(pod.uid));
+                }
+            }
+            ControlFlow::Continue(())
+        });
+        self.note_failure(pods, listed);
+    }
+
+    fn add_users_of_volumes(&mut self, server: &Server<'_>) {
+        for volume in self.terminating("PersistentVolume") {
+            let Answer::Objects(read) = server.get("persistentvolumes", "", &volume.name) else { continue };
+            let claim = read.first().and_then(|it| it["spec"]["claimRef"]["uid"].as_str()).map(Uid::new);
+            if let Some(claim) =
+                claim.filter(|it| self.inventory.graph().get(it).is_some_and(|it| !it.is_virtual()))
+            {
+                self.inventory.add_user(Uid::new(&volume.uid), claim);
+            }
+        }
+    }
+
+    /// The terminating objects of a kind in the core group.
+    fn terminating(&self, kind: &str) -> Vec<ObjectId> {
+        let nodes = self.inventory.graph().nodes().filter(|it| it.is_being_deleted());
+        nodes.map(object_id).filter(|id| id.is("", kind)).collect()
+    }
+
+    fn note_failure(&mut self, resource: &ApiResource, listed: Result<(), Error>) {
+        match listed {
+            Ok(()) => {}
+            Err(Error::Status(status)) if status.code == 403 => self.forbidden.push(resource.to_string()),
+            Err(error) => _ = self.broken.insert(resource.to_string(), error.to_string()),
+        }
+    }
+}
+
+fn object_id(node: Node<'_>) -> ObjectId {
+    ObjectId::new(node.api_version(), node.kind(), node.namespace(), node.name(), &node.uid().to_string())
+}

@@ -1,0 +1,39 @@
+//! Runs the diagnosis of gc-why, and answers its questions from the API server.
+
+mod holders;
+mod owners;
+mod requests;
+
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use gc_client::{Client, Discovery};
+use gc_why::{Answer, Facts, ObjectId, Question, Style, Subject, diagnose};
+
+use self::holders::Listing;
+use self::requests::Server;
+
+/// Says why an object exists.
+pub(crate) fn explain(client: &Client, discovery: &Discovery, id: &ObjectId) -> String {
+    let server = Server::new(client, discovery);
+    // An object that is not terminating needs no lists.
+    let mut listing = None;
+    let mut answer = |question: &Question| match question {
+        Question::Get { resource, namespace, name } => server.get(resource, namespace, name),
+        Question::List { resource, namespace, labels, fields } => {
+            server.list(resource, namespace, labels, fields)
+        }
+        Question::Update { resource, namespace, name } => server.check_update(resource, namespace, name),
+        Question::Owners(id) => owners::read(&server, id),
+        Question::Holders(id) => listing.get_or_insert_with(|| Listing::new(&server)).holders(id),
+        Question::Dependents(id) => listing.get_or_insert_with(|| Listing::new(&server)).dependents(id),
+        // An API server for tests has no containers with logs, and no data to lose.
+        _ => Answer::Failed(0, "not available in a test".into()),
+    };
+    let now_s = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |it| it.as_secs().cast_signed());
+    let subject = Subject::Object(id.clone(), id.shown(&id.namespace));
+    let diagnosis = Facts::new(now_s, &discovery.resources).gather(
+        |questions| questions.iter().map(&mut answer).collect(),
+        |facts| diagnose(facts, &subject, false),
+    );
+    diagnosis.to_text(Style::default()).trim_end().to_owned()
+}
