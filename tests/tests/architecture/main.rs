@@ -4,6 +4,7 @@
 
 mod imports;
 mod layers;
+mod readmes;
 mod tree;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -56,7 +57,7 @@ fn x6_only_named_cli_modules_can_write() {
 
 #[test]
 fn reusable_crates_have_no_internal_dependencies() {
-    for name in ["gc-graph", "gc-queue"] {
+    for name in ["gc-graph", "gc-queue", "crates/decide/gc-owners"] {
         let manifest = read(format!("{name}/Cargo.toml"));
         let ours: Vec<_> = dependencies(&manifest, "dev-dependencies")
             .into_iter()

@@ -78,12 +78,15 @@ fn without_servers(test_command: &str) -> Vec<Step> {
         Step::new(
             "package",
             &[
-                "cargo package --package gc-queue --package gc-graph --locked --offline --allow-dirty",
+                "cargo package --package gc-queue --package gc-graph --package gc-owners --locked --offline --allow-dirty",
                 &format!(
                     "{doctests} --all-features --manifest-path target/package/gc-queue-{VERSION}/Cargo.toml"
                 ),
                 &format!(
                     "{doctests} --features fixture,serde --manifest-path target/package/gc-graph-{VERSION}/Cargo.toml"
+                ),
+                &format!(
+                    "cargo test --locked --offline --target-dir target --manifest-path target/package/gc-owners-{VERSION}/Cargo.toml"
                 ),
                 "cargo run --package gc-graph --features fixture --example tree --locked",
             ],
@@ -124,10 +127,11 @@ fn with_servers() -> Vec<Step> {
         // The same macros serve the other versions of k8s-openapi, each of which takes as long to build.
         Step::new(
             "k8s-openapi",
-            &["K8S_OPENAPI_ENABLED_VERSION=1.36 cargo test --package gc-api --lib --features k8s-openapi-0_29 --locked \
-               --target-dir target/k8s-openapi converted"],
+            &["K8S_OPENAPI_ENABLED_VERSION=1.36 cargo test --package gc-api --package gc-owners --tests \
+               --features k8s-openapi-0_29 --locked --target-dir target/k8s-openapi converted"],
         )
         .idle_until("chaos"),
+        Step::new("kube-examples", &[".ci/kube-examples"]).idle_until("chaos"),
         // This also installs promtool, with which e2e evaluates the alert rules.
         Step::new("deploy", &[&format!("{PROGRAMS} .ci/with-deploy-tools cargo xtask deploy")]).needs(&["tools", "programs"]),
         Step::new("e2e", &[&format!("{PROGRAMS} cargo xtask e2e {daemon} --cli $PWD/target/ci/kubectl-gc")])

@@ -46,7 +46,7 @@ pub(crate) fn until_gone(
         let is_last = timeout <= start.elapsed();
         match read(client, id, served.take()) {
             Ok(Some(Remaining { resource, discovery, .. })) if !is_last => {
-                served = Some((resource, discovery))
+                served = Some((resource, discovery));
             }
             Err(Error::Unreadable { .. }) if !is_last => {}
             outcome => return outcome,
