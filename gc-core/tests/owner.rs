@@ -189,3 +189,21 @@ fn p1_s9_malformed_metadata_gets_no_patch() {
     assert!(metadata::adopt_patch(&dependent, &OWNER.into()).is_err());
     assert!(metadata::finalizers_patch(&dependent).is_err());
 }
+
+/// `kubectl gc adopt` without `--controller` relies on this.
+#[test]
+fn p1_x6_added_owner_keeps_its_current_flags() {
+    let (earlier, other) = (Owner { uid: "u-old", ..OWNER }, Owner { name: "db", uid: "u-db", ..OWNER });
+    let (plain, controller) = (new_owner_ref, new_controller_ref);
+    for (before, after) in [
+        (vec![controller(&OWNER)], vec![controller(&OWNER)]),
+        (vec![plain(&earlier), controller(&OWNER)], vec![controller(&OWNER)]),
+        (vec![controller(&earlier)], vec![plain(&OWNER)]),
+        (vec![controller(&other)], vec![controller(&other), plain(&OWNER)]),
+    ] {
+        let mut dependent = dependent();
+        dependent.0.owner_references = before;
+        dependent.add_owner(&OWNER.into()).unwrap();
+        assert_eq!(dependent.0.owner_references, after);
+    }
+}

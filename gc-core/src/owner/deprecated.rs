@@ -63,9 +63,7 @@ pub fn set_controller_reference(
 ///
 /// # Errors
 /// [`OwnerError`] if a namespaced owner is not in `namespace`. The list is then unchanged.
-#[deprecated(
-    note = "use `metadata::set_owner_reference`, which refuses an owner without a UID, and resets the flags of an existing reference"
-)]
+#[deprecated(note = "use `Editable::add_owner`, which refuses an owner without a UID")]
 pub fn set_owner_reference(
     references: &mut Vec<OwnerReference>,
     owner: &Owner<'_>,

@@ -1,6 +1,6 @@
 //! Lets the functions of gc-owners work on the metadata of this crate.
 
-use gc_owners::{Metadata, Reference};
+use gc_owners::{Error, Metadata, Owner, Reference, set_owner_reference};
 
 use crate::api::{ObjectMeta, OwnerReference};
 
@@ -9,6 +9,27 @@ use crate::api::{ObjectMeta, OwnerReference};
 /// They build no patch for malformed metadata, because the patch would drop the entries that could not be decoded.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Editable(pub ObjectMeta);
+
+impl Editable {
+    /// Like [`set_owner_reference`], but a reference that has the owner's UID keeps its flags. So the controller stays
+    /// the controller, and a foreground deletion still waits for the dependent.
+    ///
+    /// # Errors
+    /// As [`set_owner_reference`].
+    pub fn add_owner(&mut self, owner: &Owner<'_>) -> Result<(), Error> {
+        let is_current =
+            |it: &OwnerReference| it.uid == owner.uid && owner.is_named_by(&Editable::borrow_reference(it));
+        let current = || self.0.owner_references.iter().filter(|it| is_current(it));
+        let controller = current().filter_map(|it| it.controller).max();
+        let blocks = current().filter_map(|it| it.block_owner_deletion).max();
+        set_owner_reference(self, owner)?;
+        for new in self.0.owner_references.iter_mut().filter(|it| is_current(it)) {
+            new.controller = controller;
+            new.block_owner_deletion = new.block_owner_deletion.or(blocks);
+        }
+        Ok(())
+    }
+}
 
 impl Metadata for Editable {
     type OwnerReference = OwnerReference;

@@ -1,6 +1,5 @@
 //! `kubectl gc release` and `kubectl gc adopt`, which change the owner references or finalizers of objects.
 
-mod adoption;
 pub(crate) mod plan;
 
 use std::io::{BufRead, Write};

@@ -4,13 +4,12 @@ use std::collections::BTreeMap;
 
 use gc_client::{ObjectMeta, OwnerReference};
 use gc_core::explain::{FinalizerEntry, KnownFinalizer};
-use gc_core::owner::Owner;
+use gc_core::owner::{Editable, Owner, OwnerError, metadata};
 use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Target, Verdict};
 use gc_graph::group_of;
 use gc_why::ObjectId;
 use serde_json::{Value, json};
 
-use super::adoption::adopt;
 use crate::cluster::Cluster;
 use crate::cluster::owners::{all_are_orphaning, has_solid_owner, is_known_gone, judge};
 use crate::commands::shared::diagnosis;
@@ -298,8 +297,14 @@ fn add_owner(
         uid: &read.uid,
     };
     let about = if cluster.selects_many { format!("{target}: ") } else { String::new() };
-    let references =
-        adopt(meta, owner, is_controller).map_err(|error| Failure::Refused(format!("{about}{error}")))?;
+    // The owner was read after the object, so a reference with its name and another UID is known to be stale.
+    let mut edited = Editable(meta.clone());
+    let adopted = match is_controller {
+        true => metadata::set_controller_reference(&mut edited, &owner.into()),
+        false => edited.add_owner(&owner.into()),
+    };
+    adopted.map_err(|error| Failure::Refused(format!("{about}{}", refusal(error))))?;
+    let references = edited.0.owner_references;
     let mut effect = "it is deleted when all of its owners are gone".to_owned();
     for stale in meta.owner_references.iter().filter(|old| references.iter().all(|new| new.uid != old.uid)) {
         effect += &format!("; this replaces the reference to an earlier {shown_owner} ({})", stale.uid);
@@ -312,6 +317,14 @@ fn add_owner(
         wakeups: Wakeups::default(),
         going: None,
     })
+}
+
+fn refusal(error: metadata::Error) -> String {
+    match error {
+        // The advice of gc-owners is for programs that have not set the namespace yet.
+        metadata::Error::NamespacedOwner { owner } => OwnerError::NamespacedOwner { owner }.to_string(),
+        error => error.to_string(),
+    }
 }
 
 fn owner_references(references: &[OwnerReference]) -> Value {
