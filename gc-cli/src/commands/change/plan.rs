@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use gc_client::{ObjectMeta, OwnerReference};
 use gc_core::explain::{FinalizerEntry, KnownFinalizer};
-use gc_core::owner::{Owner, set_controller_reference, set_owner_reference};
+use gc_core::owner::{Editable, Owner, OwnerError, metadata};
 use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Target, Verdict};
 use gc_graph::group_of;
 use gc_why::ObjectId;
@@ -296,19 +296,35 @@ fn add_owner(
         name: &read.name,
         uid: &read.uid,
     };
-    let mut references = meta.owner_references.clone();
-    let set = if is_controller { set_controller_reference } else { set_owner_reference };
     let about = if cluster.selects_many { format!("{target}: ") } else { String::new() };
-    set(&mut references, &owner, &meta.namespace)
-        .map_err(|error| Failure::Refused(format!("{about}{error}")))?;
+    // The owner was read after the object, so a reference with its name and another UID is known to be stale.
+    let mut edited = Editable(meta.clone());
+    let adopted = match is_controller {
+        true => metadata::set_controller_reference(&mut edited, &owner.into()),
+        false => edited.add_owner(&owner.into()),
+    };
+    adopted.map_err(|error| Failure::Refused(format!("{about}{}", refusal(error))))?;
+    let references = edited.0.owner_references;
+    let mut effect = "it is deleted when all of its owners are gone".to_owned();
+    for stale in meta.owner_references.iter().filter(|old| references.iter().all(|new| new.uid != old.uid)) {
+        effect += &format!("; this replaces the reference to an earlier {shown_owner} ({})", stale.uid);
+    }
     let role = if is_controller { "the controller" } else { "an owner" };
     Ok(Plan {
         title: format!("Make {shown_owner} {role} of {target}"),
-        rows: vec![(Label::EFFECT, "it is deleted when all of its owners are gone".into())],
+        rows: vec![(Label::EFFECT, effect)],
         metadata: owner_references(&references),
         wakeups: Wakeups::default(),
         going: None,
     })
+}
+
+fn refusal(error: metadata::Error) -> String {
+    match error {
+        // The advice of gc-owners is for programs that have not set the namespace yet.
+        metadata::Error::NamespacedOwner { owner } => OwnerError::NamespacedOwner { owner }.to_string(),
+        error => error.to_string(),
+    }
 }
 
 fn owner_references(references: &[OwnerReference]) -> Value {
