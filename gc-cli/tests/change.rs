@@ -404,3 +404,25 @@ fn x6_finalizer_in_the_spec_of_a_namespace() {
         > owners [], finalizers null
     "#]]);
 }
+
+#[test]
+fn x6_adopt_replaces_stale_references_and_keeps_controllers() {
+    check(&expect![[r#"
+        cm/owner @shop
+        cm/child @shop owners=[cm/owner#old]
+        $ adopt cm/child --owner cm/owner --controller
+        > Make configmap/owner the controller of configmap/child
+        >   Effect   it is deleted when all of its owners are gone; this replaces the reference to an earlier configmap/owner (old)
+        >
+        > Do you want to change it in CLUSTER? [y/N] configmap/child was changed.
+        > exit status 0
+        > owners ["owner*"], finalizers null
+        $ adopt cm/child --owner cm/owner
+        > Make configmap/owner an owner of configmap/child
+        >   Effect   it is deleted when all of its owners are gone
+        >
+        > Do you want to change it in CLUSTER? [y/N] configmap/child was changed.
+        > exit status 0
+        > owners ["owner*"], finalizers null
+    "#]]);
+}

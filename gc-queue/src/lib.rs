@@ -39,9 +39,9 @@
 //!
 //! let queue = gc_queue::Queue::default();
 //! queue.add_after("certificate", Duration::from_millis(20));
-//! assert!(queue.try_get().is_none(), "not yet");
 //! let guard = queue.get().expect("waits for 20 milliseconds");
 //! guard.requeue_after(Duration::from_secs(24 * 3600)); // Process the item again tomorrow.
+//! assert!(queue.try_get().is_none(), "not yet");
 //! assert_eq!(queue.metrics().waiting, 1);
 //! ```
 //!

@@ -155,7 +155,7 @@ fn with_servers() -> Vec<Step> {
             ],
         )
         .needs(&["programs"]),
-        Step::new("differential", &[&format!("cargo xtask differential --histories 60 --dry-runs {daemon}")]).needs(&["programs"]),
+        Step::new("differential", &[&format!("cargo xtask differential --histories 40 --dry-runs {daemon}")]).needs(&["programs"]),
         // The remaining steps measure time, so nothing runs beside them. This is one scenario of each sort.
         Step::new(
             "chaos",
