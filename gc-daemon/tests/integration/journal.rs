@@ -36,7 +36,8 @@ fn r5b_the_journal_explains_a_cascade() {
 
 #[test]
 fn r5c_the_journal_file_explains_deletions_before_a_restart() {
-    let path = format!("{}/journal-{}", env!("CARGO_TARGET_TMPDIR"), std::process::id());
+    let directory = tempfile::TempDir::new().unwrap();
+    let path = directory.path().join("journal").display().to_string();
     let mut world = World::with(CHAIN, &["--journal-file", &path], |_| {});
     world.delete("cm/top @ns", "Background");
     eventually("the file has the last deletion", DEADLINE, || {
@@ -44,7 +45,6 @@ fn r5c_the_journal_file_explains_deletions_before_a_restart() {
     });
     world.restart();
     let entries = journal(&world, "resource=configmaps&namespace=ns&name=bottom");
-    std::fs::remove_file(&path).unwrap();
     assert_eq!((entries.len(), &entries[0]["answer"]), (1, &"accepted".into()));
     assert_eq!(causes(&entries[0]), ["middle", "top"]);
 }

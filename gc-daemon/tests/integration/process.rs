@@ -3,7 +3,6 @@
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::process::{Child, Command, ExitStatus, Stdio};
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
@@ -207,21 +206,14 @@ pub fn kubeconfig(url: &str) -> String {
 /// A temporary file, which is removed on drop.
 pub struct TempFile {
     pub path: String,
+    _file: tempfile::TempPath,
 }
 
 impl TempFile {
     pub fn new(text: &str) -> TempFile {
-        static COUNT: AtomicU32 = AtomicU32::new(0);
-        let number = COUNT.fetch_add(1, Ordering::Relaxed);
-        let path = format!("{}/file-{}-{number}", env!("CARGO_TARGET_TMPDIR"), std::process::id());
-        std::fs::write(&path, text).unwrap();
-        TempFile { path }
-    }
-}
-
-impl Drop for TempFile {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_file(&self.path);
+        let file = tempfile::NamedTempFile::new().unwrap().into_temp_path();
+        std::fs::write(&file, text).unwrap();
+        TempFile { path: file.display().to_string(), _file: file }
     }
 }
 

@@ -17,11 +17,12 @@ const OBJECTS: &str = "cm/top @ns\ncm/middle @ns owners=[cm/top]\ncm/bottom @ns 
                        cm/left @ns\ncm/stays @ns owners=[cm/left]";
 
 /// A temporary directory for a recording, which is removed on drop.
-struct Dir(PathBuf);
+struct Dir(PathBuf, #[allow(dead_code, reason = "removes the directory")] tempfile::TempDir);
 
 impl Dir {
     fn new(name: &str) -> Dir {
-        Dir(PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}-{}", std::process::id())))
+        let parent = tempfile::TempDir::new().unwrap();
+        Dir(parent.path().join(name), parent)
     }
 
     fn path(&self) -> &str {
@@ -38,12 +39,6 @@ impl Dir {
         let mut out = Vec::new();
         let error = replay(Args::try_parse_from(args).unwrap(), &mut out).err();
         (String::from_utf8(out).unwrap(), error)
-    }
-}
-
-impl Drop for Dir {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0);
     }
 }
 
