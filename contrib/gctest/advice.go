@@ -15,7 +15,7 @@ const (
 	adviceForDependents = "If a Delete or Get of one of these dependents has failed with NotFound: they now go with their owner. " +
 		"Remove their clean-up, and call collector.DeleteAndWait(t, owner); or wrap the call in client.IgnoreNotFound."
 	adviceForAbsentOwners = "If the test needs an object whose owner does not exist: create the owner first and use its UID, " +
-		"or call collector.PauseDuring(t)."
+		"or call collector.PauseDuring(t). If the owner exists in another namespace, the reference is a bug."
 	adviceForReferences = "If the test expects one of these owner references: create the owner and do not delete it, " +
 		"or call collector.PauseDuring(t)."
 	adviceForFinalizers = "If the test waits for one of these finalizers or removes it: drop that step and wait until the object " +

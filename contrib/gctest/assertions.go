@@ -172,6 +172,10 @@ func (a Assertions) run(t TB, assertion func(*check) error) error {
 	if err != nil {
 		return err
 	}
+	if t.Failed() {
+		time.Sleep(logDelay)
+		a.collector.log.noteCleanUp()
+	}
 	c := &check{Assertions: a, reader: reader}
 	if err = assertion(c); err != nil {
 		a.collector.log.noteFailedAssertion()

@@ -140,7 +140,11 @@ func (c *check) deleteAndWait(objects []Object) error {
 		}
 		return false
 	}
-	doomed := doomedIn(before, deleted, deleted)
+	gone, err := c.goneWith(before, deleted)
+	if err != nil {
+		return err
+	}
+	doomed := doomedIn(before, deleted, gone)
 	recreated := uidSet{}
 	result := c.waitForNone("", func(s *snapshot) []*object {
 		doomed = doomedIn(s, deleted, doomed)
@@ -153,6 +157,34 @@ func (c *check) deleteAndWait(objects []Object) error {
 		return c.failure("", result, evidence{recreated: recreated}, nil)
 	}
 	return nil
+}
+
+// goneWith returns the deleted objects, and the absent owners in a snapshot that have gone because of them. The test may
+// have deleted an object itself, before its clean-up.
+func (c *check) goneWith(s *snapshot, deleted uidSet) (uidSet, error) {
+	gone, hasBegun := uidSet{}, false
+	for uid := range deleted {
+		gone[uid], hasBegun = true, hasBegun || s.byUID[uid] == nil || s.byUID[uid].isTerminating()
+	}
+	for _, o := range s.objects {
+		for _, reference := range o.OwnerReferences {
+			if gone[reference.UID] || !hasBegun || s.byUID[reference.UID] != nil {
+				continue
+			}
+			entries, err := c.collector.journal().entriesOf(reference.UID)
+			if err != nil && !errors.Is(err, errNotRunning) {
+				return nil, err
+			}
+			for _, entry := range entries {
+				for _, cause := range entry.Causes {
+					if deleted[cause.UID] {
+						gone[reference.UID] = true
+					}
+				}
+			}
+		}
+	}
+	return gone, nil
 }
 
 // doomedIn returns the deleted objects and those that go with them. Of the earlier result, it keeps only objects that are

@@ -47,8 +47,11 @@ func (c *check) completeHistory(h *history, f *leakFilter, hasGaps bool) error {
 			h.addEarlierOwner(c.mark.existing.byUID[uid])
 			continue
 		}
-		// After a pause, the journal lacks the deletion of an earlier owner, but its dependents are collected.
-		wouldBeKnown := isRunning && !hasGaps && c.isComplete(record, ownerIn(seen, use))
+		// After a pause, the journal lacks the deletion of an earlier owner, but its dependents are collected. The owner of
+		// an object that is newer than the mark is in the mark, or in the journal since then.
+		isNew := c.mark != nil && !c.mark.has(use.dependent) && !record.CompleteSince.After(start.time)
+		owner := ownerIn(seen, use)
+		wouldBeKnown := isRunning && !hasGaps && (isNew && !owner.resource.isEvent() || c.isComplete(record, owner))
 		until := time.Time{}
 		if wouldBeKnown && isServerUID(uid) {
 			until = deadline

@@ -66,6 +66,8 @@ type testLog struct {
 	wasPaused bool
 	// Then the test expects a garbage collector, and the assertion has given its own advice.
 	hasFailedAssertion bool
+	// The changes until the first assertion after the failure, if there was one.
+	beforeCleanUp *testLog
 }
 
 func (l *testLog) add(line string) {
@@ -102,9 +104,13 @@ func (l *testLog) report(hasEnded bool, wasDeleted ownerCheck) string {
 	if l.wasPaused {
 		parts = append(parts, "It was paused for all or part of the test. It catches up when it is resumed, which can be after the failure.")
 	} else if !l.hasFailedAssertion {
-		parts = append(parts, adviceFor(l.changes.first, wasDeleted)...)
+		causes := l
+		if l.beforeCleanUp != nil {
+			causes = l.beforeCleanUp
+		}
+		parts = append(parts, adviceFor(causes.changes.first, wasDeleted)...)
 		// Most tests delete a namespace in their clean-up, so any other change is the likelier cause.
-		if l.changes.count == 0 && l.namespaceChanges.count > 0 {
+		if causes.changes.count == 0 && causes.namespaceChanges.count > 0 {
 			parts = append(parts, adviceForNamespaces)
 		}
 	}

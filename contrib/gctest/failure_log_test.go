@@ -73,3 +73,13 @@ func TestRepeatedLinesAreCounted(t *testing.T) {
 		t.Errorf("got:\n%s\nwant:\n%s", got, want)
 	}
 }
+
+func TestChangesOfTheCleanUpGetNoAdvice(t *testing.T) {
+	log, test := &daemonLog{}, &testLog{}
+	log.attach(test, false)
+	log.noteCleanUp()
+	test.add("2026-01-01T00:00:00Z DEBUG gc_daemon::deletion_log deleted namespace shop")
+	if report := test.report(false, nil); !strings.Contains(report, "deleted namespace shop") || strings.Contains(report, adviceForNamespaces) {
+		t.Errorf("got:\n%s", report)
+	}
+}

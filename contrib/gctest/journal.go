@@ -13,7 +13,7 @@ import (
 //
 // /debug/journal has each request before it is sent, so it has every change by gc-daemon that the API server shows.
 // /debug/journal/deleted has no such guarantee. It lacks an object until an answer or a watch confirms the deletion, and
-// its reason is "unknown" if gc-daemon has repeated the DELETE and got "not found".
+// its reason is "unknown" if somebody else was faster.
 
 const (
 	journalPath = "/debug/journal"
@@ -39,6 +39,8 @@ type journalEntry struct {
 	Gone   string
 	Time   time.Time
 	Owners []journalOwner
+	// The deletions that have led to this entry.
+	Causes []deletedObject
 }
 
 type journalOwner struct {

@@ -54,6 +54,17 @@ func (l *daemonLog) noteFailedAssertion() {
 	}
 }
 
+// noteCleanUp is for an assertion after a failure. Its changes cannot have caused the failure.
+func (l *daemonLog) noteCleanUp() {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	for test := range l.tests {
+		if test.beforeCleanUp == nil {
+			test.beforeCleanUp = &testLog{changes: test.changes, namespaceChanges: test.namespaceChanges}
+		}
+	}
+}
+
 func (l *daemonLog) add(line string) {
 	l.tail.add(line)
 	for test := range l.tests {

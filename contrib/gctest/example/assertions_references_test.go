@@ -139,3 +139,18 @@ func TestDeletionThatEndsWithNotFoundCounts(t *testing.T) {
 	w.collectedCopy(w.configMap("child", w.referenceTo(owner)))
 	w.expectCopyIsNamed(mark, owner)
 }
+
+// A pause erases the journal, and the namespace default is older than any pause.
+func TestWrongUIDCountsAfterAnEarlierPause(t *testing.T) {
+	w := newWorld(t, gctest.Start(t, sharedServer(t).Config), "after-pause")
+	must(t, w.gc.Pause())
+	must(t, w.gc.Resume())
+	mark := w.gc.Mark(w)
+	owner := add(w, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "after-pause"}})
+	secret := &corev1.Secret{ObjectMeta: w.meta("after-pause", w.referenceTo(owner))}
+	secret.Namespace, secret.OwnerReferences[0].UID = "default", "11111111-1111-4111-8111-111111111111"
+	waitUntilNotFound(t, w.c, add(w, secret))
+	if text := messagesOf(t, func(t tb) { mark.AssertCollectedWith(t, owner) }); !strings.Contains(text, "but with another UID") {
+		t.Errorf("got:\n%s", text)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	batchv1 "k8s.io/api/batch/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
@@ -34,6 +35,7 @@ func TestAssertions(t *testing.T) {
 		test func(world)
 	}{
 		{"dependents", deleteAndWaitIncludesIndirectDependents},
+		{"late-clean-up", cleanUpAfterTheDeletionWaitsForIndirectDependents},
 		{"foreground", foregroundDeletionWaitsForAFinalizer},
 		{"undeleted", undeletedObjectsAreExplained},
 		{"orphans", podsOfAJobAreOrphaned},
@@ -110,6 +112,20 @@ func deleteAndWaitIncludesIndirectDependents(w world) {
 	w.gc.WaitGone(w, grandchild, &corev1.ConfigMap{ObjectMeta: w.meta("child")})
 	must(w.T, w.c.Get(w.Context(), client.ObjectKeyFromObject(shared), shared))
 	w.gc.Except(other).AssertNothingLeft(w, w.namespace.Name)
+}
+
+func cleanUpAfterTheDeletionWaitsForIndirectDependents(w world) {
+	owner := w.configMap("owner")
+	child := w.configMap("child", w.referenceTo(owner))
+	grandchild := w.finalized("grandchild", w.referenceTo(child))
+	w.remove(owner)
+	w.gc.WaitGone(w, child)
+	text := messagesOf(w.T, func(t tb) { w.gc.Within(time.Second).DeleteAndWait(t, owner) })
+	if !strings.Contains(text, "configmap/grandchild") {
+		w.Errorf("got:\n%s", text)
+	}
+	w.removeFinalizers(grandchild)
+	w.gc.DeleteAndWait(w, owner)
 }
 
 func foregroundDeletionWaitsForAFinalizer(w world) {

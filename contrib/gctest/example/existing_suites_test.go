@@ -101,7 +101,7 @@ func TestServerStopsAndRestartsUnderARunningCollector(t *testing.T) {
 
 const reportOfMadeUpOwner = `gctest: during this test, the garbage collector made these changes:
 deleted configmaps default/failing (Background): its owners are gone or wait for it: Secret made-up (uid 1234)
-If the test needs an object whose owner does not exist: create the owner first and use its UID, or call collector.PauseDuring(t).
+If the test needs an object whose owner does not exist: create the owner first and use its UID, or call collector.PauseDuring(t). If the owner exists in another namespace, the reference is a bug.
 `
 
 // failedTest collects the log and the clean-up functions of a test that has failed.
