@@ -117,7 +117,7 @@ fn x3_unavailable_api_matters_only_where_needed() {
         $ why cm/a
         > This answer is incomplete, because requests failed for example.com/v1 (the API server cannot reach this API)
         >
-        > configmap/a is not being deleted. It stays only if an owner exists whose state is unknown.
+        > configmap/a is not being deleted. It stays as long as the garbage collector cannot look up an owner, or one exists.
         >
         > OWNER                  STATE
         > widget.example.com/w   unknown: its API is not available

@@ -19,7 +19,8 @@ pub fn adopt_patch(dependent: &impl Metadata, owner: &Owner<'_>) -> Result<Value
     patch(dependent, "ownerReferences", with_owner(dependent, owner, true)?.iter().map(to_json).collect())
 }
 
-/// A merge patch that removes `owner` from this version of `dependent`.
+/// A merge patch that removes `owner` from this version of `dependent`. Sent as a strategic merge patch, it removes
+/// nothing.
 ///
 /// # Errors
 ///

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use gc_client::NamespaceFilter;
+use gc_client::{NamespaceFilter, OwnerReference, discover};
 use gc_threads::lock;
 use serde::Serialize;
 
@@ -89,7 +89,35 @@ impl Collector {
         self.pause().map(|()| PauseGuard(self))
     }
 
-    /// Blocks for up to 30 s until no object has the kind and the name of `object`. It deletes nothing.
+    /// Checks that `object` has owner references, and that each leads to an owner. Call it before you delete the owner:
+    /// an object with a wrong reference is collected at once, so [`wait_gone`](Collector::wait_gone) passes for it too.
+    ///
+    /// It takes the references from `object`, which may be gone already.
+    ///
+    /// # Errors
+    ///
+    /// [`Error::WrongOwner`], [`Error::Server`] or [`Error::InvalidObject`].
+    pub fn check_owners(&self, object: &impl Serialize) -> Result<(), Error> {
+        let (id, client) = (wait::identify(object)?, self.setup.client()?);
+        let references = serde_json::to_value(object).and_then(|mut it| {
+            serde_json::from_value::<Option<Vec<OwnerReference>>>(it["metadata"]["ownerReferences"].take())
+        });
+        let references =
+            references.map_err(|error| Error::InvalidObject(error.to_string()))?.unwrap_or_default();
+        let server = self.setup.config.server().to_string();
+        let discovery =
+            discover(&client).map_err(|error| Error::Server { server, cause: error.to_string() })?;
+        let mut faults = why::unfound_owners(&client, &discovery, &references, &id.namespace);
+        faults.extend(references.is_empty().then(|| "it has no owner references".into()));
+        if faults.is_empty() {
+            Ok(())
+        } else {
+            Err(Error::WrongOwner { object: id.shown(""), reason: faults.join(", and ") })
+        }
+    }
+
+    /// Blocks for up to 30 s until no object has the kind and the name of `object`, whatever has deleted it. It deletes
+    /// nothing.
     ///
     /// `object` must come from the API server, and serialize with its `apiVersion`, `kind` and `metadata`, as the types
     /// of kube-rs and k8s-openapi do.

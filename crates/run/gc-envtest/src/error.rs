@@ -40,7 +40,7 @@ pub enum Error {
     #[error("cannot resume the garbage collector: it is not paused")]
     NotPaused,
     /// The value does not identify an object of the API server, for this reason.
-    #[error("cannot wait for this object: {0}; pass the object that the API server has returned")]
+    #[error("cannot use this object: {0}; pass the whole object, as a get or a create has returned it")]
     InvalidObject(String),
     /// It is unknown whether the object is gone.
     #[error("cannot find out whether {object} is gone: {cause}")]
@@ -49,6 +49,14 @@ pub enum Error {
         object: String,
         /// Why the last read has failed.
         cause: String,
+    },
+    /// The object has no owner reference, or one that leads to no owner.
+    #[error("{object} would not go with its owner: {reason}")]
+    WrongOwner {
+        /// For example `configmap/child -n default`.
+        object: String,
+        /// What is wrong.
+        reason: String,
     },
     /// The object still exists.
     #[error("{object} is not gone after {timeout:?}\n\n{reason}")]

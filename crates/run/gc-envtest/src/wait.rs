@@ -32,6 +32,9 @@ pub(crate) fn identify(object: &impl Serialize) -> Result<ObjectId, Error> {
     if let Some((field, _)) = fields.into_iter().find(|(_, value)| value.is_empty()) {
         return Err(Error::InvalidObject(format!("it has no {field}")));
     }
+    if id.kind == "PartialObjectMetadata" {
+        return Err(Error::InvalidObject("it has only metadata, and not its own kind".into()));
+    }
     Ok(id)
 }
 

@@ -63,7 +63,7 @@ fn living_objects_are_explained_by_their_owners() {
         ---
         configmap/typo -n a is not gone after 0ns
 
-        configmap/typo is not being deleted. It stays only if an owner exists whose state is unknown.
+        configmap/typo is not being deleted. It stays as long as the garbage collector cannot look up an owner, or one exists.
 
         OWNER             STATE
         configmap/other   unknown: its kind is not served
@@ -163,11 +163,11 @@ fn unidentified_objects_do_not_pass_as_gone() {
         error_of(&collector, &object)
     });
     expect![[r#"
-        cannot wait for this object: it has no metadata.uid; pass the object that the API server has returned
-        cannot wait for this object: it has no metadata.namespace; pass the object that the API server has returned
-        cannot wait for this object: it has no kind; pass the object that the API server has returned
+        cannot use this object: it has no metadata.uid; pass the whole object, as a get or a create has returned it
+        cannot use this object: it has no metadata.namespace; pass the whole object, as a get or a create has returned it
+        cannot use this object: it has no kind; pass the whole object, as a get or a create has returned it
         cannot find out whether configmap/misspelled -n a is gone: the API server does not serve Configmap in v1; if its CustomResourceDefinition was deleted, wait for the definition instead
-        cannot wait for this object: it has no apiVersion; pass the object that the API server has returned
+        cannot use this object: it has no apiVersion; pass the whole object, as a get or a create has returned it
     "#]].assert_eq(&(errors.concat() + &error_of(&collector, &json!("child"))));
 }
 
@@ -182,4 +182,31 @@ fn failed_reads_are_retried_but_prove_nothing() {
     world.0.with(|server| server.faults.push(fault));
     assert!(matches!(collector.wait_gone_within(&child, Duration::ZERO), Err(Error::Unreadable { .. })));
     collector.wait_gone(&child).unwrap();
+}
+
+#[test]
+fn wrong_references_fail_the_check_although_their_object_is_gone() {
+    let (world, collector) = start("cm/owner @a\ncm/child @a owners=[cm/owner]");
+    let child = world.get(CHILD);
+    collector.check_owners(&child).unwrap();
+    let changes = [
+        ("/metadata/namespace", json!("b")),
+        ("/metadata/ownerReferences/0/kind", json!("Secret")),
+        ("/metadata/ownerReferences/0/uid", json!("other")),
+        ("/metadata/ownerReferences/0/apiVersion", json!("core/v1")),
+        ("/metadata/ownerReferences", json!([])),
+    ];
+    let errors = changes.map(|(pointer, value)| {
+        let mut wrong = child.clone();
+        *wrong.pointer_mut(pointer).unwrap() = value;
+        let uid = child["metadata"]["ownerReferences"][0]["uid"].as_str().unwrap();
+        format!("{}\n", collector.check_owners(&wrong).unwrap_err()).replace(uid, "U")
+    });
+    expect![[r#"
+        configmap/child -n b would not go with its owner: its owner ConfigMap owner (v1, UID U) is gone; check its kind, name and UID, and that it is in the namespace of the dependent
+        configmap/child -n a would not go with its owner: its owner Secret owner (v1, UID U) is gone; check its kind, name and UID, and that it is in the namespace of the dependent
+        configmap/child -n a would not go with its owner: its owner ConfigMap owner (v1, UID other) is gone; another object has its name now; check its kind, name and UID, and that it is in the namespace of the dependent
+        configmap/child -n a would not go with its owner: its owner ConfigMap owner (core/v1, UID U) is unknown: its kind is not served
+        configmap/child -n a would not go with its owner: it has no owner references
+    "#]].assert_eq(&errors.concat());
 }

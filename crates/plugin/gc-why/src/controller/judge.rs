@@ -111,8 +111,9 @@ impl Judge<'_> {
             Some(tool) if writers::is_tool(&tool) => {
                 format!("the finalizer is from a manifest that {tool} has applied")
             }
-            Some(manager) => format!("{manager} has added the finalizer"),
-            None => "nothing shows who has added the finalizer".to_owned(),
+            // The API server gives this name to a client without a User-Agent.
+            Some(manager) if manager != "unknown" => format!("{manager} has added the finalizer"),
+            _ => "nothing shows who has added the finalizer".to_owned(),
         };
         if let Some(unread) = unread {
             return match expired.filter(|_| !own_leases.is_empty()) {

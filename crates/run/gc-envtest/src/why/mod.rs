@@ -6,11 +6,34 @@ mod requests;
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use gc_client::{Client, Discovery};
-use gc_why::{Answer, Facts, ObjectId, Question, Style, Subject, diagnose};
+use gc_client::{Client, Discovery, OwnerReference};
+use gc_why::{Answer, Facts, ObjectId, OwnerClass, Question, Style, Subject, diagnose};
 
 use self::holders::Listing;
 use self::requests::Server;
+
+/// Describes each reference by which a garbage collector finds no owner. `namespace` is that of the dependent.
+pub(crate) fn unfound_owners(
+    client: &Client,
+    discovery: &Discovery,
+    references: &[OwnerReference],
+    namespace: &str,
+) -> Vec<String> {
+    let server = Server::new(client, discovery);
+    let describe = |reference: &OwnerReference| {
+        let (class, state) = owners::classify(&server, reference, namespace);
+        let OwnerReference { api_version, kind, name, uid, .. } = reference;
+        let advice = match class {
+            OwnerClass::Gone => {
+                "; check its kind, name and UID, and that it is in the namespace of the dependent"
+            }
+            OwnerClass::Unknown => "",
+            _ => return None,
+        };
+        Some(format!("its owner {kind} {name} ({api_version}, UID {uid}) is {state}{advice}"))
+    };
+    references.iter().filter_map(describe).collect()
+}
 
 /// Says why an object exists.
 pub(crate) fn explain(client: &Client, discovery: &Discovery, id: &ObjectId) -> String {

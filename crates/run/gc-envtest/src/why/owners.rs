@@ -33,7 +33,11 @@ pub(super) fn read(server: &Server<'_>, id: &ObjectId) -> Answer {
 }
 
 /// The class of an owner, and its state in words. `namespace` is that of the dependent.
-fn classify(server: &Server<'_>, reference: &OwnerReference, namespace: &str) -> (OwnerClass, String) {
+pub(super) fn classify(
+    server: &Server<'_>,
+    reference: &OwnerReference,
+    namespace: &str,
+) -> (OwnerClass, String) {
     let Some(resource) = server.kinds.resolve(&reference.api_version, &reference.kind) else {
         return (OwnerClass::Unknown, "unknown: its kind is not served".into());
     };
