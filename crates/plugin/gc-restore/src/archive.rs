@@ -5,12 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use gc_core::ApiResource;
 use serde_json::{Value, json};
 
-use crate::body::is_custom;
 use crate::embedded::{self, Embedded};
-use crate::key::{API_SERVICE, DEFINITION, Key, Kind, NAMESPACE, kind_of};
+use crate::key::{API_SERVICE, DEFINITION, Key, Kind, NAMESPACE, is_custom, kind_of};
 use crate::object::{conflict, is_same, is_terminating, references, set, text, uid};
 use crate::plan::Options;
-use crate::selection::with_dependents;
 
 pub(crate) struct Item {
     pub(crate) key: Key,
@@ -109,10 +107,6 @@ impl Archive {
             archive.push(Item { key, object, owners, embedded: Vec::new(), is_implied });
         }
         archive.find_embedded();
-        if options.selected.is_some() {
-            archive
-                .keep(&with_dependents(&archive, archive.chosen.iter().filter_map(|key| archive.find(key))));
-        }
         archive
     }
 
@@ -142,7 +136,8 @@ impl Archive {
         }
     }
 
-    fn keep(&mut self, selected: &BTreeSet<usize>) {
+    /// Turns all other items into unselected objects.
+    pub(crate) fn keep(&mut self, selected: &BTreeSet<usize>) {
         self.definitions = ByKind::new();
         for (index, item) in std::mem::take(&mut self.items).into_iter().enumerate() {
             if selected.contains(&index) {

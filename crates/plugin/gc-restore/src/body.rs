@@ -4,7 +4,7 @@ use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
 use serde_json::{Value, json};
 
 use crate::archive::Item;
-use crate::key::{ACCOUNT, CLAIM, JOB, Key, POD, SECRET, SERVICE, SNAPSHOT_CONTENT, VOLUME};
+use crate::key::{ACCOUNT, CLAIM, JOB, Key, POD, SECRET, SERVICE, SNAPSHOT_CONTENT, VOLUME, is_custom};
 use crate::object::{annotation, elements, is_empty, is_terminating, remove, set, text};
 
 /// Marks an object that was created before its owners or without its status. The write that completes the object
@@ -91,16 +91,6 @@ fn clean_kind(key: &Key, object: &Value, body: &mut Value) {
         }
         _ => {}
     }
-}
-
-/// Whether Kubernetes itself does not define the kind. Custom kinds in `k8s.io`, such as those of the Gateway API, have
-/// longer group names than the built-in ones.
-pub(crate) fn is_custom(key: &Key) -> bool {
-    let is_built_in = |name: &str| {
-        !name.contains('.')
-            || matches!(name, "rbac.authorization" | "flowcontrol.apiserver" | "internal.apiserver")
-    };
-    key.group.strip_suffix(".k8s.io").map_or(key.group.contains('.'), |name| !is_built_in(name))
 }
 
 /// The service account of a token Secret.

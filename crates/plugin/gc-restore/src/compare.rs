@@ -5,7 +5,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::{Map, Value};
 
 use crate::body::{self, LAST_APPLIED};
-use crate::key::{ACCOUNT, CLAIM, Key, NAMESPACE, POD, SECRET, SERVICE, VOLUME};
+use crate::key::{ACCOUNT, CLAIM, Key, NAMESPACE, POD, SECRET, SERVICE, VOLUME, is_custom};
 use crate::object::{elements, is_empty, remove, set, text};
 use crate::{embedded, path, status};
 
@@ -140,7 +140,7 @@ impl Walk<'_> {
             (Value::Null, _) => self.found.amended.push(path.into()),
             (Value::Number(saved), Value::Number(live))
                 if saved.is_f64() != live.is_f64() && saved.as_f64() == live.as_f64() => {}
-            _ if !self.is_complete && !body::is_custom(self.key) && is_rewritten(path, saved, live) => {}
+            _ if !self.is_complete && !is_custom(self.key) && is_rewritten(path, saved, live) => {}
             (_, Value::String(_)) if path.starts_with("metadata.annotations") => {
                 self.found.amended.push(path.into());
             }

@@ -47,6 +47,16 @@ impl Key {
     }
 }
 
+/// Whether Kubernetes itself does not define the kind. Custom kinds in `k8s.io`, such as those of the Gateway API, have
+/// longer group names than the built-in ones.
+pub(crate) fn is_custom(key: &Key) -> bool {
+    let is_built_in = |name: &str| {
+        !name.contains('.')
+            || matches!(name, "rbac.authorization" | "flowcontrol.apiserver" | "internal.apiserver")
+    };
+    key.group.strip_suffix(".k8s.io").map_or(key.group.contains('.'), |name| !is_built_in(name))
+}
+
 /// The kind of an object or of an owner reference.
 pub(crate) fn kind_of(value: &serde_json::Value) -> Kind<'_> {
     (group_of(value["apiVersion"].as_str().unwrap_or_default()), value["kind"].as_str().unwrap_or_default())

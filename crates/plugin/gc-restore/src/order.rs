@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use crate::archive::{Archive, Item};
-use crate::body::{is_custom, token_account};
+use crate::body::token_account;
 use crate::key::{
     ACCOUNT, API_SERVICE, CLAIM, DEFINITION, DEPLOYMENT, JOB, Key, Kind, NAMESPACE, POD, REPLICA_SET, SECRET,
-    SERVICE, STATEFUL_SET, VOLUME,
+    SERVICE, STATEFUL_SET, VOLUME, is_custom,
 };
 use crate::object::{elements, text};
 

@@ -16,6 +16,7 @@ use crate::object::{references, uid};
 use crate::order::{Order, stage};
 use crate::plan::{Action, Entry, Options, Remark};
 use crate::review::review;
+use crate::selection::with_dependents;
 use crate::skip::is_record;
 use crate::view::View;
 use crate::volumes::{POLICY_RESTORED, volume_of};
@@ -75,7 +76,10 @@ impl Restore {
         (resources, failed): (&[ApiResource], &[(String, String)]),
         options: Options,
     ) -> Restore {
-        let archive = Archive::new(objects, resources, &options);
+        let mut archive = Archive::new(objects, resources, &options);
+        if options.selected.is_some() {
+            archive.keep(&with_dependents(&archive));
+        }
         let mut live = Live::new();
         live.set_resources(resources, failed);
         Restore {

@@ -8,9 +8,9 @@ use crate::key::{ENDPOINTS, Key, SERVICE, STATEFUL_SET};
 use crate::order::claims_of;
 use crate::volumes::volume_of;
 
-/// The items `chosen`, those that a deletion takes with them, those that hold their data, and those without which they
+/// The chosen items, those that a deletion takes with them, those that hold their data, and those without which they
 /// cannot exist.
-pub(crate) fn with_dependents(archive: &Archive, chosen: impl Iterator<Item = usize>) -> BTreeSet<usize> {
+pub(crate) fn with_dependents(archive: &Archive) -> BTreeSet<usize> {
     let mut followers = vec![Vec::new(); archive.items.len()];
     for (index, item) in archive.items.iter().enumerate() {
         let key = &item.key;
@@ -25,6 +25,7 @@ pub(crate) fn with_dependents(archive: &Archive, chosen: impl Iterator<Item = us
             followers[index].extend(claims_of(archive, item));
         }
     }
+    let chosen = archive.chosen.iter().filter_map(|key| archive.find(key));
     let (mut open, mut selected) = (Vec::from_iter(chosen), BTreeSet::new());
     while let Some(index) = open.pop() {
         if selected.insert(index) {

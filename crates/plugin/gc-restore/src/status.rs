@@ -3,8 +3,7 @@
 use serde_json::Value;
 
 use crate::archive::Item;
-use crate::body::is_custom;
-use crate::key::{DEFINITION, Key, SERVICE};
+use crate::key::{DEFINITION, Key, SERVICE, is_custom};
 use crate::live::Live;
 use crate::object::{elements, is_empty, remove, text};
 use crate::plan::Remark;
