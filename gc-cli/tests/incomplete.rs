@@ -117,7 +117,7 @@ fn x3_unavailable_api_matters_only_where_needed() {
         $ why cm/a
         > This answer is incomplete, because requests failed for example.com/v1 (the API server cannot reach this API)
         >
-        > configmap/a is not being deleted. It stays as long as the garbage collector cannot look up an owner, or one exists.
+        > configmap/a is not being deleted. It stays while an owner exists, or the garbage collector cannot look one up.
         >
         > OWNER                  STATE
         > widget.example.com/w   unknown: its API is not available

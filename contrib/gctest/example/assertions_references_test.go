@@ -121,7 +121,7 @@ func behindProxy(t *testing.T, wrap func(next http.RoundTripper, request *http.R
 	return &rest.Config{Host: proxy.URL}
 }
 
-// If its watch is behind, gc-daemon can send a DELETE twice. It then records a deletion by somebody else.
+// If its DELETE gets "not found", gc-daemon records a deletion by somebody else.
 func TestDeletionThatEndsWithNotFoundCounts(t *testing.T) {
 	c := newClient(t, sharedServer(t).Config)
 	cfg := behindProxy(t, func(next http.RoundTripper, request *http.Request) (*http.Response, error) {

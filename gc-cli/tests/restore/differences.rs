@@ -10,7 +10,7 @@ fn references_in_templates_get_new_uids_and_other_uids_are_named() {
         define Widget widgets.example.com
         saved {apiVersion: example.com/v1, kind: Widget, metadata: {name: a, uid: 11111111-1111-4111-8111-111111111111}}
         saved {apiVersion: apps/v1, kind: StatefulSet, metadata: {name: db}, spec: {volumeClaimTemplates: [{metadata: {name: data, ownerReferences: [{apiVersion: example.com/v1, kind: Widget, name: a, uid: 11111111-1111-4111-8111-111111111111}, {apiVersion: v1, kind: Secret, name: gone, uid: gone}]}}]}}
-        saved {apiVersion: example.com/v1, kind: Widget, metadata: {name: b, labels: {parent: 11111111-1111-4111-8111-111111111111}}, spec: {args: [--id=11111111-1111-4111-8111-111111111111], volume: pvc-11111111-1111-4111-8111-111111111111, remote: {metadata: {ownerReferences: [{apiVersion: v1, kind: Secret, name: far, uid: far}]}}}}
+        saved {apiVersion: example.com/v1, kind: Widget, metadata: {name: b, ownerReferences: [{apiVersion: example.com/v1, kind: Widget, name: a, uid: 11111111-1111-4111-8111-111111111111}], labels: {parent: 11111111-1111-4111-8111-111111111111}}, spec: {args: [--id=11111111-1111-4111-8111-111111111111], volume: pvc-11111111-1111-4111-8111-111111111111, remote: {metadata: {ownerReferences: [{apiVersion: v1, kind: Secret, name: far, uid: far}]}}}}
         $ restore -f DIR --yes
         > Create 3 objects
         >   StatefulSet   -n shop   db
@@ -76,7 +76,7 @@ fn records_of_an_operator_are_treated_like_the_status() {
         $ restore -f DIR --yes
         > Create 1 object
         >   Widget   -n shop   a
-        >   widget.example.com/a: the operator's record in the annotations is left out, so it sets the object up again; --include-status prevents that
+        >   widget.example.com/a: the operator's record of its work is left out, so it sets the object up again; --include-status prevents that
         >   Widget: the status is left out; if the operator keeps IDs there, add --include-status
         >
         > Created 1 object.
@@ -203,6 +203,22 @@ fn what_the_server_adds_to_a_pod_is_no_difference() {
         >   pod/a: pulls its images without secret/login, which the cluster lacks
         >
         > Nothing to do.
+        > exit status 0
+    "#]]);
+}
+
+#[test]
+fn record_of_an_operator_in_the_status_is_named_too() {
+    check(&expect![[r#"
+        define Widget widgets.example.com
+        saved {apiVersion: example.com/v1, kind: Widget, metadata: {name: a}, status: {kopf: {last-handled-configuration: '{}'}}}
+        $ restore -f DIR --yes
+        > Create 1 object
+        >   Widget   -n shop   a
+        >   widget.example.com/a: the operator's record of its work is left out, so it sets the object up again; --include-status prevents that
+        >   Widget: the status is left out; if the operator keeps IDs there, add --include-status
+        >
+        > Created 1 object.
         > exit status 0
     "#]]);
 }

@@ -57,7 +57,7 @@ pub(crate) struct Archive {
     pub(crate) items: Vec<Item>,
     /// The objects that the user has selected, without what comes along with them.
     pub(crate) chosen: BTreeSet<Key>,
-    /// The saved objects that the user has not selected. They are no items.
+    /// The saved objects that a selection leaves out. They are not in `items`.
     pub(crate) unselected: BTreeSet<Key>,
     /// The object that had each UID. Owners that were not saved are included.
     pub(crate) uids: BTreeMap<String, Key>,
@@ -136,7 +136,7 @@ impl Archive {
         }
     }
 
-    /// Turns all other items into unselected objects.
+    /// Moves all items but `selected` to `unselected`.
     pub(crate) fn keep(&mut self, selected: &BTreeSet<usize>) {
         self.definitions = ByKind::new();
         for (index, item) in std::mem::take(&mut self.items).into_iter().enumerate() {

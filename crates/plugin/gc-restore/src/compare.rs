@@ -17,12 +17,12 @@ pub(crate) struct Differences {
     /// The fields that were not saved, outside the metadata, and the annotations that have another value.
     pub(crate) amended: Vec<String>,
     /// The labels, annotations and finalizers that were not saved.
-    pub(crate) marks: Vec<String>,
+    pub(crate) added_metadata: Vec<String>,
 }
 
-/// `saved` is the object that the restore creates. If it has not come from a server (`is_complete`), it lacks the
-/// default values, and a server writes some of its values in another way.
-pub(crate) fn compare(key: &Key, saved: &Value, live: &Value, is_complete: bool) -> Differences {
+/// Unless `is_from_server`, `saved` is written by hand: it lacks the default values, and a server stores some of its
+/// values in another form.
+pub(crate) fn compare(key: &Key, saved: &Value, live: &Value, is_from_server: bool) -> Differences {
     let [mut saved, mut live] = [saved, live].map(|object| comparable(key, object));
     // These are filled in when a claim and a volume are bound.
     let unbound: &[&str] = match key.kind() {
@@ -35,7 +35,7 @@ pub(crate) fn compare(key: &Key, saved: &Value, live: &Value, is_complete: bool)
             [&mut saved, &mut live].into_iter().for_each(|it| remove(it, "/spec", &[field]));
         }
     }
-    let mut walk = Walk { is_complete, key, found: Differences::default() };
+    let mut walk = Walk { is_from_server, key, found: Differences::default() };
     walk.compare("", &saved, &live);
     walk.found
 }
@@ -105,7 +105,7 @@ pub(crate) fn absent_fields(path: &str, saved: &Value, live: &Value) -> Vec<Stri
 }
 
 struct Walk<'a> {
-    is_complete: bool,
+    is_from_server: bool,
     key: &'a Key,
     found: Differences,
 }
@@ -116,7 +116,7 @@ impl Walk<'_> {
         let is_open = matches!(path, "metadata.labels" | "metadata.annotations" | "data");
         // An empty mapping can mean something: an empty selector selects everything.
         let is_selector = path.ends_with("namespaceSelector") || path.ends_with("podSelector");
-        let is_exact = (self.is_complete && !path.contains("metadata") && !is_open || is_selector)
+        let is_exact = (self.is_from_server && !path.contains("metadata") && !is_open || is_selector)
             && (saved.is_object() || live.is_object());
         match (saved, live) {
             _ if saved == live || is_empty(saved) && is_empty(live) && !is_exact => {}
@@ -135,12 +135,12 @@ impl Walk<'_> {
                     self.compare(&path::element(path, index), saved, live);
                 }
             }
-            (Value::Null, _) if !self.is_complete => {}
-            (Value::Null, _) if path.starts_with("metadata.") => self.found.marks.push(path.into()),
+            (Value::Null, _) if !self.is_from_server => {}
+            (Value::Null, _) if path.starts_with("metadata.") => self.found.added_metadata.push(path.into()),
             (Value::Null, _) => self.found.amended.push(path.into()),
             (Value::Number(saved), Value::Number(live))
                 if saved.is_f64() != live.is_f64() && saved.as_f64() == live.as_f64() => {}
-            _ if !self.is_complete && !is_custom(self.key) && is_rewritten(path, saved, live) => {}
+            _ if !self.is_from_server && !is_custom(self.key) && is_rewritten(path, saved, live) => {}
             (_, Value::String(_)) if path.starts_with("metadata.annotations") => {
                 self.found.amended.push(path.into());
             }

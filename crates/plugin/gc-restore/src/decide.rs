@@ -35,8 +35,8 @@ pub(crate) struct History {
     pub(crate) refused: Vec<Allocation>,
     /// What has become of the references in its templates.
     pub(crate) replacements: Replacements,
-    /// Why the fields still belong to the restore, if the server has refused to change that.
-    pub(crate) keeps_fields: Option<Remark>,
+    /// The server's error for the patch of `managedFields`. That patch is not sent again.
+    pub(crate) managers_refusal: Option<Remark>,
     pub(crate) is_status_written: bool,
     /// How many patches have succeeded or met a conflict since the last pause.
     pub(crate) patches: u32,
@@ -177,7 +177,8 @@ fn missing<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history: &History)
     Decision { creation: Some(creation), ..decision }
 }
 
-/// A template cannot get its references later, because some cannot be changed, such as those of claims.
+/// Gives a reference in a template its new UID, waits for its owner, or leaves it out. It cannot be patched in later,
+/// because templates such as `volumeClaimTemplates` are immutable.
 fn replace_embedded(
     view: &View<'_>,
     index: usize,
@@ -314,7 +315,7 @@ fn existing<'a>(view: &View<'a>, item: &Item, live: &Value, history: &History) -
     if is_unfinished && is_complete {
         set(&mut patch, &["metadata", "annotations", UNFINISHED], Value::Null);
     }
-    let is_last = is_complete && patch == patch_for(live) && history.keeps_fields.is_none();
+    let is_last = is_complete && patch == patch_for(live) && history.managers_refusal.is_none();
     if let Some(managers) = managers(&item.object, live).filter(|_| is_last) {
         set(&mut patch, &["metadata", "managedFields"], managers);
         decision.remarks.push(Remark::note(

@@ -22,13 +22,13 @@ pub(crate) struct Embedded {
 /// For each saved UID, the reference that has the new one, or `None` if the reference is left out.
 pub(crate) type Replacements = BTreeMap<String, Option<Value>>;
 
-fn is_template(key: &str) -> bool {
+fn can_hold_template(key: &str) -> bool {
     !matches!(key, "metadata" | "status")
 }
 
 /// The references in the templates of `object` for which `owner_of` knows the owner.
 pub(crate) fn find(object: &Value, owner_of: &dyn Fn(&Value) -> Option<Key>) -> Vec<Embedded> {
-    let fields = object.as_object().into_iter().flatten().filter(|(key, _)| is_template(key));
+    let fields = object.as_object().into_iter().flatten().filter(|(key, _)| can_hold_template(key));
     let mut open: Vec<(String, &Value)> = fields.map(|(key, value)| (key.clone(), value)).collect();
     let mut found = Vec::new();
     while let Some((path, value)) = open.pop() {
@@ -61,7 +61,7 @@ pub(crate) fn replace(object: &mut Value, replacements: &Replacements) {
 
 /// Calls `keep` for each reference in a template, and removes those for which it returns false.
 pub(crate) fn edit(object: &mut Value, keep: &dyn Fn(&mut Value) -> bool) {
-    let fields = object.as_object_mut().into_iter().flatten().filter(|(key, _)| is_template(key));
+    let fields = object.as_object_mut().into_iter().flatten().filter(|(key, _)| can_hold_template(key));
     let mut open: Vec<&mut Value> = fields.map(|(_, value)| value).collect();
     while let Some(value) = open.pop() {
         match value {

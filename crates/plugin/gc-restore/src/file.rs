@@ -32,9 +32,9 @@ pub fn document(mut object: Value) -> String {
     yaml::document(&object)
 }
 
-/// Records in an object from such a file that nobody has used server-side apply for it, if it has no `managedFields`.
-/// In the output of kubectl, they are only hidden.
-pub fn complete(object: &mut Value) {
+/// Gives an object that was read from such a file empty `managedFields` if it has none. There, their absence means that
+/// nobody has used server-side apply. In the output of kubectl, it only means that they are hidden.
+pub fn fill_in_managed_fields(object: &mut Value) {
     if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
         metadata.entry("managedFields").or_insert_with(|| Value::Array(Vec::new()));
     }

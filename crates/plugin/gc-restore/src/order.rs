@@ -69,13 +69,13 @@ pub(crate) fn is_made_by(dependent: Kind<'_>, owner: Kind<'_>) -> bool {
 /// Whether a dependent must exist before its owner. Otherwise the owner's controller would make another one, with a new
 /// password, an empty volume, another address or a second set of Pods.
 fn precedes(dependent: &Item, owner: &Key) -> bool {
-    let is_unique =
+    let is_irreplaceable =
         matches!(dependent.key.kind(), SECRET | CLAIM | SERVICE) && token_account(dependent).is_none();
     let is_passive = matches!(
         owner.kind(),
         NAMESPACE | DEFINITION | VOLUME | ACCOUNT | SECRET | CLAIM | SERVICE | ("", "ConfigMap")
     );
-    is_unique && !is_passive || is_made_by(dependent.key.kind(), owner.kind())
+    is_irreplaceable && !is_passive || is_made_by(dependent.key.kind(), owner.kind())
 }
 
 /// What must exist before each item is created.
@@ -84,7 +84,8 @@ pub(crate) struct Order {
     pub(crate) is_early: Vec<bool>,
     /// The items that an item needs, other than its owners and its volume.
     pub(crate) needs: Vec<Vec<usize>>,
-    /// Each item with an owner in its templates for which it must not wait, because the owner waits for the item.
+    /// Pairs of an item and an owner that its template names, where the owner waits for the item. The item must not wait
+    /// for that owner in turn.
     pub(crate) circles: BTreeSet<(usize, usize)>,
 }
 

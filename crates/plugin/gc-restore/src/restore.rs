@@ -346,7 +346,7 @@ impl Restore {
                 (action, _) => (action, decision.remarks),
             };
             if action != Action::Fail {
-                remarks.extend(review.into_iter().chain(history.keeps_fields.clone()));
+                remarks.extend(review.into_iter().chain(history.managers_refusal.clone()));
             }
             self.entry(index, action, remarks)
         };
@@ -391,11 +391,11 @@ impl Restore {
             (404, Method::PatchStatus) => history.is_status_written = true,
             (409, _) | (404, Method::Patch) => count_patch(history, &error.message),
             _ if error.is_temporary() => history.setback = Some(Remark::note("Refused", error.message)),
-            // The object itself is complete.
+            // Only the patch of the field managers is refused, so the object counts as restored.
             (_, Method::Patch) if write.body["metadata"]["managedFields"].is_array() => {
                 let message = format!("a server-side apply will need --force-conflicts: {}", error.message);
                 let remark = if expects_apply(&item.object) { Remark::warning } else { Remark::note };
-                history.keeps_fields = Some(remark("FieldsKept", message));
+                history.managers_refusal = Some(remark("FieldsKept", message));
             }
             _ => history.failure = Some(Remark::warning("Refused", error.message)),
         }

@@ -13,7 +13,7 @@ use crate::plan::{Action, Remark};
 use crate::view::{Owner, View};
 use crate::{needs, old_uids, path, status};
 
-/// The remarks about an item that its decision and its history do not have.
+/// Names the differences, old UIDs and missing configuration of one object, or of the one that is about to be created.
 pub(crate) fn review(
     view: &View<'_>,
     item: &Item,
@@ -68,14 +68,14 @@ fn differences(
             remove(object, "/metadata", &["labels", "annotations", "finalizers"]);
         }
     }
-    let Differences { mut lost, mut amended, marks } =
+    let Differences { mut lost, mut amended, added_metadata } =
         compare(&item.key, &saved, &live_body, !uid(&item.object).is_empty());
     let is_created = history.done == Some(Action::Create);
-    // In an object that the restore has created, these come from the server's admission and from controllers.
+    // Admission and controllers often add to a new object. In one that somebody else has made, that is a real difference.
     if !is_created {
         lost.append(&mut amended);
     }
-    amended.extend(marks);
+    amended.extend(added_metadata);
     let mut remarks = Vec::new();
     if !is_same(&item.object, live) {
         if lacks_owner(view, item, live) {

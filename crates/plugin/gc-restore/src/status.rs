@@ -50,12 +50,12 @@ pub(crate) fn remarks(view: &View<'_>, item: &Item) -> Vec<Remark> {
             None => Remark::note(DROPPED, format!("the status is left out if it is a subresource; {ADVICE}")),
         });
     }
-    if !bookkeeping(&item.object).is_empty() {
+    if !bookkeeping(&item.object).is_empty() || !is_empty(&item.object["status"]["kopf"]) {
         remarks.push(if view.options.include_status {
             let message = "the operator takes it for set up, and does not make again what it has deleted";
             Remark::note("BookkeepingRestored", message)
         } else {
-            let message = "the operator's record in the annotations is left out, so it sets the object up again; \
+            let message = "the operator's record of its work is left out, so it sets the object up again; \
                            --include-status prevents that";
             Remark::note("BookkeepingDropped", message)
         });

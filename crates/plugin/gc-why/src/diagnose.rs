@@ -168,7 +168,8 @@ fn fate(Owners { owners, is_garbage, stays_until, .. }: &Owners) -> String {
     } else if *is_garbage {
         "should be deleted, because all of its owners have been deleted.".into()
     } else {
-        "is not being deleted. It stays as long as the garbage collector cannot look up an owner, or one exists.".into()
+        "is not being deleted. It stays while an owner exists, or the garbage collector cannot look one up."
+            .into()
     }
 }
 

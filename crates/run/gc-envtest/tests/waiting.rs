@@ -63,7 +63,7 @@ fn living_objects_are_explained_by_their_owners() {
         ---
         configmap/typo -n a is not gone after 0ns
 
-        configmap/typo is not being deleted. It stays as long as the garbage collector cannot look up an owner, or one exists.
+        configmap/typo is not being deleted. It stays while an owner exists, or the garbage collector cannot look one up.
 
         OWNER             STATE
         configmap/other   unknown: its kind is not served

@@ -140,7 +140,7 @@ fn manifests_in(source: &str, bytes: Result<Vec<u8>, InputError>) -> Result<Vec<
     }
     let mut objects = parse::objects(&bytes).map_err(|cause| error(source, &cause.to_string()))?;
     drop(bytes);
-    objects.iter_mut().filter(|_| version.is_some()).for_each(file::complete);
+    objects.iter_mut().filter(|_| version.is_some()).for_each(file::fill_in_managed_fields);
     Ok(objects.into_iter().map(|object| Manifest { source: source.to_owned(), object }).collect())
 }
 

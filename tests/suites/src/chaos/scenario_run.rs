@@ -97,7 +97,8 @@ pub struct Figures {
     pub recovered: Option<(Duration, Duration)>,
     /// The peak memory of gc-daemon, over all its processes in the scenario.
     pub peak_bytes: u64,
-    /// gc-daemon's highest CPU usage while a fault kept it from using the API server, as a share of one core.
+    /// gc-daemon's highest CPU usage while a fault kept it from using the API server, as a share of one core. A
+    /// measurement shorter than `QUIET_MIN` is spread over that time.
     pub quiet_cpu: Option<f64>,
     /// The CPU usage when all work was done, as a share of one core.
     pub idle_cpu: Option<f64>,
