@@ -34,6 +34,9 @@ pub const SCENARIOS: &[Scenario] = &[Scenario {
     ..own("reports", run).only_on_rig("it starts its own API server").not_for_reference()
 }];
 
+/// The folders with reports. Each set was collected at one time, and can have its own operators.
+const SETS: [&str; 5] = ["first", "second", "third", "fourth", "fifth"];
+
 /// The pause between the removals of the objects with `goes`.
 const REMOVAL_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -49,12 +52,14 @@ enum Outcome {
 
 fn run(world: &mut World<'_>) -> Result<()> {
     let (flags, root) = (world.flags(), workspace().join("tests/reports"));
-    let mut files = read_folders(&root, &["first", "second", "third", "controls"])?;
+    let mut files = read_folders(&root, &[SETS.as_slice(), &["controls"]].concat())?;
     files.retain(|(name, _)| flags.report.is_empty() || flags.report.iter().any(|part| name.contains(part)));
     ensure(!files.is_empty(), || format!("--report {}: no report has this name", flags.report.join(",")))?;
     let reports: Vec<Report> = files.iter().map(|(name, file)| parse(name, file)).collect::<Result<_>>()?;
     let plugin = Plugin::new(flags.cli.clone().map_or_else(build_cli, Ok)?)?;
-    let operators = read_folders(&root, &["operators", "second/operators", "third/operators"])?;
+    let folders = SETS.map(|set| format!("{set}/operators"));
+    let operators =
+        read_folders(&root, &[&["operators"], &folders.each_ref().map(String::as_str)[..]].concat())?;
     let (count, start) = (operators.len(), Instant::now());
     let mut stage = Stage::start(operators.into_iter().collect())?;
     println!("  {count} operators are installed after {:.1}s", start.elapsed().as_secs_f64());
