@@ -75,7 +75,7 @@ fn x1_rook_was_uninstalled_before_its_cluster() {
         >   Holds        namespace/rook-ceph
         >   Controller   the Rook operator, which seems to be gone: no workload is named rook-ceph-operator
         >   Destroys     when the controller finishes: data that is named above
-        >   Fix          install the Rook operator again, but not in rook-ceph, which is being deleted; it then finishes the deletion
+        >   Fix          unless it runs outside of the cluster, install the Rook operator again, but not in rook-ceph, which is being deleted; it then finishes the deletion
         >                or, if it is gone for good, clean up by hand and remove the finalizer:
         >                  kubectl gc release cephcluster.ceph.rook.io/main -n rook-ceph --finalizer cephcluster.ceph.rook.io --kubeconfig=KUBECONFIG
         >   If removed   the Ceph daemons are deleted although volumes or buckets may still need them, and the disks are not cleaned
@@ -105,7 +105,7 @@ fn x1_webhook_that_refuses_to_remove_a_finalizer() {
         >   Holds        namespace/longhorn-system
         >   Controller   Longhorn, which seems to be gone: no workload is named longhorn-manager
         >   Destroys     when the controller finishes: data that is named above
-        >   Fix          install Longhorn again, but not in longhorn-system, which is being deleted; it then finishes the deletion
+        >   Fix          unless it runs outside of the cluster, install Longhorn again, but not in longhorn-system, which is being deleted; it then finishes the deletion
         >                or, if it is gone for good, clean up by hand and remove the finalizer:
         >                  kubectl gc release volume.longhorn.io/data -n longhorn-system --finalizer longhorn.io --kubeconfig=KUBECONFIG
         >   If removed   the replicas' data stays on the disks, or a volume can no longer be repaired
@@ -128,7 +128,7 @@ fn x1_volume_that_cannot_be_detached() {
         >   Status       detachError.message: rpc error: code = NotFound desc = instance i-0abc not found
         >   Fix          to let the deletion finish, remove the cause of the error; the controller retries by itself
         >                look at status.detachError of the VolumeAttachment, and at the log of the driver's csi-attacher container
-        >                if the error cannot be corrected, clean up by hand and remove the finalizer:
+        >                or, if what the controller looks for is gone for good, clean up the rest by hand and remove the finalizer:
         >                  kubectl gc release volumeattachment.storage.k8s.io/csi-1 --finalizer external-attacher/ebs-csi-aws-com --kubeconfig=KUBECONFIG
         >   If removed   the volume may stay attached to its old node, so that two nodes write to it or no other node can mount it
         > exit status 2
@@ -238,9 +238,8 @@ fn x1_webhook_that_changes_immutable_fields() {
         >
         > Finalizer example.com/backup on backup.example.com/daily
         >   Controller   unknown; nothing shows who has added the finalizer, and no workload was found for it
-        >   Fix          find the program that uses this finalizer, and look at its log
-        >                or, if that program is gone for good, clean up by hand and remove the finalizer:
-        >                  kubectl gc release backup.example.com/daily -n shop --finalizer example.com/backup --kubeconfig=KUBECONFIG
+        >   Reason       the controller cannot remove its finalizer while changes are refused
+        >   Fix          remove the refusal above, and ask again if the object stays
         >   If removed   whatever the controller would have cleaned up stays
         > exit status 2
     "#]]);
@@ -262,7 +261,8 @@ fn x1_pod_of_a_job_that_nobody_counts() {
         >
         > Finalizer batch.kubernetes.io/job-tracking on pod/import-1
         >   Controller   the Job controller, which runs: node-1 holds the Lease kube-system/kube-controller-manager
-        >   Fix          check whether a webhook or a policy refuses changes of the pod
+        >   Reason       the controller cannot remove its finalizer while changes are refused
+        >   Fix          remove the refusal above, and ask again if the object stays
         >   If removed   the Job may start another pod or never finish
         > exit status 2
     "#]]);
@@ -308,7 +308,7 @@ fn x1_machine_pool_without_its_cluster() {
         >   Destroys     when the controller finishes: the pool's instances
         >   Fix          to let the deletion finish, remove the cause of the error; the controller retries by itself
         >                check whether the workload cluster and its kubeconfig still exist, because some versions need both
-        >                if the error cannot be corrected, clean up by hand and remove the finalizer:
+        >                or, if what the controller looks for is gone for good, clean up the rest by hand and remove the finalizer:
         >                  kubectl gc release machinepool.cluster.x-k8s.io/workers -n shop --finalizer machinepool.cluster.x-k8s.io --kubeconfig=KUBECONFIG
         >   If removed   instances may keep running
         > exit status 2
@@ -403,7 +403,7 @@ fn x1_istio_operator_in_the_same_namespace() {
         >   Holds        namespace/istio-operator
         >   Controller   the old Istio operator, which seems to be gone: no workload is named istio-operator
         >   Destroys     when the controller finishes: the Istio control plane and the gateways that this object installed
-        >   Fix          install the old Istio operator again, but not in istio-operator, which is being deleted; it then finishes the deletion
+        >   Fix          unless it runs outside of the cluster, install the old Istio operator again, but not in istio-operator, which is being deleted; it then finishes the deletion
         >                or, if it is gone for good, clean up by hand and remove the finalizer:
         >                  kubectl gc release istiooperator.install.istio.io/main -n istio-operator --finalizer istio-finalizer.install.istio.io --kubeconfig=KUBECONFIG
         >   If removed   parts of Istio stay installed
@@ -425,7 +425,7 @@ fn x1_foreground_deletion_with_a_held_dependent() {
         >   Holds        replicaset.apps/web-1, which holds deployment.apps/web
         >   Controller   unknown; nothing shows who has added the finalizer, and no workload was found for it
         >   Fix          find the program that uses this finalizer, and look at its log
-        >                or, if that program is gone for good, clean up by hand and remove the finalizer:
+        >                or, if it is gone for good, clean up by hand and remove the finalizer:
         >                  kubectl gc release pod/web-1-a pod/web-1-b -n shop --finalizer example.com/hold --kubeconfig=KUBECONFIG
         >   If removed   whatever the controller would have cleaned up stays
         > exit status 2
@@ -444,6 +444,10 @@ fn x1_foreground_deletion_that_nobody_finishes() {
         >   Controller   the garbage collector, which runs: node-1 holds the Lease kube-system/kube-controller-manager
         >   Destroys     when the controller finishes: the object's dependents
         >   Fix          find out what holds the dependents that block it
+        >                if the controller has overlooked the deletion, a change makes it look again:
+        >                  kubectl annotate --overwrite deployment.apps/web -n shop kubectl-gc/wake=1008 --kubeconfig=KUBECONFIG
+        >                or let the object go before its dependents:
+        >                  kubectl delete --cascade=background deployment.apps/web -n shop --kubeconfig=KUBECONFIG
         >   If removed   the object is deleted before its dependents, which are deleted in the background
         > exit status 2
     "#]]);
@@ -460,6 +464,10 @@ fn x1_service_without_a_cloud_controller() {
         >   Controller   the cloud controller manager, which may or may not run: no workload is named cloud-controller-manager, but it can run outside of the cluster
         >   Destroys     when the controller finishes: the load balancer, and its address unless that is reserved
         >   Fix          look at the events of the Service, and check the cloud credentials and whether the load balancer is protected from deletion
+        >                if the controller has overlooked the deletion, a change makes it look again:
+        >                  kubectl annotate --overwrite service/web -n shop kubectl-gc/wake=1007 --kubeconfig=KUBECONFIG
+        >                or, if it will never finish, clean up by hand and remove the finalizer:
+        >                  kubectl gc release service/web -n shop --finalizer service.kubernetes.io/load-balancer-cleanup --kubeconfig=KUBECONFIG
         >   If removed   the load balancer, its address and its firewall rules stay and cost money
         > exit status 2
     "#]]);

@@ -144,7 +144,7 @@ fn x1b_an_owner_that_never_existed_is_named() {
         "pod/web-1-a",
         &entry("patchFinalizers", "dependentsDone", &[], ""),
         &expect![[r#"
-            error: pods "web-1-a" does not exist in the namespace "shop", and gc-daemon does not know its deletion: without --journal-file, it keeps only the newest ones since its start
+            error: pods "web-1-a" does not exist in the namespace "shop", and gc-daemon does not know its deletion: it keeps only the newest deletions, and those from before its start only if it has a journal file
             exit status 1
         "#]],
     );

@@ -30,7 +30,7 @@ fn x2_stuck_groups_objects_by_what_holds_them() {
         > Unclear, 3d: Finalizer example.com/hold on configmap/a -n shop, configmap/b -n other
         >   Controller   unknown; nothing shows who has added the finalizer, and no workload was found for it
         >   Fix          find the program that uses this finalizer, and look at its log
-        >                or, if that program is gone for good, clean up by hand and remove the finalizer:
+        >                or, if it is gone for good, clean up by hand and remove the finalizer:
         >                  kubectl gc release configmap/b -n other --finalizer example.com/hold --kubeconfig=KUBECONFIG
         >                  kubectl gc release configmap/a -n shop --finalizer example.com/hold --kubeconfig=KUBECONFIG
         >   If removed   whatever the controller would have cleaned up stays
@@ -39,6 +39,10 @@ fn x2_stuck_groups_objects_by_what_holds_them() {
         >   Controller   the cloud controller manager, which may or may not run: no workload is named cloud-controller-manager, but it can run outside of the cluster
         >   Destroys     when the controller finishes: the load balancer, and its address unless that is reserved
         >   Fix          look at the events of the Service, and check the cloud credentials and whether the load balancer is protected from deletion
+        >                if the controller has overlooked the deletion, a change makes it look again:
+        >                  kubectl annotate --overwrite service/web -n shop kubectl-gc/wake=1012 --kubeconfig=KUBECONFIG
+        >                or, if it will never finish, clean up by hand and remove the finalizer:
+        >                  kubectl gc release service/web -n shop --finalizer service.kubernetes.io/load-balancer-cleanup --kubeconfig=KUBECONFIG
         >   If removed   the load balancer, its address and its firewall rules stay and cost money
         > exit status 2
     "#]]);
@@ -227,7 +231,7 @@ fn x3_a_list_that_is_not_found_is_named() {
         Unclear, 3d: Not deleted yet: configmap/a -n shop
           Holds        namespace/shop
           Controller   the namespace controller, which may or may not run: there is no Lease kube-system/kube-controller-manager
-          Fix          wait; if nothing changes, see whether the API server refuses the deletion:
+          Fix          see whether the API server refuses the deletion; if it does not, delete the object yourself:
                          kubectl delete --dry-run=server configmap/a -n shop --kubeconfig=KUBECONFIG
 
         Not included, because the API server cannot list them: widgets.example.com
@@ -239,7 +243,7 @@ fn x3_a_list_that_is_not_found_is_named() {
         Not deleted yet: configmap/a
           Holds        namespace/shop
           Controller   the namespace controller, which may or may not run: there is no Lease kube-system/kube-controller-manager
-          Fix          wait; if nothing changes, see whether the API server refuses the deletion:
+          Fix          see whether the API server refuses the deletion; if it does not, delete the object yourself:
                          kubectl delete --dry-run=server configmap/a -n shop --kubeconfig=KUBECONFIG
 
         Not included, because the API server cannot list them: widgets.example.com

@@ -52,7 +52,7 @@ fn x1_terminating_namespace_leads_with_its_data() {
         >   Holds        namespace/shop
         >   Controller   unknown; nothing shows who has added the finalizer, and no workload was found for it
         >   Fix          find the program that uses this finalizer, and look at its log
-        >                or, if that program is gone for good, clean up by hand and remove the finalizer:
+        >                or, if it is gone for good, clean up by hand and remove the finalizer:
         >                  kubectl gc release pod/db-0 -n shop --finalizer example.com/hold --kubeconfig=KUBECONFIG
         >   If removed   whatever the controller would have cleaned up stays
         > exit status 2
@@ -119,7 +119,7 @@ fn x1_unreadable_volumes_and_claims_are_named() {
         > Not deleted yet: persistentvolumeclaim/a
         >   Holds        namespace/shop
         >   Controller   the namespace controller, which may or may not run: there is no Lease kube-system/kube-controller-manager
-        >   Fix          wait; if nothing changes, see whether the API server refuses the deletion:
+        >   Fix          see whether the API server refuses the deletion; if it does not, delete the object yourself:
         >                  kubectl delete --dry-run=server persistentvolumeclaim/a -n shop --kubeconfig=KUBECONFIG
         > exit status 2
         ---
@@ -134,7 +134,7 @@ fn x1_unreadable_volumes_and_claims_are_named() {
         > Finalizer example.com/hold on configmap/owner
         >   Controller   unknown; nothing shows who has added the finalizer, and no workload was found for it
         >   Fix          find the program that uses this finalizer, and look at its log
-        >                or, if that program is gone for good, clean up by hand and remove the finalizer:
+        >                or, if it is gone for good, clean up by hand and remove the finalizer:
         >                  kubectl gc release configmap/owner -n shop --finalizer example.com/hold --kubeconfig=KUBECONFIG
         >   If removed   whatever the controller would have cleaned up stays
         > exit status 2
@@ -222,7 +222,9 @@ fn x1_controller_destroys_only_what_has_not_opted_out() {
         > Finalizer finalizer.managedresource.crossplane.io on bucket.s3.aws.upbound.io/kept
         >   Controller   the Crossplane provider of this kind, which may or may not run: nothing shows who has added the finalizer, and no workload was found for it
         >   Fix          look at the condition Synced: the provider needs the resource's ProviderConfig and its credentials
-        >                or, if that program is gone for good, clean up by hand and remove the finalizer:
+        >                if the controller has overlooked the deletion, a change makes it look again:
+        >                  kubectl annotate --overwrite bucket.s3.aws.upbound.io/kept -n shop kubectl-gc/wake=1010 --kubeconfig=KUBECONFIG
+        >                or, if it will never finish, clean up by hand and remove the finalizer:
         >                  kubectl gc release bucket.s3.aws.upbound.io/kept -n shop --finalizer finalizer.managedresource.crossplane.io --kubeconfig=KUBECONFIG
         >   If removed   the cloud resource stays and costs money
         > exit status 2
@@ -238,7 +240,9 @@ fn x1_controller_destroys_only_what_has_not_opted_out() {
         >   Controller   the Crossplane provider of this kind, which may or may not run: nothing shows who has added the finalizer, and no workload was found for it
         >   Destroys     when the controller finishes: data that is named above
         >   Fix          look at the condition Synced: the provider needs the resource's ProviderConfig and its credentials
-        >                or, if that program is gone for good, clean up by hand and remove the finalizer:
+        >                if the controller has overlooked the deletion, a change makes it look again:
+        >                  kubectl annotate --overwrite bucket.s3.aws.upbound.io/lost -n shop kubectl-gc/wake=1011 --kubeconfig=KUBECONFIG
+        >                or, if it will never finish, clean up by hand and remove the finalizer:
         >                  kubectl gc release bucket.s3.aws.upbound.io/lost -n shop --finalizer finalizer.managedresource.crossplane.io --kubeconfig=KUBECONFIG
         >   If removed   the cloud resource stays and costs money
         > exit status 2
@@ -266,7 +270,7 @@ fn x1_controller_destroys_only_what_has_not_opted_out() {
         >   Destroys     when the controller finishes: data that is named above
         >                when it finishes its other deletions too:
         >                  with volume.longhorn.io/elsewhere -n post: the data of the volume, replica, snapshot or backup that this object stands for
-        >   Fix          install Longhorn again; it then finishes the deletion
+        >   Fix          unless it runs outside of the cluster, install Longhorn again; it then finishes the deletion
         >                or, if it is gone for good, clean up by hand and remove the finalizer:
         >                  kubectl gc release volume.longhorn.io/asked -n shop --finalizer longhorn.io --kubeconfig=KUBECONFIG
         >   If removed   the replicas' data stays on the disks, or a volume can no longer be repaired

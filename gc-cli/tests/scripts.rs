@@ -19,7 +19,7 @@ fn x4_json_output_of_why() {
         >       "controller": "unknown; nothing shows who has added the finalizer, and no workload was found for it",
         >       "controllerState": "Unknown",
         >       "finalizer": "example.com/hold",
-        >       "fix": "find the program that uses this finalizer, and look at its log\nor, if that program is gone for good, clean up by hand and remove the finalizer: kubectl gc release replicaset.apps/web-1 -n shop --finalizer example.com/hold --kubeconfig=KUBECONFIG",
+        >       "fix": "find the program that uses this finalizer, and look at its log\nor, if it is gone for good, clean up by hand and remove the finalizer: kubectl gc release replicaset.apps/web-1 -n shop --finalizer example.com/hold --kubeconfig=KUBECONFIG",
         >       "holds": "deployment.apps/web",
         >       "ifRemoved": "whatever the controller would have cleaned up stays",
         >       "objects": [
@@ -44,6 +44,7 @@ fn x4_json_output_of_why() {
         >     {
         >       "cause": "Status",
         >       "controller": "the garbage collector, which may or may not run: there is no Lease kube-system/kube-controller-manager or kube-system/gc-daemon",
+        >       "controllerState": "Unknown",
         >       "objects": [
         >         {"apiVersion":"v1","kind":"ConfigMap","name":"child","namespace":"shop","uid":"6f9b6dae-6f4c-47a8-aac2-ce17a5794a3b"}
         >       ],
@@ -76,7 +77,7 @@ fn x4_json_output_of_lists() {
         >       "controller": "unknown; nothing shows who has added the finalizer, and no workload was found for it",
         >       "controllerState": "Unknown",
         >       "finalizer": "example.com/hold",
-        >       "fix": "find the program that uses this finalizer, and look at its log\nor, if that program is gone for good, clean up by hand and remove the finalizer: kubectl gc release replicaset.apps/web-1 -n shop --finalizer example.com/hold --kubeconfig=KUBECONFIG",
+        >       "fix": "find the program that uses this finalizer, and look at its log\nor, if it is gone for good, clean up by hand and remove the finalizer: kubectl gc release replicaset.apps/web-1 -n shop --finalizer example.com/hold --kubeconfig=KUBECONFIG",
         >       "ifRemoved": "whatever the controller would have cleaned up stays",
         >       "objects": [
         >         {"apiVersion":"apps/v1","kind":"ReplicaSet","name":"web-1","namespace":"shop","uid":"7476cf8a-4baa-4dc0-87b3-41d690d7a28a"}

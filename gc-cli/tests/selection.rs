@@ -120,7 +120,7 @@ fn x1_why_tree_and_lint_take_several_objects() {
         > Finalizer example.com/hold on configmap/c
         >   Controller   unknown; nothing shows who has added the finalizer, and no workload was found for it
         >   Fix          find the program that uses this finalizer, and look at its log
-        >                or, if that program is gone for good, clean up by hand and remove the finalizer:
+        >                or, if it is gone for good, clean up by hand and remove the finalizer:
         >                  kubectl gc release configmap/c -n other --finalizer example.com/hold --kubeconfig=KUBECONFIG
         >   If removed   whatever the controller would have cleaned up stays
         >

@@ -214,6 +214,10 @@ fn x1_missing_permission_is_reported() {
         >   Reason       a dependent that you may not list can hold it
         >   Destroys     when the controller finishes: the object's dependents
         >   Fix          find out what holds the dependents that block it
+        >                if the controller has overlooked the deletion, a change makes it look again:
+        >                  kubectl annotate --overwrite deployment.apps/web -n shop kubectl-gc/wake=1007 --kubeconfig=KUBECONFIG
+        >                or let the object go before its dependents:
+        >                  kubectl delete --cascade=background deployment.apps/web -n shop --kubeconfig=KUBECONFIG
         >   If removed   the object is deleted before its dependents, which are deleted in the background
         >
         > Not included, because you may not list them: replicasets.apps, secrets
@@ -234,6 +238,10 @@ fn x1_forbidden_leases_are_reported() {
         >   Controller   the cloud controller manager, which may or may not run: no workload is named cloud-controller-manager, but it can run outside of the cluster
         >   Destroys     when the controller finishes: the load balancer, and its address unless that is reserved
         >   Fix          look at the events of the Service, and check the cloud credentials and whether the load balancer is protected from deletion
+        >                if the controller has overlooked the deletion, a change makes it look again:
+        >                  kubectl annotate --overwrite service/web -n shop kubectl-gc/wake=1007 --kubeconfig=KUBECONFIG
+        >                or, if it will never finish, clean up by hand and remove the finalizer:
+        >                  kubectl gc release service/web -n shop --finalizer service.kubernetes.io/load-balancer-cleanup --kubeconfig=KUBECONFIG
         >   If removed   the load balancer, its address and its firewall rules stay and cost money
         >
         > Not included, because you may not list them: leases.coordination.k8s.io
@@ -303,7 +311,7 @@ fn x1_namespace_with_blocking_dependents_elsewhere() {
         >   Holds        namespace/shop
         >   Controller   unknown; nothing shows who has added the finalizer, and no workload was found for it
         >   Fix          find the program that uses this finalizer, and look at its log
-        >                or, if that program is gone for good, clean up by hand and remove the finalizer:
+        >                or, if it is gone for good, clean up by hand and remove the finalizer:
         >                  kubectl gc release configmap/b -n other --finalizer example.com/hold --kubeconfig=KUBECONFIG
         >   If removed   whatever the controller would have cleaned up stays
         > exit status 2

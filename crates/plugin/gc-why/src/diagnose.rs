@@ -5,18 +5,18 @@ use gc_core::explain::Outlook;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::causes::walk::Walk;
-use crate::causes::{api, hooks, not_deleted, owners, protection, stale_claims, unserved};
-use crate::context::Context;
+use crate::case::{Living, Undeleted};
 use crate::controller::find_controller;
-use crate::diagnosis::{Diagnosis, Verdict};
+use crate::diagnosis::{Diagnosis, Fate, Verdict, View};
 use crate::facts::{Answer, Facts, Missing, OwnerClass, Owners, Question};
-use crate::finding::{Finding, Label};
-use crate::hold;
+use crate::finding::{Cause, Evidence, Finding};
 use crate::json::Json;
 use crate::object::ObjectId;
 use crate::price;
+use crate::rules::{api, hold, rules};
 use crate::signs::events;
+use crate::signs::message::{Message, Source};
+use crate::walk::{Walk, obstacles};
 
 /// What a user asks about.
 #[non_exhaustive]
@@ -37,165 +37,143 @@ pub enum Subject {
 ///
 /// The result is complete only if `facts` has no open questions afterwards; see [`Facts::gather`].
 pub fn diagnose(facts: &Facts, subject: &Subject, is_wide: bool) -> Diagnosis {
-    let context = |namespace| Context { facts, namespace, is_wide };
+    let answer = |id: &ObjectId, name: &str, (verdict, findings): (Verdict, Vec<Finding>)| {
+        let is_inside = id.is("", "Namespace") && matches!(subject, Subject::Object(..));
+        let namespace = if is_inside { &id.name } else { &id.namespace }.clone();
+        Diagnosis::new(id, name, verdict, findings, View { namespace, is_wide, now_s: facts.now_s() })
+    };
     match subject {
-        Subject::Object(id, name) => {
-            let cx = context(if id.is("", "Namespace") { &id.name } else { &id.namespace });
-            match facts.read(id) {
-                Ok(object) => {
-                    let explain = if object.is_terminating() { terminating } else { living };
-                    price::add(cx, explain(cx, object, name), Some(object))
-                }
-                Err(missing) => {
-                    Diagnosis::new(id, name, Verdict::Unread { is_gone: missing == Missing::Absent })
-                }
+        Subject::Object(id, name) => match facts.read(id) {
+            Ok(object) => {
+                let explain = if object.is_terminating() { terminating } else { living };
+                price::add(facts, answer(&ObjectId::of(object), name, explain(facts, object)), Some(object))
             }
+            Err(missing) => {
+                answer(id, name, (Verdict::Unread { is_gone: missing == Missing::Absent }, Vec::new()))
+            }
+        },
+        Subject::Gone(id, name) => {
+            let mut note = Finding::new(Cause::LastEvents, vec![id.clone()]);
+            note.quote(events::newest(&events::about(facts, id)).into_iter().map(events::quote));
+            answer(id, name, (Verdict::Gone, about(facts, id, note)))
         }
-        Subject::Gone(id, name) => gone(context(&id.namespace), id, name),
         Subject::Unconvertible(id, error) => {
-            let causes = vec![api::conversion(context(&id.namespace), id, error)];
-            Diagnosis { causes, ..Diagnosis::new(id, &format!("The {}", id.kind), Verdict::Unconvertible) }
+            answer(id, "", (Verdict::Unconvertible, vec![api::conversion(facts, id, error)]))
         }
-        Subject::Terminating(namespace) => price::add(context(""), everything(context(""), namespace), None),
+        Subject::Terminating(namespace) => {
+            price::add(facts, answer(&ObjectId::default(), "", everything(facts, namespace)), None)
+        }
     }
 }
 
-fn terminating(cx: Context<'_>, object: &Value, name: &str) -> Diagnosis {
-    let id = ObjectId::of(object);
-    let mut walk = Walk::new(cx);
-    walk.objects(std::slice::from_ref(&id), &[]);
-    let outlook = Outlook::of_deletion(walk.findings.iter().map(|it| it.outlook), walk.last_gone_seconds);
-    let mut causes = walk.findings;
-    causes.sort_by_key(|it| it.outlook != Outlook::Stuck);
-    let mut note = Finding::new("Status", format!("About {}", cx.name(object)), vec![id.clone()]);
-    cx.add_signs(&mut note, &[object]);
-    note.rows.retain(|row| !causes.iter().flat_map(|it| &it.rows).any(|it| it.text.ends_with(&row.text)));
-    owners::add_comeback(cx, &mut note, object);
-    let since_s = object.deleted_s().unwrap_or(cx.facts.now_s());
-    let verdict = Verdict::Terminating { since_s, age: cx.facts.age(since_s), outlook };
-    Diagnosis { causes, notes: vec![note], ..Diagnosis::new(&id, name, verdict) }
+/// Applies the rules for the object that a user asks about, and appends the note about it.
+fn about(facts: &Facts, id: &ObjectId, mut note: Finding) -> Vec<Finding> {
+    let mut findings: Vec<Finding> =
+        rules!(Subject).filter_map(|check| check(facts, id, &mut note)).collect();
+    findings.push(note);
+    findings
 }
 
-fn everything(cx: Context<'_>, namespace: &str) -> Diagnosis {
-    let mut walk = Walk::new(cx);
+fn terminating(facts: &Facts, object: &Value) -> (Verdict, Vec<Finding>) {
+    let id = ObjectId::of(object);
+    let mut walk = Walk::new(facts);
+    walk.objects(std::slice::from_ref(&id), &[]);
+    let outlook = Outlook::of_deletion(walk.findings.iter().map(|it| it.outlook), walk.last_gone_seconds);
+    let mut findings = walk.findings;
+    findings.sort_by_key(|it| (!it.cause.refuses_updates(), it.outlook != Outlook::Stuck));
+    let mut note = Finding::new(Cause::About, vec![id.clone()]);
+    note.quote_signs(facts, &[object]);
+    note.evidence
+        .retain(|it| !matches!(it, Evidence::Message { message, .. } if is_repeated(message, &findings)));
+    findings.extend(about(facts, &id, note));
+    (Verdict::Terminating { since_s: object.deleted_s().unwrap_or(facts.now_s()), outlook }, findings)
+}
+
+/// Whether a message about the object says only what the causes say.
+fn is_repeated(message: &Message, causes: &[Finding]) -> bool {
+    let has = |is_it: fn(&Cause) -> bool| causes.iter().any(|it| is_it(&it.cause));
+    let is_summary = match &message.source {
+        Source::Condition { name, .. } => match name.as_str() {
+            "NamespaceContentRemaining" | "NamespaceFinalizersRemaining" => !causes.is_empty(),
+            "NamespaceDeletionDiscoveryFailure" => has(|it| matches!(it, Cause::ApiUnavailable(_))),
+            "NamespaceDeletionContentFailure" => {
+                message.text.contains("unexpected items still remain")
+                    || has(|it| {
+                        matches!(
+                            it,
+                            Cause::WebhookDown { .. } | Cause::Protected { .. } | Cause::Unlistable(_)
+                        )
+                    })
+            }
+            _ => false,
+        },
+        _ => false,
+    };
+    is_summary
+        || causes.iter().flat_map(|it| &it.evidence).any(|it| match it {
+            Evidence::Message { message: other, .. } => other.repeats(message),
+            Evidence::Error(error) => *error == message.text,
+            _ => false,
+        })
+}
+
+fn everything(facts: &Facts, namespace: &str) -> (Verdict, Vec<Finding>) {
+    let mut walk = Walk::new(facts);
     let mut count = 0;
-    walk.add(hold::all(cx, namespace));
-    if let Some(Answer::Holders(holders)) = cx.facts.ask(Question::Terminating) {
+    walk.add(hold::all(facts, namespace));
+    if let Some(Answer::Holders(holders)) = facts.ask(Question::Terminating) {
         walk.everything(holders);
         count = holders.terminating;
     }
-    let mut causes = walk.findings;
-    causes.sort_by_key(|it| it.since_s.unwrap_or(i64::MIN));
-    for cause in &mut causes {
-        let verdict = match cause.outlook {
-            Outlook::InProgress => "In progress",
-            Outlook::Waiting => "Waiting",
-            Outlook::Unknown => "Unclear",
-            Outlook::Stuck => "Stuck",
-        };
-        let age = cause.since_s.map(|it| format!(", {}", cx.facts.age(it))).unwrap_or_default();
-        cause.title = format!("{verdict}{age}: {}", cause.title);
-    }
-    Diagnosis { causes, ..Diagnosis::new(&ObjectId::default(), "", Verdict::Everything { count }) }
+    walk.findings.sort_by_key(|it| it.since_s.unwrap_or(i64::MIN));
+    (Verdict::Everything { count }, walk.findings)
 }
 
-fn living(cx: Context<'_>, object: &Value, name: &str) -> Diagnosis {
+fn living(facts: &Facts, object: &Value) -> (Verdict, Vec<Finding>) {
     let id = ObjectId::of(object);
-    let owners = match cx.facts.ask(Question::Owners(id.clone())) {
+    let owners = match facts.ask(Question::Owners(id.clone())) {
         Some(Answer::Owners(owners)) => owners.clone(),
-        _ if object.items("metadata.ownerReferences").is_empty() => {
-            Owners { stays_until: "it is deleted".into(), ..Owners::default() }
-        }
-        _ => return Diagnosis::new(&id, name, Verdict::Unread { is_gone: false }),
+        _ if object.items("metadata.ownerReferences").is_empty() => Owners::default(),
+        _ => return (Verdict::Unread { is_gone: false }, Vec::new()),
     };
-    let is_doomed = cx.facts.get("namespaces", "", &id.namespace).is_ok_and(Json::is_terminating);
-    let mut causes = not_deleted::obstacles(cx, std::slice::from_ref(&id), &[object], owners.is_garbage);
-    // The owners of a deleted definition cannot be read, but gc-daemon has seen them go.
-    let is_lost =
-        |it: &(ObjectId, OwnerClass, String)| matches!(it.1, OwnerClass::Unknown | OwnerClass::Gone);
-    if !owners.is_garbage && !owners.owners.is_empty() && owners.owners.iter().all(is_lost) {
-        causes.extend(hold::of(cx, &[object]));
-    }
-    causes.extend(hooks::explain(cx, object));
-    causes.extend(stale_claims::explain(cx, object).filter(|_| !is_doomed));
-    let mut note = Finding::new("Status", format!("About {}", cx.name(object)), vec![id.clone()]);
-    let warnings: Vec<&Value> =
-        events::about(cx.facts, &id).into_iter().filter(|it| events::is_warning(it)).collect();
-    events::newest(&warnings)
-        .into_iter()
-        .for_each(|it| note.row(Label::Event, events::describe(cx.facts, it)));
-    if !is_doomed {
-        owners::add_comeback(cx, &mut note, object);
-    }
-    if owners.is_garbage && causes.is_empty() {
-        note.row(Label::Controller, find_controller(cx.facts, FOREGROUND_FINALIZER, &id).describe());
-    }
+    let is_doomed = facts.closed_namespace(&id.namespace).is_some();
     let should_be_deleted = owners.is_garbage || is_doomed;
-    // A protected object that nobody wants to delete needs no attention.
-    let (mut notes, causes): (Vec<Finding>, _) = causes
-        .into_iter()
-        .partition(|it| it.cause == "Status" || (it.cause == "Protected" && !should_be_deleted));
-    notes.extend((!should_be_deleted).then(|| protection::unlabelled_volume(cx, object)).flatten());
-    notes.extend(unserved::mistakes(cx, object));
-    notes.push(note);
-    let state = match is_doomed {
-        true => {
-            format!("is not deleted yet, but will be, because namespace/{} is being deleted.", id.namespace)
-        }
-        false if causes.iter().any(|it| it.cause == "Hook") => {
-            "is not deleted yet, because Helm waits for a hook.".into()
-        }
-        false if !should_be_deleted && causes.iter().any(|it| it.cause == stale_claims::CAUSE) => {
-            "is not being deleted, but pods are missing.".into()
+    let (objects, is_garbage) = (std::slice::from_ref(&id), owners.is_garbage);
+    let mut findings = obstacles(&Undeleted { facts, objects, sample: &[object], is_garbage });
+    findings.extend(
+        rules!(Living).flat_map(|check| check(&Living { facts, object, owners: &owners, is_doomed })),
+    );
+    let mut note = Finding::new(Cause::About, vec![id.clone()]);
+    note.quote(events::warnings(facts, &id));
+    if is_garbage && findings.iter().all(|it| matches!(it.cause, Cause::UnservedOwner(_))) {
+        note.note(Evidence::Controller(find_controller(facts, FOREGROUND_FINALIZER, &id).identity().into()));
+    }
+    let has = |is_it: fn(&Cause) -> bool| findings.iter().any(|it| is_it(&it.cause));
+    let fate = match is_doomed {
+        true => Fate::Doomed,
+        false if has(|it| matches!(it, Cause::Task(..))) => Fate::AfterHook,
+        false
+            if !is_garbage
+                && has(|it| {
+                    matches!(it, Cause::StaleClaims { is_now: true, .. } | Cause::OverlookedPod(_))
+                }) =>
+        {
+            Fate::MissesPods
         }
         false => fate(&owners),
     };
-    let verdict = Verdict::Living { state, should_be_deleted, owners: owners.owners };
-    Diagnosis { causes, notes, ..Diagnosis::new(&id, name, verdict) }
+    findings.extend(about(facts, &id, note));
+    (Verdict::Living { fate, should_be_deleted, owners }, findings)
 }
 
-fn fate(Owners { owners, is_garbage, stays_until, .. }: &Owners) -> String {
+fn fate(Owners { owners, is_garbage, .. }: &Owners) -> Fate {
     let count = |class: OwnerClass| owners.iter().filter(|it| it.1 == class).count();
-    if owners.is_empty() {
-        format!("is not being deleted. It has no owners, so it stays until {stays_until}.")
-    } else if 0 < count(OwnerClass::Solid) {
-        "is not being deleted, because it has an owner that exists.".into()
-    } else if count(OwnerClass::Orphaning) == owners.len() {
-        format!("is not being deleted. Its owners are orphaning it, so it stays until {stays_until}.")
-    } else if 0 < count(OwnerClass::Orphaning) {
-        "is not being deleted, but may be deleted later, because only some of its owners are orphaning it."
-            .into()
-    } else if *is_garbage {
-        "should be deleted, because all of its owners have been deleted.".into()
-    } else {
-        "is not being deleted. It stays while an owner exists, or the garbage collector cannot look one up."
-            .into()
+    match count(OwnerClass::Orphaning) {
+        _ if owners.is_empty() => Fate::Ownerless,
+        _ if 0 < count(OwnerClass::Solid) => Fate::Owned,
+        0 if *is_garbage => Fate::Garbage,
+        0 => Fate::Unclear,
+        orphaning if orphaning == owners.len() => Fate::Orphaned,
+        _ => Fate::PartlyOrphaned,
     }
-}
-
-fn gone(cx: Context<'_>, id: &ObjectId, name: &str) -> Diagnosis {
-    let events = events::about(cx.facts, id);
-    let mut finding = Finding::new("Status", format!("The last events about {name}"), vec![id.clone()]);
-    events::newest(&events)
-        .into_iter()
-        .for_each(|it| finding.row(Label::Event, events::describe(cx.facts, it)));
-    let last_uid = events.last().map(|it| it.at("involvedObject.uid"));
-    let is_invalid = |it: &&Value| {
-        it["reason"] == "OwnerRefInvalidNamespace" && Some(it.at("involvedObject.uid")) == last_uid
-    };
-    let diagnosis = Diagnosis::new(id, name, Verdict::Gone);
-    // A cluster-scoped object gets the same event, but the garbage collector leaves it alone.
-    if id.namespace.is_empty() || !events.iter().any(is_invalid) {
-        return Diagnosis { notes: vec![finding], ..diagnosis };
-    }
-    finding.cause = "InvalidOwner";
-    finding.title = "The garbage collector has deleted it, because its owner is in another namespace".into();
-    finding.row(
-        Label::Reason,
-        "an owner reference is only valid within a namespace, so such an owner counts as deleted",
-    );
-    let fix = "create it again without this owner reference, or in the namespace of its owner; if a controller adds the \
-               reference, it has to use a label and a finalizer instead";
-    finding.row(Label::Fix, fix);
-    Diagnosis { causes: vec![finding], ..diagnosis }
 }

@@ -81,7 +81,7 @@ impl Json for Value {
     }
 }
 
-/// Parses RFC 3339. Kopf writes UTC without saying so.
+/// Parses RFC 3339. Some programs write UTC without saying so.
 pub(crate) fn parse_time(text: &str) -> Option<i64> {
     let time = text.parse::<Timestamp>().or_else(|_| format!("{text}Z").parse());
     time.ok().map(Timestamp::as_second)

@@ -1,36 +1,41 @@
 #![doc = include_str!("../README.md")]
 #![forbid(unsafe_code)]
 
-mod causes;
-mod command;
-mod context;
+mod case;
 mod controller;
 mod diagnose;
 mod diagnosis;
 mod facts;
 mod finding;
-mod hold;
 mod json;
+mod marks;
 mod object;
 mod price;
+mod rules;
 mod selector;
 mod signs;
 mod snapshot;
+mod time;
+mod vendors;
+mod walk;
+mod wording;
 mod words;
 
-pub use causes::protection::{
-    PROTECTION_LABEL, claims_of_protected_volumes, has_protection_label, is_protected,
-    is_protection_installed, protected_objects,
-};
-pub use causes::stale_claims::{WAKE_ANNOTATION, deletes_scaled_claims, desired_pods, stateful_set_of};
-pub use causes::webhook::is_refusal;
-pub use command::shell_word;
-pub use controller::{Controller, State, find_controller};
+pub use controller::{Controller, find_controller};
 pub use diagnose::{Subject, diagnose};
-pub use diagnosis::{Diagnosis, Style};
+pub use diagnosis::Diagnosis;
 pub use facts::{
     Answer, Deletion, Facts, Group, Holders, Loss, Losses, OwnerClass, Owners, Question, Reason,
 };
+pub use finding::State;
+pub use marks::{PROTECTION_LABEL, WAKE_ANNOTATION};
 pub use object::{ObjectId, is_built_in};
 pub use price::Cost;
+pub use rules::is_refusal;
+pub use rules::protection::{
+    claims_of_protected_volumes, has_protection_label, is_protected, is_protection_installed,
+    protected_objects,
+};
+pub use rules::stale_claims::{deletes_scaled_claims, desired_pods, stateful_set_of};
 pub use snapshot::Snapshot;
+pub use wording::{Style, shell_word};

@@ -1,4 +1,4 @@
-//! Reads and writes plain text: messages of controllers, lines of logs, and lists of names.
+//! Reads plain text: messages of controllers, lines of logs, and names.
 
 /// The number of characters of a message that are shown.
 const MESSAGE_MAX: usize = 700;
@@ -50,6 +50,43 @@ pub(crate) fn is_failure(message: &str) -> bool {
         "in use",
         "no matches for",
     ];
+    has_any(message, &FAILURES) && !is_conflict(message)
+}
+
+/// Like [`is_failure`], without the words that also describe a normal state, such as "not found".
+pub(crate) fn is_plain_failure(message: &str) -> bool {
+    const FAILURES: [&str; 10] = [
+        "error",
+        "fail",
+        "cannot",
+        "can't",
+        "can not",
+        "could not",
+        "couldn't",
+        "unable",
+        "denied",
+        "forbidden",
+    ];
+    has_any(message, &FAILURES) && !has_any(message, &["skip", "ignor", "already", "assuming", "proceed"])
+}
+
+/// A conflict is normal, and the next attempt succeeds.
+pub(crate) fn is_conflict(message: &str) -> bool {
+    message.contains("the object has been modified")
+}
+
+/// Whether a message says that other objects use an object, or have to go before it.
+pub(crate) fn is_about_users(message: &str) -> bool {
+    const PHRASES: &str = "in use|inuse|used by|being used|still us|usages|referenced|referencing|refers to|references to|\
+        dependent|dependant|depend on|depends on|still exist|still has|still have|still present|still attached|\
+        still contain|remain|to be deleted|to be removed|to be gone|to terminate|to be terminated|for deletion of|\
+        deletion of all|blocking deletion|deletion blocked|deletion is blocked|deletionisblocked|deletionblocked|\
+        children|child resource|are deleted|are removed|deleted first|associated";
+    let message = message.to_lowercase();
+    PHRASES.split('|').any(|it| message.contains(it))
+}
+
+fn has_any(message: &str, phrases: &[&str]) -> bool {
     const HARMLESS: [&str; 10] = [
         "failover",
         " 0 error",
@@ -66,8 +103,7 @@ pub(crate) fn is_failure(message: &str) -> bool {
     // A word with a hyphen is the name of something.
     let words = message.split(|it: char| !(it.is_alphanumeric() || "-'/".contains(it)));
     let text = words.filter(|it| !it.is_empty() && !it.contains('-')).collect::<Vec<_>>().join(" ");
-    // A conflict is normal, and the next attempt succeeds.
-    FAILURES.iter().any(|it| text.contains(it)) && !text.contains("the object has been modified")
+    phrases.iter().any(|it| text.contains(it))
 }
 
 /// Whether a message says that something is under way. Controllers return such messages as errors to be called again.
@@ -101,11 +137,10 @@ pub(crate) fn one_line(message: &str) -> String {
     format!("{start} … {end}")
 }
 
-/// Joins the first `shown_max` names, as in "a, b and 5 more". `count` includes names that are not known.
-pub(crate) fn shorten(mut names: Vec<String>, count: usize, shown_max: usize) -> String {
-    let count = count.max(names.len());
-    names.truncate(shown_max);
-    gc_api::and_more(names.join(", "), count - names.len())
+/// The last two labels of a domain, or three if many projects share these two.
+pub(crate) fn organization(domain: &str) -> &str {
+    let is_shared = ["k8s.io", "github.com", "github.io"].iter().any(|it| domain.ends_with(it));
+    domain.rmatch_indices('.').nth(1 + usize::from(is_shared)).map_or(domain, |(at, _)| &domain[at + 1..])
 }
 
 /// The words of a name that tell one product from another: `strimzi` of `kafka.strimzi.io/finalizer`, but not `io`.

@@ -49,14 +49,14 @@ fn x1_each_state_of_a_controller_is_recognized() {
     ]);
     expect![[r#"
         Unknown: acme-operator, which runs: deployment.apps/acme-operator -n ops is ready
-        Stuck: unknown, but it seems to be gone: no workload has a role that names widgets.acme.io
+        Stuck: unknown, but it seems to be gone: no workload has a role that names widgets.acme.io, and clusterrolebinding.rbac.authorization.k8s.io/acme-operator is left for the service account ops/acme-operator, which no pod uses
         Stuck: acme-operator, which is scaled to zero: deployment.apps/acme-operator -n ops has 0 replicas
         Stuck: acme-operator, which is unschedulable: pod/acme-operator-0 -n ops is Pending: 0/3 nodes are available
         Stuck: acme-operator, which is crashing: the container manager of pod/acme-operator-0 -n ops is in CrashLoopBackOff (9 restarts, last with OOMKilled and exit code 137)
         Stuck: acme-operator, which is not running: the container manager of pod/acme-operator-0 -n ops cannot start: ImagePullBackOff
         Unknown: acme-operator, which runs: deployment.apps/acme-operator -n ops is ready
         Stuck: acme-operator, which is not running: deployment.apps/acme-operator -n ops is ready, but the Lease ops/1a2b.acme.io was last renewed 30m ago
-        Stuck: probably acme-operator, which lacks the permission: no role lets the service account acme-operator of deployment.apps/acme-operator -n ops update widgets.acme.io; the ClusterRole acme-operator of clusterrolebinding.rbac.authorization.k8s.io/acme-operator does not exist
+        Stuck: probably acme-operator, which lacks the permission: no role lets the service account acme-operator of deployment.apps/acme-operator -n ops update widgets.acme.io, and the ClusterRole acme-operator of clusterrolebinding.rbac.authorization.k8s.io/acme-operator does not exist
     "#]].assert_eq(&found);
 }
 
@@ -103,10 +103,10 @@ fn x1_siblings_and_administrators_are_no_controllers() {
         base().without(OPERATOR),
     ]);
     expect![[r#"
-        Stuck: unknown, but it seems to be gone: no workload has a role that names widgets.acme.io
-        Stuck: unknown, but it seems to be gone: no workload has a role that names widgets.acme.io
-        Stuck: unknown, but it seems to be gone: no workload has a role that names widgets.acme.io
-        Stuck: unknown, but it seems to be gone: no workload has a role that names widgets.acme.io
+        Stuck: unknown, but it seems to be gone: no workload has a role that names widgets.acme.io, and clusterrolebinding.rbac.authorization.k8s.io/acme-operator is left for the service account ops/acme-operator, which no pod uses
+        Stuck: unknown, but it seems to be gone: no workload has a role that names widgets.acme.io, and clusterrolebinding.rbac.authorization.k8s.io/acme-operator is left for the service account ops/acme-operator, which no pod uses
+        Stuck: unknown, but it seems to be gone: no workload has a role that names widgets.acme.io, and clusterrolebinding.rbac.authorization.k8s.io/acme-operator is left for the service account ops/acme-operator, which no pod uses
+        Stuck: unknown, but it seems to be gone: no workload has a role that names widgets.acme.io, and clusterrolebinding.rbac.authorization.k8s.io/acme-operator is left for the service account ops/acme-operator, which no pod uses
         Unknown: unknown; no workload has a role that names widgets.acme.io, but pod/acme-operator-0 -n ops may update the object
     "#]].assert_eq(&found);
 }

@@ -102,7 +102,6 @@ fn x1_pause_comes_with_its_undo() {
                        spec.suspend is true
           Log          its last lines do not name the object; for the whole log:
                          kubectl logs acme-operator-0 -n ops -c manager
-          Destroys     unknown; a controller that finishes a deletion may delete what it has created, data included
           Fix          end the pause, so that the controller finishes the deletion:
                          kubectl annotate widget.acme.io/a -n shop crossplane.io/paused-
                          kubectl patch widget.acme.io/a -n shop --type=merge -p '{"spec":{"suspend":false}}'

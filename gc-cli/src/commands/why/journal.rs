@@ -59,8 +59,8 @@ pub(crate) fn why_it_was_deleted(
     };
     let Some(record) = deletion_among(&records) else {
         return Err(Failure::Other(format!(
-            "{absent}, and gc-daemon does not know its deletion: without --journal-file, it keeps only the \
-             newest ones since its start"
+            "{absent}, and gc-daemon does not know its deletion: it keeps only the newest deletions, and \
+             those from before its start only if it has a journal file"
         )));
     };
     report(cluster, record, out)

@@ -4,6 +4,7 @@ use gc_core::explain::FinalizerEntry;
 use serde_json::Value;
 
 use crate::facts::{Facts, Missing};
+use crate::finding::{Lease, Proof};
 use crate::json::Json;
 
 /// A Lease that was not renewed for this long has expired. Leases last only seconds; the margin allows for clock skew.
@@ -43,12 +44,12 @@ pub(super) fn is_held(facts: &Facts, lease: &Value) -> Option<bool> {
     Some(facts.since(lease.time_s("spec.renewTime")?) < EXPIRED_S)
 }
 
-pub(super) fn describe(facts: &Facts, lease: &Value) -> String {
-    let name = format!("the Lease {}/{}", lease.namespace(), lease.name());
-    match (holder(lease), lease.time_s("spec.renewTime")) {
-        ("", _) => format!("nobody holds {name}"),
-        (_, None) => format!("{name} has no renewal time"),
-        (holder, Some(renewed_s)) if facts.since(renewed_s) < EXPIRED_S => format!("{holder} holds {name}"),
-        (_, Some(renewed_s)) => format!("{name} was last renewed {} ago", facts.age(renewed_s)),
-    }
+pub(super) fn proof(facts: &Facts, lease: &Value) -> Proof {
+    Proof::Lease(Lease {
+        namespace: lease.namespace().into(),
+        name: lease.name().into(),
+        holder: holder(lease).into(),
+        age_s: lease.time_s("spec.renewTime").map(|it| facts.since(it)),
+        is_held: is_held(facts, lease) == Some(true),
+    })
 }

@@ -25,6 +25,8 @@ pub(super) struct Permissions<'a> {
     granting: Vec<(&'a Value, Grant)>,
     bindings: Vec<&'a Value>,
     roles: Vec<&'a Value>,
+    /// The namespace and the name of each role that allows it.
+    grants: BTreeMap<(&'a str, &'a str), Grant>,
 }
 
 impl<'a> Permissions<'a> {
@@ -40,7 +42,7 @@ impl<'a> Permissions<'a> {
             .filter_map(|role| Some(((role.namespace(), role.name()), grant(role, kind)?)))
             .collect();
         let granting = bindings.iter().filter_map(|it| Some((*it, *grants.get(&role_of(it))?))).collect();
-        (!roles.is_empty()).then_some(Permissions { granting, bindings, roles })
+        (!roles.is_empty()).then_some(Permissions { granting, bindings, roles, grants })
     }
 
     /// How `workload` may update the resource in at least one namespace.
@@ -48,12 +50,37 @@ impl<'a> Permissions<'a> {
         self.of(workload).map(|(_, grant)| *grant).max()
     }
 
-    /// The namespace and the name of each service account whose role names the resource's API group.
-    pub(super) fn accounts(&self) -> impl Iterator<Item = (&'a str, &'a str)> {
-        let bindings = self.granting.iter().filter(|(_, grant)| Grant::Group <= *grant);
-        let subjects =
-            bindings.flat_map(|(it, _)| it.items("subjects")).filter(|it| it["kind"] == "ServiceAccount");
-        subjects.map(|it| (it.text("namespace"), it.text("name")))
+    /// Each binding whose role allows it as `least` does, with the namespace and the name of each service account.
+    pub(super) fn accounts(&self, least: Grant) -> impl Iterator<Item = (&'a Value, (&'a str, &'a str))> {
+        let bindings = self.granting.iter().filter(move |(_, grant)| least <= *grant);
+        bindings.flat_map(|(binding, _)| {
+            let subjects = binding.items("subjects").iter().filter(|it| it["kind"] == "ServiceAccount");
+            subjects.map(|it| {
+                (
+                    *binding,
+                    (
+                        Some(it.text("namespace")).filter(|it| !it.is_empty()).unwrap_or(binding.namespace()),
+                        it.text("name"),
+                    ),
+                )
+            })
+        })
+    }
+
+    /// The ClusterRole that names the resource's API group, and whose name begins with that of `workload` or of its
+    /// service account.
+    pub(super) fn role_for(&self, workload: &Value) -> Option<&'a str> {
+        let names =
+            [workload.name(), service_account(workload)].map(|it| it.trim_end_matches("-controller-manager"));
+        // Kubebuilder generates such roles for people.
+        let is_for_people = |role: &str| ["edit", "admin", "view"].iter().any(|it| role.contains(it));
+        let roles = self.grants.iter().filter(|((namespace, role), grant)| {
+            namespace.is_empty()
+                && Grant::Group <= **grant
+                && !is_for_people(role)
+                && names.iter().any(|it| role.starts_with(it))
+        });
+        roles.max_by_key(|(_, grant)| **grant).map(|((_, role), _)| *role)
     }
 
     /// The namespaces in which `workload` may update the resource. The empty name stands for all.

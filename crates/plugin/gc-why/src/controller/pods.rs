@@ -2,13 +2,13 @@
 
 use serde_json::Value;
 
-use super::state::{Container, Standing, State};
 use super::workloads::{containers, image_name};
-use crate::command::Command;
 use crate::facts::Facts;
+use crate::finding::{Proof, Standing, State, Step, Unread};
 use crate::json::Json;
 use crate::object::ObjectId;
 use crate::selector::{as_parameter, selects};
+use crate::signs::logs::Container;
 use crate::words::one_line;
 
 /// A pod that is not ready after this many seconds is not just starting.
@@ -25,13 +25,10 @@ pub(crate) struct Hints<'a> {
 
 pub(crate) fn of_workload(facts: &Facts, workload: &Value, hints: Hints<'_>) -> Standing {
     let id = ObjectId::of(workload);
-    let name = id.shown("");
     let selector = workload.at("spec.selector");
     let pods = facts.select("pods", &id.namespace, &as_parameter(&selector["matchLabels"]), "");
     if workload.at("spec.replicas") == 0 {
-        let scale = Command::on("scale", &id).word("--replicas=1");
-        return Standing::new(State::ScaledToZero, format!("{name} has 0 replicas"))
-            .fix("scale it up", scale);
+        return Standing::new(State::ScaledToZero, Proof::NoReplicas(id.clone())).advising(Step::ScaleUp(id));
     }
     let pods = match pods {
         Ok(pods) => pods,
@@ -39,11 +36,11 @@ pub(crate) fn of_workload(facts: &Facts, workload: &Value, hints: Hints<'_>) -> 
             let is_ready =
                 0 < workload.number("status.readyReplicas") + workload.number("status.numberReady");
             return match is_ready {
-                true => Standing::new(State::Healthy, format!("{name} is ready")),
-                false => Standing::new(
-                    State::Unknown,
-                    format!("{name} is not ready, and {}", missing.of("its pods")),
-                ),
+                true => Standing::new(State::Healthy, Proof::Ready(id)),
+                false => {
+                    let proof = Proof::NotReady(id, String::new()).and(Proof::Unread(missing, Unread::Pods));
+                    Standing::new(State::Unknown, proof)
+                }
             };
         }
     };
@@ -60,7 +57,7 @@ pub(crate) fn of_workload(facts: &Facts, workload: &Value, hints: Hints<'_>) -> 
     });
     match best {
         Some((standing, _)) if standing.state == State::Healthy => {
-            Standing { evidence: format!("{name} is ready"), ..standing }
+            Standing { proof: Proof::Ready(id), ..standing }
         }
         Some((standing, _)) => standing,
         None => without_pods(facts, workload, &id),
@@ -68,23 +65,20 @@ pub(crate) fn of_workload(facts: &Facts, workload: &Value, hints: Hints<'_>) -> 
 }
 
 fn without_pods(facts: &Facts, workload: &Value, id: &ObjectId) -> Standing {
-    let name = id.shown("");
     if 0 < workload.number("status.readyReplicas") + workload.number("status.numberReady") {
-        return Standing::new(State::Unknown, format!("{name} says that it is ready, but has no pod"));
+        return Standing::new(State::Unknown, Proof::ReadyWithoutPod(id.clone()));
     }
-    let failure = workload.condition("ReplicaFailure").text("message");
     let is_new = workload.time_s("metadata.creationTimestamp").is_some_and(|it| facts.since(it) < START_S);
-    let (state, evidence) = match failure {
-        "" if is_new => (State::Starting, format!("{name} has no pod yet")),
-        "" => (State::NotRunning, format!("{name} has no pod")),
-        _ => (State::NotRunning, format!("{name} cannot create its pod: {}", one_line(failure))),
+    let (state, proof) = match workload.condition("ReplicaFailure").text("message") {
+        "" if is_new => (State::Starting, Proof::NoPod { workload: id.clone(), is_new }),
+        "" => (State::NotRunning, Proof::NoPod { workload: id.clone(), is_new }),
+        failure => (State::NotRunning, Proof::CannotCreatePod(id.clone(), one_line(failure))),
     };
-    Standing::new(state, evidence).fix("find out why it has no pod", Command::on("describe", id))
+    Standing::new(state, proof).advising(Step::FindPod(id.clone()))
 }
 
 pub(crate) fn of_pod(facts: &Facts, pod: &Value, hint: &str) -> Standing {
     let id = ObjectId::of(pod);
-    let (name, describe) = (id.shown(""), Command::on("describe", &id));
     let main = main_container(pod, hint);
     let log = |name: &str, is_previous: bool| {
         Some(Container {
@@ -96,33 +90,28 @@ pub(crate) fn of_pod(facts: &Facts, pod: &Value, hint: &str) -> Standing {
     };
     let scheduled = pod.condition("PodScheduled");
     if scheduled["status"] == "False" {
-        let evidence = format!("{name} is Pending: {}", one_line(scheduled.text("message")));
-        return Standing::new(State::Unschedulable, evidence)
-            .fix("give its pod a node that accepts it", describe);
+        let proof = Proof::Pending(id.clone(), one_line(scheduled.text("message")));
+        return Standing::new(State::Unschedulable, proof).advising(Step::Schedule(id));
     }
     let statuses = pod.items("status.containerStatuses");
     let own = statuses.iter().find(|it| it["name"] == main).unwrap_or(&Value::Null);
     let failed_init =
-        pod.items("status.initContainerStatuses").iter().find(|it| trouble(facts, it).is_some());
+        pod.items("status.initContainerStatuses").iter().find(|it| trouble(facts, &id, it).is_some());
     let status = failed_init.filter(|_| own["ready"] != true).unwrap_or(own);
-    if let Some((trouble, has_run)) = trouble(facts, status) {
-        let container = status.text("name");
-        let evidence = format!("the container {container} of {name} {trouble}");
-        if !has_run {
-            return Standing::new(State::NotRunning, evidence)
-                .fix("correct what keeps its pod from starting", describe);
-        }
-        let is_previous = !status.at("state.terminated").is_object();
-        let standing = Standing::new(State::Crashing, evidence).logging(log(container, is_previous));
-        let is_memory = standing.evidence.contains("OOMKilled");
-        let fix = if is_memory { "raise its memory limit" } else { "correct the cause of the crash" };
-        return standing.fix(fix, describe);
+    if let Some(proof) = trouble(facts, &id, status) {
+        let Proof::Crashes { end, .. } = &proof else {
+            return Standing::new(State::NotRunning, proof).advising(Step::LetStart(id));
+        };
+        let is_memory = end.as_ref().is_some_and(|(reason, _)| reason == "OOMKilled");
+        let log = log(status.text("name"), !status.at("state.terminated").is_object());
+        let step = if is_memory { Step::RaiseMemory(id) } else { Step::StopCrash(id) };
+        return Standing::new(State::Crashing, proof).logging(log).advising(step);
     }
     // If only a sidecar fails, the controller works. If the node is lost, the status of the containers is stale.
     let ready = pod.condition("Ready");
     let is_sidecar_only = own["ready"] == true && statuses.iter().any(|it| it["ready"] == false);
     if ready["status"] == "True" || is_sidecar_only {
-        return Standing::new(State::Healthy, format!("{name} is ready")).logging(log(main, false));
+        return Standing::new(State::Healthy, Proof::Ready(id.clone())).logging(log(main, false));
     }
     let since_s = ready.time_s("lastTransitionTime").or(pod.time_s("metadata.creationTimestamp"));
     let is_over = ["Failed", "Succeeded"].contains(&pod.text("status.phase"));
@@ -133,14 +122,14 @@ pub(crate) fn of_pod(facts: &Facts, pod: &Value, hint: &str) -> Standing {
     };
     let reasons = [pod.text("status.message"), own.text("state.waiting.reason"), pod.text("status.phase")];
     let reason = reasons.into_iter().find(|it| !it.is_empty() && *it != "Running");
-    let evidence =
-        format!("{name} is not ready{}", reason.map(|it| format!(": {}", one_line(it))).unwrap_or_default());
+    let proof = Proof::NotReady(id.clone(), one_line(reason.unwrap_or_default()));
     let log = log(main, false).filter(|_| own.at("state.running").is_object());
-    Standing::new(state, evidence).fix("find out why its pod is not ready", describe).logging(log)
+    Standing::new(state, proof).advising(Step::MakeReady(id)).logging(log)
 }
 
-/// What is wrong with a container, and whether it has run.
-fn trouble(facts: &Facts, status: &Value) -> Option<(String, bool)> {
+/// What is wrong with a container.
+fn trouble(facts: &Facts, pod: &ObjectId, status: &Value) -> Option<Proof> {
+    let (pod, container) = (pod.clone(), status.text("name").to_owned());
     let (waiting, restarts) = (status.text("state.waiting.reason"), status.number("restartCount"));
     let ends = ["state.terminated", "lastState.terminated"].map(|it| status.at(it));
     let end = ends.into_iter().find(|it| it.is_object()).unwrap_or(&Value::Null);
@@ -150,17 +139,14 @@ fn trouble(facts: &Facts, status: &Value) -> Option<(String, bool)> {
         && end.number("exitCode") != 0
         && status["ready"] != true
         && end.time_s("finishedAt").is_some_and(|it| facts.since(it) < START_S);
-    if waiting == "CrashLoopBackOff" || has_failed || has_just_failed {
-        let state = if waiting == "CrashLoopBackOff" { "is in CrashLoopBackOff" } else { "has failed" };
-        let last = match end.text("reason") {
-            "" => String::new(),
-            reason => format!(", last with {reason} and exit code {}", end.number("exitCode")),
-        };
-        return Some((format!("{state} ({restarts} restarts{last})"), true));
+    let is_backing_off = waiting == "CrashLoopBackOff";
+    if is_backing_off || has_failed || has_just_failed {
+        let end = end["reason"].as_str().map(|reason| (reason.to_owned(), end.number("exitCode")));
+        return Some(Proof::Crashes { pod, container, is_backing_off, restarts, end });
     }
     let is_normal = ["", "ContainerCreating", "PodInitializing"].contains(&waiting);
     let message = one_line(status.text("state.waiting.message"));
-    (!is_normal).then(|| (format!("cannot start: {waiting} {message}").trim_end().to_owned(), false))
+    (!is_normal).then(|| Proof::CannotStart { pod, container, reason: waiting.into(), message })
 }
 
 /// The name of the container that is the controller.

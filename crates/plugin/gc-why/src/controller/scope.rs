@@ -3,39 +3,41 @@
 use serde_json::Value;
 
 use super::workloads::containers;
+use crate::finding::Setting;
 use crate::json::Json;
+use crate::vendors::{Habit, known};
 
 /// The namespaces, and the setting that names them. `None` if the controller watches all, or if that is not clear.
-pub(super) fn watched(workload: &Value) -> Option<(Vec<String>, String)> {
+pub(super) fn watched(workload: &Value) -> Option<(Vec<String>, Setting)> {
     containers(workload).iter().find_map(|it| of_variables(workload, it).or_else(|| of_flags(workload, it)))
 }
 
-fn of_variables(workload: &Value, container: &Value) -> Option<(Vec<String>, String)> {
+fn of_variables(workload: &Value, container: &Value) -> Option<(Vec<String>, Setting)> {
     let is_scope = |name: &str| {
         let is_list = name.ends_with("NAMESPACE") || name.ends_with("NAMESPACES");
         let is_other = ["ALL", "IGNORE", "EXCLUDE"].iter().any(|it| name.contains(it));
         ((name.contains("WATCH") || name.contains("SCOPE")) && is_list && !is_other)
-            || name == "STRIMZI_NAMESPACE"
+            || known!(Habit::NamespaceVariable(it) => *it).any(|it| it == name)
     };
     let variable = container.items("env").iter().find(|it| is_scope(it.text("name")))?;
-    Some((parse(&value(workload, variable)?)?, format!("the variable {}", variable.text("name"))))
+    Some((parse(&value(workload, variable)?)?, Setting::Variable(variable.text("name").into())))
 }
 
 fn value(workload: &Value, variable: &Value) -> Option<String> {
     match variable.text("valueFrom.fieldRef.fieldPath") {
         "" => variable["value"].as_str().map(Into::into),
         "metadata.namespace" => Some(workload.namespace().into()),
-        path if path.contains("olm.targetNamespaces") => {
-            Some(workload.at("spec.template").annotation("olm.targetNamespaces").into())
-        }
-        _ => None,
+        path => known!(Habit::NamespaceAnnotation(key) => *key)
+            .find(|key| path.contains(key))
+            .map(|key| workload.at("spec.template").annotation(key).into()),
     }
 }
 
-fn of_flags(workload: &Value, container: &Value) -> Option<(Vec<String>, String)> {
+fn of_flags(workload: &Value, container: &Value) -> Option<(Vec<String>, Setting)> {
     let words = container.items("command").iter().chain(container.items("args")).map(|it| it.text(""));
-    let is_kopf = words.clone().any(|it| it.ends_with("kopf"));
-    let mut found: Option<(Vec<String>, String)> = None;
+    let is_scope =
+        words.clone().any(|word| known!(Habit::WatchesByFlag(it) => *it).any(|it| word.ends_with(it)));
+    let mut found: Option<(Vec<String>, Setting)> = None;
     for (flag, text) in words.map(|it| it.split_once('=').unwrap_or((it, ""))) {
         let variable = text.strip_prefix("$(").and_then(|it| it.strip_suffix(')'));
         let text = match variable {
@@ -49,11 +51,11 @@ fn of_flags(workload: &Value, container: &Value) -> Option<(Vec<String>, String)
             "watch-all-namespaces" if text == "false" => vec![workload.namespace().to_owned()],
             "watch-namespace" | "watch-namespaces" | "namespaces" => parse(&text)?,
             // Many programs use this flag for the namespace in which they run.
-            "namespace" if is_kopf || text != workload.namespace() => parse(&text)?,
-            "n" if is_kopf => parse(&text)?,
+            "namespace" if is_scope || text != workload.namespace() => parse(&text)?,
+            "n" if is_scope => parse(&text)?,
             _ => continue,
         };
-        found.get_or_insert_with(|| (Vec::new(), format!("the flag {flag}"))).0.extend(namespaces);
+        found.get_or_insert_with(|| (Vec::new(), Setting::Flag(flag.into()))).0.extend(namespaces);
     }
     found
 }

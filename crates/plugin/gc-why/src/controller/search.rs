@@ -1,22 +1,20 @@
 //! Combines the evidence about workloads, permissions and Leases into the state of one controller.
 
-use gc_core::api::NamespaceFilter;
-use gc_core::explain::{FinalizerEntry, FoundBy, Health};
-use gc_core::lease::{DEFAULT_NAME, DEFAULT_NAMESPACE, is_of_daemon};
+use gc_core::explain::{FinalizerEntry, FoundBy};
 use serde_json::Value;
 
-use super::identify::{CERTAIN, Clues, affinity, is_helper};
+use super::clues::Clues;
+use super::identify::{Fit, affinity, fit, is_helper};
 use super::judge::Judge;
-use super::lease::{self, Leases};
 use super::permissions::Permissions;
-use super::state::{Standing, State};
 use super::workloads::{self, service_account};
-use crate::command::Command;
+use super::{absent, built_in, lease};
 use crate::facts::Facts;
-use crate::finding::{LASTING_S, Label, Row};
+use crate::finding::{Identity, Proof, Standing, State};
 use crate::json::Json;
 use crate::object::ObjectId;
 use crate::signs::writers;
+use crate::time::LASTING_S;
 
 /// The controller that has to remove a finalizer.
 #[derive(Clone, Debug)]
@@ -25,8 +23,8 @@ pub struct Controller {
     is_certain: bool,
     pub(crate) standing: Standing,
     pub(crate) entry: Option<FinalizerEntry>,
-    /// Its field manager, and when it has last changed the object after the deletion.
-    pub(crate) last_write: Option<(String, i64)>,
+    /// When it has last changed the object, after the deletion if there was one.
+    pub(crate) written_s: Option<i64>,
     /// Whether several workloads can be the controller.
     pub(crate) has_copies: bool,
     /// One of them that is down, although the first runs.
@@ -61,34 +59,14 @@ impl Controller {
         &self.access
     }
 
-    /// The state, in the terms of gc-core.
-    pub fn health(&self) -> Health {
-        let evidence = self.standing.evidence.clone();
-        match self.state() {
-            State::Healthy => Health::Running(evidence),
-            State::Starting | State::Unknown => Health::Unknown(evidence),
-            State::Gone => Health::Missing(evidence),
-            _ => Health::Stopped(evidence),
-        }
-    }
-
-    /// Who it is, its state and the evidence, such as "KEDA, which is scaled to zero: …".
-    pub fn describe(&self) -> String {
-        let Standing { state, evidence, .. } = &self.standing;
-        let is_guess =
-            self.entry.map_or(!self.is_certain, |it| !it.known.is_certain) || self.broken_copy.is_some();
-        let copy = self
-            .broken_copy
-            .as_ref()
-            .map(|it| format!("; but another copy {}: {}", it.state.words(), it.evidence));
-        let evidence = format!("{evidence}{}", copy.unwrap_or_default());
-        let probably = if is_guess { "probably " } else { "" };
-        let words =
-            if *state == State::Gone && !self.is_certain { "seems to be gone" } else { state.words() };
-        match &self.name {
-            Some(name) => format!("{probably}{name}, which {words}: {evidence}"),
-            None if *state == State::Unknown => format!("unknown; {evidence}"),
-            None => format!("unknown, but it {words}: {evidence}"),
+    pub(crate) fn identity(&self) -> Identity {
+        Identity {
+            name: self.name.clone(),
+            is_guess: self.entry.map_or(!self.is_certain, |it| !it.known.is_certain)
+                || self.broken_copy.is_some(),
+            is_certain: self.is_certain,
+            standing: self.standing.clone(),
+            broken_copy: self.broken_copy.clone(),
         }
     }
 }
@@ -103,9 +81,9 @@ pub fn find_controller(facts: &Facts, finalizer: &str, id: &ObjectId) -> Control
     let mut controller = Controller {
         name: entry.map(|it| it.known.controller.to_owned()),
         is_certain: true,
-        standing: Standing::new(State::Healthy, "the API server answers"),
+        standing: Standing::new(State::Healthy, Proof::ApiServerAnswers),
         entry,
-        last_write: None,
+        written_s: None,
         has_copies: false,
         broken_copy: None,
         workloads: Vec::new(),
@@ -114,60 +92,11 @@ pub fn find_controller(facts: &Facts, finalizer: &str, id: &ObjectId) -> Control
     match entry.map(|it| it.known.found_by) {
         Some(FoundBy::ApiServer) => {}
         Some(FoundBy::Leases(names)) if names.contains("kube-controller-manager") => {
-            controller.standing = built_in(facts, entry.as_ref(), names, id);
+            controller.standing = built_in::standing(facts, entry.as_ref(), names, id);
         }
         _ => in_cluster(facts, finalizer, object, &mut controller),
     }
     controller
-}
-
-/// The standing of a controller of kube-controller-manager, or of gc-daemon in its place.
-fn built_in(facts: &Facts, entry: Option<&FinalizerEntry>, names: &str, id: &ObjectId) -> Standing {
-    let Leases { all, missing } = lease::list(facts, entry);
-    let is_own =
-        |it: &&Value| names.split(',').any(|name| name.split_once('/') == Some((it.namespace(), it.name())));
-    // gc-daemon's Lease can have any name. Outside kube-system it counts only if there is none inside.
-    let mut daemons: Vec<&Value> =
-        all.iter().copied().filter(|lease| names.contains(DEFAULT_NAME) && is_of_daemon(lease)).collect();
-    if daemons.iter().any(|lease| lease.namespace() == DEFAULT_NAMESPACE) {
-        daemons.retain(|lease| lease.namespace() == DEFAULT_NAMESPACE);
-    }
-    let own: Vec<&Value> = all.into_iter().filter(|lease| is_own(lease) || daemons.contains(lease)).collect();
-    let evidence = own.iter().map(|it| lease::describe(facts, it)).collect::<Vec<_>>();
-    let all_are = |is_held: bool| own.iter().all(|it| lease::is_held(facts, it) == Some(is_held));
-    let is_only_daemon = names.contains(DEFAULT_NAME) && missing.is_none() && own.len() == daemons.len();
-    if let Some(standing) = excluded(facts, id).filter(|_| is_only_daemon) {
-        return standing;
-    }
-    match missing {
-        Some(missing) if own.is_empty() => Standing::new(State::Unknown, missing.of("its Lease")),
-        _ if own.is_empty() => {
-            Standing::new(State::Unknown, format!("there is no Lease {}", names.replace(',', " or ")))
-        }
-        _ if all_are(true) => Standing::new(State::Healthy, evidence.join(", and ")),
-        _ if all_are(false) => Standing::new(State::NotRunning, evidence.join(", and ")).fix(
-            "start it; if a provider manages the control plane, ask the provider",
-            Command::new("get pods -n kube-system"),
-        ),
-        // kube-controller-manager still holds its Lease after gc-daemon has replaced its garbage collector.
-        _ => Standing::new(State::Unknown, evidence.join(", but ")),
-    }
-}
-
-/// The standing of a gc-daemon whose `--namespaces` does not cover the object.
-fn excluded(facts: &Facts, id: &ObjectId) -> Option<Standing> {
-    let patterns = &facts.daemon_namespaces;
-    let namespace = if id.is("", "Namespace") { &id.name } else { &id.namespace };
-    if patterns.is_empty() || NamespaceFilter::only(patterns).has_namespace(namespace) {
-        return None;
-    }
-    let text = match namespace.as_str() {
-        "" => "start gc-daemon without --namespaces".into(),
-        _ => format!("add {namespace} to gc-daemon's --namespaces"),
-    };
-    let evidence = format!("gc-daemon runs with --namespaces={}", patterns.join(","));
-    let fixes = vec![Row { label: Label::Fix, text, command: None }];
-    Some(Standing { fixes, ..Standing::new(State::ServesAnotherNamespace, evidence) })
 }
 
 fn in_cluster(facts: &Facts, finalizer: &str, object: &Value, controller: &mut Controller) {
@@ -177,46 +106,28 @@ fn in_cluster(facts: &Facts, finalizer: &str, object: &Value, controller: &mut C
     let workloads = workloads::list(facts, "", &id.namespace);
     let kind = facts.kind_of(&id);
     let permissions = kind.and_then(|kind| Permissions::read(facts, kind));
-    controller.last_write = clues
-        .manager
-        .clone()
-        .and_then(|it| Some((writers::last_write_s(object, &it)?, it)))
-        .map(|(time_s, name)| (name, time_s));
-    let is_writing = controller.last_write.as_ref().is_some_and(|(_, it)| facts.since(*it) < LASTING_S);
-    let scored = workloads.all.iter().filter_map(|it| Some((clues.points(it, permissions.as_ref())?, *it)));
-    let scored: Vec<(i32, &Value)> = scored.collect();
-    let most = scored.iter().map(|it| it.0).max().unwrap_or_default();
-    // Several installations of one operator have the same name, but not the same permissions.
-    let is_best = |(points, it): &&(i32, &Value)| {
-        *points == most || scored.iter().any(|(points, best)| *points == most && is_same_program(best, it))
-    };
-    let judge =
-        Judge { facts, clues: &clues, leases: &leases.all, access: kind.zip(permissions.as_ref()), id: &id };
-    let mut found: Vec<(Standing, &Value)> =
-        scored.iter().filter(is_best).map(|(_, it)| (judge.standing(it), *it)).collect();
-    let rank = |(standing, it): &(Standing, &Value)| {
-        (standing.state != State::ServesAnotherNamespace, affinity(object, it))
-    };
-    let closest = found.iter().map(rank).max();
-    found.retain(|it| Some(rank(it)) == closest);
-    let points = |workload: &Value| scored.iter().find(|it| std::ptr::eq(it.1, workload)).map(|it| it.0);
-    found.sort_by_key(|(standing, it)| (standing.state, std::cmp::Reverse(points(it))));
+    let judge = Judge { facts, clues: &clues, leases: &leases.all, access: kind.zip(permissions.as_ref()) };
+    controller.written_s = clues.manager.as_ref().and_then(|it| writers::last_write_s(object, it));
+    let writing_s = controller.written_s.map(|it| facts.since(it)).filter(|it| *it < LASTING_S);
+    let fitting = workloads.all.iter().filter_map(|it| Some((fit(&clues, it, permissions.as_ref())?, *it)));
+    let fitting: Vec<(Fit, &Value)> = fitting.collect();
+    let mut found = closest(&judge, object, &fitting);
+    if found.is_empty() {
+        found.extend(absent::unbound(&judge, object, &workloads.all).map(|it| (judge.standing(it), it)));
+    }
     let Some((standing, workload)) = found.first().cloned() else {
-        let unread = workloads.missing.map(|it| it.of("the workloads of all namespaces"));
-        (controller.standing, controller.is_certain) = judge.without_workload(unread, finalizer, object);
-        if let Some(permissions) =
-            permissions.as_ref().filter(|_| !controller.is_certain && controller.state() == State::Gone)
-            && let Some(other) = lookalike(facts, &clues, &workloads.all, permissions)
-        {
-            controller.standing.evidence += &format!(", but {} may update the object", other.shown(""));
-            controller.standing.state = State::Unknown;
-        }
-        if is_writing && controller.state().is_down() {
-            controller.standing.state = State::Unknown;
+        (controller.standing, controller.is_certain) =
+            absent::standing(&judge, &workloads, finalizer, object);
+        // An uninstalled controller has often just written to an object that is not terminating yet.
+        let is_refuted = controller.state().is_down() && (object.is_terminating() || !controller.is_certain);
+        if let Some((manager, age_s)) = clues.manager.clone().zip(writing_s).filter(|_| is_refuted) {
+            let proof = controller.standing.proof.clone().but(Proof::Writes(manager, age_s));
+            controller.standing = Standing::new(State::Unknown, proof);
         }
         return;
     };
-    controller.is_certain = CERTAIN <= most && workloads.missing.is_none();
+    controller.is_certain =
+        fitting.iter().max_by_key(|it| it.0).is_some_and(|it| it.0.is_certain) && workloads.missing.is_none();
     controller.name.get_or_insert_with(|| workload.name().to_owned());
     let serving = found.iter().filter(|it| it.0.state != State::ServesAnotherNamespace);
     controller.workloads = serving.map(|it| ObjectId::of(it.1)).collect();
@@ -224,49 +135,41 @@ fn in_cluster(facts: &Facts, finalizer: &str, object: &Value, controller: &mut C
         vec![ObjectId::new("v1", "ServiceAccount", workload.namespace(), service_account(workload), "")];
     controller.access.extend(permissions.iter().flat_map(|it| it.objects(workload)));
     // A write after the deletion refutes what the settings suggest.
+    let is_writing = object.is_terminating() && writing_s.is_some();
     let is_refuted = match standing.state {
-        State::ServesAnotherNamespace => controller.last_write.is_some(),
+        State::ServesAnotherNamespace => object.is_terminating() && controller.written_s.is_some(),
         State::LacksPermission => is_writing,
         _ => false,
     };
     controller.standing = if is_refuted { judge.running(workload) } else { standing };
     controller.has_copies = 1 < controller.workloads.len();
     if !controller.state().is_down() && !is_writing {
-        controller.broken_copy = found
-            .into_iter()
-            .map(|it| it.0)
-            .find(|it| it.state.is_down() && it.state != State::ServesAnotherNamespace);
+        let mut copies = found.into_iter().map(|it| it.0);
+        controller.broken_copy =
+            copies.find(|it| it.state.is_down() && it.state != State::ServesAnotherNamespace);
     }
 }
 
-/// A workload with the role of the controller but another name, or a pod with that role that has no known workload.
-fn lookalike(
-    facts: &Facts,
-    clues: &Clues<'_>,
-    workloads: &[&Value],
-    permissions: &Permissions<'_>,
-) -> Option<ObjectId> {
-    const ACCOUNTS_MAX: usize = 10;
-    let is_used =
-        |account: &(&str, &str)| workloads.iter().any(|it| (it.namespace(), service_account(it)) == *account);
-    let is_own =
-        |(_, name): &(&str, &str)| clues.is_of_kind || clues.entry.is_some_and(|it| it.is_workload(name));
-    let accounts = permissions.accounts().filter(|it| is_own(it) && !is_used(it)).take(ACCOUNTS_MAX);
-    let pods = accounts.filter_map(|(namespace, name)| {
-        let mut pods = facts.list("pods", namespace).ok()?.iter();
-        pods.find(|it| {
-            it.text("spec.serviceAccountName") == name
-                && it.text("status.phase") == "Running"
-                && !it.is_terminating()
-        })
-    });
-    workloads
-        .iter()
-        .copied()
-        .filter(|it| clues.has_role(it, permissions))
-        .chain(pods)
-        .next()
-        .map(ObjectId::of)
+/// The workloads that fit best, and of their copies those that are closest to `object`. The healthiest is first.
+fn closest<'a>(
+    judge: &Judge<'_>,
+    object: &Value,
+    fitting: &[(Fit, &'a Value)],
+) -> Vec<(Standing, &'a Value)> {
+    let best = fitting.iter().map(|it| it.0).max();
+    // Several installations of one operator have the same name, but not the same permissions.
+    let is_best = |(_, it): &&(Fit, &Value)| {
+        fitting.iter().any(|(fit, other)| Some(*fit) == best && is_same_program(other, it))
+    };
+    let mut found: Vec<(Standing, Fit, &Value)> =
+        fitting.iter().filter(is_best).map(|(fit, it)| (judge.standing(it), *fit, *it)).collect();
+    let rank = |(standing, _, it): &(Standing, Fit, &Value)| {
+        (standing.state != State::ServesAnotherNamespace, affinity(object, it))
+    };
+    let closest = found.iter().map(rank).max();
+    found.retain(|it| Some(rank(it)) == closest);
+    found.sort_by_key(|(standing, fit, _)| (standing.state, std::cmp::Reverse(*fit)));
+    found.into_iter().map(|(standing, _, workload)| (standing, workload)).collect()
 }
 
 fn is_same_program(first: &Value, second: &Value) -> bool {

@@ -3,49 +3,45 @@
 use serde_json::{Value, json};
 
 use super::pods::{self, Hints};
-use super::state::{Standing, State};
 use super::workloads;
 use crate::facts::{Facts, Missing};
-use crate::finding::{Label, Row};
+use crate::finding::{Proof, Standing, State, Step, Unread};
 use crate::json::Json;
+use crate::object::ObjectId;
 use crate::selector::selects;
 
-/// `reference` has the `namespace` and the `name` of a Service. The evidence is a sentence about it.
+/// `reference` has the `namespace` and the `name` of a Service.
 pub(crate) fn standing(facts: &Facts, reference: &Value) -> Standing {
     let (namespace, name) = (reference.text("namespace"), reference.text("name"));
-    let shown = format!("service/{name} -n {namespace}");
+    let id = ObjectId::new("v1", "Service", namespace, name, "");
     let labels = format!("kubernetes.io/service-name={name}");
     let slices = facts.select("endpointslices.discovery.k8s.io", namespace, &labels, "");
     let service = match facts.get("services", namespace, name) {
         Ok(service) => service,
         Err(Missing::Absent) => {
-            let mut standing = Standing::new(State::Gone, format!("{shown} does not exist"));
-            if facts.get("namespaces", "", namespace).is_ok_and(Json::is_terminating) {
-                let text = format!(
-                    "it cannot be installed in {namespace} again while that namespace is being deleted"
-                );
-                standing.fixes.push(Row { label: Label::Fix, text, command: None });
-            }
-            return standing;
+            let steps = Vec::from_iter(
+                facts.closed_namespace(namespace).map(|_| Step::InstallElsewhere(namespace.into())),
+            );
+            return Standing { steps, ..Standing::new(State::Gone, Proof::Absent(id)) };
         }
-        Err(missing) => return Standing::new(State::Unknown, missing.of(&shown)),
+        Err(missing) => return Standing::new(State::Unknown, Proof::Unread(missing, Unread::Object(id))),
     };
     let mut endpoints = slices.unwrap_or_default().iter().flat_map(|slice| slice.items("endpoints"));
     if endpoints.any(|endpoint| endpoint.at("conditions.ready") != false) {
-        return Standing::new(State::Healthy, format!("{shown} is ready"));
+        return Standing::new(State::Healthy, Proof::Ready(id));
     }
     if slices.is_err() || service.text("spec.type") == "ExternalName" {
-        return Standing::new(State::Unknown, format!("{shown} exists"));
+        return Standing::new(State::Unknown, Proof::Exists(id));
     }
     let workloads = workloads::list(facts, namespace, "");
     let behind = workloads.all.iter().filter(|it| is_behind(service, it));
     let best = behind.map(|it| pods::of_workload(facts, it, Hints::default())).min_by_key(|it| it.state);
-    let evidence = format!("{shown} has no ready endpoint");
+    let proof = Proof::NoEndpoint(id);
     match best {
-        Some(best) if best.state == State::Healthy => Standing::new(State::Unknown, evidence),
-        Some(best) => Standing { evidence: format!("{evidence}: {}", best.evidence), ..best },
-        None if workloads.missing.is_some() => Standing::new(State::NotRunning, evidence),
-        None => Standing::new(State::Gone, format!("{evidence}, and selects no workload")),
+        Some(best) if best.state == State::Healthy => Standing::new(State::Unknown, proof),
+        Some(best) => Standing { proof: proof.because(best.proof), ..best },
+        None if workloads.missing.is_some() => Standing::new(State::NotRunning, proof),
+        None => Standing::new(State::Gone, proof.and(Proof::SelectsNothing)),
     }
 }
 

@@ -4,6 +4,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::object::ObjectId;
 
+pub(crate) const CLAIMS: &str = "persistentvolumeclaims";
+
 /// A deletion that is under way, or that a command would begin.
 #[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -36,7 +38,7 @@ pub struct Losses {
 
 /// A [`gc_loss::Loss`] or a [`gc_loss::Pruning`] that can be stored.
 #[non_exhaustive]
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Loss {
     /// The object whose deletion destroys the data. For a claim whose volume is known, this is the volume.

@@ -3,6 +3,7 @@
 //! A diagnosis is a pure function of [`Facts`]. If it needs a fact that is missing, it notes the question and goes on
 //! without the fact. [`Facts::gather`] has the caller answer these questions, and runs the diagnosis again.
 
+mod kind;
 mod losses;
 mod question;
 mod redact;
@@ -11,8 +12,10 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_core::api::ApiResource;
-use gc_core::explain::age;
+pub(crate) use kind::Kind;
+pub(crate) use losses::CLAIMS;
 pub use losses::{Deletion, Loss, Losses};
+pub(crate) use question::ANY_FAILURE;
 pub use question::{Answer, Group, Holders, OwnerClass, Owners, Question, Reason};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -42,46 +45,12 @@ pub struct Facts {
     open: RefCell<BTreeSet<Question>>,
 }
 
-/// A kind that the API server serves.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct Kind {
-    pub(crate) group: String,
-    pub(crate) version: String,
-    pub(crate) kind: String,
-    pub(crate) plural: String,
-    pub(crate) namespaced: bool,
-}
-
-impl Kind {
-    /// For example `deployments.apps`.
-    pub(crate) fn resource(&self) -> String {
-        if self.group.is_empty() { self.plural.clone() } else { format!("{}.{}", self.plural, self.group) }
-    }
-
-    pub(crate) fn object(&self, namespace: &str, name: &str) -> ObjectId {
-        let api_version = format!("{}/{}", self.group, self.version);
-        let namespace = if self.namespaced { namespace } else { "" };
-        ObjectId::new(api_version.trim_start_matches('/'), &self.kind, namespace, name, "")
-    }
-}
-
 /// Why a fact is not known. Only `Absent` says something about the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Missing {
     Absent,
     Forbidden,
     Unread,
-}
-
-impl Missing {
-    /// Completes a sentence about something that could not be read, such as "you may not read Leases".
-    pub(crate) fn of(self, what: &str) -> String {
-        match self {
-            Missing::Forbidden => format!("you may not read {what}"),
-            Missing::Absent | Missing::Unread => format!("{what} could not be read"),
-        }
-    }
 }
 
 impl Facts {
@@ -123,7 +92,7 @@ impl Facts {
 
     /// Stores an answer, without the fields that can contain credentials.
     pub fn record(&mut self, question: Question, mut answer: Answer) {
-        redact::redact(&question, &mut answer);
+        redact::redact(&question, &mut answer, &self.kinds);
         self.answers.insert(question, answer);
     }
 
@@ -146,9 +115,9 @@ impl Facts {
         self.now.saturating_sub(time_s)
     }
 
-    /// The time since `time_s`, as kubectl prints it.
-    pub(crate) fn age(&self, time_s: i64) -> String {
-        age(self.since(time_s))
+    /// Whether `time_s` is known, and at least `limit_s` seconds ago.
+    pub(crate) fn is_older(&self, time_s: Option<i64>, limit_s: i64) -> bool {
+        time_s.is_some_and(|it| limit_s <= self.since(it))
     }
 
     pub(crate) fn ask(&self, question: Question) -> Option<&Answer> {
@@ -238,6 +207,18 @@ impl Facts {
             Some(Answer::Failed(403, _)) => Err(Missing::Forbidden),
             _ => Err(Missing::Unread),
         }
+    }
+
+    /// Reads some objects of a group, spread over its kinds and names. The oldest deletion is first.
+    pub(crate) fn sample(&self, group: &Group) -> Vec<&Value> {
+        let mut sample: Vec<&Value> = group.sampled().filter_map(|it| self.read(it).ok()).collect();
+        sample.sort_by_key(|it| it.deleted_s().unwrap_or(i64::MAX));
+        sample
+    }
+
+    /// The namespace of this name, if it is being deleted. Nothing can be created in it.
+    pub(crate) fn closed_namespace(&self, name: &str) -> Option<&Value> {
+        self.get("namespaces", "", name).ok().filter(|it| it.is_terminating())
     }
 
     /// The owner that controls `object`, if it exists.

@@ -8,6 +8,9 @@ use serde_json::Value;
 use super::losses::{Deletion, Losses};
 use crate::object::ObjectId;
 
+/// The word of a [`Question::Log`] that stands for all lines which report a failure.
+pub(crate) const ANY_FAILURE: &str = "*";
+
 /// Something that the caller has to find out. No question changes the cluster. A resource is written as in kubectl,
 /// such as `deployments.apps`. In a list, an empty namespace means all namespaces.
 #[non_exhaustive]
@@ -21,7 +24,7 @@ pub enum Question {
     /// the metadata is needed.
     List { resource: String, namespace: String, labels: String, fields: String },
     /// The end of the log of a container, or of its previous run, with timestamps. The answer is [`Answer::Lines`]. Only
-    /// lines with one of `words` are kept, unless there are no words.
+    /// lines with one of `words` are kept, unless there are no words. `*` stands for the words that report a failure.
     Log { namespace: String, pod: String, container: String, is_previous: bool, words: Vec<String> },
     /// Whether the API server accepts an empty patch as a dry run. If so, the answer is [`Answer::Accepted`].
     Update { resource: String, namespace: String, name: String },
@@ -99,6 +102,15 @@ impl Group {
     pub fn new(reason: Reason, objects: Vec<ObjectId>, holds: Vec<ObjectId>) -> Group {
         Group { reason, count: objects.len(), objects, holds }
     }
+
+    /// The objects that are read.
+    pub(crate) fn sampled(&self) -> impl Iterator<Item = &ObjectId> {
+        const SAMPLE_MAX: usize = 10;
+        let mut objects: Vec<&ObjectId> = self.objects.iter().collect();
+        objects.sort_unstable();
+        let step = objects.len().div_ceil(SAMPLE_MAX).max(1);
+        objects.into_iter().step_by(step)
+    }
 }
 
 /// A [`gc_core::explain::Cause`] that can be stored.
@@ -127,19 +139,6 @@ impl From<&gc_core::explain::Cause> for Reason {
             Cause::NotDeleted(finalizer) => Reason::NotDeleted((*finalizer).into()),
             Cause::Containers => Reason::Containers,
             Cause::Nothing => Reason::Nothing,
-        }
-    }
-}
-
-impl Reason {
-    /// Summarizes the reason in one line. `objects` are the names of the objects.
-    pub fn title(&self, objects: &str) -> String {
-        match self {
-            Reason::Finalizer(finalizer) => format!("Finalizer {finalizer} on {objects}"),
-            Reason::NotDeleted(_) => format!("Not deleted yet: {objects}"),
-            Reason::InUse(_) => format!("Used by {objects}"),
-            Reason::Containers => format!("Containers of {objects} have not stopped"),
-            Reason::Nothing => format!("Nothing holds {objects} any more"),
         }
     }
 }

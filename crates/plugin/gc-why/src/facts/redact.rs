@@ -3,9 +3,12 @@
 
 use serde_json::{Map, Value, json};
 
-use super::question::{Answer, Question};
+use super::kind::Kind;
+use super::question::{ANY_FAILURE, Answer, Question};
 use crate::json::Json;
-use crate::words::names;
+use crate::object::is_built_in;
+use crate::vendors::{Habit, known};
+use crate::words::{is_failure, names};
 
 /// The number of lines of a log that are kept.
 const LINES_MAX: usize = 20;
@@ -53,19 +56,8 @@ const KEPT_ENDINGS: [&str; 24] = [
 ];
 
 /// The same, for the status only. A status can contain a copy of the spec, and connection details.
-const STATUS_ENDINGS: [&str; 11] = [
-    "message",
-    "msg",
-    "error",
-    "errors",
-    "reason",
-    "phase",
-    "state",
-    "status",
-    "started",
-    "finishedat",
-    "currentcsv",
-];
+const STATUS_ENDINGS: [&str; 10] =
+    ["message", "msg", "error", "errors", "reason", "phase", "state", "status", "started", "finishedat"];
 
 /// Kinds that consist of names and rules.
 const PLAIN_KINDS: [&str; 10] = [
@@ -81,22 +73,35 @@ const PLAIN_KINDS: [&str; 10] = [
     "EndpointSlice",
 ];
 
-pub(super) fn redact(question: &Question, answer: &mut Answer) {
+pub(super) fn redact(question: &Question, answer: &mut Answer, kinds: &[Kind]) {
     match (question, answer) {
         (Question::Log { words, .. }, Answer::Lines(lines)) => {
-            lines.retain(|line| words.is_empty() || words.iter().any(|word| names(line, word)));
+            let has = |line: &str, word: &str| {
+                if word == ANY_FAILURE { is_failure(line) } else { names(line, word) }
+            };
+            lines.retain(|line| words.is_empty() || words.iter().any(|word| has(line, word)));
             lines.drain(..lines.len().saturating_sub(LINES_MAX));
             lines.iter_mut().for_each(remove_passwords);
         }
         (_, Answer::Objects(objects)) => {
-            objects.iter_mut().for_each(redact_object);
+            let siblings = objects.first().map(|it| siblings(it, kinds)).unwrap_or_default();
+            objects.iter_mut().for_each(|it| redact_object(it, &siblings));
             objects.iter_mut().for_each(redact_urls);
         }
         _ => {}
     }
 }
 
-fn redact_object(object: &mut Value) {
+/// The kinds of the API group of a custom resource, in lower case. A field such as `cluster` can name one of them.
+fn siblings(object: &Value, kinds: &[Kind]) -> Vec<String> {
+    const SECRETS: [&str; 7] = ["secret", "password", "token", "key", "credential", "user", "connection"];
+    let group = gc_graph::group_of(object.text("apiVersion"));
+    let kinds =
+        kinds.iter().filter(|it| it.group == group && !is_built_in(group)).map(|it| it.kind.to_lowercase());
+    kinds.filter(|kind| !SECRETS.iter().any(|it| kind.contains(it))).collect()
+}
+
+fn redact_object(object: &mut Value, siblings: &[String]) {
     let kind = object.text("kind").to_owned();
     let Some(fields) = object.as_object_mut() else { return };
     if let Some(metadata) = fields.get_mut("metadata").and_then(Value::as_object_mut) {
@@ -109,15 +114,15 @@ fn redact_object(object: &mut Value) {
         }
         return;
     }
-    fields.retain(|key, value| key == "metadata" || keep(key, value, key == "status"));
+    fields.retain(|key, value| key == "metadata" || keep(key, value, key == "status", siblings));
 }
 
 fn redact_metadata(metadata: &mut Map<String, Value>, is_secret: bool) {
     if let Some(annotations) = metadata.get_mut("annotations").and_then(Value::as_object_mut) {
-        // Tools keep copies of the whole object in annotations, and OpenShift keeps a token in those of a Secret.
+        // Tools keep copies of the whole object in annotations, and a Secret can have a token there.
         const COPIES: [&str; 5] = ["last-applied", "last-handled", "/applied", "/original", "token"];
         let is_harmless =
-            |key: &str| key.starts_with("meta.helm.sh/") || key.starts_with("kopf.zalando.org/");
+            |key: &str| known!(Habit::HarmlessAnnotations(it) => *it).any(|it| key.starts_with(it));
         annotations
             .retain(|key, _| !COPIES.iter().any(|it| key.contains(it)) && (!is_secret || is_harmless(key)));
     }
@@ -130,14 +135,15 @@ fn redact_metadata(metadata: &mut Map<String, Value>, is_secret: bool) {
 }
 
 /// Whether to keep a field. Redacts the fields below it.
-fn keep(key: &str, value: &mut Value, is_status: bool) -> bool {
+fn keep(key: &str, value: &mut Value, is_status: bool, siblings: &[String]) -> bool {
     if DROPPED.contains(&key) {
         return false;
     }
     match (key, value) {
         ("selector" | "labels", Value::Object(_)) => true,
         ("annotations", Value::Object(fields)) => {
-            fields.retain(|key, _| key == "olm.targetNamespaces" || key.ends_with("/default-container"));
+            let is_scope = |key: &str| known!(Habit::NamespaceAnnotation(it) => *it).any(|it| it == key);
+            fields.retain(|key, _| is_scope(key) || key.ends_with("/default-container"));
             true
         }
         ("env", Value::Array(variables)) => {
@@ -149,21 +155,36 @@ fn keep(key: &str, value: &mut Value, is_status: bool) -> bool {
             true
         }
         (_, Value::Object(fields)) => {
-            fields.retain(|key, value| keep(key, value, is_status));
+            fields.retain(|key, value| keep(key, value, is_status, siblings));
             true
         }
         (_, Value::Array(items)) => {
-            items.retain_mut(|item| keep(key, item, is_status));
+            items.retain_mut(|item| keep(key, item, is_status, siblings));
             true
         }
-        (_, Value::String(_)) => {
+        (_, Value::String(text)) => {
             let key = key.to_lowercase();
             // Only the key of a taint, not `accessKey`.
             let is_kept = KEPT_ENDINGS.iter().any(|it| key == *it || (*it != "key" && key.ends_with(it)));
-            (is_kept && key != "username") || (is_status && STATUS_ENDINGS.iter().any(|it| key.ends_with(it)))
+            let stem = key.trim_end_matches("ref");
+            let is_reference =
+                3 < stem.len() && is_name(text) && siblings.iter().any(|it| it.ends_with(stem));
+            (is_kept && key != "username") || is_reference || (is_status && is_read_in_status(&key))
         }
         _ => true,
     }
+}
+
+fn is_read_in_status(key: &str) -> bool {
+    let mut paths = known!(Habit::InstalledBy { path, .. } => path.to_lowercase());
+    STATUS_ENDINGS.iter().any(|it| key.ends_with(it))
+        || paths.any(|it| it.strip_prefix("status.") == Some(key))
+}
+
+/// Whether an object can have this name.
+fn is_name(text: &str) -> bool {
+    text.len() < 254
+        && text.chars().all(|it| it.is_ascii_lowercase() || it.is_ascii_digit() || "-.".contains(it))
 }
 
 /// Keeps the name of the program, and the flags about namespaces as `FLAG=VALUE`.
@@ -175,7 +196,9 @@ fn kept_arguments(words: &[Value], has_program: bool) -> Vec<Value> {
         if flag == "-n" || flag == "-A" || (flag.starts_with('-') && flag.contains("namespace")) {
             let value = words.get(index + 1).filter(|it| !word.contains('=') && !it.starts_with('-'));
             kept.push(value.map_or_else(|| (*word).to_owned(), |value| format!("{word}={value}")).into());
-        } else if (index == 0 && has_program && flag == *word) || *word == "kopf" {
+        } else if (index == 0 && has_program && flag == *word)
+            || known!(Habit::WatchesByFlag(it) => it).any(|it| it == word)
+        {
             kept.push((*word).into());
         }
     }

@@ -2,12 +2,12 @@
 
 use serde_json::Value;
 
-use super::message::{Message, Weight};
+use super::message::{Message, Source, Weight};
 use crate::facts::Facts;
-use crate::finding::LASTING_S;
 use crate::json::Json;
 use crate::object::ObjectId;
-use crate::words::{is_failure, one_line};
+use crate::time::LASTING_S;
+use crate::words::{is_conflict, is_failure, one_line};
 
 /// The number of events that are shown for one object.
 const SHOWN_MAX: usize = 5;
@@ -40,17 +40,22 @@ pub(crate) fn messages(facts: &Facts, object: &Value) -> Vec<Message> {
     let newest_s = events.last().map_or(0, |event| last_s(event));
     let weigh = |event: &Value| {
         let is_error = is_warning(event) || is_failure(event.text("message"));
-        let is_conflict = event.text("message").contains("the object has been modified");
         // A controller that has gone on to something else has got past the failure.
         let is_current = deleted_s <= last_s(event) && newest_s - last_s(event) < LASTING_S;
         let same = events.iter().filter(|it| it["reason"] == event["reason"]);
         let began_s = same.map(|it| first_s(it)).min().unwrap_or(i64::MAX).max(deleted_s);
-        Weight::new(
-            is_error && !is_conflict && is_current,
-            LASTING_S / 2 <= last_s(event).saturating_sub(began_s) && LASTING_S <= facts.since(began_s),
-        )
+        let is_lasting =
+            LASTING_S / 2 <= last_s(event).saturating_sub(began_s) && LASTING_S <= facts.since(began_s);
+        let weight = Weight::new(is_error && !is_conflict(event.text("message")) && is_current, is_lasting);
+        Message { weight, is_current, ..quote(event) }
     };
-    newest(&events).into_iter().map(|it| Message { text: describe(facts, it), weight: weigh(it) }).collect()
+    newest(&events).into_iter().map(weigh).collect()
+}
+
+/// The newest warning for each reason.
+pub(crate) fn warnings(facts: &Facts, id: &ObjectId) -> Vec<Message> {
+    let warnings: Vec<&Value> = about(facts, id).into_iter().filter(|it| is_warning(it)).collect();
+    newest(&warnings).into_iter().map(quote).collect()
 }
 
 /// The newest event for each reason, the oldest first. If there are many, warnings take precedence.
@@ -68,13 +73,16 @@ pub(crate) fn newest<'a>(events: &[&'a Value]) -> Vec<&'a Value> {
     newest
 }
 
-pub(crate) fn describe(facts: &Facts, event: &Value) -> String {
-    let times = match event.number("count").max(event.number("series.count")) {
-        ..=1 => String::new(),
-        count => format!(", {count} times in {}", facts.age(first_s(event))),
-    };
-    let message = one_line(event.text("message"));
-    format!("{}: {message} ({} ago{times})", event.text("reason"), facts.age(last_s(event)))
+/// An event as a message that proves nothing.
+pub(crate) fn quote(event: &Value) -> Message {
+    let count = event.number("count").max(event.number("series.count"));
+    Message {
+        source: Source::Event { reason: event.text("reason").into(), last_s: last_s(event), count },
+        text: one_line(event.text("message")),
+        weight: Weight::None,
+        since_s: Some(first_s(event)),
+        is_current: false,
+    }
 }
 
 pub(crate) fn is_warning(event: &Value) -> bool {

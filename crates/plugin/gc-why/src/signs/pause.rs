@@ -1,59 +1,53 @@
 //! Annotations, labels and fields that tell a controller to leave an object alone.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use crate::command::Command;
 use crate::facts::Facts;
 use crate::json::Json;
 use crate::object::{ObjectId, is_built_in};
+use crate::vendors::{Habit, known};
 
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Pause {
-    /// For example "spec.paused is true".
-    pub(crate) text: String,
-    pub(crate) undo: Command,
+    /// The object that has the mark.
+    pub(crate) on: ObjectId,
+    pub(crate) mark: Mark,
     /// False if the controller is known to finish a deletion in spite of the pause.
     pub(crate) may_block: bool,
 }
 
-/// The pauses of an object. Cluster API also leaves the objects of a paused Cluster alone.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Mark {
+    Annotation(String, String),
+    Label(String, String),
+    /// This field of the spec is true.
+    Field(&'static str),
+}
+
+/// The pauses of an object, and of the object that it is paused with.
 pub(crate) fn find(facts: &Facts, object: &Value) -> Vec<Pause> {
-    let mut pauses = own(object);
-    let cluster = object.label("cluster.x-k8s.io/cluster-name");
-    if let Ok(cluster) = facts.get("clusters.cluster.x-k8s.io", object.namespace(), cluster)
-        && cluster.at("metadata.uid") != object.at("metadata.uid")
-    {
-        let name = ObjectId::of(cluster).shown(object.namespace());
-        pauses
-            .extend(own(cluster).into_iter().map(|it| Pause { text: format!("{name}: {}", it.text), ..it }));
-    }
-    pauses
+    let parents = known!(Habit::PausedWith { label, resource } => facts.get(resource, object.namespace(), object.label(label)));
+    let parents = parents.flatten().filter(|it| it.at("metadata.uid") != object.at("metadata.uid"));
+    own(object).into_iter().chain(parents.flat_map(own)).collect()
 }
 
 fn own(object: &Value) -> Vec<Pause> {
+    const FIELDS: [&str; 6] = ["paused", "pause", "suspend", "suspended", "pauseReconciliation", "unmanaged"];
     let id = ObjectId::of(object);
-    // Flux removes its finalizer from a suspended object, and keeps what the object has deployed.
-    let may_block =
-        |key: &str| ![id.group(), key].iter().any(|it| it.contains("fluxcd.io") || it.contains("keda.sh"));
-    let mut pauses = Vec::new();
-    for (path, noun, verb) in
-        [("metadata.annotations", "annotation", "annotate"), ("metadata.labels", "label", "label")]
-    {
-        for (key, value) in object.entries(path).filter(|(key, value)| is_pause(key, value.text(""))) {
-            let undo = Command::on(verb, &id).word(&format!("{key}-"));
-            pauses.push(Pause {
-                text: format!("it has the {noun} {key}={}", value.text("")),
-                undo,
-                may_block: may_block(key),
-            });
-        }
-    }
-    for field in ["paused", "pause", "suspend", "suspended", "pauseReconciliation", "unmanaged"] {
-        if object["spec"][field] == true && !is_built_in(id.group()) {
-            let undo = Command::on("patch", &id).merging(&json!({"spec": {field: false}}));
-            pauses.push(Pause { text: format!("spec.{field} is true"), undo, may_block: may_block(field) });
-        }
-    }
-    pauses
+    let pause = |key: &str, mark: Mark| {
+        let is_ignored =
+            known!(Habit::IgnoresPause(it) => *it).any(|it| id.group().contains(it) || key.contains(it));
+        Pause { on: id.clone(), mark, may_block: !is_ignored }
+    };
+    let marked = |path: &'static str, mark: fn(String, String) -> Mark| {
+        let marks = object.entries(path).filter(|(key, value)| is_pause(key, value.text("")));
+        marks.map(move |(key, value)| pause(key, mark(key.clone(), value.text("").into())))
+    };
+    let fields = FIELDS.into_iter().filter(|it| object["spec"][it] == true && !is_built_in(id.group()));
+    marked("metadata.annotations", Mark::Annotation)
+        .chain(marked("metadata.labels", Mark::Label))
+        .chain(fields.map(|it| pause(it, Mark::Field(it))))
+        .collect()
 }
 
 fn is_pause(key: &str, value: &str) -> bool {
@@ -74,7 +68,7 @@ fn is_pause(key: &str, value: &str) -> bool {
         "reconcile" | "reconciliationloop" | "reconciliation" => {
             ["disabled", "false", "paused"].contains(&value.as_str())
         }
-        "managed" => value == "false" && key.contains("elastic.co"),
-        _ => false,
+        other => known!(Habit::Pause { domain, name, value } => (*domain, *name, *value))
+            .any(|it| key.contains(it.0) && (it.1, it.2) == (other, &value)),
     }
 }

@@ -1,32 +1,40 @@
-//! The messages in the status of an object, and the progress that Kopf stores.
+//! The messages in the status of an object.
 
 use serde_json::Value;
 
-use super::message::{Message, Weight};
+use super::handlers;
+use super::message::{Message, Source, Weight};
 use crate::facts::Facts;
-use crate::finding::{LASTING_S, REACTION_S, SLOW_S};
 use crate::json::Json;
-use crate::words::{is_failure, is_pending, one_line};
+use crate::time::LASTING_S;
+use crate::vendors::{Habit, known};
+use crate::words::{is_conflict, is_failure, one_line};
 
 /// The failing conditions of any age, those that have changed since the deletion, and other messages of the status.
 pub(crate) fn messages(facts: &Facts, object: &Value) -> Vec<Message> {
-    let mut messages = kopf(facts, object);
+    let mut messages = handlers::messages(facts, object);
     messages.extend(object.items("status.conditions").iter().filter_map(|it| condition(facts, object, it)));
+    let is_read = |key: &str| {
+        let others = known!(Habit::Progress(path) | Habit::OtherOperation(path) => *path);
+        others.chain(["conditions"]).any(|path| path.split('.').next() == Some(key))
+    };
     let mut fields = Vec::new();
-    for (key, value) in
-        object.entries("status").filter(|(key, _)| !["conditions", "kopf"].contains(&key.as_str()))
-    {
+    for (key, value) in object.entries("status").filter(|(key, _)| !is_read(key)) {
         find_messages(key, value, 0, &mut fields);
     }
     for (path, text) in fields {
         let text = one_line(text);
-        if !messages.iter().any(|it| it.text.contains(&text)) {
+        let has_it = |it: &Message| {
+            it.text.contains(&text)
+                || matches!(&it.source, Source::Condition { reason, .. } if *reason == text)
+        };
+        if !messages.iter().any(has_it) {
             // A list of errors is a history, which does not say whether they still occur.
-            let is_history = object["status"].at(&path).is_array();
-            let is_error =
-                !is_history && (is_failure(&text) || (is_failure(&path) && !path.ends_with("eason")));
-            let weight = weigh(facts, object, is_error && is_current(object, object.at("status")), None);
-            messages.push(Message { text: format!("{path}: {text}"), weight });
+            let is_current =
+                !object["status"].at(&path).is_array() && is_current(object, object.at("status"));
+            let is_error = is_failure(&text) || (is_failure(&path) && !path.ends_with("eason"));
+            let weight = weigh(facts, object, is_error && is_current, None);
+            messages.push(Message { source: Source::Field(path), text, weight, since_s: None, is_current });
         }
     }
     messages
@@ -74,20 +82,21 @@ fn condition(facts: &Facts, object: &Value, condition: &Value) -> Option<Message
     if !is_shown || is_all_clear || (!is_failing && message.is_empty()) {
         return None;
     }
-    let state = if status.is_empty() { name.to_owned() } else { format!("{name}={status}") };
-    let line = one_line(message);
-    let parts = [&state, reason, &line].into_iter().filter(|it| !it.is_empty());
-    let ago = changed_s.map(|it| format!(" (for {})", facts.age(it))).unwrap_or_default();
-    let text = format!("{}{ago}", parts.collect::<Vec<_>>().join(": "));
     let is_error = is_failure(message) || is_failure(reason) || (is_bad_if_true && is_failure(name));
     // A condition from before the deletion is about something else, unless the controller has confirmed it since.
     let is_relevant = is_current(object, condition) && !["Pod", "Node"].contains(&object.text("kind"));
-    let is_error = is_failing && is_error && is_relevant && !message.contains("the object has been modified");
+    let is_error = is_failing && is_error && is_relevant && !is_conflict(message);
     // A controller that reports on the deletion in another condition may have left this one behind.
     let is_since = |it: &Value| object.deleted_s() <= it.time_s("lastTransitionTime");
     let is_left = changed_s.is_some() && !is_new && object.items("status.conditions").iter().any(is_since);
     let weight = weigh(facts, object, is_error, changed_s);
-    Some(Message { text, weight: if is_left { weight.min(Weight::Failure) } else { weight } })
+    Some(Message {
+        source: Source::Condition { name: name.into(), status: status.into(), reason: reason.into() },
+        text: one_line(message),
+        weight: if is_left { weight.min(Weight::Failure) } else { weight },
+        since_s: changed_s,
+        is_current: is_relevant && !is_left,
+    })
 }
 
 /// False if `part` of the status describes an earlier generation. A deletion increases the generation.
@@ -119,8 +128,7 @@ fn find_messages<'a>(path: &str, value: &'a Value, depth: usize, found: &mut Vec
                 found.push((path.to_owned(), text));
             }
         }
-        // The last operation of Argo CD is a sync, and not the deletion.
-        Value::Object(fields) if depth < DEPTH_MAX && key != "operationstate" => {
+        Value::Object(fields) if depth < DEPTH_MAX => {
             fields
                 .iter()
                 .for_each(|(key, value)| find_messages(&format!("{path}.{key}"), value, depth + 1, found));
@@ -130,36 +138,4 @@ fn find_messages<'a>(path: &str, value: &'a Value, depth: usize, found: &mut Vec
         }
         _ => {}
     }
-}
-
-/// Kopf stores the progress of each handler in an annotation with any prefix, in the status, or in both.
-fn kopf(facts: &Facts, object: &Value) -> Vec<Message> {
-    let annotations = object.entries("metadata.annotations").filter_map(|(key, text)| {
-        Some((key.rsplit('/').next()?.to_owned(), serde_json::from_str::<Value>(text.as_str()?).ok()?))
-    });
-    let in_status = object.entries("status.kopf.progress").map(|(key, value)| (key.clone(), value.clone()));
-    let mut messages = Vec::new();
-    for (handler, progress) in annotations.chain(in_status) {
-        let (Some(retries), Some(started_s)) = (progress["retries"].as_i64(), progress.time_s("started"))
-        else {
-            continue;
-        };
-        if progress["success"] == true || retries == 0 {
-            continue;
-        }
-        let (message, lasted_s) = (one_line(progress.text("message")), facts.since(started_s));
-        let text = format!(
-            "the handler {handler} has not succeeded in {retries} attempts for {}",
-            facts.age(started_s)
-        );
-        // A handler from before the deletion is about something else. Kopf also retries a handler that only polls.
-        let is_error = object.deleted_s().is_some_and(|it| it - REACTION_S <= started_s)
-            && (!is_pending(&message) || SLOW_S <= lasted_s);
-        let text = if message.is_empty() { text } else { format!("{text}: {message}") };
-        let message = Message { text, weight: Weight::new(is_error, LASTING_S <= lasted_s) };
-        if !messages.contains(&message) {
-            messages.push(message);
-        }
-    }
-    messages
 }

@@ -1,0 +1,148 @@
+//! A controller for which no workload fits. That alone proves little: it can run elsewhere, or have lost its role.
+
+use serde_json::Value;
+
+use super::clues::Clues;
+use super::identify::{is_helper, is_operand, is_program, is_titled};
+use super::judge::Judge;
+use super::lease;
+use super::permissions::{Grant, Permissions};
+use super::workloads::{Workloads, service_account};
+use crate::facts::Facts;
+use crate::finding::{Proof, Standing, State, Unread};
+use crate::json::Json;
+use crate::object::ObjectId;
+use crate::signs::fault::Fault;
+use crate::signs::{logs, writers};
+use crate::words::distinctive;
+
+/// The number of workloads or service accounts that are examined with requests of their own.
+const EXAMINED_MAX: usize = 10;
+
+/// A workload that looks like the controller, but has no role for the resource. Its log says so, or a role with its
+/// name is not bound, or the bindings were deleted with the namespace.
+pub(super) fn unbound<'a>(judge: &Judge<'_>, object: &Value, workloads: &[&'a Value]) -> Option<&'a Value> {
+    let (Judge { facts, clues, .. }, (kind, permissions)) = (judge, judge.access?);
+    let is_manager = |workload: &Value| clues.manager.as_deref().is_some_and(|it| is_program(workload, it));
+    let is_candidate = |it: &&Value| {
+        let is_similar = 0 < clues.shared_words(it) || is_manager(it) || permissions.role_for(it).is_some();
+        is_similar
+            && !it.is_terminating()
+            && !is_helper(it)
+            && !is_operand(clues, it)
+            && permissions.anywhere(it).is_none()
+    };
+    let complains = |workload: &Value| {
+        let lines = judge.running(workload).container.map(|it| logs::about(facts, &it, &[object]).0);
+        let mut faults = lines.iter().flatten().flat_map(|it| Fault::all(&it.text));
+        faults.any(|it| matches!(it, Fault::Forbidden(access) if access.resource.split('/').next() == Some(&kind.resource())))
+    };
+    let has_lost_binding = |workload: &Value| {
+        (is_manager(workload) || (is_titled(workload.name()) && !clues.has_names()))
+            && facts.closed_namespace(&clues.id.namespace).is_some()
+            && !permissions.serves_other_group(workload, clues.id.group())
+    };
+    let is_it = |it: &&Value| {
+        (clues.is_of_kind && permissions.role_for(it).is_some()) || has_lost_binding(it) || complains(it)
+    };
+    workloads
+        .iter()
+        .copied()
+        .filter(|_| clues.container.is_empty())
+        .filter(is_candidate)
+        .take(EXAMINED_MAX)
+        .find(is_it)
+}
+
+/// The standing, and whether it is certain.
+pub(super) fn standing(
+    judge: &Judge<'_>,
+    workloads: &Workloads<'_>,
+    finalizer: &str,
+    object: &Value,
+) -> (Standing, bool) {
+    let Judge { facts, clues, .. } = judge;
+    let find = |leases: &[&Value], is_held: bool| {
+        leases.iter().find(|it| lease::is_held(facts, it) == Some(is_held)).map(|it| lease::proof(facts, it))
+    };
+    if let Some(held) = find(&clues.own_leases, true) {
+        return (Standing::new(State::Healthy, held), true);
+    }
+    let related = if clues.has_names() { &[] } else { clues.related_leases.as_slice() };
+    let added = match writers::adder(object, finalizer) {
+        Some(tool) if writers::is_tool(&tool) => Proof::AddedByTool(tool),
+        manager => Proof::AddedBy(manager.filter(|it| it != writers::UNNAMED)),
+    };
+    let unknown = |proof: Proof| (Standing::new(State::Unknown, proof), false);
+    if let Some(missing) = workloads.missing {
+        return match find(&clues.own_leases, false) {
+            Some(expired) => (Standing::new(State::NotRunning, expired), true),
+            None => unknown(Proof::Unread(missing, Unread::Workloads).and(added)),
+        };
+    }
+    let resource = judge.access.map(|(kind, _)| kind.resource()).filter(|_| clues.is_of_kind);
+    let expected = match (clues.entry.and_then(|it| it.workloads().next()), resource) {
+        _ if !clues.container.is_empty() => Some(Proof::NoSidecar(clues.container)),
+        (Some(name), _) => Some(Proof::NoWorkloadNamed(name)),
+        (None, resource) => resource.map(Proof::NoWorkloadMayUpdate),
+    };
+    let (is_expected, mut absent) = (expected.is_some(), expected.unwrap_or(added.and(Proof::NoWorkload)));
+    if let Some(held) = find(related, true) {
+        return unknown(absent.but(held));
+    }
+    let (other, left) =
+        judge.access.map(|(_, it)| other_users(facts, clues, &workloads.all, it)).unwrap_or_default();
+    let has_left = left.is_some();
+    absent = left.into_iter().fold(absent, Proof::and);
+    match (find(&clues.own_leases, false).or_else(|| find(related, false)), other) {
+        (Some(expired), _) => (Standing::new(State::Gone, absent.and(expired)), true),
+        _ if clues.entry.is_some_and(|it| it.may_run_outside()) && !has_left => {
+            unknown(absent.but(Proof::MayRunOutside))
+        }
+        _ if !is_expected && !has_left => unknown(absent),
+        (None, Some(other)) => unknown(absent.but(Proof::MayUpdate(other))),
+        (None, None) => (Standing::new(State::Gone, absent), false),
+    }
+}
+
+/// A workload or a pod that has the role of the controller but another name, and a binding of that role that nothing
+/// uses any more.
+fn other_users(
+    facts: &Facts,
+    clues: &Clues<'_>,
+    workloads: &[&Value],
+    permissions: &Permissions<'_>,
+) -> (Option<ObjectId>, Option<Proof>) {
+    let has_role =
+        |it: &&&Value| clues.is_of_kind && !is_helper(it) && Some(Grant::Group) <= permissions.anywhere(it);
+    let other = workloads.iter().find(has_role).map(|it| ObjectId::of(it));
+    let is_used =
+        |account: (&str, &str)| workloads.iter().any(|it| (it.namespace(), service_account(it)) == account);
+    let is_named = |name: &str| {
+        clues.entry.is_some_and(|it| it.is_workload(name))
+            || (!clues.has_names() && distinctive(name).any(|word| clues.words.contains(&word)))
+    };
+    let by_role = permissions.accounts(Grant::Group).filter(|_| clues.is_of_kind);
+    let by_name = permissions.accounts(Grant::Everything).filter(|(_, (_, name))| is_named(name));
+    // Kubernetes' own controllers have service accounts, but no pods that use them.
+    let accounts = by_name
+        .chain(by_role)
+        .filter(|(binding, it)| !is_used(*it) && !binding.name().starts_with("system:"));
+    let mut left = None;
+    for (binding, (namespace, account)) in accounts.take(EXAMINED_MAX) {
+        let Ok(pods) = facts.list("pods", namespace) else { continue };
+        let runs = |it: &&Value| {
+            it.text("spec.serviceAccountName") == account
+                && it.text("status.phase") == "Running"
+                && !it.is_terminating()
+        };
+        match pods.iter().find(runs) {
+            Some(pod) => return (other.or(Some(ObjectId::of(pod))), None),
+            None => {
+                let (binding, namespace, account) = (ObjectId::of(binding), namespace.into(), account.into());
+                left.get_or_insert(Proof::LeftBinding { binding, namespace, account });
+            }
+        }
+    }
+    (other, left)
+}

@@ -1,0 +1,123 @@
+//! What points to the controller of a finalizer, before any workload is looked at.
+
+use std::collections::BTreeSet;
+
+use gc_core::explain::FinalizerEntry;
+use serde_json::Value;
+
+use super::service::webhooks;
+use super::workloads::containers;
+use crate::facts::Facts;
+use crate::json::Json;
+use crate::object::{ObjectId, is_built_in};
+use crate::signs::{events, writers};
+use crate::vendors::{Habit, known};
+use crate::words::{distinctive, organization};
+
+pub(super) struct Clues<'a> {
+    pub(super) id: ObjectId,
+    pub(super) entry: Option<FinalizerEntry>,
+    /// The controller's field manager.
+    pub(super) manager: Option<String>,
+    /// The Leases that are the controller's by the table or by the name of a CSI driver.
+    pub(super) own_leases: Vec<&'a Value>,
+    /// The Leases that are named after the domain of the finalizer, as Kubebuilder names them.
+    pub(super) related_leases: Vec<&'a Value>,
+    /// Whether the finalizer belongs to the program that defines the object's kind.
+    pub(super) is_of_kind: bool,
+    /// A part of the name of the controller's container.
+    pub(super) container: &'static str,
+    /// The words of the finalizer and the API group that tell one product from another.
+    pub(super) words: BTreeSet<String>,
+    /// The programs that have reported events about the object.
+    pub(super) reporters: Vec<&'a str>,
+    /// The name of the owner of the definition, if the workload is named after it.
+    pub(super) installer: Option<&'a str>,
+    /// The Services of the webhooks of the finalizer's domain.
+    pub(super) services: Vec<&'a Value>,
+}
+
+impl<'a> Clues<'a> {
+    pub(super) fn new(
+        facts: &'a Facts,
+        finalizer: &str,
+        object: &'a Value,
+        leases: &[&'a Value],
+    ) -> Clues<'a> {
+        let id = ObjectId::of(object);
+        let (group, entry) = (id.group(), FinalizerEntry::find(finalizer, id.group()));
+        let domain = finalizer.split('/').next().filter(|it| it.contains('.')).unwrap_or_default();
+        let manager = writers::controller(object, finalizer);
+        let shares_word = distinctive(finalizer).any(|word| distinctive(group).any(|it| it == word));
+        let writes_status =
+            manager.as_ref().is_some_and(|(name, _)| writers::status_writers(object).any(|it| it == name));
+        let is_shared = known!(Habit::SharedFinalizer(it) => *it).any(|it| finalizer.starts_with(it));
+        let is_generic = domain.is_empty() || is_shared || finalizer.contains(organization(group));
+        let is_of_kind = !is_built_in(group) && (shares_word || is_generic || writes_status);
+        let (driver, container) = storage_driver(finalizer, object);
+        let named = if is_of_kind { format!("{domain} {group}") } else { finalizer.to_owned() };
+        let is_own = |lease: &&Value| {
+            if container.is_empty() {
+                return entry.is_some_and(|it| it.is_lease(lease.namespace(), lease.name()));
+            }
+            lease.name() == format!("external-{container}-leader-{driver}")
+                || (container == "provisioner" && lease.name() == driver)
+        };
+        let domains = [domain, if is_of_kind { group } else { "" }].map(organization);
+        let domains = domains.into_iter().filter(|it| distinctive(it).next().is_some() && !is_shared);
+        let is_related = |name: &str| domains.clone().any(|it| organization(name) == it);
+        let services =
+            webhooks(facts).into_iter().filter(|(_, it)| entry.is_none() && is_related(it.text("name")));
+        let services = services.map(|(_, it)| it.at("clientConfig.service"));
+        let is_installed = known!(Habit::NamedAfterInstaller(it) => *it).any(|it| finalizer.contains(it));
+        let resource = facts.kind_of(&id).filter(|_| is_of_kind && is_installed).map(|it| it.resource());
+        let definition = facts
+            .get("customresourcedefinitions.apiextensions.k8s.io", "", &resource.unwrap_or_default())
+            .ok();
+        Clues {
+            installer: definition.and_then(Json::controller_reference).map(|it| it.text("name")),
+            own_leases: leases.iter().copied().filter(is_own).collect(),
+            related_leases: leases.iter().copied().filter(|it| is_related(it.name())).collect(),
+            reporters: events::about(facts, &id).into_iter().map(events::source).collect(),
+            services: services
+                .filter_map(|it| facts.get("services", it.text("namespace"), it.text("name")).ok())
+                .collect(),
+            // Whoever writes the status of a pod or a Service has nothing to do with its finalizers.
+            manager: manager.filter(|(_, has_added)| *has_added || is_of_kind).map(|(name, _)| name),
+            words: distinctive(if driver.is_empty() { &named } else { &driver }).collect(),
+            entry,
+            is_of_kind,
+            container,
+            id: id.clone(),
+        }
+    }
+
+    /// Whether the table has the names of the controller's workload.
+    pub(super) fn has_names(&self) -> bool {
+        self.container.is_empty() && self.entry.is_some_and(|it| it.workloads().next().is_some())
+    }
+
+    /// How many of `words` are in the names of the workload and its images.
+    pub(super) fn shared_words(&self, workload: &Value) -> usize {
+        let images =
+            containers(workload).iter().map(|it| it.text("image").split(':').next().unwrap_or_default());
+        // The first part of an image is its registry.
+        let images = images.map(|it| it.split_once('/').map_or(it, |(_, path)| path));
+        let own: Vec<String> = images.chain([workload.name()]).flat_map(distinctive).collect();
+        self.words.iter().filter(|it| own.contains(it)).count()
+    }
+}
+
+/// For a finalizer of a CSI sidecar: the driver as it is written in the names of Leases, and the sidecar.
+fn storage_driver(finalizer: &str, object: &Value) -> (String, &'static str) {
+    match finalizer.strip_prefix("external-attacher/") {
+        Some(driver) => (driver.to_owned(), "attacher"),
+        None if finalizer.starts_with("external-provisioner.") => {
+            (object.text("spec.csi.driver").replace(['.', '/'], "-"), "provisioner")
+        }
+        None if finalizer.ends_with("snapshotcontent-bound-protection") => {
+            (object.text("spec.driver").replace(['.', '/'], "-"), "snapshotter")
+        }
+        None => (String::new(), ""),
+    }
+}

@@ -1,0 +1,193 @@
+//! The kinds of evidence: what was seen, and what it means.
+
+use gc_core::explain::FinalizerEntry;
+
+use super::cause::{Cause, Operation};
+use super::price::{Destruction, When};
+use super::standing::{Identity, Proof};
+use crate::facts::Missing;
+use crate::object::ObjectId;
+use crate::signs::logs::{Container, Reading};
+use crate::signs::message::Message;
+use crate::signs::pause::Pause;
+use crate::vendors::Source;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Evidence {
+    // Who has to act.
+    Controller(Box<Identity>),
+    Kubelet {
+        node: String,
+        state: Kubelet,
+    },
+    DaemonStopped,
+    /// The state of the Service of a webhook or an API.
+    ServedBy(Proof),
+
+    // What objects and programs say.
+    /// `objects` is empty if all objects of the finding have the message.
+    Message {
+        message: Message,
+        objects: Vec<ObjectId>,
+    },
+    /// Only for JSON.
+    LastWarning(Message),
+    Log {
+        container: Container,
+        reading: Reading,
+    },
+    /// Only so many objects were read.
+    Sampled(usize),
+    /// An error of the API server or of one of its controllers.
+    Error(String),
+    /// The state of a pod that has a part in the cause.
+    Pod(Proof),
+    Paused {
+        object: ObjectId,
+        pause: Pause,
+        is_cause: bool,
+    },
+    /// Another cause, which has its own answer.
+    Obstacle(Cause, Vec<ObjectId>),
+
+    // A controller and its finalizer.
+    WaitsFor(Vec<ObjectId>),
+    /// These objects name the object, but nothing says that the controller waits for them.
+    NamedBy(Vec<ObjectId>),
+    /// The spec names an object that does not exist, or is terminating.
+    Dangling {
+        field: String,
+        target: ObjectId,
+        is_terminating: bool,
+    },
+    KeepsFailing,
+    /// The errors that are quoted do not name the object.
+    FailsInGeneral {
+        stops_work: bool,
+    },
+    CannotCreate,
+    NoReaction,
+    /// What the controller says has been the same since then.
+    Unchanged(i64),
+    UpdatesRefused,
+    HiddenDependents,
+    UnusedClaim,
+    UnusedVolume {
+        is_bound: bool,
+    },
+
+    // Pods, nodes and volumes.
+    PreStop {
+        container: String,
+        grace_s: i64,
+    },
+    GracePeriod(i64),
+    /// The grace period has ended then.
+    Overdue(i64),
+    Unmounting,
+    OwnsItsClaim,
+    Attached {
+        node: String,
+        lost: Option<LostNode>,
+    },
+    Budget {
+        pods: Vec<ObjectId>,
+        healthy: i64,
+        needed: i64,
+        expected: i64,
+    },
+    SharedBudget(Vec<ObjectId>),
+    Exempt(&'static str),
+
+    // Admission and owners.
+    MustApprove {
+        webhook: String,
+        configuration: ObjectId,
+        operation: Operation,
+        is_conditional: bool,
+    },
+    Policy {
+        name: &'static str,
+        is_installed: bool,
+    },
+    VolumePolicy(&'static str),
+    DeletedAtOnce,
+    /// With the field manager, if it is known.
+    Recreates(Option<String>),
+    OwnerElsewhere,
+    Unserved {
+        is_version: bool,
+        meant: Option<ObjectId>,
+    },
+    /// The number of objects is 0 if it is not known.
+    Held {
+        objects: usize,
+        source: HoldSource,
+    },
+    OwnedByEarlierPod(Vec<ObjectId>),
+    ClaimsNotWatched,
+    ComesBack(Comeback),
+
+    // Consequences.
+    Destroys(When, Destruction),
+    IfRemoved(Removal),
+    IfForced {
+        has_stopped: bool,
+    },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Kubelet {
+    Ready,
+    /// The node has no condition `Ready`.
+    Silent,
+    Restarting,
+    Lost(LostNode),
+    NoNode,
+    Unread(Missing),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum LostNode {
+    Gone,
+    NotReady,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum HoldSource {
+    Lease { namespace: String, name: String },
+    Event,
+}
+
+/// Who creates an object again.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Comeback {
+    Owner {
+        owner: ObjectId,
+        is_installer: bool,
+        is_deleted: bool,
+    },
+    StaticPod(ObjectId),
+    Deployed(&'static Source, String),
+    AddOn,
+    /// An earlier object of this name has left events, and this field manager has created the new one.
+    Replaced {
+        manager: String,
+        created_s: i64,
+    },
+}
+
+/// What is lost if a finalizer is removed by hand.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Removal {
+    Known(FinalizerEntry),
+    Unknown,
+    UnusedClaim,
+    UnusedVolume,
+}
+
+impl Removal {
+    pub(crate) fn of(entry: Option<FinalizerEntry>) -> Removal {
+        entry.map_or(Removal::Unknown, Removal::Known)
+    }
+}

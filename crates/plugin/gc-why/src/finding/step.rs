@@ -1,0 +1,274 @@
+//! The kinds of steps that an answer advises.
+
+use crate::object::ObjectId;
+use crate::signs::fault::Access;
+use crate::signs::pause::Pause;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Step {
+    // Waiting. These suffice only while a deletion is young or changes.
+    Wait,
+    WaitOrReadLog,
+    WaitForRetry,
+    WaitForGracePeriod(i64),
+    WaitForKubelet,
+    WaitForNamespaceController,
+    WaitForDeadline(i64),
+    WaitForTask(ObjectId),
+    WaitOrTryDeletion(ObjectId),
+
+    // Finding out more.
+    /// The advice in the table of finalizers.
+    Hint(&'static str),
+    FindProgram,
+    CheckAwaited,
+    CheckNamers(Vec<ObjectId>),
+    CheckControllerManager {
+        alternative: Option<&'static str>,
+    },
+    ReadControllerManagerLog,
+    /// `may_see_some` is true if the user may list a part of the contents.
+    AskSomebody {
+        namespace: ObjectId,
+        may_see_some: bool,
+    },
+    AskAgain,
+    AskAbout(ObjectId),
+    TryAgain,
+    TryDeletion(ObjectId),
+
+    // Making a program run.
+    ScaleUp(ObjectId),
+    FindPod(ObjectId),
+    Schedule(ObjectId),
+    LetStart(ObjectId),
+    RaiseMemory(ObjectId),
+    StopCrash(ObjectId),
+    MakeReady(ObjectId),
+    Restart(ObjectId),
+    Start,
+    StartControlPlane,
+    /// `closed` is a namespace that is being deleted.
+    Install {
+        name: Option<String>,
+        closed: Option<String>,
+        may_run_outside: bool,
+    },
+    InstallElsewhere(String),
+    Reinstall(Program),
+    Repair(Program),
+    ForOtherCopy(Box<Step>),
+
+    // Making a controller work on an object.
+    Watch {
+        workload: ObjectId,
+        setting: Setting,
+        namespace: String,
+    },
+    /// Empty for cluster-scoped objects.
+    WidenDaemon(String),
+    /// The check that says yes when the controller may update the resource.
+    Permit {
+        access: Access,
+        serves_others: bool,
+        is_closed: bool,
+    },
+    /// `namespace` is empty for a ClusterRoleBinding.
+    Bind {
+        role: String,
+        account: (String, String),
+        namespace: String,
+    },
+    /// Creates a role. A terminating namespace needs one for the whole cluster.
+    Grant {
+        access: Access,
+        is_closed: bool,
+    },
+    Unpause(Pause),
+    RestartToLookAgain(ObjectId),
+    /// With the object's resourceVersion.
+    Touch(ObjectId, String),
+
+    // Removing the cause of an error.
+    CorrectError {
+        is_lasting: bool,
+    },
+    CorrectNamespaceError,
+    Create {
+        resource: String,
+        name: String,
+    },
+    CannotCreate {
+        resource: String,
+        name: String,
+    },
+    Restore(ObjectId),
+    InstallKind(String),
+    UpgradeAfterPanic,
+    EndDeletionProtection,
+    Vacate,
+    CorrectCredentials,
+    Connect,
+
+    // Admission and APIs.
+    RemoveRefusal,
+    Obey,
+    Exempt(ObjectId),
+    RelaxPolicy(String),
+    /// `is_second` is true after a step that changes the webhook or the policy.
+    EditObject {
+        object: ObjectId,
+        is_second: bool,
+    },
+    StopMutating {
+        webhook: String,
+        configuration: ObjectId,
+        is_second: bool,
+    },
+    FindWebhook,
+    CheckWebhook(ObjectId),
+    DeleteWebhooks {
+        configurations: Vec<ObjectId>,
+        is_gone: bool,
+    },
+    RepairApi(String),
+    DeleteApi(String),
+    RepairConversion,
+    EndConversion(String),
+
+    // Users, dependents and Jobs.
+    StopOwner(ObjectId),
+    ChangeOwner {
+        owner: ObjectId,
+        user: ObjectId,
+    },
+    DeleteUsers {
+        users: Vec<ObjectId>,
+        have_stopped: bool,
+    },
+    LetOwnerGo(ObjectId),
+    StopWaiting(ObjectId),
+    LetPodGo(ObjectId),
+    RepairTask(ObjectId),
+    DeleteJob(ObjectId),
+    SkipHooks {
+        namespace: String,
+        release: String,
+    },
+
+    // Pods and nodes.
+    ReadKubeletLog {
+        pod: ObjectId,
+        node: String,
+    },
+    FreeMount {
+        node: String,
+        uid: String,
+    },
+    CheckPreStop {
+        pod: ObjectId,
+        container: String,
+    },
+    ShortenGracePeriod(ObjectId),
+    Force {
+        pod: ObjectId,
+        has_finalizers: bool,
+        has_stopped: bool,
+    },
+    CheckNodeCleanUp,
+    BringNodeBack(String),
+    TaintNode(String),
+    Detach(ObjectId),
+    FindMounts(String),
+    /// With a pod that is not ready, or else the namespace.
+    RepairBudgetPods(Option<ObjectId>, String),
+    AddReplica(ObjectId, i64),
+    RelaxBudget {
+        budget: ObjectId,
+        is_second: bool,
+    },
+    AllowEviction(Vec<ObjectId>, &'static str),
+
+    // Protection, holds and owner references.
+    Unprotect {
+        labelled: Vec<ObjectId>,
+        is_volume: bool,
+    },
+    ProtectVolume(ObjectId),
+    Disown {
+        object: ObjectId,
+        owner_uid: String,
+    },
+    ReachDaemon,
+    /// `lease` is the namespace and the name of the Lease, each empty if it is the default.
+    Decide {
+        key: String,
+        lease: (String, String),
+        confirms: bool,
+    },
+    RecreateWithoutOwner,
+    InstallOrDelete(ObjectId),
+    CorrectReference {
+        object: ObjectId,
+        index: usize,
+        uid: String,
+        meant: ObjectId,
+    },
+    ReleaseClaim {
+        claim: ObjectId,
+        pod: String,
+    },
+    /// The confirmation of a hold of such claims.
+    ConfirmClaims(Box<Step>),
+    /// With the StatefulSet's resourceVersion.
+    Wake {
+        set: ObjectId,
+        version: String,
+        after_deletion: bool,
+    },
+
+    // The last resort.
+    /// The objects are in one namespace. `is_partial` is true if more have the finalizer.
+    Release {
+        objects: Vec<ObjectId>,
+        finalizer: String,
+        resort: Resort,
+        is_partial: bool,
+    },
+    Finalize {
+        is_foreign: bool,
+    },
+}
+
+/// When removing a finalizer by hand is right.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Resort {
+    /// Nothing else can work.
+    Only,
+    Otherwise,
+    GoneForGood,
+    NeverServed,
+    NotWanted,
+    Incorrigible,
+    AlreadyDeleted,
+    NoLongerUsed,
+    Stalled,
+    SkipTask,
+    Unused,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Program {
+    Webhook,
+    Api,
+    Conversion,
+    /// The one that the controller cannot reach.
+    Peer,
+}
+
+/// What limits a controller to namespaces.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Setting {
+    Variable(String),
+    Flag(String),
+}

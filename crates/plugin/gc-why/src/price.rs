@@ -1,0 +1,146 @@
+//! Asks what the deletion under way destroys, and what each step does.
+//!
+//! The rules only note which deletion their advice leads to. When they are done, [`add`] turns that into evidence.
+
+use serde_json::Value;
+
+use crate::diagnosis::{Diagnosis, Verdict, View};
+use crate::facts::{Answer, CLAIMS, Deletion, Facts, Loss, Losses, Question};
+use crate::finding::{Cause, Destruction, Evidence, Finding, Price, Scope, When, with_waiting};
+use crate::object::ObjectId;
+
+/// Adds the data to a diagnosis. `object` is the one that the user asks about, if there is one.
+pub(crate) fn add(facts: &Facts, mut diagnosis: Diagnosis, object: Option<&Value>) -> Diagnosis {
+    // If nobody has deleted a protected object, its finding is a note, and removing the label destroys nothing.
+    for cause in diagnosis.causes.iter_mut().filter(|it| matches!(it.cause, Cause::Protected { .. })) {
+        let namespaces = cause.objects.iter().filter_map(|id| facts.closed_namespace(&id.namespace));
+        let objects = namespaces.map(ObjectId::of).chain(cause.objects.clone()).collect();
+        let deletion = Deletion::Objects { objects, unprotected: cause.objects.clone() };
+        cause
+            .prices
+            .push(Price { otherwise: Some(Destruction::Rest), ..Price::of(When::Unprotected, deletion) });
+    }
+    let pending = match (&diagnosis.verdict, object) {
+        (Verdict::Everything { count: 1.. }, _) => Some(Deletion::Terminating),
+        (Verdict::Terminating { .. } | Verdict::Living { should_be_deleted: true, .. }, Some(object)) => {
+            let prices = diagnosis.causes.iter().flat_map(|cause| &cause.prices);
+            let parts = prices.filter_map(|price| match &price.scope {
+                Scope::Part(objects) => Some(objects.iter().cloned()),
+                Scope::Other(_) | Scope::Unknown | Scope::Known => None,
+            });
+            let objects = with_waiting(facts, object).into_iter().chain(parts.flatten()).collect();
+            Some(Deletion::Objects { objects, unprotected: Vec::new() })
+        }
+        _ => None,
+    };
+    let pending = pending.and_then(|deletion| ask(facts, deletion));
+    for finding in diagnosis.causes.iter_mut().chain(&mut diagnosis.notes) {
+        // Without an object, this is the answer of `stuck`.
+        finding.prices.retain(|price| object.is_some() || !matches!(price.scope, Scope::Unknown));
+        for price in merged(std::mem::take(&mut finding.prices)) {
+            add_price(facts, finding, price, pending);
+        }
+    }
+    Diagnosis { data: pending.filter(|it| is_worth_naming(it)).cloned(), ..diagnosis }
+}
+
+/// Joins the objects that go with the same event.
+fn merged(prices: Vec<Price>) -> Vec<Price> {
+    let mut merged: Vec<Price> = Vec::new();
+    for price in prices {
+        match (merged.iter_mut().find(|it| it.when == price.when).map(|it| &mut it.scope), &price.scope) {
+            (
+                Some(Scope::Other(Deletion::Objects { objects: earlier, .. })),
+                Scope::Other(Deletion::Objects { objects, .. }),
+            ) => {
+                earlier.extend_from_slice(objects);
+            }
+            _ => merged.push(price),
+        }
+    }
+    merged
+}
+
+/// False if nothing is destroyed, as far as claims and the other objects that could be read show.
+fn is_worth_naming(Losses { losses, unlisted }: &Losses) -> bool {
+    losses.iter().any(|loss| !loss.is_protected) || unlisted.iter().any(|resource| resource == CLAIMS)
+}
+
+/// The answer needs lists, so it is asked for when all other facts are known, which can change the question.
+fn ask(facts: &Facts, mut deletion: Deletion) -> Option<&Losses> {
+    if let Deletion::Objects { objects, .. } = &mut deletion {
+        objects.sort_unstable();
+        objects.dedup();
+    }
+    match facts.ask_for_losses(Question::Losses(deletion))? {
+        Answer::Losses(losses) => Some(losses),
+        _ => None,
+    }
+}
+
+fn add_price(
+    facts: &Facts,
+    finding: &mut Finding,
+    Price { when, scope, otherwise }: Price,
+    pending: Option<&Losses>,
+) {
+    let is_elsewhere = matches!(scope, Scope::Other(Deletion::Finalized { .. }));
+    // These deletions have no known objects if their list fails.
+    let needs_list = is_elsewhere || matches!(scope, Scope::Other(Deletion::Release { .. }));
+    let (answer, part) = match scope {
+        Scope::Part(objects) => (pending, Some(objects)),
+        Scope::Other(deletion) => (ask(facts, deletion), None),
+        Scope::Unknown => return finding.note(Evidence::Destroys(when, Destruction::OtherDeletions)),
+        Scope::Known => (None, None),
+    };
+    let Some(answer) = answer else {
+        return otherwise.into_iter().for_each(|it| finding.note(Evidence::Destroys(when.clone(), it)));
+    };
+    let is_in = |loss: &Loss, id: &ObjectId| {
+        let is_claim = |(claim, _): &(ObjectId, String)| {
+            (&claim.kind, &claim.namespace, &claim.name) == (&id.kind, &id.namespace, &id.name)
+        };
+        loss.object.uid == id.uid || loss.claims.iter().any(is_claim)
+    };
+    let is_named = |loss: &Loss| pending.is_some_and(|pending| pending.losses.contains(loss));
+    let mut losses: Vec<Loss> = answer.losses.clone();
+    losses.retain(|loss| !(loss.is_protected || (is_elsewhere && is_named(loss))));
+    losses.retain(|loss| part.as_ref().is_none_or(|part| part.iter().any(|id| is_in(loss, id))));
+    let refers_above =
+        finding.evidence.iter().any(|it| matches!(it, Evidence::Destroys(_, Destruction::NamedAbove)));
+    if !losses.iter().all(is_named) {
+        finding.note(Evidence::Destroys(when.clone(), Destruction::Losses(losses)));
+    } else if !losses.is_empty() && !refers_above {
+        finding.note(Evidence::Destroys(when.clone(), Destruction::NamedAbove));
+    }
+    let is_new = |resource: &&String| pending.is_none_or(|pending| !pending.unlisted.contains(resource));
+    let unlisted: Vec<String> = answer.unlisted.iter().filter(is_new).cloned().collect();
+    if (needs_list && !unlisted.is_empty()) || unlisted.iter().any(|resource| resource == CLAIMS) {
+        finding.note(Evidence::Destroys(when, Destruction::Unlisted(unlisted)));
+    }
+}
+
+/// The data that a deletion destroys, and the commands that keep it.
+#[derive(Clone, Debug)]
+pub struct Cost {
+    pub(crate) losses: Losses,
+    pub(crate) view: View,
+}
+
+impl Cost {
+    /// What is lost when full `objects` go, which they do without the work of `finalizer`. Names omit `namespace`.
+    ///
+    /// The result is complete only if `facts` has no open questions afterwards; see [`Facts::gather`].
+    pub fn of_release(facts: &Facts, objects: &[&Value], finalizer: &str, namespace: &str) -> Option<Cost> {
+        let released: Vec<ObjectId> = objects.iter().map(|object| ObjectId::of(object)).collect();
+        let mut others: Vec<ObjectId> =
+            objects.iter().flat_map(|object| with_waiting(facts, object)).collect();
+        others.retain(|other| !released.contains(other));
+        others.sort_unstable();
+        others.dedup();
+        let losses =
+            ask(facts, Deletion::WithoutFinalizer { finalizer: finalizer.into(), released, others })?;
+        let view = View { namespace: namespace.into(), is_wide: true, now_s: facts.now_s() };
+        is_worth_naming(losses).then(|| Cost { losses: losses.clone(), view })
+    }
+}

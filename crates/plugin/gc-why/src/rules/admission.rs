@@ -1,0 +1,210 @@
+//! Webhooks and policies that keep an object from being changed or deleted.
+//!
+//! An update is tried as a dry run. A deletion is never tried: it is compared with the rules of the webhooks.
+
+use serde_json::Value;
+
+use super::api;
+use crate::case::Undeleted;
+use crate::controller::service;
+use crate::facts::{Answer, Facts, Question};
+use crate::finding::{
+    Cause, Evidence, Finding, Operation, Price, Program, Standing, State, Step, When, ids, stuck_if,
+};
+use crate::json::Json;
+use crate::object::ObjectId;
+use crate::selector::selects;
+use crate::signs::fault::Fault;
+use crate::time::REACTION_S;
+use crate::words::one_line;
+
+/// Explains why no finalizer can be removed from `object`, if that is so.
+pub(super) fn refused_update(facts: &Facts, object: &Value) -> Option<Finding> {
+    let id = ObjectId::of(object);
+    let (resource, namespace, name) = (facts.kind_of(&id)?.resource(), id.namespace.clone(), id.name.clone());
+    let Answer::Failed(code, error) = facts.ask(Question::Update { resource, namespace, name })? else {
+        return None;
+    };
+    if error.contains("conversion webhook") {
+        return Some(api::conversion(facts, &id, error));
+    }
+    if !is_refusal(*code, error) {
+        return with_broken_webhook(facts, &[object], Operation::Update);
+    }
+    let mut finding = Finding::new(Cause::UpdateRefused, vec![id.clone()]);
+    finding.note(Evidence::Error(one_line(error)));
+    let is_denied = matches!(Fault::read(error), Some(Fault::WebhookDenied(_) | Fault::PolicyDenied { .. }));
+    // Most fields of a pod cannot be changed.
+    let is_editable = !id.is("", "Pod");
+    if !advise(facts, &mut finding, object, error) {
+        if is_editable {
+            finding.advise(Step::EditObject { object: id, is_second: false });
+        }
+        advise_on_mutation(facts, &mut finding, object, is_editable);
+    } else if is_denied
+        && is_editable
+        && !Fault::all(error).iter().any(|it| matches!(it, Fault::NotFound { .. }))
+    {
+        finding.advise(Step::EditObject { object: id, is_second: true });
+    }
+    // A webhook may refuse only this user, and not the controller.
+    Some(Finding {
+        outlook: stuck_if(!is_denied || facts.is_older(object.deleted_s(), REACTION_S)),
+        ..finding
+    })
+}
+
+/// Whether an error concerns every change of the object, and not only this request or user. The space in "webhook "
+/// avoids matching a 403 about a resource such as `validatingwebhookconfigurations`.
+pub fn is_refusal(code: u16, message: &str) -> bool {
+    code == 422
+        || message.contains("ValidatingAdmissionPolicy '")
+        || (message.contains("webhook ") && !message.ends_with("does not support dry run"))
+}
+
+/// Advises on an error of a webhook or a policy, in a request for `object` or of its controller. Returns false if it
+/// is none.
+pub(super) fn advise(facts: &Facts, finding: &mut Finding, object: &Value, error: &str) -> bool {
+    let faults = Fault::all(error);
+    let find = |name: &str| {
+        let named = service::webhooks(facts).into_iter().filter(|(_, it)| it["name"] == name);
+        // Several configurations can have webhooks of one name.
+        named.max_by_key(|(_, it)| applies(facts, it, object, Operation::Update))
+    };
+    let exemption = match faults.first() {
+        Some(Fault::WebhookFailed(name)) => {
+            let Some((configuration, webhook)) = find(name) else {
+                finding.advise(Step::FindWebhook);
+                return true;
+            };
+            let service = Some(webhook.at("clientConfig.service")).filter(|it| it.is_object());
+            add_repair(
+                facts,
+                finding,
+                (configuration, webhook),
+                service.map(|it| service::standing(facts, it)),
+            );
+            return true;
+        }
+        Some(Fault::WebhookDenied(name)) => {
+            find(name).map_or(Step::FindWebhook, |(it, _)| Step::Exempt(ObjectId::of(it)))
+        }
+        Some(Fault::PolicyDenied { binding, .. }) => Step::RelaxPolicy(binding.clone()),
+        _ => return false,
+    };
+    // A request of a controller is often refused for a good reason, such as data that would be lost.
+    let obey = (finding.cause != Cause::UpdateRefused).then_some(Step::Obey);
+    finding.advise_all(faults.iter().find_map(|it| recreation(facts, object, it)).or(obey).as_slice());
+    finding.advise(exemption);
+    true
+}
+
+/// Says what to do about an object of the cluster that an error about `object` names as not found.
+pub(super) fn recreation(facts: &Facts, object: &Value, fault: &Fault) -> Option<Step> {
+    let Fault::NotFound { resource, name } = fault.clone() else { return None };
+    let word = resource.split('.').next()?;
+    let kind = facts.kinds().iter().find(|it| it.is_called(word))?;
+    // A controller calls what it manages outside of the cluster by the name of its kind, too.
+    if object["kind"] == kind.kind.as_str() && (name == object.name() || word == resource) {
+        return None;
+    }
+    let is_closed = kind.namespaced && facts.closed_namespace(object.namespace()).is_some();
+    Some(if is_closed { Step::CannotCreate { resource, name } } else { Step::Create { resource, name } })
+}
+
+/// An update is also invalid if a webhook changes a field that cannot be changed.
+fn advise_on_mutation(facts: &Facts, finding: &mut Finding, object: &Value, is_second: bool) {
+    for (configuration, webhook) in service::webhooks(facts) {
+        if configuration.text("kind").starts_with("Mutating")
+            && applies(facts, webhook, object, Operation::Update)
+        {
+            let (webhook, configuration) = (webhook.text("name").into(), ObjectId::of(configuration));
+            finding.advise(Step::StopMutating { webhook, configuration, is_second });
+        }
+    }
+    if finding.steps.is_empty() {
+        finding.advise(Step::EditObject { object: ObjectId::of(object), is_second: false });
+    }
+}
+
+/// The Service of a webhook for the deletion is down.
+pub(super) fn refused_delete(objects: &Undeleted<'_>) -> Vec<Finding> {
+    Vec::from_iter(with_broken_webhook(objects.facts, objects.sample, Operation::Delete))
+}
+
+pub(super) fn with_broken_webhook(
+    facts: &Facts,
+    objects: &[&Value],
+    operation: Operation,
+) -> Option<Finding> {
+    service::webhooks(facts).into_iter().find_map(|(configuration, webhook)| {
+        let service = Some(webhook.at("clientConfig.service"))
+            .filter(|it| it.is_object() && webhook["failurePolicy"] != "Ignore")?;
+        let objects = Some(ids(objects.iter().filter(|it| applies(facts, webhook, it, operation))))
+            .filter(|it| !it.is_empty())?;
+        let standing = Some(service::standing(facts, service)).filter(|it| it.state.is_down())?;
+        let is_conditional = !webhook.items("matchConditions").is_empty();
+        let mut finding =
+            Finding::new(Cause::WebhookDown { operation, is_certain: !is_conditional }, objects);
+        let name = webhook.text("name").into();
+        finding.note(Evidence::MustApprove {
+            webhook: name,
+            configuration: ObjectId::of(configuration),
+            operation,
+            is_conditional,
+        });
+        add_repair(facts, &mut finding, (configuration, webhook), Some(standing));
+        Some(Finding { outlook: stuck_if(!is_conditional), ..finding })
+    })
+}
+
+fn add_repair(
+    facts: &Facts,
+    finding: &mut Finding,
+    (configuration, webhook): (&Value, &Value),
+    standing: Option<Standing>,
+) {
+    let id = ObjectId::of(configuration);
+    let is_gone = standing.as_ref().is_some_and(|it| it.state == State::Gone);
+    if !api::add_if_down(finding, standing, Program::Webhook) {
+        finding.advise(Step::CheckWebhook(id.clone()));
+    }
+    // The next webhook of the same Service would refuse the next attempt.
+    let place =
+        |it: &Value| ["namespace", "name"].map(|key| it.at("clientConfig.service").text(key).to_owned());
+    let is_same = |it: &Value| is_gone && place(it) == place(webhook);
+    let others =
+        service::webhooks(facts).into_iter().filter(|(it, _)| it.items("webhooks").iter().all(is_same));
+    let mut configurations: Vec<ObjectId> = others.map(|(it, _)| ObjectId::of(it)).chain([id]).collect();
+    configurations.sort_unstable();
+    configurations.dedup();
+    finding.advise(Step::DeleteWebhooks { configurations, is_gone });
+    finding.prices.push(Price::unblocking(When::WebhookPasses));
+}
+
+/// Whether the rules and selectors of a webhook match. False if that depends on a namespace that cannot be read.
+fn applies(facts: &Facts, webhook: &Value, object: &Value, operation: Operation) -> bool {
+    let id = ObjectId::of(object);
+    let Some(kind) = facts.kind_of(&id).filter(|it| it.group != "admissionregistration.k8s.io") else {
+        return false;
+    };
+    let matches = |rule: &Value| {
+        let scope = if kind.namespaced { "Namespaced" } else { "Cluster" };
+        rule.allows("operations", operation.name())
+            && rule.allows("apiGroups", &kind.group)
+            && (webhook["matchPolicy"] != "Exact" || rule.allows("apiVersions", &kind.version))
+            && (rule.allows("resources", &kind.plural)
+                || rule.has("resources", "*/*")
+                || rule.has("resources", &format!("{}/*", kind.plural)))
+            && ["", "*", scope].contains(&rule.text("scope"))
+    };
+    if !webhook.items("rules").iter().any(matches) || !selects(&webhook["objectSelector"], object) {
+        return false;
+    }
+    let selector = &webhook["namespaceSelector"];
+    match id.namespace.as_str() {
+        _ if selector.entries("").next().is_none() => true,
+        "" => !id.is("", "Namespace") || selects(selector, object),
+        namespace => facts.get("namespaces", "", namespace).is_ok_and(|it| selects(selector, it)),
+    }
+}

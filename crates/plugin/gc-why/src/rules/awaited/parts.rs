@@ -1,0 +1,96 @@
+//! The objects that a terminating object names or owns, and those that its finalizer is known to wait for.
+
+use serde_json::Value;
+
+use crate::case::{Case, Trail};
+use crate::facts::{Answer, Facts, Question};
+use crate::finding::{State, Task};
+use crate::json::Json;
+use crate::object::{ObjectId, is_built_in};
+use crate::signs::references::is_remote;
+use crate::vendors::{Habit, known};
+
+/// The number of objects that are read from a list of references.
+const REFERENCES_MAX: usize = 30;
+
+pub(crate) fn terminating_parts(case: &Case<'_>, object: &Value, trail: &mut Trail) {
+    let parts = parts(case.facts, object).into_iter().filter_map(|it| case.facts.read(&it).ok());
+    parts.filter(|it| it.is_terminating()).for_each(|it| trail.add(it));
+}
+
+fn parts(facts: &Facts, object: &Value) -> Vec<ObjectId> {
+    if is_remote(object) {
+        return Vec::new();
+    }
+    let lists = known!(Habit::Parts(path) => object.at(path));
+    let mut references: Vec<&Value> =
+        lists.flat_map(|it| it.as_array().map_or(std::slice::from_ref(it), Vec::as_slice)).collect();
+    references.sort_by_key(|it| !it.text("health.message").contains("deletion"));
+    let resolve = |reference: &Value| {
+        let groups = [
+            gc_graph::group_of(reference.text("apiVersion")),
+            reference.text("apiGroup"),
+            reference.text("group"),
+        ];
+        let group = groups.into_iter().find(|it| !it.is_empty()).unwrap_or_default();
+        let kind =
+            facts.kinds().iter().find(|it| it.group == group && reference["kind"] == it.kind.as_str())?;
+        let namespace =
+            Some(reference.text("namespace")).filter(|it| !it.is_empty()).unwrap_or(object.namespace());
+        Some(kind.object(namespace, reference.text("name")))
+    };
+    let named = known!(Habit::Part { path, api_version, kind } => ObjectId::new(api_version, kind, "", object.text(path), ""));
+    references.into_iter().filter_map(resolve).take(REFERENCES_MAX).chain(named).collect()
+}
+
+pub(crate) fn known_users(case: &Case<'_>, object: &Value, trail: &mut Trail) {
+    let id = ObjectId::of(object);
+    let mut all = known!(Habit::KeptForUsers(users) => users);
+    let Some(kept) = all.find(|it| id.kind.ends_with(it.kind) && case.finalizer.contains(it.finalizer))
+    else {
+        return;
+    };
+    let resource = format!("{}{}", kept.resource, if kept.resource.ends_with('.') { id.group() } else { "" });
+    let names = |user: &&Value| {
+        user.text(kept.path) == id.name
+            || user.items(kept.path).iter().any(|it| it["name"] == id.name.as_str())
+    };
+    // A source is in use only until its copy is ready.
+    let is_copied = |user: &Value| {
+        case.finalizer.contains("as-source")
+            && (user.at("status.readyToUse") == true || user.text("status.phase") == "Bound")
+    };
+    for user in case
+        .facts
+        .list(&resource, &id.namespace)
+        .unwrap_or_default()
+        .iter()
+        .filter(names)
+        .filter(|it| !is_copied(it))
+    {
+        let is_proxy = known!(Habit::Proxy(it) => *it).any(|it| user.text("kind").ends_with(it));
+        trail.add(is_proxy.then(|| case.facts.controlling_owner(user)).flatten().unwrap_or(user));
+    }
+}
+
+/// The dependents that are terminating, and those that were created to clean up. This needs many lists.
+pub(crate) fn dependents(case: &Case<'_>, object: &Value, trail: &mut Trail) {
+    let (facts, id) = (case.facts, ObjectId::of(object));
+    if trail.awaited().next().is_some()
+        || case.controller.state() != State::Healthy
+        || is_built_in(id.group())
+    {
+        return;
+    }
+    let Some(Answer::Dependents(dependents)) = facts.ask_last(Question::Dependents(id)) else { return };
+    for (dependent, is_terminating) in dependents {
+        if *is_terminating {
+            trail.terminating.push(dependent.clone());
+        } else if dependent.is("batch", "Job")
+            && let Ok(job) = facts.read(dependent)
+            && object.deleted_s() <= job.time_s("metadata.creationTimestamp")
+        {
+            trail.findings.extend(super::tasks::explain(facts, job, Task::CleanUp));
+        }
+    }
+}

@@ -1,0 +1,80 @@
+//! The step for each kind of error that a controller, a Job or the API server reports.
+
+use serde_json::{Value, json};
+
+use super::admission;
+use super::api::add_if_down;
+use crate::controller::service;
+use crate::facts::Facts;
+use crate::finding::{Finding, Program, Step};
+use crate::signs::fault::Fault;
+use crate::signs::references::is_remote;
+
+/// Advises on the first of `errors` whose kind is known, and returns that kind. The errors are about `object`.
+pub(super) fn advise<'a>(
+    facts: &Facts,
+    finding: &mut Finding,
+    object: &Value,
+    errors: impl Iterator<Item = &'a str>,
+) -> Option<Fault> {
+    let mut faults: Vec<(Fault, &str)> =
+        errors.flat_map(|error| Fault::all(error).into_iter().map(move |it| (it, error))).collect();
+    // What the API server says is more exact than what words suggest.
+    faults.sort_by_key(|(fault, _)| (!fault.is_exact(), *fault == Fault::Absent));
+    faults
+        .into_iter()
+        .find(|(fault, error)| add_steps(facts, finding, object, fault, error))
+        .map(|(fault, _)| fault)
+}
+
+/// Whether an error has a cause of its own, whatever else the controller waits for.
+pub(super) fn is_own(error: &str) -> bool {
+    Fault::read(error).is_some_and(|it| {
+        matches!(it, Fault::Forbidden(_) | Fault::NotServed(_) | Fault::WebhookFailed(_) | Fault::Panic)
+    })
+}
+
+/// Returns false if the fault does not apply to this cluster.
+fn add_steps(facts: &Facts, finding: &mut Finding, object: &Value, fault: &Fault, error: &str) -> bool {
+    let step = match fault {
+        // The error of another cluster's API server cannot be corrected here.
+        Fault::Forbidden(_)
+        | Fault::NotServed(_)
+        | Fault::WebhookFailed(_)
+        | Fault::WebhookDenied(_)
+        | Fault::PolicyDenied { .. }
+            if is_remote(object) =>
+        {
+            None
+        }
+        Fault::NamespaceClosed => None,
+        Fault::WebhookFailed(_) | Fault::WebhookDenied(_) | Fault::PolicyDenied { .. } => {
+            return admission::advise(facts, finding, object, error);
+        }
+        Fault::Forbidden(access) => {
+            let is_closed = facts.closed_namespace(&access.namespace).is_some();
+            access
+                .user
+                .starts_with("system:serviceaccount:")
+                .then(|| Step::Grant { access: access.clone(), is_closed })
+        }
+        Fault::NotServed(kind) => Some(Step::InstallKind(kind.clone())),
+        Fault::NotFound { .. } => admission::recreation(facts, object, fault),
+        Fault::Panic => Some(Step::UpgradeAfterPanic),
+        Fault::DeletionProtection => Some(Step::EndDeletionProtection),
+        Fault::Occupied => Some(Step::Vacate),
+        Fault::Credentials => Some(Step::CorrectCredentials),
+        Fault::Unreachable(host) => {
+            let reference = host
+                .as_ref()
+                .filter(|_| !is_remote(object))
+                .map(|(namespace, name)| json!({"namespace": namespace, "name": name}));
+            if add_if_down(finding, reference.map(|it| service::standing(facts, &it)), Program::Peer) {
+                return true;
+            }
+            Some(Step::Connect)
+        }
+        Fault::Absent => return true,
+    };
+    step.map(|step| finding.advise(step)).is_some()
+}

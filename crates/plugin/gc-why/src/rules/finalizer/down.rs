@@ -1,0 +1,49 @@
+//! The controller does not run, or cannot work on the objects.
+
+use gc_core::explain::Outlook;
+
+use crate::case::Case;
+use crate::finding::{Finding, Resort, State, Step, stuck_if};
+use crate::json::Json;
+use crate::rules::faults;
+use crate::signs::message::{Source, Weight};
+use crate::time::{REACTION_S, SLOW_S};
+
+pub(crate) fn down(case: &Case<'_>, finding: &mut Finding) -> Option<Outlook> {
+    let Case { facts, controller, .. } = case;
+    if !controller.state().is_down() {
+        return None;
+    }
+    if let Some(first) = case.end.sample.first().filter(|_| controller.state() == State::Crashing) {
+        let lines = case.messages().filter(|it| matches!(it.source, Source::Log { .. }));
+        faults::advise(facts, finding, first, lines.map(|it| it.text.as_str()));
+    }
+    finding.advise_all(&controller.standing.steps);
+    let closed = case.end.sample.first().and_then(|it| facts.closed_namespace(it.namespace()));
+    let resort = match controller.state() {
+        State::Gone => {
+            finding.advise(Step::Install {
+                name: controller.name().map(Into::into),
+                closed: closed.map(|it| it.name().into()),
+                may_run_outside: !controller.is_certain() && controller.entry.is_none(),
+            });
+            Resort::GoneForGood
+        }
+        State::ServesAnotherNamespace => Resort::NeverServed,
+        State::LacksPermission if closed.is_some() => Resort::Otherwise,
+        _ => Resort::NotWanted,
+    };
+    if finding.steps.is_empty() {
+        finding.advise(Step::Start);
+    }
+    // Nobody gives up kube-controller-manager.
+    if resort != Resort::NotWanted || !controller.standing.steps.contains(&Step::StartControlPlane) {
+        finding.advise_all(&case.release(resort));
+    }
+    let is_silent_for = |limit_s: i64| case.reacted_s.is_none_or(|it| limit_s <= facts.since(it));
+    // A controller that has reacted to the deletion may run outside of the cluster.
+    Some(stuck_if(match controller.is_certain() {
+        true => is_silent_for(REACTION_S),
+        false => REACTION_S <= case.age_s && (is_silent_for(SLOW_S) || case.weight() != Weight::None),
+    }))
+}

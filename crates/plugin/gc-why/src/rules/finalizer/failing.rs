@@ -1,0 +1,85 @@
+//! The controller runs, and fails.
+
+use gc_core::explain::Outlook;
+
+use super::silent::{add_dangling, add_hint};
+use crate::case::Case;
+use crate::finding::{Evidence, Finding, Price, Resort, Step, stuck_if};
+use crate::rules::faults;
+use crate::signs::fault::Fault;
+use crate::signs::message::{Message, Weight};
+use crate::time::{LASTING_S, REACTION_S};
+
+pub(crate) fn in_closed_namespace(case: &Case<'_>, finding: &mut Finding) -> Option<Outlook> {
+    let mut faults = case.messages().filter_map(|it| Fault::read(&it.text));
+    (faults.any(|it| it == Fault::NamespaceClosed) && REACTION_S <= case.age_s).then(|| {
+        finding.note(Evidence::CannotCreate);
+        finding.advise_all(&case.release(Resort::Only));
+        Outlook::Stuck
+    })
+}
+
+/// The status, the events or the lines of the log that name the object report a failure.
+pub(crate) fn for_this_object(case: &Case<'_>, finding: &mut Finding) -> Option<Outlook> {
+    let weight = Some(case.weight()).filter(|it| *it != Weight::None)?;
+    if case.age_s < LASTING_S {
+        advise(case, finding, &failures(case));
+        finding.advise(Step::WaitForRetry);
+        return Some(Outlook::Unknown);
+    }
+    // If a failure is all that the controller has ever said about an old deletion, it has not got past it.
+    let is_only_sign = case.reacted_s.is_none() && case.messages().all(|it| it.weight != Weight::None);
+    let is_lasting = weight == Weight::LastingFailure || is_only_sign;
+    if is_lasting {
+        finding.note(Evidence::KeepsFailing);
+    }
+    if case.is_refused {
+        return refused(case, finding).map(|_| stuck_if(is_lasting));
+    }
+    let fault = advise(case, finding, &failures(case));
+    if matches!(fault, None | Some(Fault::Absent | Fault::Panic)) {
+        add_dangling(case, finding);
+    }
+    if matches!(fault, None | Some(Fault::Absent)) {
+        finding.advise(Step::CorrectError { is_lasting });
+    }
+    add_hint(case, finding);
+    let is_absent = fault == Some(Fault::Absent);
+    finding.advise_all(&case.release(if is_absent { Resort::AlreadyDeleted } else { Resort::Incorrigible }));
+    Some(stuck_if(is_lasting))
+}
+
+/// Nobody can remove the finalizer, neither the controller nor a user.
+pub(crate) fn refused(case: &Case<'_>, finding: &mut Finding) -> Option<Outlook> {
+    case.is_refused.then(|| {
+        finding.note(Evidence::UpdatesRefused);
+        finding.advise(Step::RemoveRefusal);
+        Outlook::Unknown
+    })
+}
+
+/// Errors fill the log, but do not name the object.
+pub(crate) fn in_general(case: &Case<'_>, finding: &mut Finding) -> Option<Outlook> {
+    let errors = Some(case.general_errors()).filter(|it| !it.is_empty())?;
+    let stops_work = errors.iter().any(|it| it.weight == Weight::LastingFailure);
+    finding.note(Evidence::FailsInGeneral { stops_work });
+    finding.quote(errors.iter().cloned());
+    advise(case, finding, &errors.iter().rev().collect::<Vec<_>>());
+    let first = case.end.group.objects.first();
+    finding.prices.extend(first.and_then(|it| Price::starting(case.finalizer, it)));
+    // The errors may have nothing to do with the object, so the other steps apply too.
+    stops_work.then(|| {
+        finding.advise_all(&case.release(Resort::Incorrigible));
+        stuck_if(LASTING_S <= case.age_s)
+    })
+}
+
+fn failures<'a>(case: &'a Case<'_>) -> Vec<&'a Message> {
+    let mut failures: Vec<&Message> = case.messages().filter(|it| it.weight != Weight::None).collect();
+    failures.sort_by_key(|it| !it.is_current);
+    failures
+}
+
+fn advise(case: &Case<'_>, finding: &mut Finding, errors: &[&Message]) -> Option<Fault> {
+    faults::advise(case.facts, finding, case.end.sample.first()?, errors.iter().map(|it| it.text.as_str()))
+}

@@ -1,0 +1,25 @@
+//! Why a controller has not removed its finalizer.
+
+pub(super) mod down;
+pub(super) mod failing;
+pub(super) mod paused;
+pub(super) mod silent;
+pub(super) mod waiting;
+
+use gc_core::explain::CLAIM_FINALIZER;
+
+use crate::case::Case;
+use crate::finding::{Evidence, Finding, Price, Removal, When};
+
+/// Adds what is lost when the controller finishes, and if its finalizer is removed instead.
+pub(crate) fn add_consequences(case: &Case<'_>, finding: &mut Finding) {
+    let objects = &case.end.group.objects;
+    finding.prices.extend(Price::finishing(When::ControllerFinishes, case.finalizer, objects));
+    let first = objects.first().filter(|_| case.controller.state().is_down());
+    finding.prices.extend(first.and_then(|it| Price::starting(case.finalizer, it)));
+    finding.note(Evidence::IfRemoved(match silent::is_unused(case) {
+        true if case.finalizer == CLAIM_FINALIZER => Removal::UnusedClaim,
+        true => Removal::UnusedVolume,
+        false => Removal::of(case.controller.entry),
+    }));
+}

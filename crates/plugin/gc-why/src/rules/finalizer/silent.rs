@@ -1,0 +1,169 @@
+//! The controller says nothing, or nothing new.
+
+use gc_core::FOREGROUND_FINALIZER;
+use gc_core::explain::{CLAIM_FINALIZER, Outlook, VOLUME_FINALIZER};
+use serde_json::Value;
+
+use super::waiting::changed_s;
+use crate::case::{Case, End};
+use crate::facts::Missing;
+use crate::finding::{Evidence, Finding, Resort, State, Step, stuck_if};
+use crate::json::Json;
+use crate::object::{ObjectId, is_built_in};
+use crate::rules::faults;
+use crate::signs::message::Message;
+use crate::signs::references::{self, is_remote};
+use crate::time::{LASTING_S, SLOW_S, STALLED_S};
+use crate::words::{is_failure, organization};
+
+/// A claim or a volume that nothing uses still has its protection finalizer.
+pub(crate) fn unused_volume(case: &Case<'_>, finding: &mut Finding) -> Option<Outlook> {
+    if !is_unused(case) {
+        return None;
+    }
+    // gc-daemon does not change the phase, and releases a bound volume only if it can look for the claim.
+    let is_bound =
+        |it: &&Value| it.text("status.phase") == "Bound" && it.text("spec.claimRef.name").is_empty();
+    let (evidence, alternative) = match (case.finalizer, case.end.sample.iter().any(is_bound)) {
+        (CLAIM_FINALIZER, _) => (Evidence::UnusedClaim, Some("pvc-protection")),
+        (_, is_bound) => (Evidence::UnusedVolume { is_bound }, (!is_bound).then_some("pv-protection")),
+    };
+    finding.note(evidence);
+    match case.controller.state() {
+        State::Healthy if case.age_s < LASTING_S => finding.advise(Step::WaitOrReadLog),
+        State::Healthy => touch(case, finding),
+        _ => finding.advise(Step::CheckControllerManager { alternative }),
+    }
+    if LASTING_S <= case.age_s {
+        finding.advise_all(&case.release(Resort::Unused));
+    }
+    Some(Outlook::Unknown)
+}
+
+/// Whether it is certain that nothing uses the claims or the volumes.
+pub(super) fn is_unused(case: &Case<'_>) -> bool {
+    let End { holders, sample, .. } = case.end;
+    let is_unused = |object: &&Value| match (case.finalizer, object.text("kind")) {
+        (CLAIM_FINALIZER, "PersistentVolumeClaim") => {
+            !holders.forbidden.iter().chain(holders.broken.keys()).any(|it| it == "pods")
+        }
+        (VOLUME_FINALIZER, "PersistentVolume") => {
+            let [namespace, name, uid] =
+                ["namespace", "name", "uid"].map(|it| object.at("spec.claimRef").text(it));
+            let claim = ObjectId::new("v1", "PersistentVolumeClaim", namespace, name, uid);
+            name.is_empty() || case.facts.read(&claim) == Err(Missing::Absent)
+        }
+        _ => false,
+    };
+    !sample.is_empty() && sample.iter().all(is_unused)
+}
+
+/// The last rule. Once nothing has changed for long, it says what to check, and gives the last resort.
+pub(crate) fn unchanged(case: &Case<'_>, finding: &mut Finding) -> Option<Outlook> {
+    let Case { facts, controller, .. } = case;
+    let (workload, since_s) = (controller.workloads().first(), changed_s(case));
+    let said: Vec<&Message> = case.messages().filter(|it| it.is_current).collect();
+    let has_reacted = case.active_s().is_some() || said.iter().any(|it| it.is_pending());
+    let is_long = if has_reacted {
+        STALLED_S <= facts.since(since_s) || SLOW_S <= case.age_s
+    } else {
+        LASTING_S <= case.age_s
+    };
+    if let Some(copy) = &controller.broken_copy {
+        add_hint(case, finding);
+        copy.steps.iter().for_each(|it| finding.advise(Step::ForOtherCopy(it.clone().into())));
+        return Some(Outlook::Unknown);
+    }
+    if case.finalizer == FOREGROUND_FINALIZER && !case.end.holders.forbidden.is_empty() {
+        finding.note(Evidence::HiddenDependents);
+    }
+    if !is_long {
+        match (workload, controller.entry) {
+            (Some(_), _) => finding.advise(Step::WaitOrReadLog),
+            (None, Some(_)) => add_hint(case, finding),
+            (None, None) => finding.advise(Step::FindProgram),
+        }
+        return Some(Outlook::Unknown);
+    }
+    let is_waiting = said.iter().any(|it| it.is_pending() || it.is_about_users());
+    match has_reacted {
+        true if STALLED_S <= facts.since(since_s) => finding.note(Evidence::Unchanged(since_s)),
+        false if workload.is_some() => finding.note(Evidence::NoReaction),
+        _ => {}
+    }
+    let errors = said.iter().map(|it| it.text.as_str()).filter(|it| is_failure(it));
+    case.end.sample.first().and_then(|first| faults::advise(facts, finding, first, errors));
+    add_dangling(case, finding);
+    add_namers(case, finding);
+    if is_waiting {
+        finding.advise(Step::CheckAwaited);
+    }
+    add_hint(case, finding);
+    let resort = match workload {
+        Some(workload) => {
+            finding.advise(Step::RestartToLookAgain(workload.clone()));
+            if has_reacted { Resort::Stalled } else { Resort::NoLongerUsed }
+        }
+        None if controller.entry.is_some() => {
+            touch(case, finding);
+            Resort::Stalled
+        }
+        None => {
+            finding.advise(Step::FindProgram);
+            Resort::GoneForGood
+        }
+    };
+    finding.advise_all(&case.release(resort));
+    if let Some(first) = case.end.sample.first().filter(|_| case.finalizer == FOREGROUND_FINALIZER) {
+        finding.advise(Step::StopWaiting(ObjectId::of(first)));
+    }
+    Some(stuck_if(is_waiting && SLOW_S <= facts.since(since_s)))
+}
+
+pub(super) fn add_hint(case: &Case<'_>, finding: &mut Finding) {
+    case.controller.entry.iter().for_each(|it| finding.advise(Step::Hint(it.known.fix)));
+}
+
+/// A change of the object makes a controller without a known workload look at it again.
+fn touch(case: &Case<'_>, finding: &mut Finding) {
+    if let Some(first) = case.end.sample.first() {
+        finding.advise(Step::Touch(ObjectId::of(first), first.text("metadata.resourceVersion").into()));
+    }
+}
+
+fn add_namers(case: &Case<'_>, finding: &mut Finding) {
+    let namers: Vec<ObjectId> = case.trails.iter().flat_map(|(_, it)| it.namers.clone()).collect();
+    if !namers.is_empty() {
+        finding.note(Evidence::NamedBy(namers.clone()));
+        finding.advise(Step::CheckNamers(namers));
+    }
+}
+
+/// Names the custom resources that the spec refers to, and that have gone first.
+pub(super) fn add_dangling(case: &Case<'_>, finding: &mut Finding) {
+    let Some(object) = case.end.sample.first().filter(|it| !is_remote(it)) else { return };
+    let (facts, id) = (case.facts, ObjectId::of(object));
+    let related = facts
+        .kinds()
+        .iter()
+        .filter(|it| !is_built_in(&it.group) && organization(&it.group) == organization(id.group()));
+    for reference in references::of(object).iter().filter(|it| it.is_explicit) {
+        let targets: Vec<ObjectId> =
+            related.clone().filter(|it| reference.fits(&it.kind)).map(|it| reference.target(it)).collect();
+        // A reference that fits several kinds may be to any of them.
+        let [target] = &targets[..] else { continue };
+        let is_terminating = match facts.read(target) {
+            Ok(found) if found.is_terminating() && ObjectId::of(found) != id => true,
+            Err(Missing::Absent) => false,
+            _ => continue,
+        };
+        finding.note(Evidence::Dangling {
+            field: reference.field.clone(),
+            target: target.clone(),
+            is_terminating,
+        });
+        if !is_terminating && facts.closed_namespace(&target.namespace).is_none() {
+            finding.advise(Step::Restore(target.clone()));
+        }
+    }
+}

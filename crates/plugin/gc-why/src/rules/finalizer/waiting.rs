@@ -1,0 +1,52 @@
+//! The controller works, or waits for other objects.
+
+use gc_core::explain::Outlook;
+
+use crate::case::Case;
+use crate::finding::{Cause, Evidence, Finding, Resort, State, Step, Task};
+use crate::rules::faults;
+use crate::signs::logs::Reading;
+use crate::signs::message::{Source, Weight};
+use crate::time::{LASTING_S, SLOW_S, STALLED_S};
+
+/// A controller reports a drain or other objects that are not gone yet as failures. They have their own causes.
+pub(crate) fn for_others(case: &Case<'_>, finding: &mut Finding) -> Option<Outlook> {
+    if !case.trails.iter().any(|(_, trail)| trail.leads_on()) {
+        return None;
+    }
+    let mut failures = case.messages().filter(|it| it.weight != Weight::None && !it.is_pending());
+    if failures.any(|it| faults::is_own(&it.text)) {
+        return None;
+    }
+    if !case.messages().any(|it| matches!(it.source, Source::Log { .. })) {
+        finding
+            .evidence
+            .retain(|it| !matches!(it, Evidence::Log { reading, .. } if *reading != Reading::Read));
+    }
+    let mut found = case.trails.iter().flat_map(|(_, trail)| &trail.findings);
+    if found.any(|it| {
+        matches!(it.cause, Cause::Task(Task::CleanUp | Task::Hook(None), _)) && it.outlook != Outlook::Waiting
+    }) {
+        finding.advise_all(&case.release(Resort::SkipTask));
+    }
+    let is_normal = case.weight() != Weight::LastingFailure && case.age_s < STALLED_S;
+    Some(if is_normal { Outlook::Waiting } else { Outlook::Unknown })
+}
+
+/// Progress is a change. A controller that repeats itself is at work only for a while.
+pub(crate) fn at_work(case: &Case<'_>, finding: &mut Finding) -> Option<Outlook> {
+    let is_active = case.active_s().is_some_and(|it| case.facts.since(it) < LASTING_S);
+    let is_changing = case.facts.since(changed_s(case)) < STALLED_S && case.age_s < SLOW_S;
+    ((is_active && is_changing) || case.controller.state() == State::Starting).then(|| {
+        finding.advise(Step::Wait);
+        Outlook::Waiting
+    })
+}
+
+/// When the controller has last said something new. If it says nothing, a write to the object counts.
+pub(super) fn changed_s(case: &Case<'_>) -> i64 {
+    let deleted_s = case.facts.now_s().saturating_sub(case.age_s);
+    let mut current = case.messages().filter(|it| it.is_current).peekable();
+    let written_s = case.controller.written_s.filter(|_| current.peek().is_none());
+    current.filter_map(|it| it.since_s).chain(written_s).fold(deleted_s, i64::max)
+}

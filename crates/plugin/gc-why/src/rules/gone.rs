@@ -1,0 +1,30 @@
+//! An object that does not exist.
+
+use serde_json::Value;
+
+use crate::facts::Facts;
+use crate::finding::{Cause, Evidence, Finding, Step};
+use crate::json::Json;
+use crate::object::ObjectId;
+use crate::signs::events;
+
+/// The garbage collector has reported an invalid owner reference of the last object of this name.
+pub(super) fn owner_in_other_namespace(facts: &Facts, id: &ObjectId, note: &mut Finding) -> Option<Finding> {
+    // A cluster-scoped object gets the same event, but the garbage collector leaves it alone.
+    if note.cause != Cause::LastEvents || id.namespace.is_empty() {
+        return None;
+    }
+    let events = events::about(facts, id);
+    let last_uid = events.last()?.at("involvedObject.uid");
+    let is_invalid =
+        |it: &&Value| it["reason"] == "OwnerRefInvalidNamespace" && it.at("involvedObject.uid") == last_uid;
+    events.iter().any(is_invalid).then(|| {
+        let mut finding = Finding {
+            evidence: std::mem::take(&mut note.evidence),
+            ..Finding::new(Cause::InvalidOwner, vec![id.clone()])
+        };
+        finding.note(Evidence::OwnerElsewhere);
+        finding.advise(Step::RecreateWithoutOwner);
+        finding
+    })
+}

@@ -1,0 +1,113 @@
+//! Objects that nobody has deleted, and that use a terminating object.
+
+use gc_core::FOREGROUND_FINALIZER;
+use gc_core::explain::{CLAIM_FINALIZER, FinalizerEntry, Outlook, VOLUME_FINALIZER};
+use serde_json::Value;
+
+use super::comeback::recreator;
+use super::pod::{advise_on_node, has_stopped, is_shut_down, lost_node};
+use super::stale_claims::claims_lost_at_zero;
+use crate::case::End;
+use crate::facts::{Facts, Reason};
+use crate::finding::{
+    Cause, Evidence, Finding, LostNode, Price, Removal, Step, When, stuck_if, with_waiting,
+};
+use crate::json::Json;
+use crate::object::ObjectId;
+use crate::time::{LASTING_S, REACTION_S};
+
+pub(super) fn users(end: &End<'_>) -> Vec<Finding> {
+    let End { facts, group, sample, .. } = end;
+    let Reason::InUse(finalizer) = &group.reason else { return Vec::new() };
+    let (mut finding, used) = (end.finding(Cause::InUse), group.holds.first());
+    let entry = used.and_then(|it| FinalizerEntry::find_for_kind(finalizer, &it.kind, it.group()));
+    finding.evidence.extend(entry.map(|it| Evidence::IfRemoved(Removal::Known(it))));
+    if let Some(attachment) = sample.first().filter(|it| it["kind"] == "VolumeAttachment") {
+        finding.quote_signs(facts, sample);
+        attached(facts, &mut finding, attachment);
+        return vec![finding];
+    }
+    let is_volume = [CLAIM_FINALIZER, VOLUME_FINALIZER].contains(&finalizer.as_str());
+    // A controller that deletes its own dependents one by one needs some time.
+    let is_dependent = |user: &&Value| {
+        user.items("metadata.ownerReferences")
+            .iter()
+            .any(|it| used.is_some_and(|used| it["uid"] == used.uid.as_str()))
+    };
+    let patience_s = if sample.iter().any(is_dependent) { LASTING_S } else { REACTION_S };
+    finding.outlook = stuck_if(is_volume || facts.is_older(finding.since_s, patience_s));
+    finding.prices.extend(Price::finishing(When::Unused, finalizer, used.cloned().as_slice()));
+    if !is_volume {
+        finding.quote_signs(facts, sample);
+        finding.steps.extend(entry.map(|it| Step::Hint(it.known.fix)));
+    }
+    add_removal_of_users(facts, &mut finding, sample, used);
+    vec![finding]
+}
+
+/// Pods that have stopped, and wait in a foreground deletion for a claim that waits for the pod.
+pub(super) fn deadlocks(End { facts, group, sample, .. }: &End<'_>) -> Vec<Finding> {
+    let explain = |pod: &&Value| {
+        let claims = Some(awaited_claims(facts, pod)).filter(|it| !it.is_empty())?;
+        let mut finding = Finding::new(Cause::Deadlock(claims.clone()), vec![ObjectId::of(pod)]);
+        finding.note(Evidence::OwnsItsClaim);
+        finding.prices.extend(Price::finishing(When::PodGone, CLAIM_FINALIZER, &claims));
+        finding.prices.push(Price::deleting(When::PodGone, with_waiting(facts, pod)));
+        finding.advise(Step::LetPodGo(ObjectId::of(pod)));
+        Some(Finding { outlook: Outlook::Stuck, since_s: pod.deleted_s(), ..finding })
+    };
+    sample.iter().filter(|_| group.reason == Reason::Containers).filter_map(explain).collect()
+}
+
+/// Only the claims of ephemeral volumes are released before their pod is gone.
+pub(super) fn awaited_claims(facts: &Facts, pod: &Value) -> Vec<ObjectId> {
+    if !is_shut_down(pod) || !pod.has("metadata.finalizers", FOREGROUND_FINALIZER) {
+        return Vec::new();
+    }
+    let blocks = |it: &Value| it["uid"] == *pod.at("metadata.uid") && it["blockOwnerDeletion"] == true;
+    let names = pod.items("spec.volumes").iter().map(|it| it.text("persistentVolumeClaim.claimName"));
+    let claims = names.filter_map(|name| facts.get("persistentvolumeclaims", pod.namespace(), name).ok());
+    claims.filter(|it| it.items("metadata.ownerReferences").iter().any(blocks)).map(ObjectId::of).collect()
+}
+
+fn add_removal_of_users(facts: &Facts, finding: &mut Finding, sample: &[&Value], used: Option<&ObjectId>) {
+    let mut plain: Vec<ObjectId> = Vec::new();
+    for user in sample {
+        let owner = recreator(facts, user).filter(|it| !has_stopped(user) && Some(&ObjectId::of(it)) != used);
+        let mut going = with_waiting(facts, user);
+        let when = match owner.map(|owner| (ObjectId::of(owner), owner)) {
+            Some((id, owner)) if ["Deployment", "StatefulSet", "ReplicaSet"].contains(&id.kind.as_str()) => {
+                finding.advise(Step::StopOwner(id.clone()));
+                going.extend(claims_lost_at_zero(facts, owner));
+                When::Stopped(id)
+            }
+            Some((id, _)) => {
+                finding.advise(Step::ChangeOwner { owner: id.clone(), user: ObjectId::of(user) });
+                going.push(id.clone());
+                When::Deleted(id)
+            }
+            None => {
+                plain.push(ObjectId::of(user));
+                When::UsersDeleted
+            }
+        };
+        finding.prices.push(Price::deleting(when, going));
+    }
+    plain.sort_by(|a, b| a.namespace.cmp(&b.namespace));
+    let have_stopped = sample.iter().all(|it| has_stopped(it) && it["kind"] == "Pod");
+    for users in plain.chunk_by(|a, b| a.namespace == b.namespace) {
+        finding.advise(Step::DeleteUsers { users: users.to_vec(), have_stopped });
+    }
+}
+
+/// Kubernetes deletes a VolumeAttachment when the node no longer uses the volume. A user should not.
+fn attached(facts: &Facts, finding: &mut Finding, attachment: &Value) {
+    let (node, lost) = (attachment.text("spec.nodeName"), lost_node(facts, attachment));
+    finding.note(Evidence::Attached { node: node.into(), lost });
+    let Some(lost) = lost else { return finding.advise(Step::FindMounts(node.into())) };
+    advise_on_node(facts, finding, node, lost);
+    if lost == LostNode::Gone {
+        finding.advise(Step::Detach(ObjectId::of(attachment)));
+    }
+    finding.outlook = Outlook::Stuck;
+}

@@ -1,0 +1,141 @@
+//! What a terminating namespace says about itself.
+
+use gc_core::explain::{NAMESPACE_FINALIZER, Outlook};
+use gc_loss::Rule;
+use serde_json::Value;
+
+use crate::case::End;
+use crate::controller::find_controller;
+use crate::facts::{Facts, Group, Holders, Reason};
+use crate::finding::{Cause, Destruction, Evidence, Finding, Price, Removal, Step, When, stuck_if};
+use crate::json::Json;
+use crate::object::ObjectId;
+use crate::time::LASTING_S;
+use crate::words::{distinctive, one_line};
+
+/// Whether the namespace controller has yet to empty the namespace.
+pub(crate) fn waits_for_contents(namespace: &Value) -> bool {
+    namespace.has("spec.finalizers", NAMESPACE_FINALIZER)
+}
+
+pub(crate) fn read<'a>(facts: &'a Facts, id: &ObjectId) -> Option<&'a Value> {
+    facts.read(id).ok().filter(|_| id.is("", "Namespace"))
+}
+
+/// Whether a group is of namespaces that wait for the namespace controller.
+pub(crate) fn are_emptying(group: &Group) -> bool {
+    matches!(&group.reason, Reason::Finalizer(it) if it == NAMESPACE_FINALIZER)
+        && group.objects.first().is_none_or(|it| it.group().is_empty())
+}
+
+/// The finalizers in the spec that are not Kubernetes' own. `kubectl gc release` does not remove them.
+pub(super) fn foreign_finalizers(facts: &Facts, id: &ObjectId, _: &Holders) -> Vec<Finding> {
+    let finalizers =
+        read(facts, id).into_iter().flat_map(|it| it.items("spec.finalizers")).map(|it| it.text(""));
+    let explain = |finalizer: &str| {
+        let group = Group::new(Reason::Finalizer(finalizer.into()), vec![id.clone()], Vec::new());
+        let mut finding = Finding::of_group(facts, Cause::SpecFinalizer(finalizer.into()), &group);
+        add_controller(facts, &mut finding, finalizer, id);
+        finding.advise(Step::Finalize { is_foreign: true });
+        finding
+    };
+    finalizers.filter(|it| *it != NAMESPACE_FINALIZER).map(explain).collect()
+}
+
+fn add_controller(facts: &Facts, finding: &mut Finding, finalizer: &str, id: &ObjectId) {
+    let controller = find_controller(facts, finalizer, id);
+    finding.note(Evidence::Controller(controller.identity().into()));
+    finding.note(Evidence::IfRemoved(Removal::of(controller.entry)));
+    finding.advise_all(&controller.standing.steps);
+    finding.outlook = stuck_if(controller.state().is_down() && controller.is_certain());
+}
+
+/// The finalizers that the namespace reports, on objects that the user may not list.
+pub(super) fn hidden_contents(facts: &Facts, id: &ObjectId, holders: &Holders) -> Vec<Finding> {
+    let Some(namespace) = read(facts, id).filter(|it| waits_for_contents(it)) else { return Vec::new() };
+    // Each message is a sentence, a colon, and a list such as "widgets.example.com has 2 resource instances, …".
+    let listed = |name: &str| {
+        let condition = Some(namespace.condition(name)).filter(|it| it["status"] == "True");
+        let list = condition.and_then(|it| it.text("message").split_once(": ")).map_or("", |it| it.1);
+        list.split(", ")
+            .filter_map(|it| it.split(' ').next())
+            .map(|it| it.trim_end_matches('.').to_owned())
+            .filter(|it| !it.is_empty())
+    };
+    let resources: Vec<String> =
+        listed("NamespaceContentRemaining").filter(|it| holders.forbidden.contains(it)).collect();
+    let Some(first) = resources.first() else { return Vec::new() };
+    let is_visible = |finalizer: &String| {
+        holders.groups.iter().any(|it| it.reason == Reason::Finalizer(finalizer.clone()))
+    };
+    let mut finalizers: Vec<Option<String>> =
+        listed("NamespaceFinalizersRemaining").filter(|it| !is_visible(it)).map(Some).collect();
+    finalizers.extend(finalizers.is_empty().then_some(None));
+    let explain = |finalizer: Option<String>| {
+        let mut finding = Finding::new(
+            Cause::Hidden { resources: resources.clone(), finalizer: finalizer.clone() },
+            Vec::new(),
+        );
+        if let Some(finalizer) = finalizer {
+            let related = resources
+                .iter()
+                .find(|it| distinctive(it).any(|word| finalizer.contains(&word)))
+                .unwrap_or(first);
+            let kind = facts.kinds().iter().find(|it| it.resource() == *related);
+            add_controller(
+                facts,
+                &mut finding,
+                &finalizer,
+                &kind.map(|it| it.object(&id.name, "")).unwrap_or_default(),
+            );
+            let rule = kind.and_then(|kind| Rule::of_finalizer(&finalizer, &kind.kind, &kind.group));
+            let destruction =
+                rule.filter(|it| !it.destroys.is_empty()).map(|it| Destruction::Perhaps(it.destroys));
+            finding.prices.extend(destruction.map(|it| Price::known(When::ControllerFinishes, it)));
+        }
+        finding.advise(Step::AskSomebody { namespace: id.clone(), may_see_some: false });
+        Finding { holds: vec![id.clone()], ..finding }
+    };
+    finalizers.into_iter().map(explain).collect()
+}
+
+/// A namespace in which no object was found.
+pub(super) fn without_contents(end: &End<'_>) -> Vec<Finding> {
+    let End { facts, group, sample, holders } = end;
+    let Some(id) = group.objects.first().filter(|_| are_emptying(group)) else { return Vec::new() };
+    let mut finding = end.finding(Cause::Finalizer(NAMESPACE_FINALIZER.into()));
+    add_controller(facts, &mut finding, NAMESPACE_FINALIZER, id);
+    let is_failure = |it: &&Value| it["status"] == "True" && it.text("type").ends_with("Failure");
+    let failed = sample.iter().find_map(|namespace| {
+        Some((namespace, namespace.items("status.conditions").iter().find(is_failure)?))
+    });
+    let is_long = facts.is_older(finding.since_s, LASTING_S);
+    if let Some((namespace, failure)) = failed {
+        add_failure(facts, &mut finding, namespace, failure);
+        // If all APIs answer now, the condition is only out of date.
+        let is_current = failure["type"] != "NamespaceDeletionDiscoveryFailure" || !holders.broken.is_empty();
+        if is_current && facts.is_older(failure.time_s("lastTransitionTime"), LASTING_S) {
+            finding.outlook = Outlook::Stuck;
+        }
+    } else {
+        finding.quote_signs(facts, sample);
+        if !holders.forbidden.is_empty() {
+            finding.advise(Step::AskSomebody { namespace: id.clone(), may_see_some: true });
+        } else if finding.steps.is_empty() && !is_long {
+            finding.advise(Step::WaitForNamespaceController);
+        }
+    }
+    if is_long && holders.forbidden.is_empty() {
+        finding.advise(Step::ReadControllerManagerLog);
+        finding.advise(Step::Finalize { is_foreign: false });
+    }
+    vec![finding]
+}
+
+/// Adds an error of the namespace controller, which is about `object`.
+pub(super) fn add_failure(facts: &Facts, finding: &mut Finding, object: &Value, condition: &Value) {
+    finding.note(Evidence::Error(one_line(condition.text("message"))));
+    if !super::admission::advise(facts, finding, object, condition.text("message")) {
+        finding.advise(Step::CorrectNamespaceError);
+    }
+}

@@ -1,0 +1,104 @@
+//! Objects that should have been deleted with their owner, namespace or definition, but are not terminating.
+
+use gc_core::FOREGROUND_FINALIZER;
+use gc_core::explain::{NAMESPACE_FINALIZER, Outlook};
+use serde_json::Value;
+
+use super::namespace;
+use crate::case::End;
+use crate::controller::{Controller, find_controller};
+use crate::facts::Reason;
+use crate::finding::{Cause, Evidence, Finding, Price, Step, ids, stuck_if};
+use crate::json::Json;
+use crate::object::ObjectId;
+use crate::signs::writers::is_tool;
+use crate::time::{LASTING_S, REACTION_S};
+
+/// The finding for objects for which no rule has found an obstacle. `controller` has to delete them, for `finalizer`
+/// of their `parent`.
+pub(crate) fn unexplained(
+    end: &End<'_>,
+    (parent, finalizer): (&ObjectId, &str),
+    controller: &Controller,
+) -> Finding {
+    let (facts, mut finding) = (end.facts, end.finding(Cause::NotDeleted));
+    finding.note(Evidence::Controller(controller.identity().into()));
+    let namespace = facts.read(parent).ok().filter(|_| finalizer == NAMESPACE_FINALIZER);
+    let failure = namespace
+        .map(|it| it.condition("NamespaceDeletionContentFailure"))
+        .filter(|it| it["status"] == "True");
+    if controller.state().is_down() {
+        finding.advise_all(&controller.standing.steps);
+        finding.prices.extend(Price::starting(finalizer, parent));
+        finding.outlook = Outlook::Stuck;
+        return finding;
+    }
+    let Some(first) = end.sample.first() else { return finding };
+    if let Some(failure) = failure {
+        namespace::add_failure(facts, &mut finding, first, failure);
+        // The controller reports pods in their grace period as this error, too.
+        let is_waiting = failure.text("message").contains("unexpected items still remain");
+        finding.outlook = stuck_if(
+            !is_waiting
+                && facts.is_older(failure.time_s("lastTransitionTime").or(finding.since_s), LASTING_S),
+        );
+    }
+    match facts.is_older(finding.since_s, LASTING_S) {
+        true => finding.advise(Step::TryDeletion(ObjectId::of(first))),
+        false if failure.is_none() => finding.advise(Step::WaitOrTryDeletion(ObjectId::of(first))),
+        false => {}
+    }
+    finding
+}
+
+/// A finalizer that will hold the objects once they can be deleted, because its controller is down.
+pub(crate) fn next_obstacle(End { facts, sample, .. }: &End<'_>) -> Option<Finding> {
+    let (object, finalizer) =
+        sample.iter().find_map(|it| Some((it, it.items("metadata.finalizers").first()?.text(""))))?;
+    let controller = find_controller(facts, finalizer, &ObjectId::of(object));
+    let objects = ids(sample.iter().filter(|it| it.has("metadata.finalizers", finalizer)));
+    let mut finding = Finding::new(Cause::NextFinalizer(finalizer.into()), objects);
+    finding.note(Evidence::Controller(controller.identity().into()));
+    finding.advise(Step::AskAgain);
+    controller.state().is_down().then_some(finding)
+}
+
+/// Dependents that are younger than the foreground deletion of their owner.
+pub(super) fn recreated(end: &End<'_>) -> Vec<Finding> {
+    Vec::from_iter(
+        (!matches!(end.group.reason, Reason::InUse(_) | Reason::Nothing)).then(|| younger(end)).flatten(),
+    )
+}
+
+fn younger(End { facts, group, sample, .. }: &End<'_>) -> Option<Finding> {
+    let owner = facts
+        .read(group.holds.first()?)
+        .ok()
+        .filter(|it| it.has("metadata.finalizers", FOREGROUND_FINALIZER))?;
+    let deleted_s = owner.deleted_s()?;
+    let is_younger = |it: &&Value| {
+        // A controller that has not seen the deletion yet can create one last dependent.
+        let margin_s = if it.is_terminating() { REACTION_S } else { 0 };
+        let is_dependent =
+            it.items("metadata.ownerReferences").iter().any(|it| it["uid"] == *owner.at("metadata.uid"));
+        is_dependent
+            && it
+                .time_s("metadata.creationTimestamp")
+                .is_some_and(|it| deleted_s.saturating_add(margin_s) < it)
+    };
+    let younger: Vec<&Value> = sample.iter().copied().filter(is_younger).collect();
+    let creator = younger
+        .first()?
+        .items("metadata.managedFields")
+        .iter()
+        .map(|it| it.text("manager"))
+        .find(|it| !is_tool(it));
+    let mut finding = Finding::new(Cause::Recreated(ObjectId::of(owner)), ids(&younger));
+    finding.note(Evidence::Recreates(creator.map(Into::into)));
+    finding.advise(Step::LetOwnerGo(ObjectId::of(owner)));
+    Some(Finding {
+        outlook: stuck_if(REACTION_S <= facts.since(deleted_s)),
+        since_s: Some(deleted_s),
+        ..finding
+    })
+}

@@ -1,0 +1,72 @@
+//! Owner references to kinds that the API server does not serve.
+
+use gc_core::FOREGROUND_FINALIZER;
+use serde_json::Value;
+
+use crate::case::{End, Living};
+use crate::facts::{Answer, Facts, Question, Reason};
+use crate::finding::{Cause, Destruction, Evidence, Finding, Price, Step, When, stuck_if};
+use crate::json::Json;
+use crate::object::ObjectId;
+use crate::time::REACTION_S;
+
+/// Dependents that their owner waits for in a foreground deletion.
+pub(super) fn blocking(End { facts, group, sample, .. }: &End<'_>) -> Vec<Finding> {
+    let is_foreground = matches!(&group.reason, Reason::NotDeleted(it) if it == FOREGROUND_FINALIZER);
+    let Some(parent) = group.holds.first().filter(|_| is_foreground) else { return Vec::new() };
+    // If the parent has the UID, its kind is the one that was meant.
+    let explain = |object: &&Value| {
+        let found = references(facts, object).iter().map(|(owner, similar)| {
+            finding(facts, object, owner, Some(parent).filter(|it| it.uid == owner.uid).or(similar.as_ref()))
+        });
+        found.collect::<Vec<_>>()
+    };
+    sample.iter().flat_map(explain).collect()
+}
+
+/// The references of an object that look like mistakes.
+pub(super) fn mistakes(Living { facts, object, .. }: &Living<'_>) -> Vec<Finding> {
+    let found = references(facts, object).iter().filter(|(_, similar)| similar.is_some());
+    found.map(|(owner, similar)| finding(facts, object, owner, similar.as_ref())).collect()
+}
+
+fn references<'a>(facts: &'a Facts, object: &Value) -> &'a [(ObjectId, Option<ObjectId>)] {
+    // The facts have only the preferred versions. Asking about the others reads all owners.
+    let is_preferred = |reference: &Value| {
+        let id = ObjectId::new(reference.text("apiVersion"), reference.text("kind"), "", "", "");
+        facts.kind_of(&id).is_some_and(|it| it.object("", "") == id)
+    };
+    if object.items("metadata.ownerReferences").iter().all(is_preferred) {
+        return &[];
+    }
+    match facts.ask(Question::Owners(ObjectId::of(object))) {
+        Some(Answer::Owners(owners)) => &owners.unserved,
+        _ => &[],
+    }
+}
+
+fn finding(facts: &Facts, object: &Value, owner: &ObjectId, meant: Option<&ObjectId>) -> Finding {
+    let id = ObjectId::of(object);
+    let mut finding = Finding::new(Cause::UnservedOwner(owner.clone()), vec![id.clone()]);
+    // gc-daemon looks an owner up in another version, so its dependent may be about to go.
+    let is_version = facts.kind_of(owner).is_some();
+    let deleted_s = || facts.read(meant?).ok()?.deleted_s();
+    finding.outlook = stuck_if(!is_version || deleted_s().is_some_and(|it| REACTION_S <= facts.since(it)));
+    finding.note(Evidence::Unserved { is_version, meant: meant.cloned() });
+    let is_it = |it: &Value| it["uid"] == owner.uid.as_str() && it["kind"] == owner.kind.as_str();
+    let index = object.items("metadata.ownerReferences").iter().position(is_it);
+    match meant.zip(index) {
+        Some((meant, index)) => {
+            finding.prices.push(Price::known(When::KindCorrected, Destruction::Object));
+            finding.advise(Step::CorrectReference {
+                object: id.clone(),
+                index,
+                uid: owner.uid.clone(),
+                meant: meant.clone(),
+            });
+        }
+        None => finding.advise(Step::InstallOrDelete(id.clone())),
+    }
+    finding.prices.push(Price::deleting(When::ObjectDeleted, vec![id]));
+    finding
+}

@@ -1,0 +1,188 @@
+//! Takes a line of a log apart: JSON, logfmt, klog, zap's console format, or plain text.
+
+use serde_json::{Map, Value};
+
+use crate::json::parse_time;
+use crate::words::{is_conflict, is_failure, is_plain_failure, one_line};
+
+/// Fields that every line has, or that repeat another field. They are compared in lower case.
+const ROUTINE: &str = "level lvl severity log.level v ts time timestamp @timestamp date logger logger_name caller file \
+    line func function source thread thread_name controller controllergroup controllerkind reconciler reconcileid \
+    commit stacktrace stack stack_trace errorverbose errorcauses trace_id traceid span_id service.version service.type \
+    ecs.version iteration log.logger worker";
+const MESSAGES: [&str; 3] = ["msg", "message", "event"];
+const ERRORS: [&str; 5] = ["error", "err", "error.message", "exception", "exc_info"];
+/// The number of characters of the other fields that are quoted.
+const FIELDS_MAX: usize = 240;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Level {
+    Info,
+    Error,
+    /// A warning, or a line without a level.
+    Other,
+}
+
+pub(super) struct Line<'a> {
+    pub(super) raw: &'a str,
+    /// When the kubelet has received it.
+    pub(super) time_s: Option<i64>,
+    level: Level,
+    /// The message, followed by the error.
+    said: String,
+    has_error: bool,
+    fields: Map<String, Value>,
+}
+
+impl<'a> Line<'a> {
+    pub(super) fn parse(line: &'a str) -> Line<'a> {
+        let timed = line.split_once(' ').and_then(|(time, text)| Some((Some(parse_time(time)?), text)));
+        let (time_s, raw) = timed.unwrap_or((None, line));
+        let (head, mut fields) = with_json(raw).unwrap_or_else(|| with_pairs(raw));
+        let (level, head) = without_header(&head);
+        let named = ["level", "lvl", "severity", "log.level"].iter().find_map(|it| fields.get(*it)?.as_str());
+        let level = named.and_then(level_of).or(level).unwrap_or(Level::Other);
+        let mut take = |keys: &[&str]| {
+            let texts = keys.iter().filter_map(|key| fields.remove(*key)).filter(|it| !it.is_null());
+            texts.map(|it| as_text(&it)).find(|it| !it.is_empty() && it != "<nil>").unwrap_or_default()
+        };
+        let parts = [head.trim_matches([' ', '\t']).to_owned(), take(&MESSAGES), take(&ERRORS)];
+        let has_error = !parts[2].is_empty();
+        let said = parts.into_iter().filter(|it| !it.is_empty()).collect::<Vec<_>>().join(": ");
+        fields.retain(|key, _| !ROUTINE.split(' ').any(|it| key.eq_ignore_ascii_case(it)));
+        Line { raw, time_s, level, said, has_error, fields }
+    }
+
+    /// Programs say "not found" or "in use" in passing, so an informational line has to be explicit.
+    pub(super) fn is_failure(&self) -> bool {
+        !is_conflict(&self.said)
+            && match self.level {
+                Level::Error => true,
+                Level::Info => self.has_error || is_plain_failure(&self.said),
+                Level::Other => self.has_error || is_failure(&self.said),
+            }
+    }
+
+    /// Whether its program calls it no more than information.
+    pub(super) fn is_casual(&self) -> bool {
+        self.level == Level::Info && !self.has_error
+    }
+
+    /// Whether a field says that it is about one object.
+    pub(super) fn has_subject(&self) -> bool {
+        let is_name = |key: &str| {
+            ["name", "request", "request.name", "key", "object"].iter().any(|it| key.eq_ignore_ascii_case(it))
+        };
+        self.fields.iter().any(|(key, value)| is_name(key) || value.get("name").is_some())
+    }
+
+    /// The message, the error, and the fields that say more than `(namespace, name)` of one of `objects`.
+    pub(super) fn quote(&self, objects: &[(&str, &str)]) -> String {
+        let is_known = |value: &Value| {
+            let text = value.as_str().or(value["name"].as_str()).unwrap_or("-");
+            let is_own = |(namespace, name): &(&str, &str)| {
+                [*namespace, *name].contains(&text) || text.split_once('/') == Some((namespace, name))
+            };
+            text.is_empty() || objects.iter().any(is_own)
+        };
+        let fields = self.fields.iter().filter(|(_, value)| !is_known(value));
+        let mut fields: Vec<String> =
+            fields.map(|(key, value)| format!("{key}={}", as_text(value))).collect();
+        let mut length = 0;
+        fields.retain(|field| {
+            let fits = length + field.len() <= FIELDS_MAX;
+            length += if fits { field.len() } else { 0 };
+            fits
+        });
+        match (self.said.is_empty(), fields.is_empty()) {
+            (true, _) => one_line(self.raw),
+            (false, true) => one_line(&self.said),
+            (false, false) => one_line(&format!("{} ({})", self.said, fields.join(", "))),
+        }
+    }
+}
+
+fn as_text(value: &Value) -> String {
+    value.as_str().or(value["message"].as_str()).map_or_else(|| value.to_string(), Into::into)
+}
+
+/// The text before a JSON object that ends the line, and its fields.
+fn with_json(line: &str) -> Option<(String, Map<String, Value>)> {
+    let at = line.find("{\"")?;
+    // After a colon, it is a response that the message quotes.
+    let head = Some(&line[..at]).filter(|it| !it.trim_end().ends_with([':', '=']))?;
+    Some((head.to_owned(), serde_json::from_str(&line[at..]).ok()?))
+}
+
+/// The text before `key=value` pairs that end the line, and these pairs.
+fn with_pairs(line: &str) -> (String, Map<String, Value>) {
+    const TRIES_MAX: usize = 60;
+    let starts = std::iter::once(0).chain(line.match_indices(' ').map(|(at, _)| at + 1));
+    let is_structured = |(at, fields): &(usize, Map<String, Value>)| {
+        line[..*at].trim_end().ends_with('"')
+            || MESSAGES.iter().chain(&ERRORS).any(|it| fields.contains_key(*it))
+    };
+    let found = starts.take(TRIES_MAX).filter_map(|at| Some((at, pairs(&line[at..])?))).find(is_structured);
+    found.map_or_else(|| (line.to_owned(), Map::new()), |(at, fields)| (line[..at].to_owned(), fields))
+}
+
+/// `None` unless all of `text` is pairs. A key or a value can be a JSON string, and a value any JSON.
+fn pairs(mut text: &str) -> Option<Map<String, Value>> {
+    let mut fields = Map::new();
+    while !text.is_empty() {
+        let (key, rest) = text.split_once('=')?;
+        let is_quoted = key.starts_with('"') && key.ends_with('"') && key.matches('"').count() == 2;
+        if !is_quoted && key.contains([' ', '"']) {
+            return None;
+        }
+        let mut json = serde_json::Deserializer::from_str(rest).into_iter::<Value>();
+        let (value, end) = match rest.starts_with(['"', '{', '[']).then(|| json.next()).flatten() {
+            Some(Ok(value)) => (value, json.byte_offset()),
+            _ => rest.split(' ').next().map(|word| (word.into(), word.len()))?,
+        };
+        fields.insert(key.trim_matches('"').to_owned(), value);
+        text = rest[end..].trim_start();
+    }
+    (!fields.is_empty()).then_some(fields)
+}
+
+/// The level, and what follows the time and the level.
+fn without_header(text: &str) -> (Option<Level>, &str) {
+    // klog writes `E1227 10:22:34.123456 1 file.go:12] "message"`.
+    if let Some((header, rest)) = text.split_once("] ")
+        && let Some((letter, day)) = header.split(' ').next().and_then(|it| it.split_at_checked(1))
+        && day.len() == 4
+        && day.parse::<u16>().is_ok()
+    {
+        let quoted = rest.trim_end().strip_prefix('"').and_then(|it| it.strip_suffix('"'));
+        return (level_of(letter), quoted.unwrap_or(rest));
+    }
+    let mut rest = text.trim_start();
+    while let Some(word) = rest.split_whitespace().next() {
+        let (bare, after) = (word.trim_matches(['[', ']', ':']), rest[word.len()..].trim_start());
+        // "Error reading …" and "I cannot …" are sentences.
+        let is_marked =
+            word.starts_with('[') || after.starts_with('|') || rest[word.len()..].starts_with('\t');
+        if let Some(level) =
+            level_of(bare).filter(|_| is_marked || (1 < bare.len() && bare == bare.to_uppercase()))
+        {
+            return (Some(level), after.trim_start_matches(['|', '-', ']']));
+        }
+        let is_time = bare.starts_with(|it: char| it.is_ascii_digit()) && bare.contains([':', '-', '/', '.']);
+        if !is_time || bare.contains(|it: char| it.is_alphabetic() && !"TZe".contains(it)) {
+            break;
+        }
+        rest = after;
+    }
+    let mut words = rest.split_whitespace().take(4).map(|it| it.trim_matches(['[', ']', ':']));
+    (words.find_map(|it| level_of(it).filter(|_| 3 < it.len() && it == it.to_uppercase())), rest)
+}
+
+fn level_of(word: &str) -> Option<Level> {
+    match word.to_lowercase().as_str() {
+        "i" | "d" | "inf" | "info" | "dbg" | "debug" | "trace" => Some(Level::Info),
+        "w" | "wrn" | "warn" | "warning" => Some(Level::Other),
+        "e" | "f" | "err" | "error" | "fatal" | "critical" | "severe" => Some(Level::Error),
+        _ => None,
+    }
+}

@@ -1,0 +1,146 @@
+//! The lines of a controller's log that concern an object.
+
+use serde_json::Value;
+
+use super::fault::Fault;
+use super::log_line::Line;
+use super::message::{Message, Source, Weight};
+use crate::facts::{ANY_FAILURE, Answer, Facts, Question};
+use crate::json::Json;
+use crate::object::ObjectId;
+use crate::time::{LASTING_S, STALLED_S};
+use crate::words::{names, one_line};
+
+/// The number of lines that are quoted.
+const QUOTED_MAX: usize = 3;
+/// A controller retries after at most 1,000 s. A failure that is older than this has not been repeated.
+const RETRY_MAX_S: i64 = 30 * 60;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Container {
+    pub(crate) namespace: String,
+    pub(crate) pod: String,
+    pub(crate) name: String,
+    /// Whether the log of the previous run is the interesting one.
+    pub(crate) is_previous: bool,
+}
+
+/// What has come of reading a log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Reading {
+    Read,
+    /// Its end does not name the objects.
+    Silent,
+    Forbidden,
+    Failed(String),
+    NotAsked,
+}
+
+/// The last lines that name one of `objects`. Without objects, the end of the log.
+pub(crate) fn about(facts: &Facts, container: &Container, objects: &[&Value]) -> (Vec<Message>, Reading) {
+    let resource =
+        objects.first().and_then(|it| facts.kind_of(&ObjectId::of(it))).map(|it| it.plural.clone());
+    let words =
+        objects.iter().map(|it| it.name().to_owned()).chain(resource.iter().map(|it| format!("{it}\"")));
+    let words = words.chain(resource.iter().map(|it| format!("{it}\\\"")));
+    match read(facts, container, words.collect()) {
+        Ok(lines) => {
+            let messages = select(facts, lines, objects);
+            let is_silent = messages.is_empty() && !objects.is_empty();
+            (messages, if is_silent { Reading::Silent } else { Reading::Read })
+        }
+        Err(reading) => (Vec::new(), reading),
+    }
+}
+
+/// The current errors that are about no single object. They are lasting if they keep a controller from working.
+pub(crate) fn general_errors(facts: &Facts, container: &Container) -> Vec<Message> {
+    let mut lines = read(facts, container, vec![ANY_FAILURE.into()]).unwrap_or_default();
+    lines.retain(|it| {
+        let is_current = it.time_s.is_none_or(|time_s| facts.since(time_s) < RETRY_MAX_S);
+        is_current && it.is_failure() && !it.is_casual() && !it.has_subject()
+    });
+    let mut messages = quotes(&lines, &[]);
+    messages.retain_mut(|(message, count)| {
+        // A cache that cannot be filled logs its error for ever, however little of the log there is.
+        let stops_cache = matches!(Fault::read(&message.text), Some(fault) if fault.stops_cache());
+        (message.weight, message.is_current) = (Weight::new(true, stops_cache), true);
+        stops_cache || 1 < *count
+    });
+    messages.into_iter().map(|(message, _)| message).collect()
+}
+
+fn read<'a>(facts: &'a Facts, container: &Container, words: Vec<String>) -> Result<Vec<Line<'a>>, Reading> {
+    let Container { namespace, pod, name, is_previous } = container.clone();
+    match facts.ask(Question::Log { namespace, pod, container: name, is_previous, words }) {
+        Some(Answer::Lines(lines)) => {
+            Ok(lines.iter().map(|it| Line::parse(it)).filter(|it| !it.raw.trim().is_empty()).collect())
+        }
+        Some(Answer::Failed(403, _)) => Err(Reading::Forbidden),
+        Some(Answer::Failed(_, message)) => Err(Reading::Failed(one_line(message))),
+        _ => Err(Reading::NotAsked),
+    }
+}
+
+fn select(facts: &Facts, mut lines: Vec<Line<'_>>, objects: &[&Value]) -> Vec<Message> {
+    let deleted_s = objects.iter().filter_map(|it| it.deleted_s()).min();
+    lines.retain(|line| {
+        let is_about = objects.iter().any(|it| is_about(line.raw, it))
+            || (line.raw.contains("forbidden") && line.raw.contains("cannot"));
+        let is_old = line.time_s.zip(deleted_s).is_some_and(|(time_s, deleted_s)| time_s < deleted_s);
+        objects.is_empty() || (is_about && !is_old)
+    });
+    let newest_s = lines.last().and_then(|it| it.time_s).unwrap_or(facts.now_s());
+    let is_current = |time_s: Option<i64>| time_s.is_none_or(|it| newest_s - it < LASTING_S / 2);
+    let is_older = |limit_s: i64| deleted_s.is_some_and(|it| limit_s <= facts.since(it));
+    // A controller logs other lines between its attempts, so the failures say more than the very last lines.
+    let failures: Vec<&Line<'_>> = lines.iter().filter(|it| it.is_failure()).collect();
+    let is_last_word = lines.last().is_some_and(|it| it.is_failure() && !it.is_casual());
+    let (first, last) = (failures.first().and_then(|it| it.time_s), failures.last().and_then(|it| it.time_s));
+    let is_recent = last.is_none_or(|it| facts.since(it) < RETRY_MAX_S);
+    // The tail of a busy log covers little time, so repeated failures long after the deletion are enough. One failure
+    // can be several lines, and mere information has to be repeated three times.
+    let is_casual = failures.iter().all(|it| it.is_casual());
+    let is_repeated = match is_casual {
+        true => quotes(failures.iter().copied(), objects).iter().any(|(_, count)| 3 <= *count),
+        false => 3 <= failures.len() || first != last,
+    };
+    let has_failures = !failures.is_empty() && is_current(last) && (is_recent || is_last_word);
+    // After an hour, a controller retries so rarely that the tail may have only its last attempt.
+    let is_lasting = (is_last_word && is_older(STALLED_S)) || (is_repeated && is_older(LASTING_S));
+    let weight = Weight::new(has_failures && (is_repeated || !is_casual), is_lasting && is_recent);
+    let shows_failures = !failures.is_empty() && (weight != Weight::None || objects.is_empty());
+    let shown = if shows_failures { quotes(failures, objects) } else { quotes(&lines, objects) };
+    let weigh = |(message, _): (Message, usize)| {
+        let is_current = matches!(message.source, Source::Log { last_s } if is_current(last_s));
+        Message { weight, is_current, ..message }
+    };
+    shown.into_iter().map(weigh).collect()
+}
+
+/// The last lines that differ in more than numbers, each with the number of such lines.
+fn quotes<'a>(lines: impl IntoIterator<Item = &'a Line<'a>>, objects: &[&Value]) -> Vec<(Message, usize)> {
+    let objects: Vec<(&str, &str)> = objects.iter().map(|it| (it.namespace(), it.name())).collect();
+    let without_digits = |text: &str| text.replace(|it: char| it.is_ascii_hexdigit(), "");
+    let mut quotes: Vec<(Message, usize)> = Vec::new();
+    for line in lines {
+        let text = line.quote(&objects);
+        let earlier = quotes.iter().position(|(it, _)| without_digits(&it.text) == without_digits(&text));
+        let (since_s, count) = match earlier.map(|at| quotes.remove(at)) {
+            Some((earlier, count)) if earlier.text == text => (earlier.since_s, count + 1),
+            // A number that changes is progress. The first line of the tail need not be the first of its kind.
+            Some((_, count)) => (line.time_s, count + 1),
+            None => (None, 1),
+        };
+        let source = Source::Log { last_s: line.time_s };
+        quotes.push((Message { source, text, weight: Weight::None, since_s, is_current: false }, count));
+    }
+    quotes.split_off(quotes.len().saturating_sub(QUOTED_MAX))
+}
+
+/// Whether a line names `object`, and not an object of the same name in another namespace.
+fn is_about(line: &str, object: &Value) -> bool {
+    let (namespace, name) = (object.namespace(), object.name());
+    let has_namespace = names(line, "namespace") || line.contains(&format!("/{name}"));
+    names(line, name) && (namespace.is_empty() || !has_namespace || names(line, namespace))
+}

@@ -1,0 +1,23 @@
+//! What is known about single products. The rules name no product except Helm; they ask this table.
+//!
+//! What is known about a finalizer and its controller is in gc-core's `finalizers.tsv`, and what it destroys in gc-loss.
+
+mod habit;
+mod table;
+
+pub(crate) use habit::{Drain, Habit, Source};
+
+pub(crate) fn habits() -> impl Iterator<Item = &'static Habit> + Clone {
+    table::VENDORS.iter().flat_map(|(_, habits)| *habits)
+}
+
+/// Iterates over the habits that match a pattern: `known!(Habit::Tool(name) => name)`.
+macro_rules! known {
+    ($habit:pat => $value:expr) => {
+        $crate::vendors::habits().filter_map(|habit| match habit {
+            $habit => Some($value),
+            _ => None,
+        })
+    };
+}
+pub(crate) use known;

@@ -1,0 +1,79 @@
+//! Commands that a user can paste into a POSIX shell.
+
+use std::borrow::Borrow;
+
+use crate::object::ObjectId;
+
+/// How to print a diagnosis.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Style<'a> {
+    /// Whether text may have colors.
+    pub has_color: bool,
+    /// The end of each command, such as ` --context=prod`, so that it goes to the same cluster.
+    pub cluster_flags: &'a str,
+}
+
+/// A command, without the flags that select the cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Command(String);
+
+impl Command {
+    /// `words` is fixed text. Text from the cluster goes through [`Command::word`].
+    pub(super) fn new(words: &'static str) -> Command {
+        Command(format!("kubectl {words}"))
+    }
+
+    pub(super) fn helm(words: &'static str) -> Command {
+        Command(format!("helm {words}"))
+    }
+
+    /// The whole command. `cluster_flags` are those of kubectl.
+    pub(super) fn line(&self, cluster_flags: &str) -> String {
+        if !self.0.starts_with("helm ") {
+            return format!("{}{cluster_flags}", self.0);
+        }
+        let flags = cluster_flags
+            .replace(" --context=", " --kube-context=")
+            .replace(" --server=", " --kube-apiserver=");
+        format!("{}{flags}", self.0)
+    }
+
+    /// A command about one object.
+    pub(super) fn on(words: &'static str, object: &ObjectId) -> Command {
+        Command::on_each(words, &[object])
+    }
+
+    /// A command about those of `objects` that are in the namespace of the first.
+    pub(super) fn on_each(words: &'static str, objects: &[impl Borrow<ObjectId>]) -> Command {
+        let namespace = objects.first().map_or("", |it| &it.borrow().namespace);
+        let objects = objects.iter().map(Borrow::borrow).filter(|it| it.namespace == namespace);
+        objects
+            .fold(Command::new(words), |command, it| command.word(&it.type_and_name()))
+            .namespace(namespace)
+    }
+
+    /// Appends one argument, in quotes if the shell would interpret it.
+    pub(super) fn word(self, word: &str) -> Command {
+        Command(format!("{} {}", self.0, shell_word(word)))
+    }
+
+    pub(super) fn namespace(self, namespace: &str) -> Command {
+        if namespace.is_empty() { self } else { self.word("-n").word(namespace) }
+    }
+
+    /// Applies one JSON merge patch to those of `objects` that are in the namespace of the first.
+    pub(super) fn patch(objects: &[&ObjectId], patch: &str) -> Command {
+        Command::on_each("patch", objects).word("--type=merge").word("-p").word(patch)
+    }
+
+    /// Appends a JSON merge patch.
+    pub(super) fn merging(self, patch: &serde_json::Value) -> Command {
+        self.word("--type=merge").word("-p").word(&patch.to_string())
+    }
+}
+
+/// Quotes `text` if a POSIX shell would interpret it.
+pub fn shell_word(text: &str) -> String {
+    let is_plain = text.chars().all(|it| it.is_ascii_alphanumeric() || "-_./:@=,".contains(it));
+    if is_plain && !text.is_empty() { text.to_owned() } else { format!("'{}'", text.replace('\'', r"'\''")) }
+}

@@ -1,0 +1,263 @@
+//! The sentence for each kind of evidence.
+
+use gc_core::CASCADE_LIMIT_MAX;
+use gc_core::explain::age;
+
+use super::command::Command;
+use super::names::only;
+use super::row::Label::{self, Controller, Reason};
+use super::row::Row;
+use super::{causes, data, standing, steps};
+use crate::diagnosis::View;
+use crate::finding::{Comeback, Evidence, Finding, HoldSource, Kubelet, LostNode, Removal};
+use crate::marks::PROTECTION_LABEL;
+use crate::object::ObjectId;
+use crate::signs::logs::{Container, Reading};
+use crate::signs::message::{Message, Source};
+use crate::signs::pause::{Mark, Pause};
+
+#[expect(clippy::too_many_lines, reason = "one arm for each kind of evidence")]
+pub(super) fn rows(view: &View, finding: &Finding, evidence: &Evidence) -> Vec<Row> {
+    let names = |objects: &[ObjectId]| view.names(objects, 0);
+    vec![match evidence {
+        Evidence::Controller(it) => Controller.says(standing::identity(it)),
+        Evidence::Kubelet { node, state } => Controller.says(format!("the kubelet of its node, which {}", kubelet(node, *state))),
+        Evidence::DaemonStopped => Controller.says("gc-daemon does not run; the hold does not stop any other garbage collector"),
+        Evidence::ServedBy(proof) => Label::ServedBy.says(standing::proof(proof)),
+
+        Evidence::Message { message, objects } => {
+            let label = match message.source {
+                Source::Event { .. } => Label::Event,
+                Source::Log { .. } => Label::Log,
+                Source::Condition { .. } | Source::Field(_) | Source::Handler { .. } => Label::Status,
+            };
+            label.says(format!("{}{}{}", names(objects), only(!objects.is_empty(), ": "), quote(view, message)))
+        }
+        Evidence::LastWarning(_) => return Vec::new(),
+        Evidence::Log { container, reading } => log(container, reading),
+        Evidence::Sampled(count) => Label::Read.says(format!("{count} of these objects; for another one, ask why about it")),
+        Evidence::Error(error) => Reason.says(error),
+        Evidence::Pod(proof) => Reason.says(standing::proof(proof)),
+        Evidence::Paused { object, pause: it, is_cause } => {
+            let is_one = finding.count.max(finding.objects.len()) == 1 && it.on == *object;
+            let text = if is_one { pause(it) } else { format!("{}: {}", view.name(&it.on), pause(it)) };
+            match is_cause {
+                true => Label::Paused.says(text),
+                false => Label::Paused.runs(format!("{text}, which may not be the cause; to undo it"), steps::unpause(it)),
+            }
+        }
+        Evidence::Obstacle(cause, objects) => Label::Status.says(causes::title(view, cause, &names(objects))),
+
+        Evidence::WaitsFor(objects) => Label::WaitsFor.says(names(objects)),
+        Evidence::NamedBy(objects) => Label::WaitsFor.says(format!("perhaps for what refers to it: {}", names(objects))),
+        Evidence::Dangling { field, target, is_terminating } => {
+            let state = if *is_terminating { "is terminating too" } else { "does not exist" };
+            Reason.says(format!("{field} refers to {}, which {state}", view.name(target)))
+        }
+        Evidence::KeepsFailing => Reason.says("the controller keeps failing, so the deletion does not finish by itself"),
+        Evidence::FailsInGeneral { stops_work: true } => {
+            Reason.says("the controller cannot read a resource that it watches, which usually stops all its work")
+        }
+        Evidence::FailsInGeneral { stops_work: false } => {
+            Reason.says("the controller keeps logging an error, which does not name the object and may not be the cause")
+        }
+        Evidence::CannotCreate => {
+            Reason.says("the controller has to create an object, which is not possible in a namespace that is being deleted")
+        }
+        Evidence::NoReaction => Reason.says("nothing shows that the controller has reacted to the deletion"),
+        Evidence::Unchanged(since_s) => Reason.says(format!("the controller has reported nothing new for {}", view.age(*since_s))),
+        Evidence::UpdatesRefused => Reason.says("the controller cannot remove its finalizer while changes are refused"),
+        Evidence::HiddenDependents => Reason.says("a dependent that you may not list can hold it"),
+        Evidence::UnusedClaim => Reason.says("no pod on a node uses it"),
+        Evidence::UnusedVolume { is_bound } => Reason.says(format!("it has no claim{}", only(*is_bound, ", but its phase is still Bound"))),
+
+        Evidence::PreStop { container, grace_s } => Reason.says(format!(
+            "the pod has {} to stop, and its container {container} has a preStop hook; the container is told to stop only \
+             when that hook has ended",
+            age(*grace_s)
+        )),
+        Evidence::GracePeriod(grace_s) => Reason.says(format!("the pod has {} to stop", age(*grace_s))),
+        Evidence::Overdue(end_s) => Reason.says(format!("the grace period ended {} ago", view.age(*end_s))),
+        Evidence::Unmounting => Reason.says(
+            "the kubelet removes a pod only after it has unmounted its volumes, and reports a failure only in its own log",
+        ),
+        Evidence::OwnsItsClaim => Reason.says("the pod is deleted in the foreground, and uses a claim that it owns"),
+        Evidence::Attached { node, lost: None } => Reason.says(format!("the volume is attached to node {node}")),
+        Evidence::Attached { node, lost: Some(lost) } => {
+            Reason.says(format!("the volume is attached to node {node}, and {}", lost_node(node, *lost)))
+        }
+        Evidence::Budget { pods, healthy, needed, expected } => Reason.says(format!(
+            "{} cannot be evicted: {healthy} of {expected} pods of the PodDisruptionBudget are healthy, and it needs {needed}",
+            names(pods)
+        )),
+        Evidence::SharedBudget(pods) => {
+            Reason.says(format!("{} cannot be evicted: more than one PodDisruptionBudget selects it", names(pods)))
+        }
+        Evidence::Exempt(key) => Reason.says(format!("a pod with the annotation {key}=true is not evicted")),
+
+        Evidence::MustApprove { webhook, configuration, operation, is_conditional } => Reason.says(format!(
+            "the webhook {webhook} of {} must approve each {}{}",
+            configuration.shown(""),
+            operation.name(),
+            only(*is_conditional, ", unless its matchConditions exclude it")
+        )),
+        Evidence::Policy { name, is_installed } => {
+            let policy = match is_installed {
+                true => format!("the admission policy {name} refuses"),
+                false => format!("if the admission policy {name} is installed, it refuses"),
+            };
+            Reason.says(format!("{policy} to delete objects with the label {PROTECTION_LABEL}=true"))
+        }
+        Evidence::VolumePolicy(name) => Reason.says(format!(
+            "the admission policy {name} refuses to delete a claim whose volume has the label {PROTECTION_LABEL}=true"
+        )),
+        Evidence::DeletedAtOnce => Reason.says("without the label, the pending deletion deletes it at once"),
+        Evidence::Recreates(manager) => Reason.says(format!(
+            "a controller{} recreates the dependents that the garbage collector deletes, and a foreground deletion waits \
+             until none is left",
+            manager.as_ref().map(|it| format!(" (field manager {it})")).unwrap_or_default()
+        )),
+        Evidence::OwnerElsewhere => Reason.says("an owner reference is only valid within a namespace, so such an owner counts as deleted"),
+        Evidence::Unserved { is_version, meant } => {
+            let reason = match is_version {
+                true => "kube-controller-manager, unlike gc-daemon, does not delete an object whose owner has such a version",
+                false => "no garbage collector deletes an object with an owner that it cannot look up",
+            };
+            let meant = meant.as_ref().map(|it| format!("; did you mean {} in {}?", it.kind, it.api_version));
+            Reason.says(format!("{reason}{}", meant.unwrap_or_default()))
+        }
+        Evidence::Held { objects, source } => Reason.says(held(*objects, source)),
+        Evidence::OwnedByEarlierPod(claims) => Reason.says(format!(
+            "with whenScaled: Delete, it creates no pod whose claim is still owned by an earlier pod: {}",
+            names(claims)
+        )),
+        Evidence::ClaimsNotWatched => Reason.says(
+            "if the pod had to wait for a claim of an earlier pod, the controller does not notice that this claim was \
+             released or deleted",
+        ),
+        Evidence::ComesBack(it) => comeback(view, it),
+
+        Evidence::Destroys(when, destruction) => return data::of_price(view, when, destruction),
+        Evidence::IfRemoved(removal) => Label::IfRemoved.says(match removal {
+            Removal::Known(entry) => format!("{}{}", only(!entry.known.is_certain, "probably "), entry.known.loss),
+            Removal::Unknown => "whatever the controller would have cleaned up stays".into(),
+            Removal::UnusedClaim => "the claim goes at once, and its volume too unless its reclaim policy is Retain".into(),
+            Removal::UnusedVolume => "the disk may stay in the storage system".into(),
+        }),
+        Evidence::IfForced { has_stopped: true } => Label::IfForced.says("its volumes may stay mounted, and its address in use"),
+        Evidence::IfForced { has_stopped: false } => {
+            Label::IfForced.says("the containers may keep running, and may write to the same volume as new ones")
+        }
+    }]
+}
+
+pub(super) fn quote(view: &View, Message { source, text, since_s, .. }: &Message) -> String {
+    let age = since_s.map(|it| view.age(it)).unwrap_or_default();
+    match source {
+        Source::Condition { name, status, reason } => {
+            let state = format!("{name}{}{status}", only(!status.is_empty(), "="));
+            let parts: Vec<&str> =
+                [&state, reason, text].map(String::as_str).into_iter().filter(|it| !it.is_empty()).collect();
+            format!("{}{}", parts.join(": "), only(since_s.is_some(), &format!(" (for {age})")))
+        }
+        Source::Field(path) => format!("{path}: {text}"),
+        Source::Handler { name, retries } => {
+            format!(
+                "the handler {name} has not succeeded in {retries} attempts for {age}{}{text}",
+                only(!text.is_empty(), ": ")
+            )
+        }
+        Source::Event { reason, last_s, count } => {
+            format!(
+                "{reason}: {text} ({} ago{})",
+                view.age(*last_s),
+                only(1 < *count, &format!(", {count} times in {age}"))
+            )
+        }
+        Source::Log { .. } => text.clone(),
+    }
+}
+
+fn log(Container { namespace, pod, name, is_previous }: &Container, reading: &Reading) -> Row {
+    let command = Command::new("logs").word(pod).namespace(namespace).word("-c").word(name);
+    let text = match reading {
+        Reading::Read => "for the whole log",
+        Reading::Silent => "its last lines do not name the object; for the whole log",
+        Reading::Forbidden => "you may not read the log; somebody who may can run",
+        Reading::Failed(error) => &format!("the log cannot be read ({error}); try"),
+        Reading::NotAsked => "for the log",
+    };
+    Label::Log.runs(text, if *is_previous { command.word("--previous") } else { command })
+}
+
+fn pause(pause: &Pause) -> String {
+    match &pause.mark {
+        Mark::Annotation(key, value) => format!("it has the annotation {key}={value}"),
+        Mark::Label(key, value) => format!("it has the label {key}={value}"),
+        Mark::Field(field) => format!("spec.{field} is true"),
+    }
+}
+
+fn kubelet(node: &str, state: Kubelet) -> String {
+    match state {
+        Kubelet::Ready => format!("runs: node {node} is ready"),
+        Kubelet::Silent => format!("may or may not run: node {node} does not say whether it is ready"),
+        Kubelet::Restarting => format!("may be restarting: node {node} has just stopped being ready"),
+        Kubelet::Lost(lost) => format!("is not running: {}", lost_node(node, lost)),
+        Kubelet::NoNode => "may or may not run: the pod has no node".into(),
+        Kubelet::Unread(missing) => {
+            format!("may or may not run: {}", standing::unread(missing, &format!("node {node}")))
+        }
+    }
+}
+
+fn lost_node(node: &str, lost: LostNode) -> String {
+    match lost {
+        LostNode::Gone => format!("there is no node {node}"),
+        LostNode::NotReady => format!("node {node} is not ready"),
+    }
+}
+
+fn held(objects: usize, source: &HoldSource) -> String {
+    let objects = match objects {
+        0 => "them".to_owned(),
+        1 => "1 object".to_owned(),
+        count @ ..=CASCADE_LIMIT_MAX => format!("{count} objects"),
+        _ => format!("more than {CASCADE_LIMIT_MAX} objects"),
+    };
+    let source = match source {
+        HoldSource::Lease { namespace, name } => format!("the Lease {namespace}/{name}"),
+        HoldSource::Event => "the event CascadeHeld".into(),
+    };
+    format!("--cascade-limit holds {objects} until somebody decides, says {source}")
+}
+
+fn comeback(view: &View, comeback: &Comeback) -> Row {
+    Label::ComesBack.says(match comeback {
+        Comeback::Owner { owner, is_installer, is_deleted } => {
+            let text = format!(
+                "probably, because {} {} it",
+                view.name(owner),
+                if *is_installer { "installs" } else { "controls" }
+            );
+            if !is_deleted {
+                let text = format!("{text}; change or delete that instead, but first see what goes with it");
+                return Label::ComesBack.runs(text, Command::on("gc preview delete", owner));
+            }
+            text
+        }
+        Comeback::StaticPod(node) => {
+            format!("yes, because it is a static pod; remove its file from {} instead", view.name(node))
+        }
+        Comeback::Deployed(source, name) => {
+            format!("if the {} {name} still deploys it and {}", source.noun, source.condition)
+        }
+        Comeback::AddOn => {
+            "probably, because it is an add-on of the cluster; turn the add-on off instead".into()
+        }
+        Comeback::Replaced { manager, created_s } => format!(
+            "yes: an earlier object had this name, and the program {manager} created this one {} ago",
+            view.age(*created_s)
+        ),
+    })
+}

@@ -1,0 +1,15 @@
+//! All English and all commands. Nothing here decides anything, and nothing else reads what this writes.
+
+mod causes;
+mod command;
+mod data;
+mod evidence;
+mod json;
+mod names;
+mod row;
+mod section;
+mod standing;
+mod steps;
+mod text;
+
+pub use command::{Style, shell_word};

@@ -1,0 +1,436 @@
+//! The sentence and the command for each step.
+
+use serde_json::json;
+
+use super::command::{Command, shell_word};
+use super::names::only;
+use super::row::Label::Fix;
+use super::row::Row;
+use super::standing::setting;
+use crate::diagnosis::View;
+use crate::finding::{Program, Resort, Step};
+use crate::json::format_time;
+use crate::marks::{PROTECTION_LABEL, WAKE_ANNOTATION};
+use crate::object::ObjectId;
+use crate::signs::fault::Access;
+use crate::signs::pause::{Mark, Pause};
+
+const RETRIES: &str = "the controller retries by itself";
+
+#[expect(clippy::too_many_lines, reason = "one arm for each step")]
+pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
+    let on = |text: &str, words: &'static str, object: &ObjectId| Fix.runs(text, Command::on(words, object));
+    vec![match step {
+        Step::Wait => Fix.says("wait"),
+        Step::WaitOrReadLog => Fix.says("wait, or look at the controller's log"),
+        Step::WaitForRetry => Fix.says("wait for the next attempt; if the same error stays, remove its cause"),
+        Step::WaitForGracePeriod(end_s) => Fix.says(format!("wait until the end of the grace period at {}", format_time(*end_s))),
+        Step::WaitForKubelet => Fix.says("wait; the kubelet needs some seconds to remove the pod"),
+        Step::WaitForNamespaceController => {
+            Fix.says("wait: no object is left, and the namespace controller tries again within some minutes")
+        }
+        Step::WaitForDeadline(end_s) => Fix.says(format!("or wait until {}, when the drain is forced", format_time(*end_s))),
+        Step::WaitForTask(task) => on("wait for it, or look at what it does", "describe", task),
+        Step::WaitOrTryDeletion(object) => {
+            on("wait; if nothing changes, see whether the API server refuses the deletion", "delete --dry-run=server", object)
+        }
+
+        Step::Hint(text) => Fix.says(*text),
+        Step::FindProgram => Fix.says("find the program that uses this finalizer, and look at its log"),
+        Step::CheckAwaited => Fix.says("find out whether what the controller waits for still exists, and why it does not finish"),
+        Step::CheckNamers(objects) => Fix.runs(
+            "many controllers keep an object while others refer to it; change these, or see what would go if you deleted them",
+            Command::on_each("gc preview delete", &objects[..objects.len().min(10)]),
+        ),
+        Step::CheckControllerManager { alternative: None } => Fix.says("check that kube-controller-manager runs"),
+        Step::CheckControllerManager { alternative: Some(name) } => Fix.says(format!(
+            "check that kube-controller-manager runs; on an API server for tests, gc-daemon can run the controller {name}{}",
+            only(*name == "pv-protection", ", but not with --namespaces")
+        )),
+        Step::ReadControllerManagerLog => Fix.runs(
+            "look for the namespace in the log of kube-controller-manager; if a provider manages it, ask the provider",
+            Command::new("logs -n kube-system -l component=kube-controller-manager --tail=1000"),
+        ),
+        Step::AskSomebody { namespace, may_see_some } => Fix.says(format!(
+            "{} to run {}",
+            if *may_see_some { "you may not list all of its contents; ask somebody who may" } else { "ask somebody who may list them" },
+            Command::on("gc why", namespace).line("")
+        )),
+        Step::AskAgain => Fix.says("ask again when they are terminating"),
+        Step::AskAbout(object) => on("if you mean that one, ask with its API group", "gc why", object),
+        Step::TryAgain => Fix.says("try again; if the error stays, repair the program that serves them"),
+        Step::TryDeletion(object) => {
+            on("see whether the API server refuses the deletion; if it does not, delete the object yourself", "delete --dry-run=server", object)
+        }
+
+        Step::ScaleUp(workload) => Fix.runs("scale it up", Command::on("scale", workload).word("--replicas=1")),
+        Step::FindPod(workload) => on("find out why it has no pod", "describe", workload),
+        Step::Schedule(pod) => on("give its pod a node that accepts it", "describe", pod),
+        Step::LetStart(pod) => on("correct what keeps its pod from starting", "describe", pod),
+        Step::RaiseMemory(pod) => on("raise its memory limit", "describe", pod),
+        Step::StopCrash(pod) => on("correct the cause of the crash", "describe", pod),
+        Step::MakeReady(pod) => on("find out why its pod is not ready", "describe", pod),
+        Step::Restart(workload) => on("restart it", "rollout restart", workload),
+        Step::Start => Fix.says("start it"),
+        Step::StartControlPlane => Fix.runs(
+            "start it; if a provider manages the control plane, ask the provider",
+            Command::new("get pods -n kube-system"),
+        ),
+        Step::Install { name, closed, may_run_outside } => Fix.says(format!(
+            "{}install {} again{}; it then finishes the deletion",
+            only(*may_run_outside, "unless it runs outside of the cluster, "),
+            name.as_deref().unwrap_or("the controller"),
+            closed.as_ref().map(|it| format!(", but not in {it}, which is being deleted")).unwrap_or_default(),
+        )),
+        Step::InstallElsewhere(namespace) => {
+            Fix.says(format!("it cannot be installed in {namespace} again while that namespace is being deleted"))
+        }
+        Step::Reinstall(it) => Fix.says(format!("install {} again", program(*it))),
+        Step::Repair(it) => Fix.says(format!("repair {}", program(*it))),
+        Step::ForOtherCopy(step) => {
+            let prefix = |row: Row| Row { text: format!("if the other copy is the one for this object, {}", row.text), ..row };
+            return rows(view, step).into_iter().map(prefix).collect();
+        }
+
+        Step::Watch { workload, setting: it, namespace } => {
+            on(&format!("add {namespace} to {}, and give the controller its permissions there", setting(it)), "edit", workload)
+        }
+        Step::WidenDaemon(namespace) if namespace.is_empty() => Fix.says("start gc-daemon without --namespaces"),
+        Step::WidenDaemon(namespace) => Fix.says(format!("add {namespace} to gc-daemon's --namespaces")),
+        Step::Permit { access, serves_others, is_closed } => permit(access, *serves_others, *is_closed),
+        Step::Bind { role, account: (home, account), namespace } => {
+            let (text, words) = match namespace.as_str() {
+                "" => ("bind the role that has its name; it then holds in all namespaces", "create clusterrolebinding"),
+                _ => ("bind the role that has its name", "create rolebinding"),
+            };
+            let command = Command::new(words).word(&format!("{role}-for-{account}")).namespace(namespace);
+            Fix.runs(text, command.word(&format!("--clusterrole={role}")).word(&format!("--serviceaccount={home}:{account}")))
+        }
+        Step::Grant { access, is_closed } => return grant(access, *is_closed),
+        Step::Unpause(pause) => Fix.runs("end the pause, so that the controller finishes the deletion", unpause(pause)),
+        Step::RestartToLookAgain(workload) => on(
+            "look at its log; if it has overlooked the deletion, a new pod looks at all objects again",
+            "rollout restart",
+            workload,
+        ),
+        Step::Touch(object, version) => {
+            Fix.runs("if the controller has overlooked the deletion, a change makes it look again", wake(object, version))
+        }
+
+        Step::CorrectError { is_lasting: true } => {
+            Fix.says(format!("to let the deletion finish, remove the cause of the error; {RETRIES}"))
+        }
+        Step::CorrectError { is_lasting: false } => {
+            Fix.says(format!("if the error above comes again, remove the cause of the error; {RETRIES}"))
+        }
+        Step::CorrectNamespaceError => {
+            Fix.says("remove the cause of this error; the namespace controller tries again by itself, within some minutes")
+        }
+        Step::Create { resource, name } => Fix.says(format!("to let the deletion finish, create {resource} {name:?} again; {RETRIES}")),
+        Step::CannotCreate { resource, name } => {
+            Fix.says(format!("{resource} {name:?} is missing, and nothing can be created in a namespace that is being deleted"))
+        }
+        Step::Restore(object) => Fix.says(format!("if the controller needs it to clean up, create {} again", view.name(object))),
+        Step::InstallKind(kind) => {
+            Fix.says(format!("install the definition (CRD) of {kind}, or a version of the controller that does not need it"))
+        }
+        Step::UpgradeAfterPanic => Fix.says("a panic is a bug of the controller; upgrade to a version that corrects it"),
+        Step::EndDeletionProtection => Fix.says(format!(
+            "only if what the object stands for should really be deleted, with its data, turn off its deletion protection; {RETRIES}"
+        )),
+        Step::Vacate => Fix.says(format!(
+            "if you no longer need what the error calls in use or not empty, detach or empty it, which destroys its contents; {RETRIES}"
+        )),
+        Step::CorrectCredentials => {
+            Fix.says(format!("correct the credentials that the controller uses, or give them the permission that the error names; {RETRIES}"))
+        }
+        Step::Connect => Fix.says(format!("bring back the server that the error names, or the connection to it; {RETRIES}")),
+
+        Step::RemoveRefusal => Fix.says("remove the refusal above, and ask again if the object stays"),
+        Step::Obey => Fix.says("do what the refusal asks for"),
+        Step::Exempt(configuration) => on(
+            "keep the webhook from checking this object, for example with an objectSelector, until the object is gone",
+            "edit",
+            configuration,
+        ),
+        Step::RelaxPolicy(binding) => Fix.runs(
+            "let the policy only warn; it then protects no object, so set it back to Deny when this one is gone",
+            Command::new("patch validatingadmissionpolicybinding").word(binding).merging(&json!({"spec": {"validationActions": ["Warn"]}})),
+        ),
+        Step::EditObject { object, is_second: false } => on("correct the fields that the reason names", "edit", object),
+        Step::EditObject { object, is_second: true } => on("or, if the reason is about a value that you can correct, do that", "edit", object),
+        Step::StopMutating { webhook, configuration, is_second } => on(
+            &format!("{}if the webhook {webhook} changes these fields, remove UPDATE from its rules", only(*is_second, "or, ")),
+            "edit",
+            configuration,
+        ),
+        Step::FindWebhook => Fix.runs(
+            "repair the program behind the webhook; if it was uninstalled, delete its configuration, which is one of these",
+            Command::new("get validatingwebhookconfigurations,mutatingwebhookconfigurations"),
+        ),
+        Step::CheckWebhook(configuration) => on(
+            "check the webhook's certificate and caBundle, and that the API server can reach its port",
+            "describe",
+            configuration,
+        ),
+        Step::DeleteWebhooks { configurations, is_gone } => {
+            let when = if *is_gone { "if it was uninstalled on purpose" } else { "if you no longer need the webhook" };
+            let text = format!("{when}, delete its configuration; nothing checks or changes these objects any more then");
+            Fix.runs(text, Command::on_each("delete", configurations))
+        }
+        Step::RepairApi(name) => Fix.runs(
+            "repair the program that serves the API, or the API server's connection to it",
+            Command::new("describe apiservice").word(name),
+        ),
+        Step::DeleteApi(name) => Fix.runs(
+            "if it was uninstalled on purpose, remove the API; whatever uses it stops working",
+            Command::new("delete apiservice").word(name),
+        ),
+        Step::RepairConversion => Fix.says("repair the program that converts them, or the caBundle in the definition"),
+        Step::EndConversion(resource) => Fix.runs(
+            "only if all objects of this kind in the cluster should go, turn the conversion off; a change can then lose \
+             fields that differ between versions",
+            Command::new("patch customresourcedefinition")
+                .word(resource)
+                .merging(&json!({"spec": {"conversion": {"strategy": "None", "webhook": null}}})),
+        ),
+
+        Step::StopOwner(owner) => Fix.runs(
+            format!("stop {}, whose pods come back if you delete them", view.name(owner)),
+            Command::on("scale", owner).word("--replicas=0"),
+        ),
+        Step::ChangeOwner { owner, user } => {
+            on(&format!("change or delete {}, which would create {} again", view.name(owner), view.name(user)), "describe", owner)
+        }
+        Step::DeleteUsers { users, have_stopped } => {
+            let text = match have_stopped {
+                true => "delete the finished pods, which still count as users; their logs go with them",
+                false => "if you no longer need what uses it, delete that",
+            };
+            // `kubectl gc delete` shows what goes with an object, and asks first.
+            Fix.runs(text, Command::on_each(if users.iter().all(|it| it.is("", "Pod")) { "delete" } else { "gc delete" }, users))
+        }
+        Step::LetOwnerGo(owner) => on("let the owner go first; its dependents are then deleted for good", "delete --cascade=background", owner),
+        Step::StopWaiting(owner) => on("or let the object go before its dependents", "delete --cascade=background", owner),
+        Step::LetPodGo(pod) => on("let the pod go first", "delete --cascade=background", pod),
+        Step::RepairTask(task) => on("remove the cause of its failure", "describe", task),
+        Step::DeleteJob(job) => on("then delete the Job, so that the next attempt can create it again", "delete", job),
+        Step::SkipHooks { namespace, release } => Fix.runs(
+            "or skip the hooks; what they would clean up stays",
+            Command::helm("uninstall --no-hooks").word(release).namespace(namespace),
+        ),
+
+        Step::ReadKubeletLog { pod, node } if node.is_empty() => on("look at its events", "describe", pod),
+        Step::ReadKubeletLog { pod, node } => on(
+            &format!("look for the pod in the log of the kubelet and of the container runtime on {node}, and at its events"),
+            "describe",
+            pod,
+        ),
+        Step::FreeMount { node, uid } => Fix.says(format!(
+            "on {node}, journalctl -u kubelet | grep {} shows why; for \"target is busy\", end the process or the \
+             mount that uses the volume's directory",
+            shell_word(uid)
+        )),
+        Step::CheckPreStop { pod, container } => Fix.runs(
+            "the hook may hang; to see what it runs",
+            Command::on("get", pod).word("-o").word(&format!("jsonpath={{.spec.containers[?(@.name==\"{container}\")].lifecycle.preStop}}")),
+        ),
+        Step::ShortenGracePeriod(pod) => on(
+            "or shorten the period; the program is then killed, and loses what it has not handed over or saved",
+            "delete --grace-period=30",
+            pod,
+        ),
+        Step::Force { pod, has_finalizers, has_stopped } => {
+            let force = Command::on("delete --force --grace-period=0", pod);
+            let text = format!("or{} force the deletion", only(!has_stopped, ", if you are sure that its containers no longer run,"));
+            // kubectl would wait for the finalizers, which forcing does not remove.
+            Fix.runs(text, if *has_finalizers { force.word("--wait=false") } else { force })
+        }
+        Step::CheckNodeCleanUp => Fix.says("kube-controller-manager cleans up after a deleted node within minutes; check that it runs"),
+        Step::BringNodeBack(node) => Fix.runs("bring the node back", Command::new("describe node").word(node)),
+        Step::TaintNode(node) => Fix.runs(
+            "or, only if the machine is switched off, let Kubernetes remove all its pods and detach their volumes",
+            Command::new("taint node").word(node).word("node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"),
+        ),
+        Step::Detach(attachment) => on("or, if the machine no longer exists, let the driver detach the volume", "delete", attachment),
+        Step::FindMounts(node) => Fix.runs(
+            "it is detached when no pod on that node mounts it any more",
+            Command::new("get pods -A").word(&format!("--field-selector=spec.nodeName={node}")),
+        ),
+        Step::RepairBudgetPods(pod, namespace) => Fix.runs(
+            "wait for the other pods of the budget, or repair those that are not ready",
+            pod.as_ref().map_or_else(|| Command::new("get pods").namespace(namespace), |it| Command::on("describe", it)),
+        ),
+        Step::AddReplica(owner, replicas) => Fix.runs(
+            "add a replica, so that one can be evicted",
+            Command::on("scale", owner).word(&format!("--replicas={replicas}")),
+        ),
+        Step::RelaxBudget { budget, is_second } => {
+            on(&format!("{}if its application may be interrupted, relax the budget", only(*is_second, "or, ")), "edit", budget)
+        }
+        Step::AllowEviction(pods, key) => Fix.runs(
+            "wait until it has finished; if it may be interrupted, remove the annotation",
+            Command::on_each("annotate", pods).word(&format!("{key}-")),
+        ),
+
+        Step::Unprotect { labelled, is_volume } => Fix.runs(
+            format!("only if {} should really be deleted, remove the label", if *is_volume { "the claim" } else { "it" }),
+            Command::on_each("label", labelled).word(&format!("{PROTECTION_LABEL}-")),
+        ),
+        Step::ProtectVolume(volume) => Fix.runs(
+            "the label of a claim does not cover its volume; label that too",
+            Command::on("label --overwrite", volume).word(&format!("{PROTECTION_LABEL}=true")),
+        ),
+        Step::Disown { object, owner_uid } => Fix.runs(
+            "or, to keep it when its owner goes, remove the reference to that owner",
+            Command::on("gc release", object).word("--owner").word(owner_uid),
+        ),
+        Step::ReachDaemon => Fix.says("if the Lease is full, these commands need --daemon with the address of gc-daemon"),
+        Step::Decide { key, lease: (namespace, name), confirms } => {
+            let (text, words) = match confirms {
+                true => ("if it is intended, confirm it", "gc held confirm"),
+                false => ("if the deletion is a mistake, keep the objects", "gc held keep"),
+            };
+            let flags = [("namespace", namespace), ("lease", name)].into_iter().filter(|(_, it)| !it.is_empty());
+            Fix.runs(text, flags.fold(Command::new(words).word(key), |command, (flag, it)| command.word(&format!("--daemon-{flag}={it}"))))
+        }
+        Step::RecreateWithoutOwner => Fix.says(
+            "create it again without this owner reference, or in the namespace of its owner; if a controller adds the \
+             reference, it has to use a label and a finalizer instead",
+        ),
+        Step::InstallOrDelete(object) => on(
+            "install the definition of this kind again, or delete the object yourself if you no longer need it",
+            "gc delete",
+            object,
+        ),
+        Step::CorrectReference { object, index, uid, meant } => {
+            let step = |op, key, value| json!({"op": op, "path": format!("/metadata/ownerReferences/{index}/{key}"), "value": value});
+            let patch = json!([step("test", "uid", uid), step("replace", "apiVersion", &meant.api_version), step("replace", "kind", &meant.kind)]);
+            Fix.runs(
+                "correct the reference, also in the manifest or program that has written it",
+                Command::on("patch", object).word("--type=json").word("-p").word(&patch.to_string()),
+            )
+        }
+        Step::ReleaseClaim { claim, pod } => Fix.runs(
+            "to start the pods with their data, release the claims",
+            Command::on("gc release", claim).word("--owner").word(&format!("pod/{pod}")),
+        ),
+        Step::ConfirmClaims(step) => {
+            let text = "or, to start them without their data, confirm the hold";
+            return rows(view, step).into_iter().map(|row| Row { text: text.into(), ..row }).collect();
+        }
+        Step::Wake { set, version, after_deletion: false } => {
+            Fix.runs("make the controller look again, which restarts no pod", wake(set, version))
+        }
+        Step::Wake { set, version, after_deletion: true } => Fix.runs(
+            "or, to start them without their data, let the claims be deleted; when they are gone, make the controller look again",
+            wake(set, version),
+        ),
+
+        Step::Release { objects, finalizer, resort: it, is_partial } => Fix.runs(
+            format!("{}{}", resort(*it), only(*is_partial, "; ask again for the other objects")),
+            Command::on_each("gc release", objects).word("--finalizer").word(finalizer),
+        ),
+        Step::Finalize { is_foreign: true } => {
+            Fix.says("let that program finish; if it is gone for good, remove the finalizer through the subresource finalize")
+        }
+        Step::Finalize { is_foreign: false } => {
+            Fix.says("or, if you are sure that it is empty, remove the finalizer through the subresource finalize")
+        }
+    }]
+}
+
+fn resort(resort: Resort) -> &'static str {
+    match resort {
+        Resort::Only => "clean up by hand, and remove the finalizer",
+        Resort::Otherwise => "or clean up by hand, and remove the finalizer",
+        Resort::GoneForGood => "or, if it is gone for good, clean up by hand and remove the finalizer",
+        Resort::NeverServed => "or, if it has never served this object, remove the finalizer",
+        Resort::NotWanted => {
+            "or, if you no longer want the controller, clean up by hand and remove the finalizer"
+        }
+        Resort::Incorrigible => "if the error cannot be corrected, clean up by hand and remove the finalizer",
+        Resort::AlreadyDeleted => {
+            "or, if what the controller looks for is gone for good, clean up the rest by hand and remove the finalizer"
+        }
+        Resort::NoLongerUsed => "or, if its version no longer uses this finalizer, remove the finalizer",
+        Resort::Stalled => "or, if it will never finish, clean up by hand and remove the finalizer",
+        Resort::SkipTask => "if what it waits for cannot succeed, clean up by hand and remove the finalizer",
+        Resort::Unused => "or, since nothing uses it, remove the finalizer",
+    }
+}
+
+fn program(program: Program) -> &'static str {
+    match program {
+        Program::Webhook => "the program behind the webhook",
+        Program::Api => "the program that serves the API",
+        Program::Conversion => "the program that converts them",
+        Program::Peer => "the program that the controller cannot reach",
+    }
+}
+
+fn permit(Access { user, verb, resource, namespace }: &Access, serves_others: bool, is_closed: bool) -> Row {
+    let text = match (is_closed, serves_others) {
+        (true, _) => {
+            "give the controller its role with a ClusterRoleBinding, because nothing can be created in a namespace that is \
+             being deleted; this then says yes"
+        }
+        (false, true) => &format!("let it serve {namespace} too, until this says yes"),
+        (false, false) => "apply the controller's roles and bindings again, until this says yes",
+    };
+    Fix.runs(
+        text,
+        Command::new("auth can-i")
+            .word(verb)
+            .word(resource)
+            .namespace(namespace)
+            .word(&format!("--as={user}")),
+    )
+}
+
+fn grant(Access { user, verb, resource, namespace }: &Access, is_closed: bool) -> Vec<Row> {
+    let account = user.trim_start_matches("system:serviceaccount:");
+    // A cache needs all three.
+    let verbs = if ["list", "watch"].contains(&verb.as_str()) { "get,list,watch" } else { verb };
+    let name =
+        format!("{}-{verb}-{}", account.rsplit(':').next().unwrap_or_default(), resource.replace('/', "-"));
+    let (place, [role, binding, flag], namespace) = match namespace.as_str() {
+        _ if is_closed => (
+            format!(
+                " in all namespaces, because no role can be created in {namespace}; delete both objects afterwards"
+            ),
+            ["create clusterrole", "create clusterrolebinding", "clusterrole"],
+            "",
+        ),
+        "" => (
+            " in the whole cluster".into(),
+            ["create clusterrole", "create clusterrolebinding", "clusterrole"],
+            "",
+        ),
+        namespace => (format!(" in {namespace}"), ["create role", "create rolebinding", "role"], namespace),
+    };
+    let text = format!("grant the service account {account} the permission to {verb} {resource}{place}");
+    let create = |words: &'static str| Command::new(words).word(&name).namespace(namespace);
+    vec![
+        Fix.runs(
+            &text,
+            create(role).word(&format!("--verb={verbs}")).word(&format!("--resource={resource}")),
+        ),
+        Fix.runs(
+            &text,
+            create(binding).word(&format!("--{flag}={name}")).word(&format!("--serviceaccount={account}")),
+        ),
+    ]
+}
+
+pub(super) fn unpause(Pause { on, mark, .. }: &Pause) -> Command {
+    match mark {
+        Mark::Annotation(key, _) => Command::on("annotate", on).word(&format!("{key}-")),
+        Mark::Label(key, _) => Command::on("label", on).word(&format!("{key}-")),
+        Mark::Field(field) => Command::on("patch", on).merging(&json!({"spec": {*field: false}})),
+    }
+}
+
+fn wake(object: &ObjectId, version: &str) -> Command {
+    Command::on("annotate --overwrite", object).word(&format!("{WAKE_ANNOTATION}={version}"))
+}
