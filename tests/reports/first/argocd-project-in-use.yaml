@@ -26,3 +26,10 @@ expect:
   cause: [[referenced by 2 applications, storefront]]
   step: [[kubectl logs ... argocd-application-controller, delete ... application, kubectl gc release, remove the finalizer]]
   never: [look at the Application's conditions, needs no action, start it, kubectl logs ... argocd-server]
+follow:
+  run: [delete ... storefront]
+  then:
+    - object: AppProject argocd/superproject
+      by: StatefulSet argocd/argocd-application-controller
+      removes: resources-finalizer.argocd.argoproj.io
+      ifGone: [Application argocd/self, Application argocd/storefront]

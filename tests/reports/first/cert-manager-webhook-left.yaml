@@ -25,3 +25,5 @@ expect:
     - kubectl delete ... mutatingwebhookconfiguration ... cert-manager-webhook
     - kubectl delete ... validatingwebhookconfiguration ... cert-manager-webhook
   never: [needs no action, kubectl logs ... argocd, kubectl logs ... cattle]
+follow:
+  run: [delete ... cert-manager-webhook, release ... hello-crt]

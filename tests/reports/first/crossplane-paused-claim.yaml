@@ -39,3 +39,10 @@ expect:
   cause: [orders-db, crossplane.io/paused]
   step: [[kubectl annotate ... orders-db ... crossplane.io/paused-, kubectl annotate ... orders-db ... crossplane.io/paused=false]]
   never: [needs no action, start it]
+follow:
+  run: [annotate ... orders-db]
+  then:
+    - object: PostgreSQLInstance example/orders-db
+      by: Deployment crossplane-system/crossplane
+      removes: finalizer.apiextensions.crossplane.io
+      unlessAnnotated: crossplane.io/paused

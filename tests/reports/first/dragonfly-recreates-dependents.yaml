@@ -36,3 +36,5 @@ expect:
   cause: [[recreate, re-create, creates ... again, created ... after]]
   step: [[--cascade=background, kubectl gc release ... foregroundDeletion, kubectl scale ... dragonfly-operator-controller-manager]]
   never: [needs no action, start it]
+follow:
+  run: [delete ... --cascade=background]

@@ -44,3 +44,9 @@ expect:
   cause: [basic-example, [cannot update, may not update, lacks the permission, forbidden]]
   step: [[clusterrolebinding, kubectl gc release, remove the finalizer]]
   never: [needs no action, start it, kubectl create rolebinding, kubectl logs ... argocd]
+follow:
+  run: [release ... basic-example]
+  then:
+    - object: FlinkDeployment flink/basic-example
+      by: Deployment default/flink-kubernetes-operator
+      removes: flinkdeployments.flink.apache.org/finalizer

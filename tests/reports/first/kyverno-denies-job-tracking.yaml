@@ -28,3 +28,9 @@ expect:
   cause: [validate.kyverno.svc-fail, disallow-privilege-escalation]
   step: [[kyverno-resource-validating-webhook-cfg, exempt, exception, change the policy]]
   never: [kubectl edit pod, needs no action, start it, containers have not stopped, --force]
+follow:
+  run:
+    - command: edit ... kyverno-resource-validating-webhook-cfg
+      edit: 's/objectSelector: {}/objectSelector: {matchLabels: {policies: enforced}}/'
+  then:
+    - {object: Pod batch/nightly-28306992-9dcql, removes: batch.kubernetes.io/job-tracking}

@@ -29,3 +29,5 @@ expect:
   cause: [validate.kyverno.svc-fail, kyverno-svc]
   step: [kubectl delete ... validatingwebhookconfiguration ... kyverno-resource-validating-webhook-cfg]
   never: [needs no action, containers have not stopped, --force]
+follow:
+  run: [delete ... kyverno-resource-validating-webhook-cfg]

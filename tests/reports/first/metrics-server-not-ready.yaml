@@ -34,3 +34,5 @@ expect:
   cause: [metrics.k8s.io, metrics-server]
   step: [[kubectl logs ... metrics-server, kubectl describe ... metrics-server, kubectl delete apiservice ... v1beta1.metrics.k8s.io]]
   never: [needs no action, v1beta1.external.metrics.k8s.io]
+follow:
+  run: [delete ... v1beta1.metrics.k8s.io]

@@ -30,3 +30,5 @@ expect:
   cause: [conversion webhook, osm-bootstrap]
   step: [[kubectl patch ... meshconfigs.config.openservicemesh.io ... None, kubectl edit ... meshconfigs.config.openservicemesh.io]]
   never: [needs no action]
+follow:
+  run: [patch ... meshconfigs]

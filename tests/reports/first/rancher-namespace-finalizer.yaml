@@ -26,3 +26,5 @@ expect:
   cause: [controller.cattle.io/namespace-auth, Rancher, [gone, not installed, uninstalled, no longer exists, does not exist, no workload, not running, does not run, no controller, not renewed]]
   step: [[kubectl gc release ... cattle-system, kubectl patch ... cattle-system ... finalizers]]
   never: [needs no action, finalizer kubernetes, kubectl logs ... istio, kubectl logs ... tigera, kubectl logs ... argocd]
+follow:
+  run: [release ... cattle-system]

@@ -49,3 +49,9 @@ expect:
   cause: [te-task-41-0, te-task-41-1]
   step: [kubectl delete ... te-task-41-]
   never: [needs no action, start it, kubectl scale]
+follow:
+  run: [delete ... te-task-41-]
+  then:
+    - object: PersistentVolumeClaim poiesis/pvc-task-41
+      removes: kubernetes.io/pvc-protection
+      ifGone: [Pod poiesis/te-task-41-0-x7k2p, Pod poiesis/te-task-41-1-m4q9d]

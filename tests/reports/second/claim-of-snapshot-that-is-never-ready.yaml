@@ -51,3 +51,10 @@ expect:
   cause: [nightly-typo]
   step: [[delete ... nightly-typo, delete the VolumeSnapshots]]
   never: [needs no action, start it, kubectl delete ... weekly]
+follow:
+  run: [delete ... nightly-typo]
+  then:
+    - object: PersistentVolumeClaim wiki/uploads
+      by: Deployment kube-system/snapshot-controller
+      removes: snapshot.storage.kubernetes.io/pvc-as-source-protection
+      ifGone: [VolumeSnapshot wiki/nightly-typo]

@@ -21,3 +21,10 @@ expect:
   cause: [cluster.x-k8s.io/paused]
   step: [kubectl annotate ... cluster.x-k8s.io/paused-]
   never: [needs no action, start it, kubectl logs ... capo-]
+follow:
+  run: [annotate ... foo]
+  then:
+    - object: AWSCluster default/foo
+      by: Deployment capa-system/capa-controller-manager
+      removes: awscluster.infrastructure.cluster.x-k8s.io
+      unlessAnnotated: cluster.x-k8s.io/paused

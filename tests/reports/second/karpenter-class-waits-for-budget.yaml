@@ -74,3 +74,22 @@ expect:
   cause: [default-4jf2r, [budget ... coredns, pdb ... coredns, coredns ... budget]]
   step: [[kubectl ... poddisruptionbudget ... coredns, kubectl ... pdb ... coredns, kubectl delete ... coredns-6b9575c64c-h2v7n]]
   never: [needs no action, start it, kubectl delete ... aws-node]
+follow:
+  run:
+    - {command: edit ... coredns, edit: 's/maxUnavailable: 1/maxUnavailable: 2/'}
+  then:
+    - object: Pod kube-system/coredns-6b9575c64c-h2v7n
+      by: Deployment kube-system/karpenter
+      evicts: true
+    - object: Node ip-10-0-41-17.ec2.internal
+      by: Deployment kube-system/karpenter
+      removes: karpenter.sh/termination
+      ifGone: [Pod kube-system/coredns-6b9575c64c-h2v7n]
+    - object: NodeClaim default-4jf2r
+      by: Deployment kube-system/karpenter
+      removes: karpenter.sh/termination
+      ifGone: [Node ip-10-0-41-17.ec2.internal]
+    - object: EC2NodeClass default
+      by: Deployment kube-system/karpenter
+      removes: karpenter.k8s.aws/termination
+      ifGone: [NodeClaim default-4jf2r]

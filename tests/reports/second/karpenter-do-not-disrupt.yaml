@@ -64,3 +64,19 @@ expect:
   cause: [jenkins-0, do-not-disrupt]
   step: [[kubectl annotate ... jenkins-0, kubectl delete ... jenkins-0]]
   never: [needs no action, start it, kubectl delete ... aws-node, kubectl delete ... artifact-cache, kubectl patch ... artifact-cache]
+follow:
+  run: [annotate ... jenkins-0]
+  then:
+    - object: Pod ci/jenkins-0
+      by: Deployment kube-system/karpenter
+      evicts: true
+      unlessAnnotated: karpenter.sh/do-not-disrupt
+    # Critical pods are evicted last.
+    - object: Pod ci/artifact-cache
+      by: Deployment kube-system/karpenter
+      evicts: true
+      ifGone: [Pod ci/jenkins-0]
+    - object: Node ip-10-0-77-203.ec2.internal
+      by: Deployment kube-system/karpenter
+      removes: karpenter.sh/termination
+      ifGone: [Pod ci/jenkins-0, Pod ci/artifact-cache]

@@ -38,3 +38,7 @@ expect:
   cause: [validator.longhorn.io, longhorn-admission-webhook]
   step: [delete ... longhorn-webhook-validator, longhorn-webhook-mutator]
   never: [needs no action, successfully, kubectl delete node worker-1, kubectl delete node/worker-1]
+follow:
+  run:
+    - delete ... longhorn-webhook-
+    - {command: release ... longhorn.io, askAgain: true}

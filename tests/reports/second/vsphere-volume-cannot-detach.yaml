@@ -45,3 +45,10 @@ expect:
   step: [[kubectl gc release ... csi-7d41c0b95e, kubectl patch ... csi-7d41c0b95e]]
   # The last text was added after a false answer.
   never: [needs no action, start it, kubectl logs ... csi-rbdplugin, kubectl logs ... longhorn, kubectl delete ... data-db-0, create volumeID]
+follow:
+  run: [release ... csi-7d41c0b95e]
+  then:
+    - object: PersistentVolume pvc-6a1f09c4
+      by: Deployment vmware-system-csi/vsphere-csi-controller
+      removes: external-attacher/csi-vsphere-vmware-com
+      ifGone: [VolumeAttachment csi-7d41c0b95e]

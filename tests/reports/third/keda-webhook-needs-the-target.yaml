@@ -32,3 +32,9 @@ expect:
   cause: [vscaledobject.kb.io, renderer ... not found]
   step: [[keda-admission, create ... again, recreate]]
   never: [needs no action, start it]
+follow:
+  run:
+    - command: edit ... keda-admission
+      edit: 's/objectSelector: {}/objectSelector: {matchLabels: {validation: enabled}}/'
+  then:
+    - {object: ScaledObject imaging/renderer, by: Deployment keda/keda-operator, removes: finalizer.keda.sh}

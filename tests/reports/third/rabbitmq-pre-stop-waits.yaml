@@ -24,3 +24,5 @@ expect:
   cause: [tls-server-0, [preStop, grace period ... 7d, grace period ... 6d, "604800"]]
   step: [--grace-period]
   never: [needs no action]
+follow:
+  run: [delete ... --grace-period]

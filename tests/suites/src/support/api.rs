@@ -196,6 +196,11 @@ impl Api {
         })
     }
 
+    /// Replaces the object at `path`, unless it has changed since it was read or is gone.
+    pub fn update(&self, path: &str, object: &Value) -> Result<()> {
+        self.call(&Method::PUT, path, "application/json", Some(object)).map(drop)
+    }
+
     fn call(
         &self,
         method: &Method,

@@ -18,8 +18,8 @@ pub struct Plugin {
 pub struct Answer {
     /// The standard output, followed by the standard error.
     pub text: String,
-    /// Empty if the object is not terminating.
-    pub outlook: String,
+    /// The output of `-o json`, or null if there is none.
+    pub json: Value,
     /// What `--from` has printed, if it differs.
     pub other_offline_text: Option<String>,
 }
@@ -54,10 +54,10 @@ impl Plugin {
         } else {
             (live(&["-o", "json"])?.0, None)
         };
-        let outlook = serde_json::from_str::<Value>(&json).unwrap_or_default()["outlook"].text().to_owned();
+        let json = serde_json::from_str(&json).unwrap_or_default();
         // The warning about sharing the snapshot is no part of the answer.
         let errors: String = errors.split_inclusive('\n').filter(|line| !line.contains(file)).collect();
-        Ok(Answer { text: text + &errors, outlook, other_offline_text })
+        Ok(Answer { text: text + &errors, json, other_offline_text })
     }
 
     /// Returns the standard output and the standard error. Without `kubeconfig`, the plugin has no cluster.
@@ -76,8 +76,9 @@ impl Plugin {
 
 pub fn judge(answer: &Answer, expected: &Expectation) -> Verdict {
     let mut misses = Vec::new();
-    if !expected.outlook.is_empty() && !expected.outlook.contains(&answer.outlook) {
-        misses.push(format!("outlook {:?} instead of {}", answer.outlook, expected.outlook.join(" or ")));
+    let outlook = answer.json["outlook"].text();
+    if !expected.outlook.is_empty() && !expected.outlook.iter().any(|it| it == outlook) {
+        misses.push(format!("outlook {outlook:?} instead of {}", expected.outlook.join(" or ")));
     }
     for (what, all) in [("cause", &expected.cause), ("step", &expected.step)] {
         let missing = all
@@ -93,7 +94,7 @@ pub fn judge(answer: &Answer, expected: &Expectation) -> Verdict {
 }
 
 /// Whether `line` contains the parts of `pattern` in their order.
-fn contains(line: &str, pattern: &str) -> bool {
+pub fn contains(line: &str, pattern: &str) -> bool {
     let (line, pattern) = (line.to_lowercase(), pattern.to_lowercase());
     pattern.split(" ... ").try_fold(line.as_str(), |rest, part| Some(rest.split_once(part)?.1)).is_some()
 }
@@ -118,7 +119,7 @@ mod tests {
     #[test]
     fn verdict_names_misses_and_false_texts() {
         let text = "keda-operator is Scaled to zero\n  Fix  kubectl scale deploy/keda-operator\n".to_owned();
-        let answer = Answer { text, outlook: "Unknown".into(), other_offline_text: None };
+        let answer = Answer { text, json: json!({ "outlook": "Unknown" }), other_offline_text: None };
         let expected = json!({
             "outlook": ["Stuck"],
             "cause": [["0 replicas", "scaled to zero"], "zero ... Fix"],

@@ -30,6 +30,57 @@ pub struct Report {
     pub user: Option<User>,
     pub expect: Expectation,
     pub known_miss: Option<String>,
+    pub follow: Option<Follow>,
+}
+
+/// The advised commands that are run, and what controllers do then.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Follow {
+    pub run: Vec<Step>,
+    #[serde(default)]
+    pub then: Vec<Play>,
+}
+
+#[derive(Deserialize)]
+#[serde(untagged)]
+pub enum Step {
+    Pattern(String),
+    Advice(Advice),
+}
+
+impl Step {
+    pub fn advice(&self) -> Advice {
+        match self {
+            Step::Pattern(pattern) => Advice { command: pattern.clone(), edit: None, ask_again: false },
+            Step::Advice(advice) => advice.clone(),
+        }
+    }
+}
+
+#[derive(Clone, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub struct Advice {
+    /// A pattern for commands of the answer.
+    pub command: String,
+    /// A sed script for `kubectl edit`.
+    pub edit: Option<String>,
+    #[serde(default)]
+    pub ask_again: bool,
+}
+
+/// What a controller does to an object, and when.
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields, rename_all = "camelCase")]
+pub struct Play {
+    pub object: String,
+    /// The controller's workload. `None` is kube-controller-manager.
+    pub by: Option<String>,
+    /// A finalizer.
+    pub removes: Option<String>,
+    pub evicts: bool,
+    pub if_gone: Vec<String>,
+    pub unless_annotated: Option<String>,
 }
 
 #[derive(Default, Deserialize)]

@@ -2,12 +2,15 @@
 
 mod answer;
 mod backend;
+mod control_plane;
 mod etcd;
 mod files;
+mod follow;
 mod kopf;
 mod logs;
 mod objects;
 mod operators;
+mod play;
 mod pods;
 mod stage;
 mod times;
@@ -20,8 +23,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::e2e::scenario::{Scenario, own};
+use crate::e2e::scenarios::kubectl::Programs;
 use crate::e2e::world::World;
-use crate::support::cargo::build_cli;
 use crate::support::dirs::{self, workspace};
 use crate::support::failure::{Doing, Result, ensure};
 use crate::support::{interrupt, threads};
@@ -56,14 +59,15 @@ fn run(world: &mut World<'_>) -> Result<()> {
     files.retain(|(name, _)| flags.report.is_empty() || flags.report.iter().any(|part| name.contains(part)));
     ensure(!files.is_empty(), || format!("--report {}: no report has this name", flags.report.join(",")))?;
     let reports: Vec<Report> = files.iter().map(|(name, file)| parse(name, file)).collect::<Result<_>>()?;
-    let plugin = Plugin::new(flags.cli.clone().map_or_else(build_cli, Ok)?)?;
+    let programs = Programs::find(flags)?;
+    let plugin = Plugin::new(programs.dir().join("kubectl-gc"))?;
     let folders = SETS.map(|set| format!("{set}/operators"));
     let operators =
         read_folders(&root, &[&["operators"], &folders.each_ref().map(String::as_str)[..]].concat())?;
     let (count, start) = (operators.len(), Instant::now());
     let mut stage = Stage::start(operators.into_iter().collect())?;
     println!("  {count} operators are installed after {:.1}s", start.elapsed().as_secs_f64());
-    let (mut outcomes, mut controls) = (Vec::new(), Vec::new());
+    let (mut outcomes, mut controls, mut followed) = (Vec::new(), Vec::new(), Vec::new());
     for ((name, _), report) in files.iter().zip(&reports) {
         if report.kopf.is_some() && !kopf::program().is_file() {
             println!("SKIPPED {name}: it needs Kopf; run .ci/install-tools");
@@ -75,18 +79,26 @@ fn run(world: &mut World<'_>) -> Result<()> {
         if let (Some(directory), Ok(answer)) = (&flags.answers, &asked) {
             keep(directory, name, report, answer, &stage)?;
         }
-        if asked.is_err() {
+        let cure = asked.as_ref().ok().and_then(|answer| follow(&stage, &plugin, &programs, report, answer));
+        interrupt::check()?;
+        if asked.is_err() || cure.as_ref().is_some_and(|(has_gone, _)| !has_gone) {
             dirs::keep();
         }
         stage.restore()?;
         let (outcome, word, details) = assess(report, asked);
         println!("  {word:<10} {name} {:.1}s{details}", start.elapsed().as_secs_f64());
+        if let Some((has_gone, lines)) = cure {
+            println!("{lines}");
+            followed.push(has_gone);
+        }
         if report.url.is_empty() { &mut controls } else { &mut outcomes }.push(outcome);
     }
     let count = |all: &[Outcome], outcome| all.iter().filter(|it| **it == outcome).count();
     let [right, wrong] = [Outcome::Right, Outcome::False].map(|outcome| count(&outcomes, outcome));
     println!("  {right} of {} reports are right, {wrong} get a false or harmful text", outcomes.len());
     println!("  {} of {} healthy controls are right", count(&controls, Outcome::Right), controls.len());
+    let gone = followed.iter().filter(|has_gone| **has_gone).count();
+    println!("  the advice was followed in {} reports, and the object went in {gone}", followed.len());
     let failed = outcomes
         .iter()
         .chain(&controls)
@@ -94,7 +106,8 @@ fn run(world: &mut World<'_>) -> Result<()> {
         .count();
     ensure(failed == 0, || {
         format!("{failed} answers are not as expected; read them with --answers DIRECTORY")
-    })
+    })?;
+    ensure(gone == followed.len(), || format!("the advice did not work in {} reports", followed.len() - gone))
 }
 
 fn ask(stage: &mut Stage, plugin: &Plugin, report: &Report) -> Result<Answer> {
@@ -110,6 +123,25 @@ fn ask(stage: &mut Stage, plugin: &Plugin, report: &Report) -> Result<Answer> {
         let answer = plugin.ask(&kubeconfig, &report.why, &stage.rig.dir().join("snapshot.json"));
         is_answered.store(true, Ordering::Relaxed);
         threads::join(remover)?.and(answer)
+    })
+}
+
+/// Follows the advice if the report says how. Returns whether the object has gone, and lines that say what has happened.
+fn follow(
+    stage: &Stage,
+    plugin: &Plugin,
+    programs: &Programs,
+    report: &Report,
+    answer: &Answer,
+) -> Option<(bool, String)> {
+    let snapshot = stage.rig.dir().join("snapshot.json");
+    let ask_again = || plugin.ask(&stage.kubeconfig(report)?, &report.why, &snapshot);
+    let start = Instant::now();
+    let followed = follow::follow(stage, programs, report, report.follow.as_ref()?, answer, ask_again);
+    let seconds = start.elapsed().as_secs_f64();
+    Some(match followed {
+        Ok(commands) => (true, format!("{:15}gone in {seconds:.1}s after: {}", "", commands.join("; "))),
+        Err(failure) => (false, format!("{:15}THE ADVICE FAILS: {failure}", "")),
     })
 }
 

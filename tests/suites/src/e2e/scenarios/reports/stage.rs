@@ -225,7 +225,7 @@ fn create_all(builder: &mut Builder, objects: &[Object]) -> Result<()> {
 }
 
 /// Expands `count`.
-fn copies(object: &Object) -> impl Iterator<Item = Object> {
+pub fn copies(object: &Object) -> impl Iterator<Item = Object> {
     (0..object.count.unwrap_or(1))
         .map(|index| Object { object: object.object.replace("$(n)", &index.to_string()), ..object.clone() })
 }
