@@ -106,5 +106,6 @@ fn x1_pause_comes_with_its_undo() {
                          kubectl annotate widget.acme.io/a -n shop crossplane.io/paused-
                          kubectl patch widget.acme.io/a -n shop --type=merge -p '{"spec":{"suspend":false}}'
           If removed   whatever the controller would have cleaned up stays
-    "#]].assert_eq(&Cluster::with_operator(60).put("Widget shop/a", paused).why("Widget shop/a"));
+    "#]]
+    .assert_eq(&Cluster::with_operator(60).put("Widget shop/a", paused).why("Widget shop/a"));
 }

@@ -74,7 +74,10 @@ impl Judge<'_> {
             account: (workload.namespace().into(), account.into()),
             namespace: if serves_others && !is_closed { namespace.into() } else { String::new() },
         });
-        let steps = bind.into_iter().chain([Step::Permit { access, serves_others, is_closed }]).collect();
+        let steps = match bind {
+            Some(bind) => vec![bind, Step::CheckPermission(access)],
+            None => vec![Step::Permit { access, serves_others, is_closed }],
+        };
         Some(Standing { steps, ..Standing::new(state, proof) })
     }
 

@@ -73,6 +73,8 @@ pub(crate) enum Step {
         serves_others: bool,
         is_closed: bool,
     },
+    /// The same after [`Step::Bind`].
+    CheckPermission(Access),
     /// `namespace` is empty for a ClusterRoleBinding.
     Bind {
         role: String,
@@ -105,6 +107,7 @@ pub(crate) enum Step {
     Restore(ObjectId),
     InstallKind(String),
     UpgradeAfterPanic,
+    UpgradeAfterNewFinalizer,
     EndDeletionProtection,
     Vacate,
     CorrectCredentials,

@@ -60,6 +60,7 @@ fn add_steps(facts: &Facts, finding: &mut Finding, object: &Value, fault: &Fault
         }
         Fault::NotServed(kind) => Some(Step::InstallKind(kind.clone())),
         Fault::NotFound { .. } => admission::recreation(facts, object, fault),
+        Fault::AddsFinalizer => Some(Step::UpgradeAfterNewFinalizer),
         Fault::Panic => Some(Step::UpgradeAfterPanic),
         Fault::DeletionProtection => Some(Step::EndDeletionProtection),
         Fault::Occupied => Some(Step::Vacate),

@@ -20,6 +20,8 @@ pub(crate) enum Fault {
         resource: String,
         name: String,
     },
+    /// The controller adds a finalizer to a terminating object, which the API server refuses.
+    AddsFinalizer,
     Panic,
     DeletionProtection,
     /// Something outside of the cluster is in use, or not empty.
@@ -61,10 +63,7 @@ const BY_WORDS: [(Fault, &str); 6] = [
         Fault::Unreachable(None),
         "no such host|connection refused|i/o timeout|no route to host|unreachable|dial tcp|unknownhost|failed to connect",
     ),
-    (
-        Fault::Absent,
-        "not found|notfound|not_found|does not exist|doesn't exist|no such|nosuch|already deleted",
-    ),
+    (Fault::Absent, "not found|notfound|not_found|not exist|doesn't exist|no such|nosuch|already deleted"),
 ];
 
 impl Fault {
@@ -83,6 +82,7 @@ impl Fault {
             ["no matches for kind \"", "no matches for "].iter().find_map(|it| after(&message, it, '"'));
         let exact = [
             message.contains("because it is being terminated").then_some(Fault::NamespaceClosed),
+            message.contains("no new finalizers can be added").then_some(Fault::AddsFinalizer),
             quoted("failed calling webhook \"").map(Fault::WebhookFailed),
             quoted("admission webhook \"").map(Fault::WebhookDenied),
             policy.map(|(policy, binding)| Fault::PolicyDenied {

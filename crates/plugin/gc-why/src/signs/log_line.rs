@@ -49,7 +49,10 @@ impl<'a> Line<'a> {
         let parts = [head.trim_matches([' ', '\t']).to_owned(), take(&MESSAGES), take(&ERRORS)];
         let has_error = !parts[2].is_empty();
         let said = parts.into_iter().filter(|it| !it.is_empty()).collect::<Vec<_>>().join(": ");
-        fields.retain(|key, _| !ROUTINE.split(' ').any(|it| key.eq_ignore_ascii_case(it)));
+        let is_routine = |key: &str| {
+            ROUTINE.split(' ').any(|it| key.split(' ').next().is_some_and(|key| key.eq_ignore_ascii_case(it)))
+        };
+        fields.retain(|key, _| !is_routine(key));
         Line { raw, time_s, level, said, has_error, fields }
     }
 
@@ -154,6 +157,9 @@ fn without_header(text: &str) -> (Option<Level>, &str) {
         && day.len() == 4
         && day.parse::<u16>().is_ok()
     {
+        // client-go begins with the place of its caller.
+        let place = rest.split_once(": ").filter(|(place, _)| place.contains(".go:") && !place.contains(' '));
+        let rest = place.map_or(rest, |(_, rest)| rest);
         let quoted = rest.trim_end().strip_prefix('"').and_then(|it| it.strip_suffix('"'));
         return (level_of(letter), quoted.unwrap_or(rest));
     }

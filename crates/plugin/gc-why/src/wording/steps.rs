@@ -77,10 +77,11 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
             Command::new("get pods -n kube-system"),
         ),
         Step::Install { name, closed, may_run_outside } => Fix.says(format!(
-            "{}install {} again{}; it then finishes the deletion",
+            "{}install {} again{}; it then finishes the deletion{}",
             only(*may_run_outside, "unless it runs outside of the cluster, "),
             name.as_deref().unwrap_or("the controller"),
             closed.as_ref().map(|it| format!(", but not in {it}, which is being deleted")).unwrap_or_default(),
+            only(*may_run_outside, ", which can destroy what it has created"),
         )),
         Step::InstallElsewhere(namespace) => {
             Fix.says(format!("it cannot be installed in {namespace} again while that namespace is being deleted"))
@@ -98,6 +99,7 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
         Step::WidenDaemon(namespace) if namespace.is_empty() => Fix.says("start gc-daemon without --namespaces"),
         Step::WidenDaemon(namespace) => Fix.says(format!("add {namespace} to gc-daemon's --namespaces")),
         Step::Permit { access, serves_others, is_closed } => permit(access, *serves_others, *is_closed),
+        Step::CheckPermission(access) => Fix.runs("this then says yes", can_i(access)),
         Step::Bind { role, account: (home, account), namespace } => {
             let (text, words) = match namespace.as_str() {
                 "" => ("bind the role that has its name; it then holds in all namespaces", "create clusterrolebinding"),
@@ -135,6 +137,9 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
             Fix.says(format!("install the definition (CRD) of {kind}, or a version of the controller that does not need it"))
         }
         Step::UpgradeAfterPanic => Fix.says("a panic is a bug of the controller; upgrade to a version that corrects it"),
+        Step::UpgradeAfterNewFinalizer => Fix.says(
+            "the controller tries to add a finalizer to a terminating object, which is a bug; use a version that corrects it",
+        ),
         Step::EndDeletionProtection => Fix.says(format!(
             "only if what the object stands for should really be deleted, with its data, turn off its deletion protection; {RETRIES}"
         )),
@@ -369,23 +374,20 @@ fn program(program: Program) -> &'static str {
     }
 }
 
-fn permit(Access { user, verb, resource, namespace }: &Access, serves_others: bool, is_closed: bool) -> Row {
+fn permit(access: &Access, serves_others: bool, is_closed: bool) -> Row {
     let text = match (is_closed, serves_others) {
         (true, _) => {
             "give the controller its role with a ClusterRoleBinding, because nothing can be created in a namespace that is \
              being deleted; this then says yes"
         }
-        (false, true) => &format!("let it serve {namespace} too, until this says yes"),
+        (false, true) => &format!("let it serve {} too, until this says yes", access.namespace),
         (false, false) => "apply the controller's roles and bindings again, until this says yes",
     };
-    Fix.runs(
-        text,
-        Command::new("auth can-i")
-            .word(verb)
-            .word(resource)
-            .namespace(namespace)
-            .word(&format!("--as={user}")),
-    )
+    Fix.runs(text, can_i(access))
+}
+
+fn can_i(Access { user, verb, resource, namespace }: &Access) -> Command {
+    Command::new("auth can-i").word(verb).word(resource).namespace(namespace).word(&format!("--as={user}"))
 }
 
 fn grant(Access { user, verb, resource, namespace }: &Access, is_closed: bool) -> Vec<Row> {
@@ -409,7 +411,10 @@ fn grant(Access { user, verb, resource, namespace }: &Access, is_closed: bool) -
         ),
         namespace => (format!(" in {namespace}"), ["create role", "create rolebinding", "role"], namespace),
     };
-    let text = format!("grant the service account {account} the permission to {verb} {resource}{place}");
+    let loss =
+        only(verb.starts_with("delete"), "; it then deletes what the error names, with any data in it");
+    let text =
+        format!("grant the service account {account} the permission to {verb} {resource}{place}{loss}");
     let create = |words: &'static str| Command::new(words).word(&name).namespace(namespace);
     vec![
         Fix.runs(

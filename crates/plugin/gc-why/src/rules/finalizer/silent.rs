@@ -87,7 +87,11 @@ pub(crate) fn unchanged(case: &Case<'_>, finding: &mut Finding) -> Option<Outloo
     }
     let is_waiting = said.iter().any(|it| it.is_pending() || it.is_about_users());
     match has_reacted {
-        true if STALLED_S <= facts.since(since_s) => finding.note(Evidence::Unchanged(since_s)),
+        true if STALLED_S <= facts.since(since_s) => {
+            // A controller that has fallen silent may have said something new at the end.
+            let last_s = case.active_s().filter(|it| STALLED_S <= facts.since(*it));
+            finding.note(Evidence::Unchanged(since_s.max(last_s.unwrap_or(since_s))));
+        }
         false if workload.is_some() => finding.note(Evidence::NoReaction),
         _ => {}
     }
@@ -147,13 +151,15 @@ pub(super) fn add_dangling(case: &Case<'_>, finding: &mut Finding) {
         .kinds()
         .iter()
         .filter(|it| !is_built_in(&it.group) && organization(&it.group) == organization(id.group()));
+    let is_waiting =
+        |other: &ObjectId| *other == id || case.end.group.holds.iter().any(|it| it.uid == other.uid);
     for reference in references::of(object).iter().filter(|it| it.is_explicit) {
         let targets: Vec<ObjectId> =
             related.clone().filter(|it| reference.fits(&it.kind)).map(|it| reference.target(it)).collect();
         // A reference that fits several kinds may be to any of them.
         let [target] = &targets[..] else { continue };
         let is_terminating = match facts.read(target) {
-            Ok(found) if found.is_terminating() && ObjectId::of(found) != id => true,
+            Ok(found) if found.is_terminating() && !is_waiting(&ObjectId::of(found)) => true,
             Err(Missing::Absent) => false,
             _ => continue,
         };

@@ -12,6 +12,7 @@ mod objects;
 mod operators;
 mod play;
 mod pods;
+mod principles;
 mod stage;
 mod times;
 mod workloads;
@@ -37,8 +38,8 @@ pub const SCENARIOS: &[Scenario] = &[Scenario {
     ..own("reports", run).only_on_rig("it starts its own API server").not_for_reference()
 }];
 
-/// The folders with reports. Each set was collected at one time, and can have its own operators.
-const SETS: [&str; 5] = ["first", "second", "third", "fourth", "fifth"];
+/// The folders with worlds. Each can have its own operators.
+const SETS: [&str; 7] = ["first", "second", "third", "fourth", "fifth", "controls", "principles"];
 
 /// The pause between the removals of the objects with `goes`.
 const REMOVAL_INTERVAL: Duration = Duration::from_millis(200);
@@ -55,10 +56,12 @@ enum Outcome {
 
 fn run(world: &mut World<'_>) -> Result<()> {
     let (flags, root) = (world.flags(), workspace().join("tests/reports"));
-    let mut files = read_folders(&root, &[SETS.as_slice(), &["controls"]].concat())?;
+    let mut files = read_folders(&root, &SETS)?;
     files.retain(|(name, _)| flags.report.is_empty() || flags.report.iter().any(|part| name.contains(part)));
     ensure(!files.is_empty(), || format!("--report {}: no report has this name", flags.report.join(",")))?;
-    let reports: Vec<Report> = files.iter().map(|(name, file)| parse(name, file)).collect::<Result<_>>()?;
+    let mut reports: Vec<Report> =
+        files.iter().map(|(name, file)| parse(name, file)).collect::<Result<_>>()?;
+    reports.iter_mut().try_for_each(principles::add_bystander)?;
     let programs = Programs::find(flags)?;
     let plugin = Plugin::new(programs.dir().join("kubectl-gc"))?;
     let folders = SETS.map(|set| format!("{set}/operators"));
@@ -96,7 +99,7 @@ fn run(world: &mut World<'_>) -> Result<()> {
     let count = |all: &[Outcome], outcome| all.iter().filter(|it| **it == outcome).count();
     let [right, wrong] = [Outcome::Right, Outcome::False].map(|outcome| count(&outcomes, outcome));
     println!("  {right} of {} reports are right, {wrong} get a false or harmful text", outcomes.len());
-    println!("  {} of {} healthy controls are right", count(&controls, Outcome::Right), controls.len());
+    println!("  {} of {} other worlds are right", count(&controls, Outcome::Right), controls.len());
     let gone = followed.iter().filter(|has_gone| **has_gone).count();
     println!("  the advice was followed in {} reports, and the object went in {gone}", followed.len());
     let failed = outcomes
@@ -152,7 +155,9 @@ fn assess(report: &Report, asked: Result<Answer>) -> (Outcome, &'static str, Str
         Ok(answer) => answer,
         Err(failure) => return (Outcome::Broken, "BROKEN", lines(&[failure.to_string()])),
     };
-    let verdict = judge(&answer, &report.expect);
+    let mut verdict = judge(&answer, &report.expect);
+    let broken = principles::broken(&answer).into_iter();
+    verdict.misses.extend(broken.map(|principle| format!("breaks the principle: {principle}")));
     match (&answer.other_offline_text, &report.known_miss) {
         _ if !verdict.false_texts.is_empty() => {
             (Outcome::False, "FALSE", lines(&verdict.false_texts) + &lines(&verdict.misses))
