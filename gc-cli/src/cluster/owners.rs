@@ -2,6 +2,7 @@
 
 use gc_client::{ApiResource, Error, ObjectMeta, OwnerReference};
 use gc_core::{Class, FOREGROUND_FINALIZER, Facts, ORPHAN_FINALIZER, Verdict, policy_of_finalizers, verdict};
+use gc_why_client::{OwnerState, read_owner};
 
 use crate::cluster::Cluster;
 
@@ -42,36 +43,19 @@ fn state_of(
     reference: &OwnerReference,
     dependent: &ObjectMeta,
 ) -> (Option<Class>, String) {
-    let Some(resource) = cluster.kinds.resolve(&reference.api_version, &reference.kind) else {
-        if cluster.note_unavailable(|version| version == reference.api_version) {
-            return (None, "unknown: its API is not available".into());
+    let state = read_owner(&cluster.client, &cluster.kinds, reference, &dependent.namespace);
+    let words = match &state {
+        OwnerState::NotServed if cluster.note_unavailable(|version| version == reference.api_version) => {
+            "unknown: its API is not available".into()
         }
-        return (None, "unknown: its kind is not served".into());
+        OwnerState::Absent(resource) => describe_missing_owner(cluster, resource, reference),
+        OwnerState::Unreadable(resource, error) => {
+            cluster.note_read_failure(resource, error);
+            state.to_string()
+        }
+        _ => state.to_string(),
     };
-    if resource.namespaced && dependent.namespace.is_empty() {
-        return (None, "invalid: a cluster-scoped object cannot have an owner in a namespace".into());
-    }
-    let namespace = if resource.namespaced { dependent.namespace.as_str() } else { "" };
-    match cluster.client.read(resource, namespace, &reference.name) {
-        Ok(owner) if owner.uid != reference.uid => {
-            (Some(Class::Dangling), "gone; another object has its name now".into())
-        }
-        Ok(owner) if owner.being_deleted && owner.has_finalizer(ORPHAN_FINALIZER) => {
-            (Some(Class::Orphaned), "being deleted; its dependents stay".into())
-        }
-        Ok(owner) if owner.being_deleted && owner.has_finalizer(FOREGROUND_FINALIZER) => {
-            (Some(Class::Waiting), "being deleted; waits for its dependents".into())
-        }
-        Ok(owner) if owner.being_deleted => (Some(Class::Solid), "being deleted, but still there".into()),
-        Ok(_) => (Some(Class::Solid), "exists".into()),
-        Err(Error::Status(status)) if status.proves_absent(resource, &reference.name) => {
-            (Some(Class::Dangling), describe_missing_owner(cluster, resource, reference))
-        }
-        Err(error) => {
-            cluster.note_read_failure(resource, &error);
-            (None, format!("unknown: {error}"))
-        }
-    }
+    (state.class(), words)
 }
 
 /// Whether an owner is known to be gone or in foreground deletion, so that it does not keep `dependent`.

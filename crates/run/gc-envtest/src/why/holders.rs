@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use gc_client::{ApiResource, Error, Fields};
-use gc_core::explain::{FoundCause, Inventory};
-use gc_graph::{Node, Uid};
+use gc_core::explain::Inventory;
+use gc_graph::Uid;
 use gc_protection::pod;
-use gc_why::{Answer, Group, Holders, ObjectId};
+use gc_why::{Answer, Holders, ObjectId};
+use gc_why_client::{dependents, group, object_id};
 
 use super::requests::Server;
 
@@ -38,24 +39,16 @@ impl Listing {
     }
 
     pub(super) fn holders(&self, id: &ObjectId) -> Answer {
-        let ids = |uids: &[Uid]| {
-            uids.iter().filter_map(|it| self.inventory.graph().get(it)).map(object_id).collect()
-        };
-        let group = |FoundCause { cause, objects, path, .. }: &FoundCause| {
-            Group::new(cause.into(), ids(objects), ids(path.get(1..).unwrap_or_default()))
-        };
+        let causes = self.inventory.causes_by_api_group(&[Uid::new(&id.uid)]);
         let mut holders = Holders::default();
         holders.terminating = 1;
-        holders.groups = self.inventory.causes_by_api_group(&[Uid::new(&id.uid)]).iter().map(group).collect();
+        holders.groups = causes.iter().map(|found| group(&self.inventory, found)).collect();
         (holders.forbidden, holders.broken) = (self.forbidden.clone(), self.broken.clone());
         Answer::Holders(holders)
     }
 
     pub(super) fn dependents(&self, id: &ObjectId) -> Answer {
-        let nodes = self.inventory.graph().get(&Uid::new(&id.uid)).into_iter().flat_map(|it| it.dependents());
-        let mut dependents: Vec<_> = nodes.map(|it| (object_id(it), it.is_being_deleted())).collect();
-        dependents.sort_unstable();
-        Answer::Dependents(dependents)
+        dependents(&self.inventory, &Uid::new(&id.uid))
     }
 
     fn add_users_of_claims(&mut self, server: &Server<'_>) {
@@ -102,8 +95,4 @@ impl Listing {
             Err(error) => _ = self.broken.insert(resource.to_string(), error.to_string()),
         }
     }
-}
-
-fn object_id(node: Node<'_>) -> ObjectId {
-    ObjectId::new(node.api_version(), node.kind(), node.namespace(), node.name(), &node.uid().to_string())
 }

@@ -7,7 +7,8 @@ mod requests;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use gc_client::{Client, Discovery, OwnerReference};
-use gc_why::{Answer, Facts, ObjectId, OwnerClass, Question, Style, Subject, diagnose};
+use gc_core::Class;
+use gc_why::{Answer, Facts, ObjectId, Question, Style, Subject, diagnose};
 
 use self::holders::Listing;
 use self::requests::Server;
@@ -24,10 +25,10 @@ pub(crate) fn unfound_owners(
         let (class, state) = owners::classify(&server, reference, namespace);
         let OwnerReference { api_version, kind, name, uid, .. } = reference;
         let advice = match class {
-            OwnerClass::Gone => {
+            Some(Class::Dangling) => {
                 "; check its kind, name and UID, and that it is in the namespace of the dependent"
             }
-            OwnerClass::Unknown => "",
+            None => "",
             _ => return None,
         };
         Some(format!("its owner {kind} {name} ({api_version}, UID {uid}) is {state}{advice}"))

@@ -11,8 +11,8 @@ use gc_core::explain::Scope;
 use gc_graph::{Node, OwnerState};
 use gc_threads::lock;
 use gc_why::{ObjectId, is_built_in};
+use gc_why_client::object_id;
 
-use super::requests::object_id;
 use crate::cluster::{Cluster, send_in_parallel};
 
 const CLAIMS: &str = "persistentvolumeclaims";

@@ -6,11 +6,11 @@ use std::sync::Mutex;
 use gc_core::explain::FoundCause;
 use gc_graph::{Node, Uid};
 use gc_threads::lock;
-use gc_why::{Answer, Facts, Group, Holders, ObjectId, Question};
+use gc_why::{Answer, Facts, Holders, ObjectId, Question};
 
 use super::holders;
 use super::losses::Appraiser;
-use super::requests::{self, object_id};
+use super::requests;
 use crate::cluster::users::find_users;
 use crate::cluster::{Broken, Cluster, send_in_parallel};
 use crate::output::failure::Failure;
@@ -93,11 +93,7 @@ fn from_inventory(cluster: &mut Cluster, question: &Question, needs_all: bool, g
             if !cluster.listed.contains(&gc_core::explain::Scope::Cluster) {
                 cluster.list_families(std::slice::from_ref(&uid));
             }
-            let dependents = cluster.inventory.graph().get(&uid).into_iter().flat_map(|it| it.dependents());
-            let mut dependents: Vec<(ObjectId, bool)> =
-                dependents.map(|it| (object_id(it), it.is_being_deleted())).collect();
-            dependents.sort_unstable();
-            Answer::Dependents(dependents)
+            gc_why_client::dependents(&cluster.inventory, &uid)
         }
         _ => Answer::Failed(0, "the object cannot be read".into()),
     }
@@ -117,15 +113,8 @@ fn observe(cluster: &mut Cluster, id: &ObjectId) -> Uid {
 }
 
 fn describe(cluster: &Cluster, targets: &[Uid]) -> Holders {
-    let ids = |uids: &[Uid]| {
-        uids.iter().filter_map(|uid| cluster.inventory.graph().get(uid)).map(object_id).collect()
-    };
     let group = |found: &FoundCause| {
-        let mut group = Group::new(
-            (&found.cause).into(),
-            ids(&found.objects),
-            ids(found.path.get(1..).unwrap_or_default()),
-        );
+        let mut group = gc_why_client::group(&cluster.inventory, found);
         group.count = holders::count(cluster, found);
         group
     };

@@ -8,10 +8,11 @@ use gc_core::{Propagation, Target};
 use gc_graph::{Node, Uid};
 use gc_loss::{Assessment, Claim, Class, RETAIN_PATCH, Remedy, Rule};
 use gc_why::{Deletion, Facts, Loss, Losses, ObjectId, is_built_in, protected_objects};
+use gc_why_client::object_id;
 
 use super::candidates::{Candidates, can_have_data};
 use super::holders;
-use super::requests::{self, object_id};
+use super::requests;
 use crate::cluster::Cluster;
 use crate::commands::shared::loss::{Assessor, Request};
 use crate::select::helm::{Driver, Release};

@@ -7,9 +7,9 @@ mod losses;
 mod requests;
 
 use gc_why::{Controller, Diagnosis, Facts, ObjectId, Style, Subject, find_controller};
+pub(crate) use gc_why_client::object_id;
 
 pub(crate) use self::gather::{gather, new_facts};
-pub(crate) use self::requests::object_id;
 use crate::args::Format;
 use crate::cluster::Cluster;
 use crate::output::failure::Failure;

@@ -2,10 +2,9 @@
 
 use gc_client::wire::{self, Format};
 use gc_client::{ApiResource, Error, Request};
-use gc_core::Class;
 use gc_core::api::escape_into;
-use gc_graph::Node;
-use gc_why::{Answer, ObjectId, OwnerClass, Owners, Question, is_refusal};
+use gc_why::{Answer, ObjectId, Owners, Question, is_refusal};
+use gc_why_client::{failed, get, list};
 use serde_json::Value;
 
 use crate::cluster::Cluster;
@@ -28,10 +27,10 @@ pub(super) fn answer(cluster: &Cluster, question: &Question) -> Option<Answer> {
     };
     Some(match question {
         Question::Get { resource, namespace, name } => {
-            with(resource, &|it| get(cluster, it, namespace, name))
+            with(resource, &|it| get(&cluster.client, it, namespace, name))
         }
         Question::List { resource, namespace, labels, fields } => {
-            with(resource, &|it| list(cluster, it, namespace, [labels, fields]))
+            with(resource, &|it| list(&cluster.client, it, namespace, labels, fields))
         }
         Question::Update { resource, namespace, name } => {
             with(resource, &|it| update(cluster, it, namespace, name))
@@ -43,58 +42,6 @@ pub(super) fn answer(cluster: &Cluster, question: &Question) -> Option<Answer> {
         }),
         _ => return None,
     })
-}
-
-fn failed(error: &Error) -> Answer {
-    match error {
-        Error::Status(status) => Answer::Failed(status.code, status.message.clone()),
-        error => Answer::Failed(0, error.to_string()),
-    }
-}
-
-fn get(cluster: &Cluster, resource: &ApiResource, namespace: &str, name: &str) -> Result<Answer, Error> {
-    match cluster.client.read_object(resource, namespace, name) {
-        Err(Error::Status(status)) if status.proves_absent(resource, name) => Ok(Answer::Absent),
-        read => Ok(Answer::Objects(vec![typed(resource, read?)])),
-    }
-}
-
-/// The items of a list have no kind.
-fn typed(resource: &ApiResource, mut object: Value) -> Value {
-    if let Some(fields) = object.as_object_mut() {
-        fields.insert("apiVersion".into(), resource.api_version().into());
-        fields.insert("kind".into(), resource.kind.as_str().into());
-    }
-    object
-}
-
-fn list(
-    cluster: &Cluster,
-    resource: &ApiResource,
-    namespace: &str,
-    selectors: [&String; 2],
-) -> Result<Answer, Error> {
-    const METADATA: &str = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
-    let accept = if resource.kind == "Secret" { METADATA } else { "application/json" };
-    let (mut objects, mut token) = (Vec::new(), String::new());
-    loop {
-        let mut path = resource.path(if resource.namespaced { namespace } else { "" }, "") + "?limit=500";
-        let parameters =
-            [("&labelSelector=", selectors[0]), ("&fieldSelector=", selectors[1]), ("&continue=", &token)];
-        for (key, value) in parameters.into_iter().filter(|(_, value)| !value.is_empty()) {
-            path.push_str(key);
-            escape_into(&mut path, value);
-        }
-        let response = cluster.client.send_ok(&Request::get(&path, accept))?;
-        let mut page: Value = serde_json::from_slice(&response.body)
-            .map_err(|error| Error::Decode { request: format!("GET {path}"), cause: error.to_string() })?;
-        let items = page.get_mut("items").and_then(Value::as_array_mut).map(std::mem::take);
-        objects.extend(items.into_iter().flatten().map(|it| typed(resource, it)));
-        match page["metadata"]["continue"].as_str().filter(|next| !next.is_empty() && *next != token) {
-            Some(next) => token = next.to_owned(),
-            None => return Ok(Answer::Objects(objects)),
-        }
-    }
 }
 
 fn update(cluster: &Cluster, resource: &ApiResource, namespace: &str, name: &str) -> Result<Answer, Error> {
@@ -120,33 +67,11 @@ fn log(cluster: &Cluster, pod: &str, container: &str, is_previous: bool) -> Resu
 
 /// Reads the owners of a full object.
 pub(super) fn owners(cluster: &Cluster, id: &ObjectId, object: &Value) -> Answer {
-    let mut found = Owners::default();
     let Ok(meta) = wire::read_object(Format::Json, object.to_string().as_bytes()) else {
-        return Answer::Owners(found);
+        return Answer::Owners(Owners::default());
     };
     let (owners, verdict) = judge(cluster, &meta);
-    for (owner, (class, state)) in owners {
-        let class = match class {
-            Some(Class::Solid) => OwnerClass::Solid,
-            Some(Class::Waiting) => OwnerClass::Waiting,
-            Some(Class::Orphaned) => OwnerClass::Orphaning,
-            Some(Class::Dangling) => OwnerClass::Gone,
-            None => OwnerClass::Unknown,
-        };
-        let id =
-            |api_version: &str, kind: &str| ObjectId::new(api_version, kind, "", &owner.name, &owner.uid);
-        let (api_version, kind) = (&owner.api_version, &owner.kind);
-        if cluster.kinds.resolve(api_version, kind).is_none()
-            && !cluster.note_unavailable(|it| it == api_version)
-        {
-            let similar = cluster.kinds.similar(api_version, kind).map(|it| {
-                let namespace = if it.namespaced { meta.namespace.as_str() } else { "" };
-                ObjectId::new(&it.api_version(), &it.kind, namespace, &owner.name, &owner.uid)
-            });
-            found.unserved.push((id(api_version, kind), similar));
-        }
-        found.owners.push((id(api_version, kind), class, state));
-    }
+    let mut found = gc_why_client::owners(&cluster.discovery, &cluster.kinds, &meta.namespace, owners);
     found.is_garbage = matches!(verdict, Some(gc_core::Verdict::Delete { .. }));
     found.stays_until = cluster
         .kinds
@@ -154,8 +79,4 @@ pub(super) fn owners(cluster: &Cluster, id: &ObjectId, object: &Value) -> Answer
         .map(|it| stays_until(it, object))
         .unwrap_or_default();
     Answer::Owners(found)
-}
-
-pub(crate) fn object_id(node: Node<'_>) -> ObjectId {
-    ObjectId::new(node.api_version(), node.kind(), node.namespace(), node.name(), &node.uid().to_string())
 }
