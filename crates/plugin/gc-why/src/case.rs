@@ -57,6 +57,8 @@ pub(crate) struct Trail {
     pub(crate) findings: Vec<Finding>,
     /// Objects that name the object, if nothing says that the controller waits for them.
     pub(crate) namers: Vec<ObjectId>,
+    /// Resources that the controller says it waits for, and that have no objects.
+    pub(crate) empty: Vec<String>,
 }
 
 impl Trail {

@@ -14,7 +14,7 @@ pub(crate) fn names(text: &str, name: &str) -> bool {
 
 /// Whether a message reports a failure, and not progress.
 pub(crate) fn is_failure(message: &str) -> bool {
-    const FAILURES: [&str; 34] = [
+    const FAILURES: [&str; 37] = [
         "error",
         "fail",
         "cannot",
@@ -49,6 +49,9 @@ pub(crate) fn is_failure(message: &str) -> bool {
         "panic",
         "in use",
         "no matches for",
+        "prevent",
+        "refusing",
+        "not exist",
     ];
     has_any(message, &FAILURES) && !is_conflict(message)
 }

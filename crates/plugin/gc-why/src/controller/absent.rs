@@ -40,7 +40,7 @@ pub(super) fn unbound<'a>(judge: &Judge<'_>, object: &Value, workloads: &[&'a Va
     let has_lost_binding = |workload: &Value| {
         (is_manager(workload) || (is_titled(workload.name()) && !clues.has_names()))
             && facts.closed_namespace(&clues.id.namespace).is_some()
-            && !permissions.serves_other_group(workload, clues.id.group())
+            && !permissions.serves_other_group(workload, &clues.group)
     };
     let is_it = |it: &&Value| {
         (clues.is_of_kind && permissions.role_for(it).is_some()) || has_lost_binding(it) || complains(it)
@@ -83,8 +83,8 @@ pub(super) fn standing(
     let resource = judge.access.map(|(kind, _)| kind.resource()).filter(|_| clues.is_of_kind);
     let expected = match (clues.entry.and_then(|it| it.workloads().next()), resource) {
         _ if !clues.container.is_empty() => Some(Proof::NoSidecar(clues.container)),
-        (Some(name), _) => Some(Proof::NoWorkloadNamed(name)),
-        (None, resource) => resource.map(Proof::NoWorkloadMayUpdate),
+        (Some(name), _) if clues.overruling_manager().is_none() => Some(Proof::NoWorkloadNamed(name)),
+        (_, resource) => resource.map(Proof::NoWorkloadMayUpdate),
     };
     let (is_expected, mut absent) = (expected.is_some(), expected.unwrap_or(added.and(Proof::NoWorkload)));
     if let Some(held) = find(related, true) {

@@ -25,6 +25,8 @@ pub(super) struct Clues<'a> {
     pub(super) related_leases: Vec<&'a Value>,
     /// Whether the finalizer belongs to the program that defines the object's kind.
     pub(super) is_of_kind: bool,
+    /// The API group of the controller's own resources: the object's, or else the domain of the finalizer.
+    pub(super) group: String,
     /// A part of the name of the controller's container.
     pub(super) container: &'static str,
     /// The words of the finalizer and the API group that tell one product from another.
@@ -85,6 +87,7 @@ impl<'a> Clues<'a> {
             // Whoever writes the status of a pod or a Service has nothing to do with its finalizers.
             manager: manager.filter(|(_, has_added)| *has_added || is_of_kind).map(|(name, _)| name),
             words: distinctive(if driver.is_empty() { &named } else { &driver }).collect(),
+            group: if is_of_kind || domain.is_empty() { group } else { domain }.into(),
             entry,
             is_of_kind,
             container,
@@ -97,6 +100,12 @@ impl<'a> Clues<'a> {
         self.container.is_empty() && self.entry.is_some_and(|it| it.workloads().next().is_some())
     }
 
+    /// The program that has added the finalizer, if its name says more than the table, whose row fits many programs.
+    pub(super) fn overruling_manager(&self) -> Option<&str> {
+        let is_vague = self.entry.is_some_and(|it| !it.known.is_certain);
+        self.manager.as_deref().filter(|it| is_vague && is_telling(it))
+    }
+
     /// How many of `words` are in the names of the workload and its images.
     pub(super) fn shared_words(&self, workload: &Value) -> usize {
         let images =
@@ -104,8 +113,22 @@ impl<'a> Clues<'a> {
         // The first part of an image is its registry.
         let images = images.map(|it| it.split_once('/').map_or(it, |(_, path)| path));
         let own: Vec<String> = images.chain([workload.name()]).flat_map(distinctive).collect();
-        self.words.iter().filter(|it| own.contains(it)).count()
+        // The names of drivers run their words together, as in `cephcsi`, or leave them to the namespace.
+        let is_of_driver =
+            |word: &str| workload.namespace().contains(word) || own.iter().any(|it| it.contains(word));
+        self.words
+            .iter()
+            .filter(|it| own.contains(it) || (!self.container.is_empty() && is_of_driver(it)))
+            .count()
     }
+}
+
+/// Whether a field manager or the source of an event names one program. Many are called `manager`, or like a library.
+pub(super) fn is_telling(name: &str) -> bool {
+    let name = name.to_lowercase();
+    let is_library =
+        name == writers::UNNAMED || known!(Habit::Library(it) => *it).any(|it| name.starts_with(it));
+    !is_library && distinctive(&name).next().is_some()
 }
 
 /// For a finalizer of a CSI sidecar: the driver as it is written in the names of Leases, and the sidecar.

@@ -4,14 +4,12 @@
 
 use serde_json::Value;
 
-use super::clues::Clues;
+use super::clues::{Clues, is_telling};
 use super::lease::holder;
 use super::permissions::{Grant, Permissions};
 use super::service::is_behind;
 use super::workloads::{containers, image_name, is_holder, program};
 use crate::json::Json;
-use crate::signs::writers::UNNAMED;
-use crate::vendors::{Habit, known};
 use crate::words::distinctive;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -29,6 +27,8 @@ enum Hint {
     MayUpdate,
     RoleNamesGroup,
     RoleNamesStatus,
+    /// The finalizer is on an object of another program, and the role names the finalizer's domain as an API group.
+    RoleNamesDomain,
     HoldsRelatedLease,
     SharesWord,
     /// It shares a word, and has one such as "operator".
@@ -59,12 +59,15 @@ pub(super) fn fit(clues: &Clues<'_>, workload: &Value, permissions: Option<&Perm
     {
         return None;
     }
+    if clues.overruling_manager().is_some_and(|manager| !resembles(workload, manager)) {
+        return None;
+    }
     let (proofs, words) = (proofs(clues, workload), clues.shared_words(workload));
     let is_helper = is_helper(workload) && !proofs.contains(&Proof::InTable);
-    let hints = hints(clues, workload, permissions.and_then(|it| it.anywhere(workload)), is_helper);
+    let hints = hints(clues, workload, permissions, is_helper);
     let may_not_update = permissions.filter(|_| !hints.contains(&Hint::MayUpdate));
     let serves_others = may_not_update.is_some_and(|it| {
-        it.serves_other_group(workload, clues.id.group()) && it.without_role(workload).is_empty()
+        it.serves_other_group(workload, &clues.group) && it.without_role(workload).is_empty()
     });
     let is_known = proofs.contains(&Proof::InTable) || proofs.contains(&Proof::HoldsOwnLease);
     // Operators of one vendor share words and domains, but not their permissions.
@@ -116,7 +119,13 @@ fn proofs(clues: &Clues<'_>, workload: &Value) -> Vec<Proof> {
     ])
 }
 
-fn hints(clues: &Clues<'_>, workload: &Value, grant: Option<Grant>, is_helper: bool) -> Vec<Hint> {
+fn hints(
+    clues: &Clues<'_>,
+    workload: &Value,
+    permissions: Option<&Permissions<'_>>,
+    is_helper: bool,
+) -> Vec<Hint> {
+    let grant = permissions.and_then(|it| it.anywhere(workload));
     let shares_word = 0 < clues.shared_words(workload);
     // A renamed workload keeps the names of its container and image. A role alone can be there to be passed on.
     let is_named = |it: &Value| {
@@ -130,6 +139,11 @@ fn hints(clues: &Clues<'_>, workload: &Value, grant: Option<Grant>, is_helper: b
         (Hint::MayUpdate, grant.is_some()),
         (Hint::RoleNamesGroup, clues.is_of_kind && Some(Grant::Group) <= grant),
         (Hint::RoleNamesStatus, clues.is_of_kind && grant == Some(Grant::Subresource)),
+        (
+            Hint::RoleNamesDomain,
+            clues.group != clues.id.group()
+                && permissions.is_some_and(|it| it.names_group(workload, &clues.group)),
+        ),
         (Hint::HoldsRelatedLease, holds(workload, &clues.related_leases)),
         (Hint::SharesWord, shares_word),
         (Hint::NamedLikeController, shares_word && has_title && !clues.has_names()),
@@ -183,13 +197,18 @@ pub(super) fn affinity(object: &Value, workload: &Value) -> (usize, bool) {
     )
 }
 
-/// Whether a field manager or the source of an event has the name of a workload or of its program. Names that many
-/// programs have, such as `manager`, do not count.
+/// Whether a field manager or the source of an event has the name of a workload or of its program.
 pub(super) fn is_program(workload: &Value, name: &str) -> bool {
     let name = name.to_lowercase();
-    let is_library = name == UNNAMED || known!(Habit::Library(it) => *it).any(|it| name.starts_with(it));
     let is_named = workload.name() == name || workload.name().ends_with(&format!("-{name}"));
-    !is_library && distinctive(&name).next().is_some() && (is_named || starts(workload, &name))
+    is_telling(&name) && (is_named || starts(workload, &name))
+}
+
+/// Whether a word of `name` is in the name of the workload, of an image or of a program.
+fn resembles(workload: &Value, name: &str) -> bool {
+    let programs = containers(workload).iter().flat_map(|it| [it.text("image"), program(it)]);
+    let own: Vec<&str> = programs.chain([workload.name()]).collect();
+    distinctive(name).any(|word| own.iter().any(|it| it.contains(&word)))
 }
 
 /// Whether a container of the workload starts a program of this name.

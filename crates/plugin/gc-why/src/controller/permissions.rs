@@ -8,6 +8,7 @@ use super::workloads::service_account;
 use crate::facts::{Facts, Kind};
 use crate::json::Json;
 use crate::object::{ObjectId, is_built_in};
+use crate::words::organization;
 
 /// How a role allows to update a resource. A greater value says more about the purpose of the role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,6 +23,8 @@ pub(super) enum Grant {
 
 /// The bindings whose role allows to update one resource.
 pub(super) struct Permissions<'a> {
+    /// The API group of the resource.
+    group: String,
     granting: Vec<(&'a Value, Grant)>,
     bindings: Vec<&'a Value>,
     roles: Vec<&'a Value>,
@@ -42,7 +45,13 @@ impl<'a> Permissions<'a> {
             .filter_map(|role| Some(((role.namespace(), role.name()), grant(role, kind)?)))
             .collect();
         let granting = bindings.iter().filter_map(|it| Some((*it, *grants.get(&role_of(it))?))).collect();
-        (!roles.is_empty()).then_some(Permissions { granting, bindings, roles, grants })
+        (!roles.is_empty()).then_some(Permissions {
+            group: kind.group.clone(),
+            granting,
+            bindings,
+            roles,
+            grants,
+        })
     }
 
     /// How `workload` may update the resource in at least one namespace.
@@ -112,14 +121,27 @@ impl<'a> Permissions<'a> {
 
     /// Whether `workload` is the controller of other custom resources, and none of its roles names `group`.
     pub(super) fn serves_other_group(&self, workload: &Value, group: &str) -> bool {
+        let mut writes =
+            self.rules(workload).filter(|it| it.allows("verbs", "update") || it.allows("verbs", "patch"));
+        writes.any(|rule| rule.items("apiGroups").iter().any(|it| !is_built_in(it.text(""))))
+            && !self.names_group(workload, group)
+    }
+
+    /// Whether a role of `workload` names `group`. For another one than the resource's, its organization is enough.
+    pub(super) fn names_group(&self, workload: &Value, group: &str) -> bool {
+        self.rules(workload).flat_map(|it| it.items("apiGroups")).map(|it| it.text("")).any(|own| {
+            own == group
+                || (group != self.group && own.contains('.') && organization(own) == organization(group))
+        })
+    }
+
+    fn rules(&self, workload: &Value) -> impl Iterator<Item = &'a Value> {
         let bound: Vec<(&str, &str)> =
             self.bindings.iter().filter(|it| names_account(it, workload)).map(|it| role_of(it)).collect();
-        let roles = self.roles.iter().filter(|it| bound.contains(&(it.namespace(), it.name())));
-        let rules = roles.flat_map(|it| it.items("rules"));
-        let mut writes =
-            rules.clone().filter(|it| it.allows("verbs", "update") || it.allows("verbs", "patch"));
-        writes.any(|rule| rule.items("apiGroups").iter().any(|it| !is_built_in(it.text(""))))
-            && !rules.clone().any(|it| it.has("apiGroups", group))
+        self.roles
+            .iter()
+            .filter(move |it| bound.contains(&(it.namespace(), it.name())))
+            .flat_map(|it| it.items("rules"))
     }
 
     /// The bindings of the service account of `workload` whose role does not exist.

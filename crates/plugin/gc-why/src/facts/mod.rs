@@ -3,6 +3,7 @@
 //! A diagnosis is a pure function of [`Facts`]. If it needs a fact that is missing, it notes the question and goes on
 //! without the fact. [`Facts::gather`] has the caller answer these questions, and runs the diagnosis again.
 
+mod entries;
 mod kind;
 mod losses;
 mod question;

@@ -3,6 +3,7 @@
 
 use serde_json::{Map, Value, json};
 
+use super::entries;
 use super::kind::Kind;
 use super::question::{ANY_FAILURE, Answer, Question};
 use crate::json::Json;
@@ -76,6 +77,7 @@ const PLAIN_KINDS: [&str; 10] = [
 pub(super) fn redact(question: &Question, answer: &mut Answer, kinds: &[Kind]) {
     match (question, answer) {
         (Question::Log { words, .. }, Answer::Lines(lines)) => {
+            *lines = entries::join(lines);
             let has = |line: &str, word: &str| {
                 if word == ANY_FAILURE { is_failure(line) } else { names(line, word) }
             };

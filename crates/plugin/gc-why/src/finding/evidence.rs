@@ -60,7 +60,17 @@ pub(crate) enum Evidence {
         target: ObjectId,
         is_terminating: bool,
     },
+    /// The controller says that objects of these resources are left, but the namespace has none.
+    NoneLeft(Vec<String>),
     KeepsFailing,
+    KeptOnPurpose,
+    /// This tool has copied the finalizer from a manifest.
+    FromManifest(String),
+    OnLostNode {
+        node: String,
+        lost: LostNode,
+    },
+    Retained,
     /// The errors that are quoted do not name the object.
     FailsInGeneral {
         stops_work: bool,

@@ -108,6 +108,7 @@ pub(crate) enum Step {
     InstallKind(String),
     UpgradeAfterPanic,
     UpgradeAfterNewFinalizer,
+    ChangeSetting(ObjectId, String),
     EndDeletionProtection,
     Vacate,
     CorrectCredentials,
@@ -257,6 +258,10 @@ pub(crate) enum Resort {
     NoLongerUsed,
     Stalled,
     SkipTask,
+    /// The object is the pod of the controller.
+    OwnPod,
+    /// The finalizer has nothing to clean up.
+    Retained,
     Unused,
 }
 

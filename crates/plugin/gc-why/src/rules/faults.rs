@@ -7,6 +7,7 @@ use super::api::add_if_down;
 use crate::controller::service;
 use crate::facts::Facts;
 use crate::finding::{Finding, Program, Step};
+use crate::object::ObjectId;
 use crate::signs::fault::Fault;
 use crate::signs::references::is_remote;
 
@@ -61,6 +62,7 @@ fn add_steps(facts: &Facts, finding: &mut Finding, object: &Value, fault: &Fault
         Fault::NotServed(kind) => Some(Step::InstallKind(kind.clone())),
         Fault::NotFound { .. } => admission::recreation(facts, object, fault),
         Fault::AddsFinalizer => Some(Step::UpgradeAfterNewFinalizer),
+        Fault::Kept(setting) => Some(Step::ChangeSetting(ObjectId::of(object), setting.clone())),
         Fault::Panic => Some(Step::UpgradeAfterPanic),
         Fault::DeletionProtection => Some(Step::EndDeletionProtection),
         Fault::Occupied => Some(Step::Vacate),

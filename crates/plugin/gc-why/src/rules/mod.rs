@@ -28,7 +28,7 @@ use gc_core::explain::Outlook;
 use serde_json::Value;
 
 use self::awaited::{drain, hooks, named, parts, tasks};
-use self::finalizer::{down, failing, paused, silent, waiting};
+use self::finalizer::{down, failing, paused, place, silent, waiting};
 use crate::case::{Case, End, Living, Trail, Undeleted};
 use crate::facts::{Facts, Holders};
 use crate::finding::Finding;
@@ -78,12 +78,15 @@ pub(crate) static RULES: &[Rule] = &[
     Rule::Awaited(tasks::started_for_it),
     Rule::Awaited(parts::dependents),
     // Why it has not removed its finalizer
+    Rule::Finalizer(place::on_lost_node),
     Rule::Finalizer(failing::in_closed_namespace),
     Rule::Finalizer(paused::paused),
+    Rule::Finalizer(place::own_pod),
     Rule::Finalizer(down::down),
     Rule::Finalizer(waiting::for_others),
     Rule::Finalizer(failing::for_this_object),
     Rule::Finalizer(failing::refused),
+    Rule::Finalizer(place::retained_volume),
     Rule::Finalizer(waiting::at_work),
     Rule::Finalizer(failing::in_general),
     Rule::Finalizer(silent::unused_volume),

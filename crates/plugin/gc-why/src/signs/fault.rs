@@ -20,6 +20,8 @@ pub(crate) enum Fault {
         resource: String,
         name: String,
     },
+    /// This field, label or annotation of the object tells the controller to keep it.
+    Kept(String),
     /// The controller adds a finalizer to a terminating object, which the API server refuses.
     AddsFinalizer,
     Panic,
@@ -92,6 +94,7 @@ impl Fault {
             access(&message).map(Fault::Forbidden),
             kind.and_then(|it| it.split([',', ' ']).next()).map(|it| Fault::NotServed(it.into())),
             not_found(&message),
+            setting(&message).map(Fault::Kept),
         ];
         let lower = message.to_lowercase();
         let by_words =
@@ -149,6 +152,21 @@ fn not_found(message: &str) -> Option<Fault> {
     let bare = name.trim_matches(['"', '\'', '`']).rsplit('/').next()?;
     (name.starts_with('"') || is_ours)
         .then(|| Fault::NotFound { resource: resource.into(), name: bare.into() })
+}
+
+/// Reads `spec.deletionPolicy is preventing deletion`, or the same about an annotation such as `example.com/keep`.
+fn setting(message: &str) -> Option<String> {
+    let lower = message.to_lowercase();
+    let has = |words: &[&str]| words.iter().any(|it| lower.contains(it));
+    let is_kept = has(&["delet", "terminat", "remov"])
+        && has(&["prevent", "protect", "block", "not allow", "disabled", "refus"]);
+    let is_key = |word: &str| {
+        has(&["annotation", "label"]) && word.split_once('/').is_some_and(|it| it.0.contains('.'))
+    };
+    let mut words = message
+        .split(|it: char| !it.is_alphanumeric() && !"./-_".contains(it))
+        .map(|it| it.trim_matches('.'));
+    words.find(|it| is_kept && (it.starts_with("spec.") || is_key(it))).map(Into::into)
 }
 
 /// Reads the host name `NAME.NAMESPACE.svc`.

@@ -9,7 +9,7 @@ use super::row::Label::{self, Controller, Reason};
 use super::row::Row;
 use super::{causes, data, standing, steps};
 use crate::diagnosis::View;
-use crate::finding::{Comeback, Evidence, Finding, HoldSource, Kubelet, LostNode, Removal};
+use crate::finding::{Comeback, Evidence, Finding, HoldSource, Kubelet, LostNode, Proof, Removal};
 use crate::marks::PROTECTION_LABEL;
 use crate::object::ObjectId;
 use crate::signs::logs::{Container, Reading};
@@ -55,6 +55,20 @@ pub(super) fn rows(view: &View, finding: &Finding, evidence: &Evidence) -> Vec<R
             Reason.says(format!("{field} refers to {}, which {state}", view.name(target)))
         }
         Evidence::KeepsFailing => Reason.says("the controller keeps failing, so the deletion does not finish by itself"),
+        Evidence::NoneLeft(resources) => {
+            Reason.says(format!("there are no {} here, so the controller may wait for something that is gone", resources.join(" or ")))
+        }
+        Evidence::KeptOnPurpose => Reason.says("the controller keeps the object on purpose, because of a setting"),
+        Evidence::FromManifest(tool) => Reason.says(standing::proof(&Proof::AddedByTool(tool.clone()))),
+        Evidence::OnLostNode { node, lost: LostNode::Gone } => {
+            Reason.says(format!("its node {node} no longer exists, so nothing there can finish, and its status is stale"))
+        }
+        Evidence::OnLostNode { node, lost: LostNode::NotReady } => {
+            Reason.says(format!("its node {node} is not ready, so its status may be stale"))
+        }
+        Evidence::Retained => {
+            Reason.says("the reclaim policy is Retain, and some provisioners remove their finalizer only after they have deleted a disk")
+        }
         Evidence::FailsInGeneral { stops_work: true } => {
             Reason.says("the controller cannot read a resource that it watches, which usually stops all its work")
         }

@@ -128,7 +128,7 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
         Step::CorrectNamespaceError => {
             Fix.says("remove the cause of this error; the namespace controller tries again by itself, within some minutes")
         }
-        Step::Create { resource, name } => Fix.says(format!("to let the deletion finish, create {resource} {name:?} again; {RETRIES}")),
+        Step::Create { resource, name } => Fix.says(format!("to let the deletion finish, create or restore {resource} {name:?}; {RETRIES}")),
         Step::CannotCreate { resource, name } => {
             Fix.says(format!("{resource} {name:?} is missing, and nothing can be created in a namespace that is being deleted"))
         }
@@ -140,11 +140,17 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
         Step::UpgradeAfterNewFinalizer => Fix.says(
             "the controller tries to add a finalizer to a terminating object, which is a bug; use a version that corrects it",
         ),
+        Step::ChangeSetting(object, setting) => on(
+            &format!("only if it should really be deleted, change {setting}; the controller can then destroy its data"),
+            "edit",
+            object,
+        ),
         Step::EndDeletionProtection => Fix.says(format!(
             "only if what the object stands for should really be deleted, with its data, turn off its deletion protection; {RETRIES}"
         )),
         Step::Vacate => Fix.says(format!(
-            "if you no longer need what the error calls in use or not empty, detach or empty it, which destroys its contents; {RETRIES}"
+            "find what still uses it or is in it, also outside of the cluster; if you no longer need that, detach it, or \
+             delete it with its data; {RETRIES}"
         )),
         Step::CorrectCredentials => {
             Fix.says(format!("correct the credentials that the controller uses, or give them the permission that the error names; {RETRIES}"))
@@ -361,6 +367,10 @@ fn resort(resort: Resort) -> &'static str {
         Resort::NoLongerUsed => "or, if its version no longer uses this finalizer, remove the finalizer",
         Resort::Stalled => "or, if it will never finish, clean up by hand and remove the finalizer",
         Resort::SkipTask => "if what it waits for cannot succeed, clean up by hand and remove the finalizer",
+        Resort::OwnPod => {
+            "this is the controller's own pod, and no new one can remove its finalizer; remove it by hand"
+        }
+        Resort::Retained => "remove the finalizer; the disk stays, as the policy asks",
         Resort::Unused => "or, since nothing uses it, remove the finalizer",
     }
 }

@@ -5,10 +5,11 @@ use gc_graph::printable;
 
 use super::command::Style;
 use super::data;
-use super::row::Row;
+use super::row::{Label, Row};
 use super::section::Section;
 use crate::diagnosis::{Diagnosis, Fate, Verdict, View};
 use crate::facts::{Losses, Owners};
+use crate::finding::{Cause, Finding};
 use crate::price::Cost;
 
 impl Diagnosis {
@@ -26,8 +27,14 @@ impl Diagnosis {
             let when = if is_everything { "if these deletions finish" } else { "if this deletion finishes" };
             text += &format!("\n{}", data_as_text(view, when, losses, style));
         }
+        let mut above: Option<(&Finding, Vec<Row>)> = None;
         for cause in &self.causes {
-            let Section { mut title, rows } = Section::new(view, &self.name, cause);
+            let Section { mut title, mut rows } = Section::new(view, &self.name, cause);
+            if let Some((_, earlier)) =
+                above.replace((cause, rows.clone())).filter(|(it, _)| are_twins(it, cause))
+            {
+                drop_repeated(&mut rows, &earlier);
+            }
             if is_everything {
                 let age = cause.since_s.map(|it| format!(", {}", view.age(it))).unwrap_or_default();
                 title = format!("{}{age}: {title}", outlook_in_a_word(cause.outlook));
@@ -85,6 +92,26 @@ impl Cost {
     /// The text for a terminal.
     pub fn to_text(&self, style: Style<'_>) -> String {
         data_as_text(&self.view, "after this change", &self.losses, style)
+    }
+}
+
+/// Whether two causes are finalizers of the same objects and the same controller.
+fn are_twins(first: &Finding, second: &Finding) -> bool {
+    let has_same_controller = first.evidence.first() == second.evidence.first();
+    matches!((&first.cause, &second.cause), (Cause::Finalizer(_), Cause::Finalizer(_)))
+        && first.objects == second.objects
+        && has_same_controller
+}
+
+/// Replaces the quotes that the cause above has too.
+fn drop_repeated(rows: &mut Vec<Row>, above: &[Row]) {
+    let is_quote = |row: &&Row| [Label::Status, Label::Event, Label::Log].contains(&row.label);
+    if 1 < rows.iter().filter(is_quote).count()
+        && rows.iter().filter(is_quote).eq(above.iter().filter(is_quote))
+    {
+        rows.retain(|row| !is_quote(&row));
+        rows.push(Label::Status.says("the same messages as above"));
+        rows.sort_by_key(|row| row.label);
     }
 }
 

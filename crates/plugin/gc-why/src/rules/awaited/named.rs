@@ -50,6 +50,14 @@ pub(crate) fn referrers(case: &Case<'_>, object: &Value, trail: &mut Trail) {
     messages.retain(|it| it.is_about_users());
     let mut kinds: Vec<&Kind> = messages.iter().flat_map(|it| mentioned(facts, object, it)).collect();
     let is_mentioned = !kinds.is_empty();
+    let is_empty = |kind: &&Kind| {
+        messages.iter().any(|it| names(&it.text, &kind.kind))
+            && facts.list(&kind.resource(), &id.namespace).is_ok_and(<[Value]>::is_empty)
+    };
+    if kinds.iter().all(|it| !is_built_in(&it.group) && is_empty(it)) {
+        trail.empty.extend(kinds.iter().map(|it| it.resource()));
+        trail.empty.dedup();
+    }
     if !is_mentioned && !is_built_in(id.group()) && (!messages.is_empty() || case.weight() == Weight::None) {
         let own = facts.kinds().iter().filter(|it| it.group == id.group());
         let related = facts.kinds().iter().filter(|it| organization(&it.group) == organization(id.group()));

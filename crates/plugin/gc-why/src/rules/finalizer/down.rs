@@ -30,7 +30,7 @@ pub(crate) fn down(case: &Case<'_>, finding: &mut Finding) -> Option<Outlook> {
             Resort::GoneForGood
         }
         State::ServesAnotherNamespace => Resort::NeverServed,
-        State::LacksPermission if closed.is_some() => Resort::Otherwise,
+        State::LacksPermission => Resort::Otherwise,
         _ => Resort::NotWanted,
     };
     if finding.steps.is_empty() {

@@ -37,6 +37,12 @@ pub(crate) fn for_this_object(case: &Case<'_>, finding: &mut Finding) -> Option<
         return refused(case, finding).map(|_| stuck_if(is_lasting));
     }
     let fault = advise(case, finding, &failures(case));
+    // Removing the finalizer would go around a protection that the user can simply turn off.
+    if matches!(fault, Some(Fault::Kept(_))) {
+        finding.evidence.retain(|it| *it != Evidence::KeepsFailing);
+        finding.note(Evidence::KeptOnPurpose);
+        return Some(Outlook::Stuck);
+    }
     if matches!(fault, None | Some(Fault::Absent | Fault::Panic)) {
         add_dangling(case, finding);
     }

@@ -3,6 +3,7 @@
 pub(super) mod down;
 pub(super) mod failing;
 pub(super) mod paused;
+pub(super) mod place;
 pub(super) mod silent;
 pub(super) mod waiting;
 

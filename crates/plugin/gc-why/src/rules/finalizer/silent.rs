@@ -13,6 +13,7 @@ use crate::object::{ObjectId, is_built_in};
 use crate::rules::faults;
 use crate::signs::message::Message;
 use crate::signs::references::{self, is_remote};
+use crate::signs::writers;
 use crate::time::{LASTING_S, SLOW_S, STALLED_S};
 use crate::words::{is_failure, organization};
 
@@ -95,6 +96,12 @@ pub(crate) fn unchanged(case: &Case<'_>, finding: &mut Finding) -> Option<Outloo
         false if workload.is_some() => finding.note(Evidence::NoReaction),
         _ => {}
     }
+    let adder = case.end.sample.first().and_then(|it| writers::adder(it, case.finalizer));
+    finding.evidence.extend(
+        adder
+            .filter(|it| workload.is_some() && !has_reacted && writers::is_tool(it))
+            .map(Evidence::FromManifest),
+    );
     let errors = said.iter().map(|it| it.text.as_str()).filter(|it| is_failure(it));
     case.end.sample.first().and_then(|first| faults::advise(facts, finding, first, errors));
     add_dangling(case, finding);
