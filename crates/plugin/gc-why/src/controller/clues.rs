@@ -86,7 +86,10 @@ impl<'a> Clues<'a> {
                 .collect(),
             // Whoever writes the status of a pod or a Service has nothing to do with its finalizers.
             manager: manager.filter(|(_, has_added)| *has_added || is_of_kind).map(|(name, _)| name),
-            words: distinctive(if driver.is_empty() { &named } else { &driver }).collect(),
+            // All drivers are called "csi".
+            words: distinctive(if driver.is_empty() { &named } else { &driver })
+                .filter(|it| driver.is_empty() || it != "csi")
+                .collect(),
             group: if is_of_kind || domain.is_empty() { group } else { domain }.into(),
             entry,
             is_of_kind,

@@ -65,6 +65,7 @@ impl Controller {
             is_guess: self.entry.map_or(!self.is_certain, |it| !it.known.is_certain)
                 || self.broken_copy.is_some(),
             is_certain: self.is_certain,
+            has_workload: !self.workloads.is_empty(),
             standing: self.standing.clone(),
             broken_copy: self.broken_copy.clone(),
         }

@@ -62,6 +62,8 @@ pub(crate) enum Evidence {
     },
     /// The controller says that objects of these resources are left, but the namespace has none.
     NoneLeft(Vec<String>),
+    /// The finalizer is there for this object, which does not exist.
+    StandsFor(ObjectId),
     KeepsFailing,
     KeptOnPurpose,
     /// This tool has copied the finalizer from a manifest.

@@ -71,6 +71,7 @@ pub(crate) struct Identity {
     pub(crate) is_guess: bool,
     /// Whether it is certain which workload runs it, or that none does.
     pub(crate) is_certain: bool,
+    pub(crate) has_workload: bool,
     pub(crate) standing: Standing,
     /// Another copy that is down, although the first runs.
     pub(crate) broken_copy: Option<Standing>,

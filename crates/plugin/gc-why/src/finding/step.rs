@@ -239,6 +239,8 @@ pub(crate) enum Step {
         resort: Resort,
         is_partial: bool,
     },
+    /// The controller waits for this other finalizer.
+    ReleaseOtherFirst(String),
     Finalize {
         is_foreign: bool,
     },
@@ -258,6 +260,8 @@ pub(crate) enum Resort {
     NoLongerUsed,
     Stalled,
     SkipTask,
+    /// It is there for an object that is gone.
+    Stale,
     /// The object is the pod of the controller.
     OwnPod,
     /// The finalizer has nothing to clean up.

@@ -28,7 +28,7 @@ use gc_core::explain::Outlook;
 use serde_json::Value;
 
 use self::awaited::{drain, hooks, named, parts, tasks};
-use self::finalizer::{down, failing, paused, place, silent, waiting};
+use self::finalizer::{down, failing, marker, paused, place, silent, waiting};
 use crate::case::{Case, End, Living, Trail, Undeleted};
 use crate::facts::{Facts, Holders};
 use crate::finding::Finding;
@@ -84,6 +84,7 @@ pub(crate) static RULES: &[Rule] = &[
     Rule::Finalizer(place::own_pod),
     Rule::Finalizer(down::down),
     Rule::Finalizer(waiting::for_others),
+    Rule::Finalizer(marker::stale_marker),
     Rule::Finalizer(failing::for_this_object),
     Rule::Finalizer(failing::refused),
     Rule::Finalizer(place::retained_volume),

@@ -65,7 +65,10 @@ const BY_WORDS: [(Fault, &str); 6] = [
         Fault::Unreachable(None),
         "no such host|connection refused|i/o timeout|no route to host|unreachable|dial tcp|unknownhost|failed to connect",
     ),
-    (Fault::Absent, "not found|notfound|not_found|not exist|doesn't exist|no such|nosuch|already deleted"),
+    (
+        Fault::Absent,
+        "not found|notfound|not_found|not exist|doesn't exist|no such|nosuch|already deleted|status 404|code: 404",
+    ),
 ];
 
 impl Fault {

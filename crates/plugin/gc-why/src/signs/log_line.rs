@@ -88,7 +88,7 @@ impl<'a> Line<'a> {
             };
             text.is_empty() || objects.iter().any(is_own)
         };
-        let fields = self.fields.iter().filter(|(_, value)| !is_known(value));
+        let fields = self.fields.iter().filter(|(_, value)| !is_known(value) && !value.is_null());
         let mut fields: Vec<String> =
             fields.map(|(key, value)| format!("{key}={}", as_text(value))).collect();
         let mut length = 0;

@@ -58,6 +58,9 @@ pub(super) fn rows(view: &View, finding: &Finding, evidence: &Evidence) -> Vec<R
         Evidence::NoneLeft(resources) => {
             Reason.says(format!("there are no {} here, so the controller may wait for something that is gone", resources.join(" or ")))
         }
+        Evidence::StandsFor(object) => {
+ Reason.says(format!("by its name, this finalizer is there for {}, which does not exist", view.name(object)))
+ }
         Evidence::KeptOnPurpose => Reason.says("the controller keeps the object on purpose, because of a setting"),
         Evidence::FromManifest(tool) => Reason.says(standing::proof(&Proof::AddedByTool(tool.clone()))),
         Evidence::OnLostNode { node, lost: LostNode::Gone } => {

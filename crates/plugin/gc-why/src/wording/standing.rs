@@ -26,7 +26,9 @@ impl Controller {
     }
 }
 
-pub(super) fn identity(Identity { name, is_guess, is_certain, standing, broken_copy }: &Identity) -> String {
+pub(super) fn identity(
+    Identity { name, is_guess, is_certain, has_workload, standing, broken_copy }: &Identity,
+) -> String {
     let copy = broken_copy
         .as_ref()
         .map(|it| format!("; but another copy {}: {}", state(it.state), proof(&it.proof)));
@@ -34,6 +36,10 @@ pub(super) fn identity(Identity { name, is_guess, is_certain, standing, broken_c
     let words =
         if standing.state == State::Gone && !is_certain { "seems to be gone" } else { state(standing.state) };
     match name {
+        // The table names the controller, but its workload is a guess.
+        Some(name) if *has_workload && !is_certain && !is_guess => {
+            format!("{name}, which probably {words}: {evidence}")
+        }
         Some(name) => format!("{}{name}, which {words}: {evidence}", only(*is_guess, "probably ")),
         None if standing.state == State::Unknown => format!("unknown; {evidence}"),
         None => format!("unknown, but it {words}: {evidence}"),

@@ -342,6 +342,7 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
             format!("{}{}", resort(*it), only(*is_partial, "; ask again for the other objects")),
             Command::on_each("gc release", objects).word("--finalizer").word(finalizer),
         ),
+        Step::ReleaseOtherFirst(other) => Fix.says(format!("keep this finalizer; the controller waits for the removal of {other}")),
         Step::Finalize { is_foreign: true } => {
             Fix.says("let that program finish; if it is gone for good, remove the finalizer through the subresource finalize")
         }
@@ -367,6 +368,9 @@ fn resort(resort: Resort) -> &'static str {
         Resort::NoLongerUsed => "or, if its version no longer uses this finalizer, remove the finalizer",
         Resort::Stalled => "or, if it will never finish, clean up by hand and remove the finalizer",
         Resort::SkipTask => "if what it waits for cannot succeed, clean up by hand and remove the finalizer",
+        Resort::Stale => {
+            "remove only this finalizer; the controller then cleans up, which can destroy what it has created"
+        }
         Resort::OwnPod => {
             "this is the controller's own pod, and no new one can remove its finalizer; remove it by hand"
         }

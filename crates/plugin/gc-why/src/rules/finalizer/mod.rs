@@ -2,6 +2,7 @@
 
 pub(super) mod down;
 pub(super) mod failing;
+pub(super) mod marker;
 pub(super) mod paused;
 pub(super) mod place;
 pub(super) mod silent;
