@@ -94,14 +94,21 @@ impl Cluster {
         self
     }
 
+    pub fn gather<T>(&self, run: impl Fn(&Facts) -> T) -> (Facts, T) {
+        let mut facts = Facts::new(NOW_S, &resources());
+        let result = facts.gather(|all| all.iter().map(|it| self.answer(it)).collect(), run);
+        (facts, result)
+    }
+
     pub fn facts(&self, name: &str) -> (Subject, Facts) {
         let subject = Subject::Object(id(name), id(name).shown("shop"));
-        let mut facts = Facts::new(NOW_S, &resources());
-        facts.gather(
-            |all| all.iter().map(|it| self.answer(it)).collect(),
-            |facts| diagnose(facts, &subject, false),
-        );
+        let (facts, _) = self.gather(|facts| diagnose(facts, &subject, false));
         (subject, facts)
+    }
+
+    pub fn json(&self, name: &str) -> Value {
+        let (subject, facts) = self.facts(name);
+        diagnose(&facts, &subject, false).to_json(Style::default())
     }
 
     pub fn why(&self, name: &str) -> String {
@@ -111,8 +118,7 @@ impl Cluster {
 
     /// The outlook of the Widget, and the field `controller` of its first cause.
     pub fn verdict(&self) -> (String, String) {
-        let (subject, facts) = self.facts("Widget shop/a");
-        let json = diagnose(&facts, &subject, false).to_json(Style::default());
+        let json = self.json("Widget shop/a");
         (
             json["outlook"].as_str().unwrap().into(),
             json["causes"][0]["controller"].as_str().unwrap_or_default().into(),

@@ -143,3 +143,28 @@ fn x1_operator_of_another_group_lacks_no_permission() {
     let caches = json!([{"apiGroups": ["cache.acme.io"], "resources": ["caches"], "verbs": ["update"]}]);
     assert!(gone().workload("acme-cache-operator", &caches).verdict().1.contains("seems to be gone"));
 }
+
+fn added_by(manager: &str, minutes: i64) -> Value {
+    let fields = json!({"f:metadata": {"f:finalizers": {format!("v:{FINALIZER:?}"): {}}}});
+    json!({"metadata": {"managedFields": [{"manager": manager, "time": ago(minutes), "fieldsV1": fields}]}})
+}
+
+#[test]
+fn x1_client_without_a_name_is_no_evidence() {
+    let cluster = gone().workload("unknown", &json!([])).put("Widget shop/a", added_by("unknown", 999));
+    assert!(cluster.verdict().1.contains("seems to be gone"), "{}", cluster.verdict().1);
+    let unread = Cluster { forbidden: vec!["deployments.apps"], ..cluster };
+    assert!(unread.verdict().1.ends_with("nothing shows who has added the finalizer"));
+}
+
+#[test]
+fn x1_controller_that_writes_is_not_gone() {
+    let cluster =
+        Cluster::default().put("ClusterRole other", json!({})).put("Widget shop/a", added_by("kopf", 1));
+    let id = gc_why::ObjectId::of(&cluster.objects[1]);
+    let describe = |cluster: &Cluster| {
+        cluster.gather(|facts| gc_why::find_controller(facts, FINALIZER, &id)).1.describe()
+    };
+    expect!["unknown; no workload has a role that names widgets.acme.io, but kopf has written to the object 60s ago"].assert_eq(&describe(&cluster));
+    assert!(describe(&cluster.put("Widget shop/a", added_by("kopf", 999))).contains("seems to be gone"));
+}

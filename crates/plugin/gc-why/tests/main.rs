@@ -4,5 +4,8 @@
 mod causes;
 mod cluster;
 mod controllers;
+mod logs;
+mod pods;
 mod progress;
 mod snapshots;
+mod sources;

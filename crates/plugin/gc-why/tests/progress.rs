@@ -109,3 +109,19 @@ fn x1_pause_comes_with_its_undo() {
     "#]]
     .assert_eq(&Cluster::with_operator(60).put("Widget shop/a", paused).why("Widget shop/a"));
 }
+
+#[test]
+fn x1_same_message_for_long_is_no_progress() {
+    let why = |minutes: i64| {
+        let deleted = json!({"metadata": {"deletionTimestamp": ago(minutes)}});
+        with_conditions(&[ready("waiting for the backup", minutes)])
+            .put("Widget shop/a", deleted)
+            .why("Widget shop/a")
+    };
+    assert!(why(30).contains("needs no action yet") && !why(30).contains("gc release"), "{}", why(30));
+    for (text, is_stuck) in [(why(90), false), (why(600), true)] {
+        assert!(text.contains("nothing new for") && text.contains("gc release"), "{text}");
+        assert_eq!(text.contains("and is stuck"), is_stuck, "{text}");
+    }
+    assert_eq!(with_conditions(&[ready("waiting for 3 of 9 disks", 5)]).verdict().0, "Waiting");
+}
