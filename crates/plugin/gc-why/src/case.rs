@@ -52,8 +52,8 @@ pub(crate) struct Trail {
     pub(crate) terminating: Vec<ObjectId>,
     /// Objects that use the object, and that nobody has deleted.
     pub(crate) users: Vec<ObjectId>,
-    /// Pods that a drain has yet to evict.
-    pub(crate) evicted: Vec<ObjectId>,
+    /// Objects that the controller has yet to delete or evict.
+    pub(crate) pending: Vec<ObjectId>,
     pub(crate) findings: Vec<Finding>,
     /// Objects that name the object, if nothing says that the controller waits for them.
     pub(crate) namers: Vec<ObjectId>,
@@ -77,7 +77,7 @@ impl Trail {
 
     pub(crate) fn awaited(&self) -> impl Iterator<Item = &ObjectId> {
         let found = self.findings.iter().flat_map(|it| &it.objects);
-        self.terminating.iter().chain(&self.users).chain(&self.evicted).chain(found)
+        self.terminating.iter().chain(&self.users).chain(&self.pending).chain(found)
     }
 }
 
@@ -161,6 +161,14 @@ impl<'a> Case<'a> {
             _ => None,
         });
         lines.max().max(self.reacted_s)
+    }
+
+    /// When the controller has last said something new. If it says nothing, a write to the object counts.
+    pub(crate) fn changed_s(&self) -> i64 {
+        let deleted_s = self.facts.now_s().saturating_sub(self.age_s);
+        let mut current = self.messages().filter(|it| it.is_current).peekable();
+        let written_s = self.controller.written_s.filter(|_| current.peek().is_none());
+        current.filter_map(|it| it.since_s).chain(written_s).fold(deleted_s, i64::max)
     }
 
     /// The errors in the controller's log that are about no single object. This reads the log again.

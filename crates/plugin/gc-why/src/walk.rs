@@ -119,10 +119,10 @@ impl<'a> Walk<'a> {
             Reason::NotDeleted(it) if it == NAMESPACE_FINALIZER && waits_for_pods(group, holders) => {}
             Reason::NotDeleted(finalizer) => self.add(not_deleted(&end, finalizer)),
             Reason::Finalizer(finalizer) if !namespace::are_emptying(group) => {
-                self.finalizer(&end, finalizer)
+                self.finalizer(&end, finalizer);
             }
             Reason::Nothing => {
-                self.add([Finding { outlook: Outlook::InProgress, ..end.finding(Cause::Nothing) }])
+                self.add([Finding { outlook: Outlook::InProgress, ..end.finding(Cause::Nothing) }]);
             }
             Reason::Finalizer(_) | Reason::InUse(_) | Reason::Containers => self.add(at_end(&end)),
         }

@@ -64,7 +64,8 @@ fn x1_each_log_format_is_quoted_by_its_error() {
         Error during cleanup of shop/a java.io.IOException: disk is busy
         shop/a failed KeyError: 'disk'
         error deleting shop/a: the server said: {"code":409,"message":"disk is busy"}
-    "#]].assert_eq(&logs.map(|lines| field(&with_log(lines), "log") + "\n").concat());
+    "#]]
+    .assert_eq(&logs.map(|lines| field(&with_log(lines), "log") + "\n").concat());
 }
 
 #[test]
@@ -112,7 +113,7 @@ fn x1_each_kind_of_error_has_its_step() {
         install the definition (CRD) of ServiceMonitor, or a version of the controller that does not need it
         repair the program behind the webhook; if it was uninstalled, delete its configuration, which is one of these: kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations
         only if it should really be deleted, change spec.policy; the controller can then destroy its data: kubectl edit widget.acme.io/a -n shop
-        install the program that the controller cannot reach again
+        install the program behind this Service again
         bring back the server that the error names, or the connection to it; the controller retries by itself
         find what still uses it or is in it, also outside of the cluster; if you no longer need that, detach it, or delete it with its data; the controller retries by itself
         correct the credentials that the controller uses, or give them the permission that the error names; the controller retries by itself

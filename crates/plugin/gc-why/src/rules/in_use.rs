@@ -14,7 +14,7 @@ use crate::finding::{
 };
 use crate::json::Json;
 use crate::object::ObjectId;
-use crate::time::{LASTING_S, REACTION_S};
+use crate::time::REACTION_S;
 
 pub(super) fn users(end: &End<'_>) -> Vec<Finding> {
     let End { facts, group, sample, .. } = end;
@@ -28,14 +28,7 @@ pub(super) fn users(end: &End<'_>) -> Vec<Finding> {
         return vec![finding];
     }
     let is_volume = [CLAIM_FINALIZER, VOLUME_FINALIZER].contains(&finalizer.as_str());
-    // A controller that deletes its own dependents one by one needs some time.
-    let is_dependent = |user: &&Value| {
-        user.items("metadata.ownerReferences")
-            .iter()
-            .any(|it| used.is_some_and(|used| it["uid"] == used.uid.as_str()))
-    };
-    let patience_s = if sample.iter().any(is_dependent) { LASTING_S } else { REACTION_S };
-    finding.outlook = stuck_if(is_volume || facts.is_older(finding.since_s, patience_s));
+    finding.outlook = stuck_if(is_volume || facts.is_older(finding.since_s, REACTION_S));
     finding.prices.extend(Price::finishing(When::Unused, finalizer, used.cloned().as_slice()));
     if !is_volume {
         finding.quote_signs(facts, sample);

@@ -90,7 +90,7 @@ impl Diagnosis {
         for evidence in &finding.evidence {
             match evidence {
                 Evidence::Controller(it) => {
-                    fields["controllerState"] = format!("{:?}", it.standing.state).into()
+                    fields["controllerState"] = format!("{:?}", it.standing.state).into();
                 }
                 Evidence::LastWarning(it) => fields["event"] = evidence::quote(&self.view, it).into(),
                 _ => {}

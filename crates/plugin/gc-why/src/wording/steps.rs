@@ -384,7 +384,7 @@ fn program(program: Program) -> &'static str {
         Program::Webhook => "the program behind the webhook",
         Program::Api => "the program that serves the API",
         Program::Conversion => "the program that converts them",
-        Program::Peer => "the program that the controller cannot reach",
+        Program::Peer => "the program behind this Service",
     }
 }
 

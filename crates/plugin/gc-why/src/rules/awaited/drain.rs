@@ -49,7 +49,7 @@ pub(crate) fn of_node(case: &Case<'_>, object: &Value, trail: &mut Trail) {
     let drained = machine.filter(|it| it.is_terminating()).unwrap_or(object);
     trail.findings.extend(obstacles(facts, (drained, drain), node.name(), &staying));
     trail.terminating.extend(ids(&leaving));
-    trail.evicted.extend(ids(&staying));
+    trail.pending.extend(ids(&staying));
     if pods.is_empty() {
         let attachments = facts.list("volumeattachments.storage.k8s.io", "").unwrap_or_default().iter();
         attachments

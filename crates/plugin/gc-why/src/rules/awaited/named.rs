@@ -1,5 +1,7 @@
 //! The objects that a controller names in its messages, and those that name the terminating object.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
 use super::tasks;
@@ -10,7 +12,7 @@ use crate::json::Json;
 use crate::object::{ObjectId, is_built_in};
 use crate::signs::message::{Message, Weight};
 use crate::signs::references::{self, is_remote};
-use crate::time::REACTION_S;
+use crate::time::{LASTING_S, REACTION_S};
 use crate::words::{names, organization};
 
 /// The number of kinds in messages that are listed.
@@ -23,24 +25,24 @@ pub(crate) fn in_messages(case: &Case<'_>, object: &Value, trail: &mut Trail) {
     if !is_open(case, object, trail) {
         return;
     }
+    let mut found = Vec::new();
     for message in case.messages_about(object).into_iter().filter(|it| is_blocked(it)) {
-        for kind in mentioned(case.facts, object, message) {
-            let is_named =
-                |it: &&Value| it.at("metadata.uid") != object.at("metadata.uid") && is_about(message, it);
-            for other in beside(case.facts, kind, object).iter().filter(is_named) {
-                let is_task =
-                    tasks::is_task(other) && object.deleted_s() <= other.time_s("metadata.creationTimestamp");
-                if is_task && !other.is_terminating() {
-                    trail.findings.extend(tasks::explain(case.facts, other, Task::CleanUp));
-                } else if other.is_terminating() || (message.is_about_users() && may_use(other, object)) {
-                    trail.add(other);
-                }
+        let kinds = mentioned(case.facts, object, message);
+        for other in kinds.into_iter().flat_map(|kind| named(case.facts, kind, object, message)) {
+            let is_task =
+                tasks::is_task(other) && object.deleted_s() <= other.time_s("metadata.creationTimestamp");
+            if is_task && !other.is_terminating() {
+                trail.findings.extend(tasks::explain(case.facts, other, Task::CleanUp));
+            } else if other.is_terminating() || (message.is_about_users() && may_use(other, object, message))
+            {
+                found.push(other);
             }
         }
     }
+    add(case, object, &found, trail);
 }
 
-/// Finds the custom resources that refer to the object by name. They are its cause if the controller says so.
+/// Finds the objects that refer to the object by name. They are its cause if the controller says so.
 pub(crate) fn referrers(case: &Case<'_>, object: &Value, trail: &mut Trail) {
     if !is_open(case, object, trail) {
         return;
@@ -48,45 +50,57 @@ pub(crate) fn referrers(case: &Case<'_>, object: &Value, trail: &mut Trail) {
     let (facts, id) = (case.facts, ObjectId::of(object));
     let mut messages = case.messages_about(object);
     messages.retain(|it| it.is_about_users());
-    let mut kinds: Vec<&Kind> = messages.iter().flat_map(|it| mentioned(facts, object, it)).collect();
-    let is_mentioned = !kinds.is_empty();
+    let mentioned: Vec<&Kind> = messages.iter().flat_map(|it| mentioned(facts, object, it)).collect();
     let is_empty = |kind: &&Kind| {
-        messages.iter().any(|it| names(&it.text, &kind.kind))
-            && facts.list(&kind.resource(), &id.namespace).is_ok_and(<[Value]>::is_empty)
+        let is_named = !is_built_in(&kind.group) && messages.iter().any(|it| names(&it.text, &kind.kind));
+        is_named && facts.list(&kind.resource(), &id.namespace).is_ok_and(<[Value]>::is_empty)
     };
-    if kinds.iter().all(|it| !is_built_in(&it.group) && is_empty(it)) {
-        trail.empty.extend(kinds.iter().map(|it| it.resource()));
-        trail.empty.dedup();
+    if mentioned.iter().all(is_empty) {
+        trail.empty.extend(mentioned.iter().map(|it| it.resource()).collect::<BTreeSet<_>>());
     }
-    if !is_mentioned && !is_built_in(id.group()) && (!messages.is_empty() || case.weight() == Weight::None) {
-        let own = facts.kinds().iter().filter(|it| it.group == id.group());
-        let related = facts.kinds().iter().filter(|it| organization(&it.group) == organization(id.group()));
-        kinds = if related.clone().count() <= SIBLINGS_MAX { related.collect() } else { own.collect() };
-        kinds.retain({
-            let fits = kinds.len() <= SIBLINGS_MAX;
-            move |_| fits
-        });
-    }
-    for other in kinds
-        .into_iter()
-        .flat_map(|kind| facts.list(&kind.resource(), "").ok().unwrap_or_else(|| beside(facts, kind, object)))
+    let is_mentioned = !mentioned.is_empty();
+    // A controller that fails for another reason does not wait.
+    let may_wait = !messages.is_empty() || case.weight() == Weight::None;
+    let kinds = if is_mentioned || !may_wait { mentioned } else { siblings(facts, id.group()) };
+    let list = |kind: &Kind| {
+        let everywhere = (!messages.is_empty() && !is_built_in(&kind.group))
+            .then(|| facts.list(&kind.resource(), "").ok());
+        everywhere.flatten().unwrap_or_else(|| beside(facts, kind, object))
+    };
+    let mut found = Vec::new();
+    for other in kinds.into_iter().flat_map(list).filter(|it| ObjectId::of(it) != id && !is_owner(it, object))
     {
-        let is_owned = is_owner(object, other);
-        if ObjectId::of(other) == id
-            || is_owner(other, object)
-            || !references::of(other).iter().any(|it| it.is_to(&id))
-        {
-            // The garbage collector deletes dependents only after their owner, so a controller that waits for them
-            // has to delete them itself.
-            if is_owned && is_mentioned {
-                trail.add(other);
-            }
-        } else if !messages.is_empty() {
-            trail.add(other);
-        } else if !is_owned {
+        let (is_owned, refers) =
+            (is_owner(object, other), references::of(other).iter().any(|it| it.is_to(&id)));
+        // The garbage collector deletes dependents only after their owner, so a controller that waits for them has to
+        // delete them itself.
+        if (refers && !messages.is_empty()) || (is_owned && is_mentioned) {
+            found.push(other);
+        } else if refers && !is_owned {
             trail.namers.push(ObjectId::of(other));
         }
     }
+    add(case, object, &found, trail);
+}
+
+/// A controller can delete the objects one by one. Those that are left then only wait for their turn.
+fn add(case: &Case<'_>, object: &Value, found: &[&Value], trail: &mut Trail) {
+    let has_begun = found.iter().any(|it| it.is_terminating());
+    let is_changing = case.facts.since(case.changed_s()) < LASTING_S;
+    for other in found {
+        match !other.is_terminating() && (has_begun || (is_changing && is_owner(object, other))) {
+            true => trail.pending.push(ObjectId::of(other)),
+            false => trail.add(other),
+        }
+    }
+}
+
+/// The kinds of the organization of a custom API group, or else those of the group, unless there are too many.
+fn siblings<'a>(facts: &'a Facts, group: &str) -> Vec<&'a Kind> {
+    let kinds = facts.kinds().iter().filter(|_| !is_built_in(group));
+    let related: Vec<&Kind> = kinds.filter(|it| organization(&it.group) == organization(group)).collect();
+    let own = related.iter().copied().filter(|it| it.group == group).collect();
+    [related, own].into_iter().find(|it| it.len() <= SIBLINGS_MAX).unwrap_or_default()
 }
 
 /// Whether the cause is still to be found, and can be in this cluster.
@@ -105,30 +119,59 @@ fn is_owner(owner: &Value, object: &Value) -> bool {
     object.items("metadata.ownerReferences").iter().any(|it| it["uid"] == *owner.at("metadata.uid"))
 }
 
-/// What `object` itself refers to, or is owned by, stands in its messages for another reason.
-fn may_use(other: &Value, object: &Value) -> bool {
+/// What `object` itself refers to, is owned by, or cannot delete because it is in use, is no user.
+fn may_use(other: &Value, object: &Value, message: &Message) -> bool {
     let id = ObjectId::of(other);
-    !is_owner(other, object)
+    let is_used = message.text.split(id.name.as_str()).skip(1).any(|rest| {
+        let mut words =
+            rest.split([' ', '"', '\'', ':']).filter(|it| !["", "is", "still", "being", "in"].contains(it));
+        words
+            .next()
+            .is_some_and(|it| ["use", "used", "referenced"].contains(&it.trim_end_matches([',', '.'])))
+    });
+    !is_used
+        && !is_owner(other, object)
         && !references::of(object).iter().any(|it| it.is_to(&id))
         && !id.is("", "Namespace")
         && !id.is("", "Node")
 }
 
-/// Whether a message names `object`. A name that is also a plain word counts only in quotes, in a list or in a path.
-fn is_about(message: &Message, object: &Value) -> bool {
-    let name = object.name();
-    let is_marked = |(at, _): (usize, &str)| {
-        let before = message.text[..at].trim_end().to_lowercase();
-        before.ends_with(['"', '\'', '[', '/', ':', ',', '='])
-            || before.ends_with(&object.text("kind").to_lowercase())
-    };
-    names(&message.text, name)
-        && (!name.chars().all(char::is_alphabetic) || message.text.match_indices(name).any(is_marked))
+/// The objects of `kind` that a message names: beside `object`, or as `namespace/name`.
+fn named<'a>(facts: &'a Facts, kind: &Kind, object: &Value, message: &Message) -> Vec<&'a Value> {
+    let words = message.text.split(|it: char| !it.is_ascii_alphanumeric() && !"-./".contains(it));
+    let places = words.filter_map(|it| it.trim_end_matches('.').split_once('/'));
+    let places = places.filter(|(namespace, name)| {
+        kind.namespaced && *namespace != object.namespace() && !namespace.contains('.') && !name.contains('/')
+    });
+    let elsewhere =
+        places.take(MENTIONED_MAX).flat_map(|(namespace, name)| facts.get(&kind.resource(), namespace, name));
+    let found =
+        beside(facts, kind, object).iter().filter(|it| is_about(message, it, object)).chain(elsewhere);
+    found.filter(|it| it.at("metadata.uid") != object.at("metadata.uid")).collect()
 }
 
-/// The objects of `kind` in the namespace of `object`.
+/// Whether a message names `other`. A plain word counts only in quotes, in a list or in a path, and the name of
+/// `object` only after the kind of `other`.
+fn is_about(message: &Message, other: &Value, object: &Value) -> bool {
+    let (name, kind) = (other.name(), other.text("kind").to_lowercase());
+    let is_marked = |(at, _): (usize, &str)| {
+        let before = message.text[..at].trim_end().to_lowercase();
+        let bare = before.trim_end_matches(['"', '\'', '[', '/', ':', ',', '=', ' ']);
+        let noun = bare.strip_suffix(other.namespace()).unwrap_or(bare).trim_end_matches(['"', ' ']);
+        noun.ends_with(&kind)
+            || noun.trim_end_matches('s').ends_with(&kind)
+            || (bare != before && name != object.name())
+    };
+    let is_plain = name == object.name() || name.chars().all(char::is_alphabetic);
+    names(&message.text, name) && (!is_plain || message.text.match_indices(name).any(is_marked))
+}
+
+/// The objects of `kind` in the namespace of `object`. The pods of a whole cluster are too many.
 fn beside<'a>(facts: &'a Facts, kind: &Kind, object: &Value) -> &'a [Value] {
-    facts.list(&kind.resource(), if kind.namespaced { object.namespace() } else { "" }).unwrap_or_default()
+    match if kind.namespaced { object.namespace() } else { "" } {
+        "" if kind.resource() == "pods" => &[],
+        namespace => facts.list(&kind.resource(), namespace).unwrap_or_default(),
+    }
 }
 
 /// The kinds that a message mentions, other than that of `object`. Those of its own organization are first.

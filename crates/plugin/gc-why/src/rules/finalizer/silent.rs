@@ -4,7 +4,6 @@ use gc_core::FOREGROUND_FINALIZER;
 use gc_core::explain::{CLAIM_FINALIZER, Outlook, VOLUME_FINALIZER};
 use serde_json::Value;
 
-use super::waiting::changed_s;
 use crate::case::{Case, End};
 use crate::facts::Missing;
 use crate::finding::{Evidence, Finding, Resort, State, Step, stuck_if};
@@ -62,7 +61,7 @@ pub(super) fn is_unused(case: &Case<'_>) -> bool {
 /// The last rule. Once nothing has changed for long, it says what to check, and gives the last resort.
 pub(crate) fn unchanged(case: &Case<'_>, finding: &mut Finding) -> Option<Outlook> {
     let Case { facts, controller, .. } = case;
-    let (workload, since_s) = (controller.workloads().first(), changed_s(case));
+    let (workload, since_s) = (controller.workloads().first(), case.changed_s());
     let said: Vec<&Message> = case.messages().filter(|it| it.is_current).collect();
     let has_reacted = case.active_s().is_some() || said.iter().any(|it| it.is_pending());
     let is_long = if has_reacted {

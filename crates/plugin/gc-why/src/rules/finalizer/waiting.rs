@@ -36,17 +36,9 @@ pub(crate) fn for_others(case: &Case<'_>, finding: &mut Finding) -> Option<Outlo
 /// Progress is a change. A controller that repeats itself is at work only for a while.
 pub(crate) fn at_work(case: &Case<'_>, finding: &mut Finding) -> Option<Outlook> {
     let is_active = case.active_s().is_some_and(|it| case.facts.since(it) < LASTING_S);
-    let is_changing = case.facts.since(changed_s(case)) < STALLED_S && case.age_s < SLOW_S;
+    let is_changing = case.facts.since(case.changed_s()) < STALLED_S && case.age_s < SLOW_S;
     ((is_active && is_changing) || case.controller.state() == State::Starting).then(|| {
         finding.advise(Step::Wait);
         Outlook::Waiting
     })
-}
-
-/// When the controller has last said something new. If it says nothing, a write to the object counts.
-pub(super) fn changed_s(case: &Case<'_>) -> i64 {
-    let deleted_s = case.facts.now_s().saturating_sub(case.age_s);
-    let mut current = case.messages().filter(|it| it.is_current).peekable();
-    let written_s = case.controller.written_s.filter(|_| current.peek().is_none());
-    current.filter_map(|it| it.since_s).chain(written_s).fold(deleted_s, i64::max)
 }
