@@ -52,6 +52,8 @@ pub(crate) struct Trail {
     pub(crate) terminating: Vec<ObjectId>,
     /// Objects that use the object, and that nobody has deleted.
     pub(crate) users: Vec<ObjectId>,
+    /// Whether the controller's words and names suggest these users, and no table says so.
+    pub(crate) are_users_inferred: bool,
     /// Objects that the controller has yet to delete or evict.
     pub(crate) pending: Vec<ObjectId>,
     pub(crate) findings: Vec<Finding>,
@@ -62,7 +64,7 @@ pub(crate) struct Trail {
 }
 
 impl Trail {
-    /// Adds an object that has to go first.
+    /// Adds an object that has to go first. Unless it is terminating, the answer advises to delete it.
     pub(crate) fn add(&mut self, object: &Value) {
         let list = if object.is_terminating() { &mut self.terminating } else { &mut self.users };
         if !list.contains(&ObjectId::of(object)) {

@@ -144,6 +144,8 @@ impl<'a> Walk<'a> {
         case.trails = end.sample.iter().take(TRAILS_MAX).map(follow).collect();
         let awaited: Vec<ObjectId> = case.trails.iter().flat_map(|(_, it)| it.awaited()).cloned().collect();
         finding.evidence.extend((!awaited.is_empty()).then_some(Evidence::WaitsFor(awaited)));
+        let namers: Vec<ObjectId> = case.trails.iter().flat_map(|(_, it)| it.namers.clone()).collect();
+        finding.evidence.extend((!namers.is_empty()).then_some(Evidence::NamedBy(namers)));
         let empty = case.trails.iter().map(|(_, it)| it).find(|it| !it.empty.is_empty() && !it.leads_on());
         finding.evidence.extend(empty.map(|it| Evidence::NoneLeft(it.empty.clone())));
         finding.outlook =

@@ -14,7 +14,7 @@ pub(crate) fn names(text: &str, name: &str) -> bool {
 
 /// Whether a message reports a failure, and not progress.
 pub(crate) fn is_failure(message: &str) -> bool {
-    const FAILURES: [&str; 37] = [
+    const FAILURES: [&str; 38] = [
         "error",
         "fail",
         "cannot",
@@ -47,13 +47,14 @@ pub(crate) fn is_failure(message: &str) -> bool {
         "unreachable",
         "missing",
         "panic",
-        "in use",
         "no matches for",
-        "prevent",
+        "prevents",
+        "preventing",
+        "prevented",
         "refusing",
         "not exist",
     ];
-    has_any(message, &FAILURES) && !is_conflict(message)
+    (has_any(message, &FAILURES) || has_phrase(message, "in use")) && !is_conflict(message)
 }
 
 /// Like [`is_failure`], without the words that also describe a normal state, such as "not found".
@@ -78,15 +79,41 @@ pub(crate) fn is_conflict(message: &str) -> bool {
     message.contains("the object has been modified")
 }
 
-/// Whether a message says that other objects use an object, or have to go before it.
+/// Whether a message says that other objects use an object.
 pub(crate) fn is_about_users(message: &str) -> bool {
-    const PHRASES: &str = "in use|inuse|used by|being used|still us|usages|referenced|referencing|refers to|references to|\
-        dependent|dependant|depend on|depends on|still exist|still has|still have|still present|still attached|\
-        still contain|remain|to be deleted|to be removed|to be gone|to terminate|to be terminated|for deletion of|\
-        deletion of all|blocking deletion|deletion blocked|deletion is blocked|deletionisblocked|deletionblocked|\
-        children|child resource|are deleted|are removed|deleted first|associated";
-    let message = message.to_lowercase();
-    PHRASES.split('|').any(|it| message.contains(it))
+    has_phrase(
+        message,
+        "in use|used by|being used|still used|still using|usages|referenced|referencing|refers to|references to|dependent*|\
+         dependant*|depend on|depends on|blocking deletion|deletion blocked|deletion is blocked",
+    )
+}
+
+/// Whether a message says that something is left. That can be what the controller itself is deleting.
+pub(crate) fn is_about_leftovers(message: &str) -> bool {
+    has_phrase(
+        message,
+        "still exist*|still has|still have|still present|still attached|still contain*|remain*|to be deleted|to be removed|\
+         to be gone|to terminate|to be terminated|for deletion of|deletion of all|children|child resource*|are deleted|\
+         are removed|deleted first|associated",
+    )
+}
+
+/// Whether a message has one of `phrases` as whole words, also if it writes them as `InUse` or `IN_USE`. The phrases are
+/// in lower case and separated by `|`. `*` at the end of one stands for any ending.
+pub(crate) fn has_phrase(message: &str, phrases: &str) -> bool {
+    let (mut text, mut last) = (String::from(" "), ' ');
+    for letter in message.chars() {
+        let is_part = letter.is_alphanumeric() || "-'/".contains(letter);
+        if (!is_part || (letter.is_uppercase() && last.is_lowercase())) && !text.ends_with(' ') {
+            text.push(' ');
+        }
+        text.extend(letter.to_lowercase().filter(|_| is_part));
+        last = letter;
+    }
+    text.push(' ');
+    phrases.split('|').any(|it| {
+        text.contains(&it.strip_suffix('*').map_or_else(|| format!(" {it} "), |it| format!(" {it}")))
+    })
 }
 
 fn has_any(message: &str, phrases: &[&str]) -> bool {

@@ -8,7 +8,8 @@ pub const NOW_S: i64 = 1_800_000_000;
 pub const FINALIZER: &str = "acme.io/cleanup";
 
 const KINDS: &str = "v1 Pod, v1 Service, v1 Secret, v1 Event, v1 Node cluster, v1 Namespace cluster, apps/v1 Deployment, \
-    acme.io/v1 Widget, coordination.k8s.io/v1 Lease, discovery.k8s.io/v1 EndpointSlice, policy/v1 PodDisruptionBudget, \
+    acme.io/v1 Widget, acme.io/v1 Backup, acme.io/v1 Gadget, v1 ServiceAccount, \
+    coordination.k8s.io/v1 Lease, discovery.k8s.io/v1 EndpointSlice, policy/v1 PodDisruptionBudget, \
     rbac.authorization.k8s.io/v1 ClusterRole cluster, rbac.authorization.k8s.io/v1 ClusterRoleBinding cluster, \
     rbac.authorization.k8s.io/v1 RoleBinding, admissionregistration.k8s.io/v1 ValidatingWebhookConfiguration cluster";
 

@@ -9,7 +9,7 @@ use crate::cluster::{Cluster, ago};
 fn with_log(lines: &[&str]) -> Cluster {
     Cluster {
         log: lines.iter().map(|it| format!("{} {it}", ago(2))).collect(),
-        ..Cluster::with_operator(120)
+        ..Cluster::with_operator(120).put("ServiceAccount ops/acme", json!({}))
     }
 }
 
@@ -22,8 +22,18 @@ fn field(cluster: &Cluster, name: &str) -> String {
 fn x1_each_log_format_is_quoted_by_its_error() {
     let trace = "main.(*Reconciler).Reconcile\n".repeat(30);
     let zap = json!({"level": "error", "msg": "Reconciler error", "Widget": {"name": "a", "namespace": "shop"}, "reconcileID": "7", "stacktrace": trace, "error": "disk is busy"});
-    let logs: [&[&str]; 9] = [
+    let logs: [&[&str]; 13] = [
         &[&zap.to_string()],
+        &["\u{1b}[2m2026-01-01T10:00:00Z\u{1b}[0m \u{1b}[31mERROR\u{1b}[0m shop/a: disk is busy"],
+        &[
+            r#"{"level":"WARN","fields":{"message":"reconcile failed","error":"disk is busy"},"span":{"ref":"shop/a"}}"#,
+        ],
+        &[
+            r#"{"@l":"Error","@m":"Finalizer failed","@x":"IOException: disk is busy\n   at A.B()","Key":"shop/a"}"#,
+        ],
+        &[
+            r#"{"level":"ERROR","message":"shop/a failed","stack_trace":"a.B: x\n\tat c\nCaused by: a.D: disk is busy"}"#,
+        ],
         &[
             "2026-01-01T10:00:00Z\tERROR\tReconciler error\t{\"namespace\": \"shop\", \"name\": \"a\", \"disk\": 3, \"error\": \"disk is busy\"}",
         ],
@@ -56,6 +66,10 @@ fn x1_each_log_format_is_quoted_by_its_error() {
     ];
     expect![[r#"
         Reconciler error: disk is busy
+        shop/a: disk is busy
+        reconcile failed: disk is busy
+        Finalizer failed: IOException: disk is busy
+        shop/a failed: a.D: disk is busy
         Reconciler error: disk is busy (disk=3)
         cannot delete: disk is "busy"
         Reconciler error: disk is busy
@@ -103,10 +117,22 @@ fn x1_each_kind_of_error_has_its_step() {
         "deletion protection is enabled",
         "panic: nil pointer dereference",
         "user alice not found",
+        r#"pq: secret "alice" is wrong, and pod "alice" does not exist"#,
+        "failed to log in as admin user: 401 Unauthorized",
+        "failed to delete: spec.host is unreachable: connection refused",
+        &forbidden("at the cluster scope").replace("patch", "impersonate"),
+        &forbidden(r#"in the namespace "shop""#).replace("ops:acme", "ops:nobody"),
+        r#"forbidden: User "system:serviceaccount:ops:acme-operator" cannot update resource "widgets" in API group "acme.io""#,
     ];
-    let step = |error: &str| field(&with_log(&[&format!("ERROR shop/a: {error}")]), "fix") + "\n";
+    let step = |error: &str| {
+        field(
+            &with_log(&[&format!("ERROR shop/a: {error}")])
+                .put("ServiceAccount ops/acme-operator", json!({})),
+            "fix",
+        ) + "\n"
+    };
     expect![[r#"
-        grant the service account ops:acme the permission to patch jobs.batch in the whole cluster: kubectl create clusterrole acme-patch-jobs.batch --verb=patch --resource=jobs.batch
+        system:serviceaccount:ops:acme may not patch jobs.batch; that permission reaches far, so grant it only if the controller's own manifests do
         grant the service account ops:acme the permission to patch jobs.batch in shop: kubectl create role acme-patch-jobs.batch -n shop --verb=patch --resource=jobs.batch
         to let the deletion finish, create or restore secrets "login"; the controller retries by itself
         to let the deletion finish, create or restore secret "login"; the controller retries by itself
@@ -120,6 +146,12 @@ fn x1_each_kind_of_error_has_its_step() {
         only if what the object stands for should really be deleted, with its data, turn off its deletion protection; the controller retries by itself
         a panic is a bug of the controller; upgrade to a version that corrects it
         to let the deletion finish, remove the cause of the error; the controller retries by itself
+        to let the deletion finish, remove the cause of the error; the controller retries by itself
+        correct the credentials that the controller uses, or give them the permission that the error names; the controller retries by itself
+        bring back the server that the error names, or the connection to it; the controller retries by itself
+        system:serviceaccount:ops:acme may not impersonate jobs.batch; that permission reaches far, so grant it only if the controller's own manifests do
+        to let the deletion finish, create or restore serviceaccounts "nobody"; the controller retries by itself
+        a role now gives the permission that the error names; the next attempt can take 17 minutes, but a change may bring it forward: kubectl annotate --overwrite widget.acme.io/a -n shop kubectl-gc/wake=
     "#]].assert_eq(&errors.map(step).concat());
 }
 
@@ -128,6 +160,15 @@ fn x1_errors_about_other_objects_are_no_cause() {
     let line =
         r#"{"level":"error","msg":"Reconciler error","namespace":"shop","name":"b","error":"AccessDenied"}"#;
     assert!(!with_log(&[line, line, line]).why("Widget shop/a").contains("AccessDenied"));
+    let forbidden =
+        r#"User "system:serviceaccount:ops:acme" cannot delete resource "widgets" in API group "acme.io""#;
+    let event =
+        r#"Server rejected event for shop/a: events "a.1" is forbidden: because it is being terminated"#;
+    for line in
+        [&format!(r#"ERROR widgets.acme.io "b" is forbidden: {forbidden} in the namespace "post""#), event]
+    {
+        assert!(!with_log(&[line, line, line]).why("Widget shop/a").contains("forbidden"), "{line}");
+    }
     let general = "ERROR cannot refresh the token: invalid_client";
     let text = with_log(&[general, general]).why("Widget shop/a");
     assert!(

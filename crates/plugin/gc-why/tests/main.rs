@@ -4,6 +4,7 @@
 mod causes;
 mod cluster;
 mod controllers;
+mod links;
 mod logs;
 mod pods;
 mod progress;

@@ -120,7 +120,7 @@ fn x1_same_message_for_long_is_no_progress() {
     };
     assert!(why(30).contains("needs no action yet") && !why(30).contains("gc release"), "{}", why(30));
     for (text, is_stuck) in [(why(90), false), (why(600), true)] {
-        assert!(text.contains("nothing new for") && text.contains("gc release"), "{text}");
+        assert!(text.contains("nothing shows any progress") && text.contains("gc release"), "{text}");
         assert_eq!(text.contains("and is stuck"), is_stuck, "{text}");
     }
     assert_eq!(with_conditions(&[ready("waiting for 3 of 9 disks", 5)]).verdict().0, "Waiting");

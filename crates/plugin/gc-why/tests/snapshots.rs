@@ -37,13 +37,13 @@ fn x1_stored_snapshots_keep_their_answers() {
 
 #[test]
 fn x1_snapshot_has_no_credentials() {
+    const MESSAGE: &str = r#"cannot reach pg://a:hunter2@b, root:hunter2@tcp(b), password=hunter2, b?sig=hunter2, {"apiKey": "hunter2"}"#;
     let copy = json!({"kubectl.kubernetes.io/last-applied-configuration": "hunter2", "kopf.zalando.org/last-handled-configuration": "hunter2"});
     let metadata = json!({"deletionTimestamp": ago(60), "finalizers": [FINALIZER], "annotations": copy});
     let container = json!({"env": [{"name": "KEY", "value": "hunter2"}], "command": ["run", "--key", "hunter2"], "args": ["hunter2"]});
     let spec = json!({"password": "hunter2", "accessKey": "hunter2", "values": {"name": "hunter2"}, "server": "pg://a:hunter2@b"});
     let source = json!({"repoURL": "https://a:hunter2@b", "helm": {"parameters": [{"value": "hunter2"}]}});
-    let status =
-        json!({"secretAccessKey": "hunter2", "source": source, "message": "cannot reach pg://a:hunter2@b"});
+    let status = json!({"secretAccessKey": "hunter2", "source": source, "message": MESSAGE});
     let mut cluster = Cluster::with_operator(60)
         .put("Secret shop/a", json!({"metadata": metadata, "data": {"name": "hunter2"}}))
         .put("Secret shop/a", json!({"metadata": {"annotations": {"note": "hunter2"}}}))
@@ -52,7 +52,8 @@ fn x1_snapshot_has_no_credentials() {
             "Deployment ops/acme-operator",
             json!({"spec": {"template": {"spec": {"containers": [container]}}}}),
         );
-    cluster.log = vec!["logged in with hunter2".into()];
+    cluster.log =
+        vec!["logged in with hunter2".into(), format!("ERROR shop/a: {MESSAGE} token=\"a hunter2\"")];
     for name in ["Secret shop/a", "Widget shop/a"] {
         let text = save(&cluster, name);
         assert!(!text.contains("hunter2"), "{text}");

@@ -13,4 +13,5 @@ mod search;
 pub(crate) mod service;
 pub(crate) mod workloads;
 
+pub(crate) use permissions::is_allowed;
 pub use search::{Controller, find_controller};

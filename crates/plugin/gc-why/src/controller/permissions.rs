@@ -8,6 +8,7 @@ use super::workloads::service_account;
 use crate::facts::{Facts, Kind};
 use crate::json::Json;
 use crate::object::{ObjectId, is_built_in};
+use crate::signs::fault::Access;
 use crate::words::organization;
 
 /// How a role allows to update a resource. A greater value says more about the purpose of the role.
@@ -150,6 +151,38 @@ impl<'a> Permissions<'a> {
             |binding: &Value| self.roles.iter().any(|it| (it.namespace(), it.name()) == role_of(binding));
         self.bindings.iter().copied().filter(|it| names_account(it, workload) && !has_role(it)).collect()
     }
+}
+
+/// Whether a binding of the service account allows a request now. `name` is that of its object, if it has one.
+pub(crate) fn is_allowed(facts: &Facts, access: &Access, name: &str) -> bool {
+    let list = |resources: [&str; 2]| {
+        resources.map(|it| facts.list(&format!("{it}.rbac.authorization.k8s.io"), "").unwrap_or_default())
+    };
+    let (path, part) = access.resource.split_at(access.resource.find('/').unwrap_or(access.resource.len()));
+    let (plural, group) = path.split_once('.').unwrap_or((path, ""));
+    let is_bound = |binding: &&Value| {
+        let is_user = |it: &Value| {
+            format!("system:serviceaccount:{}:{}", it.text("namespace"), it.text("name")) == access.user
+        };
+        ["", &access.namespace].contains(&binding.namespace())
+            && binding.items("subjects").iter().any(is_user)
+    };
+    let bound: Vec<(&str, &str)> = list(["clusterrolebindings", "rolebindings"])
+        .into_iter()
+        .flatten()
+        .filter(is_bound)
+        .map(role_of)
+        .collect();
+    let roles = list(["clusterroles", "roles"])
+        .into_iter()
+        .flatten()
+        .filter(|it| bound.contains(&(it.namespace(), it.name())));
+    roles.flat_map(|it| it.items("rules")).any(|rule| {
+        rule.allows("verbs", &access.verb)
+            && rule.allows("apiGroups", group)
+            && rule.allows("resources", &format!("{plural}{part}"))
+            && (rule.items("resourceNames").is_empty() || rule.has("resourceNames", name))
+    })
 }
 
 /// The namespace and the name of a binding's role.

@@ -7,10 +7,11 @@ const APPENDED_MAX: usize = 4;
 
 /// Appends each line that continues an entry to the entry's first line, and drops the frames of stack traces.
 pub(super) fn join(lines: &[String]) -> Vec<String> {
+    let lines: Vec<String> = lines.iter().map(|it| without_colors(it)).collect();
     let mut entries: Vec<String> = Vec::new();
     // klog writes a value with several lines between `err=<` and ` >`.
     let (mut appended, mut value): (usize, Option<Vec<&str>>) = (0, None);
-    for line in lines {
+    for line in &lines {
         let text = line
             .split_once(' ')
             .filter(|(time, _)| parse_time(time).is_some())
@@ -39,6 +40,15 @@ pub(super) fn join(lines: &[String]) -> Vec<String> {
         }
     }
     entries
+}
+
+fn without_colors(line: &str) -> String {
+    let mut parts = line.split("\u{1b}[");
+    let first = parts.next().unwrap_or_default();
+    let rest = parts.map(|it| {
+        it.trim_start_matches(|it: char| it.is_ascii_digit() || it == ';').strip_prefix('m').unwrap_or(it)
+    });
+    std::iter::once(first).chain(rest).collect()
 }
 
 /// A frame of Java, Python or Go, or the source code that Python prints below one.

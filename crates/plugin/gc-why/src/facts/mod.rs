@@ -6,6 +6,7 @@
 mod entries;
 mod kind;
 mod losses;
+mod mask;
 mod question;
 mod redact;
 

@@ -5,6 +5,7 @@ use serde_json::{Map, Value, json};
 
 use super::entries;
 use super::kind::Kind;
+use super::mask::mask;
 use super::question::{ANY_FAILURE, Answer, Question};
 use crate::json::Json;
 use crate::object::is_built_in;
@@ -83,14 +84,31 @@ pub(super) fn redact(question: &Question, answer: &mut Answer, kinds: &[Kind]) {
             };
             lines.retain(|line| words.is_empty() || words.iter().any(|word| has(line, word)));
             lines.drain(..lines.len().saturating_sub(LINES_MAX));
-            lines.iter_mut().for_each(remove_passwords);
+            lines.iter_mut().for_each(mask);
         }
         (_, Answer::Objects(objects)) => {
             let siblings = objects.first().map(|it| siblings(it, kinds)).unwrap_or_default();
             objects.iter_mut().for_each(|it| redact_object(it, &siblings));
-            objects.iter_mut().for_each(redact_urls);
+            objects.iter_mut().for_each(mask_texts);
+            if matches!(question, Question::List { .. }) {
+                objects.iter_mut().filter(|it| is_custom(it)).for_each(drop_messages);
+            }
         }
         _ => {}
+    }
+}
+
+fn is_custom(object: &Value) -> bool {
+    !is_built_in(gc_graph::group_of(object.text("apiVersion")))
+}
+
+/// Custom resources are listed only for their names and references. Most have nothing to do with the question.
+fn drop_messages(object: &mut Value) {
+    if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
+        metadata.retain(|key, _| key != "annotations" && key != "managedFields");
+    }
+    if let Some(status) = object.get_mut("status").and_then(Value::as_object_mut) {
+        status.retain(|_, value| value.is_boolean() || value.as_str().is_some_and(|it| !it.contains(' ')));
     }
 }
 
@@ -207,23 +225,11 @@ fn kept_arguments(words: &[Value], has_program: bool) -> Vec<Value> {
     kept
 }
 
-fn redact_urls(value: &mut Value) {
+fn mask_texts(value: &mut Value) {
     match value {
-        Value::String(text) => remove_passwords(text),
-        Value::Array(items) => items.iter_mut().for_each(redact_urls),
-        Value::Object(fields) => fields.values_mut().for_each(redact_urls),
+        Value::String(text) => mask(text),
+        Value::Array(items) => items.iter_mut().for_each(mask_texts),
+        Value::Object(fields) => fields.values_mut().for_each(mask_texts),
         _ => {}
-    }
-}
-
-/// Removes the user and the password from each URL in `text`.
-fn remove_passwords(text: &mut String) {
-    let mut from = 0;
-    while let Some(start) = text[from..].find("://").map(|at| from + at + "://".len()) {
-        let authority = text[start..].split(['/', ' ', '"']).next().unwrap_or_default();
-        if let Some(length) = authority.rfind('@') {
-            text.replace_range(start..start + length, "***");
-        }
-        from = start;
     }
 }

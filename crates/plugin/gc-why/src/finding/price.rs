@@ -40,6 +40,8 @@ pub(crate) enum When {
     NodeEmpty,
     Stopped(ObjectId),
     Deleted(ObjectId),
+    /// The controller deletes this object.
+    Deletes(ObjectId),
     UsersDeleted,
     TaskDeleted,
     ObjectDeleted,

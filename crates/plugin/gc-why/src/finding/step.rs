@@ -1,5 +1,7 @@
 //! The kinds of steps that an answer advises.
 
+use serde_json::Value;
+
 use crate::object::ObjectId;
 use crate::signs::fault::Access;
 use crate::signs::pause::Pause;
@@ -81,11 +83,16 @@ pub(crate) enum Step {
         account: (String, String),
         namespace: String,
     },
-    /// Creates a role. A terminating namespace needs one for the whole cluster.
+    /// Creates a role, for the object `name` if there is one. A terminating namespace needs one for the whole cluster.
     Grant {
         access: Access,
+        name: Option<String>,
         is_closed: bool,
     },
+    /// The permission is too powerful for a command to paste.
+    GrantWithCare(Access),
+    /// With the terminating object and its resourceVersion.
+    AlreadyGranted(ObjectId, String),
     Unpause(Pause),
     RestartToLookAgain(ObjectId),
     /// With the object's resourceVersion.
@@ -117,8 +124,20 @@ pub(crate) enum Step {
     // Admission and APIs.
     RemoveRefusal,
     Obey,
-    Exempt(ObjectId),
-    RelaxPolicy(String),
+    /// `is_own` is false if the controller's request for another object is refused.
+    Exempt {
+        configuration: ObjectId,
+        is_own: bool,
+    },
+    /// Sets the `excludeResourceRules` of a policy's binding. The last rule is for `object`.
+    Exclude {
+        binding: String,
+        object: ObjectId,
+        rules: Vec<Value>,
+    },
+    EditBinding(String),
+    /// The controller may not delete an object with the protection label.
+    AskAboutProtected(Option<ObjectId>),
     /// `is_second` is true after a step that changes the webhook or the policy.
     EditObject {
         object: ObjectId,
@@ -260,6 +279,7 @@ pub(crate) enum Resort {
     NoLongerUsed,
     Stalled,
     SkipTask,
+    KeepUsers,
     /// It is there for an object that is gone.
     Stale,
     /// The object is the pod of the controller.

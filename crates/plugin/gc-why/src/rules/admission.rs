@@ -2,7 +2,7 @@
 //!
 //! An update is tried as a dry run. A deletion is never tried: it is compared with the rules of the webhooks.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::api;
 use crate::case::Undeleted;
@@ -12,9 +12,10 @@ use crate::finding::{
     Cause, Evidence, Finding, Operation, Price, Program, Standing, State, Step, When, ids, stuck_if,
 };
 use crate::json::Json;
+use crate::marks::PROTECTION_POLICY;
 use crate::object::ObjectId;
 use crate::selector::selects;
-use crate::signs::fault::Fault;
+use crate::signs::fault::{self, Fault};
 use crate::time::REACTION_S;
 use crate::words::one_line;
 
@@ -71,6 +72,8 @@ pub(super) fn advise(facts: &Facts, finding: &mut Finding, object: &Value, error
         // Several configurations can have webhooks of one name.
         named.max_by_key(|(_, it)| applies(facts, it, object, Operation::Update))
     };
+    let is_own = finding.cause == Cause::UpdateRefused;
+    let refused = if is_own { Some(ObjectId::of(object)) } else { target(facts, error, object.namespace()) };
     let exemption = match faults.first() {
         Some(Fault::WebhookFailed(name)) => {
             let Some((configuration, webhook)) = find(name) else {
@@ -86,17 +89,48 @@ pub(super) fn advise(facts: &Facts, finding: &mut Finding, object: &Value, error
             );
             return true;
         }
-        Some(Fault::WebhookDenied(name)) => {
-            find(name).map_or(Step::FindWebhook, |(it, _)| Step::Exempt(ObjectId::of(it)))
+        Some(Fault::WebhookDenied(name)) => find(name)
+            .map_or(Step::FindWebhook, |(it, _)| Step::Exempt { configuration: ObjectId::of(it), is_own }),
+        // Its label is the way to end the protection of one object.
+        Some(Fault::PolicyDenied { policy, .. }) if policy.starts_with(PROTECTION_POLICY) => {
+            finding.advise(Step::AskAboutProtected(refused));
+            return true;
         }
-        Some(Fault::PolicyDenied { binding, .. }) => Step::RelaxPolicy(binding.clone()),
+        Some(Fault::PolicyDenied { binding, .. }) => exclusion(facts, binding, refused.as_ref()),
         _ => return false,
     };
     // A request of a controller is often refused for a good reason, such as data that would be lost.
-    let obey = (finding.cause != Cause::UpdateRefused).then_some(Step::Obey);
+    let obey = (!is_own).then_some(Step::Obey);
     finding.advise_all(faults.iter().find_map(|it| recreation(facts, object, it)).or(obey).as_slice());
     finding.advise(exemption);
+    let other = refused.filter(|_| !is_own).and_then(|it| facts.read(&it).ok()).map(ObjectId::of);
+    finding.prices.extend(other.map(|it| Price::deleting(When::Deletes(it.clone()), vec![it])));
     true
+}
+
+/// The object that an error of the API server is about, if it is in `namespace`.
+pub(super) fn target(facts: &Facts, error: &str, namespace: &str) -> Option<ObjectId> {
+    let (resource, name) = fault::subject(error)?;
+    let kind = facts
+        .kinds()
+        .iter()
+        .find(|it| it.resource() == resource && !(it.namespaced && namespace.is_empty()))?;
+    Some(kind.object(namespace, &name))
+}
+
+/// Turning a policy off would let all deletions finish that it holds back, so only one name is excluded.
+fn exclusion(facts: &Facts, binding: &str, object: Option<&ObjectId>) -> Step {
+    let found = facts.get("validatingadmissionpolicybindings.admissionregistration.k8s.io", "", binding).ok();
+    let Some((found, (object, kind))) = found.zip(object.and_then(|it| Some((it, facts.kind_of(it)?))))
+    else {
+        return Step::EditBinding(binding.into());
+    };
+    let mut rules = found.items("spec.matchResources.excludeResourceRules").to_vec();
+    rules.push(json!({
+        "apiGroups": [kind.group], "apiVersions": ["*"], "operations": ["*"], "resources": [kind.plural],
+        "resourceNames": [object.name],
+    }));
+    Step::Exclude { binding: binding.into(), object: object.clone(), rules }
 }
 
 /// Says what to do about an object of the cluster that an error about `object` names as not found.

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::admission;
 use super::api::add_if_down;
+use super::{admission, grant};
 use crate::controller::service;
 use crate::facts::Facts;
 use crate::finding::{Finding, Program, Step};
@@ -53,11 +53,13 @@ fn add_steps(facts: &Facts, finding: &mut Finding, object: &Value, fault: &Fault
             return admission::advise(facts, finding, object, error);
         }
         Fault::Forbidden(access) => {
-            let is_closed = facts.closed_namespace(&access.namespace).is_some();
-            access
-                .user
-                .starts_with("system:serviceaccount:")
-                .then(|| Step::Grant { access: access.clone(), is_closed })
+            return grant::advise(
+                facts,
+                finding,
+                object,
+                access,
+                admission::target(facts, error, &access.namespace),
+            );
         }
         Fault::NotServed(kind) => Some(Step::InstallKind(kind.clone())),
         Fault::NotFound { .. } => admission::recreation(facts, object, fault),

@@ -12,6 +12,7 @@ mod containers;
 mod faults;
 mod finalizer;
 mod gone;
+mod grant;
 pub(crate) mod hold;
 pub(crate) mod in_use;
 mod namesake;
@@ -77,7 +78,8 @@ pub(crate) static RULES: &[Rule] = &[
     Rule::Awaited(named::referrers),
     Rule::Awaited(tasks::started_for_it),
     Rule::Awaited(parts::dependents),
-    // Why it has not removed its finalizer
+    // Why it has not removed its finalizer. A rule that is sure of its cause stands before the ones that read errors,
+    // and these before the ones for a controller that says nothing.
     Rule::Finalizer(place::on_lost_node),
     Rule::Finalizer(failing::in_closed_namespace),
     Rule::Finalizer(paused::paused),

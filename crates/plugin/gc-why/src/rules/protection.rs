@@ -11,12 +11,10 @@ use crate::case::{Living, Undeleted};
 use crate::facts::{Facts, Missing};
 use crate::finding::{Cause, Evidence, Finding, Step, stuck_if};
 use crate::json::Json;
-use crate::marks::PROTECTION_LABEL;
+use crate::marks::{PROTECTION_LABEL, PROTECTION_POLICY as POLICY};
 use crate::object::ObjectId;
 
-/// The name of the policy and of its binding.
-const POLICY: &str = "gc-daemon-protection";
-/// The same for the policy that refuses to delete the claim of a labelled volume.
+/// The name of the policy that refuses to delete the claim of a labelled volume, and of its binding.
 const CLAIMS_POLICY: &str = "gc-daemon-protection-claims";
 
 /// Whether the policy and its binding are installed. `None` if they cannot be read.

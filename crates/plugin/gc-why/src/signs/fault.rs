@@ -1,5 +1,7 @@
 //! What kind of error a message reports. The API server's errors have a fixed form; the others are known by words.
 
+use crate::words::has_phrase;
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Fault {
     /// An object cannot be created in a terminating namespace.
@@ -45,30 +47,21 @@ pub(crate) struct Access {
     pub(crate) namespace: String,
 }
 
-/// The faults that are known by words, the most specific first. A message is compared in lower case.
+/// The faults that are known by words, the most specific first, with phrases for [`has_phrase`].
 const BY_WORDS: [(Fault, &str); 6] = [
-    (Fault::Panic, "panic|nil pointer|nullpointerexception"),
-    (
-        Fault::DeletionProtection,
-        "deletion protection|deletionprotection|deletion_protection|termination protection|delete protection|scopelocked",
-    ),
-    (
-        Fault::Occupied,
-        "not empty|notempty|non-empty|dependencyviolation|in use|inuse|being used|dependent object|depend on it|deleteconflict",
-    ),
+    (Fault::Panic, "panic*|nil pointer|null pointer exception"),
+    (Fault::DeletionProtection, "deletion protection|termination protection|delete protection|scope locked"),
+    (Fault::Occupied, "not empty|dependency violation|in use|being used|dependent object*|delete conflict"),
     (
         Fault::Credentials,
-        "accessdenied|access denied|unauthorized|not authorized|authorizationfailed|permission denied|permission_denied|\
-         authentication|credential|expiredtoken|token expired|token has expired|invalid token|invalid_client|invalid_grant",
+        "access denied|unauthorized|not authorized|authorization failed|permission denied|authentication|credential*|\
+         expired token|token expired|token has expired|invalid token|invalid client|invalid grant",
     ),
     (
         Fault::Unreachable(None),
-        "no such host|connection refused|i/o timeout|no route to host|unreachable|dial tcp|unknownhost|failed to connect",
+        "no such host|connection refused|i/o timeout|no route to host|unreachable|dial tcp|unknown host|failed to connect",
     ),
-    (
-        Fault::Absent,
-        "not found|notfound|not_found|not exist|doesn't exist|no such|nosuch|already deleted|status 404|code: 404",
-    ),
+    (Fault::Absent, "not found|not exist|doesn't exist|no such|already deleted|status 404|code 404"),
 ];
 
 impl Fault {
@@ -99,9 +92,7 @@ impl Fault {
             not_found(&message),
             setting(&message).map(Fault::Kept),
         ];
-        let lower = message.to_lowercase();
-        let by_words =
-            BY_WORDS.into_iter().filter(|(_, words)| words.split('|').any(|it| lower.contains(it)));
+        let by_words = BY_WORDS.into_iter().filter(|(_, phrases)| has_phrase(&message, phrases));
         let by_words = by_words.map(|(fault, _)| match fault {
             Fault::Unreachable(_) => Fault::Unreachable(service(&message)),
             fault => fault,
@@ -128,6 +119,14 @@ fn after<'a>(message: &'a str, before: &str, end: char) -> Option<&'a str> {
     message.split_once(before)?.1.split(end).next().filter(|it| !it.is_empty())
 }
 
+/// The resource and the name in the API server's `pods "web" is forbidden`.
+pub(crate) fn subject(message: &str) -> Option<(String, String)> {
+    let message = message.replace("\\\"", "\"");
+    let (before, name) = message.split_once("\" is forbidden")?.0.rsplit_once(" \"")?;
+    // This is the name in an error about a whole collection.
+    (name != "Unknown").then_some((before.rsplit([' ', '"', '=']).next()?.into(), name.into()))
+}
+
 /// Reads `User "U" cannot VERB resource "R" in API group "G" in the namespace "N"`.
 fn access(message: &str) -> Option<Access> {
     let (user, rest) = message.split_once("User \"")?.1.split_once("\" cannot ")?;
@@ -152,20 +151,21 @@ fn not_found(message: &str) -> Option<Fault> {
     let (name, resource) = (words.next()?, words.next()?.rsplit(['"', ':', '=', '(']).next()?);
     // "user alice not found" is about a database, even if the cluster has a kind User.
     let is_ours = ["secret", "configmap", "serviceaccount"].contains(&resource.to_lowercase().as_str());
+    let is_typed =
+        resource.starts_with(char::is_uppercase) || resource.ends_with('s') || resource.contains('.');
+    let is_of_server = is_typed && name.starts_with('"') && message[end..].starts_with(" not found");
     let bare = name.trim_matches(['"', '\'', '`']).rsplit('/').next()?;
-    (name.starts_with('"') || is_ours)
-        .then(|| Fault::NotFound { resource: resource.into(), name: bare.into() })
+    (is_of_server || is_ours).then(|| Fault::NotFound { resource: resource.into(), name: bare.into() })
 }
 
 /// Reads `spec.deletionPolicy is preventing deletion`, or the same about an annotation such as `example.com/keep`.
 fn setting(message: &str) -> Option<String> {
-    let lower = message.to_lowercase();
-    let has = |words: &[&str]| words.iter().any(|it| lower.contains(it));
-    let is_kept = has(&["delet", "terminat", "remov"])
-        && has(&["prevent", "protect", "block", "not allow", "disabled", "refus"]);
-    let is_key = |word: &str| {
-        has(&["annotation", "label"]) && word.split_once('/').is_some_and(|it| it.0.contains('.'))
-    };
+    let has = |phrases: &str| has_phrase(message, phrases);
+    let is_kept = has("delet*|terminat*|remov*")
+        && has("prevent*|protect*|blocks|blocked by|blocking")
+        && !has("invalid");
+    let is_key =
+        |word: &str| has("annotation|label") && word.split_once('/').is_some_and(|it| it.0.contains('.'));
     let mut words = message
         .split(|it: char| !it.is_alphanumeric() && !"./-_".contains(it))
         .map(|it| it.trim_matches('.'));

@@ -9,9 +9,12 @@ use crate::words::{is_conflict, is_failure, is_plain_failure, one_line};
 const ROUTINE: &str = "level lvl severity log.level v ts time timestamp @timestamp date logger logger_name caller file \
     line func function source thread thread_name controller controllergroup controllerkind reconciler reconcileid \
     commit stacktrace stack stack_trace errorverbose errorcauses trace_id traceid span_id service.version service.type \
-    ecs.version iteration log.logger worker";
-const MESSAGES: [&str; 3] = ["msg", "message", "event"];
+    ecs.version iteration log.logger worker @t @l @i @version level_value levelname target span spans";
+const LEVELS: [&str; 6] = ["level", "lvl", "severity", "log.level", "@l", "levelname"];
+const MESSAGES: [&str; 5] = ["msg", "message", "event", "@m", "@mt"];
 const ERRORS: [&str; 5] = ["error", "err", "error.message", "exception", "exc_info"];
+/// Fields that have the error only inside a stack trace.
+const TRACES: [&str; 3] = ["stack_trace", "error.stack_trace", "@x"];
 /// The number of characters of the other fields that are quoted.
 const FIELDS_MAX: usize = 240;
 
@@ -39,14 +42,23 @@ impl<'a> Line<'a> {
         let timed = line.split_once(' ').and_then(|(time, text)| Some((Some(parse_time(time)?), text)));
         let (time_s, raw) = timed.unwrap_or((None, line));
         let (head, mut fields) = with_json(raw).unwrap_or_else(|| with_pairs(raw));
+        // Rust's tracing nests the message and the error.
+        if let Some(Value::Object(nested)) = fields.remove("fields") {
+            fields.extend(nested);
+        }
         let (level, head) = without_header(&head);
-        let named = ["level", "lvl", "severity", "log.level"].iter().find_map(|it| fields.get(*it)?.as_str());
+        let named = LEVELS.iter().find_map(|it| fields.get(*it)?.as_str());
         let level = named.and_then(level_of).or(level).unwrap_or(Level::Other);
         let mut take = |keys: &[&str]| {
             let texts = keys.iter().filter_map(|key| fields.remove(*key)).filter(|it| !it.is_null());
-            texts.map(|it| as_text(&it)).find(|it| !it.is_empty() && it != "<nil>").unwrap_or_default()
+            texts
+                .map(|it| as_text(&it))
+                .find(|it| !["", "<nil>", "nil", "null"].contains(&it.as_str()))
+                .unwrap_or_default()
         };
-        let parts = [head.trim_matches([' ', '\t']).to_owned(), take(&MESSAGES), take(&ERRORS)];
+        let (error, trace) = (take(&ERRORS), take(&TRACES));
+        let error = if error.is_empty() { root_cause(&trace).to_owned() } else { error };
+        let parts = [head.trim_matches([' ', '\t']).to_owned(), take(&MESSAGES), error];
         let has_error = !parts[2].is_empty();
         let said = parts.into_iter().filter(|it| !it.is_empty()).collect::<Vec<_>>().join(": ");
         let is_routine = |key: &str| {
@@ -64,6 +76,14 @@ impl<'a> Line<'a> {
                 Level::Info => self.has_error || is_plain_failure(&self.said),
                 Level::Other => self.has_error || is_failure(&self.said),
             }
+    }
+
+    /// A controller goes on if the API server refuses one of its events.
+    pub(super) fn is_about_event(&self) -> bool {
+        let said = self.said.replace("\\\"", "\"");
+        ["rejected event", "Unable to write event", "events is forbidden", "resource \"events\""]
+            .iter()
+            .any(|it| said.contains(it))
     }
 
     /// Whether its program calls it no more than information.
@@ -103,6 +123,15 @@ impl<'a> Line<'a> {
             (false, false) => one_line(&format!("{} ({})", self.said, fields.join(", "))),
         }
     }
+}
+
+fn root_cause(trace: &str) -> &str {
+    trace
+        .lines()
+        .rev()
+        .find_map(|it| it.strip_prefix("Caused by: "))
+        .or(trace.lines().next())
+        .unwrap_or_default()
 }
 
 fn as_text(value: &Value) -> String {

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::fault::Fault;
+use super::fault::{self, Fault};
 use super::log_line::Line;
 use super::message::{Message, Source, Weight};
 use crate::facts::{ANY_FAILURE, Answer, Facts, Question};
@@ -58,7 +58,11 @@ pub(crate) fn general_errors(facts: &Facts, container: &Container) -> Vec<Messag
     let mut lines = read(facts, container, vec![ANY_FAILURE.into()]).unwrap_or_default();
     lines.retain(|it| {
         let is_current = it.time_s.is_none_or(|time_s| facts.since(time_s) < RETRY_MAX_S);
-        is_current && it.is_failure() && !it.is_casual() && !it.has_subject()
+        is_current
+            && it.is_failure()
+            && !it.is_casual()
+            && !it.has_subject()
+            && fault::subject(it.raw).is_none()
     });
     let mut messages = quotes(&lines, &[]);
     messages.retain_mut(|(message, count)| {
@@ -73,9 +77,11 @@ pub(crate) fn general_errors(facts: &Facts, container: &Container) -> Vec<Messag
 fn read<'a>(facts: &'a Facts, container: &Container, words: Vec<String>) -> Result<Vec<Line<'a>>, Reading> {
     let Container { namespace, pod, name, is_previous } = container.clone();
     match facts.ask(Question::Log { namespace, pod, container: name, is_previous, words }) {
-        Some(Answer::Lines(lines)) => {
-            Ok(lines.iter().map(|it| Line::parse(it)).filter(|it| !it.raw.trim().is_empty()).collect())
-        }
+        Some(Answer::Lines(lines)) => Ok(lines
+            .iter()
+            .map(|it| Line::parse(it))
+            .filter(|it| !it.raw.trim().is_empty() && !it.is_about_event())
+            .collect()),
         Some(Answer::Failed(403, _)) => Err(Reading::Forbidden),
         Some(Answer::Failed(_, message)) => Err(Reading::Failed(one_line(message))),
         _ => Err(Reading::NotAsked),
@@ -85,8 +91,7 @@ fn read<'a>(facts: &'a Facts, container: &Container, words: Vec<String>) -> Resu
 fn select(facts: &Facts, mut lines: Vec<Line<'_>>, objects: &[&Value]) -> Vec<Message> {
     let deleted_s = objects.iter().filter_map(|it| it.deleted_s()).min();
     lines.retain(|line| {
-        let is_about = objects.iter().any(|it| is_about(line.raw, it))
-            || (line.raw.contains("forbidden") && line.raw.contains("cannot"));
+        let is_about = objects.iter().any(|it| is_about(line.raw, it) || refuses_resource(line, it));
         let is_old = line.time_s.zip(deleted_s).is_some_and(|(time_s, deleted_s)| time_s < deleted_s);
         objects.is_empty() || (is_about && !is_old)
     });
@@ -136,6 +141,12 @@ fn quotes<'a>(lines: impl IntoIterator<Item = &'a Line<'a>>, objects: &[&Value])
         quotes.push((Message { source, text, weight: Weight::None, since_s, is_current: false }, count));
     }
     quotes.split_off(quotes.len().saturating_sub(QUOTED_MAX))
+}
+
+/// Whether a line says that RBAC refuses a request in the namespace of `object`, and names no other object.
+fn refuses_resource(line: &Line<'_>, object: &Value) -> bool {
+    let is_here = |fault: &Fault| matches!(fault, Fault::Forbidden(it) if ["", object.namespace()].contains(&it.namespace.as_str()));
+    !line.has_subject() && fault::subject(line.raw).is_none() && Fault::all(line.raw).iter().any(is_here)
 }
 
 /// Whether a line names `object`, and not an object of the same name in another namespace.

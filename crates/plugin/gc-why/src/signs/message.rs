@@ -1,7 +1,7 @@
 //! A message of a controller about an object, and what it proves.
 
 use crate::time::SLOW_S;
-use crate::words::{is_about_users, is_pending};
+use crate::words::{is_about_leftovers, is_about_users, is_pending};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Message {
@@ -78,7 +78,12 @@ impl Message {
         is_pending(self.key()) || is_pending(&self.text)
     }
 
-    /// Whether the controller says that other objects have to go first.
+    /// Whether the controller says that something has to go first.
+    pub(crate) fn is_about_others(&self) -> bool {
+        self.is_about_users() || (self.is_current && is_about_leftovers(&self.text))
+    }
+
+    /// Whether the controller says that other objects use this one.
     pub(crate) fn is_about_users(&self) -> bool {
         self.is_current && (is_about_users(self.key()) || is_about_users(&self.text))
     }

@@ -39,6 +39,7 @@ pub(super) fn of_price(view: &View, when: &When, destruction: &Destruction) -> V
         When::NodeEmpty => "when all pods of the node are gone",
         When::Stopped(id) => &format!("if you stop {}", view.name(id)),
         When::Deleted(id) => &format!("if you delete {}", view.name(id)),
+        When::Deletes(id) => &format!("when the controller may delete {}", view.name(id)),
         When::UsersDeleted => "if you delete what uses it",
         When::TaskDeleted => "if you delete the Job",
         When::ObjectDeleted => "if the object is deleted",

@@ -82,7 +82,7 @@ pub(super) fn rows(view: &View, finding: &Finding, evidence: &Evidence) -> Vec<R
             Reason.says("the controller has to create an object, which is not possible in a namespace that is being deleted")
         }
         Evidence::NoReaction => Reason.says("nothing shows that the controller has reacted to the deletion"),
-        Evidence::Unchanged(since_s) => Reason.says(format!("the controller has reported nothing new for {}", view.age(*since_s))),
+        Evidence::Unchanged(since_s) => Reason.says(format!("nothing shows any progress in the last {}", view.age(*since_s))),
         Evidence::UpdatesRefused => Reason.says("the controller cannot remove its finalizer while changes are refused"),
         Evidence::HiddenDependents => Reason.says("a dependent that you may not list can hold it"),
         Evidence::UnusedClaim => Reason.says("no pod on a node uses it"),

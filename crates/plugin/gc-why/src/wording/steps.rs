@@ -108,7 +108,16 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
             let command = Command::new(words).word(&format!("{role}-for-{account}")).namespace(namespace);
             Fix.runs(text, command.word(&format!("--clusterrole={role}")).word(&format!("--serviceaccount={home}:{account}")))
         }
-        Step::Grant { access, is_closed } => return grant(access, *is_closed),
+        Step::Grant { access, name, is_closed } => return grant(access, name.as_deref(), *is_closed),
+        Step::GrantWithCare(Access { user, verb, resource, .. }) => Fix.says(format!(
+            "{user} may not {verb} {resource}; that permission reaches far, so grant it only if the controller's own \
+             manifests do"
+        )),
+        Step::AlreadyGranted(object, version) => Fix.runs(
+            "a role now gives the permission that the error names; the next attempt can take 17 minutes, but a change \
+             may bring it forward",
+            wake(object, version),
+        ),
         Step::Unpause(pause) => Fix.runs("end the pause, so that the controller finishes the deletion", unpause(pause)),
         Step::RestartToLookAgain(workload) => on(
             "look at its log; if it has overlooked the deletion, a new pod looks at all objects again",
@@ -159,14 +168,36 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
 
         Step::RemoveRefusal => Fix.says("remove the refusal above, and ask again if the object stays"),
         Step::Obey => Fix.says("do what the refusal asks for"),
-        Step::Exempt(configuration) => on(
+        Step::Exempt { configuration, is_own: true } => on(
             "keep the webhook from checking this object, for example with an objectSelector, until the object is gone",
             "edit",
             configuration,
         ),
-        Step::RelaxPolicy(binding) => Fix.runs(
-            "let the policy only warn; it then protects no object, so set it back to Deny when this one is gone",
-            Command::new("patch validatingadmissionpolicybinding").word(binding).merging(&json!({"spec": {"validationActions": ["Warn"]}})),
+        Step::Exempt { configuration, is_own: false } => on(
+            "or, only if you accept what the webhook prevents, which can be a loss of data, keep it from checking that \
+             one object, for example with an objectSelector",
+            "edit",
+            configuration,
+        ),
+        Step::Exclude { binding, object, rules } => Fix.runs(
+            format!(
+                "if the policy need not protect {}, exclude that name, which holds in all namespaces; remove this \
+                 rule afterwards",
+                view.name(object)
+            ),
+            Command::new("patch validatingadmissionpolicybinding")
+                .word(binding)
+                .merging(&json!({"spec": {"matchResources": {"excludeResourceRules": rules}}})),
+        ),
+        Step::EditBinding(binding) => Fix.runs(
+            "if the policy need not protect the object that it refuses, exclude that one object; without the whole \
+             policy, all deletions that it holds back would finish",
+            Command::new("edit validatingadmissionpolicybinding").word(binding),
+        ),
+        Step::AskAboutProtected(None) => Fix.says(format!("the controller wants to delete an object with the label {PROTECTION_LABEL}=true; ask why about that object")),
+        Step::AskAboutProtected(Some(object)) => Fix.runs(
+            "the controller wants to delete a protected object, and does so when its label is removed; to see what is lost then",
+            Command::on("gc preview delete", object),
         ),
         Step::EditObject { object, is_second: false } => on("correct the fields that the reason names", "edit", object),
         Step::EditObject { object, is_second: true } => on("or, if the reason is about a value that you can correct, do that", "edit", object),
@@ -368,6 +399,7 @@ fn resort(resort: Resort) -> &'static str {
         Resort::NoLongerUsed => "or, if its version no longer uses this finalizer, remove the finalizer",
         Resort::Stalled => "or, if it will never finish, clean up by hand and remove the finalizer",
         Resort::SkipTask => "if what it waits for cannot succeed, clean up by hand and remove the finalizer",
+        Resort::KeepUsers => "to keep what it waits for instead, clean up by hand and remove the finalizer",
         Resort::Stale => {
             "remove only this finalizer; the controller then cleans up, which can destroy what it has created"
         }
@@ -404,12 +436,16 @@ fn can_i(Access { user, verb, resource, namespace }: &Access) -> Command {
     Command::new("auth can-i").word(verb).word(resource).namespace(namespace).word(&format!("--as={user}"))
 }
 
-fn grant(Access { user, verb, resource, namespace }: &Access, is_closed: bool) -> Vec<Row> {
+fn grant(
+    Access { user, verb, resource, namespace }: &Access,
+    object: Option<&str>,
+    is_closed: bool,
+) -> Vec<Row> {
     let account = user.trim_start_matches("system:serviceaccount:");
     // A cache needs all three.
     let verbs = if ["list", "watch"].contains(&verb.as_str()) { "get,list,watch" } else { verb };
-    let name =
-        format!("{}-{verb}-{}", account.rsplit(':').next().unwrap_or_default(), resource.replace('/', "-"));
+    let parts = [account.rsplit(':').next(), Some(verb), Some(object.unwrap_or(resource))];
+    let name = parts.into_iter().flatten().collect::<Vec<_>>().join("-").replace('/', "-");
     let (place, [role, binding, flag], namespace) = match namespace.as_str() {
         _ if is_closed => (
             format!(
@@ -427,13 +463,16 @@ fn grant(Access { user, verb, resource, namespace }: &Access, is_closed: bool) -
     };
     let loss =
         only(verb.starts_with("delete"), "; it then deletes what the error names, with any data in it");
-    let text =
-        format!("grant the service account {account} the permission to {verb} {resource}{place}{loss}");
+    let text = format!(
+        "grant the service account {account} the permission to {verb} {resource}{}{place}{loss}",
+        object.map(|it| format!(" {it:?}")).unwrap_or_default()
+    );
     let create = |words: &'static str| Command::new(words).word(&name).namespace(namespace);
+    let role = create(role).word(&format!("--verb={verbs}")).word(&format!("--resource={resource}"));
     vec![
         Fix.runs(
             &text,
-            create(role).word(&format!("--verb={verbs}")).word(&format!("--resource={resource}")),
+            object.into_iter().fold(role, |role, it| role.word(&format!("--resource-name={it}"))),
         ),
         Fix.runs(
             &text,

@@ -13,7 +13,7 @@ use crate::object::{ObjectId, is_built_in};
 use crate::signs::message::{Message, Weight};
 use crate::signs::references::{self, is_remote};
 use crate::time::{LASTING_S, REACTION_S};
-use crate::words::{names, organization};
+use crate::words::{has_phrase, names, organization};
 
 /// The number of kinds in messages that are listed.
 const MENTIONED_MAX: usize = 5;
@@ -33,7 +33,7 @@ pub(crate) fn in_messages(case: &Case<'_>, object: &Value, trail: &mut Trail) {
                 tasks::is_task(other) && object.deleted_s() <= other.time_s("metadata.creationTimestamp");
             if is_task && !other.is_terminating() {
                 trail.findings.extend(tasks::explain(case.facts, other, Task::CleanUp));
-            } else if other.is_terminating() || (message.is_about_users() && may_use(other, object, message))
+            } else if other.is_terminating() || (message.is_about_others() && is_user(other, object, message))
             {
                 found.push(other);
             }
@@ -49,7 +49,8 @@ pub(crate) fn referrers(case: &Case<'_>, object: &Value, trail: &mut Trail) {
     }
     let (facts, id) = (case.facts, ObjectId::of(object));
     let mut messages = case.messages_about(object);
-    messages.retain(|it| it.is_about_users());
+    messages.retain(|it| it.is_about_others());
+    let is_in_use = messages.iter().any(|it| it.is_about_users());
     let mentioned: Vec<&Kind> = messages.iter().flat_map(|it| mentioned(facts, object, it)).collect();
     let is_empty = |kind: &&Kind| {
         let is_named = !is_built_in(&kind.group) && messages.iter().any(|it| names(&it.text, &kind.kind));
@@ -63,7 +64,7 @@ pub(crate) fn referrers(case: &Case<'_>, object: &Value, trail: &mut Trail) {
     let may_wait = !messages.is_empty() || case.weight() == Weight::None;
     let kinds = if is_mentioned || !may_wait { mentioned } else { siblings(facts, id.group()) };
     let list = |kind: &Kind| {
-        let everywhere = (!messages.is_empty() && !is_built_in(&kind.group))
+        let everywhere = ((is_in_use || is_mentioned) && !is_built_in(&kind.group))
             .then(|| facts.list(&kind.resource(), "").ok());
         everywhere.flatten().unwrap_or_else(|| beside(facts, kind, object))
     };
@@ -74,7 +75,7 @@ pub(crate) fn referrers(case: &Case<'_>, object: &Value, trail: &mut Trail) {
             (is_owner(object, other), references::of(other).iter().any(|it| it.is_to(&id)));
         // The garbage collector deletes dependents only after their owner, so a controller that waits for them has to
         // delete them itself.
-        if (refers && !messages.is_empty()) || (is_owned && is_mentioned) {
+        if (is_mentioned && (refers || is_owned)) || (is_in_use && refers && !is_copy(other)) {
             found.push(other);
         } else if refers && !is_owned {
             trail.namers.push(ObjectId::of(other));
@@ -83,14 +84,25 @@ pub(crate) fn referrers(case: &Case<'_>, object: &Value, trail: &mut Trail) {
     add(case, object, &found, trail);
 }
 
-/// A controller can delete the objects one by one. Those that are left then only wait for their turn.
+/// A backup names what it is a copy of, and is meant to outlive it.
+fn is_copy(object: &Value) -> bool {
+    ["Backup", "Snapshot", "Restore"].iter().any(|it| object.text("kind").contains(it))
+}
+
+/// An object becomes a user, which the answer advises to delete, only if the controller is not about to delete it:
+/// none of the others is terminating, and nothing has changed for a while.
 fn add(case: &Case<'_>, object: &Value, found: &[&Value], trail: &mut Trail) {
     let has_begun = found.iter().any(|it| it.is_terminating());
     let is_changing = case.facts.since(case.changed_s()) < LASTING_S;
     for other in found {
-        match !other.is_terminating() && (has_begun || (is_changing && is_owner(object, other))) {
-            true => trail.pending.push(ObjectId::of(other)),
-            false => trail.add(other),
+        match is_owner(object, other) {
+            _ if other.is_terminating() => trail.add(other),
+            true if has_begun || is_changing => trail.pending.push(ObjectId::of(other)),
+            false if has_begun || case.age_s < LASTING_S => trail.namers.push(ObjectId::of(other)),
+            _ => {
+                trail.add(other);
+                trail.are_users_inferred = true;
+            }
         }
     }
 }
@@ -112,28 +124,23 @@ fn is_open(case: &Case<'_>, object: &Value, trail: &Trail) -> bool {
 }
 
 fn is_blocked(message: &Message) -> bool {
-    message.is_pending() || message.is_about_users() || message.weight != Weight::None
+    message.is_pending() || message.is_about_others() || message.weight != Weight::None
 }
 
 fn is_owner(owner: &Value, object: &Value) -> bool {
     object.items("metadata.ownerReferences").iter().any(|it| it["uid"] == *owner.at("metadata.uid"))
 }
 
-/// What `object` itself refers to, is owned by, or cannot delete because it is in use, is no user.
-fn may_use(other: &Value, object: &Value, message: &Message) -> bool {
-    let id = ObjectId::of(other);
-    let is_used = message.text.split(id.name.as_str()).skip(1).any(|rest| {
-        let mut words =
-            rest.split([' ', '"', '\'', ':']).filter(|it| !["", "is", "still", "being", "in"].contains(it));
-        words
-            .next()
-            .is_some_and(|it| ["use", "used", "referenced"].contains(&it.trim_end_matches([',', '.'])))
-    });
-    !is_used
-        && !is_owner(other, object)
-        && !references::of(object).iter().any(|it| it.is_to(&id))
-        && !id.is("", "Namespace")
-        && !id.is("", "Node")
+/// A message also names what an object needs, such as its server. A user refers to the object, belongs to it, or
+/// follows words such as "used by".
+fn is_user(other: &Value, object: &Value, message: &Message) -> bool {
+    let before = message.text.split(other.name()).next().unwrap_or_default();
+    let is_called_user = has_phrase(before, "used by|in use by|referenced by|dependents|dependants");
+    let is_needed =
+        is_owner(other, object) || references::of(object).iter().any(|it| it.is_to(&ObjectId::of(other)));
+    let is_linked =
+        is_owner(object, other) || references::of(other).iter().any(|it| it.is_to(&ObjectId::of(object)));
+    (is_linked || is_called_user) && !is_needed && !["Namespace", "Node"].contains(&other.text("kind"))
 }
 
 /// The objects of `kind` that a message names: beside `object`, or as `namespace/name`.

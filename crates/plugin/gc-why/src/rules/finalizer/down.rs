@@ -14,7 +14,10 @@ pub(crate) fn down(case: &Case<'_>, finding: &mut Finding) -> Option<Outlook> {
     if !controller.state().is_down() {
         return None;
     }
-    if let Some(first) = case.end.sample.first().filter(|_| controller.state() == State::Crashing) {
+    let has_role = controller.standing.steps.iter().any(|it| matches!(it, Step::Bind { .. }));
+    let is_log_telling =
+        controller.state() == State::Crashing || (controller.state() == State::LacksPermission && !has_role);
+    if let Some(first) = case.end.sample.first().filter(|_| is_log_telling) {
         let lines = case.messages().filter(|it| matches!(it.source, Source::Log { .. }));
         faults::advise(facts, finding, first, lines.map(|it| it.text.as_str()));
     }

@@ -85,7 +85,7 @@ pub(crate) fn unchanged(case: &Case<'_>, finding: &mut Finding) -> Option<Outloo
         }
         return Some(Outlook::Unknown);
     }
-    let is_waiting = said.iter().any(|it| it.is_pending() || it.is_about_users());
+    let is_waiting = said.iter().any(|it| it.is_pending() || it.is_about_others());
     match has_reacted {
         true if STALLED_S <= facts.since(since_s) => {
             // A controller that has fallen silent may have said something new at the end.
@@ -127,7 +127,11 @@ pub(crate) fn unchanged(case: &Case<'_>, finding: &mut Finding) -> Option<Outloo
     if let Some(first) = case.end.sample.first().filter(|_| case.finalizer == FOREGROUND_FINALIZER) {
         finding.advise(Step::StopWaiting(ObjectId::of(first)));
     }
-    Some(stuck_if(is_waiting && SLOW_S <= facts.since(since_s)))
+    // Without a time, the message may be much newer than the deletion. What waits for a lost node waits for ever.
+    let is_timed = said.iter().any(|it| it.since_s.is_some());
+    let is_on_lost_node = finding.evidence.iter().any(|it| matches!(it, Evidence::OnLostNode { .. }));
+    let patience_s = if is_timed || is_on_lost_node { SLOW_S } else { 4 * SLOW_S };
+    Some(stuck_if(is_waiting && patience_s <= facts.since(since_s)))
 }
 
 pub(super) fn add_hint(case: &Case<'_>, finding: &mut Finding) {
@@ -144,7 +148,6 @@ fn touch(case: &Case<'_>, finding: &mut Finding) {
 fn add_namers(case: &Case<'_>, finding: &mut Finding) {
     let namers: Vec<ObjectId> = case.trails.iter().flat_map(|(_, it)| it.namers.clone()).collect();
     if !namers.is_empty() {
-        finding.note(Evidence::NamedBy(namers.clone()));
         finding.advise(Step::CheckNamers(namers));
     }
 }

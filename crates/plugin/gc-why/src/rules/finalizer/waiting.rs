@@ -29,6 +29,9 @@ pub(crate) fn for_others(case: &Case<'_>, finding: &mut Finding) -> Option<Outlo
     }) {
         finding.advise_all(&case.release(Resort::SkipTask));
     }
+    if STALLED_S <= case.age_s && case.trails.iter().any(|(_, trail)| trail.are_users_inferred) {
+        finding.advise_all(&case.release(Resort::KeepUsers));
+    }
     let is_normal = case.weight() != Weight::LastingFailure && case.age_s < STALLED_S;
     Some(if is_normal { Outlook::Waiting } else { Outlook::Unknown })
 }
