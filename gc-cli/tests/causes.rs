@@ -75,7 +75,7 @@ fn x1_rook_was_uninstalled_before_its_cluster() {
         >   Holds        namespace/rook-ceph
         >   Controller   the Rook operator, which seems to be gone: no workload is named rook-ceph-operator
         >   Destroys     when the controller finishes: data that is named above
-        >   Fix          unless it runs outside of the cluster, install the Rook operator again, but not in rook-ceph, which is being deleted; it then finishes the deletion
+        >   Fix          install the Rook operator again, but not in rook-ceph, which is being deleted; it then finishes the deletion
         >                or, if it is gone for good, clean up by hand and remove the finalizer:
         >                  kubectl gc release cephcluster.ceph.rook.io/main -n rook-ceph --finalizer cephcluster.ceph.rook.io --kubeconfig=KUBECONFIG
         >   If removed   the Ceph daemons are deleted although volumes or buckets may still need them, and the disks are not cleaned
@@ -105,7 +105,7 @@ fn x1_webhook_that_refuses_to_remove_a_finalizer() {
         >   Holds        namespace/longhorn-system
         >   Controller   Longhorn, which seems to be gone: no workload is named longhorn-manager
         >   Destroys     when the controller finishes: data that is named above
-        >   Fix          unless it runs outside of the cluster, install Longhorn again, but not in longhorn-system, which is being deleted; it then finishes the deletion
+        >   Fix          install Longhorn again, but not in longhorn-system, which is being deleted; it then finishes the deletion
         >                or, if it is gone for good, clean up by hand and remove the finalizer:
         >                  kubectl gc release volume.longhorn.io/data -n longhorn-system --finalizer longhorn.io --kubeconfig=KUBECONFIG
         >   If removed   the replicas' data stays on the disks, or a volume can no longer be repaired
@@ -403,7 +403,7 @@ fn x1_istio_operator_in_the_same_namespace() {
         >   Holds        namespace/istio-operator
         >   Controller   the old Istio operator, which seems to be gone: no workload is named istio-operator
         >   Destroys     when the controller finishes: the Istio control plane and the gateways that this object installed
-        >   Fix          unless it runs outside of the cluster, install the old Istio operator again, but not in istio-operator, which is being deleted; it then finishes the deletion
+        >   Fix          install the old Istio operator again, but not in istio-operator, which is being deleted; it then finishes the deletion
         >                or, if it is gone for good, clean up by hand and remove the finalizer:
         >                  kubectl gc release istiooperator.install.istio.io/main -n istio-operator --finalizer istio-finalizer.install.istio.io --kubeconfig=KUBECONFIG
         >   If removed   parts of Istio stay installed

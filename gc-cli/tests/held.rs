@@ -619,15 +619,6 @@ fn x1_why_and_stuck_name_the_hold() {
                      kubectl gc held keep shop/UID --kubeconfig=KUBECONFIG
                    if it is intended, confirm it:
                      kubectl gc held confirm shop/UID --kubeconfig=KUBECONFIG
-
-        Stuck, 2s: Held by gc-daemon: the dependents of database.db.example/orders in shop
-          Holds      database.db.example/orders -n shop
-          Reason     --cascade-limit holds 4 objects until somebody decides, says the Lease kube-system/gc-daemon
-          Destroys   if you confirm it: data that is named above
-          Fix        if the deletion is a mistake, keep the objects:
-                       kubectl gc held keep shop/UID --kubeconfig=KUBECONFIG
-                     if it is intended, confirm it:
-                       kubectl gc held confirm shop/UID --kubeconfig=KUBECONFIG
         exit status 2
     "#]]);
     assert!(!run(&world.front, "stuck -n default").0.contains("Held"));

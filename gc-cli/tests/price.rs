@@ -270,7 +270,7 @@ fn x1_controller_destroys_only_what_has_not_opted_out() {
         >   Destroys     when the controller finishes: data that is named above
         >                when it finishes its other deletions too:
         >                  with volume.longhorn.io/elsewhere -n post: the data of the volume, replica, snapshot or backup that this object stands for
-        >   Fix          unless it runs outside of the cluster, install Longhorn again; it then finishes the deletion
+        >   Fix          install Longhorn again; it then finishes the deletion
         >                or, if it is gone for good, clean up by hand and remove the finalizer:
         >                  kubectl gc release volume.longhorn.io/asked -n shop --finalizer longhorn.io --kubeconfig=KUBECONFIG
         >   If removed   the replicas' data stays on the disks, or a volume can no longer be repaired
