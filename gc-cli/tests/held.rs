@@ -628,6 +628,19 @@ fn x1_why_and_stuck_name_the_hold() {
 }
 
 #[test]
+fn x1_stateful_set_names_the_hold_of_its_claim() {
+    let set = r#"{"metadata": {"name": "db"}, "spec": {"replicas": 1, "persistentVolumeClaimRetentionPolicy": {"whenScaled": "Delete"}}}"#;
+    let objects = format!(
+        "ns/shop\npost /apis/apps/v1/namespaces/shop/statefulsets {set}\npod/db-0 @shop\npvc/data-db-0 @shop owners=[pod/db-0]"
+    );
+    let world = World::new(&objects, "--cascade-limit=pvc=0");
+    world.send(&Request::delete("/api/v1/namespaces/shop/pods/db-0"));
+    world.wait_for_holds(1);
+    let why = run(&world.front, "why sts/db").0;
+    assert!(why.contains("cannot create pod/db-0") && why.contains("kubectl gc held confirm shop/"), "{why}");
+}
+
+#[test]
 fn x1_why_finds_the_hold_in_any_namespace() {
     let world = World::new(DATABASE, "--cascade-limit=pvc=0 --leader-elect-resource-namespace=default");
     world.send(&Request::delete("/apis/db.example/v1/namespaces/shop/databases/orders"));

@@ -89,10 +89,8 @@ pub(crate) enum Evidence {
     },
 
     // Pods, nodes and volumes.
-    PreStop {
-        container: String,
-        grace_s: i64,
-    },
+    /// With the name of the container.
+    PreStop(String),
     GracePeriod(i64),
     /// The grace period has ended then.
     Overdue(i64),

@@ -13,7 +13,7 @@ pub(crate) use price::{Destruction, Price, Scope, When, with_waiting};
 use serde_json::Value;
 pub use standing::State;
 pub(crate) use standing::{Identity, Lease, Proof, Standing, Unread};
-pub(crate) use step::{Program, Resort, Setting, Step};
+pub(crate) use step::{Containers, Program, Resort, Setting, Step};
 
 use crate::facts::{Facts, Group};
 use crate::json::Json;

@@ -192,11 +192,16 @@ pub(crate) enum Step {
         pod: ObjectId,
         container: String,
     },
-    ShortenGracePeriod(ObjectId),
+    EndPreStop {
+        pod: ObjectId,
+        container: String,
+    },
+    /// With the name of the node.
+    KillContainers(String),
     Force {
         pod: ObjectId,
         has_finalizers: bool,
-        has_stopped: bool,
+        containers: Containers,
     },
     CheckNodeCleanUp,
     BringNodeBack(String),
@@ -263,6 +268,14 @@ pub(crate) enum Step {
     Finalize {
         is_foreign: bool,
     },
+}
+
+/// What is known about the containers of a pod.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Containers {
+    Stopped,
+    Running,
+    Unknown,
 }
 
 /// When removing a finalizer by hand is right.

@@ -8,7 +8,7 @@ use super::{admission, in_use};
 use crate::case::End;
 use crate::facts::{Facts, Group, Reason};
 use crate::finding::{
-    Cause, Evidence, Finding, Kubelet, Operation, Price, Step, When, ids, stuck_if, with_waiting,
+    Cause, Containers, Evidence, Finding, Kubelet, Operation, Price, Step, When, ids, stuck_if, with_waiting,
 };
 use crate::json::Json;
 use crate::object::ObjectId;
@@ -66,19 +66,27 @@ fn explain(facts: &Facts, group: &Group) -> Vec<Finding> {
             advise_on_node(facts, &mut finding, node, lost);
             Outlook::Stuck
         }
+        Kubelet::Restarting => {
+            finding.advise(Step::BringNodeBack(node.into()));
+            Outlook::Unknown
+        }
         _ if facts.now_s() < end_s && !have_stopped => in_grace_period(facts, &mut finding, pod, end_s),
         _ => overdue(facts, &mut finding, pod, state, have_stopped),
     };
-    if finding.outlook == Outlook::Stuck || LASTING_S <= facts.since(end_s) {
+    let is_impatient =
+        finding.steps.iter().any(|it| matches!(it, Step::EndPreStop { .. } | Step::KillContainers(_)));
+    let may_force = is_impatient || finding.outlook == Outlook::Stuck || LASTING_S <= facts.since(end_s);
+    if may_force {
+        let containers = match (have_stopped && lost.is_none(), is_impatient) {
+            (true, _) => Containers::Stopped,
+            (false, true) => Containers::Running,
+            (false, false) => Containers::Unknown,
+        };
         let has_finalizers = !pod.items("metadata.finalizers").is_empty();
-        finding.advise(Step::Force {
-            pod: ObjectId::of(pod),
-            has_finalizers,
-            has_stopped: have_stopped && lost.is_none(),
-        });
+        finding.advise(Step::Force { pod: ObjectId::of(pod), has_finalizers, containers });
         finding.prices.push(Price::deleting(When::PodGone, with_waiting(facts, pod)));
     }
-    if finding.outlook == Outlook::Stuck || SILENT_S <= facts.since(end_s) {
+    if may_force || SILENT_S <= facts.since(end_s) {
         finding.note(Evidence::IfForced { has_stopped: have_stopped });
     }
     refused.into_iter().chain([finding]).collect()
@@ -90,33 +98,41 @@ fn have_exited(pod: &Value) -> bool {
     !statuses.is_empty() && statuses.iter().all(|it| it.at("state.terminated").is_object())
 }
 
+/// The first container that has a preStop hook, and has not exited.
+fn hooked_container(pod: &Value) -> Option<&str> {
+    let has_exited = |name: &&str| {
+        pod.items("status.containerStatuses")
+            .iter()
+            .any(|it| it["name"] == *name && it.at("state.terminated").is_object())
+    };
+    let hooked = pod.items("spec.containers").iter().filter(|it| it.at("lifecycle.preStop").is_object());
+    hooked.map(|it| it.text("name")).find(|it| !has_exited(it))
+}
+
+/// A second DELETE with a shorter grace period does not help: the kubelet goes on with the first one.
 fn in_grace_period(facts: &Facts, finding: &mut Finding, pod: &Value, end_s: i64) -> Outlook {
     /// The default grace period, in which nearly all programs stop.
     const USUAL_S: i64 = 30;
-    let (id, grace_s) = (ObjectId::of(pod), pod.number("metadata.deletionGracePeriodSeconds"));
-    let has_exited = |name: &str| {
-        pod.items("status.containerStatuses")
-            .iter()
-            .any(|it| it["name"] == name && it.at("state.terminated").is_object())
-    };
-    let mut containers =
-        pod.items("spec.containers").iter().filter(|_| facts.is_older(pod.deleted_s(), USUAL_S));
-    let hooked = containers.find(|it| it.at("lifecycle.preStop").is_object() && !has_exited(it.text("name")));
-    finding.advise(Step::WaitForGracePeriod(end_s));
-    if let Some(container) = hooked.map(|it| it.text("name").to_owned()) {
-        finding.note(Evidence::PreStop { container: container.clone(), grace_s });
-        finding.advise(Step::CheckPreStop { pod: id.clone(), container });
-    }
+    let hooked = hooked_container(pod).filter(|_| facts.is_older(pod.deleted_s(), USUAL_S));
     // Databases ask for days, and then wait for something that may never happen.
-    if !facts.is_older(pod.deleted_s(), if hooked.is_some() { LASTING_S } else { STALLED_S }) {
+    let is_long = facts.is_older(pod.deleted_s(), if hooked.is_some() { LASTING_S } else { STALLED_S });
+    finding.advise(Step::WaitForGracePeriod(end_s));
+    if is_long || hooked.is_some() {
+        finding.note(Evidence::GracePeriod(pod.number("metadata.deletionGracePeriodSeconds")));
+    }
+    hooked.into_iter().for_each(|container| add_hook(finding, pod, container, is_long));
+    if !is_long {
         return Outlook::Waiting;
     }
-    if hooked.is_none() {
-        finding.note(Evidence::GracePeriod(grace_s));
-    }
-    finding.advise(Step::ShortenGracePeriod(id));
-    finding.prices.push(Price::deleting(When::PodGone, with_waiting(facts, pod)));
+    finding.steps.extend(hooked.is_none().then(|| Step::KillContainers(pod.text("spec.nodeName").into())));
     Outlook::Unknown
+}
+
+fn add_hook(finding: &mut Finding, pod: &Value, container: &str, may_end: bool) {
+    let (pod, container) = (ObjectId::of(pod), container.to_owned());
+    finding.note(Evidence::PreStop(container.clone()));
+    finding.advise(Step::CheckPreStop { pod: pod.clone(), container: container.clone() });
+    finding.steps.extend(may_end.then_some(Step::EndPreStop { pod, container }));
 }
 
 /// A kubelet that works removes a pod within seconds after its containers have stopped, or have been killed.
@@ -136,6 +152,9 @@ fn overdue(facts: &Facts, finding: &mut Finding, pod: &Value, state: Kubelet, ha
     }
     if end_s <= facts.now_s() {
         finding.note(Evidence::Overdue(end_s));
+    }
+    if let Some(container) = hooked_container(pod).filter(|_| state == Kubelet::Ready && !has_stopped) {
+        add_hook(finding, pod, container, SILENT_S <= late_s);
     }
     let (id, node) = (ObjectId::of(pod), pod.text("spec.nodeName").to_owned());
     let is_unmounting = state == Kubelet::Ready

@@ -13,24 +13,29 @@ pub struct Style<'a> {
     pub cluster_flags: &'a str,
 }
 
-/// A command, without the flags that select the cluster.
+/// A command without the flags that select the cluster, and the program that `kubectl exec` runs, which follows them.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Command(String);
+pub(super) struct Command(String, &'static str);
 
 impl Command {
     /// `words` is fixed text. Text from the cluster goes through [`Command::word`].
     pub(super) fn new(words: &'static str) -> Command {
-        Command(format!("kubectl {words}"))
+        Command(format!("kubectl {words}"), "")
     }
 
     pub(super) fn helm(words: &'static str) -> Command {
-        Command(format!("helm {words}"))
+        Command(format!("helm {words}"), "")
     }
 
     /// The whole command. `cluster_flags` are those of kubectl.
     pub(super) fn line(&self, cluster_flags: &str) -> String {
         if !self.0.starts_with("helm ") {
-            return format!("{}{cluster_flags}", self.0);
+            return format!(
+                "{}{cluster_flags}{}{}",
+                self.0,
+                if self.1.is_empty() { "" } else { " -- " },
+                self.1
+            );
         }
         let flags = cluster_flags
             .replace(" --context=", " --kube-context=")
@@ -54,7 +59,11 @@ impl Command {
 
     /// Appends one argument, in quotes if the shell would interpret it.
     pub(super) fn word(self, word: &str) -> Command {
-        Command(format!("{} {}", self.0, shell_word(word)))
+        Command(format!("{} {}", self.0, shell_word(word)), self.1)
+    }
+
+    pub(super) fn running(self, program: &'static str) -> Command {
+        Command(self.0, program)
     }
 
     pub(super) fn namespace(self, namespace: &str) -> Command {

@@ -88,10 +88,8 @@ pub(super) fn rows(view: &View, finding: &Finding, evidence: &Evidence) -> Vec<R
         Evidence::UnusedClaim => Reason.says("no pod on a node uses it"),
         Evidence::UnusedVolume { is_bound } => Reason.says(format!("it has no claim{}", only(*is_bound, ", but its phase is still Bound"))),
 
-        Evidence::PreStop { container, grace_s } => Reason.says(format!(
-            "the pod has {} to stop, and its container {container} has a preStop hook; the container is told to stop only \
-             when that hook has ended",
-            age(*grace_s)
+        Evidence::PreStop(container) => Reason.says(format!(
+            "its container {container} has a preStop hook, and is told to stop only when that hook has ended"
         )),
         Evidence::GracePeriod(grace_s) => Reason.says(format!("the pod has {} to stop", age(*grace_s))),
         Evidence::Overdue(end_s) => Reason.says(format!("the grace period ended {} ago", view.age(*end_s))),

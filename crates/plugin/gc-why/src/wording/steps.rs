@@ -8,7 +8,7 @@ use super::row::Label::Fix;
 use super::row::Row;
 use super::standing::setting;
 use crate::diagnosis::View;
-use crate::finding::{Program, Resort, Step};
+use crate::finding::{Containers, Program, Resort, Step};
 use crate::json::format_time;
 use crate::marks::{PROTECTION_LABEL, WAKE_ANNOTATION};
 use crate::object::ObjectId;
@@ -270,26 +270,33 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
         ),
         Step::FreeMount { node, uid } => Fix.says(format!(
             "on {node}, journalctl -u kubelet | grep {} shows why; for \"target is busy\", end the process or the \
-             mount that uses the volume's directory",
+             mount that uses the volume's directory, and allow two minutes for the next attempt",
             shell_word(uid)
         )),
         Step::CheckPreStop { pod, container } => Fix.runs(
             "the hook may hang; to see what it runs",
             Command::on("get", pod).word("-o").word(&format!("jsonpath={{.spec.containers[?(@.name==\"{container}\")].lifecycle.preStop}}")),
         ),
-        Step::ShortenGracePeriod(pod) => on(
-            "or shorten the period; the program is then killed, and loses what it has not handed over or saved",
-            "delete --grace-period=30",
-            pod,
+        Step::EndPreStop { pod, container } => Fix.runs(
+            "or kill the hook's process, on the node or in this shell, since a shorter grace period does not end it; the \
+             program then stops, and loses what the hook has not handed over or saved",
+            Command::on("exec -it", pod).word("-c").word(container).running("sh"),
         ),
-        Step::Force { pod, has_finalizers, has_stopped } => {
+        Step::KillContainers(node) => Fix.says(format!(
+            "or kill its containers on {node}, for example with crictl stop; they lose what they have not saved"
+        )),
+        Step::Force { pod, has_finalizers, containers } => {
             let force = Command::on("delete --force --grace-period=0", pod);
-            let text = format!("or{} force the deletion", only(!has_stopped, ", if you are sure that its containers no longer run,"));
+            let text = match containers {
+                Containers::Stopped => "or force the deletion",
+                Containers::Running => "or, only if its containers may keep running for now, remove just the object",
+                Containers::Unknown => "or, if you are sure that its containers no longer run, force the deletion",
+            };
             // kubectl would wait for the finalizers, which forcing does not remove.
             Fix.runs(text, if *has_finalizers { force.word("--wait=false") } else { force })
         }
         Step::CheckNodeCleanUp => Fix.says("kube-controller-manager cleans up after a deleted node within minutes; check that it runs"),
-        Step::BringNodeBack(node) => Fix.runs("bring the node back", Command::new("describe node").word(node)),
+        Step::BringNodeBack(node) => Fix.runs("bring the node back, or start its kubelet", Command::new("describe node").word(node)),
         Step::TaintNode(node) => Fix.runs(
             "or, only if the machine is switched off, let Kubernetes remove all its pods and detach their volumes",
             Command::new("taint node").word(node).word("node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"),

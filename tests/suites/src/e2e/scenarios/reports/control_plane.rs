@@ -5,7 +5,6 @@ use gc_client::{ApiResource, discover};
 use serde_json::{Value, json};
 
 use super::objects::Place;
-use super::times;
 use crate::support::api::Api;
 use crate::support::failure::{Failure, Result, ensure};
 use crate::support::json::ValueExt;
@@ -31,11 +30,10 @@ fn is_terminating(object: &Value) -> bool {
     !object.meta("deletionTimestamp").is_empty()
 }
 
-/// Containers stop at once, but a preStop hook takes the whole grace period.
+/// Containers stop at once, but a preStop hook hangs. A real kubelet does not end it for a shorter grace period.
 fn stop_pod(api: &Api, place: &Place, pod: &Value) -> Result<()> {
     let has_hook = pod["spec"]["containers"].elements().any(|it| it["lifecycle"]["preStop"].is_object());
-    let is_due = pod.meta("deletionTimestamp") <= times::ago("0s")?.as_str();
-    ensure(is_due || !has_hook, || "its preStop hook runs".into())?;
+    ensure(!has_hook, || "its preStop hook runs".into())?;
     let node = api.get(&format!("/api/v1/nodes/{}", pod["spec"]["nodeName"].text()))?.unwrap_or_default();
     let mut conditions = node["status"]["conditions"].elements();
     ensure(conditions.any(|it| it["type"] == "Ready" && it["status"] == "True"), || {
