@@ -3,7 +3,7 @@
 
 use std::error::Error;
 use std::fmt::Display;
-use std::io;
+use std::io::{self, IsTerminal};
 use std::process::ExitCode;
 use std::thread::Builder;
 
@@ -14,7 +14,7 @@ use gc_daemon::flags::Flags;
 use gc_daemon::{logging, open_files, replay};
 use gc_threads::ThreadError;
 use log::{info, warn};
-use signal_hook::consts::{SIGINT, SIGTERM};
+use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 use signal_hook::low_level::raise;
 
@@ -58,7 +58,7 @@ fn exit_code(ended: Result<(), impl Display>) -> ExitCode {
 /// Runs the daemon in its own thread, so that the main thread can exit after a signal even if the daemon hangs.
 fn run(flags: Flags) -> Result<(), Box<dyn Error>> {
     let (stop, stopped) = bounded(0);
-    let signalled = signals()?;
+    let signalled = signals(&flags)?;
     if flags.exit_with_stdin {
         end_with_stdin()?;
     }
@@ -87,12 +87,28 @@ fn run(flags: Flags) -> Result<(), Box<dyn Error>> {
     }
 }
 
-/// Returns a channel that receives a message on SIGTERM or SIGINT.
-fn signals() -> Result<Receiver<()>, Box<dyn Error>> {
+/// Returns a channel that receives a message when a signal asks the program to stop.
+///
+/// SIGHUP asks for a reload, so it never stops a service. In a terminal and without a file to reload, it means that
+/// the terminal was closed, and nobody would notice that the program still deletes objects.
+fn signals(flags: &Flags) -> Result<Receiver<()>, Box<dyn Error>> {
     let (signalled_in, signalled) = bounded(1);
-    let mut signals = Signals::new([SIGTERM, SIGINT]).map_err(|e| format!("cannot wait for signals: {e}"))?;
-    // If the channel is full, an earlier signal has already requested the shutdown.
-    gc_threads::spawn("signals", move || signals.forever().for_each(|_| _ = signalled_in.try_send(())))?;
+    let mut signals =
+        Signals::new([SIGTERM, SIGINT, SIGHUP]).map_err(|e| format!("cannot wait for signals: {e}"))?;
+    let is_reloaded = flags.reloaded_file().is_some();
+    let has_terminal = io::stdout().is_terminal() || io::stderr().is_terminal();
+    let handle = move |signal| match signal {
+        // The thread `config` gets the signal too.
+        SIGHUP if is_reloaded => {}
+        SIGHUP if !has_terminal => {
+            warn!(
+                "ignored SIGHUP: there is no --config file to read again; to change flags, restart gc-daemon"
+            );
+        }
+        // If the channel is full, an earlier signal has already requested the shutdown.
+        _ => _ = signalled_in.try_send(()),
+    };
+    gc_threads::spawn("signals", move || signals.forever().for_each(handle))?;
     Ok(signalled)
 }
 

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -26,6 +27,13 @@ const RELOADABLE: [&str; 3] = ["cascade-limit", "orphan-wait-limit", "v"];
 /// writing the file.
 const READ_INTERVAL: Duration = Duration::from_secs(1);
 
+impl Flags {
+    /// The file of `--config`, if it is read again after a change or SIGHUP. A pipe can be read only once.
+    pub fn reloaded_file(&self) -> Option<&Path> {
+        self.config.as_deref().filter(|file| file.is_file())
+    }
+}
+
 /// Starts the thread `config` if there is a configuration file. Returns a receiver that gets the new settings after each
 /// change, and a sender. Dropping the sender stops the thread.
 ///
@@ -38,8 +46,7 @@ pub(crate) fn start(
     metrics: Arc<Metrics>,
 ) -> Result<(Receiver<Box<Reloadable>>, Sender<()>), Error> {
     let (stop, stopped) = bounded(0);
-    // Only regular files are polled, because a pipe can be read only once.
-    let Some(file) = flags.config.clone().filter(|file| file.is_file()) else { return Ok((never(), stop)) };
+    let Some(file) = flags.reloaded_file().map(Path::to_owned) else { return Ok((never(), stop)) };
     let mut has_sighup = watch_sighup().map_err(Error::Sighup)?;
     let (changes, reloads) = bounded(0);
     let (flags, mut previous) = (flags.clone(), Ok(flags.from_file.clone()));

@@ -35,6 +35,8 @@ fn r3_standby_takes_over_when_the_leader_stops() {
         standby.page("/readyz?verbose").1.contains(&expected).then_some(())
     });
     assert_eq!(standby.metric("leader_election_master_status{name=\"gc-daemon\"}"), Some(0.0));
+    world.daemon.wait_for_log(&format!("{first} is the leader (this instance)"));
+    standby.wait_for_log(&format!("{first} is the leader (another instance)"));
 
     // The standby keeps its graph up to date, but collects nothing.
     world.load("cm/a @ns owners=[cm/nobody#u1]");

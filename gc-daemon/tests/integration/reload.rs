@@ -49,6 +49,15 @@ fn r1b_sighup_reads_the_file_again() {
 }
 
 #[test]
+fn r1b_sighup_without_a_file_is_ignored() {
+    let world = World::with(OBJECTS, &[], |_| {});
+    world.daemon.signal("HUP");
+    world.daemon.wait_for_log("ignored SIGHUP: there is no --config file to read again");
+    world.delete("cm/owner @ns", "Background");
+    world.becomes(&[]);
+}
+
+#[test]
 fn r1_configz_is_a_valid_configuration_file() {
     let world = World::with(OBJECTS, &["--cascade-limit=5,pods=1:5%"], |_| {});
     let file = TempFile::new(&world.daemon.page("/configz").1);

@@ -140,6 +140,11 @@ impl LeaderElector {
         self.observed.as_ref().map(|(lease, _)| lease.holder.as_str()).filter(|holder| !holder.is_empty())
     }
 
+    /// The identity of this candidate.
+    pub fn identity(&self) -> &str {
+        &self.identity
+    }
+
     /// The time until which this instance may assume that some instance leads. `None` if it knows of no holder.
     pub fn known_until(&self) -> Option<Duration> {
         let (lease, changed_at) = self.observed.as_ref().filter(|(lease, _)| !lease.holder.is_empty())?;

@@ -167,7 +167,8 @@ impl Leadership {
             holder.clone_into(&mut state.holder);
             match holder {
                 "" => info!("nobody holds the Lease"),
-                holder => info!("{holder} is the leader"),
+                holder if holder == elector.identity() => info!("{holder} is the leader (this instance)"),
+                holder => info!("{holder} is the leader (another instance)"),
             }
         }
     }
