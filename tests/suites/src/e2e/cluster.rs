@@ -1,8 +1,9 @@
 //! The cluster in which the scenarios run.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
-use gc_client::Config;
+use gc_client::{Config, Method};
 use serde_json::json;
 
 use crate::e2e::existing::{self, PREFIX, Reservation};
@@ -12,11 +13,17 @@ use crate::support::collector::{Duty, Launcher, Program};
 use crate::support::dirs::RunDir;
 use crate::support::failure::{Failure, Result, ensure};
 use crate::support::flags::{CollectorKind, E2e, Provider};
-use crate::support::json::ValueExt;
+use crate::support::json::{ValueExt, is_ready};
 use crate::support::kinds;
 use crate::support::kubeconfig;
+use crate::support::poll::{Poll, eventually_to};
 use crate::support::rig::{self, RBAC, Rig};
 use crate::support::ttl_kinds::TTL_CONFIG;
+
+/// How long a cluster may take to become ready again. The kubelet waits up to five minutes before it restarts an API
+/// server that has failed repeatedly.
+const READY_DEADLINE: Duration = Duration::from_secs(6 * 60);
+const READY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A running cluster without a garbage collector. Dropping it removes everything that was created for the tests.
 pub struct Cluster {
@@ -45,6 +52,9 @@ pub fn provider(flags: &E2e) -> Result<Provider> {
     for (is_given, needed, error) in [
         (flags.kubeconfig.is_some(), Provider::Kubeconfig, "--kubeconfig needs --provider kubeconfig"),
         (flags.dry_run, Provider::Kind, "--dry-run needs --provider kind"),
+        (flags.image.is_some(), Provider::Kind, "--image needs --provider kind"),
+        (flags.pod_image.is_some(), Provider::Kind, "--pod-image needs --provider kind"),
+        (flags.dist, Provider::Kind, "--dist needs --provider kind"),
         (servers.kubernetes.is_some(), Provider::Rig, "--kubernetes needs --provider rig"),
         (servers.storage.is_some(), Provider::Rig, "--storage needs --provider rig"),
         (!flags.row.is_empty(), Provider::Rig, "--row needs --provider rig"),
@@ -68,8 +78,8 @@ impl Cluster {
     }
 
     /// Creates a cluster with kind, see [`KindCluster::create`], and applies `deploy/rbac.yaml`.
-    pub fn kind(replaced: &[&str], is_kept: bool) -> Result<Cluster> {
-        let kind = KindCluster::create(replaced, is_kept)?;
+    pub fn kind(flags: &E2e, replaced: &[&str], is_kept: bool) -> Result<Cluster> {
+        let kind = KindCluster::create(flags.image.as_deref(), replaced, is_kept)?;
         Cluster::connect(&kind.kubeconfig(), |api| {
             api.create_manifests(RBAC)?;
             api.create_namespace(PREFIX)?;
@@ -139,6 +149,43 @@ impl Cluster {
             Backend::Rig(rig) => Ok(rig),
             Backend::Kind(_) | Backend::Existing(_) => Err(Failure::new("this needs --provider rig")),
         }
+    }
+
+    /// Fails if kind has not created the cluster.
+    pub fn as_kind(&self) -> Result<&KindCluster> {
+        match &self.backend {
+            Backend::Kind(kind) => Ok(kind),
+            Backend::Rig(_) | Backend::Existing(_) => Err(Failure::new("this needs --provider kind")),
+        }
+    }
+
+    /// Whether the cluster has a Node. The stand-in for kind has none.
+    pub fn has_node(&self) -> Result<bool> {
+        Ok(!self.api.list(&kinds::node().path("", ""))?.is_empty())
+    }
+
+    /// Fails unless the API server is ready, and in kind also the node.
+    pub fn check_is_ready(&self) -> Result<()> {
+        let answer = self.api.send(Method::GET, "/readyz", "*/*", "", b"")?;
+        ensure(answer.code == 200, || {
+            let text = String::from_utf8_lossy(&answer.body);
+            let failed: Vec<&str> = text.lines().filter(|line| !line.starts_with("[+]")).collect();
+            format!("GET /readyz: {}: {}", answer.code, failed.join("; "))
+        })?;
+        // The Nodes of other clusters are not those of the tests, or have no kubelet.
+        if self.as_kind().is_err() {
+            return Ok(());
+        }
+        self.api.list(&kinds::node().path("", ""))?.iter().try_for_each(|node| {
+            ensure(is_ready(node), || format!("the node {} is not ready", node.meta("name")))
+        })
+    }
+
+    /// Waits until [`Cluster::check_is_ready`] succeeds.
+    pub fn wait_until_ready(&self) -> Result<()> {
+        eventually_to(READY_INTERVAL, "the cluster is ready", READY_DEADLINE, || {
+            Ok(Poll::done_if_ok(self.check_is_ready()))
+        })
     }
 
     /// Whether the cluster existed before the tests.

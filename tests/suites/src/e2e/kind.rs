@@ -3,6 +3,7 @@
 //! Every command names the cluster and a kubeconfig in a temporary directory. kind therefore changes neither the user's
 //! kubeconfig nor another cluster.
 
+use std::cell::Cell;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -12,6 +13,7 @@ use rustix::process::{Pid, Signal, kill_process_group};
 
 use gc_tests::random::Random;
 
+use crate::e2e::image::Image;
 use crate::support::dirs::RunDir;
 use crate::support::failure::{Result, ensure};
 use crate::support::poll::eventually;
@@ -27,12 +29,14 @@ pub struct KindCluster {
     name: String,
     dir: RunDir,
     needs_deletion: bool,
+    /// Whether the node has the image of gc-daemon.
+    has_image: Cell<bool>,
 }
 
 impl KindCluster {
     /// Creates a cluster whose kube-controller-manager runs neither the garbage collector nor the controllers in
-    /// `replaced`, and waits until its node is ready.
-    pub fn create(replaced: &[&str], is_kept: bool) -> Result<KindCluster> {
+    /// `replaced`, and waits until its node is ready. `image` is that of the node.
+    pub fn create(image: Option<&str>, replaced: &[&str], is_kept: bool) -> Result<KindCluster> {
         let name = format!("gc-e2e-{}-{}", std::process::id(), Random::fresh_seed() % 10_000);
         ensure(!clusters()?.lines().any(|existing| existing == name), || {
             format!("the kind cluster {name} exists already; try again")
@@ -41,12 +45,13 @@ impl KindCluster {
         let config = dir.write("kind.yaml", &config(replaced))?;
         let log = dir.file("kind.log");
         // This value exists before the cluster does, so that an incomplete cluster is deleted too.
-        let cluster = KindCluster { name, dir, needs_deletion: !is_kept };
+        let cluster = KindCluster { name, dir, needs_deletion: !is_kept, has_image: Cell::new(false) };
         eprintln!("e2e: creating the kind cluster {}; its log is {}", cluster.name, log.display());
         if is_kept {
             eprintln!("e2e: --keep keeps it; afterwards, run `kind delete cluster --name {}`", cluster.name);
         }
-        let mut kind = Process::start("kind", create(&cluster.name, &config, &cluster.kubeconfig()), &log)?;
+        let command = create(&cluster.name, &config, &cluster.kubeconfig(), image);
+        let mut kind = Process::start("kind", command, &log)?;
         let status = eventually("kind creates the cluster", CREATE_DEADLINE, || kind.poll());
         // Also stop the docker commands that kind has started. They could create a node after the deletion.
         let status = status.inspect_err(|_| kill_group(&kind))?;
@@ -57,6 +62,22 @@ impl KindCluster {
     /// The kubeconfig of the cluster's administrator.
     pub fn kubeconfig(&self) -> PathBuf {
         self.dir.file("kubeconfig")
+    }
+
+    /// The name of the only node, which is also that of its container.
+    pub fn node(&self) -> String {
+        format!("{}-control-plane", self.name)
+    }
+
+    /// Returns the tag of gc-daemon's image on the node. The first call builds and loads it; see [`Image::build`].
+    pub fn daemon_image_tag(&self, is_from_dist: bool) -> Result<&str> {
+        if !self.has_image.get() {
+            // The tag is unique, so that no image of the user is replaced.
+            let image = Image::build(&self.name, is_from_dist)?;
+            output("kind load", kind(&["load", "docker-image", image.name(), "--name", &self.name]))?;
+            self.has_image.set(true);
+        }
+        Ok(&self.name)
     }
 
     /// Deletes the cluster, unless it is kept. A signal does not interrupt this.
@@ -81,14 +102,14 @@ impl Drop for KindCluster {
 }
 
 /// Prints the configuration, and the commands that would run.
-pub fn print_plan(replaced: &[&str]) {
+pub fn print_plan(image: Option<&str>, replaced: &[&str]) {
     let (name, file, kubeconfig) = ("gc-e2e-ID", Path::new("DIR/kind.yaml"), Path::new("DIR/kubeconfig"));
     let print = |command: Command| {
         let arguments: Vec<_> = command.get_args().map(|argument| argument.to_string_lossy()).collect();
         println!("kind {}", arguments.join(" "));
     };
     println!("# {}:\n{}", file.display(), config(replaced));
-    print(create(name, file, kubeconfig));
+    print(create(name, file, kubeconfig, image));
     println!("# the scenarios");
     print(delete(name, kubeconfig));
 }
@@ -112,9 +133,10 @@ fn config(replaced: &[&str]) -> String {
     include_str!("kind.yaml").replace("CONTROLLERS", &controllers)
 }
 
-fn create(name: &str, config: &Path, kubeconfig: &Path) -> Command {
+fn create(name: &str, config: &Path, kubeconfig: &Path, image: Option<&str>) -> Command {
     let mut command = kind(&["create", "cluster", "--name", name, "--wait", "180s"]);
     command.arg("--config").arg(config).arg("--kubeconfig").arg(kubeconfig);
+    command.args(image.into_iter().flat_map(|image| ["--image", image]));
     command
 }
 

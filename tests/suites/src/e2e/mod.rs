@@ -6,10 +6,12 @@
 
 mod cluster;
 mod existing;
+mod image;
 mod kind;
 mod object;
 mod scenario;
 mod scenarios;
+mod skipped;
 mod world;
 
 pub use object::State;
@@ -22,10 +24,11 @@ use crate::e2e::cluster::Cluster;
 use crate::e2e::existing::PREFIX;
 use crate::e2e::scenario::Scenario;
 use crate::e2e::scenarios::kubectl::{self, TABLES, Table};
+use crate::e2e::skipped::Skipped;
 use crate::e2e::world::World;
 use crate::support::cargo::build_daemon;
 use crate::support::collector::Supervisor;
-use crate::support::dirs::RunDir;
+use crate::support::dirs::{self, RunDir};
 use crate::support::failure::Result;
 use crate::support::flags::{CollectorKind, E2e, Provider};
 use crate::support::interrupt;
@@ -51,14 +54,16 @@ pub fn run(flags: &E2e, keep: bool) -> Result<bool> {
     if provider == Provider::Kind && !flags.dry_run {
         kind::check_is_installed()?;
     }
-    scenarios.retain(|scenario| !is_skipped(scenario.name, scenario.unmet_need_of(provider)));
+    let mut skipped = Skipped::default();
+    scenarios.retain(|scenario| !skipped.add(scenario.name, scenario.unmet_need_of(provider)));
     let tables_need =
         (provider != Provider::Rig).then(|| "--provider rig: it starts its own API server".to_owned());
-    tables.retain(|table| !is_skipped(table.name, tables_need.clone()));
+    tables.retain(|table| !skipped.add(table.name, tables_need.clone()));
     let replaced: BTreeSet<&str> = scenarios.iter().flat_map(|it| it.replaces).copied().collect();
     let replaced = Vec::from_iter(replaced);
     if flags.dry_run {
-        kind::print_plan(&replaced);
+        print!("{skipped}");
+        kind::print_plan(flags.image.as_deref(), &replaced);
         return Ok(true);
     }
     let mut tally = Tally::default();
@@ -66,9 +71,11 @@ pub fn run(flags: &E2e, keep: bool) -> Result<bool> {
         let daemon = tests_daemon.then(|| suite.daemon.clone().map_or_else(build_daemon, Ok)).transpose()?;
         let cluster = match provider {
             Provider::Rig => Cluster::rig(flags),
-            Provider::Kind => Cluster::kind(&replaced, keep),
+            Provider::Kind => Cluster::kind(flags, &replaced, keep),
             Provider::Kubeconfig => Cluster::existing(flags),
         }?;
+        let has_node = cluster.has_node()?;
+        scenarios.retain(|it| !skipped.add(it.name, it.unmet_need(&cluster.version, has_node)));
         let ran = run_scenarios(flags, &cluster, daemon, &scenarios, &mut tally);
         // The removal can take minutes, so give the reason first.
         if let (Err(failure), true) = (&ran, cluster.is_existing()) {
@@ -80,12 +87,8 @@ pub fn run(flags: &E2e, keep: bool) -> Result<bool> {
     if !tables.is_empty() {
         kubectl::run(flags, &tables, &mut tally)?;
     }
+    print!("{skipped}");
     Ok(tally.finish())
-}
-
-/// Prints the unmet need of a test, and returns whether there is one.
-fn is_skipped(name: &str, need: Option<String>) -> bool {
-    need.inspect(|need| println!("SKIPPED {name}: it needs {need}")).is_some()
 }
 
 fn run_scenarios(
@@ -99,11 +102,24 @@ fn run_scenarios(
     eprintln!("e2e: the collector's logs are in {}", run_dir.path().display());
     // `supervisor` is dropped first, so the collector exits before its logs are removed and its server stops.
     let mut supervisor = Supervisor::new(cluster.launcher(daemon, &run_dir)?);
-    for scenario in scenarios {
-        if is_skipped(scenario.name, scenario.unmet_need(&cluster.version)) {
-            continue;
-        }
-        tally.add(suite::run(scenario.name, || run_scenario(scenario, flags, cluster, &mut supervisor)));
+    for (index, scenario) in scenarios.iter().enumerate() {
+        cluster.wait_until_ready().map_err(|failure| {
+            dirs::keep();
+            let (Tally { passed, failed }, left) = (*tally, scenarios.len() - index);
+            failure.context(format!(
+                "stopped before {}; {passed} passed, {failed} failed, {left} not run",
+                scenario.name
+            ))
+        })?;
+        tally.add(suite::run(scenario.name, || {
+            run_scenario(scenario, flags, cluster, &mut supervisor).map_err(|failure| {
+                match cluster.check_is_ready() {
+                    Ok(()) => failure,
+                    Err(reason) => failure
+                        .context(format!("the cluster is not ready, which may be the cause ({reason})")),
+                }
+            })
+        }));
         interrupt::check()?;
     }
     Ok(())

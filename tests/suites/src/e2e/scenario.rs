@@ -25,8 +25,8 @@ pub struct Scenario {
     pub place: Place,
     /// The controllers of kube-controller-manager that must not run, besides the garbage collector.
     pub replaces: &'static [&'static str],
-    /// Whether the scenario runs kubectl. Only the rig brings its own.
-    pub needs_kubectl: bool,
+    /// The programs that the scenario takes from the `PATH`. The rig brings its own.
+    pub programs: &'static [&'static str],
 }
 
 /// The clusters in which a scenario can run, with the reason why it cannot run in others.
@@ -37,6 +37,8 @@ pub enum Place {
     /// A cluster that is deleted afterwards: the rig or kind.
     Disposable(&'static str),
     Rig(&'static str),
+    /// The scenario needs a kubelet, and runs commands on its node.
+    Kind,
 }
 
 type Run = fn(&mut World<'_>) -> Result<()>;
@@ -51,7 +53,7 @@ pub const fn shared(name: &'static str, run: Run) -> Scenario {
         needs_feature: None,
         place: Place::Anywhere,
         replaces: &[],
-        needs_kubectl: false,
+        programs: &[],
     }
 }
 
@@ -63,17 +65,23 @@ impl Scenario {
     /// What the scenario needs and the clusters of `provider` lack.
     pub fn unmet_need_of(&self, provider: Provider) -> Option<String> {
         match (self.place, provider) {
+            (Place::Kind, Provider::Rig | Provider::Kubeconfig) => {
+                Some("--provider kind: it runs gc-daemon's image on a node".into())
+            }
             (_, Provider::Rig) => None,
             (Place::Rig(reason), _) => Some(format!("--provider rig: {reason}")),
             (Place::Disposable(reason), Provider::Kubeconfig) => {
                 Some(format!("--provider rig or kind: {reason}"))
             }
-            _ => (self.needs_kubectl && !is_installed("kubectl")).then(|| "kubectl".into()),
+            _ => self.programs.iter().find(|program| !is_installed(program)).map(ToString::to_string),
         }
     }
 
-    /// What the scenario needs and an API server of this `version` lacks.
-    pub fn unmet_need(&self, version: &str) -> Option<String> {
+    /// What the scenario needs and a cluster with this `version` lacks.
+    pub fn unmet_need(&self, version: &str, has_node: bool) -> Option<String> {
+        if matches!(self.place, Place::Kind) && !has_node {
+            return Some("a cluster with a node".into());
+        }
         if self.needs_default_release && version != DEFAULT_RELEASE {
             return Some(format!("Kubernetes {DEFAULT_RELEASE}"));
         }
@@ -87,6 +95,14 @@ impl Scenario {
 
     pub const fn only_on_rig(self, reason: &'static str) -> Scenario {
         Scenario { place: Place::Rig(reason), ..self }
+    }
+
+    pub const fn only_in_kind(self) -> Scenario {
+        Scenario { place: Place::Kind, ..self }
+    }
+
+    pub const fn runs(self, programs: &'static [&'static str]) -> Scenario {
+        Scenario { programs, ..self }
     }
 
     pub const fn disturbs(self, reason: &'static str) -> Scenario {

@@ -10,6 +10,8 @@ use serde_json::Value;
 use crate::support::dirs;
 use crate::support::failure::{Doing, Failure, Result, ensure};
 
+const JSON_MESSAGES: [&str; 2] = ["--message-format", "json-render-diagnostics"];
+
 /// A cargo command that runs in the workspace root, with the same cargo binary that started this program.
 pub fn cargo(arguments: &[&str]) -> Command {
     let mut command = without_package_variables(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
@@ -50,6 +52,15 @@ pub fn build_daemon() -> Result<PathBuf> {
     build("dev", "gc-daemon", "--bin", "gc-daemon")
 }
 
+/// Like [`build_daemon`], but links the program statically, so that it runs in an empty image. Works only on Linux.
+pub fn build_static_daemon() -> Result<PathBuf> {
+    eprintln!("linking gc-daemon statically");
+    let mut command = cargo(&["rustc", "--quiet", "--package", "gc-daemon", "--bin", "gc-daemon"]);
+    // The flags apply only to the last step, so no dependency is compiled again.
+    command.args(JSON_MESSAGES).args(["--", "-C", "target-feature=+crt-static", "-C", "strip=symbols"]);
+    executable_of("gc-daemon", command)
+}
+
 /// Builds kubectl-gc for tests and returns the path of the binary.
 pub fn build_cli() -> Result<PathBuf> {
     build("dev", "gc-cli", "--bin", "kubectl-gc")
@@ -73,7 +84,12 @@ pub fn build_queue_example() -> Result<PathBuf> {
 fn build(profile: &str, package: &str, kind: &str, name: &str) -> Result<PathBuf> {
     eprintln!("building {package} ({profile})");
     let mut command = cargo(&["build", "--quiet", "--package", package, kind, name, "--profile", profile]);
-    command.args(["--message-format", "json-render-diagnostics"]);
+    command.args(JSON_MESSAGES);
+    executable_of(package, command)
+}
+
+/// Runs a cargo command that has the flags [`JSON_MESSAGES`], and returns the path of the program that it has built.
+fn executable_of(package: &str, mut command: Command) -> Result<PathBuf> {
     // `output` reads standard output to its end, so the pipe cannot fill up. Diagnostics go directly to the terminal.
     let output = command.stdin(Stdio::null()).stderr(Stdio::inherit()).output();
     let output = output.doing(|| "cannot start cargo".into())?;

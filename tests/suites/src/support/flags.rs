@@ -47,6 +47,16 @@ pub struct E2e {
     /// With `--provider kind`: print the configuration and the commands, but do not run them
     #[arg(long)]
     pub dry_run: bool,
+    /// With `--provider kind`: the image of the node, which decides the version of Kubernetes; by default that of kind
+    #[arg(long, value_name = "IMAGE")]
+    pub image: Option<String>,
+    /// With `--provider kind`: the image of the pods that the scenarios run; it needs sh, sleep and cat [default:
+    /// busybox:1.37]
+    #[arg(long, value_name = "IMAGE")]
+    pub pod_image: Option<String>,
+    /// With `--provider kind`: build gc-daemon's image from the release in target/dist, not from a debug build
+    #[arg(long)]
+    pub dist: bool,
     #[command(flatten)]
     pub suite: Suite,
     /// Test this kubectl-gc instead of building one

@@ -27,3 +27,8 @@ impl ValueExt for Value {
         self["metadata"][field].text()
     }
 }
+
+/// Whether a Pod or a Node has the condition `Ready`.
+pub fn is_ready(object: &Value) -> bool {
+    object["status"]["conditions"].elements().any(|it| it["type"] == "Ready" && it["status"] == "True")
+}

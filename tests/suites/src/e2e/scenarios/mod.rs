@@ -17,6 +17,7 @@ mod log_lines;
 mod malformed;
 mod manifests;
 mod namespaces;
+mod node;
 mod observer;
 mod plugin;
 mod protection;
@@ -41,6 +42,7 @@ const DELETES_JOBS: &str = "it runs a TTL controller for all namespaces";
 const BREAKS_LISTS: &str = "it breaks the lists or watches of other clients";
 const ODD_OBJECTS: &str = "it creates objects that other clients may be unable to read";
 const NO_KUBELET: &str = "it stands in for the kubelet and kube-controller-manager";
+const LOAD: &str = "its load can overwhelm a small cluster";
 const AUDIT_LOG: &str = "it reads the audit log";
 const LOOPBACK: &str = "the API server must reach a server on this machine's loopback address";
 
@@ -56,6 +58,7 @@ pub fn all() -> impl Iterator<Item = &'static Scenario> {
         observer::SCENARIOS,
         protection::SCENARIOS,
         LAST,
+        node::SCENARIOS,
     ];
     groups.into_iter().flatten()
 }
@@ -78,7 +81,7 @@ const FIRST: &[Scenario] = &[
     shared("ttl_custom_kind", ttl::custom_kind).disturbs(DELETES_JOBS).not_for_reference(),
     shared("manifests_are_accepted", manifests::are_accepted)
         .only_on_rig("a real cluster would start the Pods in deploy/"),
-    Scenario { needs_kubectl: true, ..shared("kubectl_plugin", plugin::of_kubectl) },
+    shared("kubectl_plugin", plugin::of_kubectl).runs(&["kubectl"]),
     // kube-controller-manager has no journal.
     shared("journal_matches_audit_log", journal::matches_the_audit_log)
         .only_on_rig(AUDIT_LOG)
@@ -110,9 +113,7 @@ const FIRST: &[Scenario] = &[
     own("unreadable_owners", hostile::unreadable_owners).disturbs(ODD_OBJECTS).not_for_reference(),
     // kube-controller-manager does not reach the limit on open files, because it multiplexes all watches over one
     // connection.
-    own("few_open_files", limits::few_open_files)
-        .disturbs("it creates hundreds of definitions")
-        .not_for_reference(),
+    own("few_open_files", limits::few_open_files).only_on_rig(LOAD).not_for_reference(),
     own("namespace_contents", namespaces::contents)
         .disturbs("it runs a namespace controller for all namespaces")
         .replaces(&["namespace-controller"]),
@@ -169,8 +170,8 @@ const LAST: &[Scenario] = &[
     },
     // Runs late, because it leaves 5,000 objects behind. kube-controller-manager fails this scenario, because it
     // continues the list with a corrupted continue token.
-    own("odd_name_ends_a_page", hostile::odd_name_ends_a_page).disturbs(ODD_OBJECTS).not_for_reference(),
-    // Runs last, because it leaves an object behind that the API server cannot decode or delete.
+    own("odd_name_ends_a_page", hostile::odd_name_ends_a_page).only_on_rig(LOAD).not_for_reference(),
+    // Runs last on the rig, because it leaves an object behind that the API server cannot decode or delete.
     // kube-controller-manager stops collecting that object's kind.
     // Older API servers do not end their watches at such an object; see docs/compatibility.md.
     own("undecodable_object", hostile::undecodable_object)

@@ -24,7 +24,8 @@ pub const SCENARIOS: &[Scenario] = &[
         .needs("ValidatingAdmissionPolicy", 30)
         .only_on_rig(OWN_SERVER)
         .not_for_reference(),
-    Scenario { needs_kubectl: true, ..own("protection", protection) }
+    own("protection", protection)
+        .runs(&["kubectl"])
         .needs("ValidatingAdmissionPolicy", 30)
         .disturbs("it installs an admission policy, and runs a namespace controller for all namespaces")
         .replaces(&["namespace-controller"]),
