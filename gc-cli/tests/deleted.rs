@@ -292,6 +292,34 @@ fn x1b_deleted_refuses_bad_input_with_advice() {
     "#]]);
 }
 
+#[test]
+fn x1b_daemon_outside_of_pods_is_named() {
+    check(&expect![[r#"
+        lease kube-system/gc-daemon 1s master-1_0123456789abcdef
+        $ deleted
+        > error: this command needs gc-daemon, or its address in --daemon (no running pod of gc-daemon was found, but its Lease is held by an instance on master-1). On that machine, add --daemon=http://127.0.0.1:10262, unless --metrics-bind-address names another address. On any other, first run this in a second terminal: ssh -N -L 10262:127.0.0.1:10262 master-1
+        > exit status 1
+        $ why cm/gone
+        > error: configmaps "gone" does not exist in the namespace "shop"; to find out why it was deleted, add --daemon with the address of gc-daemon (no running pod of gc-daemon was found, but its Lease is held by an instance on master-1). On that machine, add --daemon=http://127.0.0.1:10262, unless --metrics-bind-address names another address. On any other, first run this in a second terminal: ssh -N -L 10262:127.0.0.1:10262 master-1
+        > exit status 1
+        ---
+        lease kube-system/gc-daemon 600s master-1_0123456789abcdef
+        $ deleted
+        > error: this command needs gc-daemon, or its address in --daemon (no running pod of gc-daemon was found)
+        > exit status 1
+        ---
+        lease default/gc-daemon 1s master-1_0123456789abcdef
+        $ deleted
+        > error: this command needs gc-daemon, or its address in --daemon (no running pod of gc-daemon was found)
+        > exit status 1
+        ---
+        lease kube-system/gc-daemon 1s -v_0123456789abcdef
+        $ deleted
+        > error: this command needs gc-daemon, or its address in --daemon (no running pod of gc-daemon was found)
+        > exit status 1
+    "#]]);
+}
+
 /// Runs `deleted` for an answer with one claim or volume of each fate. `more` adds lines to the cluster.
 #[track_caller]
 fn deleted_volumes(more: &str, expected: &Expect) {

@@ -42,12 +42,26 @@ pub(crate) enum ForwardError {
          permissions; if you trust it, name its namespace with --daemon-namespace"
     )]
     Untrusted { namespaces: String },
+    /// No pod runs, but an instance on this host renews the Lease.
+    #[error("no running pod of gc-daemon was found, but its Lease is held by an instance on {host}")]
+    OutsidePods { host: String },
     #[error("cannot run kubectl: {0}")]
     CannotRunKubectl(io::Error),
     #[error("kubectl has no output")]
     NoOutput,
     #[error("kubectl cannot forward a port to {pod}")]
     KubectlFailed { pod: String },
+}
+
+impl ForwardError {
+    /// More sentences for the error of a command that has the flag `--daemon`. Empty if no address can be suggested.
+    pub(crate) fn advice(&self) -> String {
+        let ForwardError::OutsidePods { host } = self else { return String::new() };
+        format!(
+            ". On that machine, add --daemon=http://127.0.0.1:{PORT}, unless --metrics-bind-address names another \
+             address. On any other, first run this in a second terminal: ssh -N -L {PORT}:127.0.0.1:{PORT} {host}"
+        )
+    }
 }
 
 /// A running `kubectl port-forward`. Dropping it kills the process.
@@ -65,7 +79,13 @@ impl PortForward {
         connection: &Connection,
         port: u16,
     ) -> Result<PortForward, ForwardError> {
-        PortForward::to(&find(cluster, connection)?, connection, port, Stdio::inherit())
+        let pod = find(cluster, connection).map_err(|error| match error {
+            ForwardError::NotRunning { .. } => {
+                leader_host(cluster, connection).map_or(error, |host| ForwardError::OutsidePods { host })
+            }
+            _ => error,
+        })?;
+        PortForward::to(&pod, connection, port, Stdio::inherit())
     }
 
     /// Forwards the local `port` to a pod. `errors` receives the error messages of kubectl.
@@ -186,9 +206,32 @@ fn trusted(cluster: &Cluster, mut pods: Vec<Value>) -> Result<Vec<Value>, Forwar
     Ok(pods)
 }
 
+/// The host of the instance that renews the Lease in kube-system or `--daemon-namespace`; a tenant could write one
+/// elsewhere. The host becomes part of a suggested command, so only an ordinary name counts.
+fn leader_host(cluster: &Cluster, connection: &Connection) -> Option<String> {
+    let (given, _) = connection.daemon_place();
+    let namespace = if given.is_empty() { DEFAULT_NAMESPACE } else { given };
+    let is_renewed = |lease: &&Value| {
+        let renewed = text(&lease["spec"]["renewTime"]).parse::<jiff::Timestamp>();
+        let duration_s = lease["spec"]["leaseDurationSeconds"].as_i64().unwrap_or_default();
+        renewed.is_ok_and(|renewed| cluster.now_s() - renewed.as_second() <= duration_s)
+    };
+    let is_ordinary = |host: &&str| {
+        host.starts_with(|it: char| it.is_ascii_alphanumeric())
+            && host.chars().all(|it| it.is_ascii_alphanumeric() || ['-', '.'].contains(&it))
+    };
+    let leases = leases::in_namespace(cluster, connection, namespace).ok()?;
+    leases.iter().filter(is_renewed).map(host_of).find(is_ordinary).map(str::to_owned)
+}
+
 /// A Lease identifies its holder by host name: the pod's name, or the node's name with `hostNetwork`.
+fn host_of(lease: &Value) -> &str {
+    let holder = text(&lease["spec"]["holderIdentity"]);
+    holder.rsplit_once('_').map_or(holder, |(host, _)| host)
+}
+
 fn holds(pod: &Value, lease: &Value) -> bool {
-    let host = text(&lease["spec"]["holderIdentity"]).split('_').next().unwrap_or_default();
+    let host = host_of(lease);
     !host.is_empty() && (pod["metadata"]["name"] == host || pod["spec"]["nodeName"] == host)
 }
 

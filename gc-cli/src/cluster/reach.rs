@@ -19,7 +19,10 @@ impl Daemon {
             return Daemon::new(url);
         }
         let forward = PortForward::start(cluster, connection, 0).map_err(|reason| {
-            Failure::Other(format!("this command needs gc-daemon, or its address in --daemon ({reason})"))
+            let advice = reason.advice();
+            Failure::Other(format!(
+                "this command needs gc-daemon, or its address in --daemon ({reason}){advice}"
+            ))
         })?;
         Daemon::behind(forward)
     }

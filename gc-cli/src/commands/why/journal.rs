@@ -51,7 +51,8 @@ pub(crate) fn why_it_was_deleted(
         None => {
             let forward = PortForward::start(cluster, connection, 0).map_err(|reason| {
                 Failure::Other(format!(
-                    "{absent}; to find out why it was deleted, add --daemon with the address of gc-daemon ({reason})"
+                    "{absent}; to find out why it was deleted, add --daemon with the address of gc-daemon ({reason}){}",
+                    reason.advice()
                 ))
             })?;
             Daemon::behind(forward)?.get(&path)?
