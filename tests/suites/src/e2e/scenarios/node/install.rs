@@ -79,8 +79,11 @@ impl<'s> Installation<'s> {
                 ensure(is_ready(pod), || format!("{} is not ready: {}", pod.meta("name"), pod["status"]))?;
             }
             let holds = |pod: &Value| {
-                let host =
-                    if pod["spec"]["hostNetwork"] == true { &self.site.node } else { pod.meta("name") };
+                let host = if pod["spec"]["hostNetwork"] == true {
+                    pod["spec"]["nodeName"].text()
+                } else {
+                    pod.meta("name")
+                };
                 holder.starts_with(&format!("{host}_"))
             };
             ensure(holder != previous && pods.iter().any(holds), || {
