@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use expect_test::expect;
 use gc_core::journal::{
-    ActionName, FactSource, Journal, OwnerFact, Query, Reason, ReasonName, Record, SIZES_KEPT,
+    ActionName, DeletionQuery, FactSource, Journal, OwnerFact, Query, Reason, ReasonName, Record, SIZES_KEPT,
 };
 use gc_core::{Class, OwnerReference, Propagation, Reply, Request, Target};
 use gc_graph::Coordinate;
@@ -186,6 +186,33 @@ fn r5b_repeated_delete_is_not_taken_for_another_client() {
         let records = world.journal.find(&Query::default());
         let seen: Vec<_> = records.iter().map(|it| (it.action, it.gone.is_empty())).collect();
         assert_eq!(seen, [(ActionName::Delete, true), (ActionName::Delete, false)]);
+    }
+}
+
+/// A pod stays for its grace period, so no later event makes up for an entry that the second DELETE has displaced.
+#[test]
+fn x1b_repeated_delete_keeps_terminating_object_listed() {
+    for (answer, is_watch_first) in
+        [(Reply::Deleted, false), (Reply::Deleted, true), (Reply::Failed("timed out".into()), true)]
+    {
+        let mut world = World::deciding_from_graph("both cm/child @ns uid=c owners=[cm/never#n]");
+        let terminating = "graph cm/child @ns uid=c owners=[cm/never#n] deleting";
+        let first = record_delete(&mut world, "child", "c", "n");
+        world.journal.answered(first, &answer);
+        if is_watch_first {
+            run(&mut world, terminating);
+        }
+        let second = record_delete(&mut world, "child", "c", "n");
+        world.journal.answered(second, &Reply::Conflict);
+        run(&mut world, terminating);
+
+        let mut query = DeletionQuery::default();
+        query.objects_max = 10;
+        let mut deletions = world.journal.deleted(&query, &|_, _| true);
+        world.journal.mark_terminating(&mut deletions);
+        let listed: Vec<_> =
+            deletions.objects.iter().map(|it| (&*it.name, it.reason, it.is_terminating)).collect();
+        assert_eq!(listed, [("child", ReasonName::Owners, true)], "{answer:?}, {is_watch_first}");
     }
 }
 

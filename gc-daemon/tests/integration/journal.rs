@@ -127,6 +127,22 @@ fn r5b_held_object_that_a_user_deletes_has_no_cause() {
 }
 
 #[test]
+fn r5c_object_is_still_terminating_after_a_restart() {
+    let file = crate::process::TempFile::new("");
+    let objects = "cm/top @ns\ncm/slow @ns owners=[cm/top] finalizers=[example.com/hold]";
+    let mut world = World::with(objects, &["--journal-file", &file.path], |_| {});
+    world.delete("cm/top @ns", "Background");
+    eventually("the file has the last deletion", DEADLINE, || {
+        std::fs::read_to_string(&file.path).ok()?.contains(r#""name":"slow""#).then_some(())
+    });
+    world.restart();
+    for (name, is_terminating) in [("top", false), ("slow", true)] {
+        let page = deleted(&world, &format!("name={name}"));
+        assert_eq!(page["objects"][0]["isTerminating"], is_terminating, "{page}");
+    }
+}
+
+#[test]
 fn r5c_causes_before_a_restart_come_from_the_file() {
     let file = crate::process::TempFile::new("");
     let flags = ["--journal-file", &file.path];

@@ -212,8 +212,8 @@ impl SharedJournal {
         Ok(deletions)
     }
 
-    /// Like [`SharedJournal::deleted`], but also says what has become of the claims and volumes. `state` is not locked
-    /// while `may_list` runs.
+    /// Like [`SharedJournal::deleted`], but also says what has become of the claims and volumes, and which older
+    /// deletions are unfinished. `state` is not locked while `may_list` runs.
     ///
     /// # Errors
     ///
@@ -225,6 +225,7 @@ impl SharedJournal {
         may_list: &dyn Fn(&str, &str) -> bool,
     ) -> Result<Deletions, InvalidParameter> {
         let mut deletions = self.deleted(parameters, may_list)?;
+        deletions.mark_terminating_in(lock(state).graph());
         let pairs = deletions.claims_and_volumes(&lock(state));
         deletions.volumes = Volumes::new(pairs, may_list);
         Ok(deletions)

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use gc_graph::{Uid, group_of};
+use gc_graph::{Graph, Node, Uid, group_of};
 use hashbrown::HashMap;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -329,6 +329,15 @@ impl Journal {
 }
 
 impl Deletions {
+    /// Also marks the objects that are terminating in `graph`. [`Journal::mark_terminating`] does not know those whose
+    /// deletion began before a restart, or whose entry was evicted.
+    pub fn mark_terminating_in(&mut self, graph: &Graph) {
+        let causes = self.causes.iter_mut().map(|cause| &mut cause.object);
+        for object in causes.chain(&mut self.objects).chain(&mut self.others).filter(|it| it.was_observed) {
+            object.is_terminating |= graph.get(&Uid::new(&object.uid)).is_some_and(Node::is_being_deleted);
+        }
+    }
+
     /// The selected claims and volumes in their present state. Unless the query selects single objects or causes, this
     /// includes those that were deleted before the period and are still terminating. Scans the graph if there are any.
     pub fn claims_and_volumes(&self, state: &State) -> Vec<ClaimAndVolume> {

@@ -182,7 +182,7 @@ pub struct Journal {
     /// The sequence number of the oldest entry.
     first: u64,
     /// For each object, the sequence number of the entry for its deletion. If another client deleted the object, this
-    /// is the entry for that deletion. Otherwise it is the entry for the accepted delete request, or for the latest one.
+    /// is the entry for that deletion. Otherwise it is the entry for the delete request that worked, or the latest.
     deletions: HashMap<Uid, u64>,
     containers: Containers,
     owners: HashMap<Uid, Owner>,
@@ -345,11 +345,12 @@ impl Journal {
     fn push(&mut self, entry: Entry) -> u64 {
         let number = self.next_number();
         // If the journal already has an entry for a deletion by another client, `deletions` keeps pointing to it.
-        // So it does for an accepted DELETE, which is repeated while the watch is behind. Much later, the object can only
-        // have come back with a restore of the API server.
+        // So it does for a DELETE that has worked, even if it timed out: it is repeated while the watch is behind. Much
+        // later, the object can only have come back with a restore of the API server.
         let stays = |it: &Entry| {
             let is_recent = it.gone_at.is_none_or(|gone| entry.at <= gone + PROVEN_LAG_MAX);
-            it.action == ActionName::ObservedDeletion || *it.answer == *ACCEPTED && is_recent
+            let has_worked = it.action == ActionName::Delete && it.is_confirmed_deletion();
+            it.action == ActionName::ObservedDeletion || has_worked && is_recent
         };
         if entry.is_deletion() && !self.deletion_entry(&entry.uid).is_some_and(stays) {
             self.deletions.insert(entry.uid.clone(), number);
