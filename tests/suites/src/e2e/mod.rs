@@ -59,6 +59,10 @@ pub fn run(flags: &E2e, keep: bool) -> Result<bool> {
     let tables_need =
         (provider != Provider::Rig).then(|| "--provider rig: it starts its own API server".to_owned());
     tables.retain(|table| !skipped.add(table.name, tables_need.clone()));
+    if provider == Provider::Kind {
+        // A namespace controller would first work through the namespaces of all earlier scenarios.
+        scenarios.sort_by_key(|scenario| !scenario.replaces.contains(&"namespace-controller"));
+    }
     let replaced: BTreeSet<&str> = scenarios.iter().flat_map(|it| it.replaces).copied().collect();
     let replaced = Vec::from_iter(replaced);
     if flags.dry_run {

@@ -122,7 +122,7 @@ const FIRST: &[Scenario] = &[
     // kube-controller-manager waits 40 s for a Node, and then also deletes the Pods that are not terminating.
     own("storage_nodeless_pods", storage::nodeless_pods).only_on_rig(NO_KUBELET).not_for_reference(),
     own("storage_namespace", storage::namespace).only_on_rig(NO_KUBELET).not_for_reference(),
-    own("orphan_1000_killed_half_way", survival::orphan_thousand),
+    own("orphan_1000_killed_half_way", survival::orphan_thousand).only_on_rig(LOAD),
     // kube-controller-manager may delete the dependent because of its absent owner.
     own("orphan_with_an_absent_owner", survival::orphan_with_absent_owner).not_for_reference(),
     // kube-controller-manager does not report its leader status in `/readyz`.
