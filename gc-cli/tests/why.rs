@@ -87,7 +87,7 @@ fn x1_pod_on_a_node_that_is_not_ready() {
         >
         > Containers of pod/web have not stopped
         >   Controller   the kubelet of its node, which is not running: node a is not ready
-        >   Fix          bring the node back:
+        >   Fix          bring the node back, or start its kubelet:
         >                  kubectl describe node a --kubeconfig=KUBECONFIG
         >                or, only if the machine is switched off, let Kubernetes remove all its pods and detach their volumes:
         >                  kubectl taint node a node.kubernetes.io/out-of-service=nodeshutdown:NoExecute --kubeconfig=KUBECONFIG
