@@ -124,6 +124,10 @@ fn run_scenarios(
                 }
             })
         }));
+        // In kind, this scenario runs before those that share a collector, which has other flags.
+        if scenario.replaces.contains(&"namespace-controller") {
+            supervisor.kill();
+        }
         interrupt::check()?;
     }
     Ok(())
