@@ -156,6 +156,14 @@ fn x1_each_kind_of_error_has_its_step() {
 }
 
 #[test]
+fn x1_deleting_unnamed_objects_is_not_granted() {
+    let user = r#"User "system:serviceaccount:ops:acme""#;
+    let line = format!(r#"ERROR shop/a: {user} cannot delete resource "backups" in API group "acme.io""#);
+    let text = with_log(&[&line]).why("Widget shop/a");
+    assert!(text.contains("reaches far") && !text.contains("kubectl create"), "{text}");
+}
+
+#[test]
 fn x1_errors_about_other_objects_are_no_cause() {
     let line =
         r#"{"level":"error","msg":"Reconciler error","namespace":"shop","name":"b","error":"AccessDenied"}"#;

@@ -109,7 +109,7 @@ fn hooked_container(pod: &Value) -> Option<&str> {
     hooked.map(|it| it.text("name")).find(|it| !has_exited(it))
 }
 
-/// A second DELETE with a shorter grace period does not help: the kubelet goes on with the first one.
+/// Does not advise a shorter grace period, because the kubelet ignores it while a preStop hook runs.
 fn in_grace_period(facts: &Facts, finding: &mut Finding, pod: &Value, end_s: i64) -> Outlook {
     /// The default grace period, in which nearly all programs stop.
     const USUAL_S: i64 = 30;

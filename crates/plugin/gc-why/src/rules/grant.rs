@@ -31,10 +31,11 @@ pub(super) fn advise(
     let is_closed = facts.closed_namespace(&access.namespace).is_some();
     finding.advise(if is_allowed(facts, access, target.as_ref().map_or("", |it| &it.name)) {
         Step::AlreadyGranted(ObjectId::of(object), object.text("metadata.resourceVersion").into())
-    } else if is_powerful(access, is_closed) {
+    } else if is_powerful(access, is_closed) || (is_deletion && target.is_none()) {
+        // Without an object, nothing says which data a permission to delete destroys.
         Step::GrantWithCare(access.clone())
     } else {
-        // Nobody can create an object with a permission for one name.
+        // RBAC cannot limit the verb `create` to one name.
         let name = target.as_ref().filter(|_| (is_deletion || is_closed) && access.verb != "create");
         Step::Grant { access: access.clone(), name: name.map(|it| it.name.clone()), is_closed }
     });
