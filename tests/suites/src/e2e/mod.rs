@@ -29,7 +29,7 @@ use crate::e2e::world::World;
 use crate::support::cargo::build_daemon;
 use crate::support::collector::Supervisor;
 use crate::support::dirs::{self, RunDir};
-use crate::support::failure::Result;
+use crate::support::failure::{Result, ensure};
 use crate::support::flags::{CollectorKind, E2e, Provider};
 use crate::support::interrupt;
 use crate::support::suite::{self, Tally};
@@ -39,6 +39,11 @@ pub fn run(flags: &E2e, keep: bool) -> Result<bool> {
     let (suite, provider) = (&flags.suite, cluster::provider(flags)?);
     let names = scenarios::all().map(|scenario| scenario.name).chain(TABLES.iter().map(|table| table.name));
     let names: Vec<&str> = names.collect();
+    for name in &flags.skip {
+        ensure(names.contains(&name.as_str()), || {
+            format!("--skip {name}: no test has this name; see --list")
+        })?;
+    }
     let names = suite::choose(&names, |name| name, &suite.only)?;
     let tests_daemon = flags.collector == CollectorKind::Daemon;
     let scenarios =
@@ -59,6 +64,10 @@ pub fn run(flags: &E2e, keep: bool) -> Result<bool> {
     let tables_need =
         (provider != Provider::Rig).then(|| "--provider rig: it starts its own API server".to_owned());
     tables.retain(|table| !skipped.add(table.name, tables_need.clone()));
+    let if_left_out =
+        |name: &str| flags.skip.iter().any(|it| it == name).then(|| "a run without --skip".to_owned());
+    scenarios.retain(|scenario| !skipped.add(scenario.name, if_left_out(scenario.name)));
+    tables.retain(|table| !skipped.add(table.name, if_left_out(table.name)));
     if provider == Provider::Kind {
         // A namespace controller would first work through the namespaces of all earlier scenarios.
         scenarios.sort_by_key(|scenario| !scenario.replaces.contains(&"namespace-controller"));

@@ -59,6 +59,9 @@ pub struct E2e {
     pub dist: bool,
     #[command(flatten)]
     pub suite: Suite,
+    /// Leave out the test with exactly this name, and list it as skipped; may be given several times
+    #[arg(long, value_name = "NAME")]
+    pub skip: Vec<String>,
     /// Test this kubectl-gc instead of building one
     #[arg(long, value_name = "FILE")]
     pub cli: Option<PathBuf>,
