@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use gc_tests::sim::{FaultRule, Method, Request, Timestamp};
+use gc_tests::sim::{Effect, FaultRule, Method, Request, Timestamp};
 
 use crate::process::{DEADLINE, Daemon, eventually};
 use crate::world::{World, for_daemon, status};
@@ -13,6 +13,12 @@ const ELECTION: [&str; 4] = [
     "--leader-elect-lease-duration=4s",
     "--leader-elect-renew-deadline=2s",
     "--leader-elect-retry-period=1s",
+];
+const RARE_RENEWALS: [&str; 4] = [
+    "--leader-elect",
+    "--leader-elect-lease-duration=300s",
+    "--leader-elect-renew-deadline=200s",
+    "--leader-elect-retry-period=100s",
 ];
 const LEASE: &str = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases";
 
@@ -50,15 +56,22 @@ fn r3_standby_takes_over_when_the_leader_stops() {
     standby.wait_for_log_count("deleted configmaps ns/b", 1);
 }
 
+/// The API server is often slow at this moment, because the daemon has just closed all its watches.
+#[test]
+fn r6_lease_is_released_on_a_slow_server() {
+    let mut world = World::with("", &RARE_RENEWALS, |_| {});
+    assert_ne!(holder(&world), "");
+    world.fault(FaultRule::new(&format!("{LEASE}/*"), Effect::Delay(Duration::from_millis(1_200))));
+    world.daemon.terminate();
+    // A real API server cancels a request whose client has gone, so the daemon must wait for the answer.
+    assert_eq!(world.daemon.log_count("did not end in time"), 0);
+    world.no_more_faults();
+    assert_eq!(holder(&world), "");
+}
+
 #[test]
 fn r3_lease_is_released_after_an_annotation() {
-    let rare_renewals = [
-        "--leader-elect",
-        "--leader-elect-lease-duration=300s",
-        "--leader-elect-renew-deadline=200s",
-        "--leader-elect-retry-period=100s",
-    ];
-    let world = World::with("", &rare_renewals, |_| {});
+    let world = World::with("", &RARE_RENEWALS, |_| {});
     assert_ne!(holder(&world), "");
     let patch = serde_json::json!({ "metadata": { "annotations": { "a": "b" } } });
     let request = Request::merge_patch(&format!("{LEASE}/gc-daemon"), &patch);

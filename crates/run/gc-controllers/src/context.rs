@@ -88,7 +88,7 @@ impl Context {
     pub(crate) fn begin_stop(&self) {
         info!("stopping");
         self.is_stopping.store(true, Ordering::SeqCst);
-        self.leadership.wake();
+        self.leadership.begin_stop();
     }
 
     /// Completes the shutdown: waits for the workers to finish their current requests, closes all connections, and

@@ -5,9 +5,9 @@
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
-use std::sync::{Arc, Condvar, Mutex, PoisonError};
+use std::sync::{Arc, Condvar, Mutex, OnceLock, PoisonError};
 use std::thread::JoinHandle;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, Sender, TryRecvError, after, bounded, select};
 use gc_client::{Client, Config, Error, Method, Options, Request, RequestCounts, WatchEvent, Writer};
@@ -33,6 +33,7 @@ pub struct Leadership {
     state: Mutex<State>,
     /// Wakes the threads in [`Leadership::wait`] after each Lease request and at shutdown.
     changed: Condvar,
+    stopping_since: OnceLock<Instant>,
 }
 
 #[derive(Debug, Default)]
@@ -70,7 +71,7 @@ impl Leadership {
     /// Creates the `Leadership` of an instance without leader election. Such an instance is always the leader.
     pub fn without_election() -> Leadership {
         let state = Mutex::new(State { leader_until: Some(Duration::MAX), ..State::default() });
-        Leadership { state, changed: Condvar::new() }
+        Leadership { state, ..Leadership::default() }
     }
 
     /// Whether this instance is the leader.
@@ -138,8 +139,14 @@ impl Leadership {
         }
     }
 
-    /// Wakes all threads in [`Leadership::wait`], so that they notice a shutdown.
-    pub(crate) fn wake(&self) {
+    /// When the shutdown began. `None` before that.
+    pub fn stopping_since(&self) -> Option<Instant> {
+        self.stopping_since.get().copied()
+    }
+
+    /// Notes the time, and wakes all threads in [`Leadership::wait`], so that they notice the shutdown.
+    pub(crate) fn begin_stop(&self) {
+        self.stopping_since.get_or_init(Instant::now);
         // Holding the lock prevents a lost wakeup between a thread's check and its wait.
         let _state = lock(&self.state);
         self.changed.notify_all();
