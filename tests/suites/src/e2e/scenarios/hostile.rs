@@ -32,9 +32,12 @@ pub fn job_that_ends_watches(world: &mut World<'_>) -> Result<()> {
     let created = world.api().send(Method::POST, &jobs, PROTOBUF, PROTOBUF, &job)?;
     ensure(created.code == 201, || format!("POST {jobs}: {}", created.code))?;
     let expired = ttl::expires(world, &batch, "after");
-    let path = format!("{jobs}/deep?propagationPolicy=Background");
-    world.api().send(Method::DELETE, &path, PROTOBUF, "application/json", b"{}")?;
-    expired
+    // Jobs are orphaned by default, and the API server rejects every patch of this one, so that finalizer would stay. The
+    // policy is in the body, because the query is ignored if there is one.
+    let (path, options) = (format!("{jobs}/deep"), br#"{"propagationPolicy": "Background"}"#);
+    world.api().send(Method::DELETE, &path, PROTOBUF, "application/json", options)?;
+    expired?;
+    ensure(world.api().get(&path)?.is_none(), || format!("{path} is left after its deletion"))
 }
 
 /// O1, F1: orphaning completes even if the collector cannot verify the dependents' other owners. One such owner is a
