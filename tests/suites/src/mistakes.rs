@@ -50,6 +50,9 @@ fn build() -> Result<PathBuf> {
     let mut command =
         cargo(&["build", "--quiet", "--locked", "--profile", "simulation", "--package", "gc-tests"]);
     command.args(["--example", "find-mistake", "--target-dir"]).arg(&target).current_dir(&copy);
+    // With a wrapper, cargo gives the workspace's crates other file names. Otherwise, the copy would replace the build of
+    // the real sources, and cargo would miss later changes to them.
+    command.env("RUSTC_WORKSPACE_WRAPPER", "env");
     ensure(cargo::run(command)?.success(), || format!("the copy in {} does not build", copy.display()))?;
     Ok(target.join("simulation/examples/find-mistake"))
 }

@@ -140,8 +140,7 @@ fn with_servers() -> Vec<Step> {
         Step::new("conformance", &[&format!("cargo xtask conformance {OPTIMIZED}")]).needs(&["optimized"]).until("differential"),
         // As many as fit, of those that are known to pass: a fault that only chance finds is no fault of the change.
         Step::new("simulate", &["cargo xtask simulate --minutes 2 --seeds 10000"]),
-        // After the other simulations, because it replaces their build. Takes longer if a change of the decisions hides
-        // a mistake from the seed that found it before.
+        // Takes longer if a change of the decisions hides a mistake from the seed that found it before.
         Step::new("mistakes", &["cargo xtask simulate --mistakes"]).idle_until("chaos"),
         Step::new("providers", &[&format!("{PROGRAMS} .ci/test-providers")]).needs(&["programs"]),
         // The tests of gctest need envtest, which only the module of its example depends on. The second command uses
