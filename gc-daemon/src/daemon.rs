@@ -32,7 +32,7 @@ const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// can send requests in parallel, for example to orphan dependents.
 const IN_FLIGHT_PER_WORKER: usize = 2;
 
-/// The least time for releasing the Lease at shutdown. It also gets what is left of [`THREADS_STOP_WITHIN`].
+/// The timeout for releasing the Lease at shutdown, in addition to the unused part of [`THREADS_STOP_WITHIN`].
 const RELEASE_WITHIN: Duration = Duration::from_millis(500);
 /// How long the main thread waits for [`daemon`] to return after a signal. The process must exit within 5 s, even
 /// if a thread hangs, for example on an unresponsive file system. The rest of the 5 s is for flushing the log, which
@@ -135,9 +135,9 @@ fn run_daemon(
         run_event_loop(state, context.clone(), watches_max, &reloads, controllers, election.as_ref(), stop);
     if let Some(election) = election {
         // This instance has stopped writing, so release the Lease for another instance.
-        let since = context.leadership.stopping_since().unwrap_or_else(Instant::now);
-        let start = (since + THREADS_STOP_WITHIN).max(Instant::now());
-        gc_threads::join_within(vec![election.stop()], start + RELEASE_WITHIN);
+        let stop_began = context.leadership.stopping_since().unwrap_or_else(Instant::now);
+        let deadline = (stop_began + THREADS_STOP_WITHIN).max(Instant::now()) + RELEASE_WITHIN;
+        gc_threads::join_within(vec![election.stop()], deadline);
     }
     metrics.deletion_log.flush(&journal);
     metrics.observed.flush(&journal);

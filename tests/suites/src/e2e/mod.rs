@@ -133,7 +133,7 @@ fn run_scenarios(
                 }
             })
         }));
-        // In kind, this scenario runs before those that share a collector, which has other flags.
+        // In kind, the scenarios that share a collector come next. They must not reuse this one, which has other flags.
         if scenario.replaces.contains(&"namespace-controller") {
             supervisor.kill();
         }

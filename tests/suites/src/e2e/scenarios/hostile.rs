@@ -32,8 +32,8 @@ pub fn job_that_ends_watches(world: &mut World<'_>) -> Result<()> {
     let created = world.api().send(Method::POST, &jobs, PROTOBUF, PROTOBUF, &job)?;
     ensure(created.code == 201, || format!("POST {jobs}: {}", created.code))?;
     let expired = ttl::expires(world, &batch, "after");
-    // Jobs are orphaned by default, and the API server rejects every patch of this one, so that finalizer would stay. The
-    // policy is in the body, because the query is ignored if there is one.
+    // A Job's default policy adds the finalizer `orphan`, which the API server refuses to remove from this Job. The
+    // policy is in the body, because the server ignores the query of a DELETE that has a body.
     let (path, options) = (format!("{jobs}/deep"), br#"{"propagationPolicy": "Background"}"#);
     world.api().send(Method::DELETE, &path, PROTOBUF, "application/json", options)?;
     expired?;
