@@ -71,6 +71,8 @@ fn run(world: &mut World<'_>) -> Result<()> {
     let mut stage = Stage::start(operators.into_iter().collect())?;
     println!("  {count} operators are installed after {:.1}s", start.elapsed().as_secs_f64());
     let (mut outcomes, mut controls, mut followed) = (Vec::new(), Vec::new(), Vec::new());
+    // The error repeats them, because a shortened log may have lost their lines.
+    let mut failures = Vec::new();
     for ((name, _), report) in files.iter().zip(&reports) {
         if report.kopf.is_some() && !kopf::program().is_file() {
             println!("SKIPPED {name}: it needs Kopf; run .ci/install-tools");
@@ -88,10 +90,16 @@ fn run(world: &mut World<'_>) -> Result<()> {
             dirs::keep();
         }
         stage.restore()?;
-        let (outcome, word, details) = assess(report, asked);
-        println!("  {word:<10} {name} {:.1}s{details}", start.elapsed().as_secs_f64());
+        let (outcome, word, details) = assess(report, &asked);
+        let line = format!("  {word:<10} {name} {:.1}s{details}", start.elapsed().as_secs_f64());
+        println!("{line}");
+        if !matches!(outcome, Outcome::Right | Outcome::KnownMiss) {
+            let text = asked.as_ref().map_or("", |answer| &answer.text);
+            failures.push(line + &indented(text.lines()));
+        }
         if let Some((has_gone, lines)) = cure {
             println!("{lines}");
+            failures.extend((!has_gone).then(|| format!("  {name}\n{lines}")));
             followed.push(has_gone);
         }
         if report.url.is_empty() { &mut controls } else { &mut outcomes }.push(outcome);
@@ -102,15 +110,7 @@ fn run(world: &mut World<'_>) -> Result<()> {
     println!("  {} of {} other worlds are right", count(&controls, Outcome::Right), controls.len());
     let gone = followed.iter().filter(|has_gone| **has_gone).count();
     println!("  the advice was followed in {} reports, and the object went in {gone}", followed.len());
-    let failed = outcomes
-        .iter()
-        .chain(&controls)
-        .filter(|it| !matches!(it, Outcome::Right | Outcome::KnownMiss))
-        .count();
-    ensure(failed == 0, || {
-        format!("{failed} answers are not as expected; read them with --answers DIRECTORY")
-    })?;
-    ensure(gone == followed.len(), || format!("the advice did not work in {} reports", followed.len() - gone))
+    ensure(failures.is_empty(), || format!("these worlds are not as expected:\n{}", failures.join("\n")))
 }
 
 fn ask(stage: &mut Stage, plugin: &Plugin, report: &Report) -> Result<Answer> {
@@ -149,14 +149,14 @@ fn follow(
 }
 
 /// Returns the outcome, its word, and lines that explain it.
-fn assess(report: &Report, asked: Result<Answer>) -> (Outcome, &'static str, String) {
-    let lines = |lines: &[String]| lines.iter().map(|line| format!("\n{:15}{line}", "")).collect::<String>();
+fn assess(report: &Report, asked: &Result<Answer>) -> (Outcome, &'static str, String) {
+    let lines = |lines: &[String]| indented(lines.iter().map(String::as_str));
     let answer = match asked {
         Ok(answer) => answer,
         Err(failure) => return (Outcome::Broken, "BROKEN", lines(&[failure.to_string()])),
     };
-    let mut verdict = judge(&answer, &report.expect);
-    let broken = principles::broken(&answer).into_iter();
+    let mut verdict = judge(answer, &report.expect);
+    let broken = principles::broken(answer).into_iter();
     verdict.misses.extend(broken.map(|principle| format!("breaks the principle: {principle}")));
     match (&answer.other_offline_text, &report.known_miss) {
         _ if !verdict.false_texts.is_empty() => {
@@ -172,6 +172,11 @@ fn assess(report: &Report, asked: Result<Answer>) -> (Outcome, &'static str, Str
         (None, None) => (Outcome::Miss, "MISS", lines(&verdict.misses)),
         (None, Some(reason)) => (Outcome::KnownMiss, "known miss", format!(": {}", reason.trim())),
     }
+}
+
+/// Starts each line anew, below the name of its world.
+fn indented<'a>(lines: impl Iterator<Item = &'a str>) -> String {
+    lines.map(|line| format!("\n{:15}{line}", "")).collect()
 }
 
 /// Writes the answer and the snapshot into `directory`.
