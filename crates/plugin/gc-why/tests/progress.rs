@@ -90,6 +90,14 @@ fn x1d_writing_is_not_progress() {
 }
 
 #[test]
+fn lines_from_before_the_deletion_are_neither_quoted_nor_denied() {
+    let text = with_log(&[(121, "shop/a: resized")]).why("Widget shop/a");
+    assert!(text.contains("name the object only before the deletion") && !text.contains("resized"), "{text}");
+    let text = with_log(&[(120, "shop/a: skipped")]).why("Widget shop/a");
+    assert!(text.contains("skipped") && !text.contains("its last lines"), "{text}");
+}
+
+#[test]
 fn x1_pause_comes_with_its_undo() {
     let paused =
         json!({"metadata": {"annotations": {"crossplane.io/paused": "true"}}, "spec": {"suspend": true}});

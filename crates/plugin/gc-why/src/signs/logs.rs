@@ -31,6 +31,8 @@ pub(crate) enum Reading {
     Read,
     /// Its end does not name the objects.
     Silent,
+    /// Its end names them only before their deletion.
+    SilentSinceDeletion,
     Forbidden,
     Failed(String),
     NotAsked,
@@ -45,9 +47,14 @@ pub(crate) fn about(facts: &Facts, container: &Container, objects: &[&Value]) ->
     let words = words.chain(resource.iter().map(|it| format!("{it}\\\"")));
     match read(facts, container, words.collect()) {
         Ok(lines) => {
+            let is_named = lines.iter().any(|line| objects.iter().any(|it| is_about(line.raw, it)));
             let messages = select(facts, lines, objects);
-            let is_silent = messages.is_empty() && !objects.is_empty();
-            (messages, if is_silent { Reading::Silent } else { Reading::Read })
+            let reading = match (messages.is_empty() && !objects.is_empty(), is_named) {
+                (false, _) => Reading::Read,
+                (true, false) => Reading::Silent,
+                (true, true) => Reading::SilentSinceDeletion,
+            };
+            (messages, reading)
         }
         Err(reading) => (Vec::new(), reading),
     }

@@ -198,6 +198,9 @@ fn log(Container { namespace, pod, name, is_previous }: &Container, reading: &Re
     let text = match reading {
         Reading::Read => "for the whole log",
         Reading::Silent => "its last lines do not name the object; for the whole log",
+        Reading::SilentSinceDeletion => {
+            "its last lines name the object only before the deletion; for the whole log"
+        }
         Reading::Forbidden => "you may not read the log; somebody who may can run",
         Reading::Failed(error) => &format!("the log cannot be read ({error}); try"),
         Reading::NotAsked => "for the log",
