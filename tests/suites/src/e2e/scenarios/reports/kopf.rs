@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::files::Kopf;
 use super::objects::{Builder, Created};
-use super::times;
+use super::times::Present;
 use crate::e2e::world::DEADLINE;
 use crate::support::dirs::workspace;
 use crate::support::failure::{Doing, Result};
@@ -56,7 +56,7 @@ pub fn fail_to_delete(rig: &Rig, builder: &Builder, kopf: &Kopf, created: &[Crea
         wait("Kopf's handler fails", has_retried)?;
     }
     process.kill();
-    let now = times::ago("0s")?;
+    let now = Present::now().ago("0s")?;
     let lines: Vec<_> = process.whole_log().lines().map(|line| (now.clone(), line.to_owned())).collect();
     let logs = &mut lock(&builder.backend.answers).logs;
     for (_, log) in logs.iter_mut().filter(|(container, _)| container.starts_with(&kopf.workload)) {

@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 use super::backend::{Backend, Log};
 use super::etcd::{self, Etcd};
 use super::files::{Event, Object, State, merge};
-use super::{logs, pods, times};
+use super::times::{self, Present};
+use super::{logs, pods};
 use crate::support::api::Api;
 use crate::support::failure::{Failure, Result, ensure};
 use crate::support::json::ValueExt;
@@ -28,6 +29,7 @@ pub struct Builder {
     pub api: Api,
     pub etcd: Etcd,
     pub backend: Backend,
+    pub present: Present,
     /// The first entry of a kind has its stored version.
     pub kinds: Vec<Kind>,
     /// The UIDs of all objects that were created, by their key in etcd.
@@ -99,7 +101,7 @@ impl Builder {
             self.patch(&place.path(), by, &manifest)?.unwrap_or_default()
         };
         self.uids.insert(place.key.clone(), stored.meta("uid").into());
-        if stored["spec"]["renewTime"].text() > times::ago("1m")?.as_str() {
+        if stored["spec"]["renewTime"].text() > self.present.ago("1m")?.as_str() {
             self.fresh_leases.insert(stored.meta("uid").into());
         }
         let writes = vec![(by.into(), false, age(object).into())];
@@ -204,7 +206,8 @@ impl Builder {
         let names: Vec<&str> = pod["spec"]["containers"].elements().map(|it| it["name"].text()).collect();
         for name in &names {
             let lines = if names.last() == Some(name) { Some(&object.log) } else { object.logs.get(*name) };
-            let lines = logs::with_times(lines.map_or(&[], Vec::as_slice), object.retries.as_ref())?;
+            let lines =
+                logs::with_times(lines.map_or(&[], Vec::as_slice), object.retries.as_ref(), self.present)?;
             let container = format!("{}/{}/{name}", place.namespace, place.name);
             let logs = &mut lock(&self.backend.answers).logs;
             logs.remove(&container);
@@ -227,8 +230,8 @@ impl Builder {
             "reason": event.reason,
             "message": event.message,
             "source": { "component": event.from },
-            "firstTimestamp": times::ago(first)?,
-            "lastTimestamp": times::ago(&event.last)?,
+            "firstTimestamp": self.present.ago(first)?,
+            "lastTimestamp": self.present.ago(&event.last)?,
             "count": event.count.unwrap_or(1),
         });
         let created = self.create(&Object {
@@ -276,20 +279,20 @@ impl Builder {
         self.etcd.edit(&place.key, |stored| {
             let metadata = &mut stored["metadata"];
             if *is_new || object.created.is_some() {
-                metadata["creationTimestamp"] = json!(times::ago(age(object))?);
+                metadata["creationTimestamp"] = json!(self.present.ago(age(object))?);
             }
             if let Some(deleted) = &object.deleted {
                 let grace_s = metadata["deletionGracePeriodSeconds"].as_i64().unwrap_or_default();
                 metadata["deletionTimestamp"] =
-                    json!(times::seconds_ago(times::seconds(deleted)? - grace_s)?);
+                    json!(self.present.seconds_ago(times::seconds(deleted)? - grace_s)?);
             }
             for entry in metadata.get_mut("managedFields").and_then(Value::as_array_mut).into_iter().flatten()
             {
                 let is_status = entry["subresource"] == "status";
                 let write = writes.iter().rfind(|write| entry["manager"] == write.0 && write.1 == is_status);
                 match write {
-                    Some((_, _, ago)) => entry["time"] = json!(times::ago(ago)?),
-                    None if *is_new => entry["time"] = json!(times::ago(age(object))?),
+                    Some((_, _, ago)) => entry["time"] = json!(self.present.ago(ago)?),
+                    None if *is_new => entry["time"] = json!(self.present.ago(age(object))?),
                     None => {}
                 }
             }
@@ -319,7 +322,8 @@ impl Builder {
             "customresourcedefinitions" => {
                 for condition in stored["status"]["conditions"].as_array_mut().into_iter().flatten() {
                     let deleted = object.deleted.as_deref().filter(|_| condition["type"] == "Terminating");
-                    condition["lastTransitionTime"] = json!(times::ago(deleted.unwrap_or(age(object)))?);
+                    condition["lastTransitionTime"] =
+                        json!(self.present.ago(deleted.unwrap_or(age(object)))?);
                 }
             }
             _ => {}
@@ -349,7 +353,7 @@ impl Builder {
         let Some((before, rest)) = text.split_once("$(") else { return Ok(text.into()) };
         let Some((call, after)) = rest.split_once(')') else { return Ok(text.into()) };
         let value = match call.split_once(' ') {
-            Some(("ago", duration)) => times::ago(duration)?,
+            Some(("ago", duration)) => self.present.ago(duration)?,
             Some(("uid", object)) => {
                 let uid = self.uids.get(&self.locate(object)?.key).cloned();
                 uid.ok_or_else(|| Failure::new(format!("{object} must come earlier in the file")))?

@@ -9,9 +9,10 @@ use serde_json::{Value, json};
 use super::backend::{Answers, Backend};
 use super::etcd::{Backup, Etcd};
 use super::files::{Object, Operator, Part, Report, Symptom, User, merge, parse};
+use super::kopf;
 use super::objects::{Builder, Created};
 use super::operators::{Installation, grant, grant_in};
-use super::{kopf, times};
+use super::times::{self, Present};
 use crate::e2e::world::DEADLINE;
 use crate::support::failure::{Failure, Result};
 use crate::support::flags::Servers;
@@ -70,6 +71,7 @@ impl Stage {
             api,
             etcd,
             backend,
+            present: Present::now(),
             kinds: kinds.collect(),
             uids: BTreeMap::new(),
             fresh_leases: BTreeSet::new(),
@@ -89,6 +91,7 @@ impl Stage {
     pub fn set_up(&mut self, report: &Report) -> Result<Vec<String>> {
         let (usual, changed) = self.operators_of(report)?;
         let builder = &mut self.builder;
+        builder.present = Present::now();
         let (before, after) = (expand(builder, &usual)?, expand(builder, &changed)?);
         // Webhooks must work until the report's objects are created and deleted.
         replace(builder, &before, &after, |part| part < Part::Services)?;
@@ -127,7 +130,7 @@ impl Stage {
 
     /// Renews the Leases that were fresh when they were created.
     pub fn renew_leases(&self) -> Result<()> {
-        let now = times::with_microseconds(&times::ago("0s")?);
+        let now = times::with_microseconds(&Present::now().ago("0s")?);
         self.builder.etcd.edit_all("leases", |lease| {
             lease["spec"]["renewTime"] = json!(now);
             self.builder.fresh_leases.contains(lease.meta("uid"))
@@ -256,7 +259,7 @@ fn wait_for_api_services(builder: &Builder, operators: &[Operator]) -> Result<()
     })?;
     outages.iter().try_for_each(|(name, since)| {
         builder.etcd.edit(&builder.locate(&format!("APIService {name}"))?.key, |service| {
-            service["status"]["conditions"][0]["lastTransitionTime"] = json!(times::ago(since)?);
+            service["status"]["conditions"][0]["lastTransitionTime"] = json!(builder.present.ago(since)?);
             Ok(())
         })
     })
