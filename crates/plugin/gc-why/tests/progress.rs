@@ -90,7 +90,7 @@ fn x1d_writing_is_not_progress() {
 }
 
 #[test]
-fn lines_from_before_the_deletion_are_neither_quoted_nor_denied() {
+fn log_lines_from_before_the_deletion_are_mentioned_but_not_quoted() {
     let text = with_log(&[(121, "shop/a: resized")]).why("Widget shop/a");
     assert!(text.contains("name the object only before the deletion") && !text.contains("resized"), "{text}");
     let text = with_log(&[(120, "shop/a: skipped")]).why("Widget shop/a");

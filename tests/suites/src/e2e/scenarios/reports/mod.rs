@@ -71,7 +71,7 @@ fn run(world: &mut World<'_>) -> Result<()> {
     let mut stage = Stage::start(operators.into_iter().collect())?;
     println!("  {count} operators are installed after {:.1}s", start.elapsed().as_secs_f64());
     let (mut outcomes, mut controls, mut followed) = (Vec::new(), Vec::new(), Vec::new());
-    // The error repeats them, because a shortened log may have lost their lines.
+    // The final error repeats each failure, because CI may show only the end of the output.
     let mut failures = Vec::new();
     for ((name, _), report) in files.iter().zip(&reports) {
         if report.kopf.is_some() && !kopf::program().is_file() {
@@ -174,7 +174,7 @@ fn assess(report: &Report, asked: &Result<Answer>) -> (Outcome, &'static str, St
     }
 }
 
-/// Starts each line anew, below the name of its world.
+/// Puts a newline before each line, and indents it to stand below the world's name.
 fn indented<'a>(lines: impl Iterator<Item = &'a str>) -> String {
     lines.map(|line| format!("\n{:15}{line}", "")).collect()
 }
