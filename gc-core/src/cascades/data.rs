@@ -2,39 +2,18 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::fmt;
 
-use gc_graph::{Node, group_of, quoted};
+use gc_graph::{Node, group_of};
 use gc_loss::{Stake, belongs_to_runs, is_ephemeral_claim};
 use serde::{Deserialize, Serialize};
 
 use super::data_index::DataIndex;
 use super::{CascadeContext, CascadeLimit, Cascades, HeldCascade, Root};
 
-/// The [`CascadeLimit::resource`] of [`CascadeLimit::data`]. A resource cannot have a space in its name.
-const DATA: &str = "objects with data";
-
 /// The maximum number of entries for one cascade, besides the one for the rest. The Lease saves them.
 const ENTRIES_MAX: usize = 4;
 /// The maximum number of objects that an entry names.
 const NAMES_MAX: usize = 3;
-
-impl CascadeLimit {
-    /// The limit that holds each cascade that can destroy data. It is written `data`.
-    pub fn data() -> CascadeLimit {
-        CascadeLimit { resource: Some(DATA.into()), objects: 0, percent: 0 }
-    }
-
-    /// Whether this is [`CascadeLimit::data`].
-    pub fn is_data(&self) -> bool {
-        self.resource.as_deref() == Some(DATA)
-    }
-
-    /// The resource that the limit names. `None` for the total, for restored objects and for data.
-    pub fn named_resource(&self) -> Option<&str> {
-        self.resource.as_deref().filter(|resource| ![super::RESTORED, DATA].contains(resource))
-    }
-}
 
 /// A held cascade, and the data that it can destroy. It can also be read as a [`HeldCascade`].
 #[non_exhaustive]
@@ -59,13 +38,6 @@ impl Cascades {
     pub fn with_data(&self, cascade: HeldCascade) -> HeldWithData {
         let data = self.held.get(&cascade.root()).map(|held| held.data.clone()).unwrap_or_default();
         HeldWithData { cascade, data }
-    }
-
-    /// [`Cascades::to_save`] with the data, for the Lease. Names are left out, because each renewal sends all of this.
-    pub fn saved(&self) -> Vec<HeldWithData> {
-        let mut saved: Vec<_> = self.to_save().into_iter().map(|cascade| self.with_data(cascade)).collect();
-        saved.iter_mut().flat_map(|hold| &mut hold.data).for_each(|entry| entry.names.clear());
-        saved
     }
 }
 
@@ -97,18 +69,6 @@ impl DataAtStake {
             None if (node.api_version(), node.kind()) == ("v1", "Secret") => "passwords and keys",
             None => return None,
         })
-    }
-}
-
-/// For example `deleting 1 namespaces (shop) can destroy everything in the namespace`.
-impl fmt::Display for DataAtStake {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "deleting {} {}", self.count, self.resource)?;
-        if !self.names.is_empty() {
-            let names: Vec<String> = self.names.iter().map(|name| quoted(name).to_string()).collect();
-            write!(f, " ({}{})", names.join(", "), if names.len() < self.count { ", ..." } else { "" })?;
-        }
-        write!(f, " can destroy {}", self.destroys)
     }
 }
 

@@ -2,46 +2,19 @@
 //! longer served, or they are missing from a relist. All their dependents count as one cascade. If each owner had its
 //! own cascade, a mass deletion could stay below the limit.
 
-use std::fmt;
 use std::time::Duration;
 
 use gc_api::expected::Defines;
-use gc_graph::{Coordinate, Effect, Graph, Node, SourceId, Uid, group_of};
+use gc_graph::{Coordinate, Effect, Graph, Node, SourceId, Uid};
 use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
 use super::definitions::Definitions;
-use super::{CascadeContext, Cascades, Root};
+use super::{CascadeContext, Cascades, GroupKind, Root};
 use crate::{ApiResource, Kinds};
 
 /// The minimum time between two searches for the owners of a kind, because each reads all nodes of the graph.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(5);
-
-/// A kind, in all versions of its API group.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct GroupKind {
-    /// Empty for the core group.
-    pub group: String,
-    /// For example `ReplicaSet`.
-    pub kind: String,
-}
-
-impl GroupKind {
-    pub(super) fn of(object: &Coordinate) -> GroupKind {
-        GroupKind { group: group_of(&object.api_version).into(), kind: object.kind.clone() }
-    }
-
-    fn of_resource(resource: &ApiResource) -> GroupKind {
-        GroupKind { group: resource.group.clone(), kind: resource.kind.clone() }
-    }
-}
-
-impl fmt::Display for GroupKind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let dot = if self.group.is_empty() { "" } else { "." };
-        write!(f, "{}{dot}{}", self.kind, self.group)
-    }
-}
 
 /// The owners that were deleted together, by kind. Memory is bounded by the size of the graph, because an owner leaves
 /// its group when it has no dependents left.

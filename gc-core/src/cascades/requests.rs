@@ -19,7 +19,7 @@ impl HeldCascade {
     /// The beginning of the name of each annotation that contains a request. Any unique text follows.
     pub const REQUEST_PREFIX: &str = "gc-daemon/request-";
     /// The maximum number of held cascades in [`HeldCascade::ANNOTATION`].
-    pub const SAVED_MAX: usize = super::SAVED_MAX;
+    pub const SAVED_MAX: usize = super::handover::SAVED_MAX;
 
     /// The request to delete this cascade, provided that it has at most `objects` objects.
     pub fn confirm_request(&self, objects: usize) -> String {
@@ -34,7 +34,7 @@ impl HeldCascade {
     /// Whether `text`, a request or one release, would let this cascade be deleted.
     pub fn is_confirmed_by(&self, text: &str) -> bool {
         matches!(Request::parse(text), Some(Request::Confirm(key, _)) if key == self.key)
-            || super::parse_release(text).is_some_and(|(key, _)| key == self.key)
+            || super::releases::parse_release(text).is_some_and(|(key, _)| key == self.key)
     }
 }
 
