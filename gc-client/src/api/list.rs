@@ -13,6 +13,7 @@ use crate::api::read::ACCEPT_METADATA_LIST;
 use crate::http::retry::Retry;
 use crate::http::timeout_reader::TimeoutReader;
 use crate::http::{ACCEPT_JSON, format_of};
+use crate::wire::fields::need_full_objects;
 use crate::wire::{ItemSink, ListEnd, WireError, read_list};
 use crate::{ApiResource, Client, Error, Fields, MetaRef};
 
@@ -133,7 +134,7 @@ impl Client {
             other_namespace = Some(meta.namespace.to_owned());
             ControlFlow::Break(())
         };
-        let page_size = if fields.is_some() { FULL_PAGE_SIZE } else { PAGE_SIZE };
+        let page_size = if need_full_objects(fields) { FULL_PAGE_SIZE } else { PAGE_SIZE };
         let mut continue_token = String::new();
         let mut is_paged = true;
         let invalid = |cause| Error::Decode { request: format!("GET {path}"), cause };
@@ -141,7 +142,7 @@ impl Client {
             is_paged = is_paged && can_continue(&continue_token);
             let page = if is_paged { page_path(&path, page_size, &continue_token) } else { path.clone() };
             let mut read = |accept| self.list_page(&page, accept, fields, silence_max, &mut sink);
-            let accept = if fields.is_some() { ACCEPT_JSON } else { ACCEPT_METADATA_LIST };
+            let accept = if need_full_objects(fields) { ACCEPT_JSON } else { ACCEPT_METADATA_LIST };
             let end = match read(accept) {
                 Err(Error::Status(status)) if status.code == 406 => read(ACCEPT_JSON)?,
                 Err(error) if is_paged && is_cache_behind(&error) => {

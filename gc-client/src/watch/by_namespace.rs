@@ -15,6 +15,7 @@ use super::slow_namespaces::SLOW_AFTER;
 use super::{LIST_WITHIN, Reflector};
 use crate::api::list::{is_cache_behind, is_cache_initializing};
 use crate::api::read::ACCEPT_METADATA_LIST;
+use crate::wire::fields::need_full_objects;
 use crate::{ApiResource, Error, WatchEvent};
 
 /// The pause between the lists of two namespaces. Each list reads from etcd, and a cluster can have thousands of
@@ -88,7 +89,7 @@ impl Reflector {
         if let Error::Transport { .. } = error {
             // Lists with `fields` return full objects, and one object can take minutes to encode. When the request
             // times out, the server has already sent the status 200. It cannot answer 504, so it closes the connection.
-            return is_slow && self.options.fields.is_some();
+            return is_slow && need_full_objects(self.options.fields.as_ref());
         }
         // Do not wait for repeated failures if the list failed slowly and the server's watch cache cannot load the
         // resource either.

@@ -23,7 +23,10 @@ pub(crate) const FIELD_BYTES_MAX: usize = 64 << 10;
 /// # Ok::<(), String>(())
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Fields(Arc<[Vec<String>]>);
+pub struct Fields {
+    paths: Arc<[Vec<String>]>,
+    are_labels: bool,
+}
 
 /// The paths that [`Fields::new`] rejects, because these fields are decoded for every object anyway.
 const ALWAYS_DECODED: &str = "apiVersion kind metadata metadata.name metadata.namespace metadata.uid metadata.resourceVersion \
@@ -59,11 +62,27 @@ impl Fields {
                 return Err(format!("{path} is read for every object and cannot be requested"));
             }
         }
-        Ok(Fields(paths.into()))
+        Ok(Fields { paths: paths.into(), are_labels: false })
+    }
+
+    /// Requests the values of the labels with these keys. Unlike other fields, they are part of the metadata, so lists
+    /// and watches do not transfer full objects for them.
+    ///
+    /// # Errors
+    ///
+    /// If there are no keys or more than 16, or if one is empty.
+    pub fn labels<'k>(keys: impl IntoIterator<Item = &'k str>) -> Result<Fields, String> {
+        let fields = Fields::new(keys.into_iter().map(|key| ["metadata", "labels", key]))?;
+        Ok(Fields { are_labels: true, ..fields })
     }
 
     /// The paths, in order. There is at least one.
     pub fn paths(&self) -> &[Vec<String>] {
-        &self.0
+        &self.paths
     }
+}
+
+/// Whether the server has to send full objects in JSON.
+pub(crate) fn need_full_objects(fields: Option<&Fields>) -> bool {
+    fields.is_some_and(|fields| !fields.are_labels)
 }

@@ -103,14 +103,16 @@ impl MetaBuffer {
 
     /// Empties the buffer for the next object, but keeps a small allocation.
     pub(super) fn clear(&mut self) {
-        let MetaBuffer { mut text, mut finalizers, mut owners, skips_owners, .. } = std::mem::take(self);
+        let MetaBuffer { mut text, mut finalizers, mut owners, mut fields, skips_owners, .. } =
+            std::mem::take(self);
+        fields.clear();
         text.clear();
         text.shrink_to(IDLE_BYTES);
         finalizers.clear();
         finalizers.shrink_to(IDLE_BYTES / size_of::<Span>());
         owners.clear();
         owners.shrink_to(IDLE_BYTES / size_of::<OwnerSpans>());
-        *self = MetaBuffer { text, finalizers, owners, skips_owners, ..MetaBuffer::default() };
+        *self = MetaBuffer { text, finalizers, owners, fields, skips_owners, ..MetaBuffer::default() };
     }
 
     /// Adds a finalizer whose text begins at `start`. Above `FINALIZERS_LIMIT`, marks the object as malformed and keeps
@@ -165,6 +167,17 @@ impl MetaBuffer {
         self.text.truncate(uid.range().end);
         let OwnerSpans { controller, block_owner_deletion, .. } = owner;
         self.owners.push(OwnerSpans { uid, controller, block_owner_deletion, ..OwnerSpans::default() });
+    }
+
+    /// Copies the value of a label to the fields whose path ends with its key. Drops its text, which begins at `start`.
+    pub(super) fn take_label(&mut self, paths: &[Vec<String>], key: Span, value: Span, start: usize) {
+        let [key, value] = [key, value].map(|span| self.text.get(span.range()).unwrap_or_default());
+        for (field, path) in self.fields.iter_mut().zip(paths) {
+            if path.last().is_some_and(|wanted| wanted.as_bytes() == key) {
+                *field = str::from_utf8(value).map_or(Field::TooLarge, |text| Field::Value(text.into()));
+            }
+        }
+        self.text.truncate(start);
     }
 
     /// Sets the object's UID. In a malformed object, an empty UID counts as unknown, because the decoders also return

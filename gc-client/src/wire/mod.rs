@@ -26,8 +26,8 @@
 //!
 //! # Fields
 //!
-//! A caller can request a few fields besides the metadata ([`Fields`]). This needs full objects in JSON. A value over
-//! 64 KiB is returned as [`Field::TooLarge`].
+//! A caller can request a few fields besides the metadata ([`Fields`]). Except for [`Fields::labels`], this needs full
+//! objects in JSON. A value over 64 KiB is returned as [`Field::TooLarge`].
 //!
 //! # Example
 //!
@@ -60,6 +60,7 @@ use std::ops::ControlFlow;
 
 use crate::wire::status::shorten;
 use crate::{Field, Fields, MetaRef, ObjectMeta, Status};
+use fields::need_full_objects;
 use meta_buffer::MetaBuffer;
 use source::Source;
 
@@ -202,14 +203,14 @@ pub(crate) fn read_object_parts<R: Read>(
     let fields = if let Parts::Fields(fields) = parts { Some(fields) } else { None };
     match format {
         Format::Json => json::read_object(&mut source, &mut buffer, fields)?,
-        Format::Protobuf if fields.is_some() => return Err(source.malformed(NOT_JSON)),
-        Format::Protobuf => protobuf::read_object(&mut source, &mut buffer)?,
+        Format::Protobuf if need_full_objects(fields) => return Err(source.malformed(NOT_JSON)),
+        Format::Protobuf => protobuf::read_object(&mut source, &mut buffer, fields)?,
     }
     let offset = source.offset();
     if let Some(status) = buffer.status {
         return Err(WireError::Status(Box::new(status)));
     }
-    if fields.is_some() && buffer.is_metadata_only() {
+    if need_full_objects(fields) && buffer.is_metadata_only() {
         return Err(WireError::malformed(offset, NO_FIELDS));
     }
     Ok(buffer.with_meta(|meta| (meta.to_owned(), meta.fields.to_vec())))
@@ -234,8 +235,8 @@ pub fn read_list<R: Read>(
     let mut list = MetaBuffer::default();
     match format {
         Format::Json => json::read_list(&mut source, &mut list, fields, sink)?,
-        Format::Protobuf if fields.is_some() => return Err(source.malformed(NOT_JSON)),
-        Format::Protobuf => protobuf::read_list(&mut source, &mut list, sink)?,
+        Format::Protobuf if need_full_objects(fields) => return Err(source.malformed(NOT_JSON)),
+        Format::Protobuf => protobuf::read_list(&mut source, &mut list, fields, sink)?,
     }
     let offset = source.offset();
     if let Some(status) = list.status {
@@ -252,7 +253,7 @@ pub fn read_list<R: Read>(
     if !kind.is_empty() && !kind.ends_with("List") {
         return Err(WireError::malformed(offset, format!("expected a list, found a {kind:.100}")));
     }
-    if fields.is_some() && list.is_metadata_only() {
+    if need_full_objects(fields) && list.is_metadata_only() {
         return Err(WireError::malformed(offset, NO_FIELDS));
     }
     if end.resource_version.is_empty() {
@@ -286,8 +287,12 @@ impl<R: Read> WatchReader<R> {
         self.buffer.clear();
         let found = match self.format {
             Format::Json => json::read_event(&mut self.source, &mut self.buffer, self.fields.as_ref())?,
-            Format::Protobuf if self.fields.is_some() => return Err(self.source.malformed(NOT_JSON)),
-            Format::Protobuf => protobuf::read_event(&mut self.source, &mut self.buffer)?,
+            Format::Protobuf if need_full_objects(self.fields.as_ref()) => {
+                return Err(self.source.malformed(NOT_JSON));
+            }
+            Format::Protobuf => {
+                protobuf::read_event(&mut self.source, &mut self.buffer, self.fields.as_ref())?
+            }
         };
         if !found {
             return Ok(None);
@@ -296,7 +301,7 @@ impl<R: Read> WatchReader<R> {
         let event_type = buffer.text(buffer.event_type, offset)?;
         if matches!(event_type, "ADDED" | "MODIFIED" | "DELETED") && buffer.status.is_none() {
             buffer.check_identity(offset)?;
-            if self.fields.is_some() && buffer.is_metadata_only() {
+            if need_full_objects(self.fields.as_ref()) && buffer.is_metadata_only() {
                 return Err(WireError::malformed(offset, NO_FIELDS));
             }
         }

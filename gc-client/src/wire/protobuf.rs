@@ -11,7 +11,7 @@ use super::meta_buffer::{METADATA_BYTES_MAX, MetaBuffer, OwnerSpans, Span};
 use super::source::Source;
 use super::{ItemSink, WireError};
 use crate::wire::status::fit_to_show;
-use crate::{Malformed, Status};
+use crate::{Field, Fields, Malformed, Status};
 
 /// The prefix of each envelope (the `runtime.Unknown` message that wraps an object): `k8s` and the encoding style 0.
 /// See apimachinery `pkg/runtime/serializer/protobuf`.
@@ -24,23 +24,30 @@ const OPEN_END: u64 = u64::MAX;
 const LENGTH_LIMIT: u64 = 1 << 40;
 
 /// Reads an enveloped object, or a Status, up to the end of the stream.
-pub(super) fn read_object<R: Read>(source: &mut Source<R>, buffer: &mut MetaBuffer) -> Result<(), WireError> {
-    Decoder { source, buffer }.enveloped_object(OPEN_END)
+pub(super) fn read_object<R: Read>(
+    source: &mut Source<R>,
+    buffer: &mut MetaBuffer,
+    labels: Option<&Fields>,
+) -> Result<(), WireError> {
+    Decoder { source, buffer, labels }.enveloped_object(OPEN_END)
 }
 
 /// Reads an enveloped list, or a Status, up to the end of the stream.
 pub(super) fn read_list<R: Read>(
     source: &mut Source<R>,
     list: &mut MetaBuffer,
+    labels: Option<&Fields>,
     sink: ItemSink<'_>,
 ) -> Result<(), WireError> {
-    Decoder { source, buffer: list }.envelope(OPEN_END, &mut |decoder, value| decoder.list(value, sink))
+    Decoder { source, buffer: list, labels }
+        .envelope(OPEN_END, &mut |decoder, value| decoder.list(value, sink))
 }
 
 /// Reads one frame: a 4-byte length, then `WatchEvent{type 1, object 2}`. Returns false at the end of the stream.
 pub(super) fn read_event<R: Read>(
     source: &mut Source<R>,
     buffer: &mut MetaBuffer,
+    labels: Option<&Fields>,
 ) -> Result<bool, WireError> {
     if source.at_end()? {
         return Ok(false);
@@ -50,7 +57,7 @@ pub(super) fn read_event<R: Read>(
         length = length << 8 | u64::from(source.byte()?);
     }
     let end = source.offset() + length;
-    let mut decoder = Decoder { source, buffer };
+    let mut decoder = Decoder { source, buffer, labels };
     let mut has_object = false;
     while let Some((field, value)) = decoder.field(end)? {
         match field {
@@ -76,6 +83,8 @@ enum Value {
 struct Decoder<'d, R> {
     source: &'d mut Source<R>,
     buffer: &'d mut MetaBuffer,
+    /// See [`Fields::labels`].
+    labels: Option<&'d Fields>,
 }
 
 impl<R: Read> Decoder<'_, R> {
@@ -182,7 +191,8 @@ impl<R: Read> Decoder<'_, R> {
                 1 => return Err(self.source.malformed("a list with its metadata twice")),
                 2 => {
                     item.clear();
-                    Decoder { source: self.source, buffer: &mut item }.object(value, is_partial)?;
+                    Decoder { source: self.source, buffer: &mut item, labels: self.labels }
+                        .object(value, is_partial)?;
                     item.send_item(self.source.offset(), sink)?;
                 }
                 other => return Err(self.source.malformed(format!("a list with a field {other}"))),
@@ -204,9 +214,12 @@ impl<R: Read> Decoder<'_, R> {
         Ok(())
     }
 
-    /// `ObjectMeta{name 1, namespace 3, uid 5, resourceVersion 6, deletionTimestamp 9, ownerReferences 13,
+    /// `ObjectMeta{name 1, namespace 3, uid 5, resourceVersion 6, deletionTimestamp 9, labels 11, ownerReferences 13,
     /// finalizers 14}`.
     fn object_meta(&mut self, message: Value) -> Result<(), WireError> {
+        if let Some(labels) = self.labels {
+            self.buffer.fields.resize(labels.paths().len(), Field::Absent);
+        }
         let end = self.end(message)?;
         while let Some((field, value)) = self.field(end)? {
             match field {
@@ -224,6 +237,7 @@ impl<R: Read> Decoder<'_, R> {
                     let end = self.end(value)?;
                     self.source.skip(end - self.source.offset())?;
                 }
+                11 if self.labels.is_some() => self.label(value)?,
                 13 => self.owner_reference(value)?,
                 14 => {
                     let start = self.buffer.text_len();
@@ -233,6 +247,21 @@ impl<R: Read> Decoder<'_, R> {
                 _ => self.skip(value)?,
             }
         }
+        Ok(())
+    }
+
+    /// An entry of a map: `{key 1, value 2}`.
+    fn label(&mut self, message: Value) -> Result<(), WireError> {
+        let end = self.end(message)?;
+        let (start, mut key, mut text) = (self.buffer.text_len(), Span::default(), Span::default());
+        while let Some((field, value)) = self.field(end)? {
+            match field {
+                1 => key = self.text(value)?,
+                2 => text = self.text(value)?,
+                _ => self.skip(value)?,
+            }
+        }
+        self.buffer.take_label(self.labels.map_or(&[], Fields::paths), key, text, start);
         Ok(())
     }
 

@@ -37,6 +37,7 @@ pub struct MetaBatch {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Object {
     being_deleted: bool,
+    has_label: bool,
     malformed: Option<Malformed>,
     finalizers: usize,
     owner_references: usize,
@@ -45,17 +46,24 @@ struct Object {
 impl MetaBatch {
     /// Adds a copy of the metadata, except `meta.fields`.
     pub fn push(&mut self, meta: &MetaRef<'_>) {
+        self.push_with_label(meta, None);
+    }
+
+    /// Like [`MetaBatch::push`], with one label of the object that matters to the receiver.
+    pub fn push_with_label(&mut self, meta: &MetaRef<'_>, label: Option<&str>) {
         let mut add = |piece: &str| {
             append(&mut self.text, piece.as_bytes());
             self.lengths.push(piece.len());
         };
         [meta.name, meta.namespace, meta.uid, meta.resource_version].into_iter().for_each(&mut add);
+        label.into_iter().for_each(&mut add);
         meta.finalizers.iter().copied().for_each(&mut add);
         for owner in meta.owner_references {
             self.owner_flags.push(owner.map(|text| add(text)));
         }
         self.objects.push(Object {
             being_deleted: meta.being_deleted,
+            has_label: label.is_some(),
             malformed: meta.malformed,
             finalizers: meta.finalizers.len(),
             owner_references: meta.owner_references.len(),
@@ -92,6 +100,11 @@ impl MetaBatch {
 
     /// Calls a function for each object, in the order in which they were added.
     pub fn for_each(&self, mut call: impl FnMut(MetaRef<'_>)) {
+        self.for_each_with_label(|meta, _| call(meta));
+    }
+
+    /// Like [`MetaBatch::for_each`], with the label of [`MetaBatch::push_with_label`].
+    pub fn for_each_with_label(&self, mut call: impl FnMut(MetaRef<'_>, Option<&str>)) {
         // Only complete strings are added, so the text is valid UTF-8.
         let mut rest = std::str::from_utf8(&self.text).unwrap_or_default();
         let mut lengths = self.lengths.iter();
@@ -105,13 +118,14 @@ impl MetaBatch {
         let (mut finalizers, mut owner_references) = (Vec::new(), Vec::new());
         for object in &self.objects {
             let [name, namespace, uid, resource_version] = [(); 4].map(|()| next());
+            let label = object.has_label.then(&mut next);
             finalizers.clear();
             finalizers.extend((0..object.finalizers).map(|_| next()));
             owner_references.clear();
             for flags in owner_flags.by_ref().take(object.owner_references) {
                 owner_references.push(flags.map(|()| next()));
             }
-            call(MetaRef {
+            let meta = MetaRef {
                 name,
                 namespace,
                 uid,
@@ -121,13 +135,13 @@ impl MetaBatch {
                 owner_references: &owner_references,
                 malformed: object.malformed,
                 fields: &[],
-            });
+            };
+            call(meta, label);
         }
     }
-}
 
-impl From<&MetaRef<'_>> for MetaBatch {
-    fn from(meta: &MetaRef<'_>) -> MetaBatch {
+    /// A batch of one object; see [`MetaBatch::push_with_label`].
+    pub fn with_label(meta: &MetaRef<'_>, label: Option<&str>) -> MetaBatch {
         // Each watch event creates a batch. These capacities fit a typical object with one owner, and save
         // reallocations.
         let mut batch = MetaBatch {
@@ -135,16 +149,32 @@ impl From<&MetaRef<'_>> for MetaBatch {
             lengths: Vec::with_capacity(8),
             ..MetaBatch::default()
         };
-        batch.push(meta);
+        batch.push_with_label(meta, label);
         batch
     }
+}
+
+impl From<&MetaRef<'_>> for MetaBatch {
+    fn from(meta: &MetaRef<'_>) -> MetaBatch {
+        MetaBatch::with_label(meta, None)
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+struct SerializedObject {
+    #[serde(flatten)]
+    meta: ObjectMeta,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    label: Option<String>,
 }
 
 /// Serializes the batch as a list of [`ObjectMeta`].
 impl Serialize for MetaBatch {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut objects = Vec::with_capacity(self.len());
-        self.for_each(|meta| objects.push(meta.to_owned()));
+        self.for_each_with_label(|meta, label| {
+            objects.push(SerializedObject { meta: meta.to_owned(), label: label.map(String::from) });
+        });
         objects.serialize(serializer)
     }
 }
@@ -152,8 +182,9 @@ impl Serialize for MetaBatch {
 impl<'de> Deserialize<'de> for MetaBatch {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<MetaBatch, D::Error> {
         let mut batch = MetaBatch::default();
-        let objects = Vec::<ObjectMeta>::deserialize(deserializer)?;
-        objects.iter().for_each(|object| object.lend(&[], |meta| batch.push(meta)));
+        for SerializedObject { meta, label } in Vec::deserialize(deserializer)? {
+            meta.lend(&[], |meta| batch.push_with_label(meta, label.as_deref()));
+        }
         Ok(batch)
     }
 }

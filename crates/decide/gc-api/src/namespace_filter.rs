@@ -35,11 +35,16 @@ impl NamespaceFilter {
     /// Whether the objects in this namespace are chosen. An empty name stands for the cluster-scoped objects, which
     /// no pattern matches.
     pub fn has_namespace(&self, namespace: &str) -> bool {
+        self.patterns.as_ref().is_none_or(|patterns| NamespaceFilter::matches(patterns, namespace))
+    }
+
+    /// Whether [`NamespaceFilter::only`] with these patterns would choose `namespace`.
+    pub fn matches(patterns: &[String], namespace: &str) -> bool {
         let matches = |pattern: &String| match pattern.strip_suffix('*') {
             Some(prefix) => namespace.starts_with(prefix),
             None => namespace == pattern,
         };
-        self.patterns.as_ref().is_none_or(|patterns| !namespace.is_empty() && patterns.iter().any(matches))
+        !namespace.is_empty() && patterns.iter().any(matches)
     }
 
     /// Whether the object is in a chosen namespace, or is a chosen Namespace itself.

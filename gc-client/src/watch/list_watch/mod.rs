@@ -13,6 +13,7 @@ use super::random::Random;
 use crate::api::list::{PAGES_MAX, can_continue, is_cache_behind, is_cache_initializing, page_path};
 use crate::api::read::{ACCEPT_METADATA, ACCEPT_METADATA_LIST};
 use crate::http::ACCEPT_JSON;
+use crate::wire::fields::need_full_objects;
 use crate::wire::{ListEnd, WireEvent};
 use crate::{ApiResource, Error, MetaRef, WatchEvent};
 
@@ -178,7 +179,7 @@ impl ListWatch {
         ListWatch {
             random: Random::new(options.seed, &root),
             root,
-            plain_accept: options.fields.is_some(),
+            plain_accept: need_full_objects(options.fields.as_ref()),
             options: options.clone(),
             phase: Phase::List(Listing::default()),
             resource_version: String::new(),
