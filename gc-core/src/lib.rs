@@ -16,6 +16,7 @@ pub mod collect;
 pub mod owner;
 mod pairs;
 mod report;
+pub mod scratch;
 mod state;
 mod tables;
 mod text;

@@ -42,6 +42,8 @@ fn parse(text: &str) -> Result<Contents, FileError> {
         };
         let is_empty_list = value.as_array().is_some_and(Vec::is_empty);
         let value = match &value {
+            // An empty value cannot replace a default.
+            _ if is_empty_list && name == "scratch-owners" => "none".into(),
             Value::Array(values) => values.iter().map(one).collect::<Result<Vec<_>, _>>()?.join(","),
             value => one(value)?,
         };

@@ -22,7 +22,8 @@ use crate::flags::Flags;
 use crate::{config_file, settings};
 
 /// The flags that can change while the program runs.
-const RELOADABLE: [&str; 3] = ["cascade-limit", "orphan-wait-limit", "v"];
+const RELOADABLE: [&str; 6] =
+    ["cascade-limit", "orphan-wait-limit", "scratch-labels", "scratch-namespaces", "scratch-owners", "v"];
 /// How often the file is read. A change is applied once two consecutive reads agree, because an editor may still be
 /// writing the file.
 const READ_INTERVAL: Duration = Duration::from_secs(1);

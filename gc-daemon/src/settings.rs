@@ -3,6 +3,7 @@
 use gc_controllers::ttl::config;
 use gc_controllers::{NamespaceSettings, Protection, Reloadable, Settings, TtlSettings};
 use gc_core::Propagation;
+use gc_core::scratch::Exemptions;
 use gc_core::ttl::Profile;
 
 use crate::error::Error;
@@ -45,15 +46,24 @@ pub(crate) fn protections(flags: &Flags) -> impl Iterator<Item = Protection> {
 /// The settings that a change of the `--config` file applies without a restart.
 pub(crate) fn reloadable(flags: &Flags) -> Reloadable {
     let limited = flags.cascade_limit.iter().filter_map(|limit| limit.named_resource().map(String::from));
+    let mut exemptions = Exemptions::default();
+    exemptions.namespaces.clone_from(&flags.scratch_namespaces);
+    exemptions.labels.clone_from(&flags.scratch_labels);
+    let defaults =
+        std::mem::replace(&mut exemptions.owners, flags.scratch_owners.iter().flatten().cloned().collect());
+    // Few clusters serve all the default kinds.
+    let owners = exemptions.owners.iter().filter(|owner| !defaults.contains(owner));
     Reloadable {
         options: gc_core::Options {
             orphan_wait_limit: Some(flags.orphan_wait_limit).filter(|limit| !limit.is_zero()),
             cascade_limits: flags.cascade_limit.clone(),
             ..gc_core::Options::default()
-        },
+        }
+        .with_exemptions(&exemptions),
         named_resources: vec![
             ("--gc-ignored-resources", flags.gc_ignored_resources.clone()),
             ("--cascade-limit", limited.collect()),
+            ("--scratch-owners", owners.map(ToString::to_string).collect()),
         ],
     }
 }

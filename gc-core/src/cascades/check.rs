@@ -10,7 +10,7 @@ use super::releases::Release;
 use super::restored::RESTORE_LASTS;
 use super::{CascadeCause, CascadeContext, CascadeSize, Cascades, HeldCascade, Root};
 use crate::text::shorten;
-use crate::{MANY_OWNERS_THRESHOLD, Outcome, OwnerReference};
+use crate::{MANY_OWNERS_THRESHOLD, ObjectMeta, Outcome, OwnerReference};
 
 /// How long the size of an allowed cascade is cached. During this time, as many objects as were counted may be deleted
 /// without a recount. Restored objects use [`RESTORE_LASTS`] instead.
@@ -22,6 +22,8 @@ const UID_BYTES_MAX: usize = 256;
 const ADMITTED_MAX: usize = 1_000;
 /// An object of a held cascade is checked again after this time, even if nobody has released the cascade.
 const HELD_DELAY: Duration = Duration::from_secs(300);
+/// How long an object waits for its watch to catch up with a read.
+const WATCH_DELAY: Duration = Duration::from_secs(1);
 
 /// How many objects of a cascade may be deleted before it is counted again.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -34,6 +36,28 @@ pub(super) struct Allowance {
 }
 
 impl Cascades {
+    /// Postpones `item` if a read is ahead of the graph, in which an exemption covers it. Somebody may have just
+    /// removed its label, or changed its owners.
+    pub(crate) fn wait_for_watch(
+        &self,
+        item: &Uid,
+        live: &ObjectMeta,
+        context: &CascadeContext<'_>,
+    ) -> Option<Outcome> {
+        let node = context
+            .graph
+            .get(item)
+            .filter(|_| context.holds_data() && context.scratch.depends_on_watches())?;
+        let is_ahead =
+            live.resource_version.parse().is_ok_and(|read: u64| (1..read).contains(&node.version()));
+        // With this root, Secrets count as data too.
+        let has_data =
+            || self.at_stake(item, &Root::Restored(String::new()), &context.strict_if(true)).is_some();
+        (is_ahead && context.scratch.contains(node) && has_data()).then(|| {
+            Outcome::RetryAfter(WATCH_DELAY, "it waits for a watch to show whether it is still exempt".into())
+        })
+    }
+
     /// Implements `State::hold`. Each owner reference comes with its `State::owner_coordinate`.
     pub(crate) fn check(
         &mut self,
@@ -46,6 +70,7 @@ impl Cascades {
         for (reference, served) in owners {
             let is_served = served.is_some();
             let owner = served.unwrap_or_else(|| reference.coordinate_in(""));
+            let context = &context.strict_if(self.unlisted.contains(&owner.uid, context.graph));
             for root in self.roots(&owner, is_served, namespace, context) {
                 // Several owners can lead to the same cascade. Count the item only once in each cascade.
                 if checked.contains(&root) {
@@ -117,7 +142,7 @@ impl Cascades {
         if self.held.contains_key(root) {
             return Some(HELD_DELAY);
         }
-        if context.limits.is_empty() {
+        if context.limits.is_empty() && !context.is_strict {
             return None;
         }
         let at_stake = self.at_stake(item, root, context);
@@ -152,7 +177,8 @@ impl Cascades {
             return None;
         }
         if let Root::Owner(uid, namespace) = root
-            && data.iter().all(|entry| entry.resource == "secrets")
+            && (data.iter().all(|entry| entry.resource == "secrets")
+                || (context.scratch.depends_on_watches() && context.graph.was_never_observed(uid)))
             && context.is_within_limits(root, &size, &[])
             && let Some(wait) = self.unseen_owners.wait(owner_key(uid, namespace), now)
         {
@@ -162,7 +188,7 @@ impl Cascades {
         Some(HELD_DELAY)
     }
 
-    fn new_held(
+    pub(super) fn new_held(
         &self,
         item: &Uid,
         root: &Root,

@@ -29,7 +29,17 @@ impl CascadeContext<'_> {
             };
             count <= limit.objects || 100 * count <= limit.percent * self.population(limit)
         };
-        size.objects <= CASCADE_LIMIT_MAX && self.limits.iter().all(is_within)
+        size.objects <= CASCADE_LIMIT_MAX
+            && self.limits.iter().all(is_within)
+            && (data.is_empty() || !self.is_strict)
+    }
+
+    pub(super) fn holds_data(&self) -> bool {
+        self.is_strict || self.limits.iter().any(CascadeLimit::is_data)
+    }
+
+    pub(super) fn strict_if(&self, is_strict: bool) -> Self {
+        CascadeContext { is_strict, ..*self }
     }
 
     /// The resource of a kind, as in `replicasets.apps`, or the kind if it is not served.

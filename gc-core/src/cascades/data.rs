@@ -4,11 +4,12 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use gc_graph::{Node, group_of};
-use gc_loss::{Stake, belongs_to_runs, is_ephemeral_claim};
+use gc_loss::Stake;
 use serde::{Deserialize, Serialize};
 
 use super::data_index::DataIndex;
-use super::{CascadeContext, CascadeLimit, Cascades, HeldCascade, Root};
+use super::{CascadeContext, Cascades, HeldCascade, Root};
+use crate::scratch::is_scratch_by_default;
 
 /// The maximum number of entries for one cascade, besides the one for the rest. The Lease saves them.
 const ENTRIES_MAX: usize = 4;
@@ -22,7 +23,7 @@ pub struct HeldWithData {
     /// The cascade.
     #[serde(flatten)]
     pub cascade: HeldCascade,
-    /// As of the last count. Empty without [`CascadeLimit::data`].
+    /// As of the last count. Empty without the limit `data`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub data: Vec<DataAtStake>,
 }
@@ -91,7 +92,7 @@ impl<'a> DataSurvey<'a> {
         context: &'a CascadeContext<'a>,
     ) -> Option<DataSurvey<'a>> {
         let survey = || DataSurvey { index, root, context, stakes: BTreeMap::new(), found: BTreeMap::new() };
-        context.limits.iter().any(CascadeLimit::is_data).then(survey)
+        context.holds_data().then(survey)
     }
 
     /// What the deletion of `node` can destroy, apart from its dependents.
@@ -100,16 +101,16 @@ impl<'a> DataSurvey<'a> {
         let key = [node.api_version(), node.kind(), finalizer.unwrap_or_default()];
         let stake = *self.stakes.entry(key).or_insert_with(|| Stake::of(node.kind(), group, finalizer));
         let destroys = DataAtStake::destroyed_with(node, stake)?;
-        let CascadeContext { graph, watches, now, .. } = self.context;
+        let CascadeContext { graph, watches, scratch, is_strict, now, .. } = self.context;
         let is_harmless = match stake {
-            Some(Stake::Claim) => is_ephemeral_claim(node) || belongs_to_runs(node),
+            _ if scratch.contains(node) && (!is_strict || is_scratch_by_default(node)) => true,
             // A definition is named after its resource. Without a current watch, it may have objects.
             Some(Stake::Definition) => {
                 watches.current_source(node.name(), *now).is_some_and(|source| graph.source_len(source) == 0)
             }
             Some(_) => false,
             // Secrets go with their owners every day.
-            None => belongs_to_runs(node) || self.was_owner_deleted(),
+            None => self.was_owner_deleted(),
         };
         // A hold cannot save anything in a terminating namespace.
         (!is_harmless && !self.index.is_terminating(node.namespace(), graph)).then_some(destroys)

@@ -1,9 +1,8 @@
 //! Passes the held cascades to the next leader (R5g).
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use hashbrown::HashSet;
+use hashbrown::{HashMap, HashSet};
 
 use super::{CascadeContext, CascadeSize, Cascades, HeldCascade, HeldWithData, Root};
 
@@ -13,18 +12,19 @@ pub(super) const SAVED_MAX: usize = 32;
 
 impl Cascades {
     /// The held cascades that the next leader must pass to `State::inherit_cascades`. If there are too many,
-    /// the largest cascade of each namespace has priority, so that one tenant cannot displace the cascades of others.
+    /// the first cascade of each namespace has priority, so that one tenant cannot displace the cascades of others.
     /// Only a cascade whose objects are being kept has a higher one.
     pub fn to_save(&self) -> Vec<HeldCascade> {
-        let mut held: Vec<&HeldCascade> = self.held().filter(|it| it.release().is_some()).collect();
-        held.sort_by_key(|it| (&it.namespace, Reverse(it.size.objects), &it.key));
-        let by_namespace = held.chunk_by(|a, b| a.namespace == b.namespace);
-        let mut ranked: Vec<_> = by_namespace.flat_map(|held| held.iter().copied().enumerate()).collect();
+        let mut counts: HashMap<&str, usize> = HashMap::new();
+        let mut ranked: Vec<(usize, &HeldCascade)> = Vec::new();
+        for cascade in self.in_order().into_iter().filter(|it| it.release().is_some()) {
+            let count = counts.entry(&cascade.namespace).or_default();
+            *count += 1;
+            ranked.push((*count, cascade));
+        }
         let kept: HashSet<&str> =
             self.held.values().filter(|it| it.is_being_kept).map(|it| it.cascade.key.as_str()).collect();
-        ranked.sort_by_key(|(rank, it)| {
-            (!kept.contains(it.key.as_str()), *rank, !it.namespace.is_empty(), Reverse(it.size.objects))
-        });
+        ranked.sort_by_key(|(rank, it)| (!kept.contains(it.key.as_str()), *rank, !it.namespace.is_empty()));
         let without_resources = |(_, cascade): (usize, &HeldCascade)| {
             let size = CascadeSize { objects: cascade.size.objects, by_resource: BTreeMap::new() };
             HeldCascade { size, ..cascade.clone() }
@@ -41,6 +41,13 @@ impl Cascades {
 
     pub(crate) fn inherit_all(&mut self, saved: &[HeldCascade], context: &CascadeContext<'_>) {
         saved.iter().take(SAVED_MAX).for_each(|cascade| self.inherit(cascade, context));
+        // A full list can have been cut. The previous leader's limit is unknown, and may have been `data`.
+        let has_only_numbers = !context.limits.is_empty() && !context.holds_data();
+        if SAVED_MAX <= saved.len()
+            && (!has_only_numbers || self.held.values().any(|held| !held.data.is_empty()))
+        {
+            self.unlisted.add_unfinished(context);
+        }
     }
 
     fn inherit(&mut self, cascade: &HeldCascade, context: &CascadeContext<'_>) {
@@ -57,7 +64,13 @@ impl Cascades {
         // Keep the saved size for restored objects: they cannot be recounted until their owners have been read.
         let (size, data) = match root {
             Root::Restored(_) => (cascade.size.clone(), Vec::new()),
-            _ => self.count(&root, None, context),
+            _ => match self.count(&root, None, context) {
+                // Today's settings do not explain the hold, but its data may.
+                (size, data) if context.is_within_limits(&root, &size, &data) => {
+                    self.count(&root, None, &context.strict_if(true))
+                }
+                counted => counted,
+            },
         };
         self.insert_held(HeldCascade { size, is_inherited: true, ..cascade.clone() }, data, context.now);
     }

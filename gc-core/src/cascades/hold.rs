@@ -97,6 +97,21 @@ impl HeldCascade {
         }
     }
 
+    /// Whether the cascade can have objects in `namespace`. An empty name stands for the whole cluster.
+    pub fn concerns(&self, namespace: &str) -> bool {
+        ["", &self.namespace].contains(&namespace)
+            || (self.namespace.is_empty() && self.cause != CascadeCause::Restored)
+    }
+
+    /// The API version and the kind of the owner. Other causes get a pair that no owner has.
+    pub(super) fn owner_kind(&self) -> [&str; 2] {
+        match &self.cause {
+            CascadeCause::Owner(owner) => [&owner.api_version, &owner.kind],
+            CascadeCause::Kind(kind) => [&kind.group, &kind.kind],
+            CascadeCause::Restored => ["", ""],
+        }
+    }
+
     pub(super) fn root(&self) -> Root {
         match &self.cause {
             CascadeCause::Owner(owner) => Root::Owner(owner.uid.clone(), owner.namespace.clone()),

@@ -8,9 +8,9 @@
 //! Objects restored from a backup refer to owners that were gone before the objects appeared. Each of these
 //! owners may have only a few dependents, so all restored objects of a namespace count as one cascade.
 //!
-//! With [`CascadeLimit::data`], a cascade of any size is held if it can destroy data.
+//! With [`CascadeLimit::data`], a cascade of any size is held if it can destroy data, other than
+//! [scratch data](crate::scratch).
 
-mod backlog;
 mod check;
 mod count;
 mod data;
@@ -20,11 +20,14 @@ mod handover;
 mod hold;
 pub mod lease;
 mod limit;
+mod list;
+mod order;
 mod owner_groups;
 mod recheck;
 mod releases;
 mod requests;
 mod restored;
+mod unlisted;
 mod unseen_owners;
 mod wording;
 
@@ -34,8 +37,8 @@ use gc_graph::{Graph, Uid};
 use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
+use crate::scratch::ScratchIndex;
 use crate::{Kinds, WatchProgress};
-use backlog::Held;
 use check::Allowance;
 pub(crate) use check::limited_owners;
 pub use data::{DataAtStake, HeldWithData};
@@ -44,9 +47,12 @@ pub(crate) use definitions::DefinitionRead;
 use hold::Root;
 pub use hold::{CascadeCause, CascadeSize, GroupKind, HeldCascade};
 pub use limit::{CASCADE_LIMIT_MAX, CascadeLimit, RESTORED};
+use list::Held;
+pub use order::HoldOrder;
 use owner_groups::OwnerGroups;
 use releases::Release;
 use restored::Restored;
+use unlisted::UnlistedHolds;
 use unseen_owners::UnseenOwners;
 
 /// The cascades that are allowed, held or released.
@@ -67,6 +73,8 @@ pub struct Cascades {
     pub(crate) data_index: DataIndex,
     #[serde(default)]
     unseen_owners: UnseenOwners,
+    #[serde(default)]
+    unlisted: UnlistedHolds,
     /// The objects of each released `Root::Kind` or `Root::Restored` cascade, until all of them are deleted. The map
     /// needs no limit, because only a manual release adds an entry.
     #[serde(with = "crate::pairs")]
@@ -77,11 +85,16 @@ pub struct Cascades {
 }
 
 /// The parts of `State` that are read to count a cascade and to compare it with the limits.
+#[derive(Clone, Copy)]
 pub(crate) struct CascadeContext<'a> {
     pub(crate) graph: &'a Graph,
     pub(crate) kinds: &'a Kinds,
     pub(crate) watches: &'a WatchProgress,
     pub(crate) limits: &'a [CascadeLimit],
+    pub(crate) scratch: &'a ScratchIndex,
+    /// Whether data is held without the limit `data`, and in spite of the user's exemptions. It is set for cascades that
+    /// earlier settings have held, or may have.
+    pub(crate) is_strict: bool,
     pub(crate) now: Duration,
 }
 
@@ -89,6 +102,10 @@ impl Cascades {
     /// The total size of the sets that have no fixed limit and are bounded only by the size of the graph.
     pub(crate) fn tracked_len(&self) -> usize {
         let released: usize = self.released_objects.values().map(HashSet::len).sum();
-        self.groups.owners_len() + self.absent_virtual_owners.len() + released + self.data_index.len()
+        self.groups.owners_len()
+            + self.absent_virtual_owners.len()
+            + released
+            + self.data_index.len()
+            + self.unlisted.len()
     }
 }

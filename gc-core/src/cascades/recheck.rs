@@ -15,7 +15,7 @@ const RECOUNT_INTERVAL: Duration = Duration::from_secs(60);
 impl Cascades {
     /// Whether `State::recheck_cascades` must be called even if there are no releases.
     pub fn needs_recheck(&self) -> bool {
-        !self.held.is_empty()
+        self.has_holds()
             || !self.groups.is_empty()
             || !self.absent_virtual_owners.is_empty()
             || !self.released_objects.is_empty()
@@ -31,6 +31,7 @@ impl Cascades {
         let now = context.now;
         if self.pruned_at + RECOUNT_INTERVAL <= now {
             self.pruned_at = now;
+            self.unlisted.prune(context);
             self.groups.prune(context.graph, context.kinds);
             self.released.values_mut().for_each(|it| _ = it.subtract_deleted(context.graph));
             self.absent_virtual_owners.retain(|uid| context.graph.get(uid).is_some_and(Node::is_virtual));
@@ -63,7 +64,11 @@ impl Cascades {
         context: &CascadeContext<'_>,
         effects: &mut Vec<Effect>,
     ) {
-        let (size, data) = self.count(root, None, context);
+        let (size, mut data) = self.count(root, None, context);
+        // New settings do not end a hold, so it still has to name its data.
+        if data.is_empty() && self.held.get(root).is_some_and(|held| !held.data.is_empty()) {
+            (_, data) = self.count(root, None, &context.strict_if(true));
+        }
         let Some(held) = self.held.get_mut(root) else { return };
         // An inherited cascade only counts as empty once all resources are listed, because its objects may not be in
         // the graph yet.

@@ -1,12 +1,13 @@
 //! Gives the watch of an owner time to catch up, before Secrets are held because nobody saw that owner go (R5i).
-//! The event of a Secret can overtake both events of a short-lived owner.
+//! The event of a Secret can overtake both events of a short-lived owner. Other data waits too, if these events
+//! can show that its owner was exempt (R5j).
 
 use std::time::Duration;
 
 use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
 
-/// How long the Secrets wait.
+/// How long the objects wait.
 const WAIT: Duration = Duration::from_secs(3);
 /// The maximum number of waiting cascades. Further ones are held at once.
 const WAITING_MAX: usize = 1_000;

@@ -79,10 +79,10 @@ impl Cause {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Category {
-    /// Pods, Jobs, what they own other than claims, and the claims and volumes of ephemeral volumes. A healthy cluster
+    /// Pods, Jobs, what they own other than claims, and objects with [scratch data](crate::scratch). A healthy cluster
     /// deletes them all the time.
     Transient,
-    /// PersistentVolumeClaims that are not ephemeral.
+    /// PersistentVolumeClaims without scratch data.
     Claims,
     /// Namespaces.
     Namespaces,
@@ -90,7 +90,7 @@ pub enum Category {
     Definitions,
     /// All other objects.
     Other,
-    /// PersistentVolumes that are not ephemeral.
+    /// PersistentVolumes without scratch data.
     Volumes,
 }
 
@@ -161,10 +161,10 @@ impl Deleted {
         Deleted { uid: node.uid(), resource: Arc::clone(resource), category, name }
     }
 
-    /// Like [`Deleted::new`], but also recognizes the volume of an ephemeral claim, of which only `journal` may know.
+    /// Like [`Deleted::new`], but also recognizes all scratch data, of which only `journal` knows.
     pub fn in_journal(journal: &Journal, resource: &Arc<ApiResource>, node: Node<'_>) -> Deleted {
         let mut deleted = Deleted::new(resource, node);
-        if deleted.category == Category::Volumes && journal.is_ephemeral(&deleted.uid) {
+        if Category::DATA.contains(&deleted.category) && journal.is_scratch(&deleted.uid) {
             deleted.category = Category::Transient;
         }
         deleted

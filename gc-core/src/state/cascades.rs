@@ -14,6 +14,11 @@ impl State {
         &self.cascades
     }
 
+    /// Whether any limit is set. Without one, no new deletion is held.
+    pub fn has_cascade_limit(&self) -> bool {
+        !self.options.cascade_limits.is_empty()
+    }
+
     /// The held cascade that keeps `item` because of one of its direct owners, if any.
     pub fn hold_of(&self, item: &Uid) -> Option<&HeldCascade> {
         let node = self.graph.get(item).filter(|it| !it.is_being_deleted())?;
@@ -29,17 +34,15 @@ impl State {
 
     /// Borrows the cascades mutably, and the rest of the state that they need read-only.
     pub(crate) fn split_cascades(&mut self) -> (&mut Cascades, CascadeContext<'_>) {
-        let State { cascades, graph, kinds, watches, options, clock, .. } = self;
-        (
-            cascades,
-            CascadeContext { graph, kinds, watches, limits: &options.cascade_limits, now: clock.now() },
-        )
+        let State { cascades, graph, kinds, watches, options, clock, scratch, .. } = self;
+        let (limits, now) = (&options.cascade_limits, clock.now());
+        (cascades, CascadeContext { graph, kinds, watches, limits, scratch, is_strict: false, now })
     }
 
     /// Returns an outcome if `item` must wait because the cascade of one of its owners is held. The caller has
     /// already decided that the item is garbage.
     pub(crate) fn hold(&mut self, item: &Uid, namespace: &str, live: &ObjectMeta) -> Option<Outcome> {
-        if self.options.cascade_limits.is_empty() && self.cascades.held().len() == 0 {
+        if self.options.cascade_limits.is_empty() && !self.cascades.has_holds() {
             return None;
         }
         if let Some(node) = self.graph.get(item) {
@@ -49,7 +52,9 @@ impl State {
             .map(|it| (it, self.owner_coordinate(it, namespace)))
             .collect();
         let (cascades, context) = self.split_cascades();
-        cascades.check(item, namespace, owners, &context)
+        cascades
+            .wait_for_watch(item, live, &context)
+            .or_else(|| cascades.check(item, namespace, owners, &context))
     }
 
     /// Resumes released cascades and recounts held cascades. Call this about once per second. `releases` is a list such

@@ -47,6 +47,7 @@ impl State {
         self.owners.forget_unconfirmed(&uid);
         self.watches.forget(&uid);
         self.terminating.forget(&uid);
+        self.scratch.delete(&uid, &self.graph, self.clock.now());
         self.cascades.data_index.delete(seen, &self.options.cascade_limits);
         self.cascades.groups.definitions.observe(seen, true, &self.graph, self.clock.now());
         self.change(self.clock.received_at(), effects, |graph, effects| graph.delete(seen, effects));

@@ -20,6 +20,7 @@ use gc_graph::{Coordinate, Graph, Node};
 use hashbrown::HashSet;
 use serde::{Deserialize, Serialize};
 
+use crate::scratch::{Exemptions, ScratchIndex};
 use crate::{ApiResource, Cascades, Kinds, WatchProgress};
 use kind_queue::KindQueue;
 pub(crate) use lookup::is_orphaning_in;
@@ -42,6 +43,8 @@ pub struct State {
     pub(crate) watches: WatchProgress,
     pub(crate) kind_queue: KindQueue,
     pub(crate) cascades: Cascades,
+    #[serde(default)]
+    pub(crate) scratch: ScratchIndex,
     /// Resources that do not support strategic merge patches, such as custom resources. They get JSON patches.
     json_patch_only: HashSet<Arc<ApiResource>>,
     /// Not serialized, because no decision depends on it.
@@ -53,7 +56,9 @@ pub struct State {
 
 impl State {
     /// An empty state.
-    pub fn new(options: Options) -> State {
+    pub fn new(mut options: Options) -> State {
+        let mut scratch = ScratchIndex::default();
+        scratch.set_exemptions(options.take_exemptions());
         State {
             clock: Clock::default(),
             graph: Graph::new(),
@@ -62,6 +67,7 @@ impl State {
             watches: WatchProgress::default(),
             kind_queue: KindQueue::default(),
             cascades: Cascades::default(),
+            scratch,
             json_patch_only: HashSet::new(),
             terminating: Terminating::default(),
             absence_unconfirmed_total: 0,
@@ -70,12 +76,25 @@ impl State {
     }
 
     /// Replaces the settings. A new `absent_owners_max` has no effect, and held cascades stay held even if the limits
-    /// change.
-    pub fn set_options(&mut self, options: Options) {
-        if options.cascade_limits != self.options.cascade_limits {
+    /// or the exemptions change.
+    pub fn set_options(&mut self, mut options: Options) {
+        let exemptions = options.take_exemptions();
+        if options.cascade_limits != self.options.cascade_limits || exemptions != *self.exemptions() {
             self.cascades.forget_counts();
         }
+        self.scratch.set_exemptions(exemptions);
         self.options = options;
+    }
+
+    /// What the user has declared to be scratch data.
+    pub fn exemptions(&self) -> &Exemptions {
+        self.scratch.exemptions()
+    }
+
+    /// Whether the data of `node` is [scratch data](crate::scratch): it is the claim of an ephemeral volume, or an
+    /// exemption covers it.
+    pub fn is_scratch(&self, node: Node<'_>) -> bool {
+        self.scratch.contains(node)
     }
 
     /// Sets the current monotonic time. All callers must measure it from the same origin.
@@ -156,7 +175,7 @@ impl State {
         let mut entries = self.owners.entries().to_vec();
         let terminating = ("terminating_objects", self.terminating.len());
         entries.extend([("objects_waiting_for_kind", items), ("awaited_kinds", kinds), terminating]);
-        entries.push(("cascade_objects", self.cascades.tracked_len()));
+        entries.push(("cascade_objects", self.cascades.tracked_len() + self.scratch.len()));
         entries
     }
 

@@ -120,7 +120,7 @@ impl GraphBuilder {
             WatchEvent::Watching => state.open_watch(id.source),
             WatchEvent::Listed(objects) | WatchEvent::Applied(objects) => {
                 state.watches.advance(id.source, received_at);
-                objects.for_each(|meta| {
+                objects.for_each_with_label(|meta, label| {
                     record_event(monitor, meta.resource_version, out);
                     let seen = monitor.observation(&meta);
                     if let Some(malformed) = meta.malformed {
@@ -129,6 +129,7 @@ impl GraphBuilder {
                     state.terminating.observe(received_at, &meta, matches!(event, WatchEvent::Listed(_)));
                     state.observe(&seen, &mut out.effects);
                     state.cascades.data_index.observe(&seen, meta.finalizers, &state.graph);
+                    state.scratch.observe(&seen, label);
                 });
             }
             WatchEvent::Deleted(objects) => {
@@ -300,6 +301,15 @@ impl GraphBuilder {
             self.monitors.restart(|_| true, &mut out.notices);
             self.first_lists_due = Some(state.now() + FIRST_LISTS_WITHIN);
         }
+        update_watches(state, first, out);
+    }
+
+    /// Replaces all readers. The new ones list their resources again.
+    pub(super) fn relist_all(&mut self, state: &mut State, out: &mut Output) {
+        let resources: Vec<ApiResource> =
+            self.monitors.iter().map(|monitor| monitor.resource.clone()).collect();
+        let first = out.notices.len();
+        resources.into_iter().for_each(|resource| self.monitors.replace_reader(resource, &mut out.notices));
         update_watches(state, first, out);
     }
 

@@ -55,7 +55,14 @@ impl State {
             Input::Finding(finding) => self.apply(finding, &mut out.effects),
             Input::Releases(releases) => self.recheck_cascades(releases, &mut out.effects),
             Input::Inherited(cascades) => self.inherit_cascades(cascades),
-            Input::Options(options) => self.set_options(options.clone()),
+            Input::Options(options) => {
+                let labels = self.exemptions().labels.clone();
+                self.set_options(options.clone());
+                // Readers pass on only the labels that were exempt when they started.
+                if labels != self.exemptions().labels && !self.exemptions().labels.is_empty() {
+                    builder.relist_all(self, out);
+                }
+            }
         }
     }
 }

@@ -264,6 +264,12 @@ impl Monitors {
         }
     }
 
+    /// Like [`Monitors::relist`], but at once.
+    pub(crate) fn replace_reader(&mut self, resource: ApiResource, notices: &mut Vec<Notice>) {
+        self.relist(&resource);
+        self.start(resource, false, notices);
+    }
+
     /// Whether the configuration excludes `resource` from being watched.
     pub(crate) fn is_ignored(&self, resource: &ApiResource) -> bool {
         self.ignored.contains(&group_resource(resource))

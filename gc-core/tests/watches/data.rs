@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use gc_core::api::{Discovery, MetaBatch, MetaRef, OwnerReferenceRef, WatchEvent};
 use gc_core::recording::{Entry, Line, Replay, Start};
+use gc_core::scratch::Exemptions;
 use gc_core::watches::{GraphBuilder, MonitorId, Notice, Output};
-use gc_core::{CascadeLimit, DeleteAttempt, HeldCascade, Options, State};
+use gc_core::{CascadeLimit, DeleteAttempt, HeldCascade, Options, Reply, State};
 
 use crate::resource;
 
@@ -109,4 +110,47 @@ fn r5d_r5i_snapshot_keeps_the_finalizers() {
     let saved = serde_json::to_string(&watch.state.cascades().saved()).unwrap();
     assert!(saved.contains(r#""resource":"kafkatopics.kafka.strimzi.io","count":1,"destroys""#), "{saved}");
     assert_eq!(serde_json::from_str::<Vec<HeldCascade>>(&saved).unwrap(), watch.state.cascades().to_save());
+}
+
+/// The object 1 has an exempt label, and its owner is gone. The events pass through the form of a recording.
+fn labelled_garbage() -> Watch {
+    let (mut watch, mut exemptions, owner) = (Watch::new(), Exemptions::default(), uid(0));
+    exemptions.labels = vec!["ci".into()];
+    let options = Options { cascade_limits: vec![CascadeLimit::data()], ..Options::default() };
+    watch.state.set_options(options.with_exemptions(&exemptions));
+    let owner =
+        MetaBatch::from(&MetaRef { uid: &owner, name: &owner, namespace: "ns", ..Default::default() });
+    let mut listed = owner.clone();
+    dependents(1..=1, &[DESTROYS]).for_each(|meta| listed.push_with_label(&meta, Some("ci")));
+    watch.list(serde_json::from_str(&serde_json::to_string(&listed).unwrap()).unwrap());
+    watch.apply(&WatchEvent::Deleted(owner));
+    watch
+}
+
+#[test]
+fn r5j_label_removed_during_the_delete_saves_the_object() {
+    let (mut watch, mut attempt) = (labelled_garbage(), DeleteAttempt::new(uid(1).as_str().into()));
+    let mut step = |reply| attempt.step(&mut watch.state, NOW, reply).to_string();
+    assert!(step(None).to_lowercase().starts_with("delete"));
+    step(Some(Reply::Conflict));
+    let mut changed = MetaBatch::default();
+    dependents(1..=1, &[DESTROYS]).for_each(|meta| changed.push(&MetaRef { resource_version: "8", ..meta }));
+    changed.for_each(|meta| {
+        assert!(step(Some(Reply::Object(meta.to_owned()))).ends_with("whether it is still exempt"));
+    });
+    watch.apply(&WatchEvent::Applied(changed));
+    let step = DeleteAttempt::new(uid(1).as_str().into()).step(&mut watch.state, NOW, None);
+    assert!(step.to_string().ends_with("is held: it can destroy data"), "{step}");
+}
+
+#[test]
+fn r5j_f3_labels_of_deleted_objects_are_forgotten() {
+    let mut watch = labelled_garbage();
+    let tracked = [1, 2, 3].map(|number| {
+        let (now, event) =
+            (Duration::from_secs(60 * number as u64), WatchEvent::Deleted(dependents(number..=number, &[])));
+        watch.builder.handle_event(&mut watch.state, now, now, watch.monitor, &event, &mut Output::default());
+        watch.tracked()
+    });
+    assert_eq!(tracked, [1, 1, 0]);
 }

@@ -9,6 +9,7 @@ use std::time::Duration;
 use clap::{Arg, Parser};
 use gc_client::NamespaceFilter;
 use gc_core::leader_election::Timing;
+use gc_core::scratch::ExemptOwner;
 use gc_core::{CascadeLimit, lease};
 use gc_graph::Coordinate;
 use gc_telemetry::logging::LogFormat;
@@ -110,14 +111,15 @@ pub struct Flags {
 
     /// What may not be deleted with an owner until you confirm it, such as `data` or `data,1000`.
     ///
-    /// A comma-separated list. `data` is recommended: it holds a deletion that includes a claim, a volume, a namespace,
+    /// A comma-separated list. `data` holds a deletion that includes a claim, a volume, a namespace,
     /// a definition that has objects, or an object whose finalizer destroys data. It also holds Secrets if nobody was
     /// seen to delete their owner. N limits the total, and RESOURCE=N limits one resource, by its plural, singular or
     /// short name. If an owner's direct and indirect dependents exceed a limit, all are held until you keep them or
     /// confirm their deletion with `kubectl gc held`. The claims of pods' ephemeral volumes count only towards the
     /// total. `restored=N` is a limit per namespace for objects that appear when their owners are already gone, as
     /// after a restore from a backup. `pods=100:5%` holds a deletion only if it affects more than 100 pods and more
-    /// than 5% of all pods. There is no limit by default.
+    /// than 5% of all pods. There is no limit by default. Intended deletions are held too; exempt routine ones from
+    /// `data` with the --scratch flags.
     #[arg(
         long,
         value_name = "LIST",
@@ -127,6 +129,29 @@ pub struct Flags {
         value_parser = values::cascade_limit
     )]
     pub(crate) cascade_limit: Vec<CascadeLimit>,
+
+    /// Namespaces that have only scratch data, such as `ci,preview-*`.
+    ///
+    /// Scratch data is exempt from --cascade-limit=data, but not from numbers. Its deletion causes no alert about data,
+    /// and is not listed among the deleted volumes. A deletion that is held already stays held.
+    #[arg(long, value_name = "LIST", help_heading = "Garbage collection", value_delimiter = ',', value_parser = values::namespace_pattern)]
+    pub(crate) scratch_namespaces: Vec<String>,
+
+    /// Labels that mark scratch data, as KEY or KEY=VALUE; any one of them is enough.
+    ///
+    /// A label counts on the object itself, on its namespace, and on its direct or indirect owners.
+    #[arg(long, value_name = "LIST", help_heading = "Garbage collection", value_delimiter = ',', value_parser = values::label)]
+    pub(crate) scratch_labels: Vec<String>,
+
+    /// Kinds whose dependents have only scratch data, such as Job.batch.volcano.sh, or `none`.
+    ///
+    /// KIND.GROUP covers all direct and indirect dependents that have no other owner. KIND.GROUP:direct covers only the
+    /// claims and Secrets that name such an owner themselves. The list replaces the default.
+    #[arg(long, value_name = "LIST", help_heading = "Garbage collection", value_delimiter = ',', value_parser = values::owner_kind)]
+    #[arg(
+        default_value = "Job.batch:direct,PipelineRun.tekton.dev:direct,TaskRun.tekton.dev:direct,Workflow.argoproj.io:direct"
+    )]
+    pub(crate) scratch_owners: Vec<Option<ExemptOwner>>,
 
     /// Which controllers run, separated by commas; `*` means all but those for tests, `-NAME` turns one off.
     ///

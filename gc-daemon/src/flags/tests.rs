@@ -123,6 +123,22 @@ fn r5_repeated_cascade_limit_flags_add_up() {
 }
 
 #[test]
+fn r5j_exemptions_are_checked() {
+    assert_eq!(crate::settings::reloadable(&parse("").unwrap()).options.cascade_limits, []);
+    assert!(
+        parse("--scratch-labels a.io/B_c=D.e,f,g= --scratch-owners none --scratch-namespaces ci-*").is_ok()
+    );
+    assert!(parse(&format!("--scratch-labels {}", ["a"; 17].join(","))).is_err());
+    check_errors(&expect![[r#"
+        --scratch-labels env!=prod: must be a label as KEY or KEY=VALUE, such as example.com/scratch=true
+        --scratch-labels env==ci: must be a label as KEY or KEY=VALUE, such as example.com/scratch=true
+        --scratch-owners batch/v1/Job: must be KIND.GROUP such as Job.batch, KIND.GROUP:direct, or none
+        --scratch-owners Job.batch:all: must be KIND.GROUP such as Job.batch, KIND.GROUP:direct, or none
+        --scratch-namespaces *-ci: must be the name of a namespace, or a prefix and *, such as test-*
+    "#]]);
+}
+
+#[test]
 fn t5_controllers_flag_works_as_in_kube_controller_manager() {
     let runs = |line: &str| {
         let flags = parse(line).expect(line);

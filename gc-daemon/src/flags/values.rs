@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use gc_api::parse_duration;
+use gc_core::scratch::ExemptOwner;
 use gc_core::{CASCADE_LIMIT_MAX, CascadeLimit, RESTORED};
 use gc_telemetry::logging::{LogFormat, VERBOSITY_MAX};
 use gc_telemetry::text::{DNS_SUBDOMAIN_BYTES_MAX, is_dns_subdomain};
@@ -87,6 +88,27 @@ pub(super) fn namespace_pattern(text: &str) -> Result<String, Invalid> {
         return Err(Invalid::Rule("must be the name of a namespace, or a prefix and *, such as test-*"));
     }
     Ok(text.to_owned())
+}
+
+pub(super) fn label(text: &str) -> Result<String, Invalid> {
+    let text = text.trim();
+    let (key, value) = text.split_once('=').unwrap_or((text, ""));
+    let is_name = |name: &str| is_dns_label(&name.to_ascii_lowercase().replace(['_', '.'], "-"));
+    let is_key =
+        key.split_once('/').map_or(is_name(key), |(prefix, name)| is_dns_subdomain(prefix) && is_name(name));
+    if !is_key || !(value.is_empty() || is_name(value)) {
+        return Err(Invalid::Rule("must be a label as KEY or KEY=VALUE, such as example.com/scratch=true"));
+    }
+    Ok(text.to_owned())
+}
+
+pub(super) fn owner_kind(text: &str) -> Result<Option<ExemptOwner>, Invalid> {
+    match text.trim() {
+        "none" => Ok(None),
+        kind => ExemptOwner::parse(kind)
+            .map(Some)
+            .ok_or(Invalid::Rule("must be KIND.GROUP such as Job.batch, KIND.GROUP:direct, or none")),
+    }
 }
 
 pub(super) fn object_name(text: &str) -> Result<String, Invalid> {

@@ -14,7 +14,7 @@ const APPLICATIONS: &str = "cm/set @ns\ncm/plain @ns owners=[cm/set]\n\
     thing/shop @ns owners=[cm/set] finalizers=[example.com/other, resources-finalizer.argocd.argoproj.io]";
 
 /// Waits for `count` holds. Returns their data, as `/status` lists it.
-fn held_data(world: &World, count: usize) -> String {
+pub fn held_data(world: &World, count: usize) -> String {
     let holds = |world: &World| {
         let status: Value = serde_json::from_str(&world.daemon.page("/status?format=json").1).unwrap();
         status["heldCascades"]["items"].as_array().unwrap().clone()
@@ -27,7 +27,7 @@ fn held_data(world: &World, count: usize) -> String {
     lines.join(", ").replace('"', "")
 }
 
-fn deletes(world: &World) -> usize {
+pub fn deletes(world: &World) -> usize {
     world.count_where(|request| request.method == Method::Delete)
 }
 

@@ -33,6 +33,7 @@ mod recording;
 mod reload;
 mod request_counts;
 mod running;
+mod scratch;
 mod searches;
 mod secure_port;
 #[cfg(target_os = "linux")]

@@ -301,6 +301,8 @@ pub fn path(object: &str) -> String {
         "po" => ("/api/v1", "pods"),
         "pvc" => ("/api/v1", "persistentvolumeclaims"),
         "pv" => ("/api/v1", "persistentvolumes"),
+        "ns" => ("/api/v1", "namespaces"),
+        "job" => ("/apis/batch/v1", "jobs"),
         "no" => ("/api/v1", "nodes"),
         "deploy" => ("/apis/apps/v1", "deployments"),
         "rs" => ("/apis/apps/v1", "replicasets"),

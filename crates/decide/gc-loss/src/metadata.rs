@@ -44,15 +44,13 @@ pub fn is_ephemeral_claim(node: Node<'_>) -> bool {
             if node.name().strip_prefix(pod).is_some_and(|volume| volume.starts_with('-')))
 }
 
-/// Whether all owners of a claim or a Secret run once, like a Job, so that it is probably of no use without them. The
-/// daemon does not hold such objects. The plugin still names them, because a person reads its answer.
+/// The API groups and kinds of the objects that run once, like a Job.
+pub const RUNS: [(&str, &str); 4] =
+    [("batch", "Job"), ("tekton.dev", "PipelineRun"), ("tekton.dev", "TaskRun"), ("argoproj.io", "Workflow")];
+
+/// Whether all owners of a claim or a Secret are [`RUNS`], so that it is probably of no use without them. By default,
+/// such an object is scratch data for the daemon. The plugin still names it, because a person reads its answer.
 pub fn belongs_to_runs(node: Node<'_>) -> bool {
-    const RUNS: [(&str, &str); 4] = [
-        ("batch", "Job"),
-        ("tekton.dev", "PipelineRun"),
-        ("tekton.dev", "TaskRun"),
-        ("argoproj.io", "Workflow"),
-    ];
     let mut owners = node.named_owners().peekable();
     owners.peek().is_some()
         && owners.all(|([api_version, kind, _], _)| RUNS.contains(&(group_of(api_version), kind)))

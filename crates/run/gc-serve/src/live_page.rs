@@ -11,7 +11,7 @@ use gc_core::explain::{Relative, Relatives, Stuck, search};
 use gc_core::journal::{Record, Summary};
 use gc_graph::{Coordinate, Node, Uid};
 use gc_telemetry::sources::Sources;
-use gc_telemetry::status::Status;
+use gc_telemetry::status::{HoldFilter, Status};
 use gc_threads::lock;
 use serde_json::{Value, json};
 
@@ -79,7 +79,7 @@ pub(crate) fn data(path: &str, query: &Query, pages: &Pages, viewer: &Viewer<'_>
 struct View<'a> {
     pages: &'a Pages,
     viewer: &'a Viewer<'a>,
-    /// The namespace that the user has chosen for searches and terminating objects; empty for all.
+    /// The namespace that the user has chosen for holds, searches and terminating objects; empty for all.
     namespace: &'a str,
 }
 
@@ -100,7 +100,9 @@ impl View<'_> {
     /// Returns the status. Its messages can mention any object, so they are withheld from a client without access to
     /// `/status`. Such a client still gets the counts.
     fn status(&self) -> Value {
-        let mut status = json!(Status::new(&self.pages.sources, self.pages.lease.as_ref()));
+        let mut holds = HoldFilter::default();
+        holds.namespace = self.namespace;
+        let mut status = json!(Status::filtered(&self.pages.sources, self.pages.lease.as_ref(), &holds));
         if let Some(fields) = status.as_object_mut().filter(|_| !self.viewer.may_get("/status")) {
             for (name, field) in fields {
                 match name.as_str() {
@@ -242,8 +244,12 @@ impl View<'_> {
     }
 
     fn journal(&self, name: &str) -> Vec<Record> {
-        let mut records =
-            self.pages.sources.journal.find(&[("name".into(), name.into())]).unwrap_or_default();
+        let mut records = self
+            .pages
+            .sources
+            .journal
+            .find(&[("name".into(), name.into()), ("namespace".into(), self.namespace.into())])
+            .unwrap_or_default();
         records.retain(|record| self.viewer.may_list(&record.resource, &record.namespace));
         // Hide owners and causes unless the client may list everything. A more precise check is not possible, because
         // the journal does not store the namespaces of owners.

@@ -7,7 +7,7 @@ use gc_graph::Uid;
 use gc_telemetry::health::Report;
 use gc_telemetry::metrics;
 use gc_telemetry::sources::Sources;
-use gc_telemetry::status::Status;
+use gc_telemetry::status::{HoldFilter, Status};
 use gc_threads::lock;
 
 use crate::answer::{Answer, JSON, PLAIN_TEXT};
@@ -26,7 +26,8 @@ gc-daemon, the Kubernetes garbage collector
 /healthz    whether the process lives (as /livez)
 /livez      whether the process lives; ?verbose lists the checks
 /readyz     whether it collects; ?verbose lists the checks
-/status     what keeps objects from being deleted; ?format=json for programs
+/status     what keeps objects from being deleted; ?format=json for programs;
+            ?namespace=NAMESPACE and ?limit=N select the held deletions
 /metrics    OpenMetrics where the scraper asks for it, else Prometheus text
 /debug/controllers/garbage-collector-controller/graph
             the ownership graph in DOT; ?uid=UID (up to 100 of them) for the part around these objects
@@ -57,7 +58,6 @@ fn statusz(uptime: Duration) -> String {
 /// Renders the page for an authorized request. `accepts` says whether the client has asked for a media type.
 pub(crate) fn page(path: &str, query: &Query, accepts: &dyn Fn(&str) -> bool, pages: &Pages) -> Answer {
     let Pages { sources: Sources { health, journal, .. }, metrics, graph_dot, is_secure, .. } = pages;
-    let status = || Status::new(&pages.sources, pages.lease.as_ref());
     let flags = || lock(&pages.flags).clone();
     let probe = |endpoint: &str, report: Report| {
         let report = if *is_secure { report.without_reasons() } else { report };
@@ -68,13 +68,7 @@ pub(crate) fn page(path: &str, query: &Query, accepts: &dyn Fn(&str) -> bool, pa
         "/" => Answer::ok(PLAIN_TEXT, INDEX.to_owned()),
         "/healthz" | "/livez" => probe(&path[1..], health.livez(Instant::now())),
         "/readyz" => probe("readyz", health.readyz(Instant::now())),
-        "/status" => {
-            match parameter(query, "format").unwrap_or(if accepts(JSON) { "json" } else { "text" }) {
-                "json" => Answer::json(&status()),
-                "text" => Answer::ok(PLAIN_TEXT, status().to_string()),
-                other => Answer::error(400, &format!("unknown format {other:?}; use json or text")),
-            }
-        }
+        "/status" => status(query, accepts(JSON), pages),
         "/metrics" => {
             let (content_type, page) = if accepts("application/openmetrics-text") {
                 (metrics::OPEN_METRICS_CONTENT_TYPE, metrics.open_metrics())
@@ -107,6 +101,20 @@ pub(crate) fn page(path: &str, query: &Query, accepts: &dyn Fn(&str) -> bool, pa
         }
         "/debug/remaining" => Answer::json(&remaining(query, pages)),
         _ => Answer::error(404, "no such page; / lists them"),
+    }
+}
+
+fn status(query: &Query, accepts_json: bool, pages: &Pages) -> Answer {
+    let Ok(limit) = parameter(query, "limit").map(str::parse).transpose() else {
+        return Answer::error(400, "limit must be a whole number");
+    };
+    let mut holds = HoldFilter::default();
+    (holds.namespace, holds.limit) = (parameter(query, "namespace").unwrap_or_default(), limit);
+    let status = || Status::filtered(&pages.sources, pages.lease.as_ref(), &holds);
+    match parameter(query, "format").unwrap_or(if accepts_json { "json" } else { "text" }) {
+        "json" => Answer::json(&status()),
+        "text" => Answer::ok(PLAIN_TEXT, status().to_string()),
+        other => Answer::error(400, &format!("unknown format {other:?}; use json or text")),
     }
 }
 

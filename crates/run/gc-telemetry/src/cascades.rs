@@ -1,14 +1,14 @@
 //! Messages about cascading deletions that are held because of `--cascade-limit`.
 
-use std::cmp::Reverse;
 use std::collections::VecDeque;
 use std::sync::Mutex;
 
+use gc_core::cascades::HoldOrder;
 use gc_core::{CASCADE_LIMIT_MAX, CascadeCause, Cascades, DataAtStake, HeldCascade, HeldWithData};
 use gc_graph::Coordinate;
 use gc_threads::lock;
 
-use crate::problems::{Hold, NAMED_MAX, Problem, Problems, current_time};
+use crate::problems::{Hold, HoldFilter, Problem, Problems, current_time};
 use crate::text::list_names;
 
 /// The annotation of the leader election Lease in which a user can confirm held cascades without `kubectl gc`.
@@ -41,28 +41,38 @@ impl WouldHold {
         let is_new = cascades.iter().all(|(_, known)| known.cascade.key != hold.cascade.key);
         if is_new {
             cascades.push_front((current_time(), hold));
-            cascades.truncate(NAMED_MAX);
+        }
+        if Cascades::LISTED_MAX < cascades.len() {
+            let holds = cascades.iter().map(|(_, hold)| &hold.cascade);
+            let order: HoldOrder<'_> = holds.clone().collect();
+            let oldest_of_backlog =
+                holds.enumerate().max_by_key(|(_, hold)| order.similar(hold)).map_or(0, |(index, _)| index);
+            drop(order);
+            cascades.remove(oldest_of_backlog);
         }
         is_new
     }
 
-    /// The section of `/status` in a dry run, the largest cascade first.
-    pub(crate) fn problems(&self) -> Problems {
-        let mut cascades = Vec::from(lock(&self.0).clone());
-        cascades.sort_by_key(|(_, hold)| Reverse(hold.cascade.size.objects));
+    /// The section of `/status` in a dry run.
+    pub(crate) fn problems(&self, filter: &HoldFilter<'_>) -> Problems {
+        let all = lock(&self.0);
+        let order: HoldOrder<'_> = all.iter().map(|(_, hold)| &hold.cascade).collect();
+        let mut cascades: Vec<_> =
+            all.iter().filter(|(_, hold)| hold.cascade.concerns(filter.namespace)).collect();
+        cascades.sort_by_cached_key(|(_, hold)| order.rank(&hold.cascade, !hold.data.is_empty()));
         let problem = |(since, hold): &(String, HeldWithData)| Problem {
             since: since.clone(),
             hold: Some(Box::new(Hold { would_have_held: true, ..Hold::without_commands(hold) })),
             ..Problem::of(&name(&hold.cascade), describe_hold_in_dry_run(hold))
         };
-        Problems::new(cascades.len(), cascades.iter().map(problem))
+        filter.cut(all.len(), cascades.into_iter().map(problem))
     }
 }
 
-/// The section of `/status` that lists the held cascades, the largest first.
-pub(crate) fn problems(cascades: &Cascades, lease: Option<&Coordinate>) -> Problems {
-    let mut held: Vec<&HeldCascade> = cascades.held().collect();
-    held.sort_by_key(|it| (Reverse(it.size.objects), &it.key));
+/// The section of `/status` that lists the held cascades.
+pub(crate) fn problems(cascades: &Cascades, lease: Option<&Coordinate>, filter: &HoldFilter<'_>) -> Problems {
+    let mut held = cascades.in_order();
+    held.retain(|cascade| cascade.concerns(filter.namespace));
     let problem = |cascade: &&HeldCascade| {
         let hold = cascades.with_data((*cascade).clone());
         Problem {
@@ -76,7 +86,7 @@ pub(crate) fn problems(cascades: &Cascades, lease: Option<&Coordinate>) -> Probl
             ..Problem::of(&name(cascade), describe_hold(&hold, lease))
         }
     };
-    Problems::new(held.len(), held.iter().map(problem))
+    filter.cut(cascades.held().len(), held.iter().map(problem))
 }
 
 /// Names the cause of a held cascade, for messages. The cause is one deleted owner, several owners of one kind that
@@ -272,10 +282,19 @@ mod tests {
         let would_hold = WouldHold::default();
         assert!(would_hold.record(held(0, 7)) && !would_hold.record(held(0, 2)));
         assert!(would_hold.record(held(1, 9)));
-        let sizes: Vec<_> =
-            would_hold.problems().items.into_iter().map(|it| it.hold.unwrap().objects).collect();
+        let sizes: Vec<_> = would_hold
+            .problems(&HoldFilter::default())
+            .items
+            .into_iter()
+            .map(|it| it.hold.unwrap().objects)
+            .collect();
         assert_eq!(sizes, [9, 7]);
-        (2..=2 * NAMED_MAX).for_each(|key| _ = would_hold.record(held(key, 1)));
-        assert_eq!(would_hold.problems().count, NAMED_MAX);
+        would_hold.record(HeldCascade { namespace: "prod".into(), ..held(2, 1) });
+        (3..Cascades::LISTED_MAX + 10).for_each(|key| _ = would_hold.record(held(key, 2)));
+        let listed = would_hold.problems(&HoldFilter::default());
+        assert_eq!(
+            (listed.count, listed.items[0].name.as_str()),
+            (Cascades::LISTED_MAX, "restored objects in prod")
+        );
     }
 }

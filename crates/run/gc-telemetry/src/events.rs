@@ -127,6 +127,12 @@ impl Recorder {
         self.warning(COMPONENT, object, "CascadeHeld", message);
     }
 
+    /// Records the warning `DeleteRefused` on garbage that the API server keeps refusing to delete. `kubectl gc why`
+    /// reads it, also for users who cannot reach gc-daemon.
+    pub fn delete_refused(&self, object: Coordinate, error: &str) {
+        self.warning(COMPONENT, object, "DeleteRefused", error);
+    }
+
     /// Records a warning on an object. `component` is the name of the controller.
     pub fn warning(&self, component: &'static str, object: Coordinate, reason: &'static str, message: &str) {
         // Truncate the message before queuing it, because it may quote a megabyte of metadata.

@@ -55,6 +55,8 @@ pub struct State {
     is_dry_run: bool,
     /// The kinds whose watch cache is stalled, each with the time when this was first noticed.
     stalled: BTreeMap<String, String>,
+    /// The group versions whose discovery fails.
+    unavailable: BTreeMap<String, Problem>,
 }
 
 /// The reason why a check fails, as the health pages show it.
@@ -139,6 +141,21 @@ impl Health {
         let mut before = std::mem::take(&mut state.stalled);
         let with_time = |kind: &str| (kind.to_owned(), before.remove(kind).unwrap_or_else(current_time));
         state.stalled = kinds.into_iter().map(with_time).collect();
+    }
+
+    /// Sets the group versions whose discovery fails, each with its error.
+    pub fn set_unavailable_apis(&self, failed: &[(String, String)]) {
+        let mut state = self.state();
+        let mut before = std::mem::take(&mut state.unavailable);
+        for (version, error) in failed {
+            let since = before.remove(version).map_or_else(current_time, |problem| problem.since);
+            let message = format!(
+                "this API is unavailable ({error}), which can keep every deleted namespace terminating; to find its \
+                 server, run: kubectl get apiservices"
+            );
+            let problem = Problem::of(&format!("all kinds of {version}"), message);
+            state.unavailable.insert(version.clone(), Problem { since, ..problem });
+        }
     }
 
     pub(crate) fn stalled_len(&self) -> usize {
@@ -253,7 +270,10 @@ impl Health {
                 "changes are not received, because the API server's watch cache is stalled".to_owned();
             Problem { since: since.clone(), ..Problem::of(name, message) }
         });
-        let failing: Vec<Problem> = failing.chain(missing).chain(stalled).collect();
+        let unavailable = state.unavailable.values();
+        let missing = missing.filter(|kind| unavailable.clone().all(|api| api.name != kind.name));
+        let failing: Vec<Problem> =
+            unavailable.clone().cloned().chain(failing).chain(missing).chain(stalled).collect();
         let effect = if state.is_dry_run { "would never be deleted" } else { "is never deleted" };
         let message = format!("{effect}, because its metadata cannot be read in full");
         let (malformed_count, names) = &state.malformed;

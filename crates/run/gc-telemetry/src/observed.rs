@@ -44,7 +44,12 @@ impl ObservedDeletions {
     ) {
         journal.observe_with(state, source, event, &mut |entries, resource, node| {
             let own = entries.deleted_volume(state.graph(), &node.uid());
-            for volume in own.into_iter().chain(entries.claims_in_deleted_namespace(state.graph(), node)) {
+            let mut contents = entries.claims_in_deleted_namespace(state.graph(), node);
+            contents.retain(|volume| {
+                let claim = volume.claim.as_ref().and_then(|claim| state.graph().get(&claim.uid));
+                !claim.is_some_and(|claim| state.is_scratch(claim))
+            });
+            for volume in own.into_iter().chain(contents) {
                 warn!("{}", describe_volume(&volume));
             }
             let mut waiting = lock(&self.waiting);

@@ -15,7 +15,31 @@ pub(crate) const NAMED_MAX: usize = 100;
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct Problems {
     pub count: usize,
+    /// How many of them concern the namespace of a [`HoldFilter`], if it has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub selected: Option<usize>,
     pub items: Vec<Problem>,
+}
+
+/// Selects the held deletions that `/status` lists.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct HoldFilter<'a> {
+    /// Only those that can have objects in this namespace; empty for all.
+    pub namespace: &'a str,
+    /// Their maximum number; 100 by default.
+    pub limit: Option<usize>,
+}
+
+impl HoldFilter<'_> {
+    /// `count` is the number of all holds, and `selected` are those of the namespace.
+    pub(crate) fn cut(&self, count: usize, selected: impl ExactSizeIterator<Item = Problem>) -> Problems {
+        Problems {
+            count,
+            selected: (!self.namespace.is_empty()).then_some(selected.len()),
+            items: selected.take(self.limit.unwrap_or(NAMED_MAX)).collect(),
+        }
+    }
 }
 
 /// A problem with an object or a kind.
@@ -73,7 +97,7 @@ impl Hold {
 
 impl Problems {
     pub(crate) fn new(count: usize, items: impl IntoIterator<Item = Problem>) -> Problems {
-        Problems { count, items: items.into_iter().take(NAMED_MAX).collect() }
+        Problems { count, selected: None, items: items.into_iter().take(NAMED_MAX).collect() }
     }
 }
 

@@ -11,6 +11,7 @@ use gc_threads::lock;
 use serde::Serialize;
 
 use crate::cascades;
+pub use crate::problems::HoldFilter;
 use crate::problems::{NAMED_MAX, Problem, Problems};
 use crate::sources::Sources;
 
@@ -25,6 +26,8 @@ pub struct Status {
     leader: Option<String>,
     /// Whether this is a dry run. If so, waiting owners and held cascades are what would happen without `--dry-run`.
     dry_run: bool,
+    #[serde(skip)]
+    has_cascade_limit: bool,
     failing_kinds: Problems,
     /// Kinds that the API server does not serve, and that some objects need before they can be processed.
     unserved_kinds: Problems,
@@ -55,6 +58,11 @@ pub(crate) struct QueueStatus {
 impl Status {
     /// Reads the current status. `lease` is the Lease of the leader election, if there is one.
     pub fn new(sources: &Sources, lease: Option<&Coordinate>) -> Status {
+        Status::filtered(sources, lease, &HoldFilter::default())
+    }
+
+    /// Like [`Status::new`], but lists the held deletions that `holds` selects.
+    pub fn filtered(sources: &Sources, lease: Option<&Coordinate>, holds: &HoldFilter<'_>) -> Status {
         let health = sources.health.status(Instant::now());
         let queues = sources.queues().into_iter().map(|(name, queue)| QueueStatus {
             name,
@@ -84,9 +92,9 @@ impl Status {
         let owners = state.waiting_orphaning(NAMED_MAX).into_iter();
         let owners = owners.map(|owner| Problem::of(&owner, waits_for.clone()));
         let held_cascades = if dry_run {
-            sources.health.would_hold().problems()
+            sources.health.would_hold().problems(holds)
         } else {
-            cascades::problems(state.cascades(), lease)
+            cascades::problems(state.cascades(), lease, holds)
         };
         Status {
             version: env!("CARGO_PKG_VERSION"),
@@ -99,6 +107,7 @@ impl Status {
             not_ready: health.not_ready,
             leader: health.leader,
             dry_run,
+            has_cascade_limit: state.has_cascade_limit(),
             failing_kinds: health.failing_kinds,
             malformed_objects: health.malformed_objects,
         }
@@ -121,6 +130,9 @@ impl fmt::Display for Status {
         self.leader.iter().try_for_each(|leader| writeln!(f, "leader: {}", printable(leader)))?;
         let (waiting, held) = if self.dry_run {
             writeln!(f, "dry run: this instance deletes nothing, and stops no deletion")?;
+            if !self.has_cascade_limit {
+                writeln!(f, "--cascade-limit is not set, so it does not check what a limit would hold")?;
+            }
             ("orphaned owners that would wait", "deletions that would have been held")
         } else {
             ("orphaned owners that wait", "deletions that are held")
@@ -138,6 +150,9 @@ impl fmt::Display for Status {
             for Problem { name, since, message, .. } in &problems.items {
                 let since = if since.is_empty() { String::new() } else { format!(" since {since}") };
                 writeln!(f, "  {}{since}: {}", printable(name), printable(message))?;
+            }
+            if problems.items.len() < problems.count {
+                writeln!(f, "  {} of them are not listed", problems.count - problems.items.len())?;
             }
         }
         writeln!(f, "\nqueues")?;

@@ -107,6 +107,8 @@ struct Entry {
     is_bypass: bool,
     /// See [`Journal::is_ephemeral`].
     is_ephemeral: bool,
+    /// See [`Journal::is_scratch`].
+    is_scratch: bool,
     /// See [`Fate::Destroyed`].
     is_destroyed: bool,
 }
@@ -290,6 +292,7 @@ impl Journal {
             is_late: false,
             is_bypass: false,
             is_ephemeral: false,
+            is_scratch: false,
             is_destroyed: false,
         }))
     }

@@ -141,6 +141,9 @@ impl Journal {
         if is_claim(seen.resource) || is_volume(seen.resource) {
             self.observe_storage(state.graph(), &seen.uid, first_new);
         }
+        if seen.namespace.is_empty() || is_claim(seen.resource) {
+            self.observe_scratch(state, &seen.uid);
+        }
         if seen.is_gone && !was_gone {
             self.count_in_cascade(seen.moment.at, &seen.uid);
         }
@@ -241,6 +244,7 @@ impl<'a> Seen<'a> {
             is_late: self.moment.is_late,
             is_bypass: false,
             is_ephemeral: false,
+            is_scratch: false,
             is_destroyed: false,
         }
     }

@@ -10,9 +10,9 @@ use gc_loss::{claim_uid_of_volume, is_ephemeral_claim};
 
 use super::moment::{Moment, PROVEN_LAG_MAX};
 use super::{ActionName, Entry, Journal};
-use crate::ApiResource;
 use crate::api::MetaRef;
 use crate::tables::shrink;
+use crate::{ApiResource, State};
 
 /// Their controllers remove them after they have destroyed the disk, or when the policy is no longer `Delete`.
 const RECLAIM_FINALIZERS: [&str; 2] =
@@ -44,6 +44,24 @@ impl Journal {
     /// Whether this deleted object is the claim of an ephemeral volume, or the volume of such a claim.
     pub fn is_ephemeral(&self, uid: &Uid) -> bool {
         self.deletion_entry(uid).is_some_and(|entry| entry.is_ephemeral)
+    }
+
+    /// Whether this deleted claim or cluster-scoped object had [scratch data](crate::scratch). The volume of such a
+    /// claim has, too.
+    pub fn is_scratch(&self, uid: &Uid) -> bool {
+        self.deletion_entry(uid).is_some_and(|entry| entry.is_scratch)
+    }
+
+    /// Notes whether an object that is terminating or gone has scratch data.
+    pub(super) fn observe_scratch(&mut self, state: &State, uid: &Uid) {
+        let Some(entry) = self.deletion_entry(uid) else { return };
+        let volume = is_volume(&entry.resource).then_some(&*entry.name);
+        let claim = volume.and_then(|volume| claim_in(state.graph(), volume));
+        let is_scratch = state.graph().get(uid).into_iter().chain(claim).any(|node| state.is_scratch(node))
+            || volume.and_then(|volume| self.claim_entry(volume)).is_some_and(|claim| claim.is_scratch);
+        if let Some(entry) = self.deletions.get(uid).copied().and_then(|number| self.entry_mut(number)) {
+            entry.is_scratch |= is_scratch;
+        }
     }
 
     /// The older entries that the last call of [`Journal::observe`] has completed, so that their lines in the journal

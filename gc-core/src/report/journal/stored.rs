@@ -35,6 +35,8 @@ pub struct StoredRecord {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_ephemeral: bool,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_scratch: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     was_destroyed: bool,
 }
 
@@ -58,6 +60,7 @@ impl Journal {
             was_seen_late: entry.is_late,
             bypassed_collector: entry.is_bypass,
             is_ephemeral: entry.is_ephemeral,
+            is_scratch: entry.is_scratch,
             was_destroyed: entry.is_destroyed,
         })
     }
@@ -128,6 +131,7 @@ impl Restorer<'_> {
         if let Some(known) = journal.deletions.get(&entry.uid).copied().and_then(|it| journal.entry_mut(it)) {
             known.gone_at = known.gone_at.or(entry.gone_at);
             known.is_ephemeral |= entry.is_ephemeral;
+            known.is_scratch |= entry.is_scratch;
             known.is_destroyed |= entry.is_destroyed;
             return journal.restore_causes(record, moment);
         }
@@ -170,6 +174,7 @@ impl Restorer<'_> {
             is_late: stored.was_seen_late,
             is_bypass: stored.bypassed_collector,
             is_ephemeral: stored.is_ephemeral,
+            is_scratch: stored.is_scratch || stored.is_ephemeral,
             is_destroyed: stored.was_destroyed,
         }
     }

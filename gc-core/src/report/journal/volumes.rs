@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use gc_fair::Shares;
 use gc_graph::{Coordinate, Graph, Node, Uid};
 use gc_loss::{RETAIN_PATCH, claim_uid_of_volume, is_ephemeral_claim};
 use hashbrown::HashMap;
@@ -11,12 +12,15 @@ use serde::{Deserialize, Serialize};
 use super::reclaim::{claim_in, is_claim, is_volume};
 use super::{Entry, Journal, as_text};
 use crate::State;
+use crate::cascades::HoldOrder;
 
 /// The maximum length of [`Volumes::items`].
 const ITEMS_MAX: usize = 1_000;
+/// Of many similar volumes, this many are listed before the rest of any others.
+const EXAMPLES_MAX: usize = 2;
 
 /// What metadata shows of a deleted claim or volume. The most urgent comes first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub enum Fate {
@@ -60,13 +64,14 @@ pub struct DeletedVolume {
     pub retain_command: String,
 }
 
-/// The deleted claims and volumes, without ephemeral ones.
+/// The deleted claims and volumes, without those that have scratch data.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Volumes {
     /// How many have each fate, including those that `items` omits.
     pub counts: BTreeMap<Fate, usize>,
-    /// Up to 1,000, by fate and then by name.
+    /// Up to 1,000, those that can be saved first. Many similar ones in a namespace come after the others. Otherwise
+    /// the order is by fate and then by name.
     pub items: Vec<DeletedVolume>,
 }
 
@@ -99,7 +104,7 @@ pub fn retain_command(volumes: &str) -> String {
 }
 
 impl Journal {
-    /// What is known about a claim or a volume whose deletion has just begun. `None` for other and ephemeral objects.
+    /// What is known about a claim or a volume whose deletion has just begun. `None` for other objects and scratch data.
     /// The volume of a claim is left out, because finding it needs a scan of the graph.
     pub fn deleted_volume(&self, graph: &Graph, uid: &Uid) -> Option<DeletedVolume> {
         let entry = self.deletion_entry(uid)?;
@@ -145,7 +150,7 @@ impl Journal {
 
     fn pair_of(&self, entry: &Entry) -> Option<ClaimAndVolume> {
         let (claim, volume) = match &*entry.resource {
-            _ if entry.is_ephemeral => return None,
+            _ if entry.is_scratch => return None,
             resource if is_claim(resource) => (Some(entry), None),
             resource if is_volume(resource) => (self.claim_entry(&entry.name), Some(entry)),
             _ => return None,
@@ -184,14 +189,14 @@ pub(super) fn in_present_state(
         let claim = match (node.api_version(), node.kind()) {
             ("v1", "PersistentVolumeClaim") => Some(node),
             ("v1", "PersistentVolume") if claim_uid_of_volume(node.name()).is_none() => None,
-            // Without its claim, the volume may be an ephemeral one.
+            // Without its claim, the volume may have scratch data.
             ("v1", "PersistentVolume") if claim_in(graph, node.name()).is_some() => {
                 claim_in(graph, node.name())
             }
             _ => continue,
         };
         let is_selected = |namespace: &str| ["", claim.map_or("", Node::namespace)].contains(&namespace);
-        if whole_namespace.is_some_and(is_selected) && !claim.is_some_and(is_ephemeral_claim) {
+        if whole_namespace.is_some_and(is_selected) && !state.is_scratch(claim.unwrap_or(node)) {
             pairs.entry(claim.unwrap_or(node).uid()).or_insert_with(|| ClaimAndVolume {
                 time,
                 claim: claim.map(describe),
@@ -203,7 +208,9 @@ pub(super) fn in_present_state(
     }
     if !namespaces.is_empty() {
         for (uid, waiting) in waiting_claims(graph, &namespaces) {
-            pairs.entry(uid).or_insert(waiting);
+            if !graph.get(&uid).is_some_and(|claim| state.is_scratch(claim)) {
+                pairs.entry(uid).or_insert(waiting);
+            }
         }
     }
     if pairs.is_empty() {
@@ -263,14 +270,36 @@ impl Volumes {
             }));
         }
         let mut volumes = Volumes::default();
-        for item in sorted.into_values() {
+        for item in rare_first(&Vec::from_iter(sorted.into_values())) {
             *volumes.counts.entry(item.fate).or_default() += 1;
             if volumes.items.len() < ITEMS_MAX {
-                volumes.items.push(item);
+                volumes.items.push(item.clone());
             }
         }
         volumes
     }
+}
+
+/// Sorts the items so that a list that is cut still shows each namespace and each kind of cause.
+fn rare_first(items: &[DeletedVolume]) -> impl Iterator<Item = &DeletedVolume> {
+    fn group(item: &DeletedVolume) -> (Fate, Option<&str>, Option<&str>) {
+        (
+            item.fate,
+            item.claim.as_ref().map(|claim| &*claim.namespace),
+            item.cause.as_ref().map(|cause| &*cause.kind),
+        )
+    }
+    let sizes: Shares<_> = items.iter().map(|item| (group(item), 1)).collect();
+    let mut positions: HashMap<_, usize> = HashMap::new();
+    let ranks = items.iter().map(|item| {
+        let position = positions.entry(group(item)).or_default();
+        *position += 1;
+        let many = Some(sizes.of(&group(item))).filter(|size| HoldOrder::MANY <= *size);
+        (Fate::Destroyed <= item.fate, many.is_some() && EXAMPLES_MAX < *position, many)
+    });
+    let mut ranked: Vec<_> = ranks.zip(items).collect();
+    ranked.sort_by_key(|(rank, _)| *rank);
+    ranked.into_iter().map(|(_, item)| item)
 }
 
 impl ClaimAndVolume {

@@ -71,5 +71,22 @@ pub fn run() -> Result<(), Box<dyn Error>> {
     tab.enter("text", "orders-0")?;
     tab.wait_for("found", "Volume of shop/orders-0")?;
     tab.enter("text", &volumes[2])?;
-    tab.wait_for("found", "Volume of shop/ledger-0")
+    tab.wait_for("found", "Volume of shop/ledger-0")?;
+    backlog_hides_nothing(&server, &mut tab)
+}
+
+fn backlog_hides_nothing(server: &Front, tab: &mut Tab) -> Result<(), Box<dyn Error>> {
+    let builds: String =
+        (0..330).map(|n| format!("pvc/work-{n} @ci owners=[cm/build-{0}#b{0}]\n", n / 3)).collect();
+    server.with(|server| server.load(Timestamp::now(), &builds))?;
+    tab.wait_for("held", "11 more are not listed")?;
+    tab.wait_until(
+        "the database is first",
+        "document.querySelector('.holds li').textContent.includes('postgres')",
+    )?;
+    tab.screenshot("backlog")?;
+    tab.enter("namespace", "billing")?;
+    tab.wait_for_count(".holds li", 1)?;
+    tab.enter("namespace", "quiet")?;
+    tab.wait_for("held", "None in quiet.")
 }

@@ -207,6 +207,7 @@ impl Loop<'_> {
         for (group_version, why) in &discovery.failed {
             debug!("discovery of {group_version} failed, its watches stay as they are: {why}");
         }
+        self.health.set_unavailable_apis(&discovery.failed);
         self.controllers.discovered(&discovery);
         if !self.context.settings.collects_garbage {
             if self.health.state().not_ready.is_some() {
@@ -268,6 +269,7 @@ impl Loop<'_> {
         let options = self.limit_names.reloaded(settings.options);
         self.change(&mut self.shared.state(), Input::Options(options));
         self.named_resources.unchecked = settings.named_resources;
+        self.apply_output();
     }
 
     /// Makes readiness depend on the watches of the other controllers. Used only if the garbage collector is disabled.

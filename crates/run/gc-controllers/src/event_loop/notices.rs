@@ -96,7 +96,8 @@ impl Loop<'_> {
         if resource.to_string() == "leases.coordination.k8s.io" {
             self.lease_monitor = Some(id);
         }
-        if !self.readers.start(id, resource) {
+        let exemptions = self.shared.state().exemptions().clone();
+        if !self.readers.start(id, resource, exemptions) {
             self.change(&mut self.shared.state(), Input::CouldNotStart(id));
         }
     }

@@ -7,8 +7,9 @@ use std::thread::JoinHandle;
 use std::time::Instant;
 
 use crossbeam_channel::{Receiver, Sender, bounded};
-use gc_client::{ApiResource, Client, MetaRef, ReflectorOptions, WatchEvent};
+use gc_client::{ApiResource, Client, Fields, MetaRef, ReflectorOptions, WatchEvent};
 use gc_core::api::MetaBatch;
+use gc_core::scratch::Exemptions;
 use gc_core::watches::MonitorId;
 use gc_telemetry::sources::GraphChanges;
 use hashbrown::HashMap;
@@ -98,10 +99,13 @@ impl Readers {
 
     /// Starts a reader for `resource`, and stops the previous reader of that resource. Returns whether the new reader
     /// could be started.
-    pub(crate) fn start(&mut self, id: MonitorId, resource: &ApiResource) -> bool {
+    pub(crate) fn start(&mut self, id: MonitorId, resource: &ApiResource, exemptions: Exemptions) -> bool {
         self.threads.retain(|thread| !thread.is_finished());
         self.end(id);
-        let stop = self.spawn(resource, id).map_err(|error| self.last_start_error = error.to_string()).ok();
+        let stop = self
+            .spawn(resource, id, exemptions)
+            .map_err(|error| self.last_start_error = error.to_string())
+            .ok();
         let is_started = stop.is_some();
         self.stops.insert(id.source.0, stop);
         is_started
@@ -150,7 +154,12 @@ impl Readers {
     }
 
     /// Starts the thread of a reader, and returns its stop channel.
-    fn spawn(&mut self, resource: &ApiResource, id: MonitorId) -> Result<Sender<()>, Error> {
+    fn spawn(
+        &mut self,
+        resource: &ApiResource,
+        id: MonitorId,
+        exemptions: Exemptions,
+    ) -> Result<Sender<()>, Error> {
         // A reader that was told to stop keeps its connection open until the next event arrives. It therefore counts
         // towards the limit until its thread exits.
         if self.max <= self.threads.len() {
@@ -158,8 +167,11 @@ impl Readers {
         }
         let (sender, spares) = (self.sender.clone(), self.spares.1.clone());
         let batch = MetaBatch::default();
-        let mut batcher = Batcher { sender, spares, monitor: id, at: Instant::now(), batch };
-        let options = ReflectorOptions::default();
+        let options = ReflectorOptions {
+            fields: Fields::labels(exemptions.label_keys()).ok(),
+            ..ReflectorOptions::default()
+        };
+        let mut batcher = Batcher { sender, spares, monitor: id, at: Instant::now(), batch, exemptions };
         let watch = Watch::start(&self.client, resource, options, move |event| batcher.handle(event))?;
         self.threads.push(watch.thread);
         self.stalls.insert(id.source.0, (resource.to_string(), watch.is_stalled));
@@ -198,6 +210,8 @@ struct Batcher {
     /// When the first object of the batch was decoded.
     at: Instant,
     batch: MetaBatch,
+    /// As of the start of the watch, which reads their labels.
+    exemptions: Exemptions,
 }
 
 impl Batcher {
@@ -207,13 +221,14 @@ impl Batcher {
             // make the event look newer than it is.
             let at = Instant::now();
             self.flush(MetaBatch::default())?;
-            let event = event.map(|meta| MetaBatch::from(&meta));
+            let event =
+                event.map(|meta| MetaBatch::with_label(&meta, self.exemptions.find_label(meta.fields)));
             return self.sender.send(Received { at, monitor: self.monitor, event });
         };
         if self.batch.is_empty() {
             self.at = Instant::now();
         }
-        self.batch.push(meta);
+        self.batch.push_with_label(meta, self.exemptions.find_label(meta.fields));
         if self.batch.len() < BATCH_OBJECTS_MAX && self.batch.bytes() < BATCH_BYTES {
             return ControlFlow::Continue(());
         }
@@ -258,7 +273,8 @@ mod tests {
         let sender = EventSender { sender, large, changes: changes.clone() };
         let (_, spares) = bounded(0);
         let (at, batch) = (Instant::now(), MetaBatch::default());
-        let mut batcher = Batcher { sender, spares, monitor: monitor(), at, batch };
+        let mut batcher =
+            Batcher { sender, spares, monitor: monitor(), at, batch, exemptions: Exemptions::default() };
         let meta = MetaRef { name: "listed", ..MetaRef::default() };
         assert!(batcher.handle(WatchEvent::Listed(meta)).is_continue());
         let listed = gc_threads::spawn("reader", move || {

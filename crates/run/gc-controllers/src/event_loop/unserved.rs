@@ -1,9 +1,13 @@
 //! Warns about flags that refer to resources that the API server does not serve.
 
 use gc_client::{Discovery, similar_resource};
+use gc_core::scratch::ExemptOwner;
 use log::warn;
 
 use super::limit_names::{self, Names};
+
+/// The flag that names kinds instead of resources.
+const OWNERS_FLAG: &str = "--scratch-owners";
 
 /// Checks the resources that the flags name, and warns once about each that is not served.
 #[derive(Debug, Default)]
@@ -34,6 +38,9 @@ impl NamedResources {
 /// Returns a warning for each resource in `named`, the value of `flag`, that the API server does not serve. If
 /// discovery of a group failed, its resources are skipped, because they may be served.
 fn unserved(flag: &str, named: &[String], discovery: &Discovery) -> Vec<String> {
+    if flag == OWNERS_FLAG {
+        return named.iter().filter_map(|name| unserved_kind(name, discovery)).collect();
+    }
     let other_names = if flag == limit_names::FLAG { Names::of(discovery) } else { Names::default() };
     let is_served = |name: &String| {
         discovery.resources.iter().any(|it| it.to_string() == *name) || !other_names.resolve(name).is_empty()
@@ -57,6 +64,24 @@ fn unserved(flag: &str, named: &[String], discovery: &Discovery) -> Vec<String> 
             )
         })
         .collect()
+}
+
+fn unserved_kind(name: &str, discovery: &Discovery) -> Option<String> {
+    let owner = ExemptOwner::parse(name)?;
+    if discovery.resources.iter().any(|served| owner.matches(&served.api_version(), &served.kind))
+        || discovery.failed.iter().any(|(version, _)| owner.matches(version, &owner.kind))
+    {
+        return None;
+    }
+    let meant = Names::of(discovery).resolve(&owner.kind.to_lowercase());
+    let meant = discovery.resources.iter().filter(|served| meant.contains(&served.to_string()));
+    let suggestion = meant.min_by_key(|served| served.group != owner.group).map(|served| {
+        format!("; did you mean {}?", format!("{}.{}", served.kind, served.group).trim_end_matches('.'))
+    });
+    Some(format!(
+        "{OWNERS_FLAG} {name}: the API server does not serve this kind{}",
+        suggestion.unwrap_or_default()
+    ))
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use gc_client::RateToken;
 use gc_core::recording::{AttemptId, AttemptStep};
 use gc_core::{DeleteAttempt, Outcome, Reply, Request, State, Step};
 use gc_fair::Class;
-use gc_graph::Uid;
+use gc_graph::{Node, Uid};
 
 use super::owner_reads::{Next, OwnerReads};
 use super::shared::{LONG_CONFLICTS_MAX, Shared, is_conflict, parts_to_read};
@@ -69,6 +69,7 @@ fn run_delete(
                     Ok(answer) => answer,
                     Err(not_sent) => return Some(not_sent.outcome(&request)),
                 };
+                report_refusal(shared, &request, &answer);
                 conflicts += usize::from(is_conflict(&answer));
                 if owner_reads.has_slot() && LONG_CONFLICTS_MAX < conflicts {
                     return Some(Outcome::Retry("it keeps changing while its owners are read".into()));
@@ -76,6 +77,16 @@ fn run_delete(
                 reply = Some(answer);
             }
         }
+    }
+}
+
+/// Posts an event if a DELETE is refused in a retry. Retries are rate-limited, and so are these events.
+fn report_refusal(shared: &Shared, request: &Request, reply: &Reply) {
+    if let (Request::Delete { uid, .. }, Reply::Refused(error) | Reply::Invalid(error)) = (request, reply)
+        && 0 < shared.to_delete.num_requeues(uid)
+        && let Some(object) = shared.state().graph().get(uid).map(Node::coordinate)
+    {
+        shared.context.recorder.delete_refused(object, error);
     }
 }
 

@@ -12,12 +12,6 @@ const RESOURCES_MAX = 3;
 /// Whether the hold keeps claims or other objects with data.
 export const hasData = ({ data = [], resources }) => data.length > 0 || "persistentvolumeclaims" in resources;
 
-/// The holds that can have objects in the chosen namespace. One without a namespace can have them anywhere.
-export function chosenHolds({ heldCascades: { items } }) {
-  const namespace = chosenNamespace();
-  return items.filter(({ hold }) => !namespace || hold.namespace === namespace || (!hold.namespace && hold.cause !== "Restored"));
-}
-
 function dataAtStake({ resource, count, names = [], destroys }) {
   const named = names.length === 0 ? "" : `: ${names.join(", ")}${count > names.length ? ` and ${number(count - names.length)} more` : ""}`;
   return html("small", {}, html("strong", { class: "confirm" }, `${number(count)} ${resource}`), named, destroys && `. At stake: ${destroys}.`);
@@ -62,20 +56,19 @@ function advice(items, isDryRun) {
 
 let showsAll = false;
 export function showHolds(status) {
-  const { heldCascades: { count, items }, isDryRun, hasCascadeLimit } = status;
+  const { heldCascades: { count, selected = count, items }, isDryRun, hasCascadeLimit } = status;
   const namespace = chosenNamespace();
   show("h-held", isDryRun ? "Would have held" : "Held deletions", (text) => text);
   // Real holds need a decision, so they come first. All others go to the end of the page.
   const [section, place] = [byId("held").parentElement, byId(count > 0 && !isDryRun ? "first" : "last")];
   if (section.parentElement !== place) place.append(section);
-  show("held", { count, items, isDryRun, hasCascadeLimit, namespace, showsAll }, () => {
-    if (count > 0 && items.length === 0) return withheld(count);
-    const chosen = chosenHolds(status).sort((a, b) => hasData(b.hold) - hasData(a.hold));
-    const unlisted = count > items.length ?
-      note(`Only the largest ${number(items.length)} of the cluster's ${number(count)} are listed.`) : "";
-    if (chosen.length === 0) {
-      const why = hasCascadeLimit || count > 0 ? "" : ", because --cascade-limit is not set";
-      return [note(`None${namespace && ` in ${namespace}`}${why}.`), unlisted];
+  show("held", { count, selected, items, isDryRun, hasCascadeLimit, namespace, showsAll }, () => {
+    if (selected > 0 && items.length === 0) return withheld(selected);
+    const unlisted = selected > items.length ?
+      note(`${number(selected - items.length)} more are not listed. To see all, run `, html("code", {}, "kubectl gc held"), ".") : "";
+    if (items.length === 0) {
+      if (hasCascadeLimit || count > 0) return note(`None${namespace && ` in ${namespace}`}.`);
+      return note(`${isDryRun ? "Unknown" : "None"}, because --cascade-limit is not set.`);
     }
     const toggle = () => {
       showsAll = !showsAll;
@@ -83,9 +76,9 @@ export function showHolds(status) {
       if (!showsAll) byId("h-held").scrollIntoView({ block: "nearest" });
     };
     return [
-      advice(chosen, isDryRun),
-      html("ul", { class: "holds" }, chosen.slice(0, showsAll ? undefined : ROWS).map(row)),
-      chosen.length > ROWS ? button("all-holds", showsAll ? `Show the first ${ROWS}` : `Show all ${chosen.length}`, toggle) : "",
+      advice(items, isDryRun),
+      html("ul", { class: "holds" }, items.slice(0, showsAll ? undefined : ROWS).map(row)),
+      items.length > ROWS ? button("all-holds", showsAll ? `Show the first ${ROWS}` : `Show all ${items.length}`, toggle) : "",
       unlisted,
     ];
   });

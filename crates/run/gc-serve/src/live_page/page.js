@@ -3,7 +3,7 @@
 import { showDeletions } from "./deletions.js";
 import { byId, html, note, plural, show, time } from "./dom.js";
 import { updateGraph } from "./graph.js";
-import { chosenHolds, showHolds } from "./holds.js";
+import { showHolds } from "./holds.js";
 import { showProblems } from "./problems.js";
 import { find } from "./search.js";
 import { address, chosenNamespace, readEvents, useToken } from "./server.js";
@@ -68,7 +68,7 @@ function showLatest() {
   // The event shows when /ui/deleted may have a new answer. Its period also moves, so it is asked once a minute.
   const version = JSON.stringify([deletions.count, status.allTerminatingCount, stuck.causes.map(({ objects }) => objects), new Date().getMinutes()]);
   const { everywhere, chosen } = showDeletions(version, showLatest);
-  showVolumes(chosen.volumes, status.isDryRun ? [] : chosenHolds(status));
+  showVolumes(chosen.volumes, status.isDryRun ? { items: [] } : status.heldCascades);
   judge(status, showProblems(status), everywhere);
 }
 

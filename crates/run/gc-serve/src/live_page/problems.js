@@ -1,6 +1,6 @@
 // Everything that keeps objects from being deleted, other than holds and finalizers.
 
-import { html, note, show, time, withheld } from "./dom.js";
+import { html, note, number, show, time, withheld } from "./dom.js";
 
 /// Returns the number of problems.
 export function showProblems(status) {
@@ -15,6 +15,9 @@ export function showProblems(status) {
     ["is malformed", status.malformedObjects],
   ].filter(([, { count }]) => count > 0);
   show("problems", lists, () => lists.length === 0 ? note("There are none.") :
-    lists.map(([what, { count, items }]) => items.length === 0 ? withheld(count) : items.map((it) => problem(it, what))));
+    lists.map(([what, { count, items }]) => items.length === 0 ? withheld(count) : [
+      items.map((it) => problem(it, what)),
+      count > items.length ? note(`${number(count - items.length)} more of these are not listed.`) : "",
+    ]));
   return lists.reduce((sum, [, { count }]) => sum + count, 0);
 }

@@ -62,22 +62,22 @@ function list(id, names, { counts, items }, update) {
 }
 
 /// Joins the commands, each of which has the form `kubectl patch pv VOLUME -p PATCH`.
-function retainAll(items) {
+function retainAll(items, count) {
   const parts = items.filter(({ fate }) => SAVABLE.includes(fate)).map(({ retainCommand }) => retainCommand.match(/^(.*? pv )(.*)( -p .*)$/));
   return parts.length < 2 ? "" : html("div", { class: "all" },
-    note(`For all ${number(parts.length)}:`), command(parts[0][1], parts.map((part) => part[2]).join(" "), parts[0][3]));
+    note(`For ${parts.length < count ? "the listed" : "all"} ${number(parts.length)}:`), command(parts[0][1], parts.map((part) => part[2]).join(" "), parts[0][3]));
 }
 
-function savable(volumes, held, update) {
+function savable(volumes, held, hasMore, update) {
   const code = (text) => html("code", {}, text);
   return [
     sum(volumes.counts, SAVABLE) === 0 ? "" : html("article", {},
       note("Unless its reclaim policy is ", code("Retain"), ", a volume is destroyed with its claim. Set that policy ",
         "before you delete pods or remove finalizers:"),
       list("terminating", SAVABLE, volumes, update),
-      retainAll(volumes.items)),
+      retainAll(volumes.items, sum(volumes.counts, SAVABLE))),
     held === 0 ? "" : html("article", {}, html("p", {},
-      html("b", {}, `${plural(held, "held deletion")} ${held === 1 ? "has" : "have"} data.`), " To save it, keep the objects: ",
+      html("b", {}, `${hasMore ? "At least " : ""}${plural(held, "held deletion")} ${held === 1 ? "has" : "have"} data.`), " To save it, keep the objects: ",
       button("to-holds", "see the held deletions", () => byId("h-held").scrollIntoView()), ".")),
     !volumes.counts.volumeRemains ? "" : html("article", {},
       note("These volumes have outlived their claims. They are retained, or not destroyed yet."),
@@ -87,10 +87,11 @@ function savable(volumes, held, update) {
 
 /// `holds` are the deletions that are really held.
 export function showVolumes(volumes = { counts: {}, items: [] }, holds) {
-  const held = holds.filter(({ hold }) => hasData(hold)).length;
+  const held = holds.items.filter(({ hold }) => hasData(hold)).length;
+  const hasMore = holds.items.length < (holds.selected ?? holds.count);
   const update = () => showVolumes(volumes, holds);
-  const data = { volumes, held, expanded: [...expanded] };
-  show("savable", data, () => savable(volumes, held, update));
+  const data = { volumes, held, hasMore, expanded: [...expanded] };
+  show("savable", data, () => savable(volumes, held, hasMore, update));
   show("gone", data, () => list("gone", GONE, volumes, update));
   byId("savable").parentElement.hidden = held + sum(volumes.counts, [...SAVABLE, "volumeRemains"]) === 0;
   byId("gone").parentElement.hidden = sum(volumes.counts, GONE) === 0;

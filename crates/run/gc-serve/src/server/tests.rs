@@ -179,7 +179,7 @@ fn r2_index_page_lists_all_pages() {
     expect![[r#"
         HTTP/1.1 200 OK
         Content-Type: text/plain; charset=utf-8
-        Content-Length: 1485
+        Content-Length: 1558
         X-Content-Type-Options: nosniff
         Content-Security-Policy: default-src 'none'
         Cache-Control: no-cache, private
@@ -191,7 +191,8 @@ fn r2_index_page_lists_all_pages() {
         /healthz    whether the process lives (as /livez)
         /livez      whether the process lives; ?verbose lists the checks
         /readyz     whether it collects; ?verbose lists the checks
-        /status     what keeps objects from being deleted; ?format=json for programs
+        /status     what keeps objects from being deleted; ?format=json for programs;
+                    ?namespace=NAMESPACE and ?limit=N select the held deletions
         /metrics    OpenMetrics where the scraper asks for it, else Prometheus text
         /debug/controllers/garbage-collector-controller/graph
                     the ownership graph in DOT; ?uid=UID (up to 100 of them) for the part around these objects

@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use gc_fair::Shares;
+use gc_graph::{Coordinate, Node, Uid};
 use serde::{Deserialize, Serialize};
 
-use super::{Cascades, DataAtStake, HeldCascade, Root};
+use super::{CascadeContext, Cascades, DataAtStake, HeldCascade, HoldOrder, Root};
 
 /// The maximum number of held cascades. An evicted cascade is counted again before any of its objects is deleted.
 const HELD_MAX: usize = 1_000;
@@ -23,6 +24,22 @@ pub(super) struct Held {
 }
 
 impl Cascades {
+    /// The maximum length of [`Cascades::held`]. Further cascades are held too, but take turns in the list.
+    pub const LISTED_MAX: usize = HELD_MAX;
+
+    /// The held cascades, sorted by [`HoldOrder`].
+    pub fn in_order(&self) -> Vec<&HeldCascade> {
+        let order: HoldOrder<'_> = self.held().collect();
+        let mut held: Vec<&Held> = self.held.values().collect();
+        held.sort_by_cached_key(|held| order.rank(&held.cascade, !held.data.is_empty()));
+        held.into_iter().map(|held| &held.cascade).collect()
+    }
+
+    /// Whether a cascade can be held although there is no limit.
+    pub(crate) fn has_holds(&self) -> bool {
+        !self.held.is_empty() || !self.unlisted.is_empty()
+    }
+
     /// The held cascades, in no particular order.
     pub fn held(&self) -> impl ExactSizeIterator<Item = &HeldCascade> {
         self.held.values().map(|held| &held.cascade)
@@ -40,9 +57,12 @@ impl Cascades {
 
     pub(super) fn insert_held(&mut self, cascade: HeldCascade, data: Vec<DataAtStake>, now: Duration) {
         if HELD_MAX <= self.held.len()
-            && let Some(oldest) = self.oldest_held_of_largest_namespace()
+            && let Some(oldest) = self.to_evict()
+            && let Some(evicted) = self.held.remove(&oldest)
+            && let Root::Owner(owner, _) = oldest
+            && !evicted.data.is_empty()
         {
-            self.held.remove(&oldest);
+            self.unlisted.add(owner);
         }
         self.held.insert(
             cascade.root(),
@@ -50,13 +70,32 @@ impl Cascades {
         );
     }
 
-    /// Chooses the held cascade to evict: the least recently counted one in the namespace with the most held cascades.
-    /// A tenant must not be able to evict the cascades of other namespaces. After an eviction, a cascade's objects are
-    /// deleted if it has shrunk below the limits.
-    fn oldest_held_of_largest_namespace(&self) -> Option<Root> {
+    /// Chooses the held cascade to evict: the least recently counted one with the most frequent kind of owner, in the
+    /// namespace with the most holds. A tenant must not be able to evict the cascades of other namespaces.
+    fn to_evict(&self) -> Option<Root> {
         let counts: Shares<&str> = self.held().map(|it| (&*it.namespace, 1)).collect();
-        let largest = *counts.largest()?;
-        self.oldest_held(|held| held.cascade.namespace == largest)
+        let kinds: Shares<[&str; 2]> = self.held().map(|it| (it.owner_kind(), 1)).collect();
+        let rank = |Held { cascade, is_being_kept, .. }: &Held| {
+            (!is_being_kept, counts.of(&&*cascade.namespace), kinds.of(&cascade.owner_kind()))
+        };
+        let highest = self.held.values().map(rank).max()?;
+        self.oldest_held(|held| rank(held) == highest)
+    }
+
+    /// Lists the hold with this key again, if it has lost its place.
+    pub(super) fn list_again(&mut self, key: &str, context: &CascadeContext<'_>) {
+        let Some((namespace, uid)) = key.split_once('/') else { return };
+        let (uid, graph) = (Uid::new(uid), context.graph);
+        let root = Root::Owner(uid.clone(), namespace.into());
+        if self.held.contains_key(&root) || !self.unlisted.contains(&uid, graph) {
+            return;
+        }
+        let absent = || graph.unobserved().map(|owner| owner.coordinate).find(|owner| owner.uid == uid);
+        if let Some(owner) = graph.get(&uid).map(Node::coordinate).or_else(absent) {
+            let (size, data) = self.count(&root, None, &context.strict_if(true));
+            let owner = Coordinate { namespace: namespace.into(), ..owner };
+            self.insert_held(self.new_held(&uid, &root, owner, namespace, size, graph), data, context.now);
+        }
     }
 
     pub(super) fn oldest_held(&self, is_eligible: impl Fn(&Held) -> bool) -> Option<Root> {

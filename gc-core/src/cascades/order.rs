@@ -1,0 +1,42 @@
+//! The order in which holds are listed and saved, so that a backlog of similar ones hides no other (R5k).
+
+use std::cmp::Reverse;
+
+use gc_fair::Shares;
+
+use super::HeldCascade;
+
+/// Ranks the holds from which it was collected.
+#[derive(Clone, Debug)]
+pub struct HoldOrder<'a> {
+    by_kind: Shares<[&'a str; 2]>,
+    by_kind_and_namespace: Shares<([&'a str; 2], &'a str)>,
+}
+
+impl<'a> FromIterator<&'a HeldCascade> for HoldOrder<'a> {
+    fn from_iter<I: IntoIterator<Item = &'a HeldCascade>>(holds: I) -> HoldOrder<'a> {
+        let groups: Vec<_> =
+            holds.into_iter().map(|hold| (hold.owner_kind(), hold.namespace.as_str())).collect();
+        HoldOrder {
+            by_kind: groups.iter().map(|(kind, _)| (*kind, 1)).collect(),
+            by_kind_and_namespace: groups.into_iter().map(|group| (group, 1)).collect(),
+        }
+    }
+}
+
+impl<'a> HoldOrder<'a> {
+    /// From this number on, similar holds are a backlog.
+    pub const MANY: usize = 5;
+
+    /// The key for sorting. Backlogs come last, the longest at the end. Otherwise data comes first, and then size.
+    pub fn rank(&self, hold: &'a HeldCascade, has_data: bool) -> impl Ord + Copy + use<'a> {
+        let backlogs = [self.by_kind.of(&hold.owner_kind()), self.similar(hold)]
+            .map(|count| if count < Self::MANY { 0 } else { count });
+        (backlogs, !has_data, Reverse(hold.size.objects), hold.key.as_str())
+    }
+
+    /// The number of holds in the namespace of `hold` that have its kind of owner.
+    pub fn similar(&self, hold: &'a HeldCascade) -> usize {
+        self.by_kind_and_namespace.of(&(hold.owner_kind(), &hold.namespace))
+    }
+}
