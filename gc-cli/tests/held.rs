@@ -978,3 +978,97 @@ fn r5_x1_lease_in_another_namespace_needs_trust() {
     assert_has(&run("held"), &["the Lease default/gc2 names held deletions too", "exit status 2"]);
     assert_has(&run(&format!("held confirm db/orders --yes --daemon {}", world.url)), &["Confirmed"]);
 }
+
+/// `count` held builds in shop, each with two claims.
+fn backlog(count: usize) -> World {
+    let claims = (0..2 * count).map(|n| format!("\npvc/work-{n} @shop owners=[cm/build-{0}#b{0}]", n / 2));
+    let world = World::new(&(DATABASE.to_owned() + &claims.collect::<String>()), "--cascade-limit=data");
+    wait_until_listed(&world, count.min(1_000));
+    world.wait_for_holds(count.min(32));
+    world
+}
+
+fn wait_until_listed(world: &World, count: usize) -> String {
+    let keys = || run(&world.front, &format!("held -o name --daemon {}", world.url)).1;
+    until(&format!("{count} deletions are listed"), || keys().lines().count() == count);
+    keys()
+}
+
+#[test]
+fn r5k_small_hold_behind_a_backlog_can_be_kept() {
+    let world = backlog(110);
+    world.apply("pvc/one @shop owners=[cm/one#a1]; pvc/two @shop owners=[cm/two#a2]; pvc/six @shop owners=[cm/six#a6]");
+    wait_until_listed(&world, 113);
+    let gc = |args: &str| run(&world.front, &args.replace("DAEMON", &world.url)).0;
+    assert_has(
+        &gc("why pvc/one --daemon DAEMON"),
+        &["until somebody decides, says gc-daemon", "held keep shop/a1"],
+    );
+    assert_has(&gc("stuck"), &["this answer can lack some"]);
+    for words in ["shop/a1 --daemon DAEMON", "shop/a2", "cm/six"] {
+        assert_has(&gc(&format!("held keep --yes {words}")), &["Kept 1 object.", "exit status 0"]);
+    }
+    assert_has(&world.objects(), &[" one six two "]);
+    assert_has(&gc("held keep db/orders --yes"), &["not among the listed", "exit status 1"]);
+}
+
+#[test]
+fn r5k_hold_beyond_the_longest_list_can_be_kept() {
+    let world = backlog(1_001);
+    world.settle();
+    let keys = wait_until_listed(&world, 1_000);
+    let unlisted =
+        (0..1_001).map(|n| format!("shop/b{n}")).find(|key| keys.lines().all(|it| it != key)).unwrap();
+    assert_has(
+        &run(&world.front, &format!("held keep {unlisted} --yes --daemon {}", world.url)).0,
+        &["Kept 2 objects."],
+    );
+}
+
+#[test]
+fn r5g_upgrade_keeps_holds_that_the_lease_lacks() {
+    for flags in ["-v=0", "--cascade-limit=data --scratch-namespaces=shop"] {
+        let mut world = backlog(40);
+        world.stop_daemon();
+        world.start_daemon(flags);
+        wait_until_listed(&world, 40);
+        world.send(&Request::delete("/apis/db.example/v1/namespaces/shop/databases/orders"));
+        until("a new deletion is not held", || !world.objects().contains("data-"));
+        assert_eq!(world.objects().matches("work-").count(), 80, "{flags}");
+    }
+}
+
+#[test]
+fn r5j_held_prints_a_setting_that_works() {
+    let mut world = backlog(5);
+    let listed = run(&world.front, &format!("held --daemon {}", world.url)).0;
+    assert_has(&listed, &["5 of these owners have the kind ConfigMap", "without a hold or an alert"]);
+    let setting = listed.lines().find_map(|line| line.strip_prefix("  scratch-owners: ")).unwrap();
+    // Without gc-daemon's answer, the plugin assumes its default.
+    assert_has(&run(&world.front, "held").0, &[&format!(": {setting}\n")]);
+    world.stop_daemon();
+    world.start_daemon(&format!("--cascade-limit=data --scratch-owners={setting}"));
+    world.apply("pvc/next @shop owners=[cm/next#n]");
+    until("the next build is not held", || !world.objects().contains("next"));
+    let listed = run(&world.front, &format!("held --daemon {}", world.url)).0;
+    assert!(listed.matches("Data at stake").count() == 5 && !listed.contains("scratch-owners"), "{listed}");
+}
+
+#[test]
+fn r5_delete_says_that_dependents_are_held() {
+    let delete = |flags: &str| {
+        run(&World::new(DATABASE, flags).front, "delete db/orders --yes --no-save --allow-data-loss").0
+    };
+    let held = delete("--cascade-limit=data");
+    assert_has(&held, &["but dependents stay", "held confirm shop/", "exit status 2"]);
+    assert!(!held.contains("Done."), "{held}");
+    assert_has(&delete("-v=0"), &["Done.", "exit status 0"]);
+}
+
+#[test]
+fn r4_observer_without_a_limit_claims_nothing() {
+    World::new(DATABASE, "--dry-run").check("held --daemon DAEMON", &expect![[r#"
+        gc-daemon runs with --dry-run and holds nothing. It has no --cascade-limit, so it does not check what a limit would hold.
+        exit status 0
+    "#]]);
+}

@@ -44,8 +44,13 @@ impl Daemon {
 
     /// The patterns of `--namespaces`. Empty if there are none, or if gc-daemon does not say.
     pub(crate) fn namespaces(&self) -> Vec<String> {
-        let flags: serde_json::Value = self.get("/configz").unwrap_or_default();
-        flags["namespaces"].as_str().unwrap_or_default().split_terminator(',').map(String::from).collect()
+        self.flag("namespaces").unwrap_or_default().split_terminator(',').map(String::from).collect()
+    }
+
+    /// The value of a flag, which is empty if it is not set. `None` if gc-daemon does not say.
+    pub(crate) fn flag(&self, name: &str) -> Option<String> {
+        let flags: serde_json::Value = self.get("/configz").ok()?;
+        Some(flags[name].as_str().unwrap_or_default().into())
     }
 
     /// The namespace and the name of the Lease. `None` without leader election, or if gc-daemon does not say.

@@ -3,6 +3,7 @@
 pub(crate) mod connection;
 mod coverage;
 pub(crate) mod daemon;
+pub(crate) mod holds;
 pub(crate) mod leases;
 pub(crate) mod owners;
 pub(crate) mod port_forward;

@@ -144,7 +144,7 @@ fn living(facts: &Facts, object: &Value) -> (Verdict, Vec<Finding>) {
         rules!(Living).flat_map(|check| check(&Living { facts, object, owners: &owners, is_doomed })),
     );
     let mut note = Finding::new(Cause::About, vec![id.clone()]);
-    note.quote(events::warnings(facts, &id));
+    note.quote(events::warnings(facts, &id).into_iter().filter(|message| !is_repeated(message, &findings)));
     if is_garbage && findings.iter().all(|it| matches!(it.cause, Cause::UnservedOwner(_))) {
         note.note(Evidence::Controller(find_controller(facts, FOREGROUND_FINALIZER, &id).identity().into()));
     }

@@ -3,6 +3,7 @@
 mod ask;
 mod checks;
 mod consent;
+mod dependents;
 mod gaps;
 mod helm;
 mod kubectl;
@@ -115,7 +116,15 @@ pub(crate) fn run(
     let (gaps, kept_objects) =
         (Gaps::accept(cluster, &survey, flags), json::objects(&cluster.inventory, &selected.kept));
     let ended = check(cluster, flags, (&selected, &survey, &gaps), out).and_then(|()| {
-        carry_out(cluster, (program, flags), (&selected, survey, &gaps, helm), input, &mut result, out)
+        carry_out(
+            cluster,
+            connection,
+            (program, flags),
+            (&selected, survey, &gaps, helm),
+            input,
+            &mut result,
+            out,
+        )
     });
     if matches!(ended, Ok(End::Done)) && !gaps.0.is_empty() && gaps.covers_failures(cluster) {
         // Accepted failures do not make the exit status 1.
@@ -165,6 +174,7 @@ fn check(
 /// Asks, saves and deletes. Adds what it does to `result`, the output for scripts.
 fn carry_out(
     cluster: &mut Cluster,
+    connection: &Connection,
     (program, flags): (&str, &Flags),
     (selected, survey, gaps, helm): (&Selected, Survey, &Gaps, Option<Helm>),
     input: Option<&mut dyn BufRead>,
@@ -200,7 +210,7 @@ fn carry_out(
     if !yes {
         ask::confirm(cluster, &survey, flags, input, out)?;
     }
-    let execution = Execution::new(cluster, (flags, gaps), (selected, helm), &survey);
+    let execution = Execution::new(cluster, connection, (flags, gaps), (selected, helm), &survey);
     if !flags.no_save {
         // A volume that is deleted itself has to be saved with the policy Retain, or a restore would skip it.
         retain::retain_and_tell(

@@ -13,6 +13,7 @@ use gc_uninstall::{Approval, Stage, StageKind};
 use gc_why::Diagnosis;
 use serde_json::Value;
 
+use super::dependents::Dependents;
 use super::gaps::Gaps;
 use super::helm::Helm;
 use super::object::{self, Object};
@@ -22,6 +23,7 @@ use super::send::Mode;
 use super::{Flags, checks, consent, retain, send, stuck, verify, waiting};
 use crate::args::Format;
 use crate::cluster::Cluster;
+use crate::cluster::connection::Connection;
 use crate::cluster::types::Types;
 use crate::commands::preview::Survey;
 use crate::commands::shared::diagnosis;
@@ -45,12 +47,13 @@ const SURVEYS_MAX: usize = 4;
 
 pub(super) enum End {
     Done,
-    /// A stage has not finished, so the later ones were not begun. With the answers of `why`, for scripts.
+    /// A stage has not finished, or dependents stay. With the answers of `why`, for scripts.
     Stuck(Vec<Value>),
 }
 
 pub(super) struct Execution<'a> {
     flags: &'a Flags,
+    connection: &'a Connection,
     approval: Approval,
     gaps: &'a Gaps,
     /// Whether the user could list everything for the first plan.
@@ -61,6 +64,7 @@ pub(super) struct Execution<'a> {
     /// The objects whose deletion was shown to destroy data.
     destructive: BTreeSet<Uid>,
     registrations: Registrations,
+    dependents: Dependents,
     /// Helm and the objects that are left to it, until it has run.
     helm: Option<(Helm, &'a ReleaseObjects)>,
     /// What was listed for the first plan.
@@ -76,12 +80,14 @@ impl<'a> Execution<'a> {
     /// `survey` is the plan that the user has confirmed.
     pub(super) fn new(
         cluster: &Cluster,
+        connection: &'a Connection,
         (flags, gaps): (&'a Flags, &'a Gaps),
         (selected, helm): (&'a Selected, Option<Helm>),
         survey: &Survey,
     ) -> Execution<'a> {
         Execution {
             flags,
+            connection,
             gaps,
             may_list_all: cluster.forbidden.is_empty() && survey.unchecked.is_empty(),
             approval: Approval::new(&cluster.inventory, &survey.plan),
@@ -89,6 +95,7 @@ impl<'a> Execution<'a> {
             targets: Object::find_all(cluster, &selected.request.targets),
             destructive: survey.consequences.destructive(),
             registrations: Registrations::new(cluster, survey),
+            dependents: Dependents::among(cluster, &survey.plan.preview.deleted),
             helm: helm.zip(selected.release.as_ref()),
             scopes: cluster.listed.iter().cloned().collect(),
             gone: BTreeSet::new(),
@@ -128,6 +135,10 @@ impl<'a> Execution<'a> {
         verify::check_registrations(cluster, &self.registrations, out)?;
         selected.retain(|object| object.target.resource.resource != "pods");
         verify::warn_about_returned(cluster, &selected, out);
+        let answers = self.dependents.obstacles(cluster, self.connection, self.time_left(), out)?;
+        if !answers.is_empty() {
+            return self.stop(cluster, "The selected objects are gone, but dependents stay.", &answers, out);
+        }
         self.tell(cluster, "Done.", out);
         end
     }
@@ -167,7 +178,12 @@ impl<'a> Execution<'a> {
             }
             let uids: Vec<Uid> = awaited.iter().map(|object| object.uid.clone()).collect();
             if let Some(answers) = self.wait(cluster, awaited, out)? {
-                return self.stop(cluster, &answers, is_last, out);
+                let later = if is_last { "" } else { " Later stages have not begun." };
+                let line = format!(
+                    "Stage {} has not finished.{later} To continue, run the command again.",
+                    self.stages
+                );
+                return self.stop(cluster, &line, &answers, out);
             }
             self.gone.extend(uids);
             // Before another stage, its lists have to confirm that these objects are gone.
@@ -314,7 +330,7 @@ impl<'a> Execution<'a> {
                 return Err(error.into());
             }
             if left.is_zero() || DIAGNOSE_EVERY <= progressed.max(diagnosed).elapsed() {
-                let answers = stuck::diagnose(cluster, &objects, out.format)?;
+                let answers = stuck::diagnose(cluster, self.connection, &objects, out)?;
                 if left.is_zero() || answers.iter().any(|it| it.outlook() == Some(Outlook::Stuck)) {
                     return Ok(Some(answers));
                 }
@@ -336,14 +352,11 @@ impl<'a> Execution<'a> {
     fn stop(
         &self,
         cluster: &Cluster,
+        line: &str,
         answers: &[Diagnosis],
-        is_last: bool,
         out: &mut Report<'_>,
     ) -> Result<End, Failure> {
-        let later = if is_last { "" } else { " Later stages have not begun." };
-        let line =
-            format!("Stage {} has not finished.{later} To continue, run the command again.", self.stages);
-        self.tell(cluster, &line, out);
+        self.tell(cluster, line, out);
         let answers = answers.iter().filter(|it| !it.is_empty());
         if out.format == Format::Text {
             answers.clone().try_for_each(|it| write!(out, "\n{}", it.to_text(diagnosis::style(cluster))))?;

@@ -7,10 +7,11 @@ use gc_graph::Uid;
 use gc_why::{Diagnosis, Subject};
 
 use super::object::Object;
-use crate::args::Format;
 use crate::cluster::Cluster;
+use crate::cluster::connection::Connection;
 use crate::commands::shared::diagnosis;
 use crate::output::failure::Failure;
+use crate::output::report::Report;
 
 /// How many objects are read to find terminating ones.
 const READS_MAX: usize = 50;
@@ -20,8 +21,9 @@ const SUBJECTS_MAX: usize = 3;
 /// Diagnoses one object of each of the first few kinds. Discards the inventory.
 pub(super) fn diagnose(
     cluster: &mut Cluster,
+    connection: &Connection,
     objects: &[Object],
-    format: Format,
+    out: &mut Report<'_>,
 ) -> Result<Vec<Diagnosis>, Failure> {
     cluster.forget();
     let targets: Vec<Target> = objects.iter().take(READS_MAX).map(|it| it.target.clone()).collect();
@@ -39,5 +41,5 @@ pub(super) fn diagnose(
     let subjects: Vec<Subject> = subjects
         .map(|(object, node)| Subject::Object(diagnosis::object_id(node), object.name(cluster)))
         .collect();
-    diagnosis::diagnose(cluster, &mut diagnosis::new_facts(cluster), &subjects, format)
+    diagnosis::diagnose_with_backlog(cluster, connection, &mut diagnosis::new_facts(cluster), &subjects, out)
 }

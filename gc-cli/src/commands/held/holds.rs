@@ -1,13 +1,12 @@
 //! Finds the held deletions. The Lease names up to 32 and can be read while gc-daemon is stopped. gc-daemon itself
-//! names up to 100 with their resources, and is the only source for a dry run, which has no Lease.
+//! names up to 1,000 with their resources, and is the only source for a dry run, which has no Lease.
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use gc_core::{CascadeCause, CascadeSize, DataAtStake, HeldCascade, HeldWithData};
+use gc_core::cascades::HoldOrder;
+use gc_core::{CascadeCause, Cascades, DataAtStake, HeldCascade, HeldWithData};
 use gc_graph::{Coordinate, group_of};
 use gc_why::shell_word;
-use serde::Deserialize;
 
 use super::Selection;
 use super::lease::Lease;
@@ -15,45 +14,13 @@ use super::search::{Found, search};
 use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
 use crate::cluster::daemon::Daemon;
+use crate::cluster::holds::NamedHolds;
 use crate::output::failure::Failure;
 
-/// The fields of `/status` that are needed here.
-#[derive(Default, Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Status {
-    #[serde(default)]
-    dry_run: bool,
-    held_cascades: Items,
-}
-
-#[derive(Default, Deserialize)]
-struct Items {
-    count: usize,
-    items: Vec<Item>,
-}
-
-#[derive(Deserialize)]
-struct Item {
-    since: String,
-    /// `None` from a gc-daemon that is older than this command.
-    hold: Option<Hold>,
-}
-
-#[derive(Deserialize)]
-struct Hold {
-    key: String,
-    cause: CascadeCause,
-    namespace: String,
-    objects: usize,
-    resources: BTreeMap<String, usize>,
-    #[serde(default)]
-    data: Vec<DataAtStake>,
-}
-
 pub(super) struct Holds {
-    /// The largest first.
+    /// Sorted by [`HoldOrder`].
     pub(super) held: Vec<HeldCascade>,
-    /// What a dry run would have held, each with the time, the largest first.
+    /// What a dry run would have held, each with the time.
     pub(super) would_have_held: Vec<(String, HeldCascade)>,
     pub(super) is_dry_run: bool,
     /// How many more deletions gc-daemon holds than it has named.
@@ -91,15 +58,15 @@ impl Holds {
             .filter(|other| other.has_leader(cluster))
             .cloned()
             .collect();
-        let mut holds = match daemon.and_then(|daemon| Ok((status(&daemon)?, daemon))) {
+        let mut holds = match daemon.and_then(|daemon| Ok((daemon.holds()?, daemon))) {
             // A dry run has no use for the Lease, so the user needs no permission to read it.
-            Ok((status, daemon)) if status.dry_run => Holds::new(lease, Some(daemon), status),
+            Ok((status, daemon)) if status.is_dry_run => Holds::new(lease, Some(daemon), status),
             Ok((status, daemon)) => match daemon.lease() {
                 // The pod belongs to another installation than the Lease that the user has named.
                 Some((_, name)) if url.is_none() && !["", &name].contains(&given_name) => {
                     let missing =
                         || Failure::Other(format!("--daemon-lease: the Lease {given_name} was not found"));
-                    Holds::new(Some(lease.ok_or_else(missing)?), None, Status::default())
+                    Holds::new(Some(lease.ok_or_else(missing)?), None, NamedHolds::default())
                 }
                 Some((namespace, name)) => {
                     Holds::new(Lease::read(cluster, &namespace, &name)?, Some(daemon), status)
@@ -107,7 +74,7 @@ impl Holds {
                 None => Holds::new(lease, Some(daemon), status),
             },
             Err(failure) if url.is_some() => Err(failure),
-            Err(_) if lease.is_some() => Holds::new(lease, None, Status::default()),
+            Err(_) if lease.is_some() => Holds::new(lease, None, NamedHolds::default()),
             Err(failure) => Err(match found?.untrusted.first() {
                 Some(other) => Failure::Other(format!(
                     "gc-daemon was not found, but {} may be its own; if you trust it, add {}",
@@ -126,16 +93,12 @@ impl Holds {
         Ok(holds)
     }
 
-    fn new(lease: Option<Lease>, daemon: Option<Daemon>, status: Status) -> Result<Holds, Failure> {
-        let Status { dry_run, held_cascades: Items { count, items } } = status;
+    fn new(lease: Option<Lease>, daemon: Option<Daemon>, status: NamedHolds) -> Result<Holds, Failure> {
+        let NamedHolds { is_dry_run: dry_run, count, items } = status;
         let mut data = BTreeMap::new();
-        let named = items.into_iter().filter_map(|Item { since, hold }| {
-            let Hold { key, cause, namespace, objects, resources, data: at_stake } = hold?;
-            data.insert(key.clone(), at_stake);
-            Some((
-                since,
-                HeldCascade::new(cause, key, namespace, CascadeSize { objects, by_resource: resources }),
-            ))
+        let named = items.into_iter().map(|(since, hold)| {
+            data.insert(hold.cascade.key.clone(), hold.data);
+            (since, hold.cascade)
         });
         let (mut held, would_have_held): (Vec<HeldCascade>, Vec<_>) = if dry_run {
             (Vec::new(), named.collect())
@@ -150,7 +113,12 @@ impl Holds {
                 None => held.push(saved),
             }
         }
-        held.sort_by(|a, b| (Reverse(a.size.objects), &a.key).cmp(&(Reverse(b.size.objects), &b.key)));
+        let order: HoldOrder<'_> = held.iter().collect();
+        let mut sorted: Vec<&HeldCascade> = held.iter().collect();
+        sorted.sort_by_cached_key(|hold| {
+            order.rank(hold, data.get(&hold.key).is_some_and(|data| !data.is_empty()))
+        });
+        let held: Vec<HeldCascade> = sorted.into_iter().cloned().collect();
         let unnamed = if dry_run { 0 } else { count.saturating_sub(held.len()) };
         Ok(Holds {
             held,
@@ -167,7 +135,7 @@ impl Holds {
 
     pub(super) fn read_again(&mut self, cluster: &Cluster) -> Result<(), Failure> {
         let lease = self.lease.as_ref().map(|it| it.read_again(cluster)).transpose()?;
-        let status = self.daemon.as_ref().map(status).transpose()?.unwrap_or_default();
+        let status = self.daemon.as_ref().map(Daemon::holds).transpose()?.unwrap_or_default();
         let new = Holds::new(lease, self.daemon.take(), status)?;
         *self = Holds { other_lease: self.other_lease.take(), flags: std::mem::take(&mut self.flags), ..new };
         Ok(())
@@ -186,6 +154,13 @@ impl Holds {
             return Some(format!(
                 "{} smaller deletions are held too; they are listed after larger ones are kept or confirmed",
                 self.unnamed
+            ));
+        }
+        if Cascades::LISTED_MAX <= self.held.len() {
+            return Some(format!(
+                "more deletions may be held, because gc-daemon lists at most {}; they appear within minutes after others are \
+                 kept or confirmed",
+                Cascades::LISTED_MAX
             ));
         }
         (self.daemon.is_none() && HeldCascade::SAVED_MAX <= self.held.len()).then(|| {
@@ -214,6 +189,15 @@ impl Holds {
         self.data.get(&hold.key).map_or(&[], Vec::as_slice)
     }
 
+    /// See [`Daemon::flag`].
+    pub(super) fn daemon_flag(&self, name: &str) -> Option<String> {
+        self.daemon.as_ref()?.flag(name)
+    }
+
+    pub(super) fn has_no_limit(&self) -> bool {
+        self.daemon_flag("cascade-limit").is_some_and(|limit| limit.is_empty())
+    }
+
     pub(super) fn has_other_lease(&self) -> bool {
         self.other_lease.is_some()
     }
@@ -222,12 +206,13 @@ impl Holds {
         self.held.iter().find(|it| it.key == key)
     }
 
-    /// The held deletions that the command line means.
+    /// The held deletions that the command line means. It can also name those in `unlisted`.
     pub(super) fn select(
         &self,
         cluster: &Cluster,
         program: &str,
         selection: &Selection,
+        unlisted: &[HeldCascade],
     ) -> Result<Vec<HeldCascade>, Failure> {
         let none = |what: String| match self.is_dry_run {
             true => Failure::Refused(format!(
@@ -241,7 +226,13 @@ impl Holds {
             selected.extend(self.held.iter().filter(|it| is_in_scope(cluster, it)).cloned());
         }
         for word in &selection.words {
-            match self.held.iter().filter(|it| is_named(cluster, it, word)).collect::<Vec<_>>()[..] {
+            match self
+                .held
+                .iter()
+                .chain(unlisted)
+                .filter(|it| is_named(cluster, it, word))
+                .collect::<Vec<_>>()[..]
+            {
                 [] => {
                     return Err(match self.gap() {
                         Some(gap) => {
@@ -269,10 +260,6 @@ impl Holds {
     }
 }
 
-fn status(daemon: &Daemon) -> Result<Status, Failure> {
-    daemon.get("/status?format=json")
-}
-
 /// Whether `hold` belongs to the namespace of `-n`, if there is one.
 pub(super) fn is_in_scope(cluster: &Cluster, hold: &HeldCascade) -> bool {
     ["", hold.namespace.as_str()].contains(&cluster.searched_namespace())
@@ -280,11 +267,11 @@ pub(super) fn is_in_scope(cluster: &Cluster, hold: &HeldCascade) -> bool {
 
 /// Whether `hold` can have objects in the namespace of `-n`, if there is one.
 pub(super) fn is_relevant(cluster: &Cluster, hold: &HeldCascade) -> bool {
-    is_in_scope(cluster, hold) || (hold.namespace.is_empty() && hold.cause != CascadeCause::Restored)
+    hold.concerns(cluster.searched_namespace())
 }
 
 /// Whether `word` is the key of `hold`, or `TYPE/NAME` of its owner in the current namespace.
-fn is_named(cluster: &Cluster, hold: &HeldCascade, word: &str) -> bool {
+pub(super) fn is_named(cluster: &Cluster, hold: &HeldCascade, word: &str) -> bool {
     let is_owner = |owner: &Coordinate| {
         let (kind, name) = word.split_once('/').unwrap_or_default();
         let is_kind =

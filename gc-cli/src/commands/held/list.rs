@@ -7,6 +7,7 @@ use gc_core::{CascadeCause, HeldCascade};
 use serde_json::{Value, json};
 
 use super::cascade::loss_of_namespace;
+use super::exempt::write_setting;
 use super::holds::{Holds, is_in_scope, is_relevant};
 use super::text::{counted, resources, subject};
 use crate::args::Format;
@@ -14,6 +15,10 @@ use crate::cluster::Cluster;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::text::{printable, write_table};
+
+/// For how many holds the data is named without `-o wide`.
+const DATA_SHOWN_MAX: usize = 10;
+const NO_LIMIT: &str = "has no --cascade-limit, so it does not check what a limit would hold";
 
 /// Returns whether a deletion is held or would have been held.
 pub(super) fn list(
@@ -38,6 +43,12 @@ pub(super) fn list(
                 out.separate();
                 write_dry_run(cluster, program, holds, &missed, out)?;
             }
+            write_setting(
+                cluster,
+                holds,
+                held.iter().copied().chain(missed.iter().map(|(_, hold)| hold)),
+                out,
+            )?;
         }
         // Like `kubectl get -o name`, this is meant for the arguments of another command.
         Format::Name => {
@@ -70,6 +81,9 @@ fn warn(cluster: &Cluster, holds: &Holds, out: &mut Report<'_>) {
             lease.name()
         ));
     }
+    if holds.is_dry_run && out.format != Format::Text && holds.has_no_limit() {
+        out.warn(format!("gc-daemon {NO_LIMIT}"));
+    }
     holds.gap().into_iter().for_each(|it| out.warn(it));
 }
 
@@ -93,7 +107,7 @@ fn write_held(
     }
     let rows: Vec<_> = held.iter().map(|it| (it.key.as_str(), *it)).collect();
     write_rows(cluster, "KEY", &rows, out)?;
-    write_data(holds, held.iter().copied(), out)?;
+    write_data(cluster, holds, held.iter().copied(), out)?;
     let key = match held {
         [only] if only.release().is_some() => &only.key,
         _ => "KEY",
@@ -111,13 +125,16 @@ fn write_dry_run(
     out: &mut Report<'_>,
 ) -> Result<(), Failure> {
     write!(out, "gc-daemon runs with --dry-run and holds nothing.")?;
+    if missed.is_empty() && holds.has_no_limit() {
+        return Ok(writeln!(out, " It {NO_LIMIT}.")?);
+    }
     if missed.is_empty() {
         return Ok(writeln!(out, " Since its start, it has seen no deletion that it would have held.")?);
     }
     writeln!(out, " It would have held these deletions:\n")?;
     let rows: Vec<_> = missed.iter().map(|(time, it)| (time.as_str(), it)).collect();
     write_rows(cluster, "TIME", &rows, out)?;
-    write_data(holds, missed.iter().map(|(_, hold)| hold), out)?;
+    write_data(cluster, holds, missed.iter().map(|(_, hold)| hold), out)?;
     let flags = printable(&cluster.cluster_flags);
     Ok(writeln!(
         out,
@@ -144,13 +161,18 @@ fn write_rows(
 }
 
 fn write_data<'a>(
+    cluster: &Cluster,
     holds: &Holds,
     listed: impl Iterator<Item = &'a HeldCascade>,
     out: &mut Report<'_>,
 ) -> Result<(), Failure> {
-    for hold in listed.filter(|hold| !holds.data(hold).is_empty()) {
+    let mut with_data = listed.filter(|hold| !holds.data(hold).is_empty());
+    for hold in with_data.by_ref().take(if cluster.is_wide { usize::MAX } else { DATA_SHOWN_MAX }) {
         writeln!(out, "\nData at stake in {}:", printable(&subject(hold)))?;
         holds.data(hold).iter().try_for_each(|entry| writeln!(out, "  {}", printable(&entry.to_string())))?;
+    }
+    if let more @ 1.. = with_data.count() {
+        writeln!(out, "\nData is at stake in {more} more; -o wide names it.")?;
     }
     Ok(())
 }

@@ -3,6 +3,7 @@
 mod cascade;
 mod confirm;
 mod data;
+mod exempt;
 mod holds;
 mod keep;
 mod lease;
@@ -10,6 +11,7 @@ mod list;
 mod search;
 mod send;
 mod text;
+mod unlisted;
 
 use std::io::{BufRead, Write};
 
@@ -75,7 +77,11 @@ pub(crate) fn run(
     let mut holds = Holds::find(cluster, connection, flags.daemon.as_deref().filter(|url| !url.is_empty()))?;
     let Some(action) = &flags.action else { return list::list(cluster, program, &holds, out) };
     let (Action::Keep { selection, .. } | Action::Confirm { selection, .. }) = action;
-    let selected = holds.select(cluster, program, selection)?;
+    let unlisted = match action {
+        Action::Keep { .. } => unlisted::find(cluster, &holds, &selection.words),
+        Action::Confirm { .. } => Vec::new(),
+    };
+    let selected = holds.select(cluster, program, selection, &unlisted)?;
     let left_out = if selection.all { holds.left_out(cluster) } else { Vec::new() };
     let needs_attention = act(cluster, (program, action), (&mut holds, selected), input, out);
     // These come last, where a long plan does not hide them.

@@ -18,7 +18,7 @@ use crate::args::{Format, Objects};
 use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
 use crate::cluster::daemon::Daemon;
-use crate::commands::shared::diagnosis::{diagnose, new_facts, style};
+use crate::commands::shared::diagnosis::{diagnose_with_backlog, new_facts, style};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::select::selector::{Selected, select};
@@ -48,7 +48,6 @@ pub(crate) fn why(
 ) -> Result<bool, Failure> {
     cluster.daemon = flags.daemon.as_deref().filter(|url| !url.is_empty()).map(Daemon::new).transpose()?;
     let mut facts = new_facts(cluster);
-    facts.record_daemon_lease(connection.daemon_place());
     let mut earlier: Vec<Option<String>> = Vec::new();
     let (subjects, missing): (Vec<Subject>, _) = match select(cluster, &flags.objects, out) {
         Ok(selection) => {
@@ -78,7 +77,7 @@ pub(crate) fn why(
     let gone =
         missing.iter().map(|(target, _)| Subject::Gone(id_of(target, ""), cluster.target_name(target)));
     let subjects: Vec<Subject> = subjects.into_iter().chain(gone).collect();
-    let diagnoses = diagnose(cluster, &mut facts, &subjects, out.format)?;
+    let diagnoses = diagnose_with_backlog(cluster, connection, &mut facts, &subjects, out)?;
     let (found, gone) = diagnoses.split_at(diagnoses.len() - missing.len());
     for (index, diagnosis) in found.iter().enumerate() {
         print(diagnosis, style(cluster), out)?;
@@ -112,8 +111,7 @@ pub(crate) fn stuck(
     cluster.list_all()?;
     let subject = Subject::Terminating(cluster.searched_namespace().to_owned());
     let mut facts = new_facts(cluster);
-    facts.record_daemon_lease(connection.daemon_place());
-    let diagnoses = diagnose(cluster, &mut facts, &[subject], out.format)?;
+    let diagnoses = diagnose_with_backlog(cluster, connection, &mut facts, &[subject], out)?;
     diagnoses.iter().try_for_each(|it| print(it, style(cluster), out))?;
     Ok(diagnoses.iter().any(Diagnosis::needs_attention))
 }

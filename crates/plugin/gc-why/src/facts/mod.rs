@@ -10,9 +10,10 @@ mod mask;
 mod question;
 mod redact;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_core::HeldWithData;
 use gc_core::api::ApiResource;
 pub(crate) use kind::Kind;
 pub(crate) use losses::CLAIMS;
@@ -41,6 +42,11 @@ pub struct Facts {
     /// The namespace and the name of gc-daemon's Lease, as far as the user has given them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) daemon_lease: Option<(String, String)>,
+    /// The holds that gc-daemon has named. Empty if it was not asked.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) daemon_holds: Vec<HeldWithData>,
+    #[serde(skip)]
+    pub(crate) has_full_lease: Cell<bool>,
     #[serde(with = "pairs")]
     answers: BTreeMap<Question, Answer>,
     #[serde(skip)]
@@ -106,6 +112,16 @@ impl Facts {
     /// Stores where the user says that gc-daemon's Lease is. An empty text leaves that part to a search.
     pub fn record_daemon_lease(&mut self, (namespace, name): (&str, &str)) {
         self.daemon_lease = ((namespace, name) != ("", "")).then(|| (namespace.into(), name.into()));
+    }
+
+    /// Whether a diagnosis has looked for holds in a Lease that is full, so that it may have missed some.
+    pub fn has_full_lease(&self) -> bool {
+        self.has_full_lease.get()
+    }
+
+    /// Stores the holds that gc-daemon itself names. They complete those of its Lease.
+    pub fn record_daemon_holds(&mut self, holds: Vec<HeldWithData>) {
+        self.daemon_holds = holds;
     }
 
     pub(crate) fn now_s(&self) -> i64 {

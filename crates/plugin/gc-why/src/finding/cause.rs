@@ -37,6 +37,8 @@ pub(crate) enum Cause {
     Unconvertible(String),
     /// The API server has refused an empty update.
     UpdateRefused,
+    /// The API server has refused gc-daemon's DELETE.
+    DeleteRefused,
     /// The rules of a webhook whose Service is down match them.
     WebhookDown {
         operation: Operation,

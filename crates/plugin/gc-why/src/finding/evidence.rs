@@ -167,6 +167,7 @@ pub(crate) enum LostNode {
 pub(crate) enum HoldSource {
     Lease { namespace: String, name: String },
     Event,
+    Daemon,
 }
 
 /// Who creates an object again.

@@ -49,6 +49,7 @@ pub(crate) enum When {
     ClaimsDeleted,
     Uninstalled,
     Unprotected,
+    Allowed,
     Confirmed,
 }
 

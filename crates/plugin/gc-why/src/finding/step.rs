@@ -124,6 +124,8 @@ pub(crate) enum Step {
     // Admission and APIs.
     RemoveRefusal,
     Obey,
+    /// gc-daemon repeats a refused DELETE.
+    AwaitRetry,
     /// `is_own` is false if the controller's request for another object is refused.
     Exempt {
         configuration: ObjectId,

@@ -1,7 +1,9 @@
-//! Deletions that gc-daemon holds because of `--cascade-limit`. Its Lease names them; events are the fallback.
+//! Deletions that gc-daemon holds because of `--cascade-limit`. Its Lease names the first ones; gc-daemon itself and
+//! events name the others.
 
 use std::collections::BTreeMap;
 
+use gc_core::cascades::HoldOrder;
 use gc_core::explain::Outlook;
 use gc_core::lease::{self, DEFAULT_NAME, DEFAULT_NAMESPACE};
 use gc_core::{CascadeCause, CascadeSize, DataAtStake, HeldCascade, HeldWithData, OwnerReference};
@@ -82,12 +84,11 @@ fn of(facts: &Facts, objects: &[&Value]) -> Vec<Finding> {
 pub(crate) fn all(facts: &Facts, namespace: &str) -> Vec<Finding> {
     let mut holds = in_leases(facts).all;
     // What a stopped gc-daemon has left in its Lease may be long gone.
-    holds.retain(|Hold { cascade, is_stopped, .. }| {
-        let spans_namespaces = cascade.namespace.is_empty() && cascade.cause != CascadeCause::Restored;
-        !is_stopped && (spans_namespaces || ["", cascade.namespace.as_str()].contains(&namespace))
-    });
-    holds.sort_by_key(|it| std::cmp::Reverse(it.cascade.size.objects));
-    holds.iter().map(with_counted_data).collect()
+    holds.retain(|hold| !hold.is_stopped && hold.cascade.concerns(namespace));
+    let order: HoldOrder<'_> = holds.iter().map(|hold| &hold.cascade).collect();
+    let mut sorted: Vec<&Hold> = holds.iter().collect();
+    sorted.sort_by_key(|hold| order.rank(&hold.cascade, !hold.data.is_empty()));
+    sorted.into_iter().map(with_counted_data).collect()
 }
 
 /// A Lease outside kube-system counts only if there is none inside, because any tenant can create one.
@@ -130,7 +131,17 @@ fn in_leases(facts: &Facts) -> Holds {
         };
         all.extend(saved.into_iter().map(hold));
     }
-    Holds { is_partial: is_unread || HeldCascade::SAVED_MAX <= all.len(), all }
+    let is_full = HeldCascade::SAVED_MAX <= all.len();
+    facts.has_full_lease.set(is_full);
+    let lease = all.first().map(|hold: &Hold| hold.lease.clone()).unwrap_or_default();
+    let unsaved = facts
+        .daemon_holds
+        .iter()
+        .filter(|named| all.iter().all(|hold| hold.cascade.key != named.cascade.key));
+    for HeldWithData { cascade, data, .. } in Vec::from_iter(unsaved.cloned()) {
+        all.push(Hold { cascade, data, source: HoldSource::Daemon, is_stopped, lease: lease.clone() });
+    }
+    Holds { is_partial: is_unread || is_full, all }
 }
 
 /// The hold that an event about `owner` reports. Its size is not known.

@@ -20,6 +20,7 @@ pub(crate) mod namespace;
 pub(crate) mod not_deleted;
 mod pod;
 pub(crate) mod protection;
+mod refused;
 pub(crate) mod stale_claims;
 mod unserved;
 
@@ -99,6 +100,7 @@ pub(crate) static RULES: &[Rule] = &[
     Rule::Obstacle(protection::by_own_label),
     Rule::Obstacle(protection::by_volume),
     Rule::Obstacle(admission::refused_delete),
+    Rule::Obstacle(refused::for_daemon),
     Rule::Living(hold::of_lost_owners),
     Rule::Living(hooks::of_release),
     Rule::Living(stale_claims::missing_pods),

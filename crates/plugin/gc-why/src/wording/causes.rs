@@ -43,6 +43,7 @@ pub(super) fn title(view: &View, cause: &Cause, objects: &str) -> String {
                 "The conversion webhook of {resource} fails, so the API server cannot read or change them"
             )
         }
+        Cause::DeleteRefused => format!("The API server has refused to let gc-daemon delete {objects}"),
         Cause::UpdateRefused => {
             format!("No finalizer can be removed from {objects}, because every change is refused")
         }
@@ -109,7 +110,7 @@ pub(super) fn name(cause: &Cause) -> &'static str {
         Cause::Unconvertible(_)
         | Cause::UpdateRefused
         | Cause::WebhookDown { operation: Operation::Update, .. } => "UpdateRefused",
-        Cause::WebhookDown { operation: Operation::Delete, .. } => "DeleteRefused",
+        Cause::DeleteRefused | Cause::WebhookDown { operation: Operation::Delete, .. } => "DeleteRefused",
         Cause::Budget(_) => "DisruptionBudget",
         Cause::NotEvicted(_) => "NotEvicted",
         Cause::Task(..) => "Hook",

@@ -47,6 +47,7 @@ pub(super) fn of_price(view: &View, when: &When, destruction: &Destruction) -> V
         When::ClaimsDeleted => "if the claims are deleted",
         When::Uninstalled => "when Helm has uninstalled the release",
         When::Unprotected => "when the protection ends",
+        When::Allowed => "when the deletion is allowed",
         When::Confirmed => "if you confirm it",
     };
     let text = match destruction {

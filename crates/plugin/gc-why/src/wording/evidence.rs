@@ -245,6 +245,7 @@ fn held(objects: usize, source: &HoldSource) -> String {
     };
     let source = match source {
         HoldSource::Lease { namespace, name } => format!("the Lease {namespace}/{name}"),
+        HoldSource::Daemon => "gc-daemon".into(),
         HoldSource::Event => "the event CascadeHeld".into(),
     };
     format!("--cascade-limit holds {objects} until somebody decides, says {source}")

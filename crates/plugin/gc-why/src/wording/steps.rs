@@ -168,6 +168,7 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
 
         Step::RemoveRefusal => Fix.says("remove the refusal above, and ask again if the object stays"),
         Step::Obey => Fix.says("do what the refusal asks for"),
+Step::AwaitRetry => Fix.says("once the deletion is allowed, wait: gc-daemon tries again, usually within 17 minutes"),
         Step::Exempt { configuration, is_own: true } => on(
             "keep the webhook from checking this object, for example with an objectSelector, until the object is gone",
             "edit",

@@ -1,5 +1,6 @@
 //! Runs the diagnoses of gc-why, and gathers the facts that they ask for.
 
+mod backlog;
 mod candidates;
 mod gather;
 mod holders;
@@ -9,6 +10,7 @@ mod requests;
 use gc_why::{Controller, Diagnosis, Facts, ObjectId, Style, Subject, find_controller};
 pub(crate) use gc_why_client::object_id;
 
+pub(crate) use self::backlog::diagnose_with_backlog;
 pub(crate) use self::gather::{gather, new_facts};
 use crate::args::Format;
 use crate::cluster::Cluster;

@@ -1,0 +1,64 @@
+//! Finds a held deletion by its objects, if a backlog has filled the list that should name it.
+//!
+//! This only shows that the objects are garbage. Before `keep` changes one, gc-daemon has to name the hold in the Lease.
+
+use std::collections::BTreeMap;
+
+use gc_core::explain::Scope;
+use gc_core::{CascadeCause, CascadeSize, HeldCascade};
+use gc_graph::{OwnerState, Uid};
+
+use super::holds::{Holds, is_named};
+use crate::cluster::Cluster;
+
+/// The unfinished deletions that `words` name and `holds` lacks. Their size is not known.
+pub(super) fn find(cluster: &mut Cluster, holds: &Holds, words: &[String]) -> Vec<HeldCascade> {
+    let is_missing = |word: &&String| !holds.held.iter().any(|hold| is_named(cluster, hold, word));
+    let missing: Vec<&String> = words.iter().filter(is_missing).collect();
+    if missing.is_empty() || holds.gap().is_none() || holds.has_other_lease() {
+        return Vec::new();
+    }
+    let scopes = missing.iter().flat_map(|word| scopes(cluster, word)).collect();
+    cluster.list(scopes);
+    cluster.read_missing_owners();
+    let mut found: BTreeMap<Uid, HeldCascade> = BTreeMap::new();
+    for node in cluster.inventory.graph().nodes() {
+        for (reference, state) in node.owner_states() {
+            let is_deleted = match state {
+                OwnerState::Observed(owner) => owner.is_in_foreground_deletion(),
+                _ => cluster.inventory.is_absent(&reference.coordinate_in(node.namespace())),
+            };
+            let resource = cluster.kinds.resolve(&reference.api_version, &reference.kind);
+            let namespace = if resource.is_some_and(|it| it.namespaced) { node.namespace() } else { "" };
+            let (key, cause) = (
+                format!("{namespace}/{}", reference.uid),
+                CascadeCause::Owner(reference.coordinate_in(namespace)),
+            );
+            let hold = HeldCascade::new(cause, key, namespace.into(), CascadeSize::default());
+            if is_deleted && missing.iter().any(|word| is_named(cluster, &hold, word)) {
+                found.insert(Uid::new(&reference.uid), hold);
+            }
+        }
+    }
+    found.into_values().collect()
+}
+
+/// Where the objects can be. `word` is `NAMESPACE/UID` or `TYPE/NAME`, and a namespace can be named like a type.
+fn scopes(cluster: &Cluster, word: &str) -> Vec<Scope> {
+    let Some((first, second)) = word.split_once('/') else { return Vec::new() };
+    let mut namespaces = Vec::new();
+    if let Some(resource) = cluster.resource(first) {
+        namespaces.push(if resource.namespaced && !cluster.is_all_namespaces {
+            cluster.namespace.as_str()
+        } else {
+            ""
+        });
+    }
+    if namespaces.is_empty() || second.chars().all(|c| c == '-' || c.is_ascii_hexdigit()) {
+        namespaces.push(first);
+    }
+    let scope = |namespace: &str| {
+        if namespace.is_empty() { Scope::Cluster } else { Scope::Namespace(namespace.into()) }
+    };
+    namespaces.into_iter().map(scope).collect()
+}
