@@ -57,7 +57,7 @@ spec:
       - name: gc-daemon
         image: gc-daemon:0.1.0
         # To see what gc-daemon would delete while the built-in garbage collector still runs, add --dry-run.
-        # To hold deletions that can destroy data until you decide, add --cascade-limit=data.
+        # --cascade-limit holds deletions until you decide, also intended ones: see docs/holds.md.
         args: ["--secure-port=10263"]
         securityContext:
           allowPrivilegeEscalation: false

@@ -34,7 +34,7 @@ spec:
   containers:
   - name: gc-daemon
     image: gc-daemon:0.1.0
-    # To hold deletions that can destroy data until you decide, add --cascade-limit=data.
+    # --cascade-limit holds deletions until you decide, also intended ones: see docs/holds.md.
     args: ["--kubeconfig=/etc/kubernetes/gc-daemon.conf", "--secure-port=10263"]
     volumeMounts:
     - name: kubeconfig

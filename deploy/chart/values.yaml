@@ -10,13 +10,15 @@ imagePullSecrets: []
 # Log what would be deleted, but change nothing. gc-daemon then gets no permission to change objects.
 dryRun: false
 
-# Flags of gc-daemon, as in its --config file. gc-daemon reloads v, cascade-limit and orphan-wait-limit while it runs.
-# If another key changes, `helm upgrade` replaces the pods.
+# Flags of gc-daemon, as in its --config file. gc-daemon reloads v, cascade-limit, scratch-* and orphan-wait-limit while
+# it runs. If another key changes, `helm upgrade` replaces the pods.
 config:
   v: 0
-  # Unless dryRun is true, the default is `data`: deletions that can destroy data are held until you decide. Your value
-  # replaces it, so repeat `data` in your list. [] holds nothing.
+  # Hold deletions until you decide, also intended ones: see docs/holds.md. A new release has no limit. Without this
+  # key, `helm upgrade` keeps the limit that the release has; [] removes it.
   # cascade-limit: [data, 1000]
+  # Data that is neither held nor reported. There are also scratch-labels and scratch-owners.
+  # scratch-namespaces: [ci, preview-*]
 
 # Run as generic-garbage-collector, the service account of the built-in garbage collector. Only in kube-system.
 useBuiltInServiceAccount: false

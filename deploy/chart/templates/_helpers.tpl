@@ -15,11 +15,17 @@ After `helm upgrade --reuse-values` from an older chart, optional values such as
 {{ if (.Values.journal).enabled }}StatefulSet{{ else }}Deployment{{ end }}
 {{- end }}
 
-{{- /* The default limit is not in values.yaml, because a dry run has none. */}}
+{{- /*
+An upgrade keeps the limit of the installed release unless the values set one. Only the ConfigMap shows that limit,
+because it can be the default of an older chart.
+*/}}
 {{- define "gc-daemon.config" -}}
 {{- $config := merge (dict "apiVersion" "gc-daemon/v1") .Values.config }}
-{{- if not (or .Values.dryRun (hasKey .Values.config "cascade-limit")) }}
-{{- $_ := set $config "cascade-limit" "data" }}
+{{- if and .Release.IsUpgrade (not (hasKey .Values.config "cascade-limit")) }}
+{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "gc-daemon.name" .) }}
+{{- with get (dig "data" "config.yaml" "" $installed | fromYaml) "cascade-limit" }}
+{{- $_ := set $config "cascade-limit" . }}
+{{- end }}
 {{- end }}
 {{- toYaml $config }}
 {{- end }}

@@ -39,7 +39,7 @@ spec:
         {{- include "gc-daemon.labels" . | nindent 8 }}
       annotations:
         # Replaces the pods when a setting changes that gc-daemon cannot reload.
-        checksum/config: {{ omit .Values.config "v" "cascade-limit" "orphan-wait-limit" | toJson | sha256sum | quote }}
+        checksum/config: {{ omit .Values.config "v" "cascade-limit" "orphan-wait-limit" "scratch-labels" "scratch-namespaces" "scratch-owners" | toJson | sha256sum | quote }}
     spec:
       serviceAccountName: {{ include "gc-daemon.serviceAccount" . }}
       priorityClassName: {{ .Values.priorityClassName | quote }}
