@@ -1,6 +1,6 @@
 //! `cargo xtask differential`: makes the same random changes on two real API servers and compares the results. One
 //! server has the garbage collector of kube-controller-manager, without any other controller. The other one has
-//! gc-daemon.
+//! gc-daemon, with the default configuration of the Helm chart.
 //!
 //! A *history* (see [`generate`]) is a sequence of changes that users and other controllers could make, with about 10
 //! to 30 random steps. The steps run in *bursts*, without waiting for the collectors. After each burst, the test waits
@@ -12,7 +12,7 @@
 //!
 //! Histories contain:
 //!
-//! - objects of five kinds, namespaced and cluster-scoped, built-in and custom
+//! - objects of six kinds, namespaced and cluster-scoped, built-in and custom, among them claims and Secrets
 //! - correct owner references, and references with a wrong namespace, name or kind, or with a version that is not
 //!   watched
 //! - deletions with each propagation policy and without one, and repeated deletions
@@ -69,12 +69,13 @@ use crate::differential::model::{Snapshot, Step, text};
 use crate::differential::pair::{Pair, SettleTimes, Settled};
 use crate::differential::side::Side;
 use crate::support::cargo::{build_cli, build_daemon};
+use crate::support::chart;
 use crate::support::collector::{Launcher, Program};
 use crate::support::dirs::{self, RunDir};
 use crate::support::failure::Result;
 use crate::support::flags::{self, CollectorKind};
 use crate::support::interrupt;
-use crate::support::rig::{Rig, binaries};
+use crate::support::rig::{Extras, Rig, binaries};
 use crate::support::suite::Tally;
 
 /// The histories of a batch share the wait after each burst, which saves time. A larger batch would slow the servers.
@@ -125,7 +126,9 @@ fn start(flags: &flags::Differential, run_dir: &RunDir) -> Result<(Pair, Option<
     let daemon = flags.daemon.clone().map_or_else(build_daemon, Ok)?;
     let mut dry_run = None;
     let mut start_side = |name, collector| {
-        let rig = Rig::start(binaries()?)?;
+        // No controller would remove the protection finalizer of claims.
+        let apiserver_flags = vec!["--disable-admission-plugins=StorageObjectInUseProtection".into()];
+        let rig = Rig::start_with(binaries()?, Extras { apiserver_flags, ..Extras::default() })?;
         let dir = run_dir.subdirectory(name)?;
         let mut kubeconfig = rig.daemon_kubeconfig();
         if flags.dry_runs && dry_run.is_none() {
@@ -137,7 +140,11 @@ fn start(flags: &flags::Differential, run_dir: &RunDir) -> Result<(Pair, Option<
             CollectorKind::Reference => Program::Reference(rig.reference()),
             CollectorKind::Daemon => Program::Daemon(daemon.clone()),
         };
-        Side::start(name, rig, Launcher::new(program, kubeconfig, &dir))
+        let mut launcher = Launcher::new(program, kubeconfig, &dir);
+        if collector == CollectorKind::Daemon {
+            launcher.settings.flags.extend(chart::default_config(run_dir)?);
+        }
+        Side::start(name, rig, launcher)
     };
     let left = start_side("reference", CollectorKind::Reference)?;
     let pair = Pair { left, right: start_side("ours", flags.collector)? };

@@ -16,8 +16,9 @@ pub const GROUP: &str = "gc-differential.example";
 /// A second API version of the custom resources. Collectors do not watch it, because `v1` is preferred.
 pub const OTHER_VERSION: &str = "v1beta1";
 
-/// Finalizers of other controllers. Only the steps of a history remove them.
-pub const HOLDS: [&str; 2] = ["history.example/x", "history.example/y"];
+/// Finalizers of other controllers. Only the steps of a history remove them. The second one destroys data, according
+/// to the table of gc-loss.
+pub const HOLDS: [&str; 2] = ["history.example/x", "strimzi.io/topic-operator"];
 
 /// The finalizer of an object in foreground deletion.
 pub const FOREGROUND: &str = "foregroundDeletion";
@@ -33,15 +34,18 @@ pub enum Kind {
     Widget,
     ClusterRole,
     Gadget,
+    Claim,
 }
 
 impl Kind {
-    pub const ALL: [Kind; 5] = [Kind::ConfigMap, Kind::Secret, Kind::Widget, Kind::ClusterRole, Kind::Gadget];
+    pub const ALL: [Kind; 6] =
+        [Kind::ConfigMap, Kind::Secret, Kind::Widget, Kind::ClusterRole, Kind::Gadget, Kind::Claim];
 
     pub fn resource(self) -> ApiResource {
         match self {
             Kind::ConfigMap => kinds::config_map(),
             Kind::Secret => kinds::secret(),
+            Kind::Claim => kinds::claim(),
             Kind::Widget => kinds::namespaced(GROUP, "v1", "widgets", "Widget"),
             Kind::ClusterRole => kinds::cluster_role(),
             Kind::Gadget => kinds::cluster_scoped(GROUP, "v1", "gadgets", "Gadget"),
@@ -49,7 +53,7 @@ impl Kind {
     }
 
     pub fn is_namespaced(self) -> bool {
-        matches!(self, Kind::ConfigMap | Kind::Secret | Kind::Widget)
+        matches!(self, Kind::ConfigMap | Kind::Secret | Kind::Claim | Kind::Widget)
     }
 
     /// Whether a CustomResourceDefinition defines this kind.
@@ -66,6 +70,7 @@ impl Kind {
         match self {
             Kind::ConfigMap => "cm",
             Kind::Secret => "secret",
+            Kind::Claim => "pvc",
             Kind::Widget => "widget",
             Kind::ClusterRole => "role",
             Kind::Gadget => "gadget",

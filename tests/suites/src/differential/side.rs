@@ -257,7 +257,14 @@ impl Side {
             "ownerReferences": self.owners(history, owners)?,
             "finalizers": finalizers,
         });
-        let created = self.api().create_bare(&resource, &identity.place.namespace(history), &metadata)?;
+        let namespace = identity.place.namespace(history);
+        let created = match identity.kind {
+            Kind::Claim => self.api().create(
+                &resource.path(&namespace, ""),
+                &json!({ "metadata": metadata, "spec": kinds::claim_spec() }),
+            ),
+            _ => self.api().create_bare(&resource, &namespace, &metadata),
+        }?;
         let uid = created.meta("uid").to_owned();
         let known = self.known(history)?;
         known.uids.insert(number, uid.clone());

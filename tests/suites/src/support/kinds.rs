@@ -141,3 +141,8 @@ pub fn version(name: &str, storage: bool) -> Value {
         },
     })
 }
+
+/// The smallest valid spec of a claim.
+pub fn claim_spec() -> Value {
+    json!({ "accessModes": ["ReadWriteOnce"], "resources": { "requests": { "storage": "1Gi" } } })
+}

@@ -2,6 +2,7 @@
 
 pub mod api;
 pub mod cargo;
+pub mod chart;
 pub mod collector;
 pub mod dirs;
 pub mod extension;

@@ -136,6 +136,9 @@ const FIRST: &[Scenario] = &[
     own("large_cascade_waits", cascades::wait_for_a_release).not_for_reference(),
     own("restored_objects_wait", cascades::restored_objects_wait).not_for_reference(),
     own("held_cascade_survives_a_crash", cascades::survives_a_crash).not_for_reference(),
+    own("volcano_job_with_claim", ttl::volcano_with_claim)
+        .only_on_rig("it removes the protection of a claim")
+        .not_for_reference(),
     own("deleted_definition_waits", cascades::deleted_definition_waits).not_for_reference(),
     own("replaced_definition_waits", cascades::replaced_definition_waits).not_for_reference(),
     own("replaced_definition_takeover", cascades::replaced_definition_waits_after_takeover)

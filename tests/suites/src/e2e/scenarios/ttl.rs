@@ -7,6 +7,9 @@ use serde_json::json;
 use crate::e2e::object::Object;
 use crate::e2e::scenarios::chains::unschedulable_pod;
 use crate::e2e::world::{HOLD, World};
+use crate::support::chart;
+use crate::support::collector::Duty;
+use crate::support::dirs::RunDir;
 use crate::support::failure::Result;
 use crate::support::kinds;
 use crate::support::ttl_kinds::{End, PROTECT, TtlKind, volcano_definition};
@@ -31,6 +34,26 @@ pub fn volcano(world: &mut World<'_>) -> Result<()> {
         world.api().undefine(&volcano.resource)?;
     }
     Ok(())
+}
+
+/// With the chart's defaults, an expired Job of Volcano goes with the claim of its `volumeClaim`.
+pub fn volcano_with_claim(world: &mut World<'_>) -> Result<()> {
+    let (volcano, dir) = (TtlKind::volcano(), RunDir::new("gc-chart")?);
+    world.define(&volcano.resource, &volcano_definition()?)?;
+    let config = chart::default_config(&dir)?;
+    world.start_collector_with(|settings| {
+        settings.duty = Duty::Both(None);
+        settings.flags.extend(config);
+    })?;
+    let job = world.object(&volcano.resource, "train").body(volcano.body(Some(0))).create()?;
+    let spec = json!({ "spec": kinds::claim_spec() });
+    let claim = world.object(&kinds::claim(), "train-pvc-x7k2p").body(spec).controller(&job).create()?;
+    finish(world, &volcano, &job, End::Success)?;
+    world.becomes(&claim, "is being deleted", |state| state.being_deleted)?;
+    // The rig has no controller for the protection finalizer.
+    world.api().patch_existing(&claim.path, &json!({ "metadata": { "finalizers": null } }))?;
+    world.all_gone(&[&claim, &job])?;
+    world.api().undefine(&volcano.resource)
 }
 
 /// A custom resource expires as its profile in [`crate::support::ttl_kinds::TTL_CONFIG`] specifies.

@@ -1,5 +1,6 @@
 //! The hour after the owner of a database's claims was deleted: what the operator reads, and what can be saved.
 
+mod builds;
 mod incidents;
 mod observer;
 mod replacement;
@@ -12,4 +13,5 @@ pub const SCENARIOS: &[Scenario] = &[
     own("held_as_replacement", replacement::replay).only_on_rig(OWN_SERVER).not_for_reference(),
     own("held_as_observer", observer::replay).only_on_rig(OWN_SERVER).not_for_reference(),
     own("held_data", incidents::replay).only_on_rig(OWN_SERVER).not_for_reference(),
+    own("held_among_builds", builds::replay).only_on_rig(OWN_SERVER).not_for_reference(),
 ];

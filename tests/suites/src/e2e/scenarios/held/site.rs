@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use gc_client::{ApiResource, Propagation};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::e2e::scenarios::observer::launcher;
 use crate::e2e::world::{DEADLINE, World};
@@ -13,12 +13,12 @@ use crate::support::collector::Collector;
 use crate::support::dirs::RunDir;
 use crate::support::failure::{Doing, Result, ensure};
 use crate::support::json::ValueExt;
-use crate::support::kinds::{self, simple_definition};
+use crate::support::kinds::{self, claim_spec, simple_definition};
 use crate::support::poll::{Poll, eventually};
 use crate::support::process::{Process, tied};
 use crate::support::rig::{self, Program, Rig, start_controllers};
 
-/// The example in docs/operating.md.
+/// The example in docs/holds.md.
 const LIMIT: &str = "--cascade-limit=data,1000,pods=500";
 pub const NAMESPACE: &str = "shop";
 
@@ -37,10 +37,6 @@ pub fn databases() -> ApiResource {
 
 pub fn claims() -> ApiResource {
     kinds::namespaced("", "v1", "persistentvolumeclaims", "PersistentVolumeClaim")
-}
-
-fn claim_spec() -> Value {
-    json!({ "accessModes": ["ReadWriteOnce"], "resources": { "requests": { "storage": "1Gi" } } })
 }
 
 impl Site {

@@ -1,0 +1,28 @@
+//! The settings of a new installation of the Helm chart. Its service account is that of the rig; `cargo xtask deploy`
+//! compares the two.
+
+use std::process::Command;
+
+use serde_json::Value;
+
+use crate::support::dirs::{RunDir, workspace};
+use crate::support::failure::{Doing, Result};
+use crate::support::json::ValueExt;
+use crate::support::process::{find_on_path, output};
+
+/// Writes the chart's default configuration to `dir`, and returns the flag that names it. `None` without Helm.
+pub fn default_config(dir: &RunDir) -> Result<Option<String>> {
+    // `.ci/with-deploy-tools` installs Helm there.
+    let installed = Some(workspace().join("target/tools/conda/bin/helm")).filter(|it| it.is_file());
+    let Some(helm) = find_on_path("helm").or(installed) else {
+        println!("SKIPPED the chart's configuration: it needs Helm, so gc-daemon runs with its own defaults");
+        return Ok(None);
+    };
+    let mut command = Command::new(helm);
+    command
+        .args(["template", "--show-only", "templates/configmap.yaml"])
+        .arg(workspace().join("deploy/chart"));
+    let map: Value =
+        serde_saphyr::from_str(&output("helm", command)?).doing(|| "read the chart's ConfigMap".into())?;
+    Ok(Some(format!("--config={}", dir.write("config.yaml", map["data"]["config.yaml"].text())?.display())))
+}
