@@ -607,11 +607,10 @@ fn opening(random: &mut Random) -> Vec<Vec<Step>> {
     } else if !(5..10).contains(&shape) {
         return Vec::new();
     }
-    let (kinds, place) = if random.number_below(3) == 0 {
-        (&Kind::ALL[3..], Place::Cluster)
-    } else {
-        (&Kind::ALL[..3], Place::One)
-    };
+    let place = if random.number_below(3) == 0 { Place::Cluster } else { Place::One };
+    let kinds: &[Kind] = &Vec::from_iter(
+        Kind::ALL.into_iter().filter(|kind| kind.is_namespaced() == (place != Place::Cluster)),
+    );
     let mut chain: Vec<Identity> = Vec::new();
     let mut creates = Vec::new();
     for (name, number) in NAMES.into_iter().zip(1..=3 + u32::from(random.number_below(2) == 0)) {

@@ -39,7 +39,7 @@ pub enum Kind {
 
 impl Kind {
     pub const ALL: [Kind; 6] =
-        [Kind::ConfigMap, Kind::Secret, Kind::Widget, Kind::ClusterRole, Kind::Gadget, Kind::Claim];
+        [Kind::ConfigMap, Kind::Secret, Kind::Claim, Kind::Widget, Kind::ClusterRole, Kind::Gadget];
 
     pub fn resource(self) -> ApiResource {
         match self {

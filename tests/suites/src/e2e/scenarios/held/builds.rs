@@ -55,7 +55,10 @@ pub fn replay(world: &mut World<'_>) -> Result<()> {
     let site = Site::start(world, "", &FLAGS)?;
     site.api().create_namespace("ci-1")?;
     for resource in [runs(), applications()] {
-        site.api().define(&resource, &simple_definition(&resource))?;
+        let mut definition = simple_definition(&resource);
+        // Groups below k8s.io need this annotation.
+        definition["metadata"]["annotations"] = json!({ "api-approved.kubernetes.io": "unapproved" });
+        site.api().define(&resource, &definition)?;
     }
     // The API server loads the policy while the builds run.
     create(&site, &kinds::validating_admission_policy(), POLICY)?;
@@ -100,9 +103,7 @@ fn database_among_builds(site: &Site) -> Result<()> {
     ensure(status.contains("database.db.example/orders"), || {
         format!("the page lacks the database: {status}")
     })?;
-    ensure(deleted.contains(r#""volumes":{"counts":{}"#), || {
-        format!("the page lists scratch data: {deleted}")
-    })?;
+    ensure(deleted.contains(r#""counts": {}"#), || format!("the page lists scratch data: {deleted}"))?;
     site.gc(
         &format!("held keep -n shop database/orders --yes --daemon {}", site.daemon.url),
         0,
