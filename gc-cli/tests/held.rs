@@ -1014,15 +1014,27 @@ fn r5k_small_hold_behind_a_backlog_can_be_kept() {
 
 #[test]
 fn r5k_hold_beyond_the_longest_list_can_be_kept() {
-    let world = backlog(1_001);
-    world.settle();
-    let keys = wait_until_listed(&world, 1_000);
-    let unlisted =
-        (0..1_001).map(|n| format!("shop/b{n}")).find(|key| keys.lines().all(|it| it != key)).unwrap();
-    assert_has(
-        &run(&world.front, &format!("held keep {unlisted} --yes --daemon {}", world.url)).0,
-        &["Kept 2 objects."],
-    );
+    let world = backlog(1_003);
+    let gc = |args: &str| run(&world.front, &format!("held {args} --daemon {}", world.url)).0;
+    until("all are counted", || gc("-o name").contains("3 more deletions are held"));
+    // The first has been held for the longest time, and the second is last in the order.
+    for key in ["shop/b0", "shop/b999"] {
+        assert_has(&gc(&format!("keep {key} --yes")), &["Kept 2 objects."]);
+    }
+    assert_has(&run(&world.front, "held keep cm/build-998 --yes").0, &["Kept 2 objects."]);
+}
+
+#[test]
+fn r5g_default_exemptions_end_no_unsaved_hold() {
+    let claims: String =
+        (0..40).map(|n| format!("pvc/work-{n} @shop owners=[job/build-{n}#b{n}]\n")).collect();
+    let mut world = World::new(&claims, "--cascade-limit=data --scratch-owners=none");
+    wait_until_listed(&world, 40);
+    world.wait_for_holds(32);
+    world.stop_daemon();
+    world.start_daemon("--cascade-limit=data");
+    wait_until_listed(&world, 40);
+    assert_eq!(world.objects().matches("work-").count(), 40);
 }
 
 #[test]
@@ -1042,7 +1054,14 @@ fn r5g_upgrade_keeps_holds_that_the_lease_lacks() {
 fn r5j_held_prints_a_setting_that_works() {
     let mut world = backlog(5);
     let listed = run(&world.front, &format!("held --daemon {}", world.url)).0;
-    assert_has(&listed, &["5 of these owners have the kind ConfigMap", "without a hold or an alert"]);
+    assert_has(
+        &listed,
+        &[
+            "5 of these owners have the kind ConfigMap",
+            "without a hold or an alert",
+            "scratch-namespaces: shop\n",
+        ],
+    );
     let setting = listed.lines().find_map(|line| line.strip_prefix("  scratch-owners: ")).unwrap();
     // Without gc-daemon's answer, the plugin assumes its default.
     assert_has(&run(&world.front, "held").0, &[&format!(": {setting}\n")]);

@@ -70,7 +70,7 @@ impl Cascades {
         for (reference, served) in owners {
             let is_served = served.is_some();
             let owner = served.unwrap_or_else(|| reference.coordinate_in(""));
-            let context = &context.strict_if(self.unlisted.contains(&owner.uid, context.graph));
+            let context = &context.strict_if(self.unsaved.contains(&owner.uid, context.graph));
             for root in self.roots(&owner, is_served, namespace, context) {
                 // Several owners can lead to the same cascade. Count the item only once in each cascade.
                 if checked.contains(&root) {
@@ -79,7 +79,7 @@ impl Cascades {
                 if let Some(objects) = self.released_objects.get(&root).filter(|it| it.contains(item)) {
                     released = released.max(Some(objects.len()));
                 } else if let Some(delay) = self.delay(item, &root, owner.clone(), namespace, context) {
-                    let has_data = self.held.get(&root).map(|held| !held.data.is_empty());
+                    let has_data = self.get(&root).map(|held| !held.data.is_empty());
                     return Some(Outcome::RetryAfter(delay, root.describe_wait(reference, has_data)));
                 } else if let Root::Owner(uid, namespace) = &root {
                     let release = self.released.get_mut(&owner_key(uid, namespace));
@@ -111,7 +111,7 @@ impl Cascades {
         // the kind was still served, under the dependent's namespace. So look for that root too.
         let earlier = (!is_served).then(|| Root::Owner(owner.uid.clone(), namespace.into()));
         let restored = Root::Restored(namespace.into());
-        let is_held = |root: &Root| self.held.contains_key(root);
+        let is_held = |root: &Root| self.get(root).is_some();
         let is_restored = (context.restored_limit().is_some() || is_held(&restored))
             && context.graph.was_never_observed(&owner.uid);
         let mut roots: Vec<Root> = earlier.into_iter().chain([own.clone()]).filter(is_held).collect();
@@ -139,7 +139,7 @@ impl Cascades {
         context: &CascadeContext<'_>,
     ) -> Option<Duration> {
         let now = context.now;
-        if self.held.contains_key(root) {
+        if self.get(root).is_some() {
             return Some(HELD_DELAY);
         }
         if context.limits.is_empty() && !context.is_strict {
@@ -188,7 +188,7 @@ impl Cascades {
         Some(HELD_DELAY)
     }
 
-    pub(super) fn new_held(
+    fn new_held(
         &self,
         item: &Uid,
         root: &Root,

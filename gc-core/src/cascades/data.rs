@@ -4,12 +4,11 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use gc_graph::{Node, group_of};
-use gc_loss::Stake;
+use gc_loss::{Stake, is_ephemeral_claim};
 use serde::{Deserialize, Serialize};
 
 use super::data_index::DataIndex;
 use super::{CascadeContext, Cascades, HeldCascade, Root};
-use crate::scratch::is_scratch_by_default;
 
 /// The maximum number of entries for one cascade, besides the one for the rest. The Lease saves them.
 const ENTRIES_MAX: usize = 4;
@@ -37,7 +36,7 @@ impl From<HeldCascade> for HeldWithData {
 impl Cascades {
     /// Adds its data to a held cascade.
     pub fn with_data(&self, cascade: HeldCascade) -> HeldWithData {
-        let data = self.held.get(&cascade.root()).map(|held| held.data.clone()).unwrap_or_default();
+        let data = self.get(&cascade.root()).map(|held| held.data.clone()).unwrap_or_default();
         HeldWithData { cascade, data }
     }
 }
@@ -103,7 +102,7 @@ impl<'a> DataSurvey<'a> {
         let destroys = DataAtStake::destroyed_with(node, stake)?;
         let CascadeContext { graph, watches, scratch, is_strict, now, .. } = self.context;
         let is_harmless = match stake {
-            _ if scratch.contains(node) && (!is_strict || is_scratch_by_default(node)) => true,
+            _ if is_ephemeral_claim(node) || (!is_strict && scratch.contains(node)) => true,
             // A definition is named after its resource. Without a current watch, it may have objects.
             Some(Stake::Definition) => {
                 watches.current_source(node.name(), *now).is_some_and(|source| graph.source_len(source) == 0)

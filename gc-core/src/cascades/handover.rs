@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use hashbrown::{HashMap, HashSet};
 
+use super::list::sorted;
 use super::{CascadeContext, CascadeSize, Cascades, HeldCascade, HeldWithData, Root};
 
 /// The maximum number of held cascades that survive a restart. They are saved in the leader election Lease, and each
@@ -17,7 +18,7 @@ impl Cascades {
     pub fn to_save(&self) -> Vec<HeldCascade> {
         let mut counts: HashMap<&str, usize> = HashMap::new();
         let mut ranked: Vec<(usize, &HeldCascade)> = Vec::new();
-        for cascade in self.in_order().into_iter().filter(|it| it.release().is_some()) {
+        for cascade in sorted(self.held.values().collect()).into_iter().filter(|it| it.release().is_some()) {
             let count = counts.entry(&cascade.namespace).or_default();
             *count += 1;
             ranked.push((*count, cascade));
@@ -46,12 +47,13 @@ impl Cascades {
         if SAVED_MAX <= saved.len()
             && (!has_only_numbers || self.held.values().any(|held| !held.data.is_empty()))
         {
-            self.unlisted.add_unfinished(context);
+            self.unsaved.add_unfinished(context);
         }
     }
 
     fn inherit(&mut self, cascade: &HeldCascade, context: &CascadeContext<'_>) {
         let root = cascade.root();
+        self.promote(&cascade.key);
         if let Some(held) = self.held.get_mut(&root) {
             // This instance already held the cascade when it last was the leader. Another leader may have refused a
             // release since then.

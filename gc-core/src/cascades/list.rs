@@ -1,14 +1,15 @@
-//! The list of held cascades, whose length is limited.
+//! The list of held cascades, and its overflow.
 
 use std::time::Duration;
 
 use gc_fair::Shares;
-use gc_graph::{Coordinate, Node, Uid};
+use gc_graph::{Graph, Uid};
 use serde::{Deserialize, Serialize};
 
-use super::{CascadeContext, Cascades, DataAtStake, HeldCascade, HoldOrder, Root};
+use super::{Cascades, DataAtStake, HeldCascade, HoldOrder, Root};
 
-/// The maximum number of held cascades. An evicted cascade is counted again before any of its objects is deleted.
+/// The maximum number of held cascades that are counted again, reported and ranked for the Lease. This happens
+/// every second under the state lock. Further ones wait in the overflow.
 const HELD_MAX: usize = 1_000;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -24,23 +25,29 @@ pub(super) struct Held {
 }
 
 impl Cascades {
-    /// The maximum length of [`Cascades::held`]. Further cascades are held too, but take turns in the list.
+    /// The maximum length of [`Cascades::held`]. Further cascades are held too.
     pub const LISTED_MAX: usize = HELD_MAX;
 
-    /// The held cascades, sorted by [`HoldOrder`].
+    /// The number of all held cascades.
+    pub fn held_len(&self) -> usize {
+        self.held.len() + self.overflow.len()
+    }
+
+    /// All held cascades, sorted by [`HoldOrder`].
     pub fn in_order(&self) -> Vec<&HeldCascade> {
-        let order: HoldOrder<'_> = self.held().collect();
-        let mut held: Vec<&Held> = self.held.values().collect();
-        held.sort_by_cached_key(|held| order.rank(&held.cascade, !held.data.is_empty()));
-        held.into_iter().map(|held| &held.cascade).collect()
+        sorted(self.held.values().chain(self.overflow.values()).collect())
+    }
+
+    pub(super) fn get(&self, root: &Root) -> Option<&Held> {
+        self.held.get(root).or_else(|| self.overflow.get(root))
     }
 
     /// Whether a cascade can be held although there is no limit.
     pub(crate) fn has_holds(&self) -> bool {
-        !self.held.is_empty() || !self.unlisted.is_empty()
+        !self.held.is_empty() || !self.unsaved.is_empty()
     }
 
-    /// The held cascades, in no particular order.
+    /// Up to [`Cascades::LISTED_MAX`] held cascades, in no particular order.
     pub fn held(&self) -> impl ExactSizeIterator<Item = &HeldCascade> {
         self.held.values().map(|held| &held.cascade)
     }
@@ -56,18 +63,16 @@ impl Cascades {
     }
 
     pub(super) fn insert_held(&mut self, cascade: HeldCascade, data: Vec<DataAtStake>, now: Duration) {
+        self.insert(Held { cascade, data, counted_at: now, is_reported: false, is_being_kept: false });
+    }
+
+    fn insert(&mut self, held: Held) {
         if HELD_MAX <= self.held.len()
             && let Some(oldest) = self.to_evict()
-            && let Some(evicted) = self.held.remove(&oldest)
-            && let Root::Owner(owner, _) = oldest
-            && !evicted.data.is_empty()
         {
-            self.unlisted.add(owner);
+            self.overflow.extend(self.held.remove_entry(&oldest));
         }
-        self.held.insert(
-            cascade.root(),
-            Held { cascade, data, counted_at: now, is_reported: false, is_being_kept: false },
-        );
+        self.held.insert(held.cascade.root(), held);
     }
 
     /// Chooses the held cascade to evict: the least recently counted one with the most frequent kind of owner, in the
@@ -82,20 +87,34 @@ impl Cascades {
         self.oldest_held(|held| rank(held) == highest)
     }
 
-    /// Lists the hold with this key again, if it has lost its place.
-    pub(super) fn list_again(&mut self, key: &str, context: &CascadeContext<'_>) {
-        let Some((namespace, uid)) = key.split_once('/') else { return };
-        let (uid, graph) = (Uid::new(uid), context.graph);
-        let root = Root::Owner(uid.clone(), namespace.into());
-        if self.held.contains_key(&root) || !self.unlisted.contains(&uid, graph) {
-            return;
+    /// Moves the hold with this key out of the overflow, so that a request can apply to it.
+    pub(super) fn promote(&mut self, key: &str) {
+        let root = match key.split_once('/') {
+            Some((namespace, uid)) if namespace != "Kind" => {
+                Some(Root::Owner(Uid::new(uid), namespace.into()))
+            }
+            _ => self.overflow.iter().find(|(_, held)| held.cascade.key == key).map(|(root, _)| root.clone()),
+        };
+        if let Some(held) = root.and_then(|root| self.overflow.remove(&root)) {
+            self.insert(held);
         }
-        let absent = || graph.unobserved().map(|owner| owner.coordinate).find(|owner| owner.uid == uid);
-        if let Some(owner) = graph.get(&uid).map(Node::coordinate).or_else(absent) {
-            let (size, data) = self.count(&root, None, &context.strict_if(true));
-            let owner = Coordinate { namespace: namespace.into(), ..owner };
-            self.insert_held(self.new_held(&uid, &root, owner, namespace, size, graph), data, context.now);
+    }
+
+    /// Fills the list from the overflow. Only a full Lease tells the next leader that more is held.
+    pub(super) fn refill(&mut self) {
+        let room = HELD_MAX.saturating_sub(self.held.len());
+        if 0 < room {
+            let mut waiting: Vec<&HeldCascade> = self.overflow.values().map(|held| &held.cascade).collect();
+            // A replay has to choose the same ones.
+            waiting.sort_by_key(|cascade| &cascade.key);
+            let roots: Vec<Root> = waiting.into_iter().take(room).map(HeldCascade::root).collect();
+            self.held.extend(roots.iter().filter_map(|root| self.overflow.remove_entry(root)));
         }
+    }
+
+    /// Forgets the holds in the overflow whose owner has no dependents left.
+    pub(super) fn prune_overflow(&mut self, graph: &Graph) {
+        self.overflow.retain(|root, _| !matches!(root, Root::Owner(owner, _) if !graph.is_owner(owner)));
     }
 
     pub(super) fn oldest_held(&self, is_eligible: impl Fn(&Held) -> bool) -> Option<Root> {
@@ -105,6 +124,12 @@ impl Cascades {
             .min_by_key(|(_, held)| (held.counted_at, &held.cascade.key, &held.cascade.namespace))
             .map(|(root, _)| root.clone())
     }
+}
+
+pub(super) fn sorted(mut holds: Vec<&Held>) -> Vec<&HeldCascade> {
+    let order: HoldOrder<'_> = holds.iter().map(|held| &held.cascade).collect();
+    holds.sort_by_cached_key(|held| order.rank(&held.cascade, !held.data.is_empty()));
+    holds.into_iter().map(|held| &held.cascade).collect()
 }
 
 #[cfg(test)]

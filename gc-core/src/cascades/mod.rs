@@ -27,7 +27,7 @@ mod recheck;
 mod releases;
 mod requests;
 mod restored;
-mod unlisted;
+mod unsaved;
 mod unseen_owners;
 mod wording;
 
@@ -52,7 +52,7 @@ pub use order::HoldOrder;
 use owner_groups::OwnerGroups;
 use releases::Release;
 use restored::Restored;
-use unlisted::UnlistedHolds;
+use unsaved::UnsavedHolds;
 use unseen_owners::UnseenOwners;
 
 /// The cascades that are allowed, held or released.
@@ -62,6 +62,10 @@ pub struct Cascades {
     admitted: HashMap<Root, Allowance>,
     #[serde(with = "crate::pairs")]
     held: HashMap<Root, Held>,
+    /// The holds for which `held` has no room. They cause no work until they move there. Each has an object in the graph,
+    /// or soon expires.
+    #[serde(default, with = "crate::pairs")]
+    overflow: HashMap<Root, Held>,
     /// The releases that are in effect, by [`HeldCascade::key`].
     released: HashMap<String, Release>,
     /// The namespaces with restored objects that must not be deleted yet. An entry is removed when [`RESTORE_LASTS`]
@@ -74,7 +78,7 @@ pub struct Cascades {
     #[serde(default)]
     unseen_owners: UnseenOwners,
     #[serde(default)]
-    unlisted: UnlistedHolds,
+    unsaved: UnsavedHolds,
     /// The objects of each released `Root::Kind` or `Root::Restored` cascade, until all of them are deleted. The map
     /// needs no limit, because only a manual release adds an entry.
     #[serde(with = "crate::pairs")]
@@ -92,7 +96,7 @@ pub(crate) struct CascadeContext<'a> {
     pub(crate) watches: &'a WatchProgress,
     pub(crate) limits: &'a [CascadeLimit],
     pub(crate) scratch: &'a ScratchIndex,
-    /// Whether data is held without the limit `data`, and in spite of the user's exemptions. It is set for cascades that
+    /// Whether data is held without the limit `data`, and in spite of the exemptions. It is set for cascades that
     /// earlier settings have held, or may have.
     pub(crate) is_strict: bool,
     pub(crate) now: Duration,
@@ -106,6 +110,7 @@ impl Cascades {
             + self.absent_virtual_owners.len()
             + released
             + self.data_index.len()
-            + self.unlisted.len()
+            + self.unsaved.len()
+            + self.overflow.len()
     }
 }

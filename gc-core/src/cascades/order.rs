@@ -30,7 +30,7 @@ impl<'a> HoldOrder<'a> {
 
     /// The key for sorting. Backlogs come last, the longest at the end. Otherwise data comes first, and then size.
     pub fn rank(&self, hold: &'a HeldCascade, has_data: bool) -> impl Ord + Copy + use<'a> {
-        let backlogs = [self.by_kind.of(&hold.owner_kind()), self.similar(hold)]
+        let backlogs = [self.similar(hold), self.by_kind.of(&hold.owner_kind())]
             .map(|count| if count < Self::MANY { 0 } else { count });
         (backlogs, !has_data, Reverse(hold.size.objects), hold.key.as_str())
     }

@@ -152,7 +152,7 @@ impl Cascades {
         // The graph may learn of a dependent only after its owner's definition was replaced, or after this instance has
         // inherited the held cascade. The dependent's owner was never observed and is not in the group yet.
         let is_late = context.graph.was_never_observed(&owner.uid);
-        let is_inherited = self.held.get(&Root::Kind(kind.clone())).is_some_and(|it| it.cascade.is_inherited);
+        let is_inherited = self.get(&Root::Kind(kind.clone())).is_some_and(|it| it.cascade.is_inherited);
         let resource = context.kinds.resolve_in_group(&kind.group, &kind.kind);
         let is_replaced =
             resource.is_some_and(|it| self.groups.definitions.was_just_replaced(it, context.now));

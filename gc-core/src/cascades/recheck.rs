@@ -31,7 +31,8 @@ impl Cascades {
         let now = context.now;
         if self.pruned_at + RECOUNT_INTERVAL <= now {
             self.pruned_at = now;
-            self.unlisted.prune(context);
+            self.unsaved.prune(context);
+            self.prune_overflow(context.graph);
             self.groups.prune(context.graph, context.kinds);
             self.released.values_mut().for_each(|it| _ = it.subtract_deleted(context.graph));
             self.absent_virtual_owners.retain(|uid| context.graph.get(uid).is_some_and(Node::is_virtual));
@@ -45,6 +46,7 @@ impl Cascades {
         }
         let releases: BTreeMap<String, usize> = releases.split(',').filter_map(parse_release).collect();
         for (key, objects) in releases {
+            self.promote(&key);
             let held = self.held().filter(|it| it.key == key && it.refused != Some(objects));
             let roots: Vec<Root> = held.map(HeldCascade::root).collect();
             roots.iter().for_each(|root| self.recount(root, Some(objects), context, effects));
@@ -53,6 +55,7 @@ impl Cascades {
         if let Some(root) = self.oldest_held(|held| held.counted_at + RECOUNT_INTERVAL <= now) {
             self.recount(&root, None, context, effects);
         }
+        self.refill();
     }
 
     /// Recounts a held cascade, and lifts the hold if the cascade is empty or fits into `budget`. `budget` is the

@@ -65,9 +65,7 @@ impl Cascades {
             Request::Confirm(key, objects) => (key, Some(objects)),
             Request::Keep(key) => (key, None),
         };
-        if budget.is_none() {
-            self.list_again(key, context);
-        }
+        self.promote(key);
         let held = self.held().filter(|it| it.key == key);
         let held: Vec<(Root, Option<usize>)> = held.map(|it| (it.root(), it.refused)).collect();
         for (root, refused) in held {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use gc_api::NamespaceFilter;
 use gc_graph::{Graph, Node, Observation, OwnerState, Uid};
-use gc_loss::{belongs_to_runs, is_ephemeral_claim};
+use gc_loss::is_ephemeral_claim;
 use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
@@ -143,11 +143,6 @@ impl ScratchIndex {
         self.deleted.retain(stays);
         self.namespaces.retain(|_, uid| self.labelled.contains_key(uid));
     }
-}
-
-/// Whether `node` has scratch data with the default exemptions.
-pub(crate) fn is_scratch_by_default(node: Node<'_>) -> bool {
-    is_ephemeral_claim(node) || (is_claim_or_secret(node) && belongs_to_runs(node))
 }
 
 fn is_claim_or_secret(node: Node<'_>) -> bool {

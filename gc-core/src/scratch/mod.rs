@@ -7,4 +7,4 @@ mod exemptions;
 mod index;
 
 pub use exemptions::{ExemptOwner, Exemptions};
-pub(crate) use index::{ScratchIndex, is_scratch_by_default};
+pub(crate) use index::ScratchIndex;

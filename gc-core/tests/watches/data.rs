@@ -6,7 +6,7 @@ use gc_core::api::{Discovery, MetaBatch, MetaRef, OwnerReferenceRef, WatchEvent}
 use gc_core::recording::{Entry, Line, Replay, Start};
 use gc_core::scratch::Exemptions;
 use gc_core::watches::{GraphBuilder, MonitorId, Notice, Output};
-use gc_core::{CascadeLimit, DeleteAttempt, HeldCascade, Options, Reply, State};
+use gc_core::{CascadeLimit, Cascades, DeleteAttempt, HeldCascade, Options, Reply, State};
 
 use crate::resource;
 
@@ -153,4 +153,31 @@ fn r5j_f3_labels_of_deleted_objects_are_forgotten() {
         watch.tracked()
     });
     assert_eq!(tracked, [1, 1, 0]);
+}
+
+#[test]
+fn r5k_overflow_stays_held_and_refills_the_lease() {
+    let (mut watch, count) = (Watch::new(), Cascades::LISTED_MAX + 40);
+    let (mut owners, mut topics) = (MetaBatch::default(), MetaBatch::default());
+    dependents(1..=count, &[DESTROYS]).for_each(|topic| {
+        let uid = topic.uid.replacen('0', "a", 1);
+        owners.push(&MetaRef { uid: &uid, name: &uid, namespace: "ns", ..Default::default() });
+        let references = [OwnerReferenceRef { uid: &uid, name: &uid, ..topic.owner_references[0] }];
+        topics.push(&MetaRef { owner_references: &references, ..topic });
+    });
+    watch.list(owners.clone());
+    watch.apply(&WatchEvent::Applied(topics));
+    watch.apply(&WatchEvent::Deleted(owners));
+    let held = |state: &mut State| {
+        let steps =
+            (1..=count).map(|number| DeleteAttempt::new(uid(number).as_str().into()).step(state, NOW, None));
+        steps.filter(|step| step.to_string().contains("is held")).count()
+    };
+    assert_eq!(held(&mut watch.state), count);
+    watch.state.set_options(Options::default());
+    let confirmed: Vec<String> = watch.state.cascades().held().map(|hold| hold.confirm_request(1)).collect();
+    watch.state.recheck_cascades(&confirmed.join(","), &mut Vec::new());
+    let cascades = watch.state.cascades();
+    assert_eq!((cascades.held_len(), cascades.to_save().len()), (40, HeldCascade::SAVED_MAX));
+    assert_eq!(held(&mut watch.state), 40);
 }

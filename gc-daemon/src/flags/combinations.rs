@@ -39,6 +39,9 @@ impl Flags {
     }
 
     pub(super) fn check_combinations(&self) -> Result<(), Conflict<'_>> {
+        if self.scratch_owners.contains(&None) && self.scratch_owners.iter().any(Option::is_some) {
+            return Err(Conflict::NoneAndKind);
+        }
         if SCRATCH_LABELS_MAX < self.scratch_labels.len() {
             return Err(Conflict::TooManyLabels(self.scratch_labels.len()));
         }
@@ -128,6 +131,8 @@ pub(super) enum Conflict<'f> {
     TooManyIgnored(usize),
     #[error("--scratch-labels: has {0} labels; {SCRATCH_LABELS_MAX} are allowed")]
     TooManyLabels(usize),
+    #[error("--scratch-owners: contains both none and a kind; remove one")]
+    NoneAndKind,
     #[error(
         "--leader-elect-lease-duration {seconds}s: must be longer than --leader-elect-renew-deadline \
          {deadline}s; change one of them"

@@ -367,8 +367,8 @@ pub struct Flags {
     /// A YAML file that sets flags, as in `concurrent-gc-syncs: 50`.
     ///
     /// Its keys are flag names without the leading hyphens. A flag on the command line replaces the value in the file,
-    /// even if the value is a list. Changes to cascade-limit, orphan-wait-limit and v apply within seconds. Other
-    /// changes need a restart.
+    /// even if the value is a list. Changes to cascade-limit, the scratch keys, orphan-wait-limit and v apply within
+    /// seconds. Other changes need a restart.
     #[arg(long, value_name = "FILE", help_heading = "Operation", value_parser = values::path)]
     pub(crate) config: Option<PathBuf>,
 

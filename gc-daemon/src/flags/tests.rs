@@ -129,6 +129,7 @@ fn r5j_exemptions_are_checked() {
         parse("--scratch-labels a.io/B_c=D.e,f,g= --scratch-owners none --scratch-namespaces ci-*").is_ok()
     );
     assert!(parse(&format!("--scratch-labels {}", ["a"; 17].join(","))).is_err());
+    assert!(parse("--scratch-owners none,Pod").is_err());
     check_errors(&expect![[r#"
         --scratch-labels env!=prod: must be a label as KEY or KEY=VALUE, such as example.com/scratch=true
         --scratch-labels env==ci: must be a label as KEY or KEY=VALUE, such as example.com/scratch=true

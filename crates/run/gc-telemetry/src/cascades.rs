@@ -86,7 +86,7 @@ pub(crate) fn problems(cascades: &Cascades, lease: Option<&Coordinate>, filter: 
             ..Problem::of(&name(cascade), describe_hold(&hold, lease))
         }
     };
-    filter.cut(cascades.held().len(), held.iter().map(problem))
+    filter.cut(cascades.held_len(), held.iter().map(problem))
 }
 
 /// Names the cause of a held cascade, for messages. The cause is one deleted owner, several owners of one kind that
@@ -186,7 +186,8 @@ fn reason(cascade: &HeldCascade, data: &[DataAtStake]) -> String {
     if data.is_empty() {
         format!("--cascade-limit {verb}{}{names}{cause}", if names.is_empty() { "" } else { ": " })
     } else {
-        format!("--cascade-limit protects data: {}{cause}", list_data(data))
+        let whose = if cascade.is_inherited { " of a previous leader" } else { "" };
+        format!("--cascade-limit{whose} protects data: {}{cause}", list_data(data))
     }
 }
 

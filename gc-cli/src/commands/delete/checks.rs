@@ -23,7 +23,8 @@ pub(super) fn check_plan(
     if let Some(place) = cluster.unread.first() {
         return Err(Failure::Other(format!(
             "the plan is incomplete, so it was not applied: too many owners are missing in {place}; \
-             try again when the garbage collector has deleted their dependents"
+             try again when the garbage collector has deleted their dependents, which kubectl gc held lists if gc-daemon \
+             holds them"
         )));
     }
     if !survey.protected.is_empty() {

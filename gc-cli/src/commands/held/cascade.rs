@@ -49,7 +49,7 @@ impl Listing {
         let deleted =
             cluster.inventory.graph().nodes().filter(|it| it.is_being_deleted() && is_definition(*it));
         Listing {
-            holds: holds.to_vec(),
+            holds: [holds, selected].concat(),
             deleted_definitions: deleted.map(|it| it.name().to_owned()).collect(),
         }
     }

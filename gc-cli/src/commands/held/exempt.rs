@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
+use gc_client::NamespaceFilter;
 use gc_core::cascades::HoldOrder;
 use gc_core::scratch::{ExemptOwner, Exemptions};
 use gc_core::{CascadeCause, GroupKind, HeldCascade};
@@ -10,6 +11,7 @@ use gc_graph::group_of;
 
 use super::holds::Holds;
 use crate::cluster::Cluster;
+use crate::output::text::printable;
 
 /// Writes the setting for the most frequent kind of owner among `listed` that is not exempt yet, if it has many.
 pub(super) fn write_setting<'a>(
@@ -18,16 +20,20 @@ pub(super) fn write_setting<'a>(
     listed: impl Iterator<Item = &'a HeldCascade>,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
-    for hold in listed.filter(|hold| !holds.data(hold).is_empty()) {
+    let mut by_kind: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+    let exempt = exempt_namespaces(holds);
+    for hold in listed
+        .filter(|hold| !holds.data(hold).is_empty() && !NamespaceFilter::matches(&exempt, &hold.namespace))
+    {
         if let CascadeCause::Owner(owner) = &hold.cause {
             let kind = GroupKind { group: group_of(&owner.api_version).into(), kind: owner.kind.clone() };
-            *counts.entry(kind.to_string()).or_default() += 1;
+            by_kind.entry(kind.to_string()).or_default().push(&hold.namespace);
         }
     }
     // An owner reference can have any text as its kind.
-    counts.retain(|kind, count| HoldOrder::MANY <= *count && ExemptOwner::parse(kind).is_some());
-    if counts.is_empty() {
+    by_kind
+        .retain(|kind, namespaces| HoldOrder::MANY <= namespaces.len() && ExemptOwner::parse(kind).is_some());
+    if by_kind.is_empty() {
         return Ok(());
     }
     let current = holds.daemon_flag("scratch-owners");
@@ -39,21 +45,57 @@ pub(super) fn write_setting<'a>(
         }
         None => Exemptions::default().owners.iter().map(ToString::to_string).collect(),
     };
-    counts.retain(|kind, _| !owners.iter().any(|exempt| exempt.eq_ignore_ascii_case(kind)));
-    let Some((kind, count)) = counts.into_iter().max_by_key(|(_, count)| *count) else { return Ok(()) };
+    by_kind.retain(|kind, _| !owners.iter().any(|exempt| exempt.eq_ignore_ascii_case(kind)));
+    let Some((kind, namespaces)) = by_kind.into_iter().max_by_key(|(_, namespaces)| namespaces.len()) else {
+        return Ok(());
+    };
     let mut text = format!(
-        "{count} of these owners have the kind {kind}. If nothing that belongs to this kind is ever worth keeping, exempt \
-         it: its data is then deleted without a hold or an alert, in all namespaces."
+        "{} of these owners have the kind {kind}. If such deletions are routine, exempt them in gc-daemon's --config, or \
+         below config in the chart's values. Their data is then deleted without a hold or an alert. Existing holds stay.",
+        namespaces.len()
     );
-    if kind == "Pod" {
-        text += " That includes the claims that a StatefulSet deletes when it scales down.";
-    }
-    text += " scratch-namespaces and scratch-labels can exempt less. Existing holds stay.";
     if current.is_none() {
-        text += " If you have set scratch-owners, add only the last entry.";
+        text += " If you have such a list already, add only the last entry to it.";
     }
-    text += " In gc-daemon's --config, or below config in the chart's values:";
     cluster.layout.paragraph(out, &text)?;
+    write_namespace(cluster, exempt, namespaces, out)?;
+    let scale_down = if kind == "Pod" {
+        ", not even the claims that a StatefulSet gives to its pods when it scales down"
+    } else {
+        ""
+    };
+    cluster.layout.paragraph(
+        out,
+        &format!("If nothing of this kind of owner is worth keeping in any namespace{scale_down}:"),
+    )?;
     owners.push(kind);
     writeln!(out, "  scratch-owners: {}", owners.join(","))
+}
+
+/// Writes the setting for the namespace that most of `namespaces` name. Production can have owners of the same kind.
+fn write_namespace(
+    cluster: &Cluster,
+    mut exempt: Vec<String>,
+    mut namespaces: Vec<&str>,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    namespaces.sort_unstable();
+    let majority = namespaces.chunk_by(|a, b| a == b).find(|same| namespaces.len() < 2 * same.len());
+    let Some(namespace) =
+        majority.and_then(<[_]>::first).filter(|name| !name.is_empty()).map(|name| printable(name))
+    else {
+        return Ok(());
+    };
+    cluster.layout.paragraph(out, &format!("If nothing in the namespace {namespace} is worth keeping:"))?;
+    exempt.push(namespace);
+    writeln!(out, "  scratch-namespaces: {}", exempt.join(","))
+}
+
+fn exempt_namespaces(holds: &Holds) -> Vec<String> {
+    holds
+        .daemon_flag("scratch-namespaces")
+        .unwrap_or_default()
+        .split_terminator(',')
+        .map(|name| name.trim().into())
+        .collect()
 }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use gc_core::cascades::HoldOrder;
-use gc_core::{CascadeCause, Cascades, DataAtStake, HeldCascade, HeldWithData};
+use gc_core::{CascadeCause, DataAtStake, HeldCascade, HeldWithData};
 use gc_graph::{Coordinate, group_of};
 use gc_why::shell_word;
 
@@ -152,15 +152,8 @@ impl Holds {
         }
         if 0 < self.unnamed {
             return Some(format!(
-                "{} smaller deletions are held too; they are listed after larger ones are kept or confirmed",
+                "{} more deletions are held; they are listed after others are kept or confirmed",
                 self.unnamed
-            ));
-        }
-        if Cascades::LISTED_MAX <= self.held.len() {
-            return Some(format!(
-                "more deletions may be held, because gc-daemon lists at most {}; they appear within minutes after others are \
-                 kept or confirmed",
-                Cascades::LISTED_MAX
             ));
         }
         (self.daemon.is_none() && HeldCascade::SAVED_MAX <= self.held.len()).then(|| {

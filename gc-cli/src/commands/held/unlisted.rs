@@ -4,9 +4,10 @@
 
 use std::collections::BTreeMap;
 
+use gc_client::Error;
 use gc_core::explain::Scope;
 use gc_core::{CascadeCause, CascadeSize, HeldCascade};
-use gc_graph::{OwnerState, Uid};
+use gc_graph::Uid;
 
 use super::holds::{Holds, is_named};
 use crate::cluster::Cluster;
@@ -20,14 +21,9 @@ pub(super) fn find(cluster: &mut Cluster, holds: &Holds, words: &[String]) -> Ve
     }
     let scopes = missing.iter().flat_map(|word| scopes(cluster, word)).collect();
     cluster.list(scopes);
-    cluster.read_missing_owners();
     let mut found: BTreeMap<Uid, HeldCascade> = BTreeMap::new();
     for node in cluster.inventory.graph().nodes() {
-        for (reference, state) in node.owner_states() {
-            let is_deleted = match state {
-                OwnerState::Observed(owner) => owner.is_in_foreground_deletion(),
-                _ => cluster.inventory.is_absent(&reference.coordinate_in(node.namespace())),
-            };
+        for reference in node.owner_references() {
             let resource = cluster.kinds.resolve(&reference.api_version, &reference.kind);
             let namespace = if resource.is_some_and(|it| it.namespaced) { node.namespace() } else { "" };
             let (key, cause) = (
@@ -35,12 +31,22 @@ pub(super) fn find(cluster: &mut Cluster, holds: &Holds, words: &[String]) -> Ve
                 CascadeCause::Owner(reference.coordinate_in(namespace)),
             );
             let hold = HeldCascade::new(cause, key, namespace.into(), CascadeSize::default());
-            if is_deleted && missing.iter().any(|word| is_named(cluster, &hold, word)) {
+            if missing.iter().any(|word| is_named(cluster, &hold, word)) {
                 found.insert(Uid::new(&reference.uid), hold);
             }
         }
     }
-    found.into_values().collect()
+    found.into_values().filter(|hold| is_owner_deleted(cluster, hold)).collect()
+}
+
+/// Whether a read shows that the owner is gone or in foreground deletion.
+fn is_owner_deleted(cluster: &Cluster, hold: &HeldCascade) -> bool {
+    let CascadeCause::Owner(owner) = &hold.cause else { return false };
+    let Some(resource) = cluster.kinds.resolve(&owner.api_version, &owner.kind) else { return false };
+    match cluster.client.read(resource, &owner.namespace, &owner.name) {
+        Ok(meta) => Uid::new(&meta.uid) != owner.uid || meta.is_in_foreground_deletion(),
+        Err(error) => matches!(error, Error::Status(status) if status.proves_absent(resource, &owner.name)),
+    }
 }
 
 /// Where the objects can be. `word` is `NAMESPACE/UID` or `TYPE/NAME`, and a namespace can be named like a type.

@@ -183,7 +183,7 @@ fn finding(Hold { cascade, source, is_stopped, lease, .. }: &Hold) -> Finding {
     let mut finding = Finding::new(Cause::Held(cascade.clone()), Vec::new());
     finding.note(Evidence::Held { objects: cascade.size.objects, source: source.clone() });
     finding.evidence.extend(is_stopped.then_some(Evidence::DaemonStopped));
-    finding.steps.extend((*source == HoldSource::Event).then_some(Step::ReachDaemon));
+    finding.steps.extend((!matches!(source, HoldSource::Lease { .. })).then_some(Step::ReachDaemon));
     finding.steps.extend([false, true].map(|confirms| Step::Decide {
         key: cascade.key.clone(),
         lease: lease.clone(),

@@ -335,7 +335,10 @@ Step::AwaitRetry => Fix.says("once the deletion is allowed, wait: gc-daemon trie
             "or, to keep it when its owner goes, remove the reference to that owner",
             Command::on("gc release", object).word("--owner").word(owner_uid),
         ),
-        Step::ReachDaemon => Fix.says("if the Lease is full, these commands need --daemon with the address of gc-daemon"),
+        Step::ReachDaemon => Fix.says(
+            "these commands need access to gc-daemon's Lease, so you may have to ask an administrator; if the Lease is \
+             full, confirm can need --daemon with the address of gc-daemon",
+        ),
         Step::Decide { key, lease: (namespace, name), confirms } => {
             let (text, words) = match confirms {
                 true => ("if it is intended, confirm it", "gc held confirm"),

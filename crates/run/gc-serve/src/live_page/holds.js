@@ -65,7 +65,7 @@ export function showHolds(status) {
   show("held", { count, selected, items, isDryRun, hasCascadeLimit, namespace, showsAll }, () => {
     if (selected > 0 && items.length === 0) return withheld(selected);
     const unlisted = selected > items.length ?
-      note(`${number(selected - items.length)} more are not listed. To see all, run `, html("code", {}, "kubectl gc held"), ".") : "";
+      note(`${number(selected - items.length)} more are not listed. Choose a namespace, or run `, html("code", {}, "kubectl gc held"), ".") : "";
     if (items.length === 0) {
       if (hasCascadeLimit || count > 0) return note(`None${namespace && ` in ${namespace}`}.`);
       return note(`${isDryRun ? "Unknown" : "None"}, because --cascade-limit is not set.`);

@@ -57,7 +57,7 @@ fn encode_state(page: &mut Page<'_>, sources: &Sources) -> fmt::Result {
         if keeps_objects { state.watches().orphaning_len() } else { 0 },
     )?;
     let help = "Cascades that are not deleted, because they have more objects than --cascade-limit allows";
-    page.gauge("gc_held_cascades", help, if keeps_objects { state.cascades().held().len() } else { 0 })?;
+    page.gauge("gc_held_cascades", help, if keeps_objects { state.cascades().held_len() } else { 0 })?;
     let help = "Kinds that are defined and not served";
     page.gauge("gc_kinds_missing", help, state.watches().missing_kinds_len())?;
     let help = "Entries in each cache that grows with the number of objects, besides the graph";

@@ -1,6 +1,6 @@
 //! Completes a diagnosis with the holds for which gc-daemon's Lease has no room.
 
-use gc_core::{Cascades, HeldCascade, HeldWithData};
+use gc_core::{HeldCascade, HeldWithData};
 use gc_why::{Diagnosis, Facts, Subject};
 
 use super::diagnose;
@@ -28,8 +28,7 @@ pub(crate) fn diagnose_with_backlog(
         None => cluster.tolerating_failures(|| Daemon::reach_quietly(cluster, connection)?.holds().ok()),
     };
     let named = named.filter(|named| !named.is_dry_run).unwrap_or_default();
-    let mut is_complete =
-        (1..Cascades::LISTED_MAX).contains(&named.count) && named.count == named.items.len();
+    let mut is_complete = 0 < named.count && named.count == named.items.len();
     let mut holds: Vec<HeldWithData> = named.items.into_iter().map(|(_, hold)| hold).collect();
     if let [Subject::Terminating(namespace)] = subjects {
         // Each hold takes several lines.

@@ -1,4 +1,4 @@
-//! Holds for which the Lease or the list had no room (R5g). Their cascades are counted again, and their data must stay
+//! Holds for which the Lease had no room (R5g). Their cascades are counted again, and their data must stay
 //! even if the limit was removed in the meantime, as by an upgrade.
 
 use gc_graph::{Graph, Node, Uid};
@@ -9,13 +9,13 @@ use super::CascadeContext;
 
 /// The owners whose cascades may be on hold. Its size is bounded by that of the graph.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(super) struct UnlistedHolds {
+pub(super) struct UnsavedHolds {
     owners: HashSet<Uid>,
     /// Whether the dependents of further owners may be missing from the graph, because a resource is not listed yet.
     awaits_lists: bool,
 }
 
-impl UnlistedHolds {
+impl UnsavedHolds {
     pub(super) fn contains(&self, owner: &Uid, graph: &Graph) -> bool {
         self.owners.contains(owner) || (self.awaits_lists && graph.was_never_observed(owner))
     }
@@ -26,10 +26,6 @@ impl UnlistedHolds {
 
     pub(super) fn len(&self) -> usize {
         self.owners.len()
-    }
-
-    pub(super) fn add(&mut self, owner: Uid) {
-        self.owners.insert(owner);
     }
 
     /// Adds all owners whose deletion is unfinished. Scans the graph.
