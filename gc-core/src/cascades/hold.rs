@@ -124,7 +124,7 @@ impl HeldCascade {
 /// The number of objects in a cascade. Objects that are already being deleted do not count.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CascadeSize {
-    /// The total. More than [`CASCADE_LIMIT_MAX`] if counting stopped early.
+    /// The total. More than [`CASCADE_LIMIT_MAX`](super::CASCADE_LIMIT_MAX) if counting stopped early.
     pub objects: usize,
     /// The number of counted objects, by resource.
     pub by_resource: BTreeMap<String, usize>,
