@@ -18,6 +18,6 @@ pub use condition::Condition;
 pub use facts::{Answer, Cluster, Facts, Question, Reference};
 pub use metadata::{RUNS, Stake, belongs_to_runs, claim_uid_of_volume, is_ephemeral_claim};
 pub use pattern::matches;
-pub use rule::{Class, Rule};
+pub use rule::{Class, FINALIZERS, Rule};
 pub use volume::{KeptVolume, RETAIN_PATCH, Reclaim, bound_claim};
 pub use walk::{Options, assess};

@@ -3,8 +3,9 @@
 use crate::condition::Condition;
 use crate::pattern::matches;
 
-/// One rule per line. The README describes the columns.
-const TABLE: &str = include_str!("rules.tsv");
+/// The table of finalizers, with a header and tab-separated columns. The README describes them. gc-core reads the
+/// columns about controllers.
+pub static FINALIZERS: &str = include_str!("finalizers.tsv");
 
 /// What sort of thing is destroyed.
 #[non_exhaustive]
@@ -79,7 +80,7 @@ impl Rule {
     pub fn of_finalizer(finalizer: &str, kind: &str, group: &str) -> Option<Rule> {
         let is_candidate =
             |line: &&str| line.split_once('\t').is_some_and(|(pattern, _)| matches(pattern, finalizer));
-        let rules = TABLE.lines().skip(1).filter(is_candidate).filter_map(Rule::parse);
+        let rules = FINALIZERS.lines().skip(1).filter(is_candidate).filter_map(Rule::parse);
         rules.filter(|rule| rule.applies_to(kind, group)).max_by_key(|rule| {
             (rule.names_kind(), !rule.kind.is_empty(), rule.finalizer == finalizer, rule.finalizer.len())
         })
@@ -99,7 +100,7 @@ impl Rule {
 
     /// All rules, in the order of the table.
     pub fn all() -> impl Iterator<Item = Rule> {
-        TABLE.lines().skip(1).filter_map(Rule::parse)
+        FINALIZERS.lines().skip(1).filter_map(Rule::parse)
     }
 
     fn applies_to(&self, kind: &str, group: &str) -> bool {

@@ -2,16 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use gc_loss::Rule;
+use gc_loss::{FINALIZERS, Rule};
 use serde_json::Value;
-
-const TABLE: &str = include_str!("../src/rules.tsv");
 
 #[test]
 fn each_row_is_read_once() {
-    assert!(TABLE.lines().all(|line| line.split('\t').count() == 7));
-    let keys: BTreeSet<_> = Rule::all().map(|rule| (rule.finalizer, rule.kind)).collect();
-    assert_eq!(keys.len(), TABLE.lines().count() - 1);
+    let rows: Vec<Vec<&str>> = FINALIZERS.lines().skip(1).map(|line| line.split('\t').collect()).collect();
+    assert!(rows.iter().all(|row| row.len() == 15 || row.len() == 7 && !row[2].is_empty()));
+    assert_eq!(rows.iter().map(|row| &row[..2]).collect::<BTreeSet<_>>().len(), rows.len());
+    assert_eq!(Rule::all().count(), rows.iter().filter(|row| !row[2].is_empty()).count());
 }
 
 #[test]

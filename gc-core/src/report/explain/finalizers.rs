@@ -1,12 +1,6 @@
 //! Well-known finalizers: which controller removes them, and the consequences of removing them by hand.
 
-use gc_loss::{Rule, matches};
-
-/// The table of well-known finalizers, one per line. `*` in a name matches any text.
-///
-/// `workloads` is empty where the real name says nothing, such as `controller`, or depends on a driver or provider.
-/// `fix` must be true whether or not the controller runs.
-const TABLE: &str = include_str!("finalizers.tsv");
+use gc_loss::{FINALIZERS, Rule, matches};
 
 /// What is known about a finalizer. The texts are sentence fragments without a full stop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,7 +45,7 @@ impl KnownFinalizer {
     }
 }
 
-/// A row of the table: a [`KnownFinalizer`], what its controller destroys, and the names of that controller.
+/// A row of gc-loss's table that names a controller: a [`KnownFinalizer`], what its controller destroys, and the names of that controller.
 #[non_exhaustive]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FinalizerEntry {
@@ -121,12 +115,14 @@ impl FinalizerEntry {
     }
 
     fn all() -> impl Iterator<Item = FinalizerEntry> {
-        TABLE.lines().skip(1).filter_map(FinalizerEntry::parse)
+        FINALIZERS.lines().skip(1).filter_map(FinalizerEntry::parse)
     }
 
     fn parse(line: &'static str) -> Option<FinalizerEntry> {
         let mut columns = line.split('\t');
-        let [pattern, group, controller, found_by, workloads, leases, runs, loss, fix, certainty] =
+        let [pattern, group, _class, _destroys, _unless, _keep, _checked] =
+            core::array::from_fn(|_| columns.next());
+        let [controller, found_by, workloads, leases, runs, loss, fix, certainty] =
             core::array::from_fn(|_| columns.next());
         let found_by = match found_by?.split_once(' ') {
             Some(("lease", names)) => FoundBy::Leases(names),
@@ -171,17 +167,18 @@ mod tests {
 
     #[test]
     fn x1_known_finalizers_have_all_columns() {
-        for line in TABLE.lines() {
+        let with_controller = || FINALIZERS.lines().filter(|line| 7 < line.split('\t').count());
+        for line in with_controller() {
             let columns: Vec<&str> = line.split('\t').collect();
-            assert_eq!(columns.len(), 10, "{line}");
-            assert!([0, 2, 6, 7, 8, 9].iter().all(|&i| !columns[i].is_empty()), "{line}");
-            assert!(["runs", "inside", "outside"].contains(&columns[6]), "{line}");
-            assert!(["certainty", "known", "probably"].contains(&columns[9]), "{line}");
+            assert_eq!(columns.len(), 15, "{line}");
+            assert!([0, 7, 11, 12, 13, 14].iter().all(|&i| !columns[i].is_empty()), "{line}");
+            assert!(["runs", "inside", "outside"].contains(&columns[11]), "{line}");
+            assert!(["certainty", "known", "probably"].contains(&columns[14]), "{line}");
             assert!(columns.iter().all(|text| !text.ends_with('.') && text.trim() == *text), "{line}");
         }
         let patterns: hashbrown::HashSet<_> =
             FinalizerEntry::all().map(|it| (it.known.pattern, it.group)).collect();
-        assert_eq!(patterns.len(), TABLE.lines().count() - 1, "a finalizer is in the table twice");
+        assert_eq!(patterns.len(), with_controller().count() - 1, "a finalizer is in the table twice");
     }
 
     #[test]

@@ -170,11 +170,14 @@ impl<'a> Search<'a> {
             FinalizerEntry::find_for_kind(finalizer, &object.kind, group_of(&object.api_version))
         });
         let own = entry.filter(|_| matches!(cause, Cause::Finalizer(_)));
+        let rule = objects.first().filter(|_| matches!(cause, Cause::Finalizer(_))).and_then(|object| {
+            gc_loss::Rule::of_finalizer(finalizer, &object.kind, group_of(&object.api_version))
+        });
         StuckCause {
             cause: name,
             finalizer: finalizer.to_owned(),
             controller: entry.map_or("", |entry| entry.known.controller),
-            destroys: own.map_or("", |entry| entry.destroys),
+            destroys: rule.map_or("", |rule| rule.destroys),
             fix: own.map_or("", |entry| entry.known.fix),
             count: indexes.len(),
             seconds: self.seconds(indexes),

@@ -1,6 +1,6 @@
 //! What is known about single products. The rules name no product except Helm; they ask this table.
 //!
-//! What is known about a finalizer and its controller is in gc-core's `finalizers.tsv`, and what it destroys in gc-loss.
+//! What is known about a finalizer and its controller is in gc-loss's `finalizers.tsv`.
 
 mod habit;
 mod table;
