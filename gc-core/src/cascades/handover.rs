@@ -18,7 +18,7 @@ impl Cascades {
     pub fn to_save(&self) -> Vec<HeldCascade> {
         let mut counts: HashMap<&str, usize> = HashMap::new();
         let mut ranked: Vec<(usize, &HeldCascade)> = Vec::new();
-        for cascade in sorted(self.held.values().collect()).into_iter().filter(|it| it.release().is_some()) {
+        for cascade in sorted(self.held.values()).into_iter().filter(|it| it.release().is_some()) {
             let count = counts.entry(&cascade.namespace).or_default();
             *count += 1;
             ranked.push((*count, cascade));

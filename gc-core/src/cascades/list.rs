@@ -35,7 +35,7 @@ impl Cascades {
 
     /// All held cascades, sorted by [`HoldOrder`].
     pub fn in_order(&self) -> Vec<&HeldCascade> {
-        sorted(self.held.values().chain(self.overflow.values()).collect())
+        sorted(self.held.values().chain(self.overflow.values()))
     }
 
     pub(super) fn get(&self, root: &Root) -> Option<&Held> {
@@ -102,12 +102,10 @@ impl Cascades {
 
     /// Fills the list from the overflow. Only a full Lease tells the next leader that more is held.
     pub(super) fn refill(&mut self) {
-        let room = HELD_MAX.saturating_sub(self.held.len());
-        if 0 < room {
-            let mut waiting: Vec<&HeldCascade> = self.overflow.values().map(|held| &held.cascade).collect();
-            // A replay has to choose the same ones.
-            waiting.sort_by_key(|cascade| &cascade.key);
-            let roots: Vec<Root> = waiting.into_iter().take(room).map(HeldCascade::root).collect();
+        let free = HELD_MAX.saturating_sub(self.held.len());
+        if 0 < free {
+            let waiting = sorted(self.overflow.values());
+            let roots: Vec<Root> = waiting.into_iter().take(free).map(HeldCascade::root).collect();
             self.held.extend(roots.iter().filter_map(|root| self.overflow.remove_entry(root)));
         }
     }
@@ -126,10 +124,9 @@ impl Cascades {
     }
 }
 
-pub(super) fn sorted(mut holds: Vec<&Held>) -> Vec<&HeldCascade> {
-    let order: HoldOrder<'_> = holds.iter().map(|held| &held.cascade).collect();
-    holds.sort_by_cached_key(|held| order.rank(&held.cascade, !held.data.is_empty()));
-    holds.into_iter().map(|held| &held.cascade).collect()
+pub(super) fn sorted<'a>(holds: impl Iterator<Item = &'a Held>) -> Vec<&'a HeldCascade> {
+    let holds: Vec<_> = holds.map(|held| (&held.cascade, !held.data.is_empty())).collect();
+    HoldOrder::positions(&holds).into_iter().filter_map(|position| Some(holds.get(position)?.0)).collect()
 }
 
 #[cfg(test)]

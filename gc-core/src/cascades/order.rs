@@ -1,6 +1,7 @@
 //! The order in which holds are listed and saved, so that a backlog of similar ones hides no other (R5k).
 
 use std::cmp::Reverse;
+use std::collections::BinaryHeap;
 
 use gc_fair::Shares;
 
@@ -33,6 +34,15 @@ impl<'a> HoldOrder<'a> {
         let backlogs = [self.similar(hold), self.by_kind.of(&hold.owner_kind())]
             .map(|count| if count < Self::MANY { 0 } else { count });
         (backlogs, !has_data, Reverse(hold.size.objects), hold.key.as_str())
+    }
+
+    /// The positions of `holds` in sorted order. Each hold comes with whether it has data. It is not generic, because
+    /// each copy of a sort adds to the resident memory of the program.
+    pub fn positions(holds: &[(&HeldCascade, bool)]) -> Vec<usize> {
+        let order: HoldOrder<'_> = holds.iter().map(|(hold, _)| *hold).collect();
+        let ranks: BinaryHeap<_> =
+            holds.iter().map(|(hold, has_data)| order.rank(hold, *has_data)).zip(0..).collect();
+        ranks.into_sorted_vec().into_iter().map(|(_, position)| position).collect()
     }
 
     /// The number of holds in the namespace of `hold` that have its kind of owner.

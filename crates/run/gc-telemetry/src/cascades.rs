@@ -56,10 +56,9 @@ impl WouldHold {
     /// The section of `/status` in a dry run.
     pub(crate) fn problems(&self, filter: &HoldFilter<'_>) -> Problems {
         let all = lock(&self.0);
-        let order: HoldOrder<'_> = all.iter().map(|(_, hold)| &hold.cascade).collect();
-        let mut cascades: Vec<_> =
-            all.iter().filter(|(_, hold)| hold.cascade.concerns(filter.namespace)).collect();
-        cascades.sort_by_cached_key(|(_, hold)| order.rank(&hold.cascade, !hold.data.is_empty()));
+        let holds: Vec<_> = all.iter().map(|(_, hold)| (&hold.cascade, !hold.data.is_empty())).collect();
+        let sorted = HoldOrder::positions(&holds).into_iter().filter_map(|position| all.get(position));
+        let cascades: Vec<_> = sorted.filter(|(_, hold)| hold.cascade.concerns(filter.namespace)).collect();
         let problem = |(since, hold): &(String, HeldWithData)| Problem {
             since: since.clone(),
             hold: Some(Box::new(Hold { would_have_held: true, ..Hold::without_commands(hold) })),

@@ -66,7 +66,7 @@ pub(super) fn write_setting<'a>(
     };
     cluster.layout.paragraph(
         out,
-        &format!("If nothing of this kind of owner is worth keeping in any namespace{scale_down}:"),
+        &format!("If nothing that this kind owns is worth keeping in any namespace{scale_down}:"),
     )?;
     owners.push(kind);
     writeln!(out, "  scratch-owners: {}", owners.join(","))
