@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use gc_graph::Uid;
 
-use crate::rule::Class;
+use crate::rule::{Class, Rule};
 
 /// What a deletion removes and destroys, if all controllers do their work.
 #[non_exhaustive]
@@ -58,6 +58,10 @@ pub enum Route {
     Driver,
     /// A storage driver deletes the volume and the claim of its own object.
     Backend,
+    /// An operator deletes the claims and Secrets that have the name of its object in a label.
+    Label,
+    /// A terminating claim waits for the deleted pod, or a terminating volume for the deleted claim.
+    Unblocked,
 }
 
 /// Data that is destroyed with an object.
@@ -76,6 +80,9 @@ pub struct Loss {
     pub doubt: Option<String>,
     /// How to keep the data and still delete.
     pub remedy: Remedy,
+    /// The deleted cloud resources that contain this one, such as its resource group. `remedy` keeps the data only
+    /// together with theirs.
+    pub containers: Vec<(Uid, Remedy)>,
     /// Whether the data is the object itself, so that a saved copy brings it back.
     pub is_in_object: bool,
     /// Whether the user has selected the object, or the claim or snapshot that stands for it.
@@ -147,10 +154,21 @@ impl Loss {
             claims: Vec::new(),
             doubt: None,
             remedy: Remedy::None,
+            containers: Vec::new(),
             is_in_object: false,
             is_selected: false,
             is_pruned: false,
         }
+    }
+
+    pub(crate) fn of_rule(object: Uid, rule: &Rule) -> Loss {
+        let remedy = if rule.keep.is_empty() { Remedy::None } else { Remedy::Patch(rule.keep) };
+        Loss { remedy, ..Loss::new(object, rule.class, rule.destroys) }
+    }
+
+    /// All changes that it takes to keep the data.
+    pub fn remedies(&self) -> impl Iterator<Item = (&Uid, Remedy)> {
+        self.containers.iter().map(|(uid, remedy)| (uid, *remedy)).chain([(&self.object, self.remedy)])
     }
 
     /// Whether the user has to accept this loss explicitly. `is_saved` says whether the objects are saved first.

@@ -15,7 +15,7 @@ pub(crate) enum Entries {
     References(&'static str),
     /// The name of an object of this kind and API group.
     Name { field: &'static str, kind: &'static str, group: &'static str },
-    /// The name of a Helm release, and the namespace of its records.
+    /// The name of a Helm release, and the namespace of its records. The default is that of the holder.
     Release { name: &'static str, namespace: &'static str },
     /// Owner references show the objects.
     Dependents,
@@ -25,6 +25,8 @@ impl Entries {
     /// The question for the manifests, if they are not in `holder` itself.
     pub(crate) fn release(self, holder: &Value) -> Option<Question> {
         let Entries::Release { name, namespace } = self else { return None };
+        let namespace =
+            if text(field(namespace, holder)).is_empty() { "/metadata/namespace" } else { namespace };
         let [name, namespace] = [name, namespace].map(|pointer| text(field(pointer, holder)).to_owned());
         (!name.is_empty() && !namespace.is_empty()).then_some(Question::Release { namespace, name })
     }

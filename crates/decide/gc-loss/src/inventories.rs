@@ -25,6 +25,8 @@ pub(crate) struct Inventory {
     /// A listed object that meets this stays.
     spares: Condition,
     mark: Mark,
+    /// The labels that can replace the mark. Claims that have one go too, although they are not listed.
+    pub(crate) labels: &'static [&'static str],
     /// The merge patch of the holder after which nothing is deleted.
     pub(crate) keep: &'static str,
     /// What else it takes to remove the operator and keep its workloads.
@@ -52,6 +54,7 @@ const PLAIN: Inventory = Inventory {
     orphans: NEVER,
     spares: NEVER,
     mark: Mark::None,
+    labels: &[],
     keep: "",
     advice: "",
 };
@@ -97,6 +100,14 @@ const INVENTORIES: &[Inventory] = &[
         advice: FLUX_ADVICE,
         ..PLAIN
     },
+    // k3s-io/helm-controller: pkg/controllers/chart/chart.go
+    Inventory {
+        vendor: "the Helm controller",
+        kind: ("HelmChart", "helm.cattle.io"),
+        finalizer: "wrangler.cattle.io/on-helm-chart-remove",
+        entries: Entries::Release { name: "/metadata/name", namespace: "/spec/targetNamespace" },
+        ..PLAIN
+    },
     // controlplaneio-fluxcd/flux-operator: internal/controller/resourceset_controller.go
     Inventory {
         vendor: "the Flux operator",
@@ -126,6 +137,7 @@ const INVENTORIES: &[Inventory] = &[
              or annotation:argocd.argoproj.io/sync-options~Delete=false or annotation:helm.sh/resource-policy~keep",
         ),
         mark: Mark::Prefix("argocd.argoproj.io/tracking-id"),
+        labels: &["argocd.argoproj.io/instance", "app.kubernetes.io/instance"],
         keep: r#"{"metadata":{"finalizers":null}}"#,
         advice: "An ApplicationSet puts the finalizer back, so first set its spec.syncPolicy.preserveResourcesOnDeletion \
                  to true, and remove the finalizer from its template.",
@@ -166,6 +178,14 @@ impl Inventory {
         })
     }
 
+    /// Whether `object` shows that it belongs to `holder` by `label`, and by no mark or label that takes precedence.
+    pub(crate) fn tracks_by_label(&self, holder: &Value, object: &Value, label: &str) -> bool {
+        let metadata = &object["metadata"];
+        let first = self.labels.iter().find(|key| names_holder(text(&metadata["labels"][key]), holder));
+        first == Some(&label)
+            && !matches!(self.mark, Mark::Prefix(key) if metadata["annotations"][key].is_string())
+    }
+
     /// Whether the finalizer of `holder` deletes an object that it lists. Both are whole objects.
     pub(crate) fn deletes(&self, holder: &Value, object: &Value) -> bool {
         let [name, namespace] = ["name", "namespace"].map(|key| text(&holder["metadata"][key]));
@@ -178,8 +198,14 @@ impl Inventory {
             }
             Mark::Prefix(key) => text(&metadata["annotations"][key])
                 .split_once(':')
-                .is_none_or(|(owner, _)| owner == name || owner == format!("{namespace}_{name}")),
+                .is_none_or(|(owner, _)| names_holder(owner, holder)),
         };
         is_marked && !self.spares.holds(object)
     }
+}
+
+/// Whether `mark` is the `NAME` or the `NAMESPACE_NAME` of `holder`.
+fn names_holder(mark: &str, holder: &Value) -> bool {
+    let [name, namespace] = ["name", "namespace"].map(|key| text(&holder["metadata"][key]));
+    mark == name || mark == format!("{namespace}_{name}")
 }

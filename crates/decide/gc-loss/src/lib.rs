@@ -19,5 +19,5 @@ pub use facts::{Answer, Cluster, Facts, Question, Reference};
 pub use metadata::{RUNS, Stake, belongs_to_runs, claim_uid_of_volume, is_ephemeral_claim};
 pub use pattern::matches;
 pub use rule::{Class, FINALIZERS, Rule};
-pub use volume::{KeptVolume, RETAIN_PATCH, Reclaim, bound_claim};
-pub use walk::{Options, assess};
+pub use volume::{KeptVolume, RETAIN_PATCH, Reclaim, bound_claim, placeholder_reason};
+pub use walk::{Options, assess, managed_reason};

@@ -38,6 +38,13 @@ pub fn bound_claim(volume: &Value) -> Option<Uid> {
     volume["spec"]["claimRef"]["uid"].as_str().filter(|uid| !uid.is_empty()).map(Uid::new)
 }
 
+/// Why the reclaim policy of a whole PersistentVolume has no effect, if it only stands for a volume in another cluster.
+pub fn placeholder_reason(volume: &Value) -> Option<&'static str> {
+    (volume["metadata"]["labels"]["vcluster.loft.sh/fake-pv"] == "true").then_some(
+        "the volume is a placeholder of vcluster; only the policy of the volume in the host cluster counts",
+    )
+}
+
 /// The record that a volume was set to Retain only for the time in which its claim is gone.
 #[derive(Clone, Copy, Debug)]
 pub struct KeptVolume;
@@ -45,6 +52,12 @@ pub struct KeptVolume;
 impl KeptVolume {
     /// The annotation of the volume. Its value is `POLICY,CLAIM-UID`.
     pub const ANNOTATION: &str = "kubectl-gc/reclaim-policy";
+
+    /// The annotation that lists the commands for which the volume is retained. gc-fence defines its value.
+    pub const FENCE_ANNOTATION: &str = "kubectl-gc/fence";
+
+    /// An annotation in saved files only. The claim or volume was saved as a precaution, and was not expected to go.
+    pub const PRECAUTION_ANNOTATION: &str = "kubectl-gc/saved-as-precaution";
 
     /// The merge patch that retains exactly this version of a whole volume, and records its policy and its claim.
     pub fn retain(volume: &Value) -> Value {
@@ -63,7 +76,11 @@ impl KeptVolume {
 
     /// The merge patch that gives exactly this version of a volume its earlier policy, and removes the record.
     pub fn revert(volume: &Value, policy: &str) -> Value {
-        KeptVolume::patch(volume, policy, &Value::Null)
+        let mut patch = KeptVolume::patch(volume, policy, &Value::Null);
+        if volume["metadata"]["annotations"][KeptVolume::FENCE_ANNOTATION].is_string() {
+            patch["metadata"]["annotations"][KeptVolume::FENCE_ANNOTATION] = Value::Null;
+        }
+        patch
     }
 
     fn patch(volume: &Value, policy: &str, record: &Value) -> Value {

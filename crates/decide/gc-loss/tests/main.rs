@@ -4,4 +4,5 @@
 mod inventories;
 mod rules;
 mod storage;
+mod unowned;
 mod world;

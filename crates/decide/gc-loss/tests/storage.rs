@@ -6,11 +6,11 @@ use serde_json::{Value, json};
 
 use crate::world::{World, object, owned_by, with};
 
-fn claim(name: &str) -> Value {
+pub fn claim(name: &str) -> Value {
     object(&format!("v1 PersistentVolumeClaim shop/{name}"), json!({"spec": {"volumeName": "disk"}}))
 }
 
-fn volume(claim: &str, policy: &str) -> Value {
+pub fn volume(claim: &str, policy: &str) -> Value {
     let spec = json!({
         "claimRef": {"namespace": "shop", "name": claim, "uid": claim},
         "persistentVolumeReclaimPolicy": policy,

@@ -13,6 +13,7 @@ impl Walk<'_> {
         self.result.storage = self.reached_only_by(&[Route::Reclaim, Route::Driver]);
         self.merge_storage_losses();
         self.doubt_managed_volumes();
+        self.add_contained_losses();
         self.mark_losses();
         self.conclude_prunings(direct);
         let mut result = self.result;

@@ -1,6 +1,6 @@
 //! From an object with an inventory to the objects that its finalizer deletes.
 
-use gc_graph::Node;
+use gc_graph::{Node, Uid};
 
 use super::Walk;
 use crate::assessment::{Loss, Pruning, Remedy, Route};
@@ -22,8 +22,10 @@ impl<'a> Walk<'a> {
         if inventory.elsewhere.holds(holder) {
             return self.add_unlisted(node, inventory, ELSEWHERE, None);
         }
+        let no_record = "the record of its Helm release was not found".to_owned();
         let (mut references, mut doubt) = (inventory.entries.references(holder), None);
         match inventory.entries.release(holder).and_then(|release| self.ask(release)) {
+            Some(Ok(manifests)) if manifests.is_empty() => doubt = Some(&no_record),
             Some(Ok(manifests)) => references.extend(manifests.iter().map(of_manifest)),
             Some(Err(error)) => doubt = Some(error),
             None => {}
@@ -31,12 +33,19 @@ impl<'a> Walk<'a> {
         let mut objects = Vec::new();
         for reference in references {
             match self.read(Question::Named(reference)) {
-                Some(Ok(object)) if inventory.deletes(holder, object) => objects.push(uid_of(object)),
+                Some(Ok(object)) if inventory.deletes(holder, object) => objects.push(object),
                 Some(Err(error)) => doubt = Some(error),
                 Some(Ok(_)) | None => {}
             }
         }
-        objects.retain(|uid| *uid != node.uid());
+        for label in inventory.labels {
+            let mut tracked = objects.clone();
+            tracked.retain(|object| inventory.tracks_by_label(holder, object, label));
+            let mut claims = self.claims_labelled_like(&tracked, label);
+            claims.retain(|claim| inventory.deletes(holder, claim) && !objects.contains(claim));
+            objects.extend(claims);
+        }
+        let objects: Vec<Uid> = objects.into_iter().map(uid_of).filter(|uid| *uid != node.uid()).collect();
         if doubt.is_some() {
             self.add_unlisted(node, inventory, UNREADABLE, doubt);
         }

@@ -19,7 +19,7 @@ struct Applier {
     source: (&'static str, &'static str),
 }
 
-const APPLIERS: [Applier; 3] = [
+const APPLIERS: [Applier; 4] = [
     Applier {
         vendor: "Flux",
         mark: "label:kustomize.toolkit.fluxcd.io/name",
@@ -30,6 +30,7 @@ const APPLIERS: [Applier; 3] = [
         mark: "annotation:argocd.argoproj.io/tracking-id",
         source: ("Application", "{}"),
     },
+    Applier { vendor: "Argo CD", mark: "label:argocd.argoproj.io/instance", source: ("Application", "{}") },
     Applier {
         vendor: "Helm",
         mark: "annotation:meta.helm.sh/release-name",
@@ -47,11 +48,8 @@ impl Walk<'_> {
         volumes.dedup();
         for uid in volumes {
             let volume = self.volumes_by_uid.get(&uid).copied();
-            match volume.and_then(|volume| Some((volume, surviving_applier(volume, &deleted)?))) {
-                Some((volume, vendor)) => {
-                    let doubt = format!(
-                        "{vendor} manages the volume and puts its policy back; set Retain in its manifest"
-                    );
+            match volume.and_then(|volume| Some((volume, managed_reason(volume, &deleted)?))) {
+                Some((volume, doubt)) => {
                     self.result.losses.push(Loss { doubt: Some(doubt), ..volume_loss(volume) });
                 }
                 None => self.result.to_retain.push(uid),
@@ -60,7 +58,8 @@ impl Walk<'_> {
     }
 }
 
-fn surviving_applier(volume: &Value, deleted: &[Node<'_>]) -> Option<&'static str> {
+/// Why a change of the reclaim policy of a whole PersistentVolume would not last, if its source is not among `deleted`.
+pub fn managed_reason(volume: &Value, deleted: &[Node<'_>]) -> Option<String> {
     let survives = |Applier { mark, source: (kind, pattern), .. }: &&Applier| {
         // Argo CD writes `[NAMESPACE_]NAME:…`.
         let name = text(field(mark, volume))
@@ -71,5 +70,6 @@ fn surviving_applier(volume: &Value, deleted: &[Node<'_>]) -> Option<&'static st
         let pattern = pattern.replace("{}", name);
         !name.is_empty() && !deleted.iter().any(|node| node.kind() == *kind && matches(&pattern, node.name()))
     };
-    APPLIERS.iter().find(survives).map(|applier| applier.vendor)
+    let vendor = APPLIERS.iter().find(survives)?.vendor;
+    Some(format!("{vendor} manages the volume and puts its policy back; set Retain in its manifest"))
 }

@@ -1,9 +1,12 @@
 //! Follows a deletion along all routes, until no more objects go.
 
 mod conclude;
+mod containers;
 mod finalizers;
 mod inventory;
+mod labels;
 mod managed;
+mod secrets;
 mod volumes;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,8 +14,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use gc_graph::{Node, Uid, group_of};
 use serde_json::Value;
 
+pub use self::managed::managed_reason;
 use crate::assessment::{Assessment, Effect, Route};
 use crate::facts::{Answer, Cluster, Facts, Question, uid_of};
+use crate::rule::Rule;
 use crate::volume::bound_claim;
 
 /// What the user has asked for.
@@ -36,6 +41,7 @@ pub fn assess(
     options: &Options,
 ) -> Result<Assessment, BTreeSet<Question>> {
     let volumes = facts.get(&Question::Volumes).and_then(|answer| answer.as_deref().ok()).unwrap_or_default();
+    let claims = cluster.graph().nodes_of_kind("v1", "PersistentVolumeClaim");
     let mut walk = Walk {
         cluster,
         facts,
@@ -43,6 +49,8 @@ pub fn assess(
         volumes_by_uid: volumes.iter().map(|volume| (uid_of(volume), volume)).collect(),
         volumes_by_claim: volumes.iter().filter_map(|volume| Some((bound_claim(volume)?, volume))).collect(),
         volume_objects: BTreeSet::new(),
+        terminating_claims: claims.filter(|claim| claim.is_being_deleted()).collect(),
+        cloud_resources: BTreeMap::new(),
         questions: BTreeSet::new(),
         result: Assessment::default(),
     };
@@ -72,6 +80,9 @@ struct Walk<'a> {
     volumes_by_claim: BTreeMap<Uid, &'a Value>,
     /// The deleted objects of drivers that stand for one volume each. Their dependents are parts of that volume.
     volume_objects: BTreeSet<Uid>,
+    terminating_claims: Vec<Node<'a>>,
+    /// The deleted objects that stand for cloud resources, whole, each with its rule. Some have opted out.
+    cloud_resources: BTreeMap<Uid, (&'a Value, Rule)>,
     questions: BTreeSet<Question>,
     result: Assessment,
 }
@@ -81,6 +92,7 @@ impl<'a> Walk<'a> {
         match (group_of(node.api_version()), node.kind()) {
             ("", "PersistentVolumeClaim") => self.visit_claim(node),
             ("", "PersistentVolume") => self.visit_volume(node),
+            ("", "Pod") => self.visit_pod(node),
             ("", "Secret") => self.visit_secret(node),
             ("", "Node") => self.visit_node(node),
             _ => {}

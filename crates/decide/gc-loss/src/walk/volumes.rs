@@ -9,18 +9,43 @@ use crate::facts::{Question, Reference, text, uid_of};
 use crate::metadata::is_ephemeral_claim;
 use crate::rule::Class;
 use crate::storage::BACKENDS;
-use crate::volume::{Reclaim, bound_claim};
+use crate::volume::{Reclaim, bound_claim, placeholder_reason};
 
 const VOLUME_DATA: &str = "the volume and its data";
 
 impl<'a> Walk<'a> {
+    /// A terminating claim goes as soon as no pod uses it.
+    pub(super) fn visit_pod(&mut self, pod: Node<'a>) {
+        let mut claims = self.terminating_claims.clone();
+        claims.retain(|claim| claim.namespace() == pod.namespace());
+        if claims.is_empty() {
+            return;
+        }
+        let Some(read) = self.read(Question::Object(pod.uid())) else { return };
+        // A pod that cannot be read may use any claim.
+        if let Ok(object) = read {
+            let volumes = || object["spec"]["volumes"].as_array().into_iter().flatten();
+            claims.retain(|claim| {
+                volumes().any(|volume| volume["persistentVolumeClaim"]["claimName"] == claim.name())
+            });
+        }
+        claims.iter().for_each(|claim| self.add_effect(pod, claim.uid(), Route::Unblocked, false));
+    }
+
     pub(super) fn visit_claim(&mut self, claim: Node<'a>) {
         let Some(volumes) = self.ask(Question::Volumes) else { return };
         if let Err(error) = volumes {
             return self.visit_claim_without_volumes(claim, error);
         }
         let Some(volume) = self.volumes_by_claim.get(&claim.uid()).copied() else { return };
+        if let Some(reason) = placeholder_reason(volume).filter(|_| !is_ephemeral_claim(claim)) {
+            let loss = Loss { object: claim.uid(), doubt: Some(reason.into()), ..volume_loss(volume) };
+            return self.result.losses.push(loss);
+        }
         if self.survives(volume) {
+            if !volume["metadata"]["deletionTimestamp"].is_null() {
+                self.add_effect(claim, uid_of(volume), Route::Unblocked, false);
+            }
             return;
         }
         if Reclaim::of(volume) == Reclaim::Recycle {
@@ -55,6 +80,7 @@ impl<'a> Walk<'a> {
             None => self.read(Question::Object(node.uid())),
         };
         match volume {
+            Some(Ok(volume)) if placeholder_reason(volume).is_some() => {}
             Some(Ok(volume)) if !self.survives(volume) && Reclaim::of(volume) == Reclaim::Delete => {
                 self.add_volume_loss(volume);
                 self.follow_driver(node, volume);
