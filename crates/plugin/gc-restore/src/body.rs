@@ -1,6 +1,7 @@
 //! Removes from a saved object what belongs to its earlier life.
 
 use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
+use gc_loss::KeptVolume;
 use serde_json::{Value, json};
 
 use crate::archive::Item;
@@ -39,7 +40,7 @@ pub(crate) fn fresh(key: &Key, object: &Value) -> Value {
     if !finalizers.is_empty() {
         set(&mut body, &["metadata", "finalizers"], finalizers);
     }
-    remove(&mut body, "/metadata/annotations", &[UNFINISHED]);
+    remove(&mut body, "/metadata/annotations", &[UNFINISHED, KeptVolume::PRECAUTION_ANNOTATION]);
     // For a custom resource without the subresource, `status` is ordinary data. With it, the server drops the field.
     if !is_custom(key) {
         remove(&mut body, "", &["status"]);

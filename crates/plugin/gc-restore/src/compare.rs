@@ -171,7 +171,7 @@ fn is_rewritten(path: &str, saved: &Value, live: &Value) -> bool {
 }
 
 /// The value of `0.5`, `500m` or `1Gi`.
-fn quantity(value: &Value) -> Option<f64> {
+pub(crate) fn quantity(value: &Value) -> Option<f64> {
     let Some(text) = value.as_str() else { return value.as_f64() };
     let number = text.trim_end_matches(char::is_alphabetic);
     let power =

@@ -1,12 +1,13 @@
 //! Decides what one saved object needs next. The decision depends on the cluster, and hardly on what this run has done,
 //! so a second run continues an interrupted one.
 
+use gc_loss::KeptVolume;
 use serde_json::{Value, json};
 
 use crate::archive::{Archive, Item};
 use crate::body::{self, Allocation, UNFINISHED, account_settings, is_plain_default_account};
 use crate::embedded::{self, Embedded, Replacements};
-use crate::key::{ENDPOINTS, JOB, Key, SERVICE};
+use crate::key::{ENDPOINTS, JOB, Key, SERVICE, VOLUME};
 use crate::live::Seen;
 use crate::object::{
     annotation, conflict, elements, is_empty, is_same, is_terminating, references, remove, set, text,
@@ -16,9 +17,12 @@ use crate::plan::{Action, Remark};
 use crate::risk::is_stale;
 use crate::skip::is_finished;
 use crate::view::{Owner, View};
-use crate::volumes::{Binding, LastStep, UNBOUND, binding, last_step, policy_returns, rebinds, volume_of};
+use crate::volumes::{
+    Binding, LastStep, POLICY_RESTORED, UNBOUND, binding, claim_of, last_step, policy_returns, rebinds,
+    volume_of,
+};
 use crate::write::{Method, Write, managers, patch_for, unowned_fields};
-use crate::{needs, status};
+use crate::{kept, needs, status};
 
 /// What this run has done with an item.
 #[derive(Clone, Default)]
@@ -37,6 +41,8 @@ pub(crate) struct History {
     pub(crate) replacements: Replacements,
     /// The server's error for the patch of `managedFields`. That patch is not sent again.
     pub(crate) managers_refusal: Option<Remark>,
+    /// The warning from the search for a released volume.
+    pub(crate) volume_warning: Option<Remark>,
     pub(crate) is_status_written: bool,
     /// How many patches have succeeded or met a conflict since the last pause.
     pub(crate) patches: u32,
@@ -99,6 +105,9 @@ pub(crate) fn decide<'a>(view: &View<'a>, index: usize, history: &History) -> De
     if let Some(failure) = &history.failure {
         return Decision::failed(failure.clone());
     }
+    if let Some(decision) = end_retention(view, item, history) {
+        return decision;
+    }
     if let Some(skip) = &view.skips[index] {
         return Decision::new(Action::Skip, [skip.clone()]);
     }
@@ -119,6 +128,28 @@ pub(crate) fn decide<'a>(view: &View<'a>, index: usize, history: &History) -> De
         decision.next = decision.next.filter(|_| decision.wait.is_none());
     }
     decision
+}
+
+/// Decides for a kept volume that is still there, and is restored without its claim.
+fn end_retention<'a>(view: &View<'a>, item: &Item, history: &History) -> Option<Decision<'a>> {
+    let volume = view
+        .live
+        .object(&item.key)
+        .filter(|live| item.key.kind() == VOLUME && is_same(&item.object, live))?;
+    let claim = claim_of(volume).filter(|claim| view.archive.find(claim).is_none())?;
+    annotation(&item.object, KeptVolume::ANNOTATION)?;
+    if KeptVolume::earlier_policy(volume, text(&volume["spec"]["claimRef"]["uid"])).is_none() {
+        return Some(Decision::new(Action::Keep, None));
+    }
+    let Some(policy) = kept::returning_policy(view.archive, view.live, volume, |key| view.is_at_risk(key))
+    else {
+        let message = format!("keeps the policy Retain, because {claim} is gone, or is not known to stay");
+        return Some(Decision::new(Action::Keep, [Remark::warning("StillRetained", message)]));
+    };
+    let remark = Remark::note(POLICY_RESTORED, format!("gets the reclaim policy {policy} back"));
+    let next = Next::Revert(item.key.clone(), KeptVolume::revert(volume, policy));
+    let (next, wait) = (history.setback.is_none().then_some(next), history.setback.clone());
+    Some(Decision { next, wait, ..Decision::new(Action::Update, [remark]) })
 }
 
 /// Decides for an object that does not exist, is about to be deleted, or cannot be read at the moment.
@@ -161,7 +192,7 @@ fn missing<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history: &History)
     for embedded in &item.embedded {
         replace_embedded(view, index, embedded, &mut decision, &mut creation.replacements);
     }
-    decision.remarks.extend(status::remarks(view, item));
+    decision.remarks.extend(status::remarks(view, item).into_iter().chain(kept::unverified_disk(item)));
     decision.remarks.extend(needs::missing_claims(view, item).into_iter().chain(unowned_fields(item)));
     decision.remarks.extend(history.refused.iter().map(|allocation| match allocation {
         Allocation::ClusterIp => {
@@ -173,7 +204,7 @@ fn missing<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history: &History)
     }));
     decision.delay = unready_service(view, item);
     let next = bind_volume(view, item, &mut decision, &mut creation).unwrap_or(Next::Create);
-    decision.next = (is_served && decision.needs.is_empty()).then_some(next);
+    decision.next = (is_served && decision.is_pending() && decision.needs.is_empty()).then_some(next);
     Decision { creation: Some(creation), ..decision }
 }
 
@@ -233,6 +264,14 @@ fn bind_volume<'a>(
         decision.remarks.push(rebinds(&key));
         return None;
     }
+    // The volume is restored as soon as the old claim is gone, and this claim waits for that.
+    let skip = view
+        .archive
+        .find(&key)
+        .and_then(|index| kept::still_terminating(view.live, &view.archive.items[index]));
+    if skip.is_some() {
+        return None;
+    }
     let seen = view.live.get(&key);
     if let Seen::Unknown(error) = seen
         && error.is_temporary()
@@ -240,12 +279,13 @@ fn bind_volume<'a>(
         decision.wait = Some(Remark::note("Unreadable", format!("cannot read {key}: {}", error.message)));
         return None;
     }
-    let binding = binding(item, &key, seen);
+    let binding = binding(item, &key, seen, view.options);
     if let (Seen::Present(volume), Binding::Keep(_) | Binding::Reserve(..)) = (seen, &binding) {
         decision.remarks.extend(policy_returns(item, &key, volume));
     }
     match binding {
         Binding::Keep(remark) => decision.remarks.extend(remark),
+        Binding::Fail(remark) => *decision = Decision::failed(remark),
         Binding::Drop(remark) => {
             creation.drops_volume = true;
             decision.remarks.push(remark);
@@ -335,7 +375,7 @@ fn existing<'a>(view: &View<'a>, item: &Item, live: &Value, history: &History) -
 fn complete_volume<'a>(view: &View<'a>, item: &Item, live: &Value, decision: &mut Decision<'a>) -> bool {
     let Some(key) = volume_of(item).filter(|_| !view.is_at_risk(&item.key)) else { return false };
     let Some(volume) = view.live.object(&key) else { return false };
-    match last_step(item, live, &key, volume) {
+    match last_step(item, live, &key, volume, view.options) {
         Some(LastStep::Reserve) => {
             decision.remarks.push(rebinds(&key));
             decision.remarks.extend(policy_returns(item, &key, volume));

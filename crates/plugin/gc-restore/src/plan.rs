@@ -21,6 +21,8 @@ pub struct Options {
     pub selected: Option<BTreeSet<usize>>,
     /// How long to wait while nothing can be written.
     pub timeout: Duration,
+    /// The end of a kubectl command in a remark, such as ` --context=prod`.
+    pub cluster_flags: String,
 }
 
 impl Default for Options {
@@ -31,6 +33,7 @@ impl Default for Options {
             include_finished: false,
             include_status: false,
             selected: None,
+            cluster_flags: String::new(),
             timeout: Duration::from_secs(120),
         }
     }

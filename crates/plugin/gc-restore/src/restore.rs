@@ -15,13 +15,14 @@ use crate::live::{Live, RequestError, Seen};
 use crate::object::{references, uid};
 use crate::order::{Order, stage};
 use crate::plan::{Action, Entry, Options, Remark};
+use crate::released::{self, Found};
 use crate::review::review;
 use crate::selection::with_dependents;
 use crate::skip::is_record;
 use crate::view::View;
 use crate::volumes::{POLICY_RESTORED, volume_of};
 use crate::write::{Method, Write, expects_apply};
-use crate::{needs, status};
+use crate::{kept, needs, status};
 
 /// Owners are read again before a write if the last read is older. The user may have thought long about the plan.
 const OWNER_AGE_MAX: Duration = Duration::from_secs(5);
@@ -123,7 +124,7 @@ impl Restore {
         for item in &self.archive.items {
             keys.extend(item.owners.iter().flatten().cloned());
             keys.extend(item.embedded.iter().map(|it| it.owner.clone()));
-            keys.extend(volume_of(item).into_iter().chain(token_account(item)));
+            keys.extend(volume_of(item).into_iter().chain(token_account(item)).chain(kept::to_read(item)));
             keys.extend(webhook_endpoints(&self.archive, item));
             if item.key.kind() == ENDPOINTS {
                 keys.insert(Key::new(SERVICE, &item.key.namespace, &item.key.name));
@@ -142,6 +143,22 @@ impl Restore {
         // Any 404 will do, also that for a deleted definition: a restore deletes and overwrites nothing because of it.
         let read = read.or_else(|error| if error.code == 404 { Ok(None) } else { Err(error) });
         self.live.reads.insert(key_of(target), read);
+    }
+
+    /// Gives each claim that lacks a volume the one among `volumes` that belonged to a claim of its name. Call it once
+    /// with all PersistentVolumes, when nothing is [unread](Restore::unread). Afterwards there can be more to read.
+    pub fn match_volumes(&mut self, volumes: Result<&[Value], &RequestError>) {
+        let view = self.view();
+        let found: Vec<_> =
+            self.archive.items.iter().map(|item| released::search(&view, item, volumes)).collect();
+        for ((item, history), found) in self.archive.items.iter_mut().zip(&mut self.histories).zip(found) {
+            match found {
+                Some(Found::Claim(claim)) => item.object = claim,
+                Some(Found::Warning(remark)) => history.volume_warning = Some(remark),
+                Some(Found::Failure(remark)) => history.failure = Some(remark),
+                None => {}
+            }
+        }
     }
 
     fn view(&self) -> View<'_> {
@@ -306,9 +323,9 @@ impl Restore {
         for (item, _) in self.archive.items.iter().zip(decisions).filter(|(_, it)| it.delay.is_some()) {
             keys.extend(webhook_endpoints(&self.archive, item));
         }
-        for (item, _) in self.archive.items.iter().zip(decisions).filter(|(_, it)| it.waits_for_binding()) {
+        for (item, _) in self.archive.items.iter().zip(decisions).filter(|(_, it)| it.wait.is_some()) {
             // The claim is read again too, because the policy must not return if it is deleted meanwhile.
-            keys.extend(volume_of(item).into_iter().chain([item.key.clone()]));
+            keys.extend(volume_of(item).into_iter().flat_map(|volume| [volume, item.key.clone()]));
         }
         keys
     }

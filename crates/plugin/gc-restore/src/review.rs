@@ -11,7 +11,7 @@ use crate::embedded;
 use crate::object::{contains, is_same, references, remove, text, uid};
 use crate::plan::{Action, Remark};
 use crate::view::{Owner, View};
-use crate::{needs, old_uids, path, status};
+use crate::{kept, needs, old_uids, path, status};
 
 /// Names the differences, old UIDs and missing configuration of one object, or of the one that is about to be created.
 pub(crate) fn review(
@@ -20,7 +20,7 @@ pub(crate) fn review(
     decision: &Decision<'_>,
     history: &History,
 ) -> Vec<Remark> {
-    let mut remarks = Vec::new();
+    let mut remarks = Vec::from_iter(history.volume_warning.clone());
     match (decision.action, view.live.object(&item.key)) {
         (Action::Create, _) => {
             let mut body = body::fresh(&item.key, &item.object);
@@ -63,6 +63,7 @@ fn differences(
         if is_named("VolumeLost") || is_named("VolumeDetached") {
             remove(object, "/spec", &["volumeName"]);
         }
+        kept::remove_own_changes(item, live, object);
         // An object that was never deleted has had a life of its own since it was saved.
         if is_same(&item.object, live) {
             remove(object, "/metadata", &["labels", "annotations", "finalizers"]);

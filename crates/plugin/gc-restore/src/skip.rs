@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::archive::{Archive, Item};
 use crate::body::{is_plain_default_account, token_account};
+use crate::kept::still_terminating;
 use crate::key::{API_SERVICE, DEPLOYMENT, ENDPOINTS, JOB, Key, POD, REPLICA_SET, SERVICE, VOLUME};
 use crate::live::{Live, Seen};
 use crate::object::{annotation, elements, is_same, label, text};
@@ -16,7 +17,9 @@ pub(crate) const ROOT_CERTIFICATES: [&str; 2] = ["kube-root-ca.crt", "openshift-
 
 /// For each item, why it is left out. `is_going` says whether the live object with a key is about to be deleted.
 pub(crate) fn skips(
-    (archive, live, options): (&Archive, &Live, &Options),
+    archive: &Archive,
+    live: &Live,
+    options: &Options,
     is_going: &dyn Fn(&Key) -> bool,
 ) -> Vec<Option<Remark>> {
     let stays = |item: &Item| {
@@ -33,7 +36,10 @@ pub(crate) fn skips(
         let recreated = || {
             is_recreated.then(|| Remark::note("Recreated", format!("a controller makes new ones{advice}")))
         };
-        of_its_own(archive, live, item, options).or_else(recreated).filter(|_| !stays(item))
+        still_terminating(live, item)
+            .or_else(|| of_its_own(archive, live, item, options))
+            .or_else(recreated)
+            .filter(|_| !stays(item))
     };
     let mut skips: Vec<Option<Remark>> = archive.items.iter().enumerate().map(reason).collect();
     let mut dependents = vec![Vec::new(); skips.len()];

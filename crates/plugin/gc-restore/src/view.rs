@@ -43,12 +43,12 @@ impl<'a> View<'a> {
         live: &'a Live,
         options: &'a Options,
     ) -> View<'a> {
-        let inputs = (archive, live, options);
-        let first = skips(inputs, &|key| live.object(key).is_some_and(is_terminating));
+        let first = skips(archive, live, options, &|key| live.object(key).is_some_and(is_terminating));
         let is_restored = |key: &Key| archive.find(key).is_some_and(|index| first[index].is_none());
         let going = endangered(archive, live, &is_restored, &|_| true);
         let at_risk = endangered(archive, live, &|_| false, &|key| going.contains(key));
-        let skips = if going.is_empty() { first } else { skips(inputs, &|key| going.contains(key)) };
+        let skips =
+            if going.is_empty() { first } else { skips(archive, live, options, &|key| going.contains(key)) };
         View { archive, order, live, options, skips, going, at_risk }
     }
 

@@ -1,13 +1,13 @@
 //! Decides which volume a restored claim gets, and when a volume that was kept for it gets its policy back.
 
-use gc_loss::KeptVolume;
+use gc_loss::{KeptVolume, RETAIN_PATCH};
 use serde_json::Value;
 
 use crate::archive::Item;
 use crate::key::{CLAIM, Key, VOLUME};
 use crate::live::Seen;
 use crate::object::{annotation, is_terminating, text, uid};
-use crate::plan::Remark;
+use crate::plan::{Options, Remark};
 
 pub(crate) enum Binding<'a> {
     /// The claim keeps the name of its volume.
@@ -16,12 +16,34 @@ pub(crate) enum Binding<'a> {
     Reserve(&'a Value, Remark),
     /// The claim is created without the name of a volume.
     Drop(Remark),
+    /// The claim is not created, because the user has to act first.
+    Fail(Remark),
 }
 
 /// The volume that a saved claim names.
 pub(crate) fn volume_of(item: &Item) -> Option<Key> {
     let name = item.object["spec"]["volumeName"].as_str().filter(|it| !it.is_empty())?;
     (item.key.kind() == CLAIM).then(|| Key::new(VOLUME, "", name))
+}
+
+/// The claim that a volume names. It may be gone.
+pub(crate) fn claim_of(volume: &Value) -> Option<Key> {
+    let reference = &volume["spec"]["claimRef"];
+    Some(Key::new(CLAIM, reference["namespace"].as_str()?, reference["name"].as_str()?))
+}
+
+fn retain_command(volume: &str, options: &Options) -> String {
+    format!("kubectl patch {} -p '{RETAIN_PATCH}'{}", Key::new(VOLUME, "", volume), options.cluster_flags)
+}
+
+/// The warning for a claim that has the volume `used`. `earlier` is a clause that says where its old data is.
+pub(crate) fn detached(used: &str, earlier: &str, options: &Options) -> Remark {
+    let message = format!(
+        "uses persistentvolume/{used}, but {earlier}; to change back, first keep the present data with {}; then stop \
+         what uses or creates the claim, delete the claim, and run this command again",
+        retain_command(used, options)
+    );
+    Remark::warning("VolumeDetached", message)
 }
 
 /// Whether the deletion of its claim destroys the data of this volume.
@@ -32,7 +54,7 @@ pub(crate) fn goes_with_claim(volume: &Value) -> bool {
 }
 
 /// Decides for a claim that does not exist. `seen` is its volume, whose key is `key`.
-pub(crate) fn binding<'a>(claim: &Item, key: &Key, seen: Seen<'a>) -> Binding<'a> {
+pub(crate) fn binding<'a>(claim: &Item, key: &Key, seen: Seen<'a>, options: &Options) -> Binding<'a> {
     let lost = |cause: &str| {
         Binding::Drop(Remark::warning(
             "VolumeLost",
@@ -56,8 +78,19 @@ pub(crate) fn binding<'a>(claim: &Item, key: &Key, seen: Seen<'a>) -> Binding<'a
     if !name.is_empty() && (namespace, name) != (&claim.key.namespace, &claim.key.name) {
         return lost(&format!("belongs to the claim {namespace}/{name}"));
     }
-    if is_terminating(volume) || goes_with_claim(volume) {
-        return lost("is being deleted");
+    if goes_with_claim(volume) {
+        let command = retain_command(&key.name, options);
+        return lost(&format!(
+            "still exists, but its policy destroys it; to keep it, run this at once, before the restore: {command}"
+        ));
+    }
+    if is_terminating(volume) {
+        let message = format!(
+            "{key} is terminating, and only this object names the disk; save it at once, and add that file to this \
+             command: kubectl get {key} -o yaml{}",
+            options.cluster_flags
+        );
+        return Binding::Fail(Remark::warning("VolumeTerminating", message));
     }
     let remark = rebinds(key);
     if text(&reference["uid"]).is_empty() {
@@ -95,20 +128,22 @@ pub(crate) enum LastStep {
 }
 
 /// `live` is the claim in the cluster, and `volume` the one that the saved claim names.
-pub(crate) fn last_step(claim: &Item, live: &Value, key: &Key, volume: &Value) -> Option<LastStep> {
+pub(crate) fn last_step(
+    claim: &Item,
+    live: &Value,
+    key: &Key,
+    volume: &Value,
+    options: &Options,
+) -> Option<LastStep> {
     let (reference, used) = (&volume["spec"]["claimRef"], text(&live["spec"]["volumeName"]));
     let is_for_claim =
         (text(&reference["namespace"]), text(&reference["name"])) == (&claim.key.namespace, &claim.key.name);
     let is_released = !["", uid(live)].contains(&text(&reference["uid"]));
-    if !is_for_claim || is_terminating(volume) || (is_released && goes_with_claim(volume)) {
+    if !is_for_claim || (is_released && (is_terminating(volume) || goes_with_claim(volume))) {
         return None;
     }
     if !["", &key.name].contains(&used) {
-        let message = format!(
-            "uses persistentvolume/{used}, but its saved data is in {key}; to use that, copy what you need from the \
-             new volume, stop what creates the claim, delete the claim, and run this command again"
-        );
-        return Some(LastStep::Detached(Remark::warning("VolumeDetached", message)));
+        return Some(LastStep::Detached(detached(used, &format!("its saved data is in {key}"), options)));
     }
     if is_released {
         return Some(LastStep::Reserve);

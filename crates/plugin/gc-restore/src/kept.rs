@@ -1,0 +1,71 @@
+//! The claims and volumes that `kubectl gc delete --keep-volumes` has retained and saved, although they were to stay.
+
+use gc_loss::{KeptVolume, Reclaim};
+use serde_json::Value;
+
+use crate::archive::{Archive, Item};
+use crate::key::{Key, NAMESPACE, VOLUME};
+use crate::live::Live;
+use crate::object::{annotation, is_same, is_terminating, references, remove, uid};
+use crate::plan::Remark;
+use crate::volumes::claim_of;
+
+fn is_precaution(item: &Item) -> bool {
+    annotation(&item.object, KeptVolume::PRECAUTION_ANNOTATION).is_some()
+}
+
+/// The claim to which a live volume is bound, if it exists.
+fn bound_claim<'a>(live: &'a Live, volume: &Value) -> Option<&'a Value> {
+    live.object(&claim_of(volume)?).filter(|claim| volume["spec"]["claimRef"]["uid"] == uid(claim))
+}
+
+/// A reason to skip an object that was terminating before the deletion and is still in use. It may stay for months.
+pub(crate) fn still_terminating(live: &Live, item: &Item) -> Option<Remark> {
+    let object = live.object(&item.key).filter(|object| is_same(&item.object, object))?;
+    let is_used = item.key.kind() != VOLUME || bound_claim(live, object).is_some();
+    let message =
+        "was terminating before the deletion, and still exists; run this command again when it is gone";
+    (is_precaution(item) && is_terminating(&item.object) && is_used)
+        .then(|| Remark::warning("StillTerminating", message))
+}
+
+/// The warning for a volume that is created again. Somebody may have freed its disk.
+pub(crate) fn unverified_disk(item: &Item) -> Option<Remark> {
+    let message = "has gone since it was saved; if its policy was no longer Retain then, its disk is gone too, and it \
+                   has no data";
+    (item.key.kind() == VOLUME && is_precaution(item)).then(|| Remark::warning("DiskUnknown", message))
+}
+
+/// Removes from a `copy` of a volume what the plugin, or its advice, changes when it sets the policy to Retain and back.
+pub(crate) fn remove_own_changes(item: &Item, live: &Value, copy: &mut Value) {
+    let is_kept =
+        annotation(&item.object, KeptVolume::ANNOTATION).is_some() || Reclaim::of(live) == Reclaim::Retain;
+    if item.key.kind() == VOLUME && is_kept {
+        remove(copy, "/spec", &["persistentVolumeReclaimPolicy"]);
+        remove(copy, "/metadata/annotations", &[KeptVolume::ANNOTATION, KeptVolume::FENCE_ANNOTATION]);
+        // Provisioners add and remove their finalizers with the policy.
+        remove(copy, "/metadata", &["finalizers"]);
+    }
+}
+
+/// The objects that say whether a kept volume may get its policy back.
+pub(crate) fn to_read(item: &Item) -> impl Iterator<Item = Key> + use<> {
+    let is_kept = item.key.kind() == VOLUME && annotation(&item.object, KeptVolume::ANNOTATION).is_some();
+    let claim = claim_of(&item.object).filter(|_| is_kept);
+    claim.into_iter().flat_map(|claim| [Key::new(NAMESPACE, "", &claim.namespace), claim])
+}
+
+/// The earlier policy of a live volume, if the claim for which it was kept, its namespace and its owners all exist, and
+/// none of them is at risk.
+pub(crate) fn returning_policy<'a>(
+    archive: &Archive,
+    live: &Live,
+    volume: &'a Value,
+    is_at_risk: impl Fn(&Key) -> bool,
+) -> Option<&'a str> {
+    let (key, claim) = (claim_of(volume)?, bound_claim(live, volume)?);
+    let owners = references(claim).iter().filter_map(|reference| archive.owner_key(&key, reference));
+    let mut needed = owners.chain([key.clone(), Key::new(NAMESPACE, "", &key.namespace)]);
+    let stays = needed.all(|key| live.object(&key).is_some() && !is_at_risk(&key));
+    KeptVolume::earlier_policy(volume, uid(claim)).filter(|_| stays && volume["status"]["phase"] == "Bound")
+}

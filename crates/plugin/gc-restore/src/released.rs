@@ -1,0 +1,158 @@
+//! Finds the volume of a claim whose manifest names none, or one that is gone. A released volume still names its claim.
+
+use serde_json::{Value, json};
+
+use crate::archive::Item;
+use crate::compare::quantity;
+use crate::key::{CLAIM, Key, STATEFUL_SET, kind_of};
+use crate::live::{RequestError, Seen};
+use crate::object::{elements, set, text, uid};
+use crate::plan::Remark;
+use crate::view::View;
+use crate::volumes::{claim_of, detached, volume_of};
+
+/// The result of the search for one claim.
+pub(crate) enum Found {
+    /// The claim to restore, with the name of its volume.
+    Claim(Value),
+    Warning(Remark),
+    /// The claim must not be created, because it would get an empty volume or none.
+    Failure(Remark),
+}
+
+/// The claims that the StatefulSets among `objects` would create with empty volumes, although `volumes` has released
+/// ones for them. Restore them together with `objects`. `namespace` is that of objects that name none.
+pub fn claims_of_templates(objects: &[Value], volumes: &[Value], namespace: &str) -> Vec<Value> {
+    let key_of = |object: &Value, name: &str| {
+        let own = object["metadata"]["namespace"].as_str().filter(|own| !own.is_empty());
+        Key::new(CLAIM, own.unwrap_or(namespace), name)
+    };
+    let saved = objects.iter().filter(|object| kind_of(object) == CLAIM);
+    let saved: Vec<Key> = saved.map(|claim| key_of(claim, text(&claim["metadata"]["name"]))).collect();
+    let released = volumes.iter().filter(|volume| volume["status"]["phase"] == "Released");
+    let unsaved: Vec<Key> = released.filter_map(claim_of).filter(|claim| !saved.contains(claim)).collect();
+    let mut claims = Vec::new();
+    for owner in objects.iter().filter(|object| kind_of(object) == STATEFUL_SET) {
+        let spec = &owner["spec"];
+        let first = spec["ordinals"]["start"].as_u64().unwrap_or(0);
+        let ordinals = first..first.saturating_add(spec["replicas"].as_u64().unwrap_or(1));
+        for template in elements(&spec["volumeClaimTemplates"]) {
+            let prefix =
+                format!("{}-{}-", text(&template["metadata"]["name"]), text(&owner["metadata"]["name"]));
+            let is_meant = |claim: &&Key| {
+                let ordinal = claim.name.strip_prefix(&prefix).and_then(|suffix| suffix.parse().ok());
+                ordinal.is_some_and(|ordinal| ordinals.contains(&ordinal))
+                    && key_of(owner, &claim.name) == **claim
+            };
+            claims.extend(unsaved.iter().filter(is_meant).map(|key| from_template(key, template, spec)));
+        }
+    }
+    claims
+}
+
+/// The claim as the controller of a StatefulSet with this `spec` would create it.
+fn from_template(key: &Key, template: &Value, spec: &Value) -> Value {
+    let mut claim = json!({"apiVersion": "v1", "kind": CLAIM.1, "metadata": template["metadata"], "spec": template["spec"]});
+    set(&mut claim, &["metadata", "namespace"], key.namespace.as_str());
+    set(&mut claim, &["metadata", "name"], key.name.as_str());
+    for (label, value) in spec["selector"]["matchLabels"].as_object().into_iter().flatten() {
+        set(&mut claim, &["metadata", "labels", label], value.clone());
+    }
+    claim
+}
+
+/// `None` if the item is to be restored as it is.
+pub(crate) fn search(
+    view: &View<'_>,
+    item: &Item,
+    volumes: Result<&[Value], &RequestError>,
+) -> Option<Found> {
+    let is_gone = |key: Key| matches!(view.live.get(&key), Seen::Absent) && view.restored(&key).is_none();
+    if item.key.kind() != CLAIM || view.restored(&item.key).is_none() || !volume_of(item).is_none_or(is_gone)
+    {
+        return None;
+    }
+    let live = view.live.object(&item.key).filter(|_| !view.is_going(&item.key));
+    let used = live.map_or("", |live| text(&live["spec"]["volumeName"]));
+    let volumes = match volumes {
+        Ok(volumes) => volumes,
+        Err(_) if !used.is_empty() => return None,
+        Err(error) => return Some(unlisted(error)),
+    };
+    let is_candidate =
+        |volume: &&Value| claim_of(volume).as_ref() == Some(&item.key) && volume["metadata"]["name"] != used;
+    let candidates: Vec<&Value> = volumes.iter().filter(is_candidate).collect();
+    let names = Vec::from_iter(candidates.iter().map(|volume| describe(volume))).join(", ");
+    match candidates[..] {
+        [] => None,
+        _ if live.is_some_and(|live| uid(live) == uid(&item.object)) && !used.is_empty() => None,
+        _ if !used.is_empty() => Some(Found::Warning(detached(
+            used,
+            &format!("an earlier claim of this name had {names}"),
+            view.options,
+        ))),
+        [volume] => Some(bind(item, live, volume)),
+        _ => Some(Found::Failure(Remark::warning(
+            "VolumeAmbiguous",
+            format!(
+                "several volumes belonged to a claim of this name: {names}; choose one in spec.volumeName of the claim's manifest"
+            ),
+        ))),
+    }
+}
+
+fn unlisted(error: &RequestError) -> Found {
+    if error.is_temporary() {
+        return Found::Failure(Remark::warning(
+            "Unreadable",
+            format!("cannot look for its volume: {}", error.message),
+        ));
+    }
+    let message = "may get an empty volume, because you may not look for a released one; if it had data, ask an \
+                   administrator to run this command instead";
+    Found::Warning(Remark::warning("VolumeUnknown", message))
+}
+
+/// Kubernetes leaves a claim pending if it asks for more than the volume that it names can give.
+fn bind(item: &Item, live: Option<&Value>, volume: &Value) -> Found {
+    let (mut claim, has) = (item.object.clone(), &volume["spec"]);
+    set(&mut claim, &["spec", "volumeName"], volume["metadata"]["name"].clone());
+    // Otherwise the claim would get today's default class.
+    if live.is_none() && claim["spec"]["storageClassName"].is_null() {
+        set(&mut claim, &["spec", "storageClassName"], text(&has["storageClassName"]));
+    }
+    let wants = &live.unwrap_or(&claim)["spec"];
+    let sizes =
+        quantity(&has["capacity"]["storage"]).zip(quantity(&wants["resources"]["requests"]["storage"]));
+    let lacks_mode =
+        elements(&wants["accessModes"]).iter().any(|mode| !elements(&has["accessModes"]).contains(mode));
+    let conflicts = [
+        ("storage class", text(&wants["storageClassName"]) != text(&has["storageClassName"])),
+        ("size", sizes.is_some_and(|(capacity, request)| capacity < request)),
+        ("access mode", lacks_mode),
+        ("volume mode", (wants["volumeMode"] == "Block") != (has["volumeMode"] == "Block")),
+    ];
+    let Some((what, _)) = conflicts.into_iter().find(|(_, differs)| *differs) else {
+        return Found::Claim(claim);
+    };
+    let message = format!(
+        "a claim of this name had {}, which has another {what}; change the claim to match",
+        describe(volume)
+    );
+    Found::Failure(Remark::warning("VolumeMismatch", message))
+}
+
+/// The name of a volume, with what helps to choose among several.
+fn describe(volume: &Value) -> String {
+    let is_released = volume["status"]["phase"] == "Released";
+    let details = [
+        volume["spec"]["capacity"]["storage"].as_str().map(String::from),
+        volume["metadata"]["creationTimestamp"].as_str().map(|time| format!("created {time}")),
+        volume["status"]["lastPhaseTransitionTime"]
+            .as_str()
+            .filter(|_| is_released)
+            .map(|time| format!("released {time}")),
+    ];
+    let details: Vec<String> = details.into_iter().flatten().collect();
+    format!("persistentvolume/{} ({})", text(&volume["metadata"]["name"]), details.join(", "))
+}
