@@ -10,6 +10,7 @@ use crate::args::{Format, Preview, advice};
 use crate::cluster::Cluster;
 use crate::commands::change::plan::Edit;
 use crate::commands::preview::Deletion;
+use crate::commands::shared::driver::Driver;
 use crate::commands::{
     Args, Command, change, complete, delete, deleted, held, jobs, lint, orphans, preview, restore, tree, ui,
     wait, why,
@@ -19,6 +20,7 @@ use crate::output::layout::Layout;
 use crate::output::progress::Progress;
 use crate::output::report;
 use crate::output::report::Report;
+use crate::output::style::Style;
 use crate::select::selector;
 
 /// The interactive features of the user's terminal.
@@ -67,8 +69,16 @@ pub fn run_with_width(
     };
     args.connection.drop_unused_namespace();
     args.connection.start_log();
-    execute(&program, &args, (terminal, Layout { columns }), out, err)
-        .unwrap_or_else(|failure| report::print_failure(&failure, err))
+    let wraps = matches!(args.output, Format::Text | Format::Wide)
+        && matches!(args.command, Command::Preview { .. } | Command::Delete(_));
+    let style = Style {
+        is_wide: args.output == Format::Wide,
+        has_color: terminal.has_color,
+        layout: Layout { columns: columns.filter(|_| wraps) },
+        program,
+        cluster_flags: args.connection.cluster_flags(),
+    };
+    execute(&args, &style, terminal, out, err).unwrap_or_else(|failure| report::print_failure(&failure, err))
 }
 
 /// Derives the kubectl command from the executable's name, for example `kubectl cascade` from `kubectl-cascade.exe`
@@ -80,55 +90,48 @@ fn plugin_name(path: &Path) -> Option<String> {
 
 /// Returns the exit status.
 fn execute(
-    program: &str,
     args: &Args,
-    (terminal, layout): (Terminal<'_>, Layout),
+    style: &Style,
+    terminal: Terminal<'_>,
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> Result<u8, Failure> {
-    let command = &args.command;
+    let (command, program) = (&args.command, &style.program);
     let format = if args.output == Format::Wide { Format::Text } else { args.output };
     if matches!(format, Format::Dot | Format::Mermaid) && !matches!(command, Command::Tree { .. }) {
-        return Err(Failure::Other(format!(
-            "only {program} tree can draw a graph; use -o text, json, yaml or name"
-        )));
+        return Err(Failure::new(format!("only {program} tree can draw a graph"))
+            .hint("use -o text, json, yaml or name"));
     }
     if let Command::Complete { words } = command {
         return complete::complete(&args.connection, words, out).map(|()| 0);
     }
     if let Command::Why(why::Flags { from: Some(path), .. }) = command {
-        let style =
-            gc_why::Style { has_color: terminal.has_color, cluster_flags: &args.connection.cluster_flags() };
-        return why::snapshot::replay(
-            path,
-            style,
-            args.output == Format::Wide,
-            Report::new(format, out, err),
-        );
+        return why::snapshot::replay(path, Report::new(format, style, out, err));
     }
     let mut cluster = Cluster::connect(&args.connection)?;
-    cluster.is_wide = args.output == Format::Wide;
     cluster.progress = terminal.progress;
-    cluster.has_color = terminal.has_color;
     if let Command::Ui(flags) = command {
         return ui::ui(&cluster, &args.connection, flags, out).map(|()| 0);
     }
-    let mut report = Report::new(format, out, err);
-    if format == Format::Text && matches!(command, Command::Preview { .. } | Command::Delete(_)) {
-        (cluster.layout, report.layout) = (layout, layout);
-    }
-    let result = answer(program, args, &mut cluster, terminal.input, &mut report);
+    let mut report = Report::new(format, style, out, err);
+    let driver = Driver {
+        input: terminal.input,
+        // The progress indicator exists only if the standard error is a terminal, so a script never waits for an answer.
+        needs_terminal: command.reads_standard_input() && terminal.progress.is_some(),
+        warnings_are_errors: args.connection.warnings_as_errors,
+    };
+    let result = answer(args, &mut cluster, driver, &mut report);
     Ok(report.finish(&cluster, result))
 }
 
 /// Returns whether the command found something that needs attention.
 fn answer(
-    program: &str,
     args: &Args,
     cluster: &mut Cluster,
-    input: Option<&mut dyn BufRead>,
+    driver: Driver<'_>,
     out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
+    let program = &out.style.program;
     match &args.command {
         Command::Why(flags) => why::why(cluster, flags, &args.connection, out),
         Command::Tree { objects } => tree::tree(cluster, objects, out).map(|()| false),
@@ -153,17 +156,17 @@ fn answer(
                 (Some(owner), _) => Edit::RemoveOwner(owner),
                 (None, finalizer) => Edit::RemoveFinalizer(finalizer.as_deref().unwrap_or_default()),
             };
-            change::change(cluster, (objects, &edit, confirmation), input, out).map(|()| false)
+            change::change(cluster, objects, &edit, confirmation, driver, out).map(|()| false)
         }
         Command::Adopt { objects, owner, controller, confirmation } => {
             let owner = selector::one_target(cluster, owner, out)?;
             let edit = Edit::AddOwner { owner: &owner, is_controller: *controller };
-            change::change(cluster, (objects, &edit, confirmation), input, out).map(|()| false)
+            change::change(cluster, objects, &edit, confirmation, driver, out).map(|()| false)
         }
-        Command::Delete(flags) => delete::run(cluster, (program, flags), &args.connection, input, out),
-        Command::Restore(flags) => restore::run(cluster, (program, flags), input, out),
-        Command::Deleted(flags) => deleted::run_as(program, cluster, flags, &args.connection, out),
-        Command::Held(flags) => held::run(cluster, (program, flags), &args.connection, input, out),
+        Command::Delete(flags) => delete::run(cluster, flags, &args.connection, driver, out),
+        Command::Restore(flags) => restore::run(cluster, flags, driver, out),
+        Command::Deleted(flags) => deleted::run(cluster, flags, &args.connection, out),
+        Command::Held(flags) => held::run(cluster, flags, &args.connection, driver, out),
         Command::Ui(_) | Command::Complete { .. } => Ok(false),
     }
 }

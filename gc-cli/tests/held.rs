@@ -264,15 +264,15 @@ fn r5_keep_removes_the_references() {
     world.check(
         "held keep db/orders",
         &expect![[r#"
-        Keep the dependents of database.db.example/orders in shop: 4 objects
-          Kept     1 configmaps: configmap/config
-                   2 persistentvolumeclaims: persistentvolumeclaim/data-1, persistentvolumeclaim/data-2
-                   1 secrets: secret/password
-          Change   remove the references to database.db.example/orders from 3 objects
-          Effect   an object without an owner stays until somebody deletes it
-        error: nothing was changed; to change it without a question, add --yes
-        exit status 3
-    "#]],
+            Keep the dependents of database.db.example/orders in shop: 4 objects
+              Kept     1 configmaps: configmap/config
+                       2 persistentvolumeclaims: persistentvolumeclaim/data-1, persistentvolumeclaim/data-2
+                       1 secrets: secret/password
+              Change   remove the references to database.db.example/orders from 3 objects
+              Effect   an object without an owner stays until somebody deletes it
+            error: nothing was changed; to go on without a question, add --yes
+            exit status 3
+        "#]],
     );
     let dry_run = run(&world.front, "held keep db/orders --dry-run").1;
     world.check(
@@ -917,7 +917,7 @@ fn r5i_confirm_names_the_contents_before_it_asks() {
         Delete the dependents of clusterrole.rbac.authorization.k8s.io/revision: 2 objects
           Deleted   1 customresourcedefinitions.apiextensions.k8s.io: customresourcedefinition.apiextensions.k8s.io/databases.db.example
                     1 namespaces: namespace/team
-        error: nothing was changed; to change it without a question, add --yes
+        error: nothing was changed; to go on without a question, add --yes
         exit status 3
     "#]]);
 }

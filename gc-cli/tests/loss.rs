@@ -282,8 +282,13 @@ fn x10_no_line_is_wider_than_the_terminal() {
 
 /// Stores a revision of the release `web` as Helm does.
 fn store_release(front: &Front, revision: u32, manifest: &str) {
+    store_release_for(front, revision, manifest, "shop");
+}
+
+/// The record is in `shop`, and the objects are in `target`.
+fn store_release_for(front: &Front, revision: u32, manifest: &str, target: &str) {
     let hooks = json!([{"kind": "Job", "name": "clean", "events": ["pre-delete"]}, {"kind": "Job", "name": "check", "events": ["test"]}]);
-    let release = json!({"name": "web", "version": revision, "manifest": manifest, "hooks": hooks, "info": {"status": "deployed"}});
+    let release = json!({"name": "web", "namespace": target, "version": revision, "manifest": manifest, "hooks": hooks, "info": {"status": "deployed"}});
     let mut packed = GzEncoder::new(Vec::new(), Compression::fast());
     packed.write_all(release.to_string().as_bytes()).unwrap();
     let labels = json!({"owner": "helm", "name": "web", "version": revision.to_string()});
@@ -371,4 +376,56 @@ fn x10_failed_save_changes_no_volume() {
             .ends_with("exit status 1\n")
     );
     assert_eq!(writes(&front), [""; 0]);
+}
+
+#[test]
+fn x10_helm_ignores_a_policy_inside_a_list() {
+    let keep = "annotations: {helm.sh/resource-policy: keep}";
+    for (of_list, of_item, is_kept) in [("", keep, false), (keep, "", true)] {
+        let (front, item) = (
+            database(""),
+            format!("{{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {{name: data, {of_item}}}}}"),
+        );
+        store_release(
+            &front,
+            1,
+            &format!("apiVersion: v1\nkind: List\nmetadata: {{{of_list}}}\nitems: [{item}]"),
+        );
+        let output = run(&front, "preview delete --helm web").0;
+        assert_eq!(
+            (output.contains("Helm keeps these"), output.contains("DESTROYED")),
+            (is_kept, !is_kept),
+            "{output}"
+        );
+    }
+}
+
+#[test]
+fn x10_helm_release_of_flux_has_a_target_namespace() {
+    let front = database(
+        r#"ns/app
+        post /api/v1/namespaces/app/persistentvolumeclaims {"metadata": {"name": "data"}}
+        volume pv/of-app app/data
+        define HelmRelease helmreleases.helm.toolkit.fluxcd.io
+        helmreleases/web @shop finalizers=[finalizers.fluxcd.io]"#,
+    );
+    let status = json!({"status": {"storageNamespace": "shop", "history": [{"name": "web"}]}});
+    patch(&front, "/apis/helm.toolkit.fluxcd.io/v1/namespaces/shop/helmreleases/web/status", &status);
+    store_release_for(
+        &front,
+        1,
+        "apiVersion: v1\nkind: PersistentVolumeClaim\nmetadata: {name: data}",
+        "app",
+    );
+    let result: Value =
+        serde_json::from_str(&run(&front, "preview delete helmrelease/web -o json").1).unwrap();
+    assert_eq!(result["volumes"]["destroyed"], json!(["of-app"]));
+}
+
+#[test]
+fn x10_finalizer_without_a_known_controller_names_its_loss() {
+    let (front, _) =
+        start("define Stack stacks.pulumi.com\nstacks/prod @shop finalizers=[finalizer.stack.pulumi.com]");
+    let result: Value = serde_json::from_str(&run(&front, "preview delete stack/prod -o json").1).unwrap();
+    assert!(result["finalizers"][0]["destroys"].is_string(), "{result}");
 }

@@ -215,7 +215,7 @@ fn x2_expected_plan_has_changed() {
         rs/web-1 @shop owners=[deploy/web*!] finalizers=[example.com/hold] deleting
         cm/child @shop owners=[deploy/web, cm/gone]
         $ preview delete cm/child --expect 0123456789abcdef
-        > error: the plan has changed, its digest is now 8b357abd333f5448; run the command without --expect to see it
+        > error: the plan has changed; run the command with --dry-run instead of --expect to see it
         > exit status 3
     "#]]);
 }

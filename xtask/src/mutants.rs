@@ -24,7 +24,7 @@ pub struct Mutants {
 }
 
 /// The crates in which a bug can delete the wrong object or leave garbage behind, with their folders.
-const CRATES: [(&str, &str); 9] = [
+const CRATES: [(&str, &str); 14] = [
     ("gc-queue", "gc-queue"),
     ("gc-api", "crates/decide/gc-api"),
     ("gc-election", "crates/decide/gc-election"),
@@ -32,6 +32,11 @@ const CRATES: [(&str, &str); 9] = [
     ("gc-namespaces", "crates/decide/gc-namespaces"),
     ("gc-ttl", "crates/decide/gc-ttl"),
     ("gc-protection", "crates/decide/gc-in-use"),
+    ("gc-edit", "crates/plugin/gc-edit"),
+    ("gc-held", "crates/plugin/gc-held"),
+    ("gc-fence", "crates/plugin/gc-fence"),
+    ("gc-uninstall", "crates/plugin/gc-uninstall"),
+    ("gc-restore", "crates/plugin/gc-restore"),
     ("gc-core", "gc-core"),
     ("gc-graph", "gc-graph"),
 ];

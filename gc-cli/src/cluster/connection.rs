@@ -138,7 +138,7 @@ impl Connection {
         flags.request_timeout = self.request_timeout.unwrap_or_default();
         flags.disable_compression = self.disable_compression;
         flags.never_prompt = self.never_prompt;
-        let config = Config::load_like_kubectl(&flags).map_err(|error| Failure::Other(error.to_string()))?;
+        let config = Config::load_like_kubectl(&flags).map_err(Failure::of)?;
         log::info!("using {}", self.describe(&config));
         Ok(config)
     }

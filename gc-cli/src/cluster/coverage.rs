@@ -19,10 +19,6 @@ impl Coverage for Cluster {
         Cluster::footer(self)
     }
 
-    fn is_wide(&self) -> bool {
-        self.is_wide
-    }
-
     /// If the user gave `--namespace`, every namespaced name needs `-n`. A kubectl command without `-n` would look up
     /// the name in the context's namespace, which can have another object with the same name.
     fn implied_namespace(&self) -> &str {

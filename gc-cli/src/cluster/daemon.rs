@@ -19,7 +19,7 @@ pub(crate) struct Daemon {
 impl Daemon {
     pub(crate) fn new(url: &str) -> Result<Daemon, Failure> {
         let client = Client::new(&Config::plain(url), &Options::default());
-        let client = client.map_err(|error| Failure::Other(format!("--daemon {url}: {error}")))?;
+        let client = client.map_err(|error| Failure::new(format!("--daemon {url}")).because(error))?;
         Ok(Daemon { label: format!("--daemon {url}"), client, _forward: None })
     }
 
@@ -29,7 +29,7 @@ impl Daemon {
     }
 
     pub(crate) fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
-        let failed = |why: String| Failure::Other(format!("{}: {why}", self.label));
+        let failed = |why: String| Failure::new(&self.label).because(why);
         let answer = self.client.send_ok(&Request::get(path, "application/json"));
         let answer = answer.map_err(|error| match error {
             Error::Status(status) if status.code == 404 => {

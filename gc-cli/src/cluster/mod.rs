@@ -9,7 +9,8 @@ pub(crate) mod owners;
 pub(crate) mod port_forward;
 mod reach;
 mod reader;
+mod related;
 pub(crate) mod types;
 pub(crate) mod users;
 
-pub(crate) use self::reader::{Broken, Cluster, send_in_parallel};
+pub(crate) use self::reader::{Broken, Cluster, Outline, send_in_parallel};

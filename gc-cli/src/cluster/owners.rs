@@ -9,16 +9,6 @@ use crate::cluster::Cluster;
 /// An owner reference, the garbage collector's classification of the owner, and a description of the owner's state.
 pub(crate) type Owner<'a> = (&'a OwnerReference, (Option<Class>, String));
 
-pub(crate) fn has_solid_owner(owners: &[Owner<'_>]) -> bool {
-    owners.iter().any(|(_, (class, _))| *class == Some(Class::Solid))
-}
-
-/// One orphaning owner is not enough to keep an object. kube-controller-manager removes only the reference to that
-/// owner, and then deletes the object if its other owners are gone.
-pub(crate) fn all_are_orphaning(owners: &[Owner<'_>]) -> bool {
-    owners.iter().all(|(_, (class, _))| *class == Some(Class::Orphaned))
-}
-
 /// Reads the owners of an object. Returns the state of each owner, and the verdict that the garbage collector would
 /// reach for the object. The verdict is `None` if any owner cannot be looked up.
 pub(crate) fn judge<'a>(cluster: &Cluster, meta: &'a ObjectMeta) -> (Vec<Owner<'a>>, Option<Verdict>) {

@@ -20,7 +20,7 @@ impl Daemon {
         }
         let forward = PortForward::start(cluster, connection, 0).map_err(|reason| {
             let advice = reason.advice();
-            Failure::Other(format!(
+            Failure::new(format!(
                 "this command needs gc-daemon, or its address in --daemon ({reason}){advice}"
             ))
         })?;

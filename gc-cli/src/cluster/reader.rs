@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use gc_client::wire::{self, Format};
-use gc_client::{ApiResource, Client, Discovery, Error, ObjectMeta, Options, Request};
+use gc_client::{ApiResource, Client, Discovery, Error, MetaRef, ObjectMeta, Options, Request};
 use gc_core::explain::{Inventory, Remaining, Scope};
 use gc_core::{Kinds, Target};
 use gc_graph::{Coordinate, OwnerState, Uid};
@@ -17,8 +17,8 @@ use crate::cluster::connection::Connection;
 use crate::cluster::daemon::Daemon;
 use crate::cluster::types::Types;
 use crate::output::failure::Failure;
-use crate::output::layout::Layout;
 use crate::output::progress::{Progress, Scan};
+use crate::output::style::Style;
 use crate::output::text;
 
 /// The maximum number of concurrent requests.
@@ -47,6 +47,15 @@ impl Display for Broken {
     }
 }
 
+/// How much the inventory has of the [outline](gc_uninstall::scope) of the cluster.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Outline {
+    Unlisted,
+    /// The user may not list everything in all namespaces.
+    Partial,
+    Complete,
+}
+
 /// An API server, and everything that was read from it.
 pub(crate) struct Cluster {
     pub(crate) client: Client,
@@ -55,10 +64,6 @@ pub(crate) struct Cluster {
     pub(crate) types: Types,
     /// Where a change would go, for example `context prod, server https://10.0.0.1`.
     pub(crate) server: String,
-    /// The end of a command that the user may paste, so that it goes to the same cluster.
-    pub(crate) cluster_flags: String,
-    /// Whether `--warnings-as-errors` was given.
-    pub(crate) warnings_are_errors: bool,
     /// The value of `--namespace`, or else the namespace of the kubeconfig context.
     pub(crate) namespace: String,
     /// Whether `--namespace` was given. If so, searches cover only that namespace instead of the whole cluster.
@@ -67,10 +72,6 @@ pub(crate) struct Cluster {
     pub(crate) is_all_namespaces: bool,
     /// Whether the command line can select any number of objects, instead of naming exactly one.
     pub(crate) selects_many: bool,
-    /// Whether `-o wide` was given. If so, the output names all objects instead of only the first few.
-    pub(crate) is_wide: bool,
-    pub(crate) has_color: bool,
-    pub(crate) layout: Layout,
     /// A client for the gc-daemon at the URL in `--daemon`.
     pub(crate) daemon: Option<Daemon>,
     /// gc-daemon's report on what blocks the terminating object. `list` skips the resources that the report covers.
@@ -80,6 +81,7 @@ pub(crate) struct Cluster {
     started: Instant,
     pub(crate) inventory: Inventory,
     pub(crate) listed: BTreeSet<Scope>,
+    pub(crate) outline: Outline,
     /// Resources for which a list or a read failed with 403.
     pub(crate) forbidden: BTreeSet<String>,
     /// The error for each unavailable API version, and for each resource whose list or read failed for a reason
@@ -98,10 +100,10 @@ pub(crate) struct Cluster {
 impl Cluster {
     pub(crate) fn connect(connection: &Connection) -> Result<Cluster, Failure> {
         let started = Instant::now();
-        let other = |error: gc_client::ConfigError| Failure::Other(error.to_string());
         let config = connection.config()?;
         let user_agent = concat!("kubectl-gc/", env!("CARGO_PKG_VERSION")).into();
-        let client = Client::new(&config, &Options { user_agent, ..Options::default() }).map_err(other)?;
+        let client =
+            Client::new(&config, &Options { user_agent, ..Options::default() }).map_err(Failure::of)?;
         let of_context = if config.namespace().is_empty() { "default" } else { config.namespace() };
         let (discovery, types) = Types::discover(&client)?;
         // Measure the clock skew with the `Date` header of a cheap request.
@@ -112,15 +114,10 @@ impl Cluster {
             discovery,
             types,
             server: connection.describe(&config),
-            cluster_flags: connection.cluster_flags(),
-            warnings_are_errors: connection.warnings_as_errors,
             client,
             is_namespace_given: connection.namespace.is_some(),
             is_all_namespaces: connection.all_namespaces,
             selects_many: false,
-            is_wide: false,
-            has_color: false,
-            layout: Layout::default(),
             daemon: None,
             remaining: Remaining::default(),
             progress: None,
@@ -128,6 +125,7 @@ impl Cluster {
             namespace: connection.namespace.clone().unwrap_or_else(|| of_context.to_owned()),
             inventory: Inventory::default(),
             listed: BTreeSet::new(),
+            outline: Outline::Unlisted,
             forbidden: BTreeSet::new(),
             broken: BTreeMap::new(),
             failed_reads: Mutex::default(),
@@ -194,24 +192,32 @@ impl Cluster {
         Ok(list["items"].as_array().cloned().unwrap_or_default())
     }
 
+    /// The whole PersistentVolumes that are wanted.
+    pub(crate) fn list_volumes(&self, is_wanted: impl Fn(&Value) -> bool) -> Result<Vec<Value>, Error> {
+        let mut volumes = Vec::new();
+        if let Some(resource) = self.built_in("", "persistentvolumes") {
+            self.client
+                .list_objects(resource, "", &mut |volume| volumes.extend(Some(volume).filter(&is_wanted)))?;
+        }
+        Ok(volumes)
+    }
+
     /// The API server's time in seconds since the Unix epoch.
     pub(crate) fn now_s(&self) -> i64 {
         local_time_s() + self.clock_skew_s
     }
 
-    /// Formats the names of `objects` as "a, b, c and 5 more". With `-o wide`, no name is omitted.
-    pub(crate) fn names(&self, objects: &[Uid], shown_namespace: &str) -> String {
-        self.names_among(objects, 0, shown_namespace)
+    /// Formats the names of `objects` as "a, b, c and 5 more". Those outside the current namespace have `-n`.
+    pub(crate) fn names(&self, objects: &[Uid], style: &Style) -> String {
+        style.list(&self.all_names(objects, &self.namespace))
     }
 
-    /// Like [`Cluster::names`], but `objects` may be only a sample, and `count` is the total number.
-    pub(crate) fn names_among(&self, objects: &[Uid], count: usize, shown_namespace: &str) -> String {
+    /// The names of `objects`, sorted. Those outside `shown_namespace` have `-n`.
+    pub(crate) fn all_names(&self, objects: &[Uid], shown_namespace: &str) -> Vec<String> {
         let nodes = objects.iter().filter_map(|uid| self.inventory.graph().get(uid));
         let mut names: Vec<String> = nodes.map(|node| text::node_name(node, shown_namespace)).collect();
         names.sort_unstable();
-        let count = count.max(names.len());
-        names.truncate(if self.is_wide { count } else { 3 });
-        text::and_more(names.join(", "), count - names.len())
+        names
     }
 
     /// Reads an object and adds it to the inventory.
@@ -305,12 +311,14 @@ impl Cluster {
             return Ok(());
         }
         if let Some(reason) = resources.find_map(|it| self.broken.get(&it)) {
-            return Err(Failure::Incomplete(format!("the API server cannot list these objects: {reason}")));
+            return Err(Failure::incomplete(format!("the API server cannot list these objects: {reason}")));
         }
-        Err(Failure::Other(match self.searched_namespace() {
-            "" => "you may not list these objects in all namespaces; add -n NAMESPACE".into(),
-            namespace => format!("you may not list these objects in the namespace {namespace:?}"),
-        }))
+        Err(match self.searched_namespace() {
+            "" => Failure::new("you may not list these objects in all namespaces").hint("add -n NAMESPACE"),
+            namespace => {
+                Failure::new(format!("you may not list these objects in the namespace {namespace:?}"))
+            }
+        })
     }
 
     /// Returns `namespace/NAME` if the namespace is terminating, and `None` if it is not or cannot be read.
@@ -330,6 +338,7 @@ impl Cluster {
     pub(crate) fn forget(&mut self) {
         self.inventory = Inventory::default();
         self.listed.clear();
+        self.outline = Outline::Unlisted;
         self.forbidden.clear();
         self.broken.clear();
         lock(&self.failed_reads).clear();
@@ -356,12 +365,22 @@ impl Cluster {
 
     /// Lists the objects in `scopes` in parallel, and adds them to the inventory.
     pub(crate) fn list(&mut self, scopes: Vec<Scope>) {
+        self.list_filtered(&scopes, |_, _, _| true);
+        self.listed.extend(scopes);
+    }
+
+    /// Like [`Cluster::list`], but adds only the wanted objects, and does not count the scopes as listed.
+    pub(super) fn list_filtered(
+        &mut self,
+        scopes: &[Scope],
+        is_wanted: impl Fn(&ApiResource, &MetaRef<'_>, &Kinds) -> bool + Sync,
+    ) {
         self.broken.extend(self.discovery.failed.iter().map(unavailable));
         let mut lists: Vec<(&ApiResource, &str)> = Vec::new();
         let needs_list =
             |it: &&ApiResource| is_relevant(it) && !self.remaining.watched.contains(&it.to_string());
         for resource in self.discovery.resources.iter().filter(needs_list) {
-            for scope in &scopes {
+            for scope in scopes {
                 match scope {
                     Scope::Cluster => lists.push((resource, "")),
                     Scope::Namespace(namespace) if resource.namespaced => lists.push((resource, namespace)),
@@ -379,7 +398,9 @@ impl Cluster {
         send_in_parallel(lists, |(resource, namespace)| {
             let Some(source) = lock(&inventory).add_resource(resource) else { return };
             let listed = self.client.list(resource, namespace, &mut |meta| {
-                lock(&inventory).observe(source, &meta);
+                if is_wanted(resource, &meta, &self.kinds) {
+                    lock(&inventory).observe(source, &meta);
+                }
                 scan.add_object();
             });
             scan.finish_list();
@@ -391,13 +412,17 @@ impl Cluster {
         for (resource, error) in failures.into_inner().unwrap_or_else(PoisonError::into_inner) {
             self.note_failure(resource, &error);
         }
-        self.listed.extend(scopes);
     }
 
     /// Reads each owner that no list returned, up to `OWNER_READS_MAX` per namespace, and records whether it exists.
     pub(crate) fn read_missing_owners(&mut self) {
         let mut owners: BTreeMap<&str, BTreeSet<Coordinate>> = BTreeMap::new();
-        for node in self.inventory.graph().nodes() {
+        // The outline leaves out most owners of its namespaced objects on purpose.
+        let has_all = self.outline == Outline::Unlisted || self.listed.contains(&Scope::Cluster);
+        let is_listed = |namespace: &str| {
+            has_all || namespace.is_empty() || self.listed.contains(&Scope::Namespace(namespace.into()))
+        };
+        for node in self.inventory.graph().nodes().filter(|node| is_listed(node.namespace())) {
             let owners = owners.entry(node.namespace()).or_default();
             let missing = node.owner_states().filter(|(_, owner)| !matches!(owner, OwnerState::Observed(_)));
             for owner in missing.map(|(reference, _)| reference.coordinate_in(node.namespace())) {

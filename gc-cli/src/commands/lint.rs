@@ -48,9 +48,9 @@ pub(crate) fn lint(
     } else if words.is_empty() && !flags.has_filter() {
         // Do not check the cluster instead of a file whose name is an unset shell variable.
         if !flags.filename.is_empty() || flags.kustomize.is_some() {
-            return Err(Failure::Other(
-                "the file name is empty; name a file, or none to check the cluster".into(),
-            ));
+            return Err(
+                Failure::new("the file name is empty").hint("name a file, or none to check the cluster")
+            );
         }
         cluster.list_all()?;
         let nodes = cluster.inventory.graph().nodes().filter(|node| !node.is_virtual());
@@ -114,7 +114,7 @@ fn read_manifests(flags: &SelectorFlags, out: &mut Report<'_>) -> Result<Vec<Man
     let labels = selector::manifest_filter(flags, out)?;
     let mut manifests = manifests::read(flags)?;
     if manifests.is_empty() {
-        return Err(Failure::Other("the input has no objects, so nothing was checked".into()));
+        return Err(Failure::new("the input has no objects, so nothing was checked"));
     }
     manifests.retain(|manifest| labels.matches(&manifest.object));
     if manifests.is_empty() {

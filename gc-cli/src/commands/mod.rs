@@ -10,7 +10,7 @@ pub(crate) mod lint;
 pub(crate) mod orphans;
 pub(crate) mod preview;
 pub(crate) mod restore;
-mod shared;
+pub(crate) mod shared;
 pub(crate) mod tree;
 pub(crate) mod ui;
 pub(crate) mod wait;
@@ -127,4 +127,18 @@ pub(crate) enum Command {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         words: Vec<String>,
     },
+}
+
+impl Command {
+    /// Whether a command that asks a question has `-f -`.
+    pub(crate) fn reads_standard_input(&self) -> bool {
+        let files = match self {
+            Command::Release { objects, .. }
+            | Command::Adopt { objects, .. }
+            | Command::Delete(delete::Flags { objects, .. }) => &objects.flags.filename,
+            Command::Restore(flags) => &flags.filename,
+            _ => return false,
+        };
+        files.iter().any(|argument| argument.to_string_lossy().split(',').any(|file| file == "-"))
+    }
 }

@@ -44,11 +44,9 @@ pub(crate) fn orphans(cluster: &mut Cluster, out: &mut Report<'_>) -> Result<boo
         writeln!(out, "No missing owners were found.")?;
     } else {
         let mut rows = vec![["OWNER", "PROBLEM", "DEPENDENTS"].map(str::to_owned).to_vec()];
-        rows.extend(
-            found.iter().map(|((owner, problem), uids)| {
-                vec![owner.clone(), problem.clone(), cluster.names(uids, "")]
-            }),
-        );
+        rows.extend(found.iter().map(|((owner, problem), uids)| {
+            vec![owner.clone(), problem.clone(), out.style.list(&cluster.all_names(uids, ""))]
+        }));
         write_table(out, "", &rows)?;
     }
     Ok(!found.is_empty())

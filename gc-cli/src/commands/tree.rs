@@ -12,6 +12,7 @@ use crate::cluster::Cluster;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::row::Row;
+use crate::output::style::Style;
 use crate::output::text::{and_more, node_name, write_table};
 use crate::output::{graph, json};
 use crate::select::selector::select;
@@ -47,7 +48,7 @@ pub(crate) fn tree(cluster: &mut Cluster, objects: &Objects, out: &mut Report<'_
     let (mut rows, mut covered) = (Vec::new(), BTreeSet::new());
     for node in nodes {
         if !covered.contains(&node.uid()) || node.owners().any(|owner| !covered.contains(&owner.uid())) {
-            rows.extend(rows_of(cluster, node));
+            rows.extend(rows_of(cluster, node, out.style));
         }
         covered.extend(descendants(node).into_iter().chain([node]).map(Node::uid));
     }
@@ -60,7 +61,7 @@ pub(crate) fn tree(cluster: &mut Cluster, objects: &Objects, out: &mut Report<'_
 }
 
 /// The lines of the tree around one object.
-fn rows_of(cluster: &Cluster, node: Node<'_>) -> Vec<Row> {
+fn rows_of(cluster: &Cluster, node: Node<'_>, style: &Style) -> Vec<Row> {
     let inventory = &cluster.inventory;
     let namespace = if cluster.selects_many { cluster.shown_namespace() } else { node.namespace() };
     let above = ancestors(node);
@@ -74,7 +75,7 @@ fn rows_of(cluster: &Cluster, node: Node<'_>) -> Vec<Row> {
         above: &above,
         printed: BTreeSet::new(),
         namespace,
-        is_wide: cluster.is_wide,
+        is_wide: style.is_wide,
         rows: Vec::new(),
     };
     tops.into_iter().for_each(|top| printer.print(top));

@@ -34,7 +34,7 @@ pub(crate) fn ui(
             writeln!(out, "Forwarding to {}.", printable(&forward.pod))?;
             open(&format!("{}{page}", forward.url), args, out)?;
             forward.wait();
-            Err(Failure::Other(format!("lost the connection to {}; run the command again", forward.pod)))
+            Err(Failure::new(format!("lost the connection to {}", forward.pod)).hint("run the command again"))
         }
         Err(reason) => {
             writeln!(out, "Watching the cluster from this machine: {}.", printable(&reason.to_string()))?;
@@ -45,18 +45,19 @@ pub(crate) fn ui(
 
 fn serve(config: Config, page: &str, args: &Ui, out: &mut dyn Write) -> Result<(), Failure> {
     let address = TcpListener::bind((Ipv4Addr::LOCALHOST, args.port)).and_then(|it| it.local_addr());
-    let address =
-        address.map_err(|error| Failure::Other(format!("--port {}: {error}; use a free port", args.port)))?;
+    let address = address.map_err(|error| {
+        Failure::new(format!("--port {}", args.port)).because(error).hint("use a free port")
+    })?;
     let bind = format!("--metrics-bind-address={address}");
     let flags = ["gc-daemon", "--dry-run", "--controllers=garbage-collector-controller", &bind];
-    let flags = Flags::from_args(flags.map(OsString::from)).map_err(|exit| Failure::Other(exit.text))?;
+    let flags = Flags::from_args(flags.map(OsString::from)).map_err(|exit| Failure::new(exit.text))?;
     #[cfg(unix)]
     gc_daemon::open_files::raise_limit();
     // The in-process gc-daemon stops when this function returns and drops `_stop`.
     let (_stop, stopped) = crossbeam_channel::bounded(0);
     let run = move || gc_daemon::daemon::daemon_with_config(&flags, &config, &stopped);
     let dry_run = thread::Builder::new().name("event-loop".into()).spawn(run);
-    let dry_run = dry_run.map_err(|error| Failure::Other(format!("cannot start a thread: {error}")))?;
+    let dry_run = dry_run.map_err(|error| Failure::new("cannot start a thread").because(error))?;
     while !dry_run.is_finished() {
         if TcpStream::connect(address).is_ok() {
             open(&format!("http://{address}{page}"), args, out)?;
@@ -64,7 +65,7 @@ fn serve(config: Config, page: &str, args: &Ui, out: &mut dyn Write) -> Result<(
         }
         thread::sleep(Duration::from_millis(10));
     }
-    dry_run.join().unwrap_or_else(|_| Err("the dry run has panicked".into())).map_err(Failure::Other)
+    dry_run.join().unwrap_or_else(|_| Err("the dry run has panicked".into())).map_err(Failure::new)
 }
 
 fn open(url: &str, args: &Ui, out: &mut dyn Write) -> Result<(), Failure> {

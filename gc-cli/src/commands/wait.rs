@@ -15,6 +15,7 @@ use crate::cluster::Cluster;
 use crate::output::failure::Failure;
 use crate::output::json::{self, Document};
 use crate::output::report::{Report, describe_failures};
+use crate::output::style::Style;
 use crate::output::text::{and_more, contents_namespace, printable};
 use crate::select::selector::{Selection, manifest_filter, select};
 
@@ -48,18 +49,13 @@ pub(crate) fn wait(
         return Ok(());
     }
     // A category has fewer types while an API is not available, so the selection can lack objects.
-    if let Some(failures) = describe_failures(cluster) {
-        return Err(Failure::Incomplete(format!("the selection is incomplete, because {failures}")));
+    if let Some(failures) = describe_failures(cluster, out.style) {
+        return Err(Failure::incomplete(format!("the selection is incomplete, because {failures}")));
     }
     let start = Instant::now();
     // A missing object is not an error: the deletion may have finished before this command started.
     for (target, _) in &selection.missing {
-        write(
-            cluster,
-            target,
-            (start, &format!("{} does not exist", cluster.target_name(target)), true),
-            out,
-        )?;
+        write(cluster, target, start, &format!("{} does not exist", cluster.target_name(target)), true, out)?;
     }
     let awaited = selection.found.into_iter().map(|it| Awaited {
         target: it.target,
@@ -80,7 +76,7 @@ pub(crate) fn wait(
         if left.is_zero() {
             let exist = if awaited.len() == 1 { "exists" } else { "exist" };
             let names = and_more(cluster.target_name(&first.target), awaited.len() - 1);
-            return Err(Failure::Other(format!("timed out; {names} still {exist}")));
+            return Err(Failure::new(format!("timed out; {names} still {exist}")));
         }
         thread::sleep(pause.min(left));
         pause = (2 * pause).min(PAUSE_MAX);
@@ -124,23 +120,25 @@ fn poll(
             Err(error) => return Err(error.into()),
         };
         let Some(meta) = meta else {
-            write(cluster, target, (start, &format!("{shown} is gone"), true), out)?;
+            write(cluster, target, start, &format!("{shown} is gone"), true, out)?;
             continue;
         };
         let state = if meta.being_deleted {
-            blockers(cluster, target, uid)
+            blockers(cluster, target, uid, out.style)
         } else {
             "is not being deleted yet".into()
         };
         let text = format!("{shown} {state}");
         if text != *last {
-            write(cluster, target, (start, &text, false), out)?;
+            write(cluster, target, start, &text, false, out)?;
             (*last, *written) = (text, Instant::now());
         } else if HINT_AFTER <= written.elapsed() {
             write(
                 cluster,
                 target,
-                (start, &format!("nothing has changed; see {program} why {shown}"), false),
+                start,
+                &format!("nothing has changed; see {program} why {shown}"),
+                false,
                 out,
             )?;
             *written = Instant::now();
@@ -166,7 +164,9 @@ fn is_definition_gone(cluster: &Cluster, target: &Target) -> bool {
 fn write(
     cluster: &Cluster,
     target: &Target,
-    (start, text, is_gone): (Instant, &str, bool),
+    start: Instant,
+    text: &str,
+    is_gone: bool,
     out: &mut Report<'_>,
 ) -> io::Result<()> {
     let mut change = json!({"time": json::time(cluster.now_s()), "isGone": is_gone, "state": text});
@@ -184,14 +184,14 @@ fn write(
 }
 
 /// Describes what blocks the deletion of a terminating object.
-fn blockers(cluster: &mut Cluster, target: &Target, uid: &Uid) -> String {
+fn blockers(cluster: &mut Cluster, target: &Target, uid: &Uid, style: &Style) -> String {
     cluster.list_holders(uid);
     let causes = cluster.inventory.causes(std::slice::from_ref(uid));
     let titles: Vec<String> = causes
         .iter()
         .map(|found| {
             gc_why::Reason::from(&found.cause)
-                .title(&cluster.names(&found.objects, contents_namespace(target)))
+                .title(&style.list(&cluster.all_names(&found.objects, contents_namespace(target))))
         })
         .collect();
     format!("is being deleted. {}", titles.join(". "))

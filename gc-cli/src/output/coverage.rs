@@ -9,8 +9,6 @@ pub(crate) trait Coverage {
     fn not_included(&self) -> Vec<String>;
     /// The same in sentences, without the failed requests that only add details.
     fn footer(&self) -> Vec<String>;
-    /// Whether `-o wide` was given.
-    fn is_wide(&self) -> bool;
     /// The namespace that `-o name` omits.
     fn implied_namespace(&self) -> &str;
 }

@@ -1,56 +1,108 @@
 //! Errors, printed as kubectl prints them.
 
-use std::{fmt, io};
+use std::{error, fmt, io};
 
 use gc_client::{CONNECTION_REFUSED, Error};
 
+/// What has failed, the error that has caused it, and what the user can do.
 #[derive(Debug)]
-pub(crate) enum Failure {
-    /// Any other error, such as an invalid argument or configuration, a timeout, or a failed request to gc-daemon.
-    Other(String),
+pub(crate) struct Failure {
+    pub(crate) kind: Kind,
+    /// Empty if the source says it all.
+    message: String,
+    source: Option<Box<dyn error::Error + Send + Sync>>,
+    hints: Vec<String>,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Kind {
+    /// For example an invalid argument or configuration, a timeout, or a failed request.
+    Failed,
     /// No object has this UID.
     UnknownUid(String),
-    /// A request to the API server failed.
-    Request(Error),
-    /// The command refused to continue: a change is unsafe or was not confirmed, or the plan is no longer the one that
-    /// the user saw. The exit status is 3.
-    Refused(String),
+    /// A change is unsafe or was not confirmed, or the plan is no longer the one that the user saw. The exit status is 3.
+    Refused,
     /// Requests failed, and the message says so. No separate warning about an incomplete answer precedes it.
-    Incomplete(String),
-    Output(io::Error),
+    Incomplete,
+}
+
+impl Failure {
+    pub(crate) fn new(message: impl Into<String>) -> Failure {
+        Failure { kind: Kind::Failed, message: message.into(), source: None, hints: Vec::new() }
+    }
+
+    /// An error whose own message is meant for the user.
+    pub(crate) fn of(source: impl Into<Box<dyn error::Error + Send + Sync>>) -> Failure {
+        Failure::new("").because(source)
+    }
+
+    pub(crate) fn refused(message: impl Into<String>) -> Failure {
+        Failure { kind: Kind::Refused, ..Failure::new(message) }
+    }
+
+    pub(crate) fn incomplete(message: impl Into<String>) -> Failure {
+        Failure { kind: Kind::Incomplete, ..Failure::new(message) }
+    }
+
+    pub(crate) fn unknown_uid(uid: &str) -> Failure {
+        Failure { kind: Kind::UnknownUid(uid.into()), ..Failure::new(format!("no object has the UID {uid}")) }
+    }
+
+    pub(crate) fn because(self, source: impl Into<Box<dyn error::Error + Send + Sync>>) -> Failure {
+        Failure { source: Some(source.into()), ..self }
+    }
+
+    pub(crate) fn hint(mut self, hint: impl Into<String>) -> Failure {
+        self.hints.push(hint.into());
+        self
+    }
+
+    pub(crate) fn hint_if(self, applies: bool, hint: impl Into<String>) -> Failure {
+        if applies { self.hint(hint) } else { self }
+    }
+
+    /// The error, if this is nothing but a failed request to the API server.
+    pub(crate) fn request(&self) -> Option<&Error> {
+        self.source.as_ref().filter(|_| self.message.is_empty())?.downcast_ref()
+    }
+
+    /// The line for the standard error.
+    pub(crate) fn line(&self) -> String {
+        let hints: String = self.hints.iter().map(|hint| format!("; {hint}")).collect();
+        match self.request() {
+            Some(Error::Status(status)) if !status.reason.is_empty() => {
+                format!("Error from server ({}): {}{hints}", status.reason, status.message)
+            }
+            Some(Error::Transport { request, cause }) => {
+                format!("Unable to connect to the server: {request}: {cause}{hints}")
+            }
+            _ => format!("error: {self}"),
+        }
+    }
 }
 
 impl From<io::Error> for Failure {
     fn from(error: io::Error) -> Failure {
-        Failure::Output(error)
+        Failure::new("cannot write the output").because(error)
     }
 }
 
 impl From<Error> for Failure {
     fn from(error: Error) -> Failure {
-        Failure::Request(error)
+        let is_down = matches!(&error, Error::Transport { cause, .. } if cause == CONNECTION_REFUSED);
+        Failure::of(error)
+            .hint_if(is_down, "check that the cluster runs, and the server's URL in the kubeconfig")
     }
 }
 
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Failure::Other(message) | Failure::Refused(message) | Failure::Incomplete(message) => {
-                write!(f, "error: {message}")
-            }
-            Failure::UnknownUid(uid) => write!(f, "error: no object has the UID {uid}"),
-            Failure::Request(Error::Status(status)) if !status.reason.is_empty() => {
-                write!(f, "Error from server ({}): {}", status.reason, status.message)
-            }
-            Failure::Request(Error::Transport { request, cause }) => {
-                write!(f, "Unable to connect to the server: {request}: {cause}")?;
-                if cause == CONNECTION_REFUSED {
-                    f.write_str("; check that the cluster runs, and the server's URL in the kubeconfig")?;
-                }
-                Ok(())
-            }
-            Failure::Request(error) => write!(f, "error: {error}"),
-            Failure::Output(error) => write!(f, "error: cannot write the output: {error}"),
+        f.write_str(&self.message)?;
+        if let Some(source) = &self.source {
+            write!(f, "{}{source}", if self.message.is_empty() { "" } else { ": " })?;
         }
+        self.hints.iter().try_for_each(|hint| write!(f, "; {hint}"))
     }
 }
+
+impl error::Error for Failure {}

@@ -9,4 +9,5 @@ pub(crate) mod progress;
 pub(crate) mod report;
 pub(crate) mod row;
 pub(crate) mod section;
+pub(crate) mod style;
 pub(crate) mod text;

@@ -6,9 +6,10 @@ use serde_json::{Value, json};
 
 use crate::args::Format;
 use crate::output::coverage::Coverage;
-use crate::output::failure::Failure;
+use crate::output::failure::{Failure, Kind};
 use crate::output::json;
 use crate::output::layout::Layout;
+use crate::output::style::Style;
 use crate::output::text::and_more;
 
 /// The output of a command. Text is written to it, and results for scripts are added with [`Report::add`].
@@ -16,7 +17,7 @@ pub(crate) struct Report<'a> {
     pub(crate) format: Format,
     /// Whether the results form one document with the field `items`, however many there are.
     pub(crate) has_items: bool,
-    pub(crate) layout: Layout,
+    pub(crate) style: &'a Style,
     out: &'a mut dyn Write,
     err: &'a mut dyn Write,
     text: Vec<u8>,
@@ -29,12 +30,17 @@ pub(crate) struct Report<'a> {
 }
 
 impl<'a> Report<'a> {
-    pub(crate) fn new(format: Format, out: &'a mut dyn Write, err: &'a mut dyn Write) -> Report<'a> {
-        let (layout, text, results, warnings, errors) = Default::default();
+    pub(crate) fn new(
+        format: Format,
+        style: &'a Style,
+        out: &'a mut dyn Write,
+        err: &'a mut dyn Write,
+    ) -> Report<'a> {
+        let (text, results, warnings, errors) = Default::default();
         Report {
             format,
             has_items: false,
-            layout,
+            style,
             out,
             err,
             text,
@@ -57,6 +63,37 @@ impl<'a> Report<'a> {
         }
     }
 
+    /// Writes text after an empty line.
+    pub(crate) fn paragraph(&mut self, text: &str) -> io::Result<()> {
+        self.style.layout.paragraph(&mut self.text, text)
+    }
+
+    /// Writes text whose lines all begin with `indent`.
+    pub(crate) fn lines(&mut self, indent: &str, text: &str) -> io::Result<()> {
+        self.style.layout.lines(&mut self.text, indent, text)
+    }
+
+    pub(crate) fn table(&mut self, indent: &str, rows: &[Vec<String>]) -> io::Result<()> {
+        self.style.layout.table(&mut self.text, indent, rows)
+    }
+
+    /// Tells the user something that they need in any format, and the command that goes with it.
+    pub(crate) fn advise(&mut self, text: &str, command: &str) {
+        if self.format != Format::Text {
+            return self.warn(format!("{text} {command}"));
+        }
+        let layout = self.style.layout;
+        self.text
+            .extend(format!("\n{}\n{}\n", layout.fill("", "", text), layout.command("  ", command)).bytes());
+    }
+
+    /// Removes the empty lines at the end of the text.
+    pub(crate) fn trim_end(&mut self) {
+        while self.text.ends_with(b"\n\n") {
+            self.text.pop();
+        }
+    }
+
     pub(crate) fn warn(&mut self, warning: String) {
         if !self.warnings.contains(&warning) {
             self.warnings.push(warning);
@@ -74,9 +111,10 @@ impl<'a> Report<'a> {
 
     /// Prints the warnings and the text so far. If requests have failed, the first line says so.
     pub(crate) fn print(&mut self, cluster: &dyn Coverage) -> io::Result<()> {
-        let failures = describe_failures(cluster);
+        let failures = describe_failures(cluster, self.style);
         if let Some(failures) = failures.as_ref().filter(|_| failures != self.told_failures) {
-            let line = self.layout.fill("", "  ", &format!("This answer is incomplete, because {failures}"));
+            let line =
+                self.style.layout.fill("", "  ", &format!("This answer is incomplete, because {failures}"));
             // In text, the line must reach whoever reads the answer. Other formats have to stay parsable.
             if self.format == Format::Text && !self.text.is_empty() {
                 writeln!(self.out, "{line}\n")?;
@@ -87,7 +125,7 @@ impl<'a> Report<'a> {
         self.told_failures = failures;
         // Ignore errors of the standard error, because there is nowhere left to report them.
         for warning in self.warnings.drain(..) {
-            let _ = writeln!(self.err, "{}", self.layout.fill("Warning: ", "  ", &warning));
+            let _ = writeln!(self.err, "{}", self.style.layout.fill("Warning: ", "  ", &warning));
         }
         self.out.write_all(&std::mem::take(&mut self.text))?;
         self.out.flush()
@@ -102,8 +140,8 @@ impl<'a> Report<'a> {
             false
         });
         let has_answer = has_ended && !(self.has_failed() && self.text.is_empty() && self.results.is_empty());
-        if self.errors.iter().any(|it| matches!(it, Failure::Incomplete(_))) {
-            self.told_failures = describe_failures(cluster);
+        if self.errors.iter().any(|it| it.kind == Kind::Incomplete) {
+            self.told_failures = describe_failures(cluster, self.style);
         }
         let formatted = if has_answer { self.format_results(cluster) } else { Ok(()) };
         match formatted.and_then(|()| self.print(cluster)) {
@@ -114,11 +152,11 @@ impl<'a> Report<'a> {
         }
         if has_answer && !matches!(self.format, Format::Json | Format::Yaml) {
             for line in cluster.footer() {
-                let _ = self.layout.paragraph(self.err, &line);
+                let _ = self.style.layout.paragraph(self.err, &line);
             }
         }
         // An error (1) takes precedence over a refusal (3).
-        match self.errors.iter().map(|failure| print_wrapped(failure, self.layout, self.err)).min() {
+        match self.errors.iter().map(|failure| print_wrapped(failure, self.style.layout, self.err)).min() {
             Some(status) => status,
             None if needs_attention => 2,
             None => u8::from(!cluster.failures().is_empty()),
@@ -151,14 +189,14 @@ pub(crate) fn print_failure(failure: &Failure, err: &mut dyn Write) -> u8 {
 }
 
 fn print_wrapped(failure: &Failure, layout: Layout, err: &mut dyn Write) -> u8 {
-    let _ = writeln!(err, "{}", layout.fill("", "  ", &failure.to_string()));
-    if matches!(failure, Failure::Refused(_)) { 3 } else { 1 }
+    let _ = writeln!(err, "{}", layout.fill("", "  ", &failure.line()));
+    if failure.kind == Kind::Refused { 3 } else { 1 }
 }
 
 /// Says in one line which requests have failed, and why. Returns `None` if none has.
-pub(crate) fn describe_failures(cluster: &dyn Coverage) -> Option<String> {
+pub(crate) fn describe_failures(cluster: &dyn Coverage, style: &Style) -> Option<String> {
     let failures = cluster.failures();
-    let shown = if cluster.is_wide() { failures.len() } else { failures.len().min(3) };
+    let shown = failures.len().min(style.shown_max());
     let named: Vec<String> =
         failures.iter().take(shown).map(|(what, reason)| format!("{what} ({reason})")).collect();
     (!failures.is_empty())

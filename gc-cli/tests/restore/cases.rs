@@ -398,7 +398,7 @@ fn claims_take_only_their_own_retained_volumes() {
         >   PersistentVolumeClaim   -n shop   b, c, d and 1 more
         >   persistentvolumeclaim/e: bound to persistentvolume/saved again
         >   Warning: persistentvolumeclaim/d: gets a new volume without the old data: persistentvolume/destroyed is gone
-        >   Warning: persistentvolumeclaim/c: gets a new volume without the old data: persistentvolume/doomed is being deleted
+        >   Warning: persistentvolumeclaim/c: gets a new volume without the old data: persistentvolume/doomed still exists, but its policy destroys it; to keep it, run this at once, before the restore: kubectl patch persistentvolume/doomed -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
         >   Warning: persistentvolumeclaim/b: gets a new volume without the old data: persistentvolume/taken belongs to the claim other/b
         >
         > Already in the cluster: 2 objects
@@ -452,13 +452,18 @@ fn failure_stops_only_the_objects_that_need_it() {
         saved {apiVersion: v1, kind: Secret, metadata: {name: b}}
         saved {apiVersion: v1, kind: ConfigMap, metadata: {name: c}}
         $ restore -f DIR/dump.yaml --dry-run
-        > Create 1 object
+        > Create 2 objects
         >   ConfigMap   -n shop   c
+        >   Secret      -n shop   b
         >
-        > Cannot restore 3 objects
+        > Cannot restore 2 objects
         >   configmap/a: needs app.a.io/app, which is not restored
-        >   secret/b: error 422
         >   app.a.io/app: the server has no kind App in a.io/v1; install its definition first
+        >
+        > The server's check has changed this part of the plan:
+        >
+        > Cannot restore 1 object
+        >   secret/b: error 422
         >
         > To make exactly this change, replace --dry-run with --expect DIGEST
         > error: cannot restore 3 objects; remove the cause, and run the command again
@@ -519,7 +524,8 @@ fn change_during_the_question_is_noticed() {
         Create 1 object
           ConfigMap   -n shop   a
 
-        Do you want to restore 1 object in CLUSTER? [y/N] Created 0 objects.
+        Do you want to restore 1 object in CLUSTER? [y/N] 
+        Created 0 objects.
           Warning: configmap/a: differs from the saved object in data.key, and is not overwritten
         exit status 2
     "#]]

@@ -160,3 +160,13 @@ fn pure_crates_do_no_io() {
         }
     }
 }
+
+#[test]
+fn audited_plans_are_pure_and_mutated() {
+    let (rows, mutated) = (table("Auditing one write of the plugin"), read("xtask/src/mutants.rs"));
+    for file in rows.iter().flat_map(|row| quoted(&row[0])) {
+        let package = crate_of(file);
+        let is_checked = package.is_pure() && mutated.contains(&format!("\"{}\"", package.folder));
+        assert!(root().join(file).is_file() && (is_checked || file.contains("/driver/")), "{file}");
+    }
+}

@@ -5,7 +5,7 @@ use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
 use gc_graph::{Node, Uid, group_of};
 
 /// Finalizers that Kubernetes removes as soon as other objects are gone.
-const ROUTINE: [&str; 5] =
+pub(crate) const ROUTINE: [&str; 5] =
     [FOREGROUND_FINALIZER, ORPHAN_FINALIZER, DEFINITION_FINALIZER, CLAIM_FINALIZER, VOLUME_FINALIZER];
 
 /// The finalizers of an object that wait for the work of a controller.

@@ -2,7 +2,10 @@
 #![forbid(unsafe_code)]
 
 mod approval;
+pub mod checks;
+pub mod controllers;
 mod deletion;
+pub mod hooks;
 mod index;
 mod indirect;
 mod kind;
@@ -11,6 +14,9 @@ mod order;
 mod plan;
 mod planner;
 pub mod references;
+pub mod registrations;
+pub mod scope;
+pub mod services;
 
 pub use approval::Approval;
 pub use deletion::Deletion;

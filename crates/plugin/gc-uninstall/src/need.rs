@@ -32,8 +32,8 @@ pub struct Need {
     pub provider: String,
     /// The objects that need the program.
     pub clients: Vec<Uid>,
-    required: Vec<Vec<Uid>>,
-    used: Vec<Uid>,
+    pub(crate) required: Vec<Vec<Uid>>,
+    pub(crate) used: Vec<Uid>,
 }
 
 impl Need {
@@ -54,7 +54,8 @@ impl Need {
         self.used.extend(objects);
     }
 
-    pub(crate) fn parts(&self) -> impl Iterator<Item = &Uid> {
+    /// The objects that the program requires or uses.
+    pub fn parts(&self) -> impl Iterator<Item = &Uid> {
         self.required.iter().flatten().chain(&self.used)
     }
 

@@ -35,7 +35,8 @@ pub(crate) struct Order<'a> {
 impl<'a> Order<'a> {
     pub(crate) fn new(
         deletion: &'a Deletion<'a>,
-        (deleted, indirect): (&'a BTreeSet<Uid>, &'a Indirect<'a>),
+        deleted: &'a BTreeSet<Uid>,
+        indirect: &'a Indirect<'a>,
         needs: &'a [Need],
         leaving: &BTreeSet<Uid>,
     ) -> Order<'a> {

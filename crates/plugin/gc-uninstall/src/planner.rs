@@ -30,8 +30,7 @@ impl Deletion<'_> {
         }
         let indirect = Indirect::new(self, &deleted);
         let ordered: Vec<Need> = affected.iter().map(|need| indirect.for_order(need)).collect();
-        let (mut stages, circular) =
-            Order::new(self, (&deleted, &indirect), &ordered, &leaving).into_stages();
+        let (mut stages, circular) = Order::new(self, &deleted, &indirect, &ordered, &leaving).into_stages();
         indirect.await_clients(&affected, &mut stages);
         stranded.extend(circular);
         stranded.extend(self.users_that_stay(&deleted));

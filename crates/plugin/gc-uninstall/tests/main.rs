@@ -1,7 +1,9 @@
 //! The tests of this crate.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
 
+mod checks;
 mod examples;
+mod needs;
 mod random;
 mod references;
 mod world;

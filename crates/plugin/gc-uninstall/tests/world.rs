@@ -109,6 +109,10 @@ impl World {
         }
     }
 
+    pub fn kinds() -> Kinds {
+        Kinds::new(KINDS.map(|it| resource(it.2)))
+    }
+
     pub fn get(&self, name: &str) -> Option<&Object> {
         self.objects.iter().find(|it| it.name == name)
     }
@@ -169,4 +173,8 @@ impl World {
             .collect();
         deletion.plan(&self.programs.iter().map(need).collect::<Vec<_>>())
     }
+}
+
+pub fn uids<T: FromIterator<Uid>>(names: &str) -> T {
+    names.split_whitespace().map(Uid::new).collect()
 }

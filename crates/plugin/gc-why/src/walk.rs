@@ -232,7 +232,7 @@ fn not_deleted(end: &End<'_>, finalizer: &str) -> Vec<Finding> {
         );
     }
     if causes.is_empty() {
-        return vec![not_deleted::unexplained(end, (parent, finalizer), &controller)];
+        return vec![not_deleted::unexplained(end, parent, finalizer, &controller)];
     }
     for cause in &mut causes {
         (cause.holds, cause.since_s) = (plain.holds.clone(), plain.since_s);

@@ -2,34 +2,35 @@
 
 pub(crate) mod plan;
 
-use std::io::{BufRead, Write};
+use std::io::Write;
 
-use gc_client::{Error, MERGE_PATCH, Method, Request, Writer};
+use gc_client::Error;
 use gc_core::Target;
 use gc_graph::Uid;
 use gc_why::Cost;
 use serde_json::{Value, json};
 
 use self::plan::{Edit, Plan, Planner};
-use crate::args::{Confirmation, DryRun, Format, Objects};
+use crate::args::{Confirmation, Format, Objects};
 use crate::cluster::Cluster;
-use crate::commands::shared::confirmation::{ask, check_digest};
 use crate::commands::shared::diagnosis;
+use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
 use crate::commands::shared::wake::Wakeups;
-use crate::output::failure::Failure;
+use crate::output::failure::{Failure, Kind};
 use crate::output::json;
 use crate::output::report::{Report, describe_failures};
 use crate::output::section::write_rows;
+use crate::output::style::Style;
 use crate::output::text::{digest, printable};
 use crate::select::selector::{Selected, select};
 
-/// Prints the plan for each object, validates it with a server-side dry run, asks once for confirmation, and applies
-/// the changes. If any object cannot be changed, none is. The prompt needs both `input` (the terminal) and text output;
-/// otherwise the user must pass `--yes`.
+/// If any object cannot be changed, none is.
 pub(crate) fn change(
     cluster: &mut Cluster,
-    (objects, edit, confirmation): (&Objects, &Edit<'_>, &Confirmation),
-    input: Option<&mut dyn BufRead>,
+    objects: &Objects,
+    edit: &Edit<'_>,
+    confirmation: &Confirmation,
+    driver: Driver<'_>,
     out: &mut Report<'_>,
 ) -> Result<(), Failure> {
     let mut planner = Planner::new(edit, !objects.flags.has_filter() && !objects.flags.has_manifests());
@@ -38,55 +39,84 @@ pub(crate) fn change(
     if out.has_failed() {
         return Ok(());
     }
-    let cost = cost(cluster, edit, &plans);
-    require_complete(cluster)?;
-    if out.format == Format::Text {
-        if let Some(cost) = &cost {
-            writeln!(out, "{}", cost.to_text(diagnosis::style(cluster)))?;
-        }
-        for (_, plan) in &plans {
-            writeln!(out, "{}", printable(&plan.title))?;
-            write_rows(&plan.rows, out)?;
-        }
-    }
-    out.print(cluster)?;
-    if confirmation.dry_run != DryRun::Client {
-        plans.iter().try_for_each(|(target, plan)| send(cluster, target, plan, "&dryRun=All"))?;
-        show_warnings(cluster, out)?;
-    }
-    let digest = digest_of(&plans);
-    check_digest(confirmation, &digest)?;
-    let changed = if confirmation.dry_run == DryRun::None && !plans.is_empty() {
-        let objects =
-            if plans.len() == 1 { "it".to_owned() } else { format!("these {} objects", plans.len()) };
-        if !confirmation.yes && !ask(cluster, &format!("change {objects}"), input, out)? {
-            return Err(Failure::Refused("nothing was changed".into()));
-        }
-        let applied = apply(cluster, &mut planner, &plans, out);
-        let mut wakeups = Wakeups::default();
-        applied.iter().for_each(|plan| wakeups.merge(&plan.wakeups));
-        wakeups.apply(cluster, patch, out);
-        applied
-    } else {
-        if out.format == Format::Text && !plans.is_empty() {
-            writeln!(out, "\nTo make exactly this change, replace --dry-run with --expect {digest}")?;
-        }
-        plans.iter().map(|(_, plan)| plan).collect()
-    };
+    let mut edits = Edits { planner, cost: cost(cluster, edit, &plans), plans: &plans };
+    require_complete(cluster, out.style)?;
+    let changed = driver.run(&mut edits, confirmation, cluster, out)?;
+    let changed = changed.unwrap_or_else(|| plans.iter().map(|(_, plan)| plan).collect());
     let uids = changed.iter().map(|plan| Uid::new(plan.metadata["uid"].as_str().unwrap_or_default()));
     let changed: Vec<Value> =
         uids.filter_map(|uid| cluster.inventory.graph().get(&uid).map(json::object)).collect();
     let mut result = match changed.first() {
         _ if out.format == Format::Text => return Ok(()),
-        _ if cluster.selects_many => json!({"objects": changed, "digest": digest}),
-        Some(object) => json!({"object": object, "digest": digest}),
+        _ if cluster.selects_many => json!({"objects": changed, "digest": edits.digest()}),
+        Some(object) => json!({"object": object, "digest": edits.digest()}),
         None => return Ok(()),
     };
-    if let Some(cost) = cost {
-        result["destroyed"] = cost.to_json(diagnosis::style(cluster));
+    if let Some(cost) = edits.cost {
+        result["destroyed"] = cost.to_json(out.style.for_diagnosis());
     }
     out.add(result);
     Ok(())
+}
+
+struct Edits<'a> {
+    planner: Planner<'a>,
+    plans: &'a [(Target, Plan)],
+    cost: Option<Cost>,
+}
+
+impl<'a> Change for Edits<'a> {
+    const DONE: &'static str = "changed";
+    /// The plans that were applied.
+    type Result = Vec<&'a Plan>;
+
+    fn show(&self, _: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
+        if let Some(cost) = &self.cost {
+            writeln!(out, "{}", cost.to_text(out.style.for_diagnosis()))?;
+        }
+        self.plans.iter().try_for_each(|(_, plan)| {
+            writeln!(out, "{}", printable(&plan.title))?;
+            write_rows(&plan.rows, out)
+        })
+    }
+
+    /// It does not depend on the order of the objects.
+    fn digest(&self) -> String {
+        let mut digests: Vec<String> = self.plans.iter().map(|(_, plan)| plan.digest()).collect();
+        digests.sort_unstable();
+        if let [only] = &digests[..] { only.clone() } else { digest(&digests.join(" ")) }
+    }
+
+    fn question(&self) -> Option<String> {
+        match self.plans.len() {
+            0 => None,
+            1 => Some("change it".into()),
+            count => Some(format!("change these {count} objects")),
+        }
+    }
+
+    fn rehearse(
+        &mut self,
+        cluster: &mut Cluster,
+        sender: &Sender,
+        _: Rehearsal,
+        _: &mut Report<'_>,
+    ) -> Result<(), Failure> {
+        self.plans.iter().try_for_each(|(target, plan)| send(cluster, sender, target, plan))
+    }
+
+    fn apply(
+        &mut self,
+        cluster: &mut Cluster,
+        sender: &Sender,
+        out: &mut Report<'_>,
+    ) -> Result<Self::Result, Failure> {
+        let applied = apply(cluster, sender, &mut self.planner, self.plans, out);
+        let mut wakeups = Wakeups::default();
+        applied.iter().for_each(|plan| wakeups.merge(&plan.wakeups));
+        wakeups.apply(cluster, sender, out);
+        Ok(applied)
+    }
 }
 
 /// The data that is lost when the changed objects go.
@@ -115,7 +145,7 @@ fn plan_all(
     if found.len() < selected {
         let which = planner.unconcerned();
         if found.is_empty() {
-            return Err(Failure::Other(format!("nothing to change: all selected objects {which}")));
+            return Err(Failure::new(format!("nothing to change: all selected objects {which}")));
         }
         out.warn(format!("skipping {} of {selected} objects: those that {which}", selected - found.len()));
     }
@@ -123,7 +153,7 @@ fn plan_all(
     for Selected { target, .. } in found {
         match planner.plan(cluster, &target) {
             Ok(plan) => plans.push((target, plan)),
-            Err(failure @ Failure::Request(_)) => return Err(failure),
+            Err(failure) if failure.request().is_some() => return Err(failure),
             Err(failure) => out.fail(failure),
         }
     }
@@ -131,38 +161,20 @@ fn plan_all(
 }
 
 /// Fails if a request has failed, because the plan may then miss a reason not to make the change.
-fn require_complete(cluster: &Cluster) -> Result<(), Failure> {
-    match describe_failures(cluster) {
+fn require_complete(cluster: &Cluster, style: &Style) -> Result<(), Failure> {
+    match describe_failures(cluster, style) {
         Some(failures) => {
-            Err(Failure::Incomplete(format!("the plan is incomplete, so it was not applied: {failures}")))
+            Err(Failure::incomplete("the plan is incomplete, so it was not applied").because(failures))
         }
         None => Ok(()),
     }
-}
-
-/// Shows the server's warnings about the dry run. With `--warnings-as-errors`, they prevent the change.
-fn show_warnings(cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
-    let warnings = cluster.client.take_warnings();
-    let is_error = cluster.warnings_are_errors && !warnings.is_empty();
-    warnings.into_iter().for_each(|warning| out.warn(warning));
-    out.print(cluster)?;
-    if is_error {
-        return Err(Failure::Other("nothing was changed, because of --warnings-as-errors".into()));
-    }
-    Ok(())
-}
-
-/// The digest for `--expect`. It does not depend on the order of the objects.
-fn digest_of(plans: &[(Target, Plan)]) -> String {
-    let mut digests: Vec<String> = plans.iter().map(|(_, plan)| plan.digest()).collect();
-    digests.sort_unstable();
-    if let [only] = &digests[..] { only.clone() } else { digest(&digests.join(" ")) }
 }
 
 /// Sends the patches, and returns the plans that were applied. An object that has changed or is gone is reported and
 /// skipped. Any other error ends the command.
 fn apply<'p>(
     cluster: &mut Cluster,
+    sender: &Sender,
     planner: &mut Planner<'_>,
     plans: &'p [(Target, Plan)],
     out: &mut Report<'_>,
@@ -172,9 +184,9 @@ fn apply<'p>(
         // Plan again, because an owner may have been deleted while the prompt was open. The patch's preconditions would
         // not detect that: they cover only the patched object.
         let sent = planner.plan(cluster, target).and_then(|now| {
-            require_complete(cluster)?;
+            require_complete(cluster, out.style)?;
             if now.metadata == plan.metadata {
-                send(cluster, target, plan, "")
+                send(cluster, sender, target, plan)
             } else if now.metadata["resourceVersion"] == plan.metadata["resourceVersion"] {
                 Err(changed(&format!("the new owner of {}", cluster.target_name(target))))
             } else {
@@ -190,9 +202,10 @@ fn apply<'p>(
             }
             continue;
         };
-        let concerns_only_it = match &failure {
-            Failure::Request(Error::Status(status)) => status.proves_absent(&target.resource, &target.name),
-            failure => matches!(failure, Failure::Refused(_) | Failure::Other(_)),
+        let concerns_only_it = match failure.request() {
+            Some(Error::Status(status)) => status.proves_absent(&target.resource, &target.name),
+            Some(_) => false,
+            None => failure.kind != Kind::Incomplete,
         };
         out.fail(failure);
         if !concerns_only_it {
@@ -200,38 +213,19 @@ fn apply<'p>(
         }
     }
     if 1 < plans.len() && applied.len() < plans.len() {
-        out.fail(Failure::Refused(format!("{} of {} changes were made", applied.len(), plans.len())));
+        out.fail(Failure::refused(format!("{} of {} changes were made", applied.len(), plans.len())));
     }
     applied
 }
 
-fn send(cluster: &Cluster, target: &Target, plan: &Plan, dry_run: &str) -> Result<(), Failure> {
-    match patch(cluster, target, &plan.metadata, dry_run) {
+fn send(cluster: &Cluster, sender: &Sender, target: &Target, plan: &Plan) -> Result<(), Failure> {
+    match sender.patch_metadata(target, &plan.metadata) {
         Ok(()) => Ok(()),
         Err(Error::Status(status)) if status.code == 409 => Err(changed(&cluster.target_name(target))),
         Err(error) => Err(error.into()),
     }
 }
 
-/// Patches the metadata of an object. `metadata` must have its UID and resourceVersion.
-pub(crate) fn patch(
-    cluster: &Cluster,
-    target: &Target,
-    metadata: &Value,
-    dry_run: &str,
-) -> Result<(), Error> {
-    let path = target.resource.path(&target.namespace, &target.name);
-    let sent = Writer::new(cluster.client.clone()).send_ok(&Request {
-        method: Method::PATCH,
-        path: &format!("{path}?fieldManager=kubectl-gc{dry_run}"),
-        accept: "application/json",
-        content_type: MERGE_PATCH,
-        body: json!({"metadata": metadata}).to_string().as_bytes(),
-        audit_id: "",
-    });
-    sent.map(drop)
-}
-
 fn changed(what: &str) -> Failure {
-    Failure::Refused(format!("{what} has changed in the meantime; run the command again"))
+    Failure::refused(format!("{what} has changed in the meantime")).hint("run the command again")
 }

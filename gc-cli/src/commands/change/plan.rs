@@ -1,17 +1,18 @@
-//! Plans the change that `release` or `adopt` makes to one object, and describes its consequences.
+//! Reads what [`gc_edit`] needs for the change of one object, and words its answer.
 
 use std::collections::BTreeMap;
 
 use gc_client::{ObjectMeta, OwnerReference};
+use gc_core::Target;
 use gc_core::explain::{FinalizerEntry, KnownFinalizer};
-use gc_core::owner::{Editable, Owner, OwnerError, metadata};
-use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Target, Verdict};
+use gc_core::owner::{OwnerError, metadata};
+use gc_edit::{Editor, Fate, OwnerEditor, Refusal};
 use gc_graph::group_of;
 use gc_why::ObjectId;
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
-use crate::cluster::owners::{all_are_orphaning, has_solid_owner, is_known_gone, judge};
+use crate::cluster::owners::{is_known_gone, judge};
 use crate::commands::shared::diagnosis;
 use crate::commands::shared::ttl::stays_until;
 use crate::commands::shared::wake::Wakeups;
@@ -96,101 +97,195 @@ impl<'a> Planner<'a> {
     /// Reads the object and plans the edit. Fails if the edit is invalid or unsafe, for example if it would make the
     /// garbage collector delete the object.
     pub(crate) fn plan(&mut self, cluster: &mut Cluster, target: &Target) -> Result<Plan, Failure> {
-        let edit = self.edit;
         let (meta, object) = cluster.read(&target.resource, &target.namespace, &target.name)?;
-        let shown = cluster.target_name(target);
-        // Refuse to edit a malformed object. The patch replaces all finalizers or all owner references, so it would drop
-        // the entries that could not be decoded (S9).
-        if let Some(malformed) = &meta.malformed {
-            return Err(Failure::Refused(format!(
-                "{shown} is malformed: {malformed}; change it with kubectl edit"
-            )));
-        }
-        if !matches!(edit, Edit::RemoveFinalizer(_)) {
-            let own = meta.being_deleted.then(|| "it".to_owned());
-            if let Some(terminating) = own.or_else(|| cluster.terminating_namespace(&meta.namespace)) {
-                return Err(Failure::Refused(format!(
-                    "no owner can keep {shown}, because {terminating} is being deleted"
-                )));
-            }
-        }
-        let mut plan = match edit {
-            Edit::AddOwner { owner, is_controller } => {
-                add_owner(cluster, target, &meta, owner, *is_controller)
-            }
-            Edit::RemoveOwner(owner) => remove_owner(cluster, target, (&meta, &object), owner),
+        let subject = Subject { name: cluster.target_name(target), target, meta, object };
+        match *self.edit {
+            Edit::AddOwner { owner, is_controller } => subject.add_owner(cluster, owner, is_controller),
+            Edit::RemoveOwner(owner) => subject.remove_owner(cluster, owner),
             Edit::RemoveFinalizer(finalizer) => {
-                remove_finalizer(cluster, target, (&meta, &object), finalizer, &mut self.controllers)
+                subject.remove_finalizer(cluster, finalizer, &mut self.controllers)
             }
-        }?;
-        plan.metadata["uid"] = meta.uid.into();
-        plan.metadata["resourceVersion"] = meta.resource_version.into();
-        Ok(plan)
+        }
     }
 }
 
-fn remove_finalizer(
-    cluster: &mut Cluster,
-    target: &Target,
-    (meta, object): (&ObjectMeta, &Value),
-    finalizer: &str,
-    controllers: &mut BTreeMap<String, String>,
-) -> Result<Plan, Failure> {
-    if let (FOREGROUND_FINALIZER | ORPHAN_FINALIZER, Some(known)) =
-        (finalizer, KnownFinalizer::find(finalizer))
-    {
-        let KnownFinalizer { loss, fix, .. } = known;
-        return Err(Failure::Refused(format!(
-            "only the garbage collector may remove the finalizer {finalizer}; otherwise, {loss}. Instead, {fix}"
-        )));
-    }
-    let target = cluster.target_name(target);
-    let in_spec =
-        object["spec"]["finalizers"].as_array().is_some_and(|all| all.iter().any(|it| it == finalizer));
-    if in_spec && object["kind"] == "Namespace" && !meta.has_finalizer(finalizer) {
-        return Err(Failure::Refused(format!(
-            "release does not remove the finalizer {finalizer} from the spec of {target}, because the objects in it \
-             would stay in etcd; find out what blocks them with why {target}"
-        )));
-    }
-    if !meta.has_finalizer(finalizer) {
-        let present = match meta.finalizers.join(", ") {
-            present if present.is_empty() => "it has none".to_owned(),
-            present => format!("it has {present}"),
-        };
-        return Err(Failure::Other(format!("{target} has no finalizer {finalizer:?}; {present}")));
-    }
-    let others: Value = meta.finalizers.iter().filter(|it| *it != finalizer).map(String::as_str).collect();
-    let id = ObjectId::of(object);
-    let controller = controllers.entry(id.group().into()).or_insert_with(|| {
-        let found =
-            diagnosis::controllers(cluster, &mut diagnosis::new_facts(cluster), &[(finalizer, id.clone())]);
-        found.iter().map(gc_why::Controller::describe).collect()
-    });
-    let mut rows = vec![(Label::CONTROLLER, controller.clone())];
-    match FinalizerEntry::find_for_kind(finalizer, &id.kind, id.group()).map(|it| it.known) {
-        Some(known) => {
-            let probably = if known.is_certain { "" } else { "probably " };
-            rows.extend([
-                (Label::FIX, known.fix.into()),
-                (Label::IF_REMOVED, format!("{probably}{}", known.loss)),
-            ]);
+/// The object to change, as it was just read.
+struct Subject<'a> {
+    /// Its name for the user.
+    name: String,
+    target: &'a Target,
+    meta: ObjectMeta,
+    object: Value,
+}
+
+impl Subject<'_> {
+    fn remove_finalizer(
+        &self,
+        cluster: &mut Cluster,
+        finalizer: &str,
+        controllers: &mut BTreeMap<String, String>,
+    ) -> Result<Plan, Failure> {
+        let Subject { name, meta, object, .. } = self;
+        let metadata = Editor::new(meta).and_then(|editor| editor.remove_finalizer(object, finalizer));
+        let metadata = metadata.map_err(|refusal| self.refuse(cluster, refusal, finalizer))?;
+        let id = ObjectId::of(object);
+        let controller = controllers.entry(id.group().into()).or_insert_with(|| {
+            let found = diagnosis::controllers(
+                cluster,
+                &mut diagnosis::new_facts(cluster),
+                &[(finalizer, id.clone())],
+            );
+            found.iter().map(gc_why::Controller::describe).collect()
+        });
+        let mut rows = vec![(Label::CONTROLLER, controller.clone())];
+        match FinalizerEntry::find_for_kind(finalizer, &id.kind, id.group()).map(|it| it.known) {
+            Some(known) => {
+                let probably = if known.is_certain { "" } else { "probably " };
+                rows.extend([
+                    (Label::FIX, known.fix.into()),
+                    (Label::IF_REMOVED, format!("{probably}{}", known.loss)),
+                ]);
+            }
+            None => {
+                rows.push((Label::IF_REMOVED, "whatever the controller would have cleaned up stays".into()))
+            }
         }
-        None => rows.push((Label::IF_REMOVED, "whatever the controller would have cleaned up stays".into())),
+        if !meta.being_deleted {
+            rows.push((
+                Label::EFFECT,
+                "it is not being deleted; a later deletion does not wait for this finalizer".into(),
+            ));
+        }
+        Ok(Plan {
+            title: format!("Remove the finalizer {finalizer} from {name}"),
+            rows,
+            metadata,
+            wakeups: Wakeups::default(),
+            going: meta.being_deleted.then(|| object.clone()),
+        })
     }
-    if !meta.being_deleted {
-        rows.push((
-            Label::EFFECT,
-            "it is not being deleted; a later deletion does not wait for this finalizer".into(),
-        ));
+
+    fn owner_editor(&self, cluster: &mut Cluster) -> Result<OwnerEditor<'_>, Failure> {
+        let is_namespace_terminating = cluster.terminating_namespace(&self.meta.namespace).is_some();
+        let editor = Editor::new(&self.meta).and_then(|editor| editor.owners(is_namespace_terminating));
+        editor.map_err(|refusal| self.refuse(cluster, refusal, ""))
     }
-    Ok(Plan {
-        title: format!("Remove the finalizer {finalizer} from {target}"),
-        rows,
-        metadata: json!({ "finalizers": others }),
-        wakeups: Wakeups::default(),
-        going: meta.being_deleted.then(|| object.clone()),
-    })
+
+    fn remove_owner(&self, cluster: &mut Cluster, owner: &str) -> Result<Plan, Failure> {
+        let (Subject { name, target, meta, object }, editor) = (self, self.owner_editor(cluster)?);
+        let [removed] = references_to(cluster, meta, owner)[..] else {
+            let owners = meta.owner_references.iter().map(|it| format!("{} ({})", shown(it), it.uid));
+            let owners = owners.collect::<Vec<_>>().join(", ");
+            return Err(Failure::new(format!("{owner:?} is not exactly one owner of {name}"))
+                .hint(format!("name one of these, or its UID: [{owners}]")));
+        };
+        let mut after = meta.clone();
+        after.owner_references.retain(|it| it.uid != removed.uid);
+        // An owner that cannot be read only makes the checks stricter. An object can therefore be released from an owner
+        // whose API is gone for good.
+        let (others, _) = cluster.tolerating_failures(|| judge(cluster, &after));
+        let (classes, states): (Vec<_>, Vec<_>) =
+            others.iter().map(|(it, (class, state))| (*class, format!("{} ({state})", shown(it)))).unzip();
+        let (states, is_gone) = (states.join(", "), is_known_gone(cluster, removed, meta));
+        let (metadata, fate) = editor
+            .remove(removed, is_gone, &classes)
+            .map_err(|refusal| self.refuse(cluster, refusal, &states))?;
+        let until = stays_until(&target.resource, object);
+        let mut effect = match fate {
+            Fate::Unowned => format!("it has no other owner, so it stays until {until}"),
+            Fate::Owned => format!("it is deleted when its other owners are gone: {states}"),
+            Fate::Orphaned => {
+                format!("it stays until {until}, because another owner is orphaning it: {states}")
+            }
+            Fate::Garbage => {
+                "the garbage collector still deletes it, because its other owners are gone, too".into()
+            }
+            Fate::Uncertain => {
+                format!("the garbage collector may still delete it, because of its other owners: {states}")
+            }
+        };
+        if removed.controller == Some(true) && !is_gone {
+            effect += "; its controller may adopt it again, so change its labels first";
+        }
+        let mut wakeups = Wakeups::default();
+        if fate.stays() {
+            wakeups.add(cluster, target, removed);
+        }
+        let then = wakeups.describe().map(|text| (Label::THEN, text));
+        Ok(Plan {
+            title: format!("Remove the owner {} from {name}", shown(removed)),
+            rows: [(Label::EFFECT, effect)].into_iter().chain(then).collect(),
+            metadata,
+            wakeups,
+            going: (!fate.stays()).then(|| object.clone()),
+        })
+    }
+
+    fn add_owner(&self, cluster: &mut Cluster, owner: &Named, is_controller: bool) -> Result<Plan, Failure> {
+        let (editor, found) = (self.owner_editor(cluster)?, owner.beside(self.target));
+        let (read, _) = cluster.read(&found.resource, &found.namespace, &found.name)?;
+        let owner = name(&found.resource.kind, &found.resource.api_version(), "", &found.name, "");
+        let (metadata, replaced) = editor
+            .add(&found.resource, &read, is_controller)
+            .map_err(|refusal| self.refuse(cluster, refusal, &owner))?;
+        let mut effect = "it is deleted when all of its owners are gone".to_owned();
+        effect.extend(
+            replaced.iter().map(|uid| format!("; this replaces the reference to an earlier {owner} ({uid})")),
+        );
+        let role = if is_controller { "the controller" } else { "an owner" };
+        Ok(Plan {
+            title: format!("Make {owner} {role} of {}", self.name),
+            rows: vec![(Label::EFFECT, effect)],
+            metadata,
+            wakeups: Wakeups::default(),
+            going: None,
+        })
+    }
+
+    /// `other` is what the refusal is about besides the object: the finalizer, the new owner or the other owners.
+    fn refuse(&self, cluster: &Cluster, refusal: Refusal, other: &str) -> Failure {
+        let Subject { name, meta: ObjectMeta { namespace, finalizers, .. }, .. } = self;
+        let invalid = Failure::refused(if cluster.selects_many { name } else { "" });
+        match refusal {
+            Refusal::Malformed(how) => {
+                Failure::refused(format!("{name} is malformed: {how}")).hint("change it with kubectl edit")
+            }
+            Refusal::Terminating => {
+                Failure::refused(format!("no owner can keep {name}, because it is being deleted"))
+            }
+            Refusal::NamespaceTerminating => Failure::refused(format!(
+                "no owner can keep {name}, because namespace/{namespace} is being deleted"
+            )),
+            Refusal::CollectorFinalizer => {
+                let hint = KnownFinalizer::find(other)
+                    .map(|it| format!("otherwise, {}. Instead, {}", it.loss, it.fix));
+                let message = format!("only the garbage collector may remove the finalizer {other}");
+                hint.into_iter().fold(Failure::refused(message), Failure::hint)
+            }
+            Refusal::NamespaceFinalizer => Failure::refused(format!(
+                "release does not remove the finalizer {other} from the spec of {name}, because the \
+                 objects in it would stay in etcd"
+            ))
+            .hint(format!("find out what blocks them with why {name}")),
+            Refusal::NoSuchFinalizer => {
+                let present = if finalizers.is_empty() { "none".into() } else { finalizers.join(", ") };
+                Failure::new(format!("{name} has no finalizer {other:?}")).hint(format!("it has {present}"))
+            }
+            Refusal::LastOwner => Failure::refused(format!(
+                "without this owner, the garbage collector may delete {name}, whose other owners are \
+                 [{other}]"
+            ))
+            .hint("first release it from the owners that are gone, unknown or waiting for their dependents"),
+            Refusal::OwnerTerminating => {
+                Failure::refused(format!("{other} is being deleted, and {name} would be deleted with it"))
+            }
+            // The advice of gc-owners is for programs that have not set the namespace yet.
+            Refusal::InvalidOwner(metadata::Error::NamespacedOwner { owner }) => {
+                invalid.because(OwnerError::NamespacedOwner { owner })
+            }
+            Refusal::InvalidOwner(error) => invalid.because(error),
+        }
+    }
 }
 
 fn shown(owner: &OwnerReference) -> String {
@@ -206,127 +301,4 @@ fn references_to<'a>(cluster: &Cluster, meta: &'a ObjectMeta, owner: &str) -> Ve
         it.uid == owner || shown(it) == owner || (is_kind && it.name == short)
     };
     meta.owner_references.iter().filter(is_meant).collect()
-}
-
-fn remove_owner(
-    cluster: &Cluster,
-    target: &Target,
-    (meta, object): (&ObjectMeta, &Value),
-    owner: &str,
-) -> Result<Plan, Failure> {
-    let [removed] = references_to(cluster, meta, owner)[..] else {
-        let owners = meta.owner_references.iter().map(|it| format!("{} ({})", shown(it), it.uid));
-        let owners = owners.collect::<Vec<_>>().join(", ");
-        return Err(Failure::Other(format!(
-            "{owner:?} is not exactly one owner of {}; name one of these, or its UID: [{owners}]",
-            cluster.target_name(target)
-        )));
-    };
-    let mut after = meta.clone();
-    after.owner_references.retain(|it| it.uid != removed.uid);
-    // An owner that cannot be read is shown as unknown, and never counts as keeping the object.
-    let (others, verdict) = cluster.tolerating_failures(|| judge(cluster, &after));
-    let states = others.iter().map(|(it, (_, state))| format!("{} ({state})", shown(it)));
-    let states = states.collect::<Vec<_>>().join(", ");
-    // If the removed owner cannot be read, it counts as existing, which only makes the checks stricter. An object
-    // can therefore be released from an owner whose API is gone for good.
-    let is_gone = is_known_gone(cluster, removed, meta);
-    let mut effect = match verdict {
-        _ if others.is_empty() => {
-            format!("it has no other owner, so it stays until {}", stays_until(&target.resource, object))
-        }
-        _ if has_solid_owner(&others) => format!("it is deleted when its other owners are gone: {states}"),
-        _ if all_are_orphaning(&others) => {
-            let until = stays_until(&target.resource, object);
-            format!("it stays until {until}, because another owner is orphaning it: {states}")
-        }
-        _ if !is_gone => {
-            return Err(Failure::Refused(format!(
-                "without this owner, the garbage collector may delete {}, whose other owners are [{states}]; \
-                 first release it from the owners that are gone, unknown or waiting for their dependents",
-                cluster.target_name(target)
-            )));
-        }
-        Some(Verdict::Delete { .. }) => {
-            "the garbage collector still deletes it, because its other owners are gone, too".into()
-        }
-        _ => format!("the garbage collector may still delete it, because of its other owners: {states}"),
-    };
-    if removed.controller == Some(true) && !is_gone {
-        effect += "; its controller may adopt it again, so change its labels first";
-    }
-    let stays = others.is_empty() || has_solid_owner(&others) || all_are_orphaning(&others);
-    let mut wakeups = Wakeups::default();
-    if stays {
-        wakeups.add(cluster, target, removed);
-    }
-    let then = wakeups.describe().map(|text| (Label::THEN, text));
-    Ok(Plan {
-        title: format!("Remove the owner {} from {}", shown(removed), cluster.target_name(target)),
-        rows: [(Label::EFFECT, effect)].into_iter().chain(then).collect(),
-        metadata: owner_references(&after.owner_references),
-        wakeups,
-        going: (!stays).then(|| object.clone()),
-    })
-}
-
-fn add_owner(
-    cluster: &mut Cluster,
-    target: &Target,
-    meta: &ObjectMeta,
-    owner: &Named,
-    is_controller: bool,
-) -> Result<Plan, Failure> {
-    let found = owner.beside(target);
-    let (read, _) = cluster.read(&found.resource, &found.namespace, &found.name)?;
-    let (shown_owner, target) = (
-        name(&found.resource.kind, &found.resource.api_version(), "", &found.name, ""),
-        cluster.target_name(target),
-    );
-    if read.being_deleted {
-        return Err(Failure::Refused(format!(
-            "{shown_owner} is being deleted, and {target} would be deleted with it"
-        )));
-    }
-    let api_version = found.resource.api_version();
-    let owner = Owner {
-        api_version: &api_version,
-        kind: &found.resource.kind,
-        namespace: &read.namespace,
-        name: &read.name,
-        uid: &read.uid,
-    };
-    let about = if cluster.selects_many { format!("{target}: ") } else { String::new() };
-    // The owner was read after the object, so a reference with its name and another UID is known to be stale.
-    let mut edited = Editable(meta.clone());
-    let adopted = match is_controller {
-        true => metadata::set_controller_reference(&mut edited, &owner.into()),
-        false => edited.add_owner(&owner.into()),
-    };
-    adopted.map_err(|error| Failure::Refused(format!("{about}{}", refusal(error))))?;
-    let references = edited.0.owner_references;
-    let mut effect = "it is deleted when all of its owners are gone".to_owned();
-    for stale in meta.owner_references.iter().filter(|old| references.iter().all(|new| new.uid != old.uid)) {
-        effect += &format!("; this replaces the reference to an earlier {shown_owner} ({})", stale.uid);
-    }
-    let role = if is_controller { "the controller" } else { "an owner" };
-    Ok(Plan {
-        title: format!("Make {shown_owner} {role} of {target}"),
-        rows: vec![(Label::EFFECT, effect)],
-        metadata: owner_references(&references),
-        wakeups: Wakeups::default(),
-        going: None,
-    })
-}
-
-fn refusal(error: metadata::Error) -> String {
-    match error {
-        // The advice of gc-owners is for programs that have not set the namespace yet.
-        metadata::Error::NamespacedOwner { owner } => OwnerError::NamespacedOwner { owner }.to_string(),
-        error => error.to_string(),
-    }
-}
-
-fn owner_references(references: &[OwnerReference]) -> Value {
-    json!({"ownerReferences": references})
 }

@@ -1,7 +1,7 @@
-//! The reasons not to carry out a plan. They are checked before each stage.
+//! Words the reasons not to carry out a plan. They are checked before each stage.
 
 use gc_graph::Uid;
-use gc_uninstall::Reason;
+use gc_uninstall::{Reason, checks};
 use gc_why::PROTECTION_LABEL;
 
 use super::Flags;
@@ -9,7 +9,7 @@ use super::gaps::{Gaps, check_permissions};
 use crate::cluster::Cluster;
 use crate::commands::preview::Survey;
 use crate::output::failure::Failure;
-use crate::output::report::Report;
+use crate::output::style::Style;
 use crate::select::selector::KEEP_ANNOTATION;
 
 /// Fails if the plan may lack objects, or has protected ones.
@@ -18,20 +18,26 @@ pub(super) fn check_plan(
     survey: &Survey,
     flags: &Flags,
     gaps: &Gaps,
+    style: &Style,
 ) -> Result<(), Failure> {
-    gaps.check_failures(cluster, flags)?;
+    gaps.check_failures(cluster, flags, style)?;
     if let Some(place) = cluster.unread.first() {
-        return Err(Failure::Other(format!(
-            "the plan is incomplete, so it was not applied: too many owners are missing in {place}; \
-             try again when the garbage collector has deleted their dependents, which kubectl gc held lists if gc-daemon \
-             holds them"
-        )));
+        return Err(Failure::new(format!(
+            "the plan is incomplete, so it was not applied: too many owners are missing in {place}"
+        ))
+        .hint(
+            "try again when the garbage collector has deleted their dependents, which kubectl gc held \
+             lists if gc-daemon holds them",
+        ));
     }
     if !survey.protected.is_empty() {
-        return Err(Failure::Refused(format!(
-            "the deletion would remove protected objects: {}; only if they and their data should really go, remove the label \
-             {PROTECTION_LABEL} from them or their volumes",
-            cluster.names(&survey.protected, &cluster.namespace)
+        return Err(Failure::refused(format!(
+            "the deletion would remove protected objects: {}",
+            cluster.names(&survey.protected, style)
+        ))
+        .hint(format!(
+            "only if they and their data should really go, remove the label {PROTECTION_LABEL} from \
+             them or their volumes"
         )));
     }
     check_permissions(cluster, survey, flags)
@@ -41,64 +47,49 @@ pub(super) fn check_plan(
 /// them too would".
 pub(super) fn check_stranded(
     cluster: &Cluster,
-    (survey, flags): (&Survey, &Flags),
+    survey: &Survey,
+    flags: &Flags,
     ignored: &dyn Fn(&Uid) -> bool,
     price: Option<String>,
+    style: &Style,
 ) -> Result<(), Failure> {
-    let stranded = &survey.plan.stranded;
-    let mut objects: Vec<Uid> =
-        stranded.iter().flat_map(|it| &it.objects).filter(|uid| !ignored(uid)).cloned().collect();
+    let (stranded, objects) = (&survey.plan.stranded, checks::stranded(&survey.plan, ignored));
     if objects.is_empty() || flags.allow_stranded {
         return Ok(());
     }
-    objects.sort_unstable();
-    objects.dedup();
-    let include = match (stranded.iter().all(|it| it.is_circular), flags.include_stranded, price) {
-        (true, ..) => String::new(),
+    let refusal = Failure::refused(format!("the deletion would strand {}", cluster.names(&objects, style)));
+    let refusal = match price {
+        _ if stranded.iter().all(|it| it.is_circular) => refusal,
         _ if stranded.iter().any(|it| it.reason == Reason::Storage) => {
-            "stop what uses the storage first, or select it too; ".into()
+            refusal.hint("stop what uses the storage first, or select it too")
         }
-        (false, true, _) => {
-            "to delete these too, run the command again, and name those of built-in kinds; ".into()
+        _ if flags.include_stranded => {
+            refusal.hint("to delete these too, run the command again, and name those of built-in kinds")
         }
-        (false, false, Some(price)) => {
-            return Err(Failure::Refused(format!(
-                "the deletion would strand {}; --include-stranded deletes these too, but would {price}; to leave them \
-             stranded, add --allow-stranded",
-                cluster.names(&objects, &cluster.namespace)
-            )));
+        Some(price) => {
+            let refusal = refusal.hint(format!("--include-stranded deletes these too, but would {price}"));
+            return Err(refusal.hint("to leave them stranded, add --allow-stranded"));
         }
-        (false, false, None) => "to delete these too, add --include-stranded; ".into(),
+        None => refusal.hint("to delete these too, add --include-stranded"),
     };
-    Err(Failure::Refused(format!(
-        "the deletion would strand {}; {include}to accept that, add --allow-stranded",
-        cluster.names(&objects, &cluster.namespace)
-    )))
+    Err(refusal.hint("to accept that, add --allow-stranded"))
 }
 
 /// Fails if the plan deletes one of the `kept` objects in spite of its annotation.
-pub(super) fn check_kept(cluster: &Cluster, survey: &Survey, kept: &[Uid]) -> Result<(), Failure> {
-    let preview = &survey.plan.preview;
-    let is_lost = |it: &&Uid| preview.deleted.contains(it) || preview.unknown.contains(it);
-    let lost: Vec<Uid> = kept.iter().filter(is_lost).cloned().collect();
+pub(super) fn check_kept(
+    cluster: &Cluster,
+    survey: &Survey,
+    kept: &[Uid],
+    style: &Style,
+) -> Result<(), Failure> {
+    let lost = checks::lost_although_kept(&survey.plan, kept);
     if lost.is_empty() {
         return Ok(());
     }
-    Err(Failure::Refused(format!(
-        "objects with {KEEP_ANNOTATION} would still go, for example with their namespace, definition or owner: {}; \
-         leave that out, or add --include-kept",
-        cluster.names(&lost, &cluster.namespace)
-    )))
-}
-
-/// Shows the server's warnings. With `--warnings-as-errors`, they prevent the deletion.
-pub(super) fn check_warnings(cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
-    let warnings = cluster.client.take_warnings();
-    let is_error = cluster.warnings_are_errors && !warnings.is_empty();
-    warnings.into_iter().for_each(|warning| out.warn(warning));
-    out.print(cluster)?;
-    if is_error {
-        return Err(Failure::Other("nothing was deleted, because of --warnings-as-errors".into()));
-    }
-    Ok(())
+    Err(Failure::refused(format!(
+        "objects with {KEEP_ANNOTATION} would still go, for example with their namespace, definition \
+         or owner: {}",
+        cluster.names(&lost, style)
+    ))
+    .hint("leave that out, or add --include-kept"))
 }

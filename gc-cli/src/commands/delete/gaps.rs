@@ -7,6 +7,7 @@ use crate::cluster::Cluster;
 use crate::commands::preview::Survey;
 use crate::output::failure::Failure;
 use crate::output::report::describe_failures;
+use crate::output::style::Style;
 use crate::output::text::shorten;
 
 /// The namespaced built-in resources that the role `admin` may not list.
@@ -40,17 +41,20 @@ impl Gaps {
         cluster.failures().keys().all(|it| self.0.contains(it))
     }
 
-    pub(super) fn check_failures(&self, cluster: &Cluster, flags: &Flags) -> Result<(), Failure> {
-        let Some(failures) = describe_failures(cluster).filter(|_| !self.covers_failures(cluster)) else {
+    pub(super) fn check_failures(
+        &self,
+        cluster: &Cluster,
+        flags: &Flags,
+        style: &Style,
+    ) -> Result<(), Failure> {
+        let Some(failures) = describe_failures(cluster, style).filter(|_| !self.covers_failures(cluster))
+        else {
             return Ok(());
         };
         let helps = !flags.allow_unlisted && outages(cluster).len() == cluster.failures().len();
-        let advice = if helps {
-            "; to delete without seeing or saving these objects, add --allow-unlisted"
-        } else {
-            ""
-        };
-        Err(Failure::Incomplete(format!("the plan is incomplete, so it was not applied: {failures}{advice}")))
+        Err(Failure::incomplete("the plan is incomplete, so it was not applied")
+            .because(failures)
+            .hint_if(helps, "to delete without seeing or saving these objects, add --allow-unlisted"))
     }
 }
 
@@ -73,8 +77,9 @@ pub(super) fn check_permissions(cluster: &Cluster, survey: &Survey, flags: &Flag
     if unlisted.is_empty() || is_local || flags.allow_unlisted {
         return Ok(());
     }
-    Err(Failure::Refused(format!(
-        "the plan may lack objects, because you may not list {}; to delete anyway, add --allow-unlisted",
+    Err(Failure::refused(format!(
+        "the plan may lack objects, because you may not list {}",
         shorten(unlisted, 3)
-    )))
+    ))
+    .hint("to delete anyway, add --allow-unlisted"))
 }

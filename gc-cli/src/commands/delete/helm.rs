@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use crate::cluster::connection::Connection;
 use crate::output::failure::Failure;
+use crate::output::report::Report;
 use crate::select::helm::Release;
 
 /// Helm, for one revision of one release.
@@ -25,9 +26,8 @@ impl Helm {
     /// Fails if Helm cannot be run, or does not see `release`.
     pub(crate) fn new(connection: &Connection, release: &Release) -> Result<Helm, Failure> {
         let environment = connection.helm_environment().map_err(|flag| {
-            Failure::Other(format!(
-                "--helm cannot be combined with {flag}, which Helm lacks; use a context instead"
-            ))
+            Failure::new(format!("--helm cannot be combined with {flag}, which Helm lacks"))
+                .hint("use a context instead")
         })?;
         let Release { name, namespace, revision, deployed, .. } = release;
         let helm = Helm {
@@ -63,6 +63,27 @@ impl Helm {
         self.run("uninstall", &flags)
     }
 
+    /// Says how to go on, or back, after `helm uninstall` has failed. `undo` restores the saved objects.
+    pub(crate) fn advise_after_failure(&self, has_hooks: bool, undo: Option<String>, out: &mut Report<'_>) {
+        let Helm { name, namespace, revision, .. } = self;
+        let flags = out
+            .style
+            .cluster_flags
+            .replace(" --context=", " --kube-context=")
+            .replace(" --server=", " --kube-apiserver=");
+        if has_hooks {
+            let text = "Helm has failed. To go on, repair the cause, and run this command again. If a hook cannot be \
+                        repaired, this deletes the release with the data named above, and without any backup that \
+                        the hook would make:";
+            out.advise(text, &format!("{} --no-hooks{flags}", self.describe()));
+        }
+        if let Some(undo) = undo {
+            out.advise("To go back instead, first restore what is gone:", &undo);
+        }
+        let text = "If the release is to stay, and helm status shows it as uninstalling, this makes it usable again:";
+        out.advise(text, &format!("helm rollback {name} {revision} -n {namespace} --no-hooks{flags}"));
+    }
+
     fn check_revision(&self) -> Result<(), Failure> {
         let history = self.run("history", &["--max=1".into(), "--output=json".into()])?;
         let last = &serde_json::from_str::<Value>(&history).unwrap_or_default()[0];
@@ -70,10 +91,11 @@ impl Helm {
         if last["revision"] == self.revision && deployed == self.deployed {
             return Ok(());
         }
-        Err(Failure::Refused(format!(
-            "Helm does not see the revision {} of {} that was shown; if the release has changed, run the command again",
+        Err(Failure::refused(format!(
+            "Helm does not see the revision {} of {} that was shown",
             self.revision, self.name
-        )))
+        ))
+        .hint("if the release has changed, run the command again"))
     }
 
     fn run(&self, verb: &str, flags: &[String]) -> Result<String, Failure> {
@@ -81,12 +103,12 @@ impl Helm {
         command.arg(verb).args(flags).arg(format!("--namespace={}", self.namespace)).args(["--", &self.name]);
         let output = command.envs(self.environment.iter().cloned()).stdin(Stdio::null()).output();
         let output = output.map_err(|cause| {
-            Failure::Other(format!("--helm needs helm in the PATH, but it cannot be run: {cause}"))
+            Failure::new("--helm needs helm in the PATH, but it cannot be run").because(cause)
         })?;
         if !output.status.success() {
             let message =
                 String::from_utf8_lossy(&output.stderr).split_whitespace().collect::<Vec<_>>().join(" ");
-            return Err(Failure::Other(format!(
+            return Err(Failure::new(format!(
                 "helm {verb} has failed: {}",
                 message.trim_start_matches("Error: ")
             )));

@@ -31,7 +31,7 @@ impl KubectlFlags {
         } else {
             return Ok(());
         };
-        Err(Failure::Other(message.into()))
+        Err(Failure::new(message))
     }
 
     /// Never 0, which would be a forced deletion.

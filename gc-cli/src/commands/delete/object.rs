@@ -1,10 +1,11 @@
 //! An object of a plan, apart from the inventory, which is discarded after each stage.
 
-use gc_core::{Propagation, Target};
+use gc_core::Target;
 use gc_graph::Uid;
 use gc_uninstall::Delete;
 
 use crate::cluster::Cluster;
+use crate::commands::shared::driver::DeleteOptions;
 use crate::output::text;
 
 #[derive(Clone)]
@@ -19,11 +20,6 @@ impl Object {
         Some(Object { uid: uid.clone(), target: cluster.target_of(uid)? })
     }
 
-    /// The same for all objects that have had this name.
-    pub(super) fn path(&self) -> String {
-        self.target.resource.path(&self.target.namespace, &self.target.name)
-    }
-
     pub(super) fn find_all(cluster: &Cluster, uids: &[Uid]) -> Vec<Object> {
         uids.iter().filter_map(|uid| Object::find(cluster, uid)).collect()
     }
@@ -34,21 +30,17 @@ impl Object {
     }
 }
 
-/// The options of a DELETE request.
-#[derive(Clone, Copy)]
-pub(super) struct Options {
-    pub(super) policy: Propagation,
-    pub(super) grace_period_s: Option<i64>,
-}
-
 /// The objects of a batch, each with the options of its request. The grace period is for the selected objects.
 pub(super) fn requests(
     cluster: &Cluster,
     batch: &[Delete],
     grace_period_s: Option<i64>,
-) -> Vec<(Object, Options)> {
-    let options =
-        |it: &Delete| Options { policy: it.policy, grace_period_s: grace_period_s.filter(|_| it.is_target) };
+) -> Vec<(Object, DeleteOptions<'static>)> {
+    let options = |it: &Delete| DeleteOptions {
+        version: None,
+        policy: it.policy,
+        grace_period_s: grace_period_s.filter(|_| it.is_target),
+    };
     batch.iter().filter_map(|it| Some((Object::find(cluster, &it.uid)?, options(it)))).collect()
 }
 

@@ -1,19 +1,21 @@
-//! Watches for webhook configurations and API services that call a deleted Service. An operator can create them again
-//! until its last pod is gone, and one such webhook can make the API server refuse every new pod.
+//! Sends the requests of [`gc_uninstall::registrations`], for webhooks and API services that call a deleted Service.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use gc_client::Error;
 use gc_core::Target;
 use gc_graph::Uid;
-use gc_uninstall::references::{self, Service};
+use gc_uninstall::references::Service;
+use gc_uninstall::registrations::{Shown, Verdict};
+use gc_uninstall::services::LostServices;
 use serde_json::Value;
 
 use super::object::Object;
 use super::{send, waiting};
 use crate::cluster::Cluster;
-use crate::commands::preview::{LostServices, Survey};
+use crate::commands::preview::Survey;
+use crate::commands::shared::driver::Sender;
 
 const RESOURCES: [(&str, &str); 3] = [
     ("admissionregistration.k8s.io", "validatingwebhookconfigurations"),
@@ -21,13 +23,11 @@ const RESOURCES: [(&str, &str); 3] = [
     ("apiregistration.k8s.io", "apiservices"),
 ];
 
-pub(super) struct Registrations {
+pub(super) struct Registrations<'a> {
     /// The Services that the plan breaks, each with the workloads behind it.
     services: BTreeMap<Service, Vec<Object>>,
-    /// The registrations of the plan, by their path.
-    shown: BTreeMap<String, Uid>,
-    /// The stranded objects that the user has accepted.
-    accepted: BTreeSet<Uid>,
+    shown: Shown,
+    sender: &'a Sender,
     /// The deleted pods beside the Services.
     pub(super) pods: Vec<Object>,
 }
@@ -42,27 +42,21 @@ pub(super) struct Sweep {
     pub(super) error: Option<Error>,
 }
 
-impl Registrations {
+impl<'a> Registrations<'a> {
     /// `survey` is the plan that the user has confirmed.
-    pub(super) fn new(cluster: &Cluster, survey: &Survey) -> Registrations {
+    pub(super) fn new(cluster: &Cluster, sender: &'a Sender, survey: &Survey) -> Registrations<'a> {
         let LostServices { backends, .. } = &survey.lost_services;
         let services: BTreeMap<Service, Vec<Object>> = backends
             .iter()
             .map(|(service, workloads)| (service.clone(), Object::find_all(cluster, workloads)))
             .collect();
-        let (mut shown, mut pods) = (BTreeMap::new(), Vec::new());
-        let deleted = if services.is_empty() { &[] } else { &survey.plan.preview.deleted[..] };
-        for object in Object::find_all(cluster, deleted) {
-            let Target { resource, namespace, .. } = &object.target;
-            match (resource.group.as_str(), resource.resource.as_str()) {
-                key if RESOURCES.contains(&key) => shown.extend([(object.path(), object.uid)]),
-                ("", "pods") if services.keys().any(|(home, _)| home == namespace) => pods.push(object),
-                _ => {}
-            }
-        }
-        let accepted =
-            survey.plan.stranded.iter().flat_map(|stranded| stranded.objects.iter().cloned()).collect();
-        Registrations { services, shown, accepted, pods }
+        let nodes = survey.plan.preview.deleted.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
+        let pods = nodes
+            .filter(|node| node.kind() == "Pod" && services.keys().any(|(home, _)| home == node.namespace()));
+        let pods = pods.filter_map(|node| Object::find(cluster, &node.uid())).collect();
+        let shown =
+            if services.is_empty() { Shown::default() } else { Shown::new(&cluster.inventory, &survey.plan) };
+        Registrations { services, shown, sender, pods }
     }
 
     /// Whether the plan has a registration that its operator could create again.
@@ -72,7 +66,7 @@ impl Registrations {
 
     /// Whether this is a new object with the name of a registration of the plan.
     pub(super) fn has_returned(&self, object: &Object) -> bool {
-        self.shown.get(&object.path()).is_some_and(|old| *old != object.uid)
+        self.shown.has_returned(&object.target.resource.kind, &object.target.name, &object.uid)
     }
 
     /// Deletes the registrations that have returned, if they call only Services that are gone, and finds other ones that
@@ -81,33 +75,26 @@ impl Registrations {
         let mut sweep = Sweep::default();
         let mut is_dead: BTreeMap<Service, bool> = BTreeMap::new();
         for (object, whole) in self.list(cluster, &mut sweep) {
-            let mut check = |service: &Service| {
+            let check = |service: &Service| {
                 *is_dead.entry(service.clone()).or_insert_with(|| self.is_dead(cluster, service))
             };
-            let called = references::called_services(&whole).filter(|services| !services.is_empty());
-            let is_useless = called.as_ref().is_some_and(|services| services.iter().all(&mut check));
-            if is_useless && self.has_returned(&object) {
-                match send::delete_version(
-                    cluster,
-                    &object,
-                    whole["metadata"]["resourceVersion"].as_str().unwrap_or_default(),
-                ) {
+            let version = whole["metadata"]["resourceVersion"].as_str().unwrap_or_default();
+            match self.shown.judge(&whole, check) {
+                Verdict::Leave => {}
+                Verdict::Report => sweep.broken.push(object),
+                Verdict::DeleteAgain => match send::delete_version(self.sender, &object, version) {
                     Ok(()) => sweep.deleted_again.push(object),
                     Err(error) => {
                         sweep.error = Some(error);
                         sweep.broken.push(object);
                     }
-                }
-            } else if (is_useless && whole["kind"] == "APIService")
-                || references::webhook_services(&whole).iter().any(check)
-            {
-                sweep.broken.push(object);
+                },
             }
         }
         sweep
     }
 
-    /// The registrations that are neither being deleted nor accepted. The user knows already what they may not list.
+    /// All registrations. The user knows already what they may not list.
     fn list(&self, cluster: &Cluster, sweep: &mut Sweep) -> Vec<(Object, Value)> {
         let mut found = Vec::new();
         let resources = RESOURCES.iter().filter_map(|(group, resource)| cluster.built_in(group, resource));
@@ -117,10 +104,7 @@ impl Registrations {
                     ["uid", "name"].map(|key| whole["metadata"][key].as_str().unwrap_or_default());
                 let target =
                     Target { resource: Arc::clone(&resource), namespace: String::new(), name: name.into() };
-                let object = Object { uid: Uid::new(uid), target };
-                if whole["metadata"]["deletionTimestamp"].is_null() && !self.accepted.contains(&object.uid) {
-                    found.push((object, whole));
-                }
+                found.push((Object { uid: Uid::new(uid), target }, whole));
             });
             match listed {
                 Err(Error::Status(status)) if status.code == 403 => {}

@@ -7,9 +7,9 @@ use gc_uninstall::{Plan, StageKind};
 
 use super::Flags;
 use super::object::{self, Object};
-use super::send::{Mode, send};
-use crate::args::DryRun;
+use super::send::send;
 use crate::cluster::Cluster;
+use crate::commands::shared::driver::{Rehearsal, Sender};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 
@@ -19,15 +19,13 @@ const SAMPLES_MAX: usize = 20;
 /// Fails if the server denies a request of a later stage. With `--dry-run=server`, all requests are checked.
 pub(super) fn rehearse(
     cluster: &Cluster,
+    sender: &Sender,
     plan: &Plan,
     flags: &Flags,
+    which: Rehearsal,
     out: &mut Report<'_>,
 ) -> Result<(), Failure> {
-    let checks_all = match flags.confirmation.dry_run {
-        DryRun::Client => return Ok(()),
-        DryRun::Server => true,
-        DryRun::None => false,
-    };
+    let checks_all = which == Rehearsal::All;
     let mut are_webhooks_deleted = false;
     let mut trusted: BTreeMap<String, bool> = BTreeMap::new();
     for (number, stage) in plan.stages.iter().enumerate() {
@@ -45,7 +43,7 @@ pub(super) fn rehearse(
                         .entry(target.resource.to_string())
                         .or_insert_with(|| honors_dry_runs(cluster, &target.resource))
             });
-            send(cluster, &requests, Mode::DryRun(&tolerates), out)?;
+            send(cluster, sender, &requests, &tolerates, out)?;
         }
         are_webhooks_deleted |= stage.kind == StageKind::Registrations;
     }

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use gc_graph::Uid;
-use gc_uninstall::{Index, Reason};
+use gc_uninstall::checks::includable;
+use gc_uninstall::hooks;
 
 use super::Flags;
 use crate::cluster::Cluster;
@@ -23,14 +24,19 @@ pub(super) struct Selected {
 }
 
 impl Selected {
+    /// With `resumes`, an earlier run has work left, so it is no error if all objects are gone.
     pub(super) fn new(
         cluster: &mut Cluster,
         flags: &Flags,
+        resumes: bool,
         out: &mut Report<'_>,
     ) -> Result<Selected, Failure> {
         let mut selected = match &flags.helm.release {
+            Some(name) if resumes && helm::is_gone(cluster, name) => {
+                Selected { request: Request::new(Vec::new(), flags.cascade), kept: Vec::new(), release: None }
+            }
             Some(name) => of_release(helm::select(cluster, name, out)?, flags),
-            None => of_arguments(cluster, flags, out)?,
+            None => of_arguments(cluster, flags, resumes, out)?,
         };
         if let Some(release) = selected.release.as_ref().filter(|_| !flags.include_kept) {
             release.warn_about_kept(cluster, out);
@@ -39,12 +45,41 @@ impl Selected {
         Ok(selected)
     }
 
+    pub(super) fn pre_delete_hooks(&self) -> &[String] {
+        self.release.as_ref().map_or(&[], |objects| &objects.release.pre_delete_hooks)
+    }
+
+    /// The objects with data that the plan deletes before a pre-delete hook runs.
+    pub(super) fn data_before_hook(&self, cluster: &Cluster, survey: &Survey) -> Vec<Uid> {
+        if self.pre_delete_hooks().is_empty() {
+            return Vec::new();
+        }
+        hooks::data_before_helm(
+            &cluster.inventory,
+            &cluster.kinds,
+            &survey.plan,
+            &survey.consequences.assessment,
+        )
+    }
+
+    /// Plans `request` for the time before Helm has run. Where the order is free, a hook runs before any data goes.
+    pub(super) fn survey_of(&self, cluster: &mut Cluster, request: &Request) -> Survey {
+        let mut survey = Survey::new(cluster, request);
+        if survey.keeps_programs && !self.data_before_hook(cluster, &survey).is_empty() {
+            hooks::put_helm_first(&mut survey.plan);
+        }
+        survey
+    }
+
     /// Plans the deletion, after adding the objects that go along because they would be stranded.
     pub(super) fn survey(&mut self, cluster: &mut Cluster, flags: &Flags) -> Survey {
         loop {
-            let survey = Survey::new(cluster, &self.request);
-            let mut added =
-                if flags.include_stranded { includable(cluster, &survey) } else { BTreeSet::new() };
+            let survey = self.survey_of(cluster, &self.request);
+            let mut added = if flags.include_stranded {
+                includable(&cluster.inventory, &survey.plan)
+            } else {
+                BTreeSet::new()
+            };
             // An operator makes these at run time, so they are in no manifest. They cannot work without the release.
             if self.release.is_some() {
                 let is_left =
@@ -70,10 +105,15 @@ fn of_release(release: ReleaseObjects, flags: &Flags) -> Selected {
 
 /// Objects that do not exist are skipped, because an interrupted run may have deleted them. Only if none of the names
 /// on the command line exists, that is an error, as in kubectl.
-fn of_arguments(cluster: &mut Cluster, flags: &Flags, out: &mut Report<'_>) -> Result<Selected, Failure> {
+fn of_arguments(
+    cluster: &mut Cluster,
+    flags: &Flags,
+    resumes: bool,
+    out: &mut Report<'_>,
+) -> Result<Selected, Failure> {
     let Selection { found, missing, mut kept } =
         select_with(cluster, &flags.objects, RemovedKinds::Skip, out)?;
-    if found.is_empty() && !flags.objects.flags.has_manifests() {
+    if found.is_empty() && !resumes && !flags.objects.flags.has_manifests() {
         missing.into_iter().for_each(|(_, error)| out.fail(error.into()));
     } else if let Some((first, _)) = missing.first() {
         out.warn(format!(
@@ -84,24 +124,9 @@ fn of_arguments(cluster: &mut Cluster, flags: &Flags, out: &mut Report<'_>) -> R
     if flags.include_kept {
         kept.clear();
     } else if !kept.is_empty() {
-        let names = cluster.names(&kept, &cluster.namespace);
+        let names = cluster.names(&kept, out.style);
         out.warn(format!("skipped because of {KEEP_ANNOTATION}, unless you add --include-kept: {names}"));
     }
     let targets = found.iter().map(|it| Uid::new(&it.meta.uid)).filter(|it| !kept.contains(it));
     Ok(Selected { request: Request::new(targets.collect(), flags.cascade), kept, release: None })
-}
-
-/// The stranded objects that `--include-stranded` adds. A built-in object with a finalizer is left out: an operator can
-/// put its finalizer on a namespace or a Secret that has nothing else to do with it. So are the users of storage: a pod
-/// would be replaced, and a claim has data.
-pub(super) fn includable(cluster: &Cluster, survey: &Survey) -> BTreeSet<Uid> {
-    let (index, mut objects) = (Index::new(&cluster.inventory), BTreeSet::new());
-    let is_custom =
-        |uid: &Uid| cluster.inventory.graph().get(uid).and_then(|it| index.definition_of(it)).is_some();
-    for stranded in survey.plan.stranded.iter().filter(|it| !it.is_circular && it.reason != Reason::Storage) {
-        let listed = stranded.objects.iter().filter(|it| cluster.inventory.graph().get(it).is_some());
-        let is_of_finalizer = matches!(stranded.reason, Reason::Finalizer(_));
-        objects.extend(listed.filter(|it| !is_of_finalizer || is_custom(it)).cloned());
-    }
-    objects
 }

@@ -9,29 +9,32 @@ use gc_client::Error;
 use gc_core::explain::{Outlook, Scope, age};
 use gc_core::{Kinds, Target};
 use gc_graph::Uid;
-use gc_uninstall::{Approval, Stage, StageKind};
+use gc_uninstall::checks::{listed_although_gone, new_losses};
+use gc_uninstall::hooks::is_left_to_helm;
+use gc_uninstall::{Approval, Stage};
 use gc_why::Diagnosis;
 use serde_json::Value;
 
 use super::dependents::Dependents;
+use super::fence::Keeper;
 use super::gaps::Gaps;
 use super::helm::Helm;
 use super::object::{self, Object};
 use super::registrations::Registrations;
 use super::selection::Selected;
-use super::send::Mode;
-use super::{Flags, checks, consent, retain, send, stuck, verify, waiting};
+use super::{Flags, checks, consent, send, stuck, verify, waiting};
 use crate::args::Format;
-use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
 use crate::cluster::types::Types;
+use crate::cluster::{Cluster, Outline};
 use crate::commands::preview::Survey;
-use crate::commands::shared::diagnosis;
+use crate::commands::shared::driver::Sender;
 use crate::commands::shared::loss::Request;
-use crate::output::failure::Failure;
+use crate::commands::shared::save::Saved;
+use crate::output::failure::{Failure, Kind};
 use crate::output::report::Report;
+use crate::output::style::Style;
 use crate::output::text::and_more;
-use crate::select::helm::ReleaseObjects;
 
 /// The pause between two looks at the objects of a stage. It doubles after each look.
 const PAUSE_MIN: Duration = Duration::from_millis(50);
@@ -51,24 +54,35 @@ pub(super) enum End {
     Stuck(Vec<Value>),
 }
 
+/// What the user has agreed to.
+#[derive(Clone, Copy)]
+pub(super) struct Confirmed<'a> {
+    pub(super) flags: &'a Flags,
+    pub(super) selected: &'a Selected,
+    pub(super) survey: &'a Survey,
+    pub(super) gaps: &'a Gaps,
+    pub(super) helm: Option<&'a Helm>,
+    /// The objects with data that go before a pre-delete hook.
+    pub(super) before_hook: &'a [Uid],
+    pub(super) saved: Option<&'a Saved>,
+}
+
 pub(super) struct Execution<'a> {
-    flags: &'a Flags,
+    confirmed: Confirmed<'a>,
+    sender: &'a Sender,
+    keeper: Option<&'a mut Keeper>,
     connection: &'a Connection,
     approval: Approval,
-    gaps: &'a Gaps,
-    /// Whether the user could list everything for the first plan.
-    may_list_all: bool,
-    request: &'a Request,
     /// The selected objects that may still exist.
     targets: Vec<Object>,
     /// The objects whose deletion was shown to destroy data.
     destructive: BTreeSet<Uid>,
-    registrations: Registrations,
+    registrations: Registrations<'a>,
     dependents: Dependents,
-    /// Helm and the objects that are left to it, until it has run.
-    helm: Option<(Helm, &'a ReleaseObjects)>,
+    /// Until it has run.
+    helm: Option<&'a Helm>,
     /// What was listed for the first plan.
-    scopes: Vec<Scope>,
+    scopes: BTreeSet<Scope>,
     /// The objects that earlier stages have waited for.
     gone: BTreeSet<Uid>,
     /// The number of stages that were begun.
@@ -77,57 +91,49 @@ pub(super) struct Execution<'a> {
 }
 
 impl<'a> Execution<'a> {
-    /// `survey` is the plan that the user has confirmed.
     pub(super) fn new(
         cluster: &Cluster,
         connection: &'a Connection,
-        (flags, gaps): (&'a Flags, &'a Gaps),
-        (selected, helm): (&'a Selected, Option<Helm>),
-        survey: &Survey,
+        sender: &'a Sender,
+        confirmed: Confirmed<'a>,
+        keeper: Option<&'a mut Keeper>,
     ) -> Execution<'a> {
+        let Confirmed { selected, survey, helm, .. } = confirmed;
+        let outline = (cluster.outline == Outline::Complete).then_some(Scope::Cluster);
         Execution {
-            flags,
+            confirmed,
+            sender,
+            keeper,
             connection,
-            gaps,
-            may_list_all: cluster.forbidden.is_empty() && survey.unchecked.is_empty(),
             approval: Approval::new(&cluster.inventory, &survey.plan),
-            request: &selected.request,
             targets: Object::find_all(cluster, &selected.request.targets),
             destructive: survey.consequences.destructive(),
-            registrations: Registrations::new(cluster, survey),
+            registrations: Registrations::new(cluster, sender, survey),
             dependents: Dependents::among(cluster, &survey.plan.preview.deleted),
-            helm: helm.zip(selected.release.as_ref()),
-            scopes: cluster.listed.iter().cloned().collect(),
+            helm,
+            scopes: cluster.listed.iter().cloned().chain(outline).collect(),
             gone: BTreeSet::new(),
             stages: 0,
             start: Instant::now(),
         }
     }
 
-    /// `survey` is the confirmed plan, if it is recent enough for the first stage.
-    pub(super) fn run(
-        mut self,
-        cluster: &mut Cluster,
-        survey: Option<Survey>,
-        out: &mut Report<'_>,
-    ) -> Result<End, Failure> {
-        self.start = Instant::now();
+    pub(super) fn run(mut self, cluster: &mut Cluster, out: &mut Report<'_>) -> Result<End, Failure> {
         let mut selected = self.targets.clone();
-        let end = self.run_stages(cluster, survey, out).map_err(|failure| {
+        let end = self.run_stages(cluster, out).map_err(|failure| {
             out.fail(failure);
-            Failure::Refused(match self.stages {
-                0 => "nothing was deleted".into(),
-                stages => {
-                    format!("stopped after the start of stage {stages}; to continue, run the command again")
-                }
-            })
+            match self.stages {
+                0 => Failure::refused("nothing was deleted"),
+                stages => Failure::refused(format!("stopped after the start of stage {stages}"))
+                    .hint("to continue, run the command again"),
+            }
         });
         if !matches!(end, Ok(End::Done)) {
             // A run that stops must not leave a broken webhook either.
             self.remove_returned_registrations(cluster, out);
             return end;
         }
-        if !self.flags.wait {
+        if !self.confirmed.flags.wait {
             self.tell(cluster, "All requests were sent.", out);
             return end;
         }
@@ -145,35 +151,30 @@ impl<'a> Execution<'a> {
 
     /// What is left of `--timeout`.
     fn time_left(&self) -> Option<Duration> {
-        self.flags.timeout.map(|timeout| timeout.saturating_sub(self.start.elapsed()))
+        self.confirmed.flags.timeout.map(|timeout| timeout.saturating_sub(self.start.elapsed()))
     }
 
-    fn run_stages(
-        &mut self,
-        cluster: &mut Cluster,
-        mut recent: Option<Survey>,
-        out: &mut Report<'_>,
-    ) -> Result<End, Failure> {
+    fn run_stages(&mut self, cluster: &mut Cluster, out: &mut Report<'_>) -> Result<End, Failure> {
         while !self.targets.is_empty() {
-            let survey = match recent.take() {
-                Some(survey) => survey,
-                None => self.plan_again(cluster)?,
-            };
+            // The question may have been open for any time, so the plan is made again after it.
+            let is_recent = self.stages == 0 && self.confirmed.flags.confirmation.yes;
+            let survey =
+                if is_recent { self.confirmed.survey } else { &self.plan_again(cluster, out.style)? };
             let Some(stage) = survey.plan.stages.first() else { break };
-            // Before each stage, because a claim may have been bound since the first plan.
-            retain::retain_and_tell(cluster, &survey, |_| true, out)?;
             if self.stages == 0 && out.format == Format::Text {
                 writeln!(out)?;
             }
+            // Before each stage, because a claim may have been bound since the first plan.
+            self.raise_fence(cluster, survey, out)?;
             self.stages += 1;
-            let (awaited, is_last) = match self.helm.take_if(|_| is_left_to_helm(cluster, stage)) {
-                Some((helm, release)) => self.uninstall(cluster, (&helm, release), out)?,
+            let (awaited, is_last) = match self.helm.take_if(|_| is_left_to_helm(&cluster.inventory, stage)) {
+                Some(helm) => self.uninstall(cluster, helm, out)?,
                 None => {
                     self.begin(cluster, stage, out)?;
                     (Object::find_all(cluster, &stage.awaited), survey.plan.stages.len() == 1)
                 }
             };
-            if is_last && !self.flags.wait {
+            if is_last && !self.confirmed.flags.wait {
                 break;
             }
             let uids: Vec<Uid> = awaited.iter().map(|object| object.uid.clone()).collect();
@@ -194,56 +195,84 @@ impl<'a> Execution<'a> {
         Ok(End::Done)
     }
 
+    fn raise_fence(
+        &mut self,
+        cluster: &mut Cluster,
+        survey: &Survey,
+        out: &mut Report<'_>,
+    ) -> Result<(), Failure> {
+        let Some(keeper) = &mut self.keeper else { return Ok(()) };
+        keeper.extend(cluster, survey)?;
+        match keeper.raise(cluster, self.sender)? {
+            0 => {}
+            1 => self.tell(cluster, "Set 1 volume to Retain.", out),
+            count => self.tell(cluster, &format!("Set {count} volumes to Retain."), out),
+        }
+        Ok(())
+    }
+
     /// Lets Helm remove the rest of the release. Returns the objects to wait for, and whether no other target is left.
     fn uninstall(
         &self,
         cluster: &Cluster,
-        (helm, release): (&Helm, &ReleaseObjects),
+        helm: &Helm,
         out: &mut Report<'_>,
     ) -> Result<(Vec<Object>, bool), Failure> {
         self.tell(cluster, &format!("Stage {}: {}", self.stages, helm.describe()), out);
-        let output = helm.uninstall(self.flags.cascade, self.time_left())?;
+        let Confirmed { flags, selected: Selected { release, .. }, saved, .. } = self.confirmed;
+        let output = helm.uninstall(flags.cascade, self.time_left()).inspect_err(|failure| {
+            if failure.kind != Kind::Refused {
+                let has_hooks = release.iter().any(|it| !it.release.hooks.is_empty());
+                helm.advise_after_failure(has_hooks, saved.map(|it| it.undo_command(out.style)), out);
+            }
+        })?;
         output.lines().filter(|line| !line.trim().is_empty()).for_each(|line| self.tell(cluster, line, out));
         let left = self.targets.iter().filter(|object| Object::find(cluster, &object.uid).is_some());
         let (of_release, others): (Vec<_>, Vec<_>) =
-            left.cloned().partition(|object| release.deleted.contains(&object.uid));
+            left.cloned().partition(|object| release.iter().any(|it| it.deleted.contains(&object.uid)));
         Ok((of_release, others.is_empty()))
     }
 
     /// Lists again, and returns the plan for the targets that are left. Fails if the user has not agreed to it.
-    fn plan_again(&mut self, cluster: &mut Cluster) -> Result<Survey, Failure> {
+    fn plan_again(&mut self, cluster: &mut Cluster, style: &Style) -> Result<Survey, Failure> {
         let mut survey = self.survey(cluster)?;
         for _ in 1..SURVEYS_MAX {
-            if self.gaps.covers_failures(cluster) {
+            if self.confirmed.gaps.covers_failures(cluster) {
                 break;
             }
             thread::sleep(PAUSE_MAX);
             survey = self.survey(cluster)?;
         }
-        checks::check_plan(cluster, &survey, self.flags, self.gaps)?;
+        checks::check_plan(cluster, &survey, self.confirmed.flags, self.confirmed.gaps, style)?;
         // Deleting it once more would not help while its operator runs. It goes as soon as its Service is gone.
         let has_returned = |uid: &Uid| {
             Object::find(cluster, uid).is_some_and(|object| self.registrations.has_returned(&object))
         };
-        checks::check_stranded(cluster, (&survey, self.flags), &has_returned, None)?;
-        let names = |objects: &[Uid]| cluster.names(objects, &cluster.namespace);
-        let mut losses: Vec<_> = survey.consequences.assessment.losses.iter().collect();
-        losses.retain(|loss| !loss.is_in_object && !self.destructive.contains(&loss.object));
+        checks::check_stranded(cluster, &survey, self.confirmed.flags, &has_returned, None, style)?;
+        let names = |objects: &[Uid]| cluster.names(objects, style);
+        let losses = new_losses(&survey.consequences.assessment.losses, &self.destructive);
         if !losses.is_empty() {
-            let names = consent::names(cluster, &losses);
-            return Err(Failure::Refused(format!("the deletion would now also destroy the data of {names}")));
+            let names = consent::names(cluster, &losses, style);
+            return Err(Failure::refused(format!("the deletion would now also destroy the data of {names}")));
         }
         let unapproved = self.approval.unapproved(&cluster.inventory, &survey.plan);
         if !unapproved.is_empty() {
-            return Err(Failure::Refused(format!(
+            return Err(Failure::refused(format!(
                 "the deletion would now also remove objects that were not shown: {}",
                 names(&unapproved)
             )));
         }
-        let awaited = survey.plan.stages.iter().flat_map(|stage| &stage.awaited);
-        let back: Vec<Uid> = awaited.filter(|it| self.gone.contains(it)).cloned().collect();
+        let mut early = self.confirmed.selected.data_before_hook(cluster, &survey);
+        early.retain(|uid| self.helm.is_some() && !self.confirmed.before_hook.contains(uid));
+        if !early.is_empty() {
+            return Err(Failure::refused(format!(
+                "{} would now go before the pre-delete hook",
+                names(&early)
+            )));
+        }
+        let back = listed_although_gone(&survey.plan, &self.gone);
         if !back.is_empty() {
-            return Err(Failure::Other(format!(
+            return Err(Failure::new(format!(
                 "the API server lists objects that it cannot find: {}",
                 names(&back)
             )));
@@ -256,15 +285,7 @@ impl<'a> Execution<'a> {
         cluster.unread.clear();
         (cluster.discovery, cluster.types) = Types::discover(&cluster.client)?;
         cluster.kinds = Kinds::new(cluster.discovery.resources.iter().cloned());
-        // Where the user may list the whole cluster, one such list replaces all others.
-        let is_wide = |it: &Scope| *it == Scope::Cluster;
-        let (wide, narrow): (Vec<Scope>, _) = self.scopes.iter().cloned().partition(is_wide);
-        if !wide.is_empty() && self.may_list_all {
-            cluster.list(wide);
-            cluster.listed.extend(narrow);
-        } else {
-            cluster.list(narrow);
-        }
+        cluster.list_scopes(self.scopes.clone());
         let is_listed = |cluster: &Cluster, it: &Object| Object::find(cluster, &it.uid).is_some();
         let unlisted =
             self.targets.iter().filter(|it| !is_listed(cluster, it) && !self.gone.contains(&it.uid));
@@ -276,26 +297,37 @@ impl<'a> Execution<'a> {
             }
         }
         let existing = self.targets.iter().filter(|it| is_listed(cluster, it));
-        let mut request =
-            Request { targets: existing.map(|it| it.uid.clone()).collect(), ..self.request.clone() };
+        let mut request = Request {
+            targets: existing.map(|it| it.uid.clone()).collect(),
+            ..self.confirmed.selected.request.clone()
+        };
         request.at_risk.retain(|(_, object)| Object::find(cluster, object).is_some());
-        Ok(Survey::new(cluster, &request))
+        Ok(match self.helm {
+            Some(_) => self.confirmed.selected.survey_of(cluster, &request),
+            None => Survey::new(cluster, &request),
+        })
     }
 
     /// Sends the requests of a stage.
     fn begin(&self, cluster: &Cluster, stage: &Stage, out: &mut Report<'_>) -> Result<(), Failure> {
         let verb = if stage.batches.is_empty() { "waiting for" } else { "deleting" };
         // In a terminal, the plan is just above, and three long names would fill six lines.
-        let is_brief = cluster.layout.columns.is_some() && !cluster.is_wide && 1 < stage.awaited.len();
+        let is_brief = out.style.layout.columns.is_some() && !out.style.is_wide && 1 < stage.awaited.len();
         let names = if is_brief {
             object::count(stage.awaited.len())
         } else {
-            cluster.names(&stage.awaited, &cluster.namespace)
+            cluster.names(&stage.awaited, out.style)
         };
         self.tell(cluster, &format!("Stage {}: {verb} {names}", self.stages), out);
-        let grace_period_s = self.flags.kubectl.grace_period_s();
+        let grace_period_s = self.confirmed.flags.kubectl.grace_period_s();
         for batch in &stage.batches {
-            send::send(cluster, &object::requests(cluster, batch, grace_period_s), Mode::Real, out)?;
+            send::send(
+                cluster,
+                self.sender,
+                &object::requests(cluster, batch, grace_period_s),
+                &|_, _| false,
+                out,
+            )?;
             self.remove_returned_registrations(cluster, out);
         }
         Ok(())
@@ -359,9 +391,9 @@ impl<'a> Execution<'a> {
         self.tell(cluster, line, out);
         let answers = answers.iter().filter(|it| !it.is_empty());
         if out.format == Format::Text {
-            answers.clone().try_for_each(|it| write!(out, "\n{}", it.to_text(diagnosis::style(cluster))))?;
+            answers.clone().try_for_each(|it| write!(out, "\n{}", it.to_text(out.style.for_diagnosis())))?;
         }
-        Ok(End::Stuck(answers.map(|it| it.to_json(diagnosis::style(cluster))).collect()))
+        Ok(End::Stuck(answers.map(|it| it.to_json(out.style.for_diagnosis())).collect()))
     }
 
     /// Prints a line of progress. Ignores write errors: the user has confirmed the deletion, whether or not anybody
@@ -369,16 +401,12 @@ impl<'a> Execution<'a> {
     fn tell(&self, cluster: &Cluster, line: &str, out: &mut Report<'_>) {
         if out.format == Format::Text {
             let elapsed = i64::try_from(self.start.elapsed().as_secs()).unwrap_or(i64::MAX);
-            let _ =
-                writeln!(out, "{}", cluster.layout.fill(&format!("{:<8}", age(elapsed)), "          ", line));
+            let _ = writeln!(
+                out,
+                "{}",
+                out.style.layout.fill(&format!("{:<8}", age(elapsed)), "          ", line)
+            );
         }
         let _ = out.print(cluster);
     }
-}
-
-/// Whether Helm has to run instead of `stage`. It cannot run once a namespace or a definition of its release is gone.
-fn is_left_to_helm(cluster: &Cluster, stage: &Stage) -> bool {
-    let mut nodes = stage.awaited.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
-    stage.kind == StageKind::Rest
-        || nodes.any(|node| matches!(node.kind(), "Namespace" | "CustomResourceDefinition"))
 }

@@ -22,7 +22,7 @@ const COLLECTOR_WAIT_MAX: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(250);
 
 /// Deletes the registrations that have returned, and says so.
-pub(super) fn sweep(cluster: &Cluster, registrations: &Registrations, out: &mut Report<'_>) -> Sweep {
+pub(super) fn sweep(cluster: &Cluster, registrations: &Registrations<'_>, out: &mut Report<'_>) -> Sweep {
     let sweep = registrations.sweep(cluster);
     for object in &sweep.deleted_again {
         out.warn(format!(
@@ -36,7 +36,7 @@ pub(super) fn sweep(cluster: &Cluster, registrations: &Registrations, out: &mut 
 /// Waits until no deleted pod can create a registration again, but at most for `limit`.
 pub(super) fn outlast_pods(
     cluster: &Cluster,
-    registrations: &Registrations,
+    registrations: &Registrations<'_>,
     limit: Option<Duration>,
     out: &mut Report<'_>,
 ) {
@@ -65,7 +65,7 @@ pub(super) fn outlast_pods(
 /// Fails if a webhook configuration or an API service calls a deleted Service.
 pub(super) fn check_registrations(
     cluster: &Cluster,
-    registrations: &Registrations,
+    registrations: &Registrations<'_>,
     out: &mut Report<'_>,
 ) -> Result<(), Failure> {
     let mut last = sweep(cluster, registrations, out);
@@ -76,16 +76,18 @@ pub(super) fn check_registrations(
     let cause = last.error.map(|error| error.to_string());
     if last.broken.is_empty() {
         return cause.map_or(Ok(()), |cause| {
-            Err(Failure::Other(format!("cannot check for webhooks that were left behind: {cause}")))
+            Err(Failure::new("cannot check for webhooks that were left behind").because(cause))
         });
     }
     let names: Vec<String> = last.broken.iter().map(|object| object.name(cluster)).collect();
-    Err(Failure::Other(format!(
-        "the API server will refuse requests, because these still call a deleted Service{}; check that nothing else \
-         needs them, and run: kubectl delete {}{}",
-        cause.map(|cause| format!(" ({cause})")).unwrap_or_default(),
+    Err(Failure::new(format!(
+        "the API server will refuse requests, because these still call a deleted Service{}",
+        cause.map(|cause| format!(" ({cause})")).unwrap_or_default()
+    ))
+    .hint(format!(
+        "check that nothing else needs them, and run: kubectl delete {}{}",
         names.join(" "),
-        cluster.cluster_flags
+        out.style.cluster_flags
     )))
 }
 

@@ -9,6 +9,7 @@ use crate::args::values::parse_timeout;
 use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
 use crate::output::failure::Failure;
+use crate::output::style::Style;
 
 const DEFAULT_SINCE: &str = "1h";
 
@@ -63,9 +64,8 @@ impl Flags {
         let (type_name, name) = self.type_and_name();
         if type_name.contains(['/', ',']) || name.contains('/') {
             let given = self.words.join(" ");
-            return Err(Failure::Other(format!(
-                "{given:?} is not one type or one object; write TYPE or TYPE/NAME"
-            )));
+            return Err(Failure::new(format!("{given:?} is not one type or one object"))
+                .hint("write TYPE or TYPE/NAME"));
         }
         let is_uid =
             self.because.len() == 36 && self.because.chars().all(|it| it == '-' || it.is_ascii_hexdigit());
@@ -75,10 +75,8 @@ impl Flags {
             }
             None if is_uid || self.because.is_empty() => self.because.clone(),
             _ => {
-                return Err(Failure::Other(format!(
-                    "--because {:?} names no object; write TYPE/NAME",
-                    self.because
-                )));
+                return Err(Failure::new(format!("--because {:?} names no object", self.because))
+                    .hint("write TYPE/NAME"));
             }
         };
         let namespace = cluster.searched_namespace().to_owned();
@@ -99,7 +97,8 @@ impl Flags {
     }
 
     /// The start of a command that asks the same gc-daemon about the same period.
-    pub(super) fn repeated(&self, program: &str, cluster: &Cluster, connection: &Connection) -> String {
+    pub(super) fn repeated(&self, connection: &Connection, style: &Style) -> String {
+        let program = &style.program;
         let since = Some(&self.since.text).filter(|it| *it != DEFAULT_SINCE);
         let flags = [
             ("since", since),
@@ -110,7 +109,7 @@ impl Flags {
         let flag = |(name, value): (&str, Option<&String>)| Some(format!(" --{name}={}", shell_word(value?)));
         format!(
             "{program} deleted{}{}",
-            cluster.cluster_flags,
+            style.cluster_flags,
             flags.into_iter().filter_map(flag).collect::<String>()
         )
     }

@@ -18,8 +18,7 @@ use crate::output::report::Report;
 pub(crate) use flags::Flags;
 
 /// Prints the deletions that `flags` select. A past deletion needs no attention, so the result is never true.
-pub(crate) fn run_as(
-    program: &str,
+pub(crate) fn run(
     cluster: &Cluster,
     flags: &Flags,
     connection: &Connection,
@@ -32,10 +31,10 @@ pub(crate) fn run_as(
     causes.chain(&mut deletions.objects).for_each(|object| complete_type(cluster, object));
     deletions.objects.sort_by_key(|object| object.time);
     let gaps = gaps::describe(&deletions, !flags.because.is_empty());
-    let volumes = risk::assess(cluster, std::mem::take(&mut deletions.volumes.items));
+    let volumes = risk::assess(cluster, std::mem::take(&mut deletions.volumes.items), out.style);
     if out.format == Format::Text {
-        let command = flags.repeated(program, cluster, connection);
-        text::write(cluster, (flags, &command), (&deletions, &volumes), &gaps, out)?;
+        let command = flags.repeated(connection, out.style);
+        text::write(cluster, flags, &command, &deletions, &volumes, &gaps, out)?;
     } else {
         gaps.iter().for_each(|gap| out.warn(gap.clone()));
         let volume_count: usize = deletions.volumes.counts.values().sum();

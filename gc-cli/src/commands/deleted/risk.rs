@@ -12,6 +12,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
+use crate::output::style::Style;
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -40,7 +41,7 @@ struct Volume {
     policy: Reclaim,
 }
 
-pub(super) fn assess(cluster: &Cluster, items: Vec<DeletedVolume>) -> Vec<Assessed> {
+pub(super) fn assess(cluster: &Cluster, items: Vec<DeletedVolume>, style: &Style) -> Vec<Assessed> {
     let is_gone = |item: &DeletedVolume| matches!(item.fate, Fate::Destroyed | Fate::VolumeDeleted);
     let volumes = if items.iter().all(is_gone) { None } else { list_volumes(cluster) };
     let assess = |mut item: DeletedVolume| {
@@ -51,10 +52,10 @@ pub(super) fn assess(cluster: &Cluster, items: Vec<DeletedVolume>) -> Vec<Assess
         };
         item.retain_command = match &item.volume {
             _ if risk != Risk::CanBeSaved => String::new(),
-            Some(volume) => retain_all(cluster, [volume]),
+            Some(volume) => retain_all(style, [volume]),
             None => {
                 ["kubectl patch pv", "kubectl get pvc"].iter().fold(item.retain_command, |command, start| {
-                    command.replacen(start, &format!("{start}{}", cluster.cluster_flags), 1)
+                    command.replacen(start, &format!("{start}{}", style.cluster_flags), 1)
                 })
             }
         };
@@ -68,9 +69,9 @@ pub(super) fn assess(cluster: &Cluster, items: Vec<DeletedVolume>) -> Vec<Assess
 }
 
 /// The command that sets the policy `Retain` on all `volumes`.
-pub(super) fn retain_all<'a>(cluster: &Cluster, volumes: impl IntoIterator<Item = &'a Coordinate>) -> String {
+pub(super) fn retain_all<'a>(style: &Style, volumes: impl IntoIterator<Item = &'a Coordinate>) -> String {
     let names: Vec<String> = volumes.into_iter().map(|volume| shell_word(&volume.name)).collect();
-    retain_command(&names.join(" ")) + &cluster.cluster_flags
+    retain_command(&names.join(" ")) + &style.cluster_flags
 }
 
 /// Corrects `item` by the volumes that exist: a volume need not be named after its claim.

@@ -13,6 +13,7 @@ use super::risk::Assessed;
 use super::{Flags, volumes};
 use crate::cluster::Cluster;
 use crate::commands::shared::audit;
+use crate::output::report::Report;
 use crate::output::text::{self, and_more, printable, write_table};
 
 /// How many causes, and how many other deletions, the overview shows.
@@ -45,13 +46,15 @@ struct Printer<'a> {
 
 pub(super) fn write(
     cluster: &Cluster,
-    (flags, command): (&Flags, &str),
-    (deletions, volumes): (&Deletions, &[Assessed]),
+    flags: &Flags,
+    command: &str,
+    deletions: &Deletions,
+    volumes: &[Assessed],
     gaps: &[String],
-    out: &mut dyn Write,
+    out: &mut Report<'_>,
 ) -> io::Result<()> {
     let is_about_one = !flags.because.is_empty() || !flags.type_and_name().1.is_empty();
-    let lists_all = cluster.is_wide || is_about_one || !flags.words.is_empty();
+    let lists_all = out.style.is_wide || is_about_one || !flags.words.is_empty();
     let printer = Printer {
         command,
         namespace: cluster.searched_namespace(),
@@ -68,7 +71,7 @@ pub(super) fn write(
         )?;
     }
     gaps.iter().try_for_each(|gap| line(out, gap))?;
-    volumes::write(cluster, (volumes, deletions.volumes.counts.values().sum()), lists_all, out)?;
+    volumes::write(cluster, volumes, deletions.volumes.counts.values().sum(), lists_all, out)?;
 
     let (mut groups, mut others) = group(cluster, deletions);
     if is_about_one {

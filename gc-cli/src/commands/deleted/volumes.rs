@@ -7,6 +7,7 @@ use gc_graph::Coordinate;
 
 use super::risk::{Assessed, Risk, retain_all};
 use crate::cluster::Cluster;
+use crate::output::report::Report;
 use crate::output::text::{self, write_table};
 
 /// How many claims each section of the overview shows.
@@ -15,9 +16,10 @@ const SHOWN_MAX: usize = 10;
 /// `count` includes the claims and volumes that gc-daemon has not named.
 pub(super) fn write(
     cluster: &Cluster,
-    (all, count): (&[Assessed], usize),
+    all: &[Assessed],
+    count: usize,
     lists_all: bool,
-    out: &mut dyn Write,
+    out: &mut Report<'_>,
 ) -> io::Result<()> {
     let sections = [
         (Risk::Gone, "Claims and volumes that are gone"),
@@ -38,7 +40,7 @@ pub(super) fn write(
             writeln!(out, " {}; -o wide shows them.", text::and_more("", section.len() - shown))?;
         }
         if risk == Risk::CanBeSaved {
-            write_commands(cluster, &section, out)?;
+            write_commands(&section, out)?;
         }
     }
     if all.len() < count {
@@ -51,10 +53,10 @@ pub(super) fn write(
     Ok(())
 }
 
-fn write_commands(cluster: &Cluster, section: &[&Assessed], out: &mut dyn Write) -> io::Result<()> {
+fn write_commands(section: &[&Assessed], out: &mut Report<'_>) -> io::Result<()> {
     let items = section.iter().map(|assessed| &assessed.item);
     let mut known = items.clone().filter_map(|item| item.volume.as_ref()).peekable();
-    let for_known = known.peek().is_some().then(|| retain_all(cluster, known));
+    let for_known = known.peek().is_some().then(|| retain_all(out.style, known));
     let for_unknown = items.filter(|item| item.volume.is_none()).map(|item| item.retain_command.clone());
     let rows = for_known.into_iter().chain(for_unknown).map(|command| vec!["Keep the data".into(), command]);
     writeln!(out)?;

@@ -8,11 +8,11 @@ use gc_graph::Uid;
 use serde_json::Value;
 
 use super::text::rows_by_resource;
-use crate::args::Format;
 use crate::cluster::Cluster;
 use crate::commands::shared::loss::{Assessor, Consequences, Request, write_losses};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
+use crate::output::style::Style;
 use crate::output::text::write_table;
 
 pub(super) struct Data {
@@ -33,22 +33,13 @@ impl Data {
 
     /// Writes the sections that precede the plans.
     pub(super) fn show(&self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
-        if out.format == Format::Text {
-            let mut text = Vec::new();
-            write_losses(cluster, &self.consequences, false, &mut text)?;
-            if !self.others.is_empty() {
-                writeln!(text, "ALSO DELETED, BUT NOT COUNTED")?;
-                let rows = rows_by_resource(cluster, "", &self.others, "");
-                write_table(
-                    &mut text,
-                    "  ",
-                    &Vec::from_iter(rows.into_iter().map(|mut row| row.split_off(1))),
-                )?;
-            }
-            if !text.is_empty() {
-                writeln!(out, "{}", String::from_utf8_lossy(&text).trim_end())?;
-            }
+        write_losses(cluster, &self.consequences, false, out)?;
+        if !self.others.is_empty() {
+            writeln!(out, "ALSO DELETED, BUT NOT COUNTED")?;
+            let rows = rows_by_resource(cluster, "", &self.others, "", out.style);
+            write_table(out, "  ", &Vec::from_iter(rows.into_iter().map(|mut row| row.split_off(1))))?;
         }
+        out.trim_end();
         Ok(())
     }
 
@@ -57,8 +48,8 @@ impl Data {
         self.consequences.assessment.losses.iter().map(|loss| &loss.object).collect()
     }
 
-    pub(super) fn add_json(&self, cluster: &Cluster, result: &mut Value) {
-        self.consequences.add_json(cluster, result);
+    pub(super) fn add_json(&self, cluster: &Cluster, style: &Style, result: &mut Value) {
+        self.consequences.add_json(cluster, style, result);
     }
 }
 

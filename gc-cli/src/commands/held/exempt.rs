@@ -10,15 +10,14 @@ use gc_core::{CascadeCause, GroupKind, HeldCascade};
 use gc_graph::group_of;
 
 use super::holds::Holds;
-use crate::cluster::Cluster;
+use crate::output::report::Report;
 use crate::output::text::printable;
 
 /// Writes the setting for the most frequent kind of owner among `listed` that is not exempt yet, if it has many.
 pub(super) fn write_setting<'a>(
-    cluster: &Cluster,
     holds: &Holds,
     listed: impl Iterator<Item = &'a HeldCascade>,
-    out: &mut dyn Write,
+    out: &mut Report<'_>,
 ) -> io::Result<()> {
     let mut by_kind: BTreeMap<String, Vec<&str>> = BTreeMap::new();
     let exempt = exempt_namespaces(holds);
@@ -57,27 +56,23 @@ pub(super) fn write_setting<'a>(
     if current.is_none() {
         text += " If you have such a list already, add only the last entry to it.";
     }
-    cluster.layout.paragraph(out, &text)?;
-    write_namespace(cluster, exempt, namespaces, out)?;
+    out.paragraph(&text)?;
+    write_namespace(exempt, namespaces, out)?;
     let scale_down = if kind == "Pod" {
         ", not even the claims that a StatefulSet gives to its pods when it scales down"
     } else {
         ""
     };
-    cluster.layout.paragraph(
-        out,
-        &format!("If nothing that this kind owns is worth keeping in any namespace{scale_down}:"),
-    )?;
+    out.paragraph(&format!("If nothing that this kind owns is worth keeping in any namespace{scale_down}:"))?;
     owners.push(kind);
     writeln!(out, "  scratch-owners: {}", owners.join(","))
 }
 
 /// Writes the setting for the namespace that most of `namespaces` name. Production can have owners of the same kind.
 fn write_namespace(
-    cluster: &Cluster,
     mut exempt: Vec<String>,
     mut namespaces: Vec<&str>,
-    out: &mut dyn Write,
+    out: &mut Report<'_>,
 ) -> io::Result<()> {
     namespaces.sort_unstable();
     let majority = namespaces.chunk_by(|a, b| a == b).find(|same| namespaces.len() < 2 * same.len());
@@ -86,7 +81,7 @@ fn write_namespace(
     else {
         return Ok(());
     };
-    cluster.layout.paragraph(out, &format!("If nothing in the namespace {namespace} is worth keeping:"))?;
+    out.paragraph(&format!("If nothing in the namespace {namespace} is worth keeping:"))?;
     exempt.push(namespace);
     writeln!(out, "  scratch-namespaces: {}", exempt.join(","))
 }

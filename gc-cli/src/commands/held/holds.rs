@@ -47,7 +47,7 @@ impl Holds {
         let daemon = cluster.tolerating_failures(|| match (&lease, url) {
             // The Lease is enough, so kubectl need not say why it cannot forward a port.
             (Some(_), None) => {
-                Daemon::reach_quietly(cluster, connection).ok_or(Failure::Other(String::new()))
+                Daemon::reach_quietly(cluster, connection).ok_or(Failure::new("gc-daemon cannot be reached"))
             }
             _ => Daemon::reach(cluster, connection, url),
         });
@@ -65,7 +65,7 @@ impl Holds {
                 // The pod belongs to another installation than the Lease that the user has named.
                 Some((_, name)) if url.is_none() && !["", &name].contains(&given_name) => {
                     let missing =
-                        || Failure::Other(format!("--daemon-lease: the Lease {given_name} was not found"));
+                        || Failure::new(format!("--daemon-lease: the Lease {given_name} was not found"));
                     Holds::new(Some(lease.ok_or_else(missing)?), None, NamedHolds::default())
                 }
                 Some((namespace, name)) => {
@@ -76,11 +76,10 @@ impl Holds {
             Err(failure) if url.is_some() => Err(failure),
             Err(_) if lease.is_some() => Holds::new(lease, None, NamedHolds::default()),
             Err(failure) => Err(match found?.untrusted.first() {
-                Some(other) => Failure::Other(format!(
-                    "gc-daemon was not found, but {} may be its own; if you trust it, add {}",
-                    other.name(),
-                    other.flags()
-                )),
+                Some(other) => {
+                    Failure::new(format!("gc-daemon was not found, but {} may be its own", other.name()))
+                        .hint(format!("if you trust it, add {}", other.flags()))
+                }
                 None => failure,
             }),
         }?;
@@ -208,11 +207,15 @@ impl Holds {
         unlisted: &[HeldCascade],
     ) -> Result<Vec<HeldCascade>, Failure> {
         let none = |what: String| match self.is_dry_run {
-            true => Failure::Refused(format!(
-                "gc-daemon runs with --dry-run and holds nothing, so there is nothing to keep or to confirm; the \
-                 cluster's garbage collector deletes the objects, and {program} deleted lists them"
+            true => Failure::refused(
+                "gc-daemon runs with --dry-run and holds nothing, so there is nothing to keep or to \
+                 confirm",
+            )
+            .hint(format!(
+                "the cluster's garbage collector deletes the objects, and {program} deleted lists \
+                 them"
             )),
-            false => Failure::Other(format!("{what}; {program} held lists the held deletions")),
+            false => Failure::new(what).hint(format!("{program} held lists the held deletions")),
         };
         let mut selected: Vec<HeldCascade> = Vec::new();
         if selection.all {
@@ -229,7 +232,7 @@ impl Holds {
                 [] => {
                     return Err(match self.gap() {
                         Some(gap) => {
-                            Failure::Other(format!("{word:?} is not among the listed deletions: {gap}"))
+                            Failure::new(format!("{word:?} is not among the listed deletions: {gap}"))
                         }
                         None => none(format!("no deletion is held for {word:?}")),
                     });
@@ -238,17 +241,15 @@ impl Holds {
                 [hold] => selected.push(hold.clone()),
                 ref several => {
                     let keys: Vec<&str> = several.iter().map(|it| it.key.as_str()).collect();
-                    return Err(Failure::Other(format!(
-                        "several deletions are held for {word:?}; name them by their keys: {}",
-                        keys.join(" ")
-                    )));
+                    return Err(Failure::new(format!("several deletions are held for {word:?}"))
+                        .hint(format!("name them by their keys: {}", keys.join(" "))));
                 }
             }
         }
         match self.left_out(cluster).join("; ") {
             _ if !selected.is_empty() => Ok(selected),
             left_out if left_out.is_empty() => Err(none("no deletion is held".into())),
-            left_out => Err(Failure::Other(format!("nothing is selected: {left_out}"))),
+            left_out => Err(Failure::new(format!("nothing is selected: {left_out}"))),
         }
     }
 }

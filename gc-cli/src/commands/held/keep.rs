@@ -5,79 +5,93 @@
 //! Lease is made to name it before the first patch, so that this also holds after a restart of gc-daemon.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
-use gc_core::{ApiResource, HeldCascade, OwnerReference, Target};
-use gc_graph::{Coordinate, Node, Uid, group_of};
+use gc_core::{HeldCascade, Target};
+use gc_graph::{Coordinate, Uid};
+use gc_held::{Edit, Listing, Rescue};
 use serde_json::{Value, json};
 
-use super::cascade::{Listing, Owner, loss_of_namespace};
+use super::cascade::{self, loss_of_namespace};
 use super::holds::Holds;
-use super::send::{self, Edit, RequestState};
+use super::send::{self, RequestState};
 use super::text::{self, rows_by_resource, say, subject};
+use crate::args::Confirmation;
 use crate::cluster::Cluster;
-use crate::commands::change::patch;
-use crate::commands::shared::wake::{self, Wakeups};
+use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
+use crate::commands::shared::wake::Wakeups;
 use crate::output::failure::Failure;
 use crate::output::json;
 use crate::output::report::Report;
-use crate::output::text::{digest, name, shorten};
+use crate::output::style::Style;
+use crate::output::text::{digest, name};
 
 /// The maximum number of failed patches that are reported one by one.
 const REPORTED_FAILURES_MAX: usize = 10;
 
-pub(super) struct Plan {
-    parts: Vec<Part>,
+pub(super) struct Plan<'a> {
+    holds: &'a mut Holds,
+    parts: Vec<Rescue>,
+    /// One for each part.
+    wakeups: Vec<Wakeups>,
     edits: BTreeMap<Uid, Edit>,
-    has_lease: bool,
 }
 
-/// The plan for one held deletion.
-struct Part {
-    hold: HeldCascade,
-    /// The objects that are saved, by their own edit or by that of an owner.
-    kept: Vec<Uid>,
-    /// The objects that no owner reference can save.
-    lost: Vec<Uid>,
-    /// The objects with an owner that could not be read, and their dependents. They stay held.
-    undecided: Vec<Uid>,
-    wakeups: Wakeups,
-}
-
-impl Plan {
+impl<'a> Plan<'a> {
     /// With `orphans`, no object is handed to a recreated owner.
     pub(super) fn new(
         cluster: &mut Cluster,
-        holds: &Holds,
+        holds: &'a mut Holds,
         selected: Vec<HeldCascade>,
         orphans: bool,
-    ) -> Plan {
-        let listing = Listing::read(cluster, &selected, &holds.held);
-        let mut parts: Vec<Part> =
-            selected.into_iter().map(|hold| Part::new(cluster, &listing, hold)).collect();
-        let kept: BTreeSet<&Uid> = parts.iter().flat_map(|it| &it.kept).collect();
-        let successors = if orphans { BTreeMap::new() } else { find_successors(cluster, &listing, &kept) };
-        let nodes = kept.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
-        let edits = nodes.filter_map(|node| Some((node.uid(), edit(cluster, &listing, node, &successors)?)));
-        let edits: BTreeMap<Uid, Edit> = edits.collect();
-        for Part { kept, wakeups, .. } in &mut parts {
-            for edit in kept.iter().filter_map(|uid| edits.get(uid)) {
+    ) -> Plan<'a> {
+        cascade::read(cluster, &selected);
+        let all = [&holds.held[..], &selected].concat();
+        let listing = Listing::new(&cluster.inventory, &cluster.discovery, &all);
+        let objects = selected.iter().flat_map(|hold| listing.objects(hold));
+        let nodes = objects.filter_map(|uid| cluster.inventory.graph().get(&uid));
+        let mut terminating: BTreeSet<String> = nodes.map(|node| node.namespace().to_owned()).collect();
+        terminating.retain(|namespace| cluster.terminating_namespace(namespace).is_some());
+
+        let listing = Listing::new(&cluster.inventory, &cluster.discovery, &all);
+        let parts: Vec<Rescue> =
+            selected.into_iter().map(|hold| Rescue::new(&listing, hold, &terminating)).collect();
+        let places = if orphans { Vec::new() } else { gc_held::successor_places(&listing, &parts) };
+        let successors = find_successors(cluster, places);
+
+        let edits =
+            gc_held::edits(&Listing::new(&cluster.inventory, &cluster.discovery, &all), &parts, successors);
+        let wakeups_of = |part: &Rescue| {
+            let mut wakeups = Wakeups::default();
+            for edit in part.kept.iter().filter_map(|uid| edits.get(uid)) {
                 edit.owners.iter().for_each(|(owner, _)| wakeups.add(cluster, &edit.target, owner));
             }
+            wakeups
+        };
+        Plan { holds, wakeups: parts.iter().map(wakeups_of).collect(), parts, edits }
+    }
+
+    /// Returns whether objects are still held, or could not be kept.
+    pub(super) fn run(
+        mut self,
+        cluster: &mut Cluster,
+        confirmation: &Confirmation,
+        driver: Driver<'_>,
+        out: &mut Report<'_>,
+    ) -> Result<bool, Failure> {
+        if let Some(is_held) = driver.run(&mut self, confirmation, cluster, out)? {
+            return Ok(is_held);
         }
-        Plan { edits, has_lease: holds.lease.is_some(), parts }
+        text::add_result(out, self.to_json(cluster, &Vec::from_iter(self.edits.keys().cloned())));
+        if !self.edits.is_empty() {
+            return Ok(false);
+        }
+        say(out, "There is nothing to change.");
+        Ok(self.parts.iter().any(|it| !it.undecided.is_empty() || !it.lost.is_empty() || it.is_empty()))
     }
 
-    pub(super) fn show(&self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
-        self.parts.iter().try_for_each(|part| {
-            let title = format!("Keep {}: {}", subject(&part.hold), text::objects(part.kept.len()));
-            text::write_plan(&title, &self.rows(cluster, part), out)
-        })
-    }
-
-    fn rows(&self, cluster: &Cluster, part: &Part) -> Vec<Vec<String>> {
+    fn rows(&self, cluster: &Cluster, part: &Rescue, wakeups: &Wakeups, style: &Style) -> Vec<Vec<String>> {
         let namespace = &part.hold.namespace;
-        let mut rows = rows_by_resource(cluster, "Kept", &part.kept, namespace);
+        let mut rows = rows_by_resource(cluster, "Kept", &part.kept, namespace, style);
         let mut add = |label: &str, text: String| rows.push(vec![label.to_owned(), text]);
         for is_handed_over in [true, false] {
             let (mut objects, mut owners) = (BTreeSet::new(), BTreeSet::new());
@@ -87,9 +101,7 @@ impl Plan {
                     owners.insert(name(&owner.kind, &owner.api_version, "", &owner.name, ""));
                 }
             }
-            let shown_max = if cluster.is_wide { usize::MAX } else { 3 };
-            let (count, owners) =
-                (objects.len(), shorten(owners.iter().map(String::as_str).collect(), shown_max));
+            let (count, owners) = (objects.len(), style.list(&owners));
             match (count, is_handed_over) {
                 (0, _) => {}
                 (_, true) => {
@@ -107,9 +119,9 @@ impl Plan {
         if edits().any(|it| it.references().is_empty()) {
             add("Effect", "an object without an owner stays until somebody deletes it".into());
         }
-        part.wakeups.describe().for_each(|text| add("Then", text));
+        wakeups.describe().for_each(|text| add("Then", text));
         if !part.lost.is_empty() {
-            let names = cluster.names(&part.lost, namespace);
+            let names = style.list(&cluster.all_names(&part.lost, namespace));
             add(
                 "Too late",
                 format!("{names}: being deleted already, or in a namespace or definition that is"),
@@ -125,14 +137,19 @@ impl Plan {
                 ),
             }
         }
-        volume_advice(cluster, &part.lost, namespace).into_iter().for_each(|advice| add("But", advice));
+        volume_advice(cluster, &part.lost, namespace, style)
+            .into_iter()
+            .for_each(|advice| add("But", advice));
         if !part.undecided.is_empty() {
             add(
                 "Still held",
-                format!("{}: an owner cannot be read", cluster.names(&part.undecided, namespace)),
+                format!(
+                    "{}: an owner cannot be read",
+                    style.list(&cluster.all_names(&part.undecided, namespace))
+                ),
             );
         }
-        if !self.has_lease || part.hold.release().is_none() {
+        if self.holds.lease.is_none() || part.hold.release().is_none() {
             let risk =
                 "no Lease names this hold; if gc-daemon restarts before all are kept, it may delete the rest";
             add("Risk", risk.into());
@@ -140,28 +157,8 @@ impl Plan {
         rows
     }
 
-    /// `None` if there is nothing to change.
-    pub(super) fn question(&self) -> Option<String> {
-        (!self.edits.is_empty()).then(|| format!("change {}", text::objects(self.edits.len())))
-    }
-
-    pub(super) fn nothing_to_change(&self, cluster: &Cluster, out: &mut Report<'_>) -> Result<bool, Failure> {
-        say(out, "There is nothing to change.");
-        text::add_result(out, self.to_json(cluster, &[]));
-        Ok(self.parts.iter().any(|it| !it.undecided.is_empty() || !it.lost.is_empty() || it.is_empty()))
-    }
-
-    pub(super) fn objects(&self) -> Vec<Uid> {
-        self.edits.keys().cloned().collect()
-    }
-
-    pub(super) fn digest(&self) -> String {
-        let edits: Value = self.edits.iter().map(|(uid, edit)| json!([uid, edit.references()])).collect();
-        digest(&format!("keep {edits}"))
-    }
-
-    pub(super) fn to_json(&self, cluster: &Cluster, changed: &[Uid]) -> Value {
-        let all = |field: fn(&Part) -> &Vec<Uid>| {
+    fn to_json(&self, cluster: &Cluster, changed: &[Uid]) -> Value {
+        let all = |field: fn(&Rescue) -> &Vec<Uid>| {
             let uids: BTreeSet<Uid> = self.parts.iter().flat_map(field).cloned().collect();
             json::objects(&cluster.inventory, &Vec::from_iter(uids))
         };
@@ -172,27 +169,57 @@ impl Plan {
             "digest": self.digest(),
         })
     }
+}
 
-    /// Asks the API server whether it would accept each patch.
-    pub(super) fn check(&self, cluster: &Cluster) -> Result<(), Failure> {
-        send::edit_all(cluster, &self.edits, true).into_values().collect()
+impl Change for Plan<'_> {
+    const DONE: &'static str = "changed";
+    /// Whether objects are still held.
+    type Result = bool;
+
+    fn show(&self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
+        self.parts.iter().zip(&self.wakeups).try_for_each(|(part, wakeups)| {
+            let title = format!("Keep {}: {}", subject(&part.hold), text::objects(part.kept.len()));
+            text::write_plan(&title, &self.rows(cluster, part, wakeups, out.style), out)
+        })
     }
 
-    /// Returns whether objects are still held.
-    pub(super) fn apply(
-        &self,
-        cluster: &Cluster,
-        program: &str,
-        holds: &mut Holds,
+    fn digest(&self) -> String {
+        let edits: Value = self.edits.iter().map(|(uid, edit)| json!([uid, edit.references()])).collect();
+        digest(&format!("keep {edits}"))
+    }
+
+    fn question(&self) -> Option<String> {
+        (!self.edits.is_empty()).then(|| format!("change {}", text::objects(self.edits.len())))
+    }
+
+    /// No patch is critical: an object that cannot be changed must not prevent the rescue of the others.
+    fn rehearse(
+        &mut self,
+        cluster: &mut Cluster,
+        sender: &Sender,
+        rehearsal: Rehearsal,
+        _: &mut Report<'_>,
+    ) -> Result<(), Failure> {
+        match rehearsal {
+            Rehearsal::All => send::edit_all(cluster, &self.edits, sender).into_values().collect(),
+            Rehearsal::Critical => Ok(()),
+        }
+    }
+
+    fn apply(
+        &mut self,
+        cluster: &mut Cluster,
+        sender: &Sender,
         out: &mut Report<'_>,
     ) -> Result<bool, Failure> {
+        let program = &out.style.program;
         let selected: Vec<HeldCascade> = self.parts.iter().map(|it| it.hold.clone()).collect();
         let savable: Vec<HeldCascade> =
             selected.iter().filter(|it| it.release().is_some()).cloned().collect();
         let requests: Vec<String> = savable.iter().map(HeldCascade::keep_request).collect();
-        secure(cluster, holds, &savable, &requests)?;
+        secure(cluster, sender, self.holds, &savable, &requests)?;
         let (mut changed, mut failures) = (Vec::new(), Vec::new());
-        for (uid, result) in send::edit_all(cluster, &self.edits, false) {
+        for (uid, result) in send::edit_all(cluster, &self.edits, sender) {
             match result {
                 Ok(()) => changed.push(uid),
                 Err(failure) => failures.push(failure),
@@ -201,29 +228,30 @@ impl Plan {
         text::add_result(out, self.to_json(cluster, &changed));
         if changed.len() < self.edits.len() {
             failures.into_iter().take(REPORTED_FAILURES_MAX).for_each(|it| out.fail(it));
-            return Err(Failure::Refused(format!(
-                "{} of {} changes were made; the other objects are still held, so run the command again",
+            return Err(Failure::refused(format!(
+                "{} of {} changes were made",
                 changed.len(),
                 self.edits.len()
-            )));
+            ))
+            .hint("the other objects are still held, so run the command again"));
         }
         let kept: BTreeSet<&Uid> = self.parts.iter().flat_map(|it| &it.kept).collect();
         say(out, &format!("Kept {}.", text::objects(kept.len())));
         let _ = out.print(cluster);
         let mut wakeups = Wakeups::default();
-        self.parts.iter().for_each(|part| wakeups.merge(&part.wakeups));
-        wakeups.apply(cluster, patch, out);
+        self.wakeups.iter().for_each(|of_part| wakeups.merge(of_part));
+        wakeups.apply(cluster, sender, out);
         let _ = out.print(cluster);
         // The objects are safe now. This request only ends the hold sooner, so it may fail.
-        let lease = holds.lease.as_ref().filter(|it| it.has_leader(cluster));
+        let lease = self.holds.lease.as_ref().filter(|it| it.has_leader(cluster));
         let is_counted = lease.is_some_and(|it| {
-            matches!(send::request(cluster, it, &[], &requests), Ok(RequestState::Applied))
+            matches!(send::request(cluster, sender, it, &[], &requests), Ok(RequestState::Applied))
         });
-        if !is_counted || holds.read_again(cluster).is_err() {
+        if !is_counted || self.holds.read_again(cluster).is_err() {
             say(out, "The hold is listed until gc-daemon counts its objects again.");
             return Ok(self.parts.iter().any(|it| !it.undecided.is_empty()));
         }
-        let left: Vec<&HeldCascade> = selected.iter().filter_map(|it| holds.get(&it.key)).collect();
+        let left: Vec<&HeldCascade> = selected.iter().filter_map(|it| self.holds.get(&it.key)).collect();
         for hold in &left {
             let (count, subject) = (text::counted(hold.size.objects), subject(hold));
             say(out, &format!("gc-daemon still holds {count} of {subject}; see {program} held."));
@@ -236,6 +264,7 @@ impl Plan {
 /// deletion would fit into, and names each hold for the next leader.
 fn secure(
     cluster: &Cluster,
+    sender: &Sender,
     holds: &Holds,
     selected: &[HeldCascade],
     requests: &[String],
@@ -249,129 +278,51 @@ fn secure(
         || HeldCascade::SAVED_MAX <= saved.len()
         || !lease.withdrawals(selected).is_empty()
     {
-        send::request(cluster, &lease, selected, if lease.has_leader(cluster) { requests } else { &[] })?;
+        send::request(
+            cluster,
+            sender,
+            &lease,
+            selected,
+            if lease.has_leader(cluster) { requests } else { &[] },
+        )?;
         lease = lease.read_again(cluster)?;
     }
     match unsaved(&lease.saved()?) {
         None => Ok(()),
-        Some(hold) => Err(Failure::Refused(format!(
-            "nothing was changed, because {} does not name {} as held; run the command again, for at most {} held \
-             deletions at a time",
+        Some(hold) => Err(Failure::refused(format!(
+            "nothing was changed, because {} does not name {} as held",
             lease.name(),
-            subject(hold),
+            subject(hold)
+        ))
+        .hint(format!(
+            "run the command again, for at most {} held deletions at a time",
             HeldCascade::SAVED_MAX
         ))),
     }
 }
 
-impl Part {
-    fn is_empty(&self) -> bool {
-        self.kept.is_empty() && self.lost.is_empty() && self.undecided.is_empty()
-    }
-
-    fn new(cluster: &mut Cluster, listing: &Listing, hold: HeldCascade) -> Part {
-        let objects = listing.objects(cluster, &hold);
-        let nodes = objects.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
-        let mut namespaces: BTreeSet<String> = nodes.map(|it| it.namespace().to_owned()).collect();
-        namespaces.retain(|it| cluster.terminating_namespace(it).is_some());
-        let (cluster, graph) = (&*cluster, cluster.inventory.graph());
-        let nodes = objects.iter().filter_map(|uid| graph.get(uid));
-        let (lost, others): (Vec<Node<'_>>, Vec<Node<'_>>) =
-            nodes.partition(|it| listing.is_terminating(cluster, *it) || namespaces.contains(it.namespace()));
-        let has = |node: Node<'_>, wanted: Owner| {
-            node.owner_states()
-                .any(|(reference, state)| listing.owner(cluster, node, &reference, state) == wanted)
-        };
-        // Without its other references, such an object would be deleted at once if the unknown owner is gone too.
-        let mut undecided: BTreeSet<Uid> = others
-            .iter()
-            .filter(|it| has(**it, Owner::Unknown) && !has(**it, Owner::Stays))
-            .map(|it| it.uid())
-            .collect();
-        let mut below = Vec::new();
-        graph.cascade_of_owners(&undecided, usize::MAX, |node| below.push(node.uid()));
-        undecided.extend(below);
-        let (undecided, kept) = others.iter().map(|it| it.uid()).partition(|uid| undecided.contains(uid));
-        let lost = lost.iter().map(|it| it.uid()).collect();
-        Part { hold, kept, lost, undecided, wakeups: Wakeups::default() }
-    }
-}
-
-/// The references of `node` to owners that are gone or going.
-fn lost_owners(cluster: &Cluster, listing: &Listing, node: Node<'_>) -> Vec<OwnerReference> {
-    let lost =
-        node.owner_states().filter(|(it, state)| listing.owner(cluster, node, it, *state) == Owner::Goes);
-    lost.map(|(reference, _)| reference).collect()
-}
-
-/// The objects that have taken the names of lost owners and can keep a dependent, by the coordinate in the reference.
+/// Reads the objects that have taken the names of lost owners.
 fn find_successors(
     cluster: &mut Cluster,
-    listing: &Listing,
-    kept: &BTreeSet<&Uid>,
+    places: Vec<(Coordinate, Target)>,
 ) -> BTreeMap<Coordinate, (Target, Uid)> {
-    let mut lost = BTreeSet::new();
-    for node in kept.iter().filter_map(|uid| cluster.inventory.graph().get(uid)) {
-        lost.extend(lost_owners(cluster, listing, node).iter().map(|it| it.coordinate_in(node.namespace())));
-    }
-    let locate = |owner: Coordinate| {
-        let is_kind = |it: &&ApiResource| {
-            it.preferred && it.kind == owner.kind && it.group == group_of(&owner.api_version)
-        };
-        let resource = Arc::new(cluster.discovery.resources.iter().find(is_kind)?.clone());
-        let namespace = if resource.namespaced { owner.namespace.clone() } else { String::new() };
-        let target = Target { resource, namespace, name: owner.name.clone() };
-        Some((owner, target))
-    };
-    let (owners, targets): (Vec<Coordinate>, Vec<Target>) = lost.into_iter().filter_map(locate).unzip();
-    let reads = cluster.read_each(&targets);
+    let reads = cluster.read_each(&Vec::from_iter(places.iter().map(|(_, target)| target.clone())));
     let mut successors = BTreeMap::new();
-    for ((owner, target), read) in owners.into_iter().zip(targets).zip(reads) {
-        let uid = match read {
-            Ok((meta, _)) => Uid::new(&meta.uid),
-            Err(gc_client::Error::Status(status)) if status.code == 404 => continue,
-            Err(error) => {
-                cluster.note_failure(target.resource.to_string(), &error);
-                continue;
-            }
-        };
-        let Some(node) = cluster.inventory.graph().get(&uid) else { continue };
-        let mut owners =
-            node.owner_states().map(|(it, state)| listing.owner(cluster, node, &it, state)).peekable();
-        let is_safe = owners.peek().is_none() || kept.contains(&uid) || owners.any(|it| it == Owner::Stays);
-        if uid != owner.uid && is_safe && !listing.is_terminating(cluster, node) {
-            successors.insert(owner, (target, uid));
+    for ((owner, target), read) in places.into_iter().zip(reads) {
+        match read {
+            Ok((meta, _)) => successors.extend([(owner, (target, Uid::new(&meta.uid)))]),
+            Err(gc_client::Error::Status(status)) if status.code == 404 => {}
+            Err(error) => cluster.note_failure(target.resource.to_string(), &error),
         }
     }
     successors
 }
 
-/// `None` if `node` is kept through its owners.
-fn edit(
-    cluster: &Cluster,
-    listing: &Listing,
-    node: Node<'_>,
-    successors: &BTreeMap<Coordinate, (Target, Uid)>,
-) -> Option<Edit> {
-    let lost = lost_owners(cluster, listing, node);
-    let resource = cluster.inventory.resource(node).filter(|_| !lost.is_empty())?.clone().into();
-    let target = Target { resource, namespace: node.namespace().into(), name: node.name().into() };
-    let with_successor = |reference: OwnerReference| {
-        // The claim of a StatefulSet has to outlive its pod, which would take it along at the next restart.
-        let outlives_owner = wake::stateful_set(&target, &reference).is_some();
-        let successor = successors.get(&reference.coordinate_in(node.namespace()));
-        (reference, successor.filter(|(_, uid)| *uid != node.uid() && !outlives_owner).cloned())
-    };
-    let owners = lost.into_iter().map(with_successor).collect();
-    Some(Edit { target, before: node.owner_references().collect(), owners })
-}
-
 /// It is not too late for the volumes of the claims among `lost`.
-fn volume_advice(cluster: &Cluster, lost: &[Uid], namespace: &str) -> Option<String> {
+fn volume_advice(cluster: &Cluster, lost: &[Uid], namespace: &str, style: &Style) -> Option<String> {
     let mut nodes = lost.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
     (!namespace.is_empty() && nodes.any(|node| node.kind() == "PersistentVolumeClaim")).then(|| {
-        let command =
-            format!("kubectl gc stuck -n {}{}", gc_why::shell_word(namespace), cluster.cluster_flags);
+        let command = format!("kubectl gc stuck -n {}{}", gc_why::shell_word(namespace), style.cluster_flags);
         format!("the data of a volume can still be saved while it exists; to see how, run: {command}")
     })
 }

@@ -62,7 +62,7 @@ impl Lease {
 
     pub(super) fn read_again(&self, cluster: &Cluster) -> Result<Lease, Failure> {
         Lease::read(cluster, &self.target.namespace, &self.target.name)?
-            .ok_or_else(|| Failure::Other(format!("{} was deleted; run the command again", self.name())))
+            .ok_or_else(|| Failure::new(format!("{} was deleted", self.name())).hint("run the command again"))
     }
 
     pub(super) fn name(&self) -> String {
@@ -100,7 +100,7 @@ impl Lease {
     pub(super) fn saved_with_data(&self) -> Result<Vec<HeldWithData>, Failure> {
         let (name, text) = (HeldCascade::ANNOTATION, self.annotation(HeldCascade::ANNOTATION));
         serde_json::from_str(if text.is_empty() { "[]" } else { text }).map_err(|error| {
-            Failure::Other(format!("the annotation {name} of {} is invalid: {error}", self.name()))
+            Failure::new(format!("the annotation {name} of {} is invalid", self.name())).because(error)
         })
     }
 

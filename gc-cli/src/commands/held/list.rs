@@ -37,18 +37,13 @@ pub(super) fn list(
     match out.format {
         Format::Text => {
             if !held.is_empty() || !holds.is_dry_run {
-                write_held(cluster, program, holds, &held, out)?;
+                write_held(program, holds, &held, out)?;
             }
             if holds.is_dry_run {
                 out.separate();
-                write_dry_run(cluster, program, holds, &missed, out)?;
+                write_dry_run(program, holds, &missed, out)?;
             }
-            write_setting(
-                cluster,
-                holds,
-                held.iter().copied().chain(missed.iter().map(|(_, hold)| hold)),
-                out,
-            )?;
+            write_setting(holds, held.iter().copied().chain(missed.iter().map(|(_, hold)| hold)), out)?;
         }
         // Like `kubectl get -o name`, this is meant for the arguments of another command.
         Format::Name => {
@@ -88,7 +83,6 @@ fn warn(cluster: &Cluster, holds: &Holds, out: &mut Report<'_>) {
 }
 
 fn write_held(
-    cluster: &Cluster,
     program: &str,
     holds: &Holds,
     held: &[&HeldCascade],
@@ -106,19 +100,18 @@ fn write_held(
         )?);
     }
     let rows: Vec<_> = held.iter().map(|it| (it.key.as_str(), *it)).collect();
-    write_rows(cluster, "KEY", &rows, out)?;
-    write_data(cluster, holds, held.iter().copied(), out)?;
+    write_rows("KEY", &rows, out)?;
+    write_data(holds, held.iter().copied(), out)?;
     let key = match held {
         [only] if only.release().is_some() => &only.key,
         _ => "KEY",
     };
-    let flags = printable(&format!("{}{}", holds.flags, cluster.cluster_flags));
+    let flags = printable(&format!("{}{}", holds.flags, out.style.cluster_flags));
     writeln!(out, "\nTo keep the objects:  {program} held keep {key}{flags}")?;
     Ok(writeln!(out, "To delete them:       {program} held confirm {key}{flags}")?)
 }
 
 fn write_dry_run(
-    cluster: &Cluster,
     program: &str,
     holds: &Holds,
     missed: &[&(String, HeldCascade)],
@@ -133,9 +126,9 @@ fn write_dry_run(
     }
     writeln!(out, " It would have held these deletions:\n")?;
     let rows: Vec<_> = missed.iter().map(|(time, it)| (time.as_str(), it)).collect();
-    write_rows(cluster, "TIME", &rows, out)?;
-    write_data(cluster, holds, missed.iter().map(|(_, hold)| hold), out)?;
-    let flags = printable(&cluster.cluster_flags);
+    write_rows("TIME", &rows, out)?;
+    write_data(holds, missed.iter().map(|(_, hold)| hold), out)?;
+    let flags = printable(&out.style.cluster_flags);
     Ok(writeln!(
         out,
         "\nThe cluster's garbage collector deletes the objects. To list them: {program} deleted{flags}"
@@ -143,15 +136,10 @@ fn write_dry_run(
 }
 
 /// Writes the table. Each hold comes with its text for the column `last`. The Lease does not name resources.
-fn write_rows(
-    cluster: &Cluster,
-    last: &str,
-    holds: &[(&str, &HeldCascade)],
-    out: &mut Report<'_>,
-) -> Result<(), Failure> {
+fn write_rows(last: &str, holds: &[(&str, &HeldCascade)], out: &mut Report<'_>) -> Result<(), Failure> {
     let mut rows = vec![["NAMESPACE", "CAUSE", "OBJECTS", "RESOURCES", last].map(str::to_owned).to_vec()];
     rows.extend(holds.iter().map(|(last, it)| {
-        let resources = resources(&it.size, cluster.is_wide);
+        let resources = resources(&it.size, out.style.is_wide);
         vec![it.namespace.clone(), it.title(), counted(it.size.objects), resources, (*last).to_owned()]
     }));
     if holds.iter().all(|(_, it)| it.size.by_resource.is_empty()) {
@@ -161,13 +149,12 @@ fn write_rows(
 }
 
 fn write_data<'a>(
-    cluster: &Cluster,
     holds: &Holds,
     listed: impl Iterator<Item = &'a HeldCascade>,
     out: &mut Report<'_>,
 ) -> Result<(), Failure> {
     let mut with_data = listed.filter(|hold| !holds.data(hold).is_empty());
-    for hold in with_data.by_ref().take(if cluster.is_wide { usize::MAX } else { DATA_SHOWN_MAX }) {
+    for hold in with_data.by_ref().take(if out.style.is_wide { usize::MAX } else { DATA_SHOWN_MAX }) {
         writeln!(out, "\nData at stake in {}:", printable(&subject(hold)))?;
         holds.data(hold).iter().try_for_each(|entry| writeln!(out, "  {}", printable(&entry.to_string())))?;
     }

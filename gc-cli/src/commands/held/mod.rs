@@ -13,15 +13,12 @@ mod send;
 mod text;
 mod unlisted;
 
-use std::io::{BufRead, Write};
-
 use clap::Subcommand;
-use gc_core::HeldCascade;
 
-use crate::args::{Confirmation, DryRun, Format};
+use crate::args::Confirmation;
 use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
-use crate::commands::shared::confirmation::{ask, check_digest};
+use crate::commands::shared::driver::Driver;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use holds::Holds;
@@ -69,11 +66,12 @@ struct Selection {
 /// Returns whether a deletion is held, or would have been held, when the command ends.
 pub(crate) fn run(
     cluster: &mut Cluster,
-    (program, flags): (&str, &Flags),
+    flags: &Flags,
     connection: &Connection,
-    input: Option<&mut dyn BufRead>,
+    driver: Driver<'_>,
     out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
+    let program = &out.style.program;
     let mut holds = Holds::find(cluster, connection, flags.daemon.as_deref().filter(|url| !url.is_empty()))?;
     let Some(action) = &flags.action else { return list::list(cluster, program, &holds, out) };
     let (Action::Keep { selection, .. } | Action::Confirm { selection, .. }) = action;
@@ -83,69 +81,16 @@ pub(crate) fn run(
     };
     let selected = holds.select(cluster, program, selection, &unlisted)?;
     let left_out = if selection.all { holds.left_out(cluster) } else { Vec::new() };
-    let needs_attention = act(cluster, (program, action), (&mut holds, selected), input, out);
+    let needs_attention = match action {
+        Action::Keep { orphan, confirmation, .. } => {
+            keep::Plan::new(cluster, &mut holds, selected, *orphan).run(cluster, confirmation, driver, out)
+        }
+        Action::Confirm { confirmation, .. } => confirm::Plan::new(cluster, &mut holds, &selected)
+            .and_then(|plan| plan.run(cluster, confirmation, driver, out)),
+    };
     // These come last, where a long plan does not hide them.
     let _ = out.print(cluster);
     let is_partial = !left_out.is_empty();
     left_out.into_iter().for_each(|it| out.warn(it));
     Ok(needs_attention? || is_partial)
-}
-
-fn act(
-    cluster: &mut Cluster,
-    (program, action): (&str, &Action),
-    (holds, selected): (&mut Holds, Vec<HeldCascade>),
-    input: Option<&mut dyn BufRead>,
-    out: &mut Report<'_>,
-) -> Result<bool, Failure> {
-    match action {
-        Action::Keep { orphan, confirmation, .. } => {
-            let plan = keep::Plan::new(cluster, holds, selected, *orphan);
-            plan.show(cluster, out)?;
-            if confirmation.dry_run == DryRun::Server {
-                plan.check(cluster)?;
-            }
-            let Some(question) = plan.question() else { return plan.nothing_to_change(cluster, out) };
-            if is_approved(cluster, confirmation, (&plan.digest(), &question), input, out)? {
-                return plan.apply(cluster, program, holds, out);
-            }
-            text::add_result(out, plan.to_json(cluster, &plan.objects()));
-            Ok(false)
-        }
-        Action::Confirm { confirmation, .. } => {
-            let plan = confirm::Plan::new(cluster, holds, &selected)?;
-            let result = plan.to_json(cluster);
-            plan.show(cluster, out)?;
-            if confirmation.dry_run == DryRun::Server {
-                plan.check(cluster)?;
-            }
-            if is_approved(cluster, confirmation, (&plan.digest(), &plan.question()), input, out)? {
-                plan.apply(cluster, program, holds, out)?;
-            }
-            text::add_result(out, result);
-            Ok(false)
-        }
-    }
-}
-
-/// Whether the plan that was just shown is to be applied. Fails if the user says no.
-fn is_approved(
-    cluster: &Cluster,
-    confirmation: &Confirmation,
-    (digest, question): (&str, &str),
-    input: Option<&mut dyn BufRead>,
-    out: &mut Report<'_>,
-) -> Result<bool, Failure> {
-    out.print(cluster)?;
-    check_digest(confirmation, digest)?;
-    if confirmation.dry_run != DryRun::None {
-        if out.format == Format::Text {
-            writeln!(out, "\nTo make exactly this change, replace --dry-run with --expect {digest}")?;
-        }
-        return Ok(false);
-    }
-    if !confirmation.yes && !ask(cluster, question, input, out)? {
-        return Err(Failure::Refused("nothing was changed".into()));
-    }
-    Ok(true)
 }

@@ -11,6 +11,7 @@ use crate::args::Format;
 use crate::cluster::Cluster;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
+use crate::output::style::Style;
 use crate::output::text::{and_more, printable, write_table};
 
 /// What is held, as in "the dependents of deployment.apps/web in shop".
@@ -44,6 +45,7 @@ pub(super) fn rows_by_resource(
     label: &str,
     objects: &[Uid],
     namespace: &str,
+    style: &Style,
 ) -> Vec<Vec<String>> {
     let mut by_resource: BTreeMap<String, Vec<Uid>> = BTreeMap::new();
     for node in objects.iter().filter_map(|uid| cluster.inventory.graph().get(uid)) {
@@ -52,18 +54,19 @@ pub(super) fn rows_by_resource(
     }
     let labels = std::iter::once(label).chain(std::iter::repeat(""));
     let row = |(label, (resource, uids)): (&str, (&String, &Vec<Uid>))| {
-        vec![label.to_owned(), format!("{} {resource}: {}", uids.len(), cluster.names(uids, namespace))]
+        vec![
+            label.to_owned(),
+            format!("{} {resource}: {}", uids.len(), style.list(&cluster.all_names(uids, namespace))),
+        ]
     };
     labels.zip(&by_resource).map(row).collect()
 }
 
 /// Writes the plan for one held deletion.
 pub(super) fn write_plan(title: &str, rows: &[Vec<String>], out: &mut Report<'_>) -> Result<(), Failure> {
-    if out.format == Format::Text {
-        out.separate();
-        writeln!(out, "{}", printable(title))?;
-        write_table(out, "  ", rows)?;
-    }
+    out.separate();
+    writeln!(out, "{}", printable(title))?;
+    write_table(out, "  ", rows)?;
     Ok(())
 }
 

@@ -12,10 +12,10 @@ use gc_core::Propagation;
 use gc_graph::Uid;
 
 pub(crate) use self::print::{Audience, Description};
-pub(crate) use self::services::LostServices;
 pub(crate) use self::survey::Survey;
 use crate::args::{Format, Objects};
 use crate::cluster::Cluster;
+use crate::commands::shared::driver::check_digest;
 use crate::commands::shared::loss::Request;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
@@ -51,8 +51,8 @@ pub(crate) fn preview(
         return Ok(false);
     }
     let survey = Survey::new(cluster, &request);
-    survey.check_digest(deletion.expected)?;
-    let description = Description::new(cluster, &survey, Audience::Preview);
+    check_digest(deletion.expected, &survey.digest())?;
+    let description = Description::new(cluster, out.style, &survey, Audience::Preview);
     if out.format != Format::Text {
         out.add(description.to_json());
     } else if !request.targets.is_empty() {
@@ -68,7 +68,7 @@ fn select_targets(
 ) -> Result<Vec<Uid>, Failure> {
     let selection = select(cluster, objects, out)?;
     if !selection.kept.is_empty() {
-        let names = cluster.names(&selection.kept, &cluster.namespace);
+        let names = cluster.names(&selection.kept, out.style);
         out.warn(format!(
             "kubectl delete removes these objects, but Helm and this plugin's delete skip them, because of \
              {KEEP_ANNOTATION}: {names}"

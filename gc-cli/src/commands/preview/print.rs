@@ -14,6 +14,8 @@ use super::{protection, table};
 use crate::cluster::Cluster;
 use crate::commands::shared::loss::{VolumeAdvice, write_losses, write_remedies};
 use crate::output::json;
+use crate::output::report::Report;
+use crate::output::style::Style;
 use crate::output::text::shorten;
 
 /// The command that carries out the deletion.
@@ -27,13 +29,19 @@ pub(crate) enum Audience {
 
 pub(crate) struct Description<'a> {
     cluster: &'a Cluster,
+    style: &'a Style,
     survey: &'a Survey,
     audience: Audience,
 }
 
 impl<'a> Description<'a> {
-    pub(crate) fn new(cluster: &'a Cluster, survey: &'a Survey, audience: Audience) -> Description<'a> {
-        Description { cluster, survey, audience }
+    pub(crate) fn new(
+        cluster: &'a Cluster,
+        style: &'a Style,
+        survey: &'a Survey,
+        audience: Audience,
+    ) -> Description<'a> {
+        Description { cluster, style, survey, audience }
     }
 
     pub(crate) fn to_json(&self) -> Value {
@@ -77,11 +85,11 @@ impl<'a> Description<'a> {
             "unchecked": unchecked,
             "stages": plan.stages.iter().map(stage).collect::<Value>(),
         });
-        consequences.add_json(self.cluster, &mut result);
+        consequences.add_json(self.cluster, self.style, &mut result);
         result
     }
 
-    pub(crate) fn write(&self, out: &mut dyn Write) -> io::Result<()> {
+    pub(crate) fn write(&self, out: &mut Report<'_>) -> io::Result<()> {
         let Survey { plan, consequences, targets, unchecked, .. } = self.survey;
         write_losses(self.cluster, consequences, self.audience == Audience::Delete { is_saved: true }, out)?;
         table::write(self.cluster, &plan.preview.deleted, targets, out)?;
@@ -101,7 +109,7 @@ impl<'a> Description<'a> {
             ),
         ] {
             if !objects.is_empty() {
-                self.cluster.layout.paragraph(out, &format!("{sentence}: {}", self.names(objects)))?;
+                out.paragraph(&format!("{sentence}: {}", self.names(objects)))?;
             }
         }
         self.write_held(out)?;
@@ -111,7 +119,7 @@ impl<'a> Description<'a> {
             let names = shorten(unchecked.iter().map(String::as_str).collect(), 3);
             let sentence =
                 "Objects elsewhere may need what is deleted. You may not list these in the whole cluster";
-            self.cluster.layout.paragraph(out, &format!("{sentence}: {names}"))?;
+            out.paragraph(&format!("{sentence}: {names}"))?;
         }
         self.write_stages(out)?;
         if self.audience == Audience::Preview {
@@ -122,12 +130,12 @@ impl<'a> Description<'a> {
                 .filter(|loss| !consequences.spared.contains(&loss.object));
             let (losses, prunings): (Vec<_>, Vec<_>) =
                 (losses.collect(), consequences.assessment.prunings.iter().collect());
-            write_remedies(self.cluster, (&losses, &prunings), VolumeAdvice::Patch, out)?;
+            write_remedies(self.cluster, &losses, &prunings, VolumeAdvice::Patch, out)?;
         }
         Ok(())
     }
 
-    fn write_held(&self, out: &mut dyn Write) -> io::Result<()> {
+    fn write_held(&self, out: &mut Report<'_>) -> io::Result<()> {
         let held = &self.survey.held;
         if held.is_empty() {
             return Ok(());
@@ -149,23 +157,20 @@ impl<'a> Description<'a> {
                 .map(|((finalizer, controller), count)| row([finalizer, &count.to_string(), controller])),
         );
         writeln!(out)?;
-        self.cluster.layout.table(out, "", &rows)?;
+        out.table("", &rows)?;
         let destroying = held.iter().filter(|it| it.is_replaceable);
         let lines: BTreeSet<String> = destroying
             .map(|it| format!("With {}, a finalizer removes {}.", self.names(&it.objects), it.destroys))
             .collect();
-        lines.iter().try_for_each(|line| self.cluster.layout.paragraph(out, line))
+        lines.iter().try_for_each(|line| out.paragraph(line))
     }
 
-    fn write_protected(&self, out: &mut dyn Write) -> io::Result<()> {
+    fn write_protected(&self, out: &mut Report<'_>) -> io::Result<()> {
         let Survey { plan, protected, .. } = self.survey;
         if protected.is_empty() {
             return Ok(());
         }
-        self.cluster.layout.paragraph(
-            out,
-            &format!("Protected by the label {PROTECTION_LABEL}=true: {}", self.names(protected)),
-        )?;
+        out.paragraph(&format!("Protected by the label {PROTECTION_LABEL}=true: {}", self.names(protected)))?;
         if self.audience != Audience::Preview {
             return Ok(());
         }
@@ -178,10 +183,10 @@ impl<'a> Description<'a> {
                 format!("the deletion of their definition bypasses the policy for {}", self.names(&exposed));
             rows.push(row(["But", &text]));
         }
-        self.cluster.layout.table(out, "  ", &rows)
+        out.table("  ", &rows)
     }
 
-    fn write_stranded(&self, stranded: &Stranded, out: &mut dyn Write) -> io::Result<()> {
+    fn write_stranded(&self, stranded: &Stranded, out: &mut Report<'_>) -> io::Result<()> {
         let Stranded { reason, provider, objects, lost, is_circular, .. } = stranded;
         let (needs, effect) = match reason {
             Reason::Finalizer(finalizer) => (
@@ -200,20 +205,19 @@ impl<'a> Description<'a> {
             _ => (format!("{provider}, their API server"), "they cannot be read or deleted"),
         };
         let title = if *is_circular { "Stranded in any order" } else { "Stranded" };
-        self.cluster.layout.paragraph(out, &format!("{title}: {}", self.names(objects)))?;
+        out.paragraph(&format!("{title}: {}", self.names(objects)))?;
         let rows = [row(["Need", &needs]), row(["Deleted", &self.names(lost)]), row(["Effect", effect])];
-        self.cluster.layout.table(out, "  ", &rows)
+        out.table("  ", &rows)
     }
 
-    fn write_stages(&self, out: &mut dyn Write) -> io::Result<()> {
+    fn write_stages(&self, out: &mut Report<'_>) -> io::Result<()> {
         let Survey { plan, held, .. } = self.survey;
         if plan.stages.len() < 2 {
             return Ok(());
         }
         if self.audience == Audience::Preview {
             if held.iter().any(|it| it.is_controller_deleted) || !plan.leaving.is_empty() {
-                self.cluster.layout.paragraph(out,
-                    "Without the word preview, this command deletes the objects before the programs that they need.",
+                out.paragraph("Without the word preview, this command deletes the objects before the programs that they need.",
                 )?;
             }
             return Ok(());
@@ -228,12 +232,12 @@ impl<'a> Description<'a> {
             row([&number.to_string(), what, &stage.awaited.len().to_string(), &self.summary(&stage.awaited)])
         }));
         writeln!(out)?;
-        self.cluster.layout.table(out, "", &rows)
+        out.table("", &rows)
     }
 
     /// The kinds of the objects. With `-o wide`, their names.
     fn summary(&self, objects: &[Uid]) -> String {
-        if self.cluster.is_wide {
+        if self.style.is_wide {
             return self.names(objects);
         }
         let nodes = objects.iter().filter_map(|uid| self.cluster.inventory.graph().get(uid));
@@ -241,7 +245,7 @@ impl<'a> Description<'a> {
     }
 
     fn names(&self, objects: &[Uid]) -> String {
-        self.cluster.names(objects, &self.cluster.namespace)
+        self.cluster.names(objects, self.style)
     }
 }
 

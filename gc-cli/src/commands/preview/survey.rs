@@ -4,15 +4,16 @@ use std::collections::BTreeSet;
 
 use gc_core::explain::{Preview, Scope};
 use gc_graph::Uid;
+use gc_loss::{Assessment, Route};
+use gc_uninstall::services::LostServices;
 use gc_uninstall::{Plan, can_serve};
 
 use super::controllers::{self, Held};
-use super::services::{self, LostServices};
+use super::services;
 use super::{protection, volumes};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Outline};
 use crate::commands::shared::diagnosis;
 use crate::commands::shared::loss::{Assessor, Consequences, Request};
-use crate::output::failure::Failure;
 use crate::output::text::digest;
 
 /// The plan of a deletion, and what was found out about the controllers that take part in it.
@@ -26,24 +27,26 @@ pub(crate) struct Survey {
     /// The resources that the user may not list in the whole cluster. Their objects may need a deleted program.
     pub(crate) unchecked: BTreeSet<String>,
     pub(crate) lost_services: LostServices,
+    /// Whether all programs that objects need are known to stay, so that any order of the stages is safe.
+    pub(crate) keeps_programs: bool,
 }
 
 impl Survey {
     pub(crate) fn new(cluster: &mut Cluster, request: &Request) -> Survey {
-        cluster.list_families(&request.targets);
-        cluster.read_missing_owners();
+        if !cluster.list_related(&request.targets) {
+            cluster.read_missing_owners();
+        }
         let mut assessor = Assessor::new(request);
-        let mut assessment = assessor.assess(cluster, &[]);
+        let mut assessment = assess(cluster, &mut assessor);
         let (mut needs, mut lost_services, mut unchecked) =
             (Vec::new(), LostServices::default(), BTreeSet::new());
         let is_program_deleted = deletes_a_program(cluster, &assessment.deleted);
         if is_program_deleted {
             // What the user may not list elsewhere is not missing from the deleted objects, so it is kept apart.
             let forbidden = std::mem::take(&mut cluster.forbidden);
-            if !cluster.listed.contains(&Scope::Cluster) {
-                cluster.list(vec![Scope::Cluster]);
+            if cluster.list_scopes([Scope::Cluster].into()) {
                 cluster.read_missing_owners();
-                assessment = assessor.assess(cluster, &[]);
+                assessment = assess(cluster, &mut assessor);
             }
             (needs, lost_services) = services::needs(cluster, &assessment.deleted);
             unchecked = &cluster.forbidden - &forbidden;
@@ -55,11 +58,36 @@ impl Survey {
         let protected = protection::find(cluster, facts, &deleted);
         let (held, of_controllers) = controllers::find(cluster, facts, &deleted, is_program_deleted);
         needs.extend(of_controllers);
+        needs.retain(|need| need.parts().any(|part| assessment.deleted.contains(part)));
+        // Only the owners of a client show whether it is going away already.
+        let clients = needs.iter().flat_map(|need| &need.clients).filter(|client| !deleted.contains(client));
+        if cluster.outline == Outline::Complete {
+            cluster.list_related(&Vec::from_iter(clients.cloned()));
+        }
+        let keeps_programs = needs.is_empty()
+            && (!is_program_deleted || held.iter().all(|it| !it.controller.workloads().is_empty()));
         let consequences = assessor.consequences(cluster, assessment, &protected.refused);
         let mut deletion = assessor.deletion(cluster, &consequences.assessment.effects);
         deletion.users = volumes::users(cluster, &Vec::from_iter(deleted));
+        // An operator also deletes the pods that use its claims, and a terminating object is lost to its users already.
+        for effect in &consequences.assessment.effects {
+            if matches!(effect.route, Route::Label | Route::Unblocked) {
+                deletion.users.retain(|(used, user)| {
+                    *used != effect.object || consequences.assessment.deleted.contains(user)
+                });
+            }
+        }
         let (plan, targets) = (deletion.plan(&needs), request.targets.iter().cloned().collect());
-        Survey { plan, consequences, targets, held, protected: protected.labelled, unchecked, lost_services }
+        Survey {
+            plan,
+            consequences,
+            targets,
+            held,
+            protected: protected.labelled,
+            unchecked,
+            lost_services,
+            keeps_programs,
+        }
     }
 
     /// The digest for `--expect`: a hash of the sorted UIDs of the objects that would be deleted, would lose an owner,
@@ -73,16 +101,6 @@ impl Survey {
         digest(&format!("{deleted:?} {released:?} {unknown:?}{destructive}"))
     }
 
-    pub(crate) fn check_digest(&self, expected: Option<&str>) -> Result<(), Failure> {
-        let digest = self.digest();
-        if expected.is_some_and(|expected| expected != digest) {
-            return Err(Failure::Refused(format!(
-                "the plan has changed, its digest is now {digest}; run the command without --expect to see it"
-            )));
-        }
-        Ok(())
-    }
-
     /// Whether `kubectl delete` would get stuck, be refused, or strand other objects.
     pub(super) fn needs_attention(&self) -> bool {
         let is_stuck = |it: &Held| it.is_controller_deleted || it.controller.state().is_down();
@@ -92,6 +110,16 @@ impl Survey {
                 && stranded.is_empty()
                 && leaving.is_empty()
                 && self.protected.is_empty())
+    }
+}
+
+/// The outline can show dependents of a volume, in namespaces that are not listed yet.
+fn assess(cluster: &mut Cluster, assessor: &mut Assessor<'_>) -> Assessment {
+    loop {
+        let assessment = assessor.assess(cluster, &[]);
+        if cluster.outline != Outline::Complete || !cluster.list_related(&assessment.deleted) {
+            return assessment;
+        }
     }
 }
 

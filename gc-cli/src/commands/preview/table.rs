@@ -1,12 +1,13 @@
 //! The table of deleted objects: one row for each kind.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, Write};
+use std::io::{self};
 
 use gc_graph::{Node, Uid, group_of, quoted};
 
 use crate::cluster::Cluster;
 use crate::output::layout::fit;
+use crate::output::report::Report;
 
 /// Kinds whose deletion can destroy more than the object itself. They are printed first, in this order.
 const DANGEROUS: [&str; 4] =
@@ -17,10 +18,11 @@ pub(super) fn write(
     cluster: &Cluster,
     deleted: &[Uid],
     targets: &BTreeSet<Uid>,
-    out: &mut dyn Write,
+    out: &mut Report<'_>,
 ) -> io::Result<()> {
     let nodes = deleted.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
-    let is_hidden = |node: &Node<'_>| !cluster.is_wide && is_derived(*node) && !targets.contains(&node.uid());
+    let is_hidden =
+        |node: &Node<'_>| !out.style.is_wide && is_derived(*node) && !targets.contains(&node.uid());
     let (hidden, shown): (Vec<_>, Vec<_>) = nodes.partition(is_hidden);
     let mut kinds: BTreeMap<(usize, &str, &str), Vec<String>> = BTreeMap::new();
     for node in shown {
@@ -38,17 +40,17 @@ pub(super) fn write(
         let kind = if is_ambiguous { format!("{kind}.{group}") } else { (*kind).to_owned() };
         rows.push(vec![kind, names.len().to_string(), String::new()]);
     }
-    let width = cluster.layout.last_column_width(&rows);
+    let width = out.style.layout.last_column_width(&rows);
     for (row, mut names) in rows.iter_mut().skip(1).zip(kinds.into_values()) {
         names.sort_unstable();
-        row[2] = if cluster.is_wide { names.join(", ") } else { fit(&names, width) };
+        row[2] = if out.style.is_wide { names.join(", ") } else { fit(&names, width) };
     }
-    cluster.layout.table(out, "", &rows)?;
+    out.table("", &rows)?;
     if hidden.is_empty() {
         return Ok(());
     }
     let line = format!("and {} that Kubernetes derives from these; -o wide shows all", hidden.len());
-    cluster.layout.lines(out, "", &line)
+    out.lines("", &line)
 }
 
 fn is_derived(node: Node<'_>) -> bool {

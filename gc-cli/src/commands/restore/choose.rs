@@ -62,7 +62,7 @@ pub(super) fn choose(
             Some(namespaces(manifests.iter())).filter(|it| !it.is_empty() && cluster.is_namespace_given);
         let advice = namespaces
             .map(|it| format!("; objects are restored where they were: {}", shorten(it, SHOWN_MAX)));
-        Failure::Other(format!("the files have no {what}{with}{place}{}", advice.unwrap_or_default()))
+        Failure::new(format!("the files have no {what}{with}{place}{}", advice.unwrap_or_default()))
     };
     let mut chosen = BTreeSet::new();
     if words.is_empty() {
@@ -84,9 +84,8 @@ pub(super) fn choose(
         }
         if name.is_some() && 1 < namespaces.len() {
             let namespaces = shorten(namespaces, SHOWN_MAX);
-            return Err(Failure::Other(format!(
-                "the files have {what} in the namespaces {namespaces}; choose one with -n"
-            )));
+            return Err(Failure::new(format!("the files have {what} in the namespaces {namespaces}"))
+                .hint("choose one with -n"));
         }
         chosen.extend(positions);
     }
@@ -110,7 +109,7 @@ fn pairs(words: &[String]) -> Result<Vec<(&str, Option<&str>)>, Failure> {
     if words.iter().any(|it| it.contains('/')) {
         let pairs = words.iter().map(|word| match word.split_once('/') {
             Some((kind, name)) => Ok((kind, Some(name))),
-            None => Err(Failure::Other(format!("{word:?} is not TYPE/NAME, as the other objects are"))),
+            None => Err(Failure::new(format!("{word:?} is not TYPE/NAME, as the other objects are"))),
         });
         return pairs.collect();
     }

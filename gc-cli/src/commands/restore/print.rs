@@ -7,16 +7,14 @@ use gc_restore::{Action, Entry, Remark};
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
+use crate::output::report::Report;
 use crate::output::text::{self, printable, shorten};
-
-/// How many names of a group, and how many messages with one reason, are shown without `-o wide`.
-const SHOWN_MAX: usize = 3;
 
 pub(super) fn count(objects: usize) -> String {
     if objects == 1 { "1 object".into() } else { format!("{objects} objects") }
 }
 
-pub(super) fn plan(cluster: &Cluster, entries: &[Entry], out: &mut dyn Write) -> io::Result<()> {
+pub(super) fn plan(cluster: &Cluster, entries: &[Entry], out: &mut Report<'_>) -> io::Result<()> {
     let titles = [
         (Action::Create, "Create"),
         (Action::Update, "Update"),
@@ -31,11 +29,12 @@ pub(super) fn plan(cluster: &Cluster, entries: &[Entry], out: &mut dyn Write) ->
         }
         writeln!(out, "{title} {}", count(chosen.len()))?;
         if matches!(action, Action::Create | Action::Keep) {
-            write_kinds(cluster, &chosen, out)?;
+            write_kinds(&chosen, out)?;
         }
         write_remarks(cluster, chosen.iter().flat_map(|entry| remarks(entry)), out)?;
         writeln!(out)?;
     }
+    out.trim_end();
     Ok(())
 }
 
@@ -44,7 +43,7 @@ pub(super) fn result(
     cluster: &Cluster,
     plan: &[Entry],
     result: &[Entry],
-    out: &mut dyn Write,
+    out: &mut Report<'_>,
 ) -> io::Result<()> {
     let number = |action| result.iter().filter(|it| it.action == action).count();
     let updated = match number(Action::Update) {
@@ -66,7 +65,7 @@ pub(super) fn result(
     Ok(())
 }
 
-pub(super) fn waits(cluster: &Cluster, entries: &[Entry], out: &mut dyn Write) -> io::Result<()> {
+pub(super) fn waits(cluster: &Cluster, entries: &[Entry], out: &mut Report<'_>) -> io::Result<()> {
     if !entries.is_empty() {
         writeln!(out, "Waiting to restore {}", count(entries.len()))?;
     }
@@ -77,28 +76,25 @@ fn remarks(entry: &Entry) -> impl Iterator<Item = (&Entry, &Remark)> {
     entry.remarks.iter().map(move |remark| (entry, remark))
 }
 
-fn shown_max(cluster: &Cluster) -> usize {
-    if cluster.is_wide { usize::MAX } else { SHOWN_MAX }
-}
-
 /// One row for each kind in each namespace.
-fn write_kinds(cluster: &Cluster, entries: &[&Entry], out: &mut dyn Write) -> io::Result<()> {
+fn write_kinds(entries: &[&Entry], out: &mut Report<'_>) -> io::Result<()> {
     let mut groups: BTreeMap<[&str; 3], Vec<&str>> = BTreeMap::new();
     for Entry { key, .. } in entries {
         groups.entry([&key.namespace, &key.kind, &key.group]).or_default().push(&key.name);
     }
     let rows = groups.into_iter().map(|([namespace, kind, _], names)| {
         let place = if namespace.is_empty() { String::new() } else { format!("-n {namespace}") };
-        vec![kind.to_owned(), place, shorten(names, shown_max(cluster))]
+        vec![kind.to_owned(), place, shorten(names, out.style.shown_max())]
     });
-    text::write_table(out, "  ", &rows.collect::<Vec<_>>())
+    let rows: Vec<_> = rows.collect();
+    text::write_table(out, "  ", &rows)
 }
 
 /// One line for each message, with the objects that it is about. Warnings come last.
 fn write_remarks<'a>(
     cluster: &Cluster,
     remarks: impl Iterator<Item = (&'a Entry, &'a Remark)>,
-    out: &mut dyn Write,
+    out: &mut Report<'_>,
 ) -> io::Result<()> {
     let mut reasons: BTreeMap<(bool, &str), BTreeMap<&str, Vec<String>>> = BTreeMap::new();
     for (Entry { key, api_version, action, .. }, remark) in remarks {
@@ -114,13 +110,13 @@ fn write_remarks<'a>(
         }
     }
     for ((is_warning, reason), messages) in reasons {
-        let names_max = if is_about_kind(reason) { usize::MAX } else { shown_max(cluster) };
+        let names_max = if is_about_kind(reason) { usize::MAX } else { out.style.shown_max() };
         let prefix = if is_warning { "Warning: " } else { "" };
-        for (message, names) in messages.iter().take(shown_max(cluster)) {
+        for (message, names) in messages.iter().take(out.style.shown_max()) {
             let names = shorten(names.iter().map(String::as_str).collect(), names_max);
             writeln!(out, "  {prefix}{}: {}", printable(&names), printable(message))?;
         }
-        let hidden: usize = messages.values().skip(shown_max(cluster)).map(Vec::len).sum();
+        let hidden: usize = messages.values().skip(out.style.shown_max()).map(Vec::len).sum();
         if 0 < hidden {
             writeln!(out, "  {prefix}{hidden} more like these; -o wide shows all")?;
         }

@@ -1,8 +1,8 @@
 //! The steps that several commands have in common. No module here imports a command.
 
 pub(crate) mod audit;
-pub(crate) mod confirmation;
 pub(crate) mod diagnosis;
+pub(crate) mod driver;
 pub(crate) mod loss;
 pub(crate) mod save;
 pub(crate) mod ttl;

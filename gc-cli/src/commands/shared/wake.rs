@@ -1,5 +1,4 @@
-//! Makes a StatefulSet create its pods after their claims were kept. Its controller does not watch claims, and would
-//! notice the change only at its resync after 12 to 24 hours.
+//! Sends the requests of [`gc_edit::wake`], which makes a StatefulSet create its pods after their claims were kept.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
@@ -8,12 +7,15 @@ use std::time::{Duration, Instant};
 
 use gc_client::{Error, OwnerReference};
 use gc_core::Target;
-use gc_why::{WAKE_ANNOTATION, deletes_scaled_claims, desired_pods, shell_word, stateful_set_of};
-use serde_json::{Value, json};
+use gc_edit::wake;
+use gc_why::{WAKE_ANNOTATION, deletes_scaled_claims, shell_word};
+use serde_json::Value;
 
 use crate::args::Format;
 use crate::cluster::Cluster;
+use crate::commands::shared::driver::Sender;
 use crate::output::report::Report;
+use crate::output::style::Style;
 use crate::output::text::printable;
 
 /// How often a patch is tried if the controller keeps changing the status.
@@ -21,9 +23,6 @@ const TRIES_MAX: usize = 5;
 /// How long to wait for pods after each of the two patches.
 const WAIT: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
-
-/// Patches the metadata of an object. The caller passes it in, because only a few modules may write.
-pub(crate) type Patch = fn(&Cluster, &Target, &Value, &str) -> Result<(), Error>;
 
 /// The StatefulSets that may wait for claims which a command changes, by namespace and name.
 #[derive(Default)]
@@ -38,18 +37,11 @@ struct Wakeup {
     pods: BTreeSet<String>,
 }
 
-/// The name of the StatefulSet, if `object` looks like one of its claims, and `owner` like the pod of that claim.
-pub(crate) fn stateful_set<'a>(object: &Target, owner: &'a OwnerReference) -> Option<&'a str> {
-    let is_claim = object.resource.group.is_empty() && object.resource.kind == "PersistentVolumeClaim";
-    stateful_set_of(&object.name, &owner.name)
-        .filter(|_| is_claim && owner.api_version == "v1" && owner.kind == "Pod")
-}
-
 impl Wakeups {
     /// Notes that `object` loses `owner`.
     pub(crate) fn add(&mut self, cluster: &Cluster, object: &Target, owner: &OwnerReference) {
         let (Some(name), Some(sets)) =
-            (stateful_set(object, owner), cluster.built_in("apps", "statefulsets"))
+            (wake::stateful_set(object, owner), cluster.built_in("apps", "statefulsets"))
         else {
             return;
         };
@@ -86,19 +78,19 @@ impl Wakeups {
 
     /// Annotates each StatefulSet that lacks one of the pods, and reports the result. A failure is only a warning,
     /// because the claims are safe.
-    pub(crate) fn apply(mut self, cluster: &Cluster, patch: Patch, out: &mut Report<'_>) {
+    pub(crate) fn apply(mut self, cluster: &Cluster, sender: &Sender, out: &mut Report<'_>) {
         let mut woken = Vec::new();
         for wakeup in self.0.values_mut() {
-            match wakeup.begin(cluster, patch) {
+            match wakeup.begin(cluster, sender) {
                 Ok(true) => woken.push(&*wakeup),
                 Ok(false) => {}
-                Err(error) => out.warn(wakeup.manual_step(cluster, &error)),
+                Err(error) => out.warn(wakeup.manual_step(cluster, &error, out.style)),
             }
         }
         wait_for_pods(cluster, &woken);
         // This is also the second attempt, in case the controller's cache of claims was stale at the first.
         for wakeup in &woken {
-            if let Err(error) = wakeup.annotate(cluster, patch, false) {
+            if let Err(error) = wakeup.annotate(cluster, sender, false) {
                 let name = wakeup.name();
                 out.warn(format!(
                     "{name} keeps the annotation {WAKE_ANNOTATION}, which has no effect: {error}"
@@ -123,14 +115,14 @@ fn wait_for_pods(cluster: &Cluster, woken: &[&Wakeup]) {
 
 impl Wakeup {
     /// Reduces `pods` to those that are missing, and sets the annotation if there are any.
-    fn begin(&mut self, cluster: &Cluster, patch: Patch) -> Result<bool, String> {
+    fn begin(&mut self, cluster: &Cluster, sender: &Sender) -> Result<bool, String> {
         let set = self.read(cluster)?;
         let created: BTreeSet<String> = self.created(cluster).cloned().collect();
-        self.pods.retain(|pod| !created.contains(pod) && desired_pods(&set).any(|desired| desired == *pod));
+        self.pods = wake::missing_pods(&set, &self.pods, &created);
         if self.pods.is_empty() {
             return Ok(false);
         }
-        self.annotate(cluster, patch, true).map(|()| true)
+        self.annotate(cluster, sender, true).map(|()| true)
     }
 
     fn read(&self, cluster: &Cluster) -> Result<Value, String> {
@@ -140,13 +132,9 @@ impl Wakeup {
     }
 
     /// Sets or removes the annotation.
-    fn annotate(&self, cluster: &Cluster, patch: Patch, is_set: bool) -> Result<(), String> {
+    fn annotate(&self, cluster: &Cluster, sender: &Sender, is_set: bool) -> Result<(), String> {
         for _ in 0..TRIES_MAX {
-            let set = self.read(cluster)?;
-            let version = &set["metadata"]["resourceVersion"];
-            let annotations = json!({ WAKE_ANNOTATION: is_set.then_some(version) });
-            let metadata = json!({"uid": self.uid, "resourceVersion": version, "annotations": annotations});
-            match patch(cluster, &self.target, &metadata, "") {
+            match sender.patch_metadata(&self.target, &wake::patch(&self.read(cluster)?, is_set)) {
                 Err(Error::Status(status)) if status.code == 409 => {}
                 result => return result.map_err(|error| error.to_string()),
             }
@@ -167,8 +155,8 @@ impl Wakeup {
         format!("{name} -n {}", self.target.namespace)
     }
 
-    fn manual_step(&self, cluster: &Cluster, error: &str) -> String {
-        let (name, now_s, flags) = (self.name(), cluster.now_s(), &cluster.cluster_flags);
+    fn manual_step(&self, cluster: &Cluster, error: &str, style: &Style) -> String {
+        let (name, now_s, flags) = (self.name(), cluster.now_s(), &style.cluster_flags);
         format!(
             "{name} may not create its pods until it changes, and cannot be annotated: {error}. Have this run: \
              kubectl annotate --overwrite {name} {WAKE_ANNOTATION}={now_s}{flags}"
@@ -176,7 +164,7 @@ impl Wakeup {
     }
 
     fn report(&self, cluster: &Cluster, out: &mut Report<'_>) {
-        let (name, flags) = (self.name(), &cluster.cluster_flags);
+        let (name, flags) = (self.name(), &out.style.cluster_flags);
         let created: Vec<String> = self.created(cluster).map(|pod| format!("pod/{pod}")).collect();
         if created.is_empty() {
             out.warn(format!("{name} has not created its pods yet; see kubectl gc why {name}{flags}"));

@@ -50,8 +50,9 @@ pub(crate) fn why_it_was_deleted(
         Some(daemon) => daemon.get(&path)?,
         None => {
             let forward = PortForward::start(cluster, connection, 0).map_err(|reason| {
-                Failure::Other(format!(
-                    "{absent}; to find out why it was deleted, add --daemon with the address of gc-daemon ({reason}){}",
+                Failure::new(&absent).hint(format!(
+                    "to find out why it was deleted, add --daemon with the address of gc-daemon \
+                     ({reason}){}",
                     reason.advice()
                 ))
             })?;
@@ -59,9 +60,9 @@ pub(crate) fn why_it_was_deleted(
         }
     };
     let Some(record) = deletion_among(&records) else {
-        return Err(Failure::Other(format!(
-            "{absent}, and gc-daemon does not know its deletion: it keeps only the newest deletions, and \
-             those from before its start only if it has a journal file"
+        return Err(Failure::new(format!(
+            "{absent}, and gc-daemon does not know its deletion: it keeps only the newest deletions, \
+             and those from before its start only if it has a journal file"
         )));
     };
     report(cluster, record, out)
@@ -98,7 +99,8 @@ pub(crate) fn why_unserved(
 pub(crate) fn earlier_object(
     cluster: &Cluster,
     connection: &Connection,
-    (target, uid): (&Target, &str),
+    target: &Target,
+    uid: &str,
     created_s: i64,
 ) -> Option<String> {
     // Reaching gc-daemon starts `kubectl port-forward`. That is too slow for many objects, and seldom useful for old

@@ -18,8 +18,8 @@ use crate::args::{Format, Objects};
 use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
 use crate::cluster::daemon::Daemon;
-use crate::commands::shared::diagnosis::{diagnose_with_backlog, new_facts, style};
-use crate::output::failure::Failure;
+use crate::commands::shared::diagnosis::{diagnose_with_backlog, new_facts};
+use crate::output::failure::{Failure, Kind};
 use crate::output::report::Report;
 use crate::select::selector::{Selected, select};
 
@@ -55,17 +55,19 @@ pub(crate) fn why(
             for Selected { target, meta, object } in &selection.found {
                 let created_s = object.as_ref().and_then(|it| ObjectHistory::new(it).created_s);
                 let ask =
-                    |created_s| journal::earlier_object(cluster, connection, (target, &meta.uid), created_s);
+                    |created_s| journal::earlier_object(cluster, connection, target, &meta.uid, created_s);
                 earlier.push(created_s.filter(|_| out.format == Format::Text).and_then(ask));
             }
             let subjects = selection.found.into_iter().map(|it| existing(cluster, it, &mut facts));
             (subjects.collect(), selection.missing)
         }
-        Err(Failure::UnknownUid(uid)) if flags.snapshot.is_none() => {
+        Err(Failure { kind: Kind::UnknownUid(uid), .. }) if flags.snapshot.is_none() => {
             return journal::why_it_was_deleted(cluster, &Deleted::Uid(&uid), connection, out)
                 .map(|()| false);
         }
-        Err(failure @ Failure::Other(_)) if flags.snapshot.is_none() => {
+        Err(failure)
+            if failure.kind == Kind::Failed && failure.request().is_none() && flags.snapshot.is_none() =>
+        {
             let told = journal::why_unserved(cluster, &flags.objects.words, connection, out);
             return told.unwrap_or(Err(failure)).map(|()| false);
         }
@@ -80,7 +82,7 @@ pub(crate) fn why(
     let diagnoses = diagnose_with_backlog(cluster, connection, &mut facts, &subjects, out)?;
     let (found, gone) = diagnoses.split_at(diagnoses.len() - missing.len());
     for (index, diagnosis) in found.iter().enumerate() {
-        print(diagnosis, style(cluster), out)?;
+        print(diagnosis, out.style.for_diagnosis(), out)?;
         if let Some(Some(line)) = earlier.get(index) {
             writeln!(out, "\n{line}")?;
         }
@@ -92,12 +94,12 @@ pub(crate) fn why(
             false => journal::why_it_was_deleted(cluster, &Deleted::Named(&target), connection, out),
         };
         if told.is_err() || (diagnosis.has_cause() && out.format == Format::Text) {
-            print(diagnosis, style(cluster), out)?;
+            print(diagnosis, out.style.for_diagnosis(), out)?;
         }
         told.err().filter(|_| !diagnosis.has_cause()).into_iter().for_each(|it| out.fail(it));
     }
     if let Some(path) = &flags.snapshot {
-        snapshot::save(cluster, (subjects, facts), path, out);
+        snapshot::save(cluster, subjects, facts, path, out);
     }
     Ok(diagnoses.iter().any(Diagnosis::needs_attention))
 }
@@ -112,7 +114,7 @@ pub(crate) fn stuck(
     let subject = Subject::Terminating(cluster.searched_namespace().to_owned());
     let mut facts = new_facts(cluster);
     let diagnoses = diagnose_with_backlog(cluster, connection, &mut facts, &[subject], out)?;
-    diagnoses.iter().try_for_each(|it| print(it, style(cluster), out))?;
+    diagnoses.iter().try_for_each(|it| print(it, out.style.for_diagnosis(), out))?;
     Ok(diagnoses.iter().any(Diagnosis::needs_attention))
 }
 
@@ -131,7 +133,7 @@ fn id_of(Target { resource, namespace, name }: &Target, uid: &str) -> ObjectId {
 
 /// Recognizes the error "conversion webhook for example.com/v1, Kind=Widget failed: …".
 fn unconvertible(cluster: &Cluster, failure: &Failure) -> Option<Subject> {
-    let Failure::Request(Error::Status(status)) = failure else { return None };
+    let Some(Error::Status(status)) = failure.request() else { return None };
     let (_, rest) = status.message.split_once("conversion webhook for ")?;
     let (api_version, rest) = rest.split_once(", Kind=")?;
     let kind = rest.split(' ').next()?;

@@ -5,7 +5,7 @@ use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::Path;
 
-use gc_why::{Diagnosis, Facts, Snapshot, Style, Subject, diagnose};
+use gc_why::{Diagnosis, Facts, Snapshot, Subject, diagnose};
 
 use super::print::print;
 use crate::cluster::Cluster;
@@ -15,7 +15,8 @@ use crate::output::report::Report;
 
 pub(super) fn save(
     cluster: &Cluster,
-    (subjects, facts): (Vec<Subject>, Facts),
+    subjects: Vec<Subject>,
+    facts: Facts,
     path: &Path,
     out: &mut Report<'_>,
 ) {
@@ -28,7 +29,7 @@ pub(super) fn save(
             "{} has no data of Secrets, but names, statuses, events and lines of logs; read it before you share it",
             path.display()
         )),
-        Err(error) => out.fail(Failure::Other(format!("--snapshot: cannot create {}: {error}", path.display()))),
+        Err(error) => out.fail(Failure::new(format!("--snapshot: cannot create {}", path.display())).because(error)),
     }
 }
 
@@ -44,34 +45,28 @@ fn create(path: &Path, text: &str) -> io::Result<()> {
 /// A snapshot in place of a cluster.
 struct Stored {
     snapshot: Snapshot,
-    is_wide: bool,
 }
 
 /// Prints the answers to the questions in a snapshot, and returns the exit status.
-pub(crate) fn replay(
-    path: &Path,
-    style: Style<'_>,
-    is_wide: bool,
-    mut out: Report<'_>,
-) -> Result<u8, Failure> {
+pub(crate) fn replay(path: &Path, mut out: Report<'_>) -> Result<u8, Failure> {
     let text = fs::read_to_string(path).map_err(|error| error.to_string());
     let snapshot = text.and_then(|text| Snapshot::from_text(&text));
     let mut snapshot = snapshot
-        .map_err(|error| Failure::Other(format!("--from: cannot read {}: {error}", path.display())))?;
+        .map_err(|error| Failure::new(format!("--from: cannot read {}", path.display())).because(error))?;
     let diagnoses: Vec<Diagnosis> =
-        snapshot.subjects.iter().map(|it| diagnose(&snapshot.facts, it, is_wide)).collect();
+        snapshot.subjects.iter().map(|it| diagnose(&snapshot.facts, it, out.style.is_wide)).collect();
     if !snapshot.facts.take_open_questions().is_empty() {
         let reason = "this version needs facts that it does not have";
         snapshot.failures.insert("the snapshot".into(), reason.into());
     }
     out.has_items = snapshot.selects_many;
     for (subject, diagnosis) in snapshot.subjects.iter().zip(&diagnoses) {
-        print(diagnosis, style, &mut out)?;
+        print(diagnosis, out.style.for_diagnosis(), &mut out)?;
         if let (Subject::Gone(_, name), false) = (subject, diagnosis.has_cause()) {
-            out.fail(Failure::Other(format!("{name} did not exist, and the snapshot does not say why")));
+            out.fail(Failure::new(format!("{name} did not exist, and the snapshot does not say why")));
         }
     }
-    Ok(out.finish(&Stored { snapshot, is_wide }, Ok(diagnoses.iter().any(Diagnosis::needs_attention))))
+    Ok(out.finish(&Stored { snapshot }, Ok(diagnoses.iter().any(Diagnosis::needs_attention))))
 }
 
 impl Coverage for Stored {
@@ -85,10 +80,6 @@ impl Coverage for Stored {
 
     fn footer(&self) -> Vec<String> {
         self.snapshot.footer.clone()
-    }
-
-    fn is_wide(&self) -> bool {
-        self.is_wide
     }
 
     fn implied_namespace(&self) -> &str {

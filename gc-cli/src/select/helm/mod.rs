@@ -4,4 +4,4 @@ mod release;
 mod select;
 
 pub(crate) use self::release::{Driver, Release};
-pub(crate) use self::select::{ReleaseObjects, select};
+pub(crate) use self::select::{ReleaseObjects, is_gone, select};

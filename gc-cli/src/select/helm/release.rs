@@ -14,6 +14,7 @@ use crate::select::manifests::{self, Manifest};
 
 /// The limit for an unpacked record. A packed one has at most 1 MiB.
 const RECORD_BYTES_MAX: u64 = 128 << 20;
+const POLICY: &str = "helm.sh/resource-policy";
 const GZIP_START: [u8; 3] = [0x1f, 0x8b, 0x08];
 
 /// Where Helm keeps its records.
@@ -42,12 +43,16 @@ impl Driver {
 pub(crate) struct Release {
     pub(crate) name: String,
     pub(crate) namespace: String,
+    /// The namespace that Flux has installed into. The command `helm` knows only `namespace`, where the records are.
+    pub(crate) target_namespace: String,
     pub(crate) revision: i64,
     pub(crate) deployed: Option<Timestamp>,
     /// Empty if the release was uninstalled with `--keep-history`.
     pub(crate) manifests: Vec<Manifest>,
     /// The hooks that run before and after the deletion, each as `kind/name`.
     pub(crate) hooks: Vec<String>,
+    /// Those that run before it.
+    pub(crate) pre_delete_hooks: Vec<String>,
     /// The Secrets or ConfigMaps of all revisions, without their data.
     pub(crate) records: Vec<Value>,
 }
@@ -72,17 +77,19 @@ impl Release {
         let source = format!("the record {}", last["metadata"]["name"].as_str().unwrap_or_default());
         let stored = decode(last, driver).map_err(|cause| format!("{source} is damaged: {cause}"))?;
         let manifest = stored["manifest"].as_str().filter(|_| stored["info"]["status"] != "uninstalled");
-        let manifests = manifests::read_text(&source, manifest.unwrap_or_default());
+        let manifests = manifests::read_text(&source, manifest.unwrap_or_default(), pass_policy_to_items);
         for record in &mut records {
             *record = serde_json::json!({"apiVersion": "v1", "kind": resource.kind, "metadata": record["metadata"]});
         }
         Ok(Some(Release {
             name: name.into(),
             namespace: namespace.into(),
+            target_namespace: stored["namespace"].as_str().unwrap_or(namespace).into(),
             revision: stored["version"].as_i64().unwrap_or_default(),
             deployed: stored["info"]["last_deployed"].as_str().and_then(|time| time.parse().ok()),
-            manifests: manifests.map_err(|failure| failure.to_string().replacen("error: ", "", 1))?,
-            hooks: manifest.map(|_| delete_hooks(&stored)).unwrap_or_default(),
+            manifests: manifests.map_err(|failure| failure.to_string())?,
+            hooks: manifest.map(|_| hooks(&stored, &["pre-delete", "post-delete"])).unwrap_or_default(),
+            pre_delete_hooks: manifest.map(|_| hooks(&stored, &["pre-delete"])).unwrap_or_default(),
             records,
         }))
     }
@@ -107,7 +114,18 @@ impl Release {
 }
 
 pub(super) fn has_resource_policy(manifest: &Manifest) -> bool {
-    !manifest.object["metadata"]["annotations"]["helm.sh/resource-policy"].is_null()
+    !manifest.object["metadata"]["annotations"][POLICY].is_null()
+}
+
+/// Helm reads the policy only at the top of a document. The items of a list get that of the list, or none.
+fn pass_policy_to_items(document: &mut Value) {
+    let policy = document["metadata"]["annotations"][POLICY].clone();
+    for item in document.get_mut("items").and_then(Value::as_array_mut).into_iter().flatten() {
+        if let Some(metadata) = item.get_mut("metadata").and_then(Value::as_object_mut) {
+            metadata.insert("annotations".into(), serde_json::json!({ POLICY: policy }));
+        }
+        pass_policy_to_items(item);
+    }
 }
 
 /// A record is JSON, usually in gzip, in base64. The API encodes the data of a Secret once more.
@@ -125,10 +143,10 @@ fn decode(record: &Value, driver: Driver) -> Result<Value, String> {
     serde_json::from_slice(&bytes).map_err(|error| error.to_string())
 }
 
-fn delete_hooks(stored: &Value) -> Vec<String> {
+fn hooks(stored: &Value, wanted: &[&str]) -> Vec<String> {
     let runs = |hook: &&Value| {
         let mut events = hook["events"].as_array().into_iter().flatten();
-        events.any(|event| event == "pre-delete" || event == "post-delete")
+        events.any(|event| wanted.iter().any(|wanted| event == wanted))
     };
     let name =
         |hook: &Value| Some(format!("{}/{}", hook["kind"].as_str()?.to_lowercase(), hook["name"].as_str()?));

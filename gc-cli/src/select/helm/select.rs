@@ -9,7 +9,6 @@ use super::release::{Driver, Release, has_resource_policy};
 use crate::cluster::Cluster;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
-use crate::output::text::shorten;
 use crate::select::manifests::Manifest;
 use crate::select::request::Request;
 use crate::select::selector::{KEEP_ANNOTATION, read, target_of};
@@ -29,7 +28,7 @@ pub(crate) struct ReleaseObjects {
 impl ReleaseObjects {
     pub(crate) fn warn_about_kept(&self, cluster: &Cluster, out: &mut Report<'_>) {
         if !self.kept.is_empty() {
-            let names = cluster.names(&self.kept, &cluster.namespace);
+            let names = cluster.names(&self.kept, out.style);
             out.warn(format!("Helm keeps these because of {KEEP_ANNOTATION}: {names}"));
         }
     }
@@ -65,10 +64,7 @@ pub(crate) fn select(
     let targets =
         others.iter().map(|manifest| locate(cluster, manifest)).collect::<Result<Vec<_>, _>>().map_err(
             |failure| {
-                let cause = failure.to_string().replacen("error: ", "", 1);
-                Failure::Other(format!(
-                    "{cause}; helm uninstall needs it too, so install it again for as long as that takes"
-                ))
+                failure.hint("helm uninstall needs it too, so install it again for as long as that takes")
             },
         )?;
     let record_targets =
@@ -97,40 +93,42 @@ pub(crate) fn select(
     Ok(objects)
 }
 
+/// Whether the release is known not to exist.
+pub(crate) fn is_gone(cluster: &Cluster, name: &str) -> bool {
+    matches!(
+        Driver::of_environment().and_then(|driver| Release::read(cluster, driver, &cluster.namespace, name)),
+        Ok(None)
+    )
+}
+
 fn read_release(cluster: &Cluster, name: &str) -> Result<Release, Failure> {
     let namespace = &cluster.namespace;
     if cluster.is_all_namespaces {
-        return Err(Failure::Other(
-            "a release cannot be found in all namespaces; use -n instead of -A".into(),
-        ));
+        return Err(Failure::new("a release cannot be found in all namespaces").hint("use -n instead of -A"));
     }
     if !name.chars().all(|letter| letter.is_ascii_alphanumeric() || "-.".contains(letter)) {
-        return Err(Failure::Other(format!(
-            "--helm: {name:?} is not the name of a release; helm list -A shows them"
-        )));
+        return Err(Failure::new(format!("--helm: {name:?} is not the name of a release"))
+            .hint("helm list -A shows them"));
     }
     let release = Driver::of_environment().and_then(|driver| Release::read(cluster, driver, namespace, name));
     let release =
-        release.map_err(|cause| Failure::Other(format!("cannot read the release {name}: {cause}")))?;
+        release.map_err(|cause| Failure::new(format!("cannot read the release {name}")).because(cause))?;
     release.ok_or_else(|| {
-        Failure::Other(format!(
-            "there is no release {name} in the namespace {namespace}; helm list -A shows all releases"
-        ))
+        Failure::new(format!("there is no release {name} in the namespace {namespace}"))
+            .hint("helm list -A shows all releases")
     })
 }
 
 fn warn(cluster: &Cluster, objects: &ReleaseObjects, out: &mut Report<'_>) {
-    let names = |uids| cluster.names(uids, &cluster.namespace);
     if !objects.foreign.is_empty() {
         out.warn(format!(
             "these no longer have the label and annotations of the release; they count as deleted, although Helm \
              leaves them since version 4.3: {}",
-            names(&objects.foreign)
+            cluster.names(&objects.foreign, out.style)
         ));
     }
     if !objects.release.hooks.is_empty() {
-        let hooks = objects.release.hooks.iter().map(String::as_str).collect();
-        let hooks = shorten(hooks, if cluster.is_wide { usize::MAX } else { 3 });
+        let hooks = out.style.list(&objects.release.hooks);
         out.warn(format!("Helm runs hooks, and what they delete is neither shown nor saved: {hooks}"));
     }
 }

@@ -76,7 +76,7 @@ pub(crate) fn read(flags: &SelectorFlags) -> Result<Vec<Manifest>, Failure> {
     let arguments: Vec<&OsStr> = flags.filename.iter().flat_map(|it| split_at_commas(it)).collect();
     if let Some(directory) = flags.kustomize.as_ref().filter(|it| !it.is_empty()) {
         if !arguments.is_empty() || flags.recursive {
-            return Err(Failure::Other("-k cannot be combined with -f or -R".into()));
+            return Err(Failure::new("-k cannot be combined with -f or -R"));
         }
         let source = directory.display().to_string();
         return manifests_in(&source, kustomize(directory));
@@ -90,14 +90,16 @@ pub(crate) fn read_saved(files: &[OsString], is_recursive: bool) -> Result<Vec<M
     read_files(&arguments, is_recursive, SAVED_BYTES_MAX)
 }
 
-/// The objects in a text that comes from `source`.
-pub(crate) fn read_text(source: &str, text: &str) -> Result<Vec<Manifest>, Failure> {
-    manifests_in(source, Ok(text.into()))
+/// The objects in a text that comes from `source`. `prepare` changes each document before a list is taken apart.
+pub(crate) fn read_text(source: &str, text: &str, prepare: fn(&mut Value)) -> Result<Vec<Manifest>, Failure> {
+    let objects =
+        parse::objects(text.as_bytes(), prepare).map_err(|cause| error(source, &cause.to_string()))?;
+    Ok(objects.into_iter().map(|object| Manifest { source: source.to_owned(), object }).collect())
 }
 
 fn read_files(arguments: &[&OsStr], is_recursive: bool, bytes_max: u64) -> Result<Vec<Manifest>, Failure> {
     if 1 < arguments.iter().filter(|it| **it == "-").count() {
-        return Err(Failure::Other("the standard input (-) can be read only once".into()));
+        return Err(Failure::new("the standard input (-) can be read only once"));
     }
     let (mut manifests, mut has_input) = (Vec::new(), false);
     for argument in arguments {
@@ -128,7 +130,7 @@ pub(crate) fn has_extension(path: &Path) -> bool {
 
 fn error(source: &str, cause: &str) -> Failure {
     let source = if source == "-" { "standard input" } else { source };
-    Failure::Other(format!("{source}: {cause}"))
+    Failure::new(source).because(cause)
 }
 
 fn manifests_in(source: &str, bytes: Result<Vec<u8>, InputError>) -> Result<Vec<Manifest>, Failure> {
@@ -138,7 +140,7 @@ fn manifests_in(source: &str, bytes: Result<Vec<u8>, InputError>) -> Result<Vec<
     if let Some(version) = version.filter(|it| file::VERSION < *it) {
         return Err(error(source, &format!("it has the format {version}, which needs a newer kubectl gc")));
     }
-    let mut objects = parse::objects(&bytes).map_err(|cause| error(source, &cause.to_string()))?;
+    let mut objects = parse::objects(&bytes, |_| ()).map_err(|cause| error(source, &cause.to_string()))?;
     drop(bytes);
     objects.iter_mut().filter(|_| version.is_some()).for_each(file::fill_in_managed_fields);
     Ok(objects.into_iter().map(|object| Manifest { source: source.to_owned(), object }).collect())

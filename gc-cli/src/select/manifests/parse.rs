@@ -83,16 +83,16 @@ impl fmt::Display for ParseError {
 }
 
 /// Parses YAML documents or a sequence of JSON values, in UTF-8 or, with a byte order mark, in UTF-16.
-pub(super) fn objects(bytes: &[u8]) -> Result<Vec<Value>, ParseError> {
+pub(super) fn objects(bytes: &[u8], prepare: fn(&mut Value)) -> Result<Vec<Value>, ParseError> {
     thread::scope(|scope| {
         let builder = thread::Builder::new().name("parser".into()).stack_size(STACK_BYTES);
-        let parser = builder.spawn_scoped(scope, || parse(bytes));
+        let parser = builder.spawn_scoped(scope, || parse(bytes, prepare));
         let parser = parser.map_err(ParseError::NoThread)?;
         parser.join().unwrap_or(Err(ParseError::Panicked))
     })
 }
 
-fn parse(bytes: &[u8]) -> Result<Vec<Value>, ParseError> {
+fn parse(bytes: &[u8], prepare: fn(&mut Value)) -> Result<Vec<Value>, ParseError> {
     let (text, _, _) = encoding_rs::UTF_8.decode(bytes);
     if text.contains('\0') {
         return Err(ParseError::NotText);
@@ -104,7 +104,8 @@ fn parse(bytes: &[u8]) -> Result<Vec<Value>, ParseError> {
         yaml_documents(&text)?
     };
     let mut objects = Vec::new();
-    for (line, document) in documents.into_iter().filter(|(_, document)| !document.is_null()) {
+    for (line, mut document) in documents.into_iter().filter(|(_, document)| !document.is_null()) {
+        prepare(&mut document);
         add_objects(document, &mut objects).map_err(|fault| ParseError::Document { line, fault })?;
     }
     Ok(objects)

@@ -28,7 +28,7 @@ pub(super) fn list(
             Ok(listed) => listed,
             // The selector is invalid, or this resource does not have the field.
             Err(Error::Status(status)) if status.code == 400 => {
-                out.fail(Failure::Other(format!("cannot select {resource}: {}", status.message)));
+                out.fail(Failure::new(format!("cannot select {resource}: {}", status.message)));
                 continue;
             }
             Err(error) => {

@@ -72,9 +72,8 @@ pub(crate) fn manifest_filter(flags: &SelectorFlags, out: &mut Report<'_>) -> Re
 /// Parses the value of `-l`.
 pub(crate) fn parse_labels(selector: &str) -> Result<LabelSelector, Failure> {
     LabelSelector::parse(selector).map_err(|part| {
-        Failure::Other(format!(
-            "-l: {part:?} is not valid; write KEY=VALUE, KEY!=VALUE, KEY in (A,B), KEY or !KEY"
-        ))
+        Failure::new(format!("-l: {part:?} is not valid"))
+            .hint("write KEY=VALUE, KEY!=VALUE, KEY in (A,B), KEY or !KEY")
     })
 }
 

@@ -24,7 +24,7 @@ pub(super) fn target_with_uid(cluster: &mut Cluster, uid: &str) -> Result<Target
     if let Some(daemon) = &cluster.daemon {
         let records: Vec<Record> = daemon.get(&format!("/debug/journal?uid={uid}"))?;
         if records.iter().any(|record| !record.gone.is_empty()) {
-            return Err(Failure::UnknownUid(uid.to_owned()));
+            return Err(Failure::unknown_uid(uid));
         }
         if let Some(found) = daemon.search(uid)?.pop()
             && let Some(resource) = cluster.kinds.resource_at(&found)
@@ -38,7 +38,7 @@ pub(super) fn target_with_uid(cluster: &mut Cluster, uid: &str) -> Result<Target
     let found = node.and_then(|node| {
         Some(target_in(&Arc::new(cluster.inventory.resource(node)?.clone()), node.namespace(), node.name()))
     });
-    let found = found.ok_or_else(|| Failure::UnknownUid(uid.to_owned()))?;
+    let found = found.ok_or_else(|| Failure::unknown_uid(uid))?;
     // The search has succeeded, so its failed lists do not matter. The command lists again what it needs.
     if !cluster.failures().is_empty() {
         cluster.forget();

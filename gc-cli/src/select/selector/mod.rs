@@ -137,7 +137,7 @@ pub(crate) fn select_with(
 }
 
 fn usage(message: &str) -> Failure {
-    Failure::Other(message.into())
+    Failure::new(message)
 }
 
 /// Reports that some of the selected objects cannot be read.
@@ -184,7 +184,7 @@ fn named_targets(cluster: &Cluster, words: &[String], out: &mut Report<'_>) -> R
         } else {
             "write TYPE/NAME or TYPE NAME"
         };
-        return Err(Failure::Other(format!("{given:?} names no object; {advice}")));
+        return Err(Failure::new(format!("{given:?} names no object")).hint(advice));
     };
     let mut targets = Vec::new();
     for (kind, name) in pairs {
@@ -195,9 +195,8 @@ fn named_targets(cluster: &Cluster, words: &[String], out: &mut Report<'_>) -> R
             vec![resource(cluster, kind, out)?]
         };
         let [resource] = &members[..] else {
-            return Err(Failure::Other(format!(
-                "{kind:?} stands for several types; use -l or --all instead of a name"
-            )));
+            return Err(Failure::new(format!("{kind:?} stands for several types"))
+                .hint("use -l or --all instead of a name"));
         };
         if resource.namespaced && cluster.is_all_namespaces {
             return Err(usage(
@@ -246,7 +245,7 @@ fn resource(cluster: &Cluster, word: &str, out: &mut Report<'_>) -> Result<Arc<A
         };
         let similar = similar_resource(word, &cluster.discovery);
         let similar = similar.map(|it| format!("; did you mean {it}?")).unwrap_or_default();
-        return Err(Failure::Other(format!(
+        return Err(Failure::new(format!(
             "the server doesn't have a resource type {word:?}{similar}{failed}"
         )));
     };
@@ -284,7 +283,7 @@ pub(crate) fn one_target(cluster: &mut Cluster, word: &str, out: &mut Report<'_>
     }
     let Some((kind, name)) = word.split_once('/').filter(|(_, name)| !name.is_empty() && !name.contains('/'))
     else {
-        return Err(Failure::Other(format!("{word:?} names no object; write TYPE/NAME")));
+        return Err(Failure::new(format!("{word:?} names no object")).hint("write TYPE/NAME"));
     };
     Ok(Named { target: target_in(&resource(cluster, kind, out)?, &cluster.namespace, name), is_exact: false })
 }

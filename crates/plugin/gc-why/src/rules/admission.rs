@@ -84,7 +84,8 @@ pub(super) fn advise(facts: &Facts, finding: &mut Finding, object: &Value, error
             add_repair(
                 facts,
                 finding,
-                (configuration, webhook),
+                configuration,
+                webhook,
                 service.map(|it| service::standing(facts, it)),
             );
             return true;
@@ -187,7 +188,7 @@ pub(super) fn with_broken_webhook(
             operation,
             is_conditional,
         });
-        add_repair(facts, &mut finding, (configuration, webhook), Some(standing));
+        add_repair(facts, &mut finding, configuration, webhook, Some(standing));
         Some(Finding { outlook: stuck_if(!is_conditional), ..finding })
     })
 }
@@ -195,7 +196,8 @@ pub(super) fn with_broken_webhook(
 fn add_repair(
     facts: &Facts,
     finding: &mut Finding,
-    (configuration, webhook): (&Value, &Value),
+    configuration: &Value,
+    webhook: &Value,
     standing: Option<Standing>,
 ) {
     let id = ObjectId::of(configuration);

@@ -18,7 +18,8 @@ use crate::time::{LASTING_S, REACTION_S};
 /// of their `parent`.
 pub(crate) fn unexplained(
     end: &End<'_>,
-    (parent, finalizer): (&ObjectId, &str),
+    parent: &ObjectId,
+    finalizer: &str,
     controller: &Controller,
 ) -> Finding {
     let (facts, mut finding) = (end.facts, end.finding(Cause::NotDeleted));

@@ -19,7 +19,7 @@ pub(crate) fn diagnose_with_backlog(
     out: &mut Report<'_>,
 ) -> Result<Vec<Diagnosis>, Failure> {
     facts.record_daemon_lease(connection.daemon_place());
-    let diagnoses = diagnose(cluster, facts, subjects, out.format)?;
+    let diagnoses = diagnose(cluster, facts, subjects, out)?;
     if !facts.has_full_lease() {
         return Ok(diagnoses);
     }
@@ -42,5 +42,5 @@ pub(crate) fn diagnose_with_backlog(
         );
     }
     facts.record_daemon_holds(holds);
-    diagnose(cluster, facts, subjects, out.format)
+    diagnose(cluster, facts, subjects, out)
 }

@@ -40,7 +40,7 @@ pub(super) fn gather_all<T>(
     needs_all: bool,
     diagnose: impl Fn(&Facts) -> T,
 ) -> (T, Gaps) {
-    let (mut gaps, mut appraiser) = (Gaps::default(), Appraiser::default());
+    let (mut gaps, mut appraiser) = (Gaps::default(), Appraiser::new(needs_all));
     let ask = |questions: &[Question]| {
         let answers = Mutex::new(BTreeMap::new());
         send_in_parallel(questions.iter().collect(), |question| {

@@ -15,11 +15,14 @@ use super::holders;
 use super::requests;
 use crate::cluster::Cluster;
 use crate::commands::shared::loss::{Assessor, Request};
+use crate::output::style::Style;
 use crate::select::helm::{Driver, Release};
 
 /// Answers the questions of one command, and remembers what it has read for them.
 #[derive(Default)]
 pub(super) struct Appraiser {
+    /// How many pruned objects are named.
+    style: Style,
     candidates: Candidates,
     /// The facts about protection.
     facts: Option<Facts>,
@@ -28,6 +31,10 @@ pub(super) struct Appraiser {
 }
 
 impl Appraiser {
+    pub(super) fn new(names_all: bool) -> Appraiser {
+        Appraiser { style: Style { is_wide: names_all, ..Style::default() }, ..Appraiser::default() }
+    }
+
     /// A list that fails is part of the answer. It does not make the command incomplete, so that `release` still works
     /// while an unrelated API is down.
     pub(super) fn answer(&mut self, cluster: &mut Cluster, deletion: &Deletion) -> Losses {
@@ -184,8 +191,11 @@ impl Appraiser {
             Some(loss)
         });
         let prunings = consequences.assessment.prunings.iter().filter_map(|pruning| {
-            let destroys =
-                format!("what {} has deployed: {}", pruning.vendor, cluster.names(&pruning.objects, ""));
+            let destroys = format!(
+                "what {} has deployed: {}",
+                pruning.vendor,
+                self.style.list(&cluster.all_names(&pruning.objects, ""))
+            );
             // A holder that is pruned itself needs no change. The holders above it are losses of their own.
             let own = pruning.keep.iter().find(|(holder, _)| *holder == pruning.holder);
             stored(&pruning.holder, Class::Objects, destroys, own.map_or(Remedy::None, |(_, remedy)| *remedy))

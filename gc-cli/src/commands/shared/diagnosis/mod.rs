@@ -7,7 +7,7 @@ mod holders;
 mod losses;
 mod requests;
 
-use gc_why::{Controller, Diagnosis, Facts, ObjectId, Style, Subject, find_controller};
+use gc_why::{Controller, Diagnosis, Facts, ObjectId, Subject, find_controller};
 pub(crate) use gc_why_client::object_id;
 
 pub(crate) use self::backlog::diagnose_with_backlog;
@@ -15,17 +15,19 @@ pub(crate) use self::gather::{gather, new_facts};
 use crate::args::Format;
 use crate::cluster::Cluster;
 use crate::output::failure::Failure;
+use crate::output::report::Report;
 
 /// Diagnoses all subjects together, so that they share their requests. The results have the order of `subjects`.
 pub(crate) fn diagnose(
     cluster: &mut Cluster,
     facts: &mut Facts,
     subjects: &[Subject],
-    format: Format,
+    out: &Report<'_>,
 ) -> Result<Vec<Diagnosis>, Failure> {
-    let is_wide = cluster.is_wide;
+    let is_wide = out.style.is_wide;
     let diagnose = |facts: &Facts| subjects.iter().map(|it| gc_why::diagnose(facts, it, is_wide)).collect();
-    let (diagnoses, gaps) = gather::gather_all(cluster, facts, is_wide || format != Format::Text, diagnose);
+    let (diagnoses, gaps) =
+        gather::gather_all(cluster, facts, is_wide || out.format != Format::Text, diagnose);
     cluster.forbidden.extend(gaps.forbidden);
     gaps.failure.map_or(Ok(diagnoses), Err)
 }
@@ -39,8 +41,4 @@ pub(crate) fn controllers(
     gather(cluster, facts, |facts| {
         pairs.iter().map(|(finalizer, id)| find_controller(facts, finalizer, id)).collect()
     })
-}
-
-pub(crate) fn style(cluster: &Cluster) -> Style<'_> {
-    Style { has_color: cluster.has_color, cluster_flags: &cluster.cluster_flags }
 }

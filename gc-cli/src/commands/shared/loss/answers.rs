@@ -6,7 +6,6 @@ use std::sync::Arc;
 use gc_client::{ApiResource, Error};
 use gc_core::Target;
 use gc_core::api::escape_into;
-use gc_core::explain::Scope;
 use gc_graph::{Uid, group_of};
 use gc_loss::{Answer, Facts, Question, Reference};
 use serde_json::{Value, json};
@@ -54,11 +53,7 @@ pub(super) fn answer(cluster: &mut Cluster, questions: BTreeSet<Question>) -> Fa
         let objects = reply.map(|object| object.into_iter().filter(is_meant).collect());
         facts.insert(question, observed(cluster, &target.resource, objects));
     }
-    let has_all = cluster.listed.contains(&Scope::Cluster) && cluster.forbidden.is_empty();
-    if !families.is_empty() && !has_all {
-        cluster.list_families(&families);
-        cluster.read_missing_owners();
-    }
+    cluster.list_related(&families);
     facts
 }
 
@@ -89,7 +84,13 @@ fn volumes(cluster: &mut Cluster) -> Answer {
     let resource =
         cluster.built_in("", "persistentvolumes").ok_or("persistentvolumes are not served")?.clone();
     let mut volumes = Vec::new();
-    let listed = cluster.client.list_objects(&resource, "", &mut |volume| volumes.push(volume));
+    let listed = cluster.client.list_objects(&resource, "", &mut |mut volume| {
+        // These fields are most of a volume, and say nothing about its data.
+        for field in ["/metadata/managedFields", "/spec/nodeAffinity", "/status"] {
+            volume.pointer_mut(field).map(Value::take);
+        }
+        volumes.push(volume);
+    });
     observed(cluster, &resource, listed.map(|()| volumes))
 }
 
@@ -119,7 +120,9 @@ fn release(cluster: &Cluster, namespace: &str, name: &str) -> Answer {
     };
     let manifests = release.deleted_manifests().map(|manifest| {
         let mut object = manifest.object.clone();
-        object["metadata"]["namespace"] = release.namespace_of(manifest).into();
+        if manifest.namespace().is_empty() {
+            object["metadata"]["namespace"] = release.target_namespace.as_str().into();
+        }
         object
     });
     Ok(manifests.chain(release.records.iter().cloned()).collect())

@@ -10,13 +10,14 @@ use super::consequences::Consequences;
 use super::remedies::commands;
 use crate::cluster::Cluster;
 use crate::output::json;
+use crate::output::style::Style;
 
 impl Consequences {
     /// Adds the fields `destroyed`, `pruned`, `unseen` and `volumes` to `result`.
-    pub(crate) fn add_json(&self, cluster: &Cluster, result: &mut Value) {
+    pub(crate) fn add_json(&self, cluster: &Cluster, style: &Style, result: &mut Value) {
         let object = |uid: &Uid| cluster.inventory.graph().get(uid).map(json::object);
         let keep = |changes: &[(Uid, Remedy)]| {
-            commands(cluster, &Vec::from_iter(changes.iter().map(|(uid, remedy)| (uid, *remedy))))
+            commands(cluster, style, &Vec::from_iter(changes.iter().map(|(uid, remedy)| (uid, *remedy))))
         };
         let claim =
             |claim: &Claim| json!({"namespace": claim.namespace, "name": claim.name, "volume": claim.volume});
@@ -29,7 +30,7 @@ impl Consequences {
                 "doubt": loss.doubt,
                 "isSelected": loss.is_selected,
                 "isProtected": self.spared.contains(&loss.object),
-                "keep": keep(&[(loss.object.clone(), loss.remedy)]),
+                "keep": commands(cluster, style, &Vec::from_iter(loss.remedies())),
             })
         };
         let pruning = |pruning: &Pruning| {
@@ -43,7 +44,9 @@ impl Consequences {
         let unseen =
             |unseen: &Unseen| json!({"object": object(&unseen.object), "finalizer": unseen.finalizer});
         let mut losses: Vec<&Loss> = self.assessment.losses.iter().collect();
-        losses.sort_by_cached_key(|loss| (loss.class, cluster.names(std::slice::from_ref(&loss.object), "")));
+        losses.sort_by_cached_key(|loss| {
+            (loss.class, cluster.all_names(std::slice::from_ref(&loss.object), ""))
+        });
         result["destroyed"] = losses.into_iter().map(loss).collect();
         result["pruned"] = self.assessment.prunings.iter().map(pruning).collect();
         result["unseen"] = super::print::unseen(cluster, self).map(unseen).collect();

@@ -9,6 +9,7 @@ use gc_loss::{Claim, Class, Loss, Pruning, Rule, Unseen};
 
 use super::consequences::{Consequences, is_volume_or_claim};
 use crate::cluster::Cluster;
+use crate::output::report::Report;
 use crate::output::text::{name, node_name, shorten};
 
 /// How many of the objects of an inventory are named. The table of deleted objects counts all of them.
@@ -19,7 +20,7 @@ pub(crate) fn write_losses(
     cluster: &Cluster,
     consequences: &Consequences,
     is_saved: bool,
-    out: &mut dyn Write,
+    out: &mut Report<'_>,
 ) -> io::Result<()> {
     let Consequences { assessment, spared, .. } = consequences;
     let (protected, lost): (Vec<&Loss>, Vec<_>) =
@@ -34,22 +35,15 @@ pub(crate) fn write_losses(
         writeln!(out)?;
     }
     write_unseen(cluster, consequences, out)?;
-    for (volumes, sentence) in [
-        (&assessment.retained, "The data of these volumes stays, because their policy is Retain"),
-        (&assessment.to_retain, "These volumes are set to Retain first, so that their data stays"),
-    ] {
-        if !volumes.is_empty() {
-            writeln!(
-                out,
-                "{}\n",
-                cluster.layout.fill("", "  ", &format!("{sentence}: {}", cluster.names(volumes, "")))
-            )?;
-        }
+    if !assessment.retained.is_empty() {
+        let names = cluster.names(&assessment.retained, out.style);
+        let sentence = format!("The data of these volumes stays, because their policy is Retain: {names}");
+        writeln!(out, "{}\n", out.style.layout.fill("", "  ", &sentence))?;
     }
     Ok(())
 }
 
-fn write_section(cluster: &Cluster, title: &str, losses: &[&Loss], out: &mut dyn Write) -> io::Result<()> {
+fn write_section(cluster: &Cluster, title: &str, losses: &[&Loss], out: &mut Report<'_>) -> io::Result<()> {
     if losses.is_empty() {
         return Ok(());
     }
@@ -57,14 +51,16 @@ fn write_section(cluster: &Cluster, title: &str, losses: &[&Loss], out: &mut dyn
     losses.iter().for_each(|loss| groups.entry((loss.class, heading(loss))).or_default().push(loss));
     writeln!(out, "{title}")?;
     for ((_, heading), losses) in groups {
-        cluster.layout.lines(out, "  ", &heading)?;
+        out.lines("  ", &heading)?;
         let (of_claims, others): (Vec<_>, Vec<_>) =
             losses.into_iter().partition(|loss| !loss.claims.is_empty());
         let mut lines: BTreeSet<String> =
             of_claims.into_iter().flat_map(|loss| claim_lines(cluster, loss)).collect();
         let names: BTreeSet<String> = others.iter().map(|loss| object_name(cluster, &loss.object)).collect();
         lines.extend((!names.is_empty()).then(|| Vec::from_iter(names).join(", ")));
-        lines.iter().try_for_each(|line| writeln!(out, "{}", cluster.layout.fill("    ", "      ", line)))?;
+        lines
+            .iter()
+            .try_for_each(|line| writeln!(out, "{}", out.style.layout.fill("    ", "      ", line)))?;
     }
     writeln!(out)
 }
@@ -93,9 +89,9 @@ fn claim_lines<'a>(cluster: &'a Cluster, loss: &'a Loss) -> impl Iterator<Item =
     })
 }
 
-fn write_pruning(cluster: &Cluster, pruning: &Pruning, out: &mut dyn Write) -> io::Result<()> {
+fn write_pruning(cluster: &Cluster, pruning: &Pruning, out: &mut Report<'_>) -> io::Result<()> {
     let holder = object_name(cluster, &pruning.holder);
-    cluster.layout.lines(out, "  ", &format!("With {holder}, {} deletes:", pruning.vendor))?;
+    out.lines("  ", &format!("With {holder}, {} deletes:", pruning.vendor))?;
     let nodes = pruning.objects.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
     // Custom resources come early too, because they can have inventories and data of their own.
     let is_plain = |node: Node<'_>| match group_of(node.api_version()) {
@@ -104,8 +100,8 @@ fn write_pruning(cluster: &Cluster, pruning: &Pruning, out: &mut dyn Write) -> i
     };
     let names: BTreeSet<(bool, String)> =
         nodes.map(|node| (is_plain(node), node_name(node, &cluster.namespace))).collect();
-    let shown = if cluster.is_wide { usize::MAX } else { PRUNED_NAMES_MAX };
-    cluster.layout.lines(out, "    ", &shorten(names.iter().map(|(_, name)| name.as_str()).collect(), shown))
+    let shown = if out.style.is_wide { usize::MAX } else { PRUNED_NAMES_MAX };
+    out.lines("    ", &shorten(names.iter().map(|(_, name)| name.as_str()).collect(), shown))
 }
 
 /// The finalizers about which nothing is known, and those whose work depends on the user's own code.
@@ -121,7 +117,7 @@ pub(super) fn unseen<'a>(
     })
 }
 
-fn write_unseen(cluster: &Cluster, consequences: &Consequences, out: &mut dyn Write) -> io::Result<()> {
+fn write_unseen(cluster: &Cluster, consequences: &Consequences, out: &mut Report<'_>) -> io::Result<()> {
     let mut objects: BTreeMap<&str, Vec<Uid>> = BTreeMap::new();
     for Unseen { object, finalizer, .. } in unseen(cluster, consequences) {
         objects.entry(finalizer).or_default().push(object.clone());
@@ -131,17 +127,15 @@ fn write_unseen(cluster: &Cluster, consequences: &Consequences, out: &mut dyn Wr
     }
     writeln!(out, "NOT KNOWN")?;
     for (finalizer, objects) in objects {
-        let line = format!(
-            "What the finalizer {finalizer} destroys with {}",
-            cluster.names(&objects, &cluster.namespace)
-        );
-        writeln!(out, "{}", cluster.layout.fill("  ", "    ", &line))?;
+        let line =
+            format!("What the finalizer {finalizer} destroys with {}", cluster.names(&objects, out.style));
+        writeln!(out, "{}", out.style.layout.fill("  ", "    ", &line))?;
     }
     writeln!(out)
 }
 
 pub(super) fn object_name(cluster: &Cluster, uid: &Uid) -> String {
-    cluster.names(std::slice::from_ref(uid), &cluster.namespace)
+    cluster.all_names(std::slice::from_ref(uid), &cluster.namespace).concat()
 }
 
 fn claim_name(cluster: &Cluster, claim: &Claim) -> String {

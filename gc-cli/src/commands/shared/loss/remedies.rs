@@ -8,6 +8,8 @@ use gc_loss::{Loss, Pruning, RETAIN_PATCH, Remedy};
 use gc_why::shell_word;
 
 use crate::cluster::Cluster;
+use crate::output::report::Report;
+use crate::output::style::Style;
 use crate::output::text::name;
 
 /// How the user keeps volumes.
@@ -30,9 +32,10 @@ enum Topic {
 /// Writes a paragraph for each way to keep something, that of the vendor first. Returns whether it has printed a command.
 pub(crate) fn write_remedies(
     cluster: &Cluster,
-    (losses, prunings): (&[&Loss], &[&Pruning]),
+    losses: &[&Loss],
+    prunings: &[&Pruning],
     advice: VolumeAdvice,
-    out: &mut dyn Write,
+    out: &mut Report<'_>,
 ) -> io::Result<bool> {
     let mut groups: BTreeMap<(Topic, String), Vec<(&Uid, Remedy)>> = BTreeMap::new();
     for Pruning { vendor, keep, .. } in prunings {
@@ -42,7 +45,7 @@ pub(crate) fn write_remedies(
             .or_default()
             .extend(keep.iter().map(|(holder, remedy)| (holder, *remedy)));
     }
-    for Loss { object, remedy, destroys, .. } in losses {
+    for loss @ Loss { remedy, destroys, .. } in losses {
         let key = match remedy {
             Remedy::Retain => (Topic::Volumes, "To keep the data of the volumes, run this first:".into()),
             // The rest of the text names the setting that the command changes.
@@ -51,23 +54,23 @@ pub(crate) fn write_remedies(
                 format!("To keep {}, run this first:", destroys.split([',', ':']).next().unwrap_or_default()),
             ),
         };
-        groups.entry(key).or_default().push((object, *remedy));
+        groups.entry(key).or_default().extend(loss.remedies());
     }
     let mut has_commands = false;
     for ((topic, title), objects) in groups {
-        let commands = commands(cluster, &objects);
+        let commands = commands(cluster, out.style, &objects);
         if topic == Topic::Volumes && advice == VolumeAdvice::Flag {
-            cluster
-                .layout
-                .paragraph(out, "To keep the data of the volumes for a restore, add --keep-volumes.")?;
+            out.paragraph("To keep the data of the volumes for a restore, add --keep-volumes.")?;
             continue;
         }
         if commands.is_empty() {
             continue;
         }
         has_commands = true;
-        cluster.layout.paragraph(out, &title)?;
-        commands.iter().try_for_each(|command| writeln!(out, "{}", cluster.layout.command("  ", command)))?;
+        out.paragraph(&title)?;
+        commands
+            .iter()
+            .try_for_each(|command| writeln!(out, "{}", out.style.layout.command("  ", command)))?;
         let is_here = |pruning: &&&Pruning| {
             topic == Topic::Workloads
                 && pruning.keep.iter().any(|(holder, remedy)| objects.contains(&(holder, *remedy)))
@@ -76,13 +79,13 @@ pub(crate) fn write_remedies(
             prunings.iter().filter(is_here).map(|pruning| pruning.advice).collect::<BTreeSet<_>>(),
         );
         notes.insert(0, "If Git or a controller manages these objects, make the change there too.");
-        cluster.layout.lines(out, "", notes.join(" ").trim_end())?;
+        out.lines("", notes.join(" ").trim_end())?;
     }
     Ok(has_commands)
 }
 
 /// One command for each resource and namespace. The objects keep their order.
-pub(super) fn commands(cluster: &Cluster, objects: &[(&Uid, Remedy)]) -> Vec<String> {
+pub(super) fn commands(cluster: &Cluster, style: &Style, objects: &[(&Uid, Remedy)]) -> Vec<String> {
     let (mut groups, mut seen) = (Vec::<(String, Remedy, Vec<&Uid>)>::new(), BTreeSet::new());
     for (uid, remedy) in objects.iter().filter(|(uid, _)| seen.insert(*uid)) {
         let Some(target) = cluster.target_of(uid) else { continue };
@@ -92,7 +95,7 @@ pub(super) fn commands(cluster: &Cluster, objects: &[(&Uid, Remedy)]) -> Vec<Str
             None => groups.push((path, *remedy, vec![uid])),
         }
     }
-    groups.iter().filter_map(|(_, remedy, uids)| patch_command(cluster, uids, *remedy)).collect()
+    groups.iter().filter_map(|(_, remedy, uids)| patch_command(cluster, style, uids, *remedy)).collect()
 }
 
 fn patch_of(remedy: Remedy) -> Option<&'static str> {
@@ -104,7 +107,7 @@ fn patch_of(remedy: Remedy) -> Option<&'static str> {
 }
 
 /// The command that applies a remedy to objects of one namespace. It names that namespace whatever the context's is.
-fn patch_command(cluster: &Cluster, objects: &[&Uid], remedy: Remedy) -> Option<String> {
+fn patch_command(cluster: &Cluster, style: &Style, objects: &[&Uid], remedy: Remedy) -> Option<String> {
     let patch = patch_of(remedy)?;
     let nodes: Vec<_> = objects.iter().filter_map(|uid| cluster.inventory.graph().get(uid)).collect();
     let namespace = match nodes.first()?.namespace() {
@@ -117,6 +120,6 @@ fn patch_command(cluster: &Cluster, objects: &[&Uid], remedy: Remedy) -> Option<
     Some(format!(
         "kubectl patch {names}{namespace} --type=merge -p {}{}",
         shell_word(patch),
-        cluster.cluster_flags
+        style.cluster_flags
     ))
 }

@@ -10,10 +10,12 @@ use gc_core::Target;
 use gc_graph::Uid;
 use gc_restore::file;
 use gc_why::shell_word;
+use serde_json::Value;
 
 pub(crate) use self::read::read_objects;
 use crate::cluster::Cluster;
 use crate::output::failure::Failure;
+use crate::output::style::Style;
 use crate::output::{json, text};
 
 /// A file that is complete on disk.
@@ -23,14 +25,25 @@ pub(crate) struct Saved {
     pub(crate) count: usize,
     /// The number of objects in the file that only lose an owner.
     survivors: usize,
+    /// The number of claims and volumes in the file that are expected to stay.
+    precautions: usize,
     secrets: usize,
     /// The file that had the wanted name already.
     earlier: Option<PathBuf>,
 }
 
 impl Saved {
+    pub(crate) fn undo_command(&self, style: &Style) -> String {
+        format!(
+            "{} restore -f {}{}",
+            style.program,
+            shell_word(&self.path.display().to_string()),
+            style.cluster_flags
+        )
+    }
+
     /// What the user has to know about the file, in lines that are safe for a terminal.
-    pub(crate) fn notice(&self, cluster: &Cluster, program: &str) -> String {
+    pub(crate) fn notice(&self, style: &Style) -> String {
         let path = self.path.display().to_string();
         let objects = if self.count == 1 { "1 object".into() } else { format!("{} objects", self.count) };
         let objects = match self.survivors {
@@ -38,6 +51,7 @@ impl Saved {
             1 => format!("{objects}, and 1 that only loses an owner,"),
             count => format!("{objects}, and {count} that only lose an owner,"),
         };
+        let fenced = if 0 < self.precautions { ", with the kept volumes and their claims" } else { "" };
         let secrets = match self.secrets {
             0 => "no Secrets".into(),
             1 => "1 Secret, not encrypted,".into(),
@@ -46,11 +60,13 @@ impl Saved {
         // Nothing in the cluster shows for certain whether this run continues another.
         let example =
             self.earlier.as_ref().map(|it| format!(", such as -f {}", shell_word(&it.display().to_string())));
-        let undo = format!("{program} restore -f {}{}", shell_word(&path), cluster.cluster_flags);
-        let fill = |text: String| cluster.layout.fill("", "", &text);
+        let undo = self.undo_command(style);
+        let fill = |text: String| style.layout.fill("", "", &text);
         let lines = [
-            fill(format!("Saved {objects} in {path}. The file has {secrets} and no data of volumes.")),
-            cluster.layout.command("To undo this run: ", &undo),
+            fill(format!(
+                "Saved {objects} in {path}{fenced}. The file has {secrets} and no data of volumes."
+            )),
+            style.layout.command("To undo this run: ", &undo),
             fill(format!(
                 "If earlier runs have deleted a part, add their files too{}.",
                 example.unwrap_or_default()
@@ -62,11 +78,20 @@ impl Saved {
 
 /// Saves those of `objects` that still exist. They must be in the inventory. Dependents that outlive them are saved too,
 /// if they can be read, so that a restore can give them their owners back.
+/// `copies` are saved as they are, in place of the objects with their UIDs.
 ///
 /// `path` is a file or a directory; the default is the current directory. No file is overwritten.
-pub(crate) fn save(cluster: &mut Cluster, objects: &[Uid], path: Option<&Path>) -> Result<Saved, Failure> {
+pub(crate) fn save(
+    cluster: &mut Cluster,
+    objects: &[Uid],
+    copies: Vec<Value>,
+    path: Option<&Path>,
+) -> Result<Saved, Failure> {
     let deleted: BTreeSet<Uid> = objects.iter().cloned().collect();
-    let (uids, targets) = locate(cluster, &(&deleted | &direct_dependents(cluster, &deleted)))?;
+    let copied: BTreeSet<Uid> =
+        copies.iter().filter_map(|copy| copy["metadata"]["uid"].as_str().map(Uid::new)).collect();
+    let wanted = &deleted | &direct_dependents(cluster, &deleted);
+    let (uids, targets) = locate(cluster, &(&wanted - &copied))?;
     let reads = read_objects(&cluster.client, &targets, |index, object| {
         let is_same = Uid::new(object["metadata"]["uid"].as_str().unwrap_or_default()) == uids[index];
         is_same.then(|| file::document(object))
@@ -77,7 +102,7 @@ pub(crate) fn save(cluster: &mut Cluster, objects: &[Uid], path: Option<&Path>) 
             Ok(Some(document)) => document,
             Err(error) if deleted.contains(uid) => {
                 let name = text::name(&resource.kind, &resource.api_version(), namespace, name, "");
-                return Err(not_saved(&format!("cannot read {name}: {error}")));
+                return Err(not_saved(Failure::new(format!("cannot read {name}")).because(error)));
             }
             Ok(None) | Err(_) => continue,
         };
@@ -85,6 +110,9 @@ pub(crate) fn save(cluster: &mut Cluster, objects: &[Uid], path: Option<&Path>) 
         secrets += usize::from(resource.to_string() == "secrets");
         documents.push(document);
     }
+    let (survivors, precautions) = (documents.len() - count, copied.difference(&deleted).count());
+    count += copied.len() - precautions;
+    documents.extend(copies.into_iter().map(file::document));
     let time = json::time(cluster.now_s());
     let name = format!("kubectl-gc-{}.yaml", time.replace(':', ""));
     let wanted = match path {
@@ -93,10 +121,11 @@ pub(crate) fn save(cluster: &mut Cluster, objects: &[Uid], path: Option<&Path>) 
     };
     let header = file::header(&format!("{time}, {}", cluster.server));
     let parts = [&header].into_iter().chain(&documents).map(String::as_str);
-    let path = write::write_new(&wanted, parts)
-        .map_err(|error| not_saved(&format!("cannot write {}: {error}", wanted.display())))?;
+    let path = write::write_new(&wanted, parts).map_err(|error| {
+        not_saved(Failure::new(format!("cannot write {}", wanted.display())).because(error))
+    })?;
     let earlier = (path != wanted).then_some(wanted);
-    Ok(Saved { path, count, survivors: documents.len() - count, secrets, earlier })
+    Ok(Saved { path, count, survivors, precautions, secrets, earlier })
 }
 
 fn direct_dependents(cluster: &Cluster, owners: &BTreeSet<Uid>) -> BTreeSet<Uid> {
@@ -111,15 +140,17 @@ fn locate(cluster: &Cluster, objects: &BTreeSet<Uid>) -> Result<(Vec<Uid>, Vec<T
         let target = cluster.target_of(uid);
         located.push((
             uid.clone(),
-            target.ok_or_else(|| not_saved(&format!("the object with the UID {uid} was not listed")))?,
+            target.ok_or_else(|| {
+                not_saved(Failure::new(format!("the object with the UID {uid} was not listed")))
+            })?,
         ));
     }
     located.sort_by_cached_key(|(_, it)| (it.namespace.clone(), it.resource.to_string(), it.name.clone()));
     Ok(located.into_iter().unzip())
 }
 
-fn not_saved(cause: &str) -> Failure {
-    Failure::Other(format!(
-        "nothing was deleted, because the objects cannot be saved: {cause}; to delete without saving, add --no-save"
-    ))
+fn not_saved(cause: Failure) -> Failure {
+    Failure::new("nothing was deleted, because the objects cannot be saved")
+        .because(cause)
+        .hint("to delete without saving, add --no-save")
 }

@@ -47,7 +47,7 @@ pub(crate) fn of_node(case: &Case<'_>, object: &Value, trail: &mut Trail) {
     });
     let (leaving, staying): (Vec<&Value>, _) = pods.iter().partition(|it| it.is_terminating());
     let drained = machine.filter(|it| it.is_terminating()).unwrap_or(object);
-    trail.findings.extend(obstacles(facts, (drained, drain), node.name(), &staying));
+    trail.findings.extend(obstacles(facts, drained, drain, node.name(), &staying));
     trail.terminating.extend(ids(&leaving));
     trail.pending.extend(ids(&staying));
     if pods.is_empty() {
@@ -69,7 +69,8 @@ fn pods_to_evict<'a>(facts: &'a Facts, node: &Value) -> Vec<&'a Value> {
 /// The budgets and annotations that keep `pods` on their node. `drained` is the object whose deletion drains it.
 fn obstacles(
     facts: &Facts,
-    (drained, drain): (&Value, Option<&Drain>),
+    drained: &Value,
+    drain: Option<&Drain>,
     node: &str,
     pods: &[&Value],
 ) -> Vec<Finding> {
@@ -80,9 +81,9 @@ fn obstacles(
     let budgets: Vec<&Value> =
         namespaces.iter().flat_map(|it| facts.list("poddisruptionbudgets.policy", it)).flatten().collect();
     let mut findings: Vec<Finding> =
-        budgets.iter().filter_map(|it| of_budget(facts, it, &budgets, pods, (node, began_s))).collect();
+        budgets.iter().filter_map(|it| of_budget(facts, it, &budgets, pods, node, began_s)).collect();
     let exemptions = drain.into_iter().flat_map(|it| it.exemptions);
-    findings.extend(exemptions.filter_map(|key| of_annotation(facts, key, pods, (node, began_s))));
+    findings.extend(exemptions.filter_map(|key| of_annotation(facts, key, pods, node, began_s)));
     let deadline_s =
         drain.and_then(|it| parse_time(drained.annotation(it.deadline))).filter(|it| facts.now_s() < *it);
     for (finding, deadline_s) in findings.iter_mut().zip(deadline_s.into_iter().cycle()) {
@@ -102,7 +103,8 @@ fn of_budget(
     budget: &Value,
     all: &[&Value],
     pods: &[&Value],
-    (node, began_s): (&str, i64),
+    node: &str,
+    began_s: i64,
 ) -> Option<Finding> {
     let covered: Vec<&Value> = pods
         .iter()
@@ -155,7 +157,8 @@ fn of_annotation(
     facts: &Facts,
     key: &'static str,
     pods: &[&Value],
-    (node, began_s): (&str, i64),
+    node: &str,
+    began_s: i64,
 ) -> Option<Finding> {
     let exempt: Vec<&Value> = pods.iter().copied().filter(|it| it.annotation(key) == "true").collect();
     exempt.first()?;

@@ -1,0 +1,7 @@
+#![doc = include_str!("../README.md")]
+#![forbid(unsafe_code)]
+
+mod editor;
+pub mod wake;
+
+pub use editor::{Editor, Fate, OwnerEditor, Refusal};

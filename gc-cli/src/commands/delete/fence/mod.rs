@@ -1,0 +1,242 @@
+//! `--keep-volumes`: sends the requests of [`gc_fence`].
+
+mod print;
+mod read;
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use gc_client::Error;
+use gc_core::Target;
+use gc_fence::{Fence, Obstacle, Outcome, Pair, Reach, Storage, is_custom};
+use gc_loss::Reclaim;
+use gc_threads::lock;
+use serde_json::{Value, json};
+
+use self::print::{Row, State, name_of};
+pub(super) use self::read::cannot_keep;
+use super::Flags;
+use crate::cluster::{Cluster, send_in_parallel};
+use crate::commands::preview::Survey;
+use crate::commands::shared::driver::Sender;
+use crate::commands::shared::save::read_objects;
+use crate::output::failure::Failure;
+use crate::output::report::Report;
+use crate::output::text::digest;
+
+/// How often the volumes are read again if one has changed before its patch.
+const ATTEMPTS_MAX: usize = 5;
+/// How long controllers get to react to the last deletion, before a policy is put back.
+const SETTLE: Duration = Duration::from_secs(2);
+
+pub(super) struct Keeper {
+    fence: Fence,
+    is_saved: bool,
+    /// Whether an earlier run of this command line has left volumes retained.
+    resumes: bool,
+    /// What the plan, and later the result, says about each volume, by its name.
+    rows: BTreeMap<String, Row>,
+    /// Why the plan cannot keep the volumes.
+    obstacle: Option<Failure>,
+}
+
+impl Keeper {
+    pub(super) fn new(cluster: &Cluster, flags: &Flags) -> Keeper {
+        let id = digest(&format!("{} {:?} {:?}", cluster.shown_namespace(), flags.objects, flags.helm));
+        let fence = Fence { id, reach: Reach::default() };
+        let resumes =
+            cluster.list_volumes(|volume| fence.is_unfinished(volume)).is_ok_and(|found| !found.is_empty());
+        Keeper { fence, is_saved: !flags.no_save, resumes, rows: BTreeMap::new(), obstacle: None }
+    }
+
+    pub(super) fn resumes(&self) -> bool {
+        self.resumes
+    }
+
+    /// A failure is kept for [`Keeper::check`], so that the user sees the plan first.
+    pub(super) fn plan(&mut self, cluster: &mut Cluster, survey: &Survey, has_hooks: bool) {
+        self.fence.reach.has_operator = has_hooks;
+        let rows = self.extend(cluster, survey).and_then(|()| {
+            let storage = read::storage(cluster, &self.fence)?;
+            let row = |pair: Pair<'_>| Row::entry(pair.volume, State::planned(&self.fence, pair));
+            Ok(self.pairs(cluster, &storage)?.into_iter().map(row).collect())
+        });
+        match rows {
+            Ok(rows) => self.rows = rows,
+            Err(failure) => self.obstacle = Some(failure),
+        }
+    }
+
+    pub(super) fn check(&mut self) -> Result<(), Failure> {
+        self.obstacle.take().map_or(Ok(()), Err)
+    }
+
+    /// Adds what the plan of `survey` deletes to the reach of the fence.
+    pub(super) fn extend(&mut self, cluster: &Cluster, survey: &Survey) -> Result<(), Failure> {
+        let (reach, plan) = (&mut self.fence.reach, &survey.plan);
+        let mut custom = Vec::new();
+        for uid in plan.preview.deleted.iter().chain(&plan.preview.unknown).chain(&plan.leaving) {
+            if let Some(node) = cluster.inventory.graph().get(uid).filter(|_| !reach.deleted.contains(uid)) {
+                reach.add(node, cluster.inventory.finalizers(uid));
+                custom.extend(cluster.target_of(uid).filter(|_| is_custom(node.api_version())));
+            }
+        }
+        let reach = Mutex::new(reach);
+        let reads = read_objects(&cluster.client, &custom, |_, object| {
+            lock(&reach).add_destinations(&object);
+            Some(())
+        });
+        let failed =
+            |error| Failure::new("--keep-volumes cannot find out where the objects deploy to").because(error);
+        reads.into_iter().try_for_each(|read| read.map(drop).map_err(failed))
+    }
+
+    fn pairs<'a>(&self, cluster: &Cluster, storage: &'a Storage) -> Result<Vec<Pair<'a>>, Failure> {
+        let refuse = |Obstacle { object, reason }| cannot_keep(&name_of(object, &cluster.namespace), &reason);
+        let pairs = self.fence.plan(storage, cluster.inventory.graph()).map_err(refuse)?;
+        match pairs
+            .iter()
+            .find(|pair| !self.is_saved && !pair.volume["metadata"]["deletionTimestamp"].is_null())
+        {
+            Some(pair) => {
+                let message = format!(
+                    "{} is terminating, so only a saved copy would name its disk",
+                    name_of(pair.volume, "")
+                );
+                Err(Failure::refused(message).hint("leave out --no-save"))
+            }
+            None => Ok(pairs),
+        }
+    }
+
+    /// The claims and volumes to save.
+    pub(super) fn copies(&self, cluster: &mut Cluster) -> Result<Vec<Value>, Failure> {
+        let storage = read::storage(cluster, &self.fence)?;
+        Ok(self
+            .pairs(cluster, &storage)?
+            .into_iter()
+            .flat_map(|pair| self.fence.saved_copies(pair))
+            .collect())
+    }
+
+    /// Retains all volumes of the fence, or fails. Returns how many it has changed.
+    pub(super) fn raise(&self, cluster: &mut Cluster, sender: &Sender) -> Result<usize, Failure> {
+        let mut changed = 0;
+        for _ in 0..ATTEMPTS_MAX {
+            let (storage, mut has_conflict) = (read::storage(cluster, &self.fence)?, false);
+            let pairs = self.pairs(cluster, &storage)?.into_iter();
+            let patches = pairs.filter_map(|pair| Some((pair.volume, self.fence.raise(&storage, pair)?)));
+            for (volume, reply) in send(cluster, sender, patches.collect()) {
+                let failure = Failure::new(format!("cannot set {} to Retain", name_of(volume, "")));
+                match reply {
+                    Ok(stored) if Reclaim::of(&stored) == Reclaim::Retain => {
+                        changed += usize::from(Reclaim::of(volume).destroys_data())
+                    }
+                    Ok(_) => {
+                        return Err(failure
+                            .because("the server has stored another policy")
+                            .hint("look for a webhook that changes volumes"));
+                    }
+                    Err(error) if is_stale(&error) => has_conflict = true,
+                    Err(error) => return Err(failure.because(error)),
+                }
+            }
+            if !has_conflict {
+                return Ok(changed);
+            }
+        }
+        Err(Failure::new("cannot set the volumes to Retain").because("somebody else keeps changing them"))
+    }
+
+    /// Looks at what has happened to the claims, puts policies back where that is safe, and reports the result.
+    pub(super) fn finish(
+        &mut self,
+        cluster: &mut Cluster,
+        sender: &Sender,
+        has_finished: bool,
+        out: &mut Report<'_>,
+    ) -> Result<(), Failure> {
+        if has_finished && (self.resumes || self.rows.values().any(|row| row.state == State::PolicyRestored))
+        {
+            std::thread::sleep(SETTLE);
+        }
+        let lifted = self.lift(cluster, sender, has_finished);
+        lifted.map_err(|failure| {
+            Failure::new("volumes may still be set to Retain").because(failure).hint("run the command again")
+        })?;
+        Ok(print::result(cluster, &self.rows, has_finished, out)?)
+    }
+
+    fn lift(&mut self, cluster: &mut Cluster, sender: &Sender, has_finished: bool) -> Result<(), Failure> {
+        for attempt in 0..ATTEMPTS_MAX {
+            let (storage, mut patches) = (read::storage(cluster, &self.fence)?, Vec::new());
+            if attempt == 0 {
+                self.rows.iter_mut().for_each(|(name, row)| row.observe(name, &storage));
+            }
+            for (pair, outcome) in self.fence.review(&storage, has_finished) {
+                let (name, row) = Row::entry(pair.volume, State::of(&outcome));
+                // An earlier run may have planned the deletion of a claim that this one has never seen.
+                let is_earlier = outcome == Outcome::Caught
+                    && self.rows.get(&name).is_none_or(|row| row.state == State::Kept);
+                self.rows.insert(name, if is_earlier { Row { state: State::Kept, ..row } } else { row });
+                if let Outcome::Lift(patch) = outcome {
+                    patches.push((pair.volume, patch));
+                }
+            }
+            let mut has_conflict = false;
+            for (volume, reply) in send(cluster, sender, patches) {
+                match reply {
+                    Ok(stored) if Reclaim::of(&stored) == Reclaim::Retain => {}
+                    Ok(_) => self.rows.extend([Row::entry(volume, State::PolicyRestored)]),
+                    Err(error) if is_stale(&error) => has_conflict = true,
+                    Err(error) => return Err(error.into()),
+                }
+            }
+            if !has_conflict {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn show(&self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
+        if self.fence.reach.deleted.is_empty() {
+            if self.resumes {
+                out.lines("", "The objects are gone, but an earlier run of this command has left volumes set to Retain.")?;
+            }
+        } else if self.obstacle.is_none() {
+            print::plan(cluster, &self.fence.reach, &self.rows, out)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn to_json(&self) -> Value {
+        json!({"namespaces": self.fence.reach.namespaces, "volumes": print::json(&self.rows)})
+    }
+}
+
+/// Whether the volume has changed or gone since it was read.
+fn is_stale(error: &Error) -> bool {
+    matches!(error, Error::Status(status) if matches!(status.code, 404 | 409))
+}
+
+/// Sends the patch of each whole volume, and returns the volumes with the replies.
+fn send<'a>(
+    cluster: &Cluster,
+    sender: &Sender,
+    patches: Vec<(&'a Value, Value)>,
+) -> Vec<(&'a Value, Result<Value, Error>)> {
+    // Volumes are listed only if they are served.
+    let Some(resource) = cluster.built_in("", "persistentvolumes").cloned().map(Arc::new) else {
+        return Vec::new();
+    };
+    let replies = Mutex::new(BTreeMap::new());
+    send_in_parallel(patches, |(volume, patch)| {
+        let name = volume["metadata"]["name"].as_str().unwrap_or_default();
+        let target = Target { resource: Arc::clone(&resource), namespace: String::new(), name: name.into() };
+        let reply = sender.patch(&target, &patch);
+        lock(&replies).insert(name, (volume, reply));
+    });
+    std::mem::take(&mut *lock(&replies)).into_values().collect()
+}

@@ -1,0 +1,202 @@
+//! Describes the fence before and after the deletion.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use gc_fence::{Fence, Outcome, Pair, Reach, Storage};
+use gc_loss::{KeptVolume, Reclaim};
+use gc_why::shell_word;
+use serde_json::{Value, json};
+
+use crate::args::Format;
+use crate::cluster::Cluster;
+use crate::output::report::Report;
+use crate::output::style::Style;
+use crate::output::text::name;
+
+/// What becomes, or has become, of a volume. The names are in the JSON output.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum State {
+    /// Its claim goes, as planned.
+    Kept,
+    /// Its claim has gone, although the plan did not have it.
+    Caught,
+    /// Its claim stays, and so does Retain.
+    StillRetained,
+    PolicyRestored,
+    /// The command does not change it.
+    Unchanged,
+    /// The object is gone.
+    Gone,
+}
+
+impl State {
+    pub(super) fn planned(fence: &Fence, Pair { volume, claim }: Pair<'_>) -> State {
+        if fence.expects_loss(volume)
+            || claim.is_some_and(|claim| !claim["metadata"]["deletionTimestamp"].is_null())
+        {
+            State::Kept
+        } else if Reclaim::of(volume) == Reclaim::Retain {
+            State::Unchanged
+        } else if fence.reach.has_operator {
+            State::StillRetained
+        } else {
+            State::PolicyRestored
+        }
+    }
+
+    /// The state before any policy is put back.
+    pub(super) fn of(outcome: &Outcome) -> State {
+        match outcome {
+            Outcome::Kept => State::Kept,
+            Outcome::Caught => State::Caught,
+            Outcome::Standing | Outcome::Lift(_) => State::StillRetained,
+        }
+    }
+}
+
+#[derive(Clone)]
+pub(super) struct Row {
+    pub(super) state: State,
+    /// The `claimRef` of the volume.
+    pub(super) claim: Value,
+    /// The policy that the volume had before a fence, if it is retained by one.
+    pub(super) policy: Option<String>,
+}
+
+impl Row {
+    /// The name of a whole volume, and its row.
+    pub(super) fn entry(volume: &Value, state: State) -> (String, Row) {
+        let claim = volume["spec"]["claimRef"].clone();
+        let policy = KeptVolume::earlier_policy(volume, text(&claim["uid"])).map(String::from);
+        (text(&volume["metadata"]["name"]).into(), Row { state, claim, policy })
+    }
+
+    /// Replaces the planned state with what can be seen of the volume `name` without the marks of the fence.
+    pub(super) fn observe(&mut self, name: &str, storage: &Storage) {
+        let has_claim = storage.claims.iter().any(|claim| claim["metadata"]["uid"] == self.claim["uid"]);
+        self.state =
+            match storage.volumes.iter().find(|volume| volume["metadata"]["name"] == name).map(Reclaim::of) {
+                None => State::Gone,
+                Some(Reclaim::Retain) if self.state == State::Kept => State::Kept,
+                Some(Reclaim::Retain) if !has_claim => State::Caught,
+                Some(_) => State::Unchanged,
+            };
+    }
+}
+
+/// The name of a whole claim or volume.
+pub(super) fn name_of(object: &Value, shown_namespace: &str) -> String {
+    let metadata = &object["metadata"];
+    name(text(&object["kind"]), "v1", text(&metadata["namespace"]), text(&metadata["name"]), shown_namespace)
+}
+
+/// People know their claims, not the names of volumes.
+fn claims(cluster: &Cluster, rows: &BTreeMap<String, Row>, state: State) -> Vec<String> {
+    let shown = |(volume, Row { claim, .. }): (&String, &Row)| match text(&claim["name"]) {
+        "" => name("PersistentVolume", "v1", "", volume, ""),
+        short => name("PersistentVolumeClaim", "v1", text(&claim["namespace"]), short, &cluster.namespace),
+    };
+    let mut names: Vec<String> = rows.iter().filter(|(_, row)| row.state == state).map(shown).collect();
+    names.sort_unstable();
+    names
+}
+
+pub(super) fn plan(
+    cluster: &Cluster,
+    reach: &Reach,
+    rows: &BTreeMap<String, Row>,
+    out: &mut Report<'_>,
+) -> io::Result<()> {
+    out.paragraph("KEPT VOLUMES")?;
+    let namespaces = out.style.list(&reach.namespaces);
+    let sentence = match (reach.namespaces.len(), rows.len()) {
+        (0, _) => "The deletion affects no namespace.".into(),
+        (_, 0) => format!("No claim in {namespaces} has a volume to keep."),
+        _ => format!("The volumes of all claims in {namespaces} are set to Retain first."),
+    };
+    out.lines("  ", &format!("{sentence} Claims elsewhere, and ephemeral volumes, are not covered."))?;
+    for (state, heading) in [
+        (State::Kept, "These go, and their data stays:"),
+        (State::StillRetained, "These stay retained afterwards, because an operator may still delete them:"),
+        (State::PolicyRestored, "These get their policy back afterwards, if they are still there:"),
+        (State::Unchanged, "These are retained already:"),
+    ] {
+        let names = claims(cluster, rows, state);
+        if !names.is_empty() {
+            out.lines("  ", heading)?;
+            out.lines("    ", &if state == State::Kept { names.join(", ") } else { out.style.list(&names) })?;
+        }
+    }
+    Ok(())
+}
+
+pub(super) fn result(
+    cluster: &Cluster,
+    rows: &BTreeMap<String, Row>,
+    has_finished: bool,
+    out: &mut Report<'_>,
+) -> io::Result<()> {
+    let style @ Style { program, cluster_flags: flags, .. } = out.style;
+    let names = |state| Some(claims(cluster, rows, state)).filter(|names| !names.is_empty());
+    let volumes = |is_meant: &dyn Fn(&Row) -> bool| {
+        Vec::from_iter(rows.iter().filter(|(_, row)| is_meant(row)).map(|(name, _)| shell_word(name)))
+            .join(" ")
+    };
+    if let Some(names) = names(State::Caught) {
+        out.warn(format!(
+            "these claims were deleted too, although the plan did not have them; their volumes are kept: {}",
+            names.join(", ")
+        ));
+    }
+    if let Some(names) = names(State::Gone) {
+        out.warn(format!(
+            "the PersistentVolumes of these are gone; a disk whose policy was Retain stays in the storage system, \
+             and only the saved file names it: {}",
+            names.join(", ")
+        ));
+    }
+    if let Some(names) = names(State::PolicyRestored).filter(|_| out.format == Format::Text) {
+        out.paragraph(&format!("Put the reclaim policy back for {}.", style.list(&names)))?;
+    }
+    for policy in ["Delete", "Recycle"].into_iter().filter(|_| has_finished) {
+        let is_freed = |row: &Row| row.state == State::Kept && row.policy.as_deref() == Some(policy);
+        let freed =
+            rows.iter().filter(|(_, row)| is_freed(row)).map(|(name, row)| (name.clone(), row.clone()));
+        let names = claims(cluster, &freed.collect(), State::Kept).join(", ");
+        if !names.is_empty() {
+            let text = format!(
+                "A restore brings back the data of {names}. To free the storage instead, which destroys that data:"
+            );
+            let patch = format!(r#"'{{"spec":{{"persistentVolumeReclaimPolicy":"{policy}"}}}}'"#);
+            out.advise(&text, &format!("kubectl patch pv {} -p {patch}{flags}", volumes(&is_freed)));
+        }
+    }
+    if let Some(names) = names(State::StillRetained) {
+        let cause = if has_finished {
+            "an operator may still delete these claims"
+        } else {
+            "the deletion has not finished"
+        };
+        let text = format!(
+            "The volumes of {} stay set to Retain, because {cause}. Later, this puts the policy back for each claim \
+             that is still there:",
+            style.list(&names)
+        );
+        let volumes = volumes(&|row| row.state == State::StillRetained);
+        out.advise(
+            &text,
+            &format!("kubectl get pv {volumes} -o yaml{flags} | {program} restore -f -{flags}"),
+        );
+    }
+    Ok(())
+}
+
+pub(super) fn json(rows: &BTreeMap<String, Row>) -> Value {
+    let entry = |(name, Row { state, claim, .. }): (&String, &Row)| json!({"name": name, "claim": {"namespace": claim["namespace"], "name": claim["name"]}, "state": format!("{state:?}")});
+    rows.iter().map(entry).collect()
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}

@@ -1,0 +1,72 @@
+//! Reads the claims and volumes of a fence.
+
+use std::collections::BTreeSet;
+
+use gc_client::Error;
+use gc_fence::{Fence, Storage};
+use gc_loss::bound_claim;
+use serde_json::Value;
+
+use super::print::name_of;
+use crate::cluster::Cluster;
+use crate::output::failure::Failure;
+
+/// The refusal if the promise of `--keep-volumes` cannot be kept. No other flag overrides it.
+pub(crate) fn cannot_keep(names: &str, reason: &str) -> Failure {
+    Failure::refused(format!("--keep-volumes cannot keep the data of {names}"))
+        .because(reason)
+        .hint("if the volumes are kept in another way, or may go, leave out --keep-volumes")
+}
+
+/// Also adds the claims to the inventory.
+pub(super) fn storage(cluster: &mut Cluster, fence: &Fence) -> Result<Storage, Failure> {
+    let (volumes, is_forbidden) = match cluster.list_volumes(|volume| fence.concerns(volume)) {
+        Err(error) if is_denied(&error) => (Vec::new(), true),
+        listed => (listed?, false),
+    };
+    let mut storage = Storage { volumes, ..Storage::default() };
+    let Some(claims) = cluster.built_in("", "persistentvolumeclaims").cloned() else { return Ok(storage) };
+    let of_volumes =
+        storage.volumes.iter().filter_map(|volume| volume["spec"]["claimRef"]["namespace"].as_str());
+    let of_volumes: BTreeSet<String> = of_volumes.map(String::from).collect();
+    for namespace in fence.reach.namespaces.union(&of_volumes) {
+        match cluster.client.list_objects(&claims, namespace, &mut |claim| storage.claims.push(claim)) {
+            Err(error) if is_denied(&error) => {
+                return Err(cannot_keep(
+                    &format!("the claims in the namespace {namespace}"),
+                    "you may not list them",
+                ));
+            }
+            listed => listed?,
+        }
+    }
+    storage.claims.iter().for_each(|claim| cluster.observe_object(&claims, claim));
+    let is_bound = |claim: &&Value| claim["spec"]["volumeName"].is_string();
+    if let Some(claim) = storage.claims.iter().find(is_bound).filter(|_| is_forbidden) {
+        return Err(cannot_keep(&name_of(claim, &cluster.namespace), "you may not read persistentvolumes"));
+    }
+    add_new_volumes(cluster, &mut storage);
+    let is_terminating = |name: &String| {
+        !cluster.read_built_in("", "namespaces", "", name)["metadata"]["deletionTimestamp"].is_null()
+    };
+    storage.terminating_namespaces = of_volumes.into_iter().filter(is_terminating).collect();
+    Ok(storage)
+}
+
+/// Adds the volumes that were bound after their list.
+fn add_new_volumes(cluster: &Cluster, storage: &mut Storage) {
+    storage.volumes.retain(|volume| {
+        bound_claim(volume).is_some()
+            || !storage.claims.iter().any(|claim| claim["spec"]["volumeName"] == volume["metadata"]["name"])
+    });
+    let listed: BTreeSet<&str> =
+        storage.volumes.iter().filter_map(|volume| volume["metadata"]["name"].as_str()).collect();
+    let named: BTreeSet<&str> =
+        storage.claims.iter().filter_map(|claim| claim["spec"]["volumeName"].as_str()).collect();
+    let new = named.difference(&listed).map(|name| cluster.read_built_in("", "persistentvolumes", "", name));
+    storage.volumes.extend(Vec::from_iter(new.filter(Value::is_object)));
+}
+
+fn is_denied(error: &Error) -> bool {
+    matches!(error, Error::Status(status) if status.code == 403)
+}

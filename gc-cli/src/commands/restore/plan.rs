@@ -1,0 +1,187 @@
+//! Steps [`gc_restore::Restore`].
+
+use std::collections::BTreeSet;
+use std::io::Write;
+use std::time::{Duration, Instant};
+
+use gc_client::Error;
+use gc_core::Target;
+use gc_restore::{Action, Entry, Options, RequestError, Restore, Step, claims_of_templates};
+use serde_json::Value;
+
+use super::{print, send};
+use crate::args::Format;
+use crate::cluster::Cluster;
+use crate::commands::shared::driver::{Change, Rehearsal, Sender};
+use crate::commands::shared::save::read_objects;
+use crate::output::failure::Failure;
+use crate::output::report::Report;
+use crate::output::text::digest;
+
+/// The user is told what the restore waits for once the pauses are this long.
+const LONG_PAUSE: Duration = Duration::from_secs(1);
+
+pub(super) struct Plan {
+    restore: Restore,
+    pub(super) entries: Vec<Entry>,
+    pub(super) digest: String,
+    started: Instant,
+}
+
+impl Plan {
+    pub(super) fn new(cluster: &Cluster, mut objects: Vec<Value>, options: Options) -> Plan {
+        let volumes = list_volumes(cluster, &objects).map_err(request_error);
+        objects.extend(claims_of_templates(
+            &objects,
+            volumes.as_deref().unwrap_or_default(),
+            &options.namespace,
+        ));
+        let discovery = (&cluster.discovery.resources[..], &cluster.discovery.failed[..]);
+        let (started, mut restore) = (Instant::now(), Restore::new(objects, discovery, options));
+        read_all(cluster, &mut restore);
+        restore.match_volumes(volumes.as_deref());
+        read_all(cluster, &mut restore);
+        Plan { entries: restore.plan(), digest: digest(&restore.fingerprint()), restore, started }
+    }
+}
+
+impl Change for Plan {
+    const DONE: &'static str = "restored";
+    /// What has become of each object.
+    type Result = Vec<Entry>;
+
+    fn show(&self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
+        Ok(print::plan(cluster, &self.entries, out)?)
+    }
+
+    fn digest(&self) -> String {
+        self.digest.clone()
+    }
+
+    fn question(&self) -> Option<String> {
+        let changes =
+            self.entries.iter().filter(|it| matches!(it.action, Action::Create | Action::Update)).count();
+        (0 < changes).then(|| format!("restore {}", print::count(changes)))
+    }
+
+    /// No write is critical: an object that fails stops only those that need it. The server's errors change the plan.
+    fn rehearse(
+        &mut self,
+        cluster: &mut Cluster,
+        sender: &Sender,
+        rehearsal: Rehearsal,
+        out: &mut Report<'_>,
+    ) -> Result<(), Failure> {
+        if rehearsal == Rehearsal::Critical {
+            return Ok(());
+        }
+        for (write, reply) in send::send_all(cluster, self.restore.trial(), sender) {
+            if let Err(error) = reply {
+                self.restore.written(&write, Err(request_error(error)));
+            }
+        }
+        read_all(cluster, &mut self.restore);
+        let shown = std::mem::replace(&mut self.entries, self.restore.plan());
+        let is_new = |entry: &&Entry| {
+            !shown.binary_search_by_key(&&entry.key, |it| &it.key).is_ok_and(|at| shown[at] == **entry)
+        };
+        let changed: Vec<Entry> = self.entries.iter().filter(is_new).cloned().collect();
+        if !changed.is_empty() && out.format == Format::Text {
+            writeln!(out, "\nThe server's check has changed this part of the plan:\n")?;
+            print::plan(cluster, &changed, out)?;
+        }
+        Ok(())
+    }
+
+    fn apply(
+        &mut self,
+        cluster: &mut Cluster,
+        sender: &Sender,
+        out: &mut Report<'_>,
+    ) -> Result<Vec<Entry>, Failure> {
+        if out.format == Format::Text {
+            writeln!(out)?;
+        }
+        let result = execute(cluster, sender, &mut self.restore, self.started, out);
+        if out.format == Format::Text {
+            print::result(cluster, &self.entries, &result, out)?;
+        }
+        Ok(result)
+    }
+}
+
+/// The volumes that name a claim in one of the namespaces where `objects` have claims.
+fn list_volumes(cluster: &Cluster, objects: &[Value]) -> Result<Vec<Value>, Error> {
+    let users =
+        objects.iter().filter(|it| it["kind"] == "PersistentVolumeClaim" || it["kind"] == "StatefulSet");
+    let own = users.map(|it| it["metadata"]["namespace"].as_str().filter(|own| !own.is_empty()));
+    let namespaces: BTreeSet<&str> = own.map(|own| own.unwrap_or(&cluster.namespace)).collect();
+    if namespaces.is_empty() {
+        return Ok(Vec::new());
+    }
+    cluster.list_volumes(|volume| {
+        volume["spec"]["claimRef"]["namespace"].as_str().is_some_and(|it| namespaces.contains(it))
+    })
+}
+
+fn read_all(cluster: &Cluster, restore: &mut Restore) {
+    loop {
+        let targets = restore.unread();
+        if targets.is_empty() {
+            return;
+        }
+        read(cluster, restore, &targets);
+    }
+}
+
+fn read(cluster: &Cluster, restore: &mut Restore, targets: &[Target]) {
+    for (target, read) in targets.iter().zip(read_objects(&cluster.client, targets, |_, object| Some(object)))
+    {
+        restore.observe(target, read.map_err(request_error));
+    }
+}
+
+fn request_error(error: Error) -> RequestError {
+    match error {
+        Error::Status(status) if status.message.is_empty() => {
+            RequestError::status(status.code, status.to_string())
+        }
+        Error::Status(status) => RequestError::status(status.code, status.message),
+        // The request was not sent, and never will be.
+        Error::Invalid { cause, .. } => RequestError::status(400, cause),
+        other => RequestError::unanswered(other.to_string()),
+    }
+}
+
+fn execute(
+    cluster: &Cluster,
+    sender: &Sender,
+    restore: &mut Restore,
+    started: Instant,
+    out: &mut Report<'_>,
+) -> Vec<Entry> {
+    let mut told = BTreeSet::new();
+    loop {
+        match restore.step(started.elapsed()) {
+            Step::Read(targets) => read(cluster, restore, &targets),
+            Step::Write(writes) => {
+                for (write, reply) in send::send_all(cluster, writes, sender) {
+                    restore.written(&write, reply.map_err(request_error));
+                }
+            }
+            Step::Pause(pause, mut waits) => {
+                if LONG_PAUSE <= pause && out.format == Format::Text {
+                    waits.retain(|entry| told.insert((entry.key.clone(), entry.remarks.clone())));
+                    // Ignore write errors: the user has confirmed the restore, whether or not anybody reads on.
+                    let _ = print::waits(cluster, &waits, out).and_then(|()| out.print(cluster));
+                }
+                std::thread::sleep(pause);
+                // If discovery fails, the restore goes on with the previous one.
+                if let Ok(discovery) = gc_client::discover(&cluster.client) {
+                    restore.set_resources(&discovery.resources, &discovery.failed);
+                }
+            }
+            Step::Done(result) => return result,
+        }
+    }
+}

@@ -1,0 +1,235 @@
+//! `kubectl gc delete --keep-volumes` keeps the data of claims whose deletion it has not predicted.
+
+mod random;
+
+use expect_test::expect;
+use gc_tests::sim::ApiServer;
+use serde_json::{Value, json};
+
+use crate::storage::{Site, VOLUMES, delete};
+
+const KEEP: &str = "--keep-volumes --yes --save DIR/saved.yaml";
+const RESTORE: &str = "restore -f DIR --yes";
+const WIDGET: &str = "define Widget widgets.example.com\nwidgets/db @shop";
+
+fn delete_claim(server: &mut ApiServer, name: &str) {
+    delete(server, &format!("/api/v1/namespaces/shop/persistentvolumeclaims/{name}"));
+}
+
+#[test]
+fn x10_terminating_claim_goes_with_its_pod() {
+    let site = Site::new(
+        "disk shop/data-db-0 Delete
+        disk shop/logs Delete
+        statefulsets/db @shop
+        uses pod/db-0 @shop data-db-0
+        controls statefulsets.apps/db pod/db-0 @shop
+        delete persistentvolumeclaim/data-db-0 @shop",
+    );
+    assert!(
+        site.run("delete sts/db --yes").contains("would destroy the data of persistentvolumeclaim/data-db-0")
+    );
+    expect![[r#"
+        DELETED                 COUNT   NAMES
+        PersistentVolumeClaim   1       data-db-0
+        Pod                     1       db-0
+        StatefulSet             1       db
+
+        KEPT VOLUMES
+          The volumes of all claims in shop are set to Retain first. Claims elsewhere, and ephemeral volumes, are not covered.
+          These go, and their data stays:
+            persistentvolumeclaim/data-db-0
+          These get their policy back afterwards, if they are still there:
+            persistentvolumeclaim/logs
+
+        Saved 3 objects in DIR/saved.yaml, with the kept volumes and their claims. The file has no Secrets and no data of volumes.
+        To undo this run: kubectl gc restore -f DIR/saved.yaml --kubeconfig=KUBECONFIG
+        If earlier runs have deleted a part, add their files too.
+
+        Set 2 volumes to Retain.
+        Stage 1: deleting statefulset.apps/db
+        Done.
+
+        Put the reclaim policy back for persistentvolumeclaim/logs.
+
+        A restore brings back the data of persistentvolumeclaim/data-db-0. To free the storage instead, which destroys that data:
+          kubectl patch pv disk-data-db-0 -p '{"spec":{"persistentVolumeReclaimPolicy":"Delete"}}' --kubeconfig=KUBECONFIG
+        exit status 0
+    "#]].assert_eq(&site.run(&format!("delete sts/db {KEEP}")));
+    assert_eq!(site.volumes(), "disk-data-db-0 Retain Released, disk-logs Delete Bound");
+    expect![[r#"
+        Create 2 objects
+          PersistentVolumeClaim   -n shop   data-db-0
+          StatefulSet             -n shop   db
+          persistentvolumeclaim/data-db-0: persistentvolume/disk-data-db-0 gets its reclaim policy Delete back
+          persistentvolumeclaim/data-db-0: bound to persistentvolume/disk-data-db-0 again
+          persistentvolumeclaim/data-db-0: saved while being deleted
+
+        Already in the cluster: 3 objects
+          PersistentVolume                  disk-data-db-0, disk-logs
+          PersistentVolumeClaim   -n shop   logs
+
+        Skip 1 object
+          pod/db-0: a controller makes new ones
+
+        Created 2 objects.
+        exit status 0
+    "#]].assert_eq(&site.run(RESTORE));
+    assert_eq!(site.volumes(), "disk-data-db-0 Delete Bound, disk-logs Delete Bound");
+}
+
+#[test]
+fn x10_fence_outlasts_the_command_for_an_operator() {
+    let site = Site::new(&format!("{WIDGET}\ncm/other @shop\ndisk shop/data Delete\ndisk shop/logs Delete"));
+    expect![[r#"
+        DELETED   COUNT   NAMES
+        Widget    1       db
+
+        KEPT VOLUMES
+          The volumes of all claims in shop are set to Retain first. Claims elsewhere, and ephemeral volumes, are not covered.
+          These stay retained afterwards, because an operator may still delete them:
+            persistentvolumeclaim/data, persistentvolumeclaim/logs
+
+        Saved 1 object in DIR/saved.yaml, with the kept volumes and their claims. The file has no Secrets and no data of volumes.
+        To undo this run: kubectl gc restore -f DIR/saved.yaml --kubeconfig=KUBECONFIG
+        If earlier runs have deleted a part, add their files too.
+
+        Set 2 volumes to Retain.
+        Stage 1: deleting widget.example.com/db
+        Done.
+
+        The volumes of persistentvolumeclaim/data, persistentvolumeclaim/logs stay set to Retain, because an operator may still delete these claims. Later, this puts the policy back for each claim that is still there:
+          kubectl get pv disk-data disk-logs -o yaml --kubeconfig=KUBECONFIG | kubectl gc restore -f - --kubeconfig=KUBECONFIG
+        exit status 0
+    "#]].assert_eq(&site.run(&format!("delete widget/db {KEEP}")));
+    for again in ["widget/db", "cm/other"] {
+        assert!(site.run(&format!("delete {again} {KEEP}")).ends_with("exit status 0\n"));
+    }
+    site.apply("delete persistentvolumeclaim/data @shop");
+    assert_eq!(site.volumes(), "disk-data Retain Released, disk-logs Retain Bound");
+
+    let volumes = site.front.with(|server| server.objects(VOLUMES));
+    site.write("volumes.json", &json!({"apiVersion": "v1", "kind": "List", "items": volumes}));
+    expect![[r#"
+        Update 1 object
+          persistentvolume/disk-logs: gets the reclaim policy Delete back
+
+        Already in the cluster: 1 object
+          PersistentVolume      disk-data
+          Warning: persistentvolume/disk-data: keeps the policy Retain, because persistentvolumeclaim/data is gone, or is not known to stay
+
+        Created 0 objects, and updated 1.
+        exit status 2
+    "#]].assert_eq(&site.run("restore -f DIR/volumes.json --yes"));
+    assert_eq!(site.volumes(), "disk-data Retain Released, disk-logs Delete Bound");
+}
+
+#[test]
+fn x10_unexpected_deletion_is_named_and_keeps_the_fence() {
+    let site = Site::new("cm/db @shop\ndisk shop/data Delete\ndisk shop/logs Delete");
+    let output = site.run_beside(&format!("delete cm/db {KEEP}"), |server| {
+        if server.object("configmaps", "shop", "db").is_none() {
+            delete_claim(server, "data");
+        }
+    });
+    assert!(output.contains("their volumes are kept: persistentvolumeclaim/data\n"), "{output}");
+    assert_eq!(site.volumes(), "disk-data Retain Released, disk-logs Retain Bound");
+}
+
+#[test]
+fn x10_fence_covers_where_an_object_deploys_to() {
+    let site = Site::new(
+        r#"ns/app
+        ns/other
+        disk app/data Delete
+        disk other/logs Delete
+        define Widget widgets.example.com
+        post /apis/example.com/v1/namespaces/shop/widgets {"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": "db"}, "spec": {"targetNamespace": "app"}}"#,
+    );
+    let output = site.run(&format!("delete widget/db {KEEP} -o json"));
+    let result: Value = serde_json::Deserializer::from_str(&output).into_iter().next().unwrap().unwrap();
+    expect![[r#"{"namespaces":["app","shop"],"volumes":[{"claim":{"name":"data","namespace":"app"},"name":"disk-data","state":"StillRetained"}]}"#]].assert_eq(&result["fence"].to_string());
+    assert_eq!(site.volumes(), "disk-data Retain Bound, disk-logs Delete Bound");
+}
+
+#[test]
+fn x10_terminating_volume_is_saved_and_restored() {
+    let site = Site::new("disk shop/data Delete\ndelete pv/disk-data");
+    assert!(
+        site.run("delete pvc/data --keep-volumes --yes --no-save")
+            .ends_with("leave out --no-save\nexit status 3\n")
+    );
+    expect![[r#"
+        DELETED                 COUNT   NAMES
+        PersistentVolumeClaim   1       data
+        PersistentVolume        1       disk-data
+
+        KEPT VOLUMES
+          The volumes of all claims in shop are set to Retain first. Claims elsewhere, and ephemeral volumes, are not covered.
+          These go, and their data stays:
+            persistentvolumeclaim/data
+
+        Saved 2 objects in DIR/saved.yaml. The file has no Secrets and no data of volumes.
+        To undo this run: kubectl gc restore -f DIR/saved.yaml --kubeconfig=KUBECONFIG
+        If earlier runs have deleted a part, add their files too.
+
+        Set 1 volume to Retain.
+        Stage 1: deleting persistentvolumeclaim/data
+        Done.
+        Warning: the PersistentVolumes of these are gone; a disk whose policy was Retain stays in the storage system, and only the saved file names it: persistentvolumeclaim/data
+        exit status 0
+    "#]].assert_eq(&site.run(&format!("delete pvc/data {KEEP}")));
+    assert_eq!(site.volumes(), "");
+    expect![[r#"
+        Create 2 objects
+          PersistentVolume                  disk-data
+          PersistentVolumeClaim   -n shop   data
+          persistentvolumeclaim/data: bound to persistentvolume/disk-data again
+          persistentvolume/disk-data: saved while being deleted
+
+        Created 2 objects.
+          persistentvolumeclaim/data: persistentvolume/disk-data gets its reclaim policy Delete back
+        exit status 0
+    "#]]
+    .assert_eq(&site.run(RESTORE));
+    assert_eq!(site.volumes(), "disk-data Delete Bound");
+}
+
+#[test]
+fn x10_fence_that_cannot_hold_refuses() {
+    for (line, reason) in [
+        (r#"patch pv/disk-data {"metadata": {"labels": {"vcluster.loft.sh/fake-pv": "true"}}}"#, "vcluster"),
+        (
+            r#"patch pv/disk-data {"metadata": {"labels": {"argocd.argoproj.io/instance": "disks"}}}"#,
+            "Argo CD",
+        ),
+        ("forbidden persistentvolumes", "you may not read persistentvolumes"),
+    ] {
+        let site = Site::new(&format!("{WIDGET}\ndisk shop/data Delete\n{line}"));
+        for object in ["pvc/data", "widget/db"] {
+            let output = site.run(&format!("delete {object} {KEEP} --allow-data-loss"));
+            assert!(
+                output.contains(reason) && output.ends_with("leave out --keep-volumes\nexit status 3\n"),
+                "{output}"
+            );
+            assert!(!output.contains("data stays"), "{output}");
+        }
+        assert_eq!(site.volumes(), "disk-data Delete Bound");
+    }
+}
+
+#[test]
+fn x10_second_run_puts_the_policies_back() {
+    let site = Site::new("cm/db @shop\ndisk shop/logs Delete");
+    site.run(&format!("delete cm/db {KEEP} --wait=false"));
+    assert_eq!(site.volumes(), "disk-logs Retain Bound");
+    expect![[r#"
+        The objects are gone, but an earlier run of this command has left volumes set to Retain.
+
+        Put the reclaim policy back for persistentvolumeclaim/logs.
+        Warning: not found, and skipped: configmap/db
+        exit status 0
+    "#]]
+    .assert_eq(&site.run(&format!("delete cm/db {KEEP}")));
+    assert_eq!(site.volumes(), "disk-logs Delete Bound");
+}
