@@ -11,8 +11,8 @@ use std::time::Instant;
 use serde_json::{Value, json};
 
 use crate::bench::load::{CONNECTIONS, Loader, remaining};
-use crate::bench::median;
 use crate::bench::testbed::NO_AUDIT;
+use crate::bench::{median, preview};
 use crate::support::cargo::build_release_cli;
 use crate::support::dirs::RunDir;
 use crate::support::failure::{Result, ensure};
@@ -36,6 +36,9 @@ pub struct Flags {
     /// Also measure kubectl without --wait=false, which takes 0.2 s per object
     #[arg(long)]
     waiting: bool,
+    /// Instead, measure the memory of `preview delete` for a small namespace beside this many other objects
+    #[arg(long, value_name = "OBJECTS")]
+    beside: Option<usize>,
     /// Use this kubectl-gc instead of building one in release mode
     #[arg(long, value_name = "FILE")]
     cli: Option<PathBuf>,
@@ -47,6 +50,9 @@ pub fn run(flags: &Flags) -> Result<bool> {
     let binaries = rig::binaries_of(&Default::default(), &[Program::Kubectl])?;
     let (kubectl, dir) = (binaries.path(Program::Kubectl), RunDir::new("gc-bench-delete")?);
     let rig = Rig::start_with(binaries, Extras { audit_policy: Some(NO_AUDIT), ..Extras::default() })?;
+    if let Some(unrelated) = flags.beside {
+        return preview::run(&rig, &cli, &dir, unrelated);
+    }
     rig.api().create_namespace(NAMESPACE)?;
     let objects: Vec<String> = (0..flags.objects).map(|number| object(number).to_string()).collect();
     let file = dir.write("objects.yaml", &objects.join("\n---\n"))?;

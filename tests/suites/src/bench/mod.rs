@@ -15,6 +15,7 @@ pub mod delete;
 mod instances;
 mod load;
 mod namespace;
+mod preview;
 mod queue;
 mod report;
 mod request_counts;

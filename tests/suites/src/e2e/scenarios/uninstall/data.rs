@@ -46,6 +46,21 @@ pub fn volume_survives_only_if_kept(lab: &mut Lab) -> Result<()> {
     contains(&lab.run("kubectl get pv/disk --no-headers", 0)?, &["Delete", "Bound"])?;
     ensure(file.exists(), || "WRONG DELETE: a kept volume has lost its data".into())?;
 
+    // Nothing connects this object with the claim, which somebody deletes after the command has ended.
+    let unknown =
+        "{apiVersion: v1, kind: ConfigMap, metadata: {name: unknown, finalizers: [example.com/storage]}}";
+    lab.run(&format!("echo '{unknown}' | kubectl create -n default -f -"), 0)?;
+    lab.run("kubectl gc delete cm/unknown -n default --yes --keep-volumes --wait=false --no-save", 0)?;
+    lab.run(&format!("kubectl delete pvc/data -n default && {}", wait("Released")), 0)?;
+    let restored = lab.run(
+        &format!("echo '{}' | kubectl gc restore -n default -f - --yes && {}", objects[2], wait("Bound")),
+        0,
+    )?;
+    contains(&restored, &["bound to persistentvolume/disk again"])?;
+    ensure(file.exists(), || "WRONG DELETE: a fenced volume has lost its data".into())?;
+    lab.run(r#"kubectl patch pv disk -p '{"spec":{"persistentVolumeReclaimPolicy":"Delete"}}'"#, 0)?;
+    lab.run("kubectl gc adopt pvc/data --owner cm/database -n default --yes", 0)?;
+
     lab.run(&format!("{delete} --allow-data-loss && kubectl wait pv/disk --for delete"), 0)?;
     ensure(!file.exists(), || "the volume controller has not destroyed the data that was announced".into())
 }
@@ -78,5 +93,21 @@ pub fn helm_uninstalls_the_rest(lab: &mut Lab) -> Result<()> {
         &run("kubectl gc restore -f web.yaml --yes && helm list -q -n shop | grep -x web", 0)?,
         &["Created 4"],
     )?;
-    run("helm uninstall web -n shop", 0).map(drop)
+    // No pod runs here, so the Job of the hook fails by its timeout. The ConfigMap stands for a database.
+    let upgrade = format!("helm upgrade web '{}' -n shop", chart.display());
+    let finalizers =
+        |list| format!(r#"kubectl patch cm web -n shop -p '{{"metadata":{{"finalizers":{list}}}}}'"#);
+    run(&format!("{upgrade} --set backup=true && {}", finalizers(r#"["example.com/drop"]"#)), 0)?;
+    let failed = run("kubectl gc delete --helm web -n shop --yes --no-save --timeout 2s", 1)?;
+    let back = "helm rollback web 2 -n shop --no-hooks";
+    contains(&failed, &["Stage 1: helm uninstall", "helm uninstall web -n shop --no-hooks", back])?;
+    let time = run("kubectl get cm web -n shop -o 'jsonpath={.metadata.deletionTimestamp}'", 0)?;
+    ensure(time.is_empty(), || "WRONG DELETE: data went before its backup".into())?;
+    // A workload of the release could be the controller of the finalizer, so the ConfigMap has to go first.
+    run(&format!("{back} && {upgrade} --set backup=true,operator=true"), 0)?;
+    contains(
+        &run("kubectl gc delete --helm web -n shop --yes --allow-data-loss", 3)?,
+        &["configmap/web would go before", "--expect"],
+    )?;
+    run(&format!("{} && helm uninstall web -n shop --no-hooks", finalizers("null")), 0).map(drop)
 }
