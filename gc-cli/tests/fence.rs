@@ -74,7 +74,8 @@ fn x10_terminating_claim_goes_with_its_pod() {
 
         Created 2 objects.
         exit status 0
-    "#]].assert_eq(&site.run(RESTORE));
+    "#]]
+    .assert_eq(&site.run(RESTORE));
     assert_eq!(site.volumes(), "disk-data-db-0 Delete Bound, disk-logs Delete Bound");
 }
 

@@ -24,7 +24,8 @@ impl Cluster {
         has_listed
     }
 
-    /// Lists those of `scopes` that are new, and returns whether there is one. [`Scope::Cluster`] stands for the outline.
+    /// Lists those of `scopes` that are new, and returns whether there is one. [`Scope::Cluster`] stands for the
+    /// outline.
     pub(crate) fn list_scopes(&mut self, mut scopes: BTreeSet<Scope>) -> bool {
         if self.listed.contains(&Scope::Cluster) && self.forbidden.is_empty() {
             return false;

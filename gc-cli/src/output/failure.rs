@@ -20,7 +20,8 @@ pub(crate) enum Kind {
     Failed,
     /// No object has this UID.
     UnknownUid(String),
-    /// A change is unsafe or was not confirmed, or the plan is no longer the one that the user saw. The exit status is 3.
+    /// A change is unsafe or was not confirmed, or the plan is no longer the one that the user saw. The exit status is
+    /// 3.
     Refused,
     /// Requests failed, and the message says so. No separate warning about an incomplete answer precedes it.
     Incomplete,

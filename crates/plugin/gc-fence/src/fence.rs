@@ -186,5 +186,6 @@ fn entries(volume: &Value) -> BTreeSet<&str> {
 fn with_entries(volume: &Value, entries: BTreeSet<&str>) -> Value {
     let (metadata, list) = (&volume["metadata"], Vec::from_iter(entries).join(","));
     let annotations = json!({KeptVolume::FENCE_ANNOTATION: list});
-    json!({"metadata": {"uid": metadata["uid"], "resourceVersion": metadata["resourceVersion"], "annotations": annotations}})
+    let (uid, version) = (&metadata["uid"], &metadata["resourceVersion"]);
+    json!({"metadata": {"uid": uid, "resourceVersion": version, "annotations": annotations}})
 }

@@ -31,8 +31,8 @@ impl Edit {
         self.apply_to(&self.before)
     }
 
-    /// The `metadata` of the patch for the object with this `uid`, which was just read as `now`. The preconditions do not
-    /// cover the new owners, so the caller has to check that they still exist.
+    /// The `metadata` of the patch for the object with this `uid`, which was just read as `now`. The preconditions do
+    /// not cover the new owners, so the caller has to check that they still exist.
     pub fn patch(&self, uid: &Uid, now: &ObjectMeta) -> Result<Value, Stale> {
         if Uid::new(&now.uid) != *uid || now.being_deleted {
             return Err(Stale::Deleted);

@@ -52,7 +52,8 @@ pub fn claims_of_templates(objects: &[Value], volumes: &[Value], namespace: &str
 
 /// The claim as the controller of a StatefulSet with this `spec` would create it.
 fn from_template(key: &Key, template: &Value, spec: &Value) -> Value {
-    let mut claim = json!({"apiVersion": "v1", "kind": CLAIM.1, "metadata": template["metadata"], "spec": template["spec"]});
+    let mut claim = json!({"apiVersion": "v1", "kind": CLAIM.1, "metadata": template["metadata"]});
+    set(&mut claim, &["spec"], template["spec"].clone());
     set(&mut claim, &["metadata", "namespace"], key.namespace.as_str());
     set(&mut claim, &["metadata", "name"], key.name.as_str());
     for (label, value) in spec["selector"]["matchLabels"].as_object().into_iter().flatten() {
@@ -95,7 +96,8 @@ pub(crate) fn search(
         _ => Some(Found::Failure(Remark::warning(
             "VolumeAmbiguous",
             format!(
-                "several volumes belonged to a claim of this name: {names}; choose one in spec.volumeName of the claim's manifest"
+                "several volumes belonged to a claim of this name: {names}; choose one in spec.volumeName of \
+                 the claim's manifest"
             ),
         ))),
     }

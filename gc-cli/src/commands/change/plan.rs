@@ -147,7 +147,7 @@ impl Subject<'_> {
                 ]);
             }
             None => {
-                rows.push((Label::IF_REMOVED, "whatever the controller would have cleaned up stays".into()))
+                rows.push((Label::IF_REMOVED, "whatever the controller would have cleaned up stays".into()));
             }
         }
         if !meta.being_deleted {

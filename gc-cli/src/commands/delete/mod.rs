@@ -46,7 +46,8 @@ pub(crate) struct Flags {
     #[arg(long, default_value = "background", value_parser = cascade_parser())]
     #[arg(num_args = 0..=1, default_missing_value = "background")]
     cascade: Propagation,
-    /// Set the volumes of all claims in the affected namespaces to Retain first, so that a restore brings their data back.
+    /// Set the volumes of all claims in the affected namespaces to Retain first, so that a restore brings their data
+    /// back.
     #[arg(long)]
     keep_volumes: bool,
     /// Delete although this destroys data, or prunes an application, that you have not selected.

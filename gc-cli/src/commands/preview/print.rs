@@ -217,7 +217,9 @@ impl<'a> Description<'a> {
         }
         if self.audience == Audience::Preview {
             if held.iter().any(|it| it.is_controller_deleted) || !plan.leaving.is_empty() {
-                out.paragraph("Without the word preview, this command deletes the objects before the programs that they need.",
+                out.paragraph(
+                    "Without the word preview, this command deletes the objects before the programs that \
+                     they need.",
                 )?;
             }
             return Ok(());

@@ -45,7 +45,7 @@ impl KnownFinalizer {
     }
 }
 
-/// A row of gc-loss's table that names a controller: a [`KnownFinalizer`], what its controller destroys, and the names of that controller.
+/// A row of gc-loss's table: a [`KnownFinalizer`], what its controller destroys, and the names of that controller.
 #[non_exhaustive]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FinalizerEntry {

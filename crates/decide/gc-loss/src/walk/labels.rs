@@ -59,8 +59,8 @@ impl<'a> Walk<'a> {
         has_claims
     }
 
-    /// The claims beside the `tracked` objects that have the same value in `label`. A StatefulSet copies its labels to its
-    /// claims, which no inventory lists.
+    /// The claims beside the `tracked` objects that have the same value in `label`. A StatefulSet copies its labels to
+    /// its claims, which no inventory lists.
     pub(super) fn claims_labelled_like(&mut self, tracked: &[&'a Value], label: &str) -> Vec<&'a Value> {
         let Some(first) = tracked.first() else { return Vec::new() };
         let namespaces = tracked.iter().map(|object| text(&object["metadata"]["namespace"])).collect();

@@ -131,7 +131,7 @@ impl Keeper {
                 let failure = Failure::new(format!("cannot set {} to Retain", name_of(volume, "")));
                 match reply {
                     Ok(stored) if Reclaim::of(&stored) == Reclaim::Retain => {
-                        changed += usize::from(Reclaim::of(volume).destroys_data())
+                        changed += usize::from(Reclaim::of(volume).destroys_data());
                     }
                     Ok(_) => {
                         return Err(failure
@@ -203,7 +203,8 @@ impl Keeper {
     pub(super) fn show(&self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
         if self.fence.reach.deleted.is_empty() {
             if self.resumes {
-                out.lines("", "The objects are gone, but an earlier run of this command has left volumes set to Retain.")?;
+                let text = "The objects are gone, but an earlier run of this command has left volumes set to Retain.";
+                out.lines("", text)?;
             }
         } else if self.obstacle.is_none() {
             print::plan(cluster, &self.fence.reach, &self.rows, out)?;

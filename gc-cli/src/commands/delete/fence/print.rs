@@ -193,7 +193,10 @@ pub(super) fn result(
 }
 
 pub(super) fn json(rows: &BTreeMap<String, Row>) -> Value {
-    let entry = |(name, Row { state, claim, .. }): (&String, &Row)| json!({"name": name, "claim": {"namespace": claim["namespace"], "name": claim["name"]}, "state": format!("{state:?}")});
+    let entry = |(name, Row { state, claim, .. }): (&String, &Row)| {
+        let claim = json!({"namespace": claim["namespace"], "name": claim["name"]});
+        json!({"name": name, "claim": claim, "state": format!("{state:?}")})
+    };
     rows.iter().map(entry).collect()
 }
 

@@ -10,8 +10,8 @@ use crate::output::report::Report;
 /// The terminal of this process, whatever the standard input is.
 const TERMINAL: &str = if cfg!(windows) { "CONIN$" } else { "/dev/tty" };
 
-/// Returns whether the user wants to do `action`, or `None` if nobody can be asked. With `needs_terminal`, the answer comes
-/// from the terminal, as with sudo and ssh.
+/// Returns whether the user wants to do `action`, or `None` if nobody can be asked. With `needs_terminal`, the answer
+/// comes from the terminal, as with sudo and ssh.
 pub(super) fn ask(
     cluster: &Cluster,
     action: &str,
