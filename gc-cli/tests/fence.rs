@@ -6,7 +6,7 @@ use expect_test::expect;
 use gc_tests::sim::ApiServer;
 use serde_json::{Value, json};
 
-use crate::storage::{Site, VOLUMES, delete};
+use crate::storage::{Site, VOLUMES, delete, finalize, patch};
 
 const KEEP: &str = "--keep-volumes --yes --save DIR/saved.yaml";
 const RESTORE: &str = "restore -f DIR --yes";
@@ -99,7 +99,7 @@ fn x10_fence_outlasts_the_command_for_an_operator() {
         Stage 1: deleting widget.example.com/db
         Done.
 
-        The volumes of persistentvolumeclaim/data, persistentvolumeclaim/logs stay set to Retain, because an operator may still delete these claims. Later, this puts the policy back for each claim that is still there:
+        The volumes of persistentvolumeclaim/data, persistentvolumeclaim/logs stay set to Retain, because an operator may still delete these claims. Wait until it has cleaned up, and no other deletion runs there. Then this puts the policy back for each claim that is left:
           kubectl get pv disk-data disk-logs -o yaml --kubeconfig=KUBECONFIG | kubectl gc restore -f - --kubeconfig=KUBECONFIG
         exit status 0
     "#]].assert_eq(&site.run(&format!("delete widget/db {KEEP}")));
@@ -113,7 +113,7 @@ fn x10_fence_outlasts_the_command_for_an_operator() {
     site.write("volumes.json", &json!({"apiVersion": "v1", "kind": "List", "items": volumes}));
     expect![[r#"
         Update 1 object
-          persistentvolume/disk-logs: gets the reclaim policy Delete back
+          persistentvolume/disk-logs: persistentvolume/disk-logs gets its reclaim policy Delete back
 
         Already in the cluster: 1 object
           PersistentVolume      disk-data
@@ -233,4 +233,39 @@ fn x10_second_run_puts_the_policies_back() {
     "#]]
     .assert_eq(&site.run(&format!("delete cm/db {KEEP}")));
     assert_eq!(site.volumes(), "disk-logs Delete Bound");
+}
+
+#[test]
+fn x10_restore_leaves_a_fence_that_is_still_needed() {
+    let site = Site::new(&format!(
+        "{WIDGET} finalizers=[acme.example/storage]\ncm/other @shop\ndisk shop/data Delete"
+    ));
+    site.run("delete cm/other --keep-volumes --yes --save DIR/other.yaml");
+    site.run(&format!("delete widget/db {KEEP} --wait=false"));
+    for (file, reason) in
+        [("other", "for another deletion"), ("saved", "until widget.example.com/db is gone")]
+    {
+        let output = site.run(&format!("restore -f DIR/{file}.yaml --yes --timeout 0"));
+        assert!(output.contains(reason) && !output.contains("Delete back"), "{output}");
+        assert_eq!(site.volumes(), "disk-data Retain Bound");
+    }
+    site.apply("delete persistentvolumeclaim/data @shop");
+    site.front.with(|server| finalize(server, "/apis/example.com/v1/namespaces/shop/widgets/db"));
+    let output = site.run(&format!("delete widget/db {KEEP}"));
+    assert!(output.contains("were deleted too") && !output.contains("kubectl patch"), "{output}");
+    assert!(site.run(RESTORE).ends_with("exit status 0\n"));
+    assert_eq!(site.volumes(), "disk-data Delete Bound");
+}
+
+#[test]
+fn x10_fence_that_somebody_has_undone_is_an_error() {
+    let site = Site::new("cm/db @shop\ndisk shop/data Delete");
+    let output = site.run_beside(&format!("delete cm/db {KEEP}"), |server| {
+        if server.object("configmaps", "shop", "db").is_none() {
+            let policy = json!({"spec": {"persistentVolumeReclaimPolicy": "Delete"}});
+            patch(server, "/api/v1/persistentvolumes/disk-data", &policy);
+            delete_claim(server, "data");
+        }
+    });
+    assert!(output.contains("data may be lost") && output.ends_with("exit status 1\n"), "{output}");
 }

@@ -4,15 +4,16 @@ use std::collections::BTreeSet;
 
 use gc_graph::{Graph, Node};
 use gc_loss::{KeptVolume, Reclaim, bound_claim, is_ephemeral_claim, managed_reason, placeholder_reason};
-use serde_json::{Value, json};
+use serde_json::Value;
 
+use crate::marks::{Mark, Marks};
 use crate::reach::Reach;
 use crate::storage::{Pair, Storage, text, uid_of};
 
 /// The fence of one command.
 #[derive(Clone, Debug)]
 pub struct Fence {
-    /// The same in each run of one command line. It has no comma.
+    /// The same in each run of one command line. It has no comma or colon.
     pub id: String,
     /// What the deletion can affect.
     pub reach: Reach,
@@ -28,16 +29,25 @@ pub struct Obstacle<'a> {
 }
 
 /// The state of a fenced volume after the deletion.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
     /// Its claim is gone or going, as the plan said.
     Kept,
     /// Its claim is gone or going, although the plan did not have it.
     Caught,
-    /// Its claim lives on, but may still be deleted. The volume stays retained.
+    /// Its claim lives on.
     Standing,
-    /// Its claim lives on. This patch puts the policy back, or leaves that to another command that needs the fence too.
-    Lift(Value),
+}
+
+/// What to say about one volume after the deletion, and what to do with it.
+#[derive(Clone, Debug)]
+pub struct Review<'a> {
+    /// The whole volume.
+    pub volume: &'a Value,
+    /// What has become of its claim.
+    pub outcome: Outcome,
+    /// The patch that puts its policy back, or only changes the mark of this command.
+    pub patch: Option<Value>,
 }
 
 impl Fence {
@@ -46,9 +56,9 @@ impl Fence {
         self.covers(volume) || self.has_marked(volume)
     }
 
-    /// Whether an earlier run of the command has retained a whole volume that still has a claim.
-    pub fn is_unfinished(&self, volume: &Value) -> bool {
-        self.has_marked(volume) && volume["status"]["phase"] != "Released"
+    /// Whether a run of this command has retained a whole volume, and has work left on it.
+    pub fn has_marked(&self, volume: &Value) -> bool {
+        self.mark_of(volume).is_some()
     }
 
     /// The volumes to retain and save, with their claims. Those of ephemeral claims in `graph` are left out.
@@ -81,24 +91,26 @@ impl Fence {
     }
 
     /// The patch that this version of a volume needs before the first DELETE, if any.
-    pub fn raise(&self, storage: &Storage, pair: Pair<'_>) -> Option<Value> {
-        // A later run no longer sees the deleted objects, so the volume has to say that it must stay retained.
-        let is_kept =
-            self.reach.has_operator || self.expects_loss(pair.volume) || !storage.is_live(pair.claim);
-        let entry = if is_kept { self.kept_entry() } else { self.id.clone() };
-        if Reclaim::of(pair.volume).destroys_data() {
-            let mut patch = KeptVolume::retain(pair.volume);
-            patch["metadata"]["annotations"][KeptVolume::FENCE_ANNOTATION] = entry.into();
+    pub fn raise(&self, storage: &Storage, Pair { volume, claim }: Pair<'_>) -> Option<Value> {
+        let earlier = self.mark_of(volume);
+        let mark = if self.expects_loss(volume) || (earlier.is_none() && !storage.is_live(claim)) {
+            Mark::Deleted
+        } else if self.reach.has_operator {
+            Mark::Kept
+        } else {
+            Mark::Temporary
+        };
+        let own = self.own(earlier.map_or(mark, |earlier| earlier.max(mark)));
+        if Reclaim::of(volume).destroys_data() {
+            let mut patch = KeptVolume::retain(volume);
+            patch["metadata"]["annotations"][KeptVolume::FENCE_ANNOTATION] = own.to_value();
             return Some(patch);
         }
-        let mut entries = entries(pair.volume);
-        // Without entries, no command would put another policy back.
-        if entries.is_empty() || entries.contains(&*entry) || entries.contains(&*self.kept_entry()) {
-            return None;
-        }
-        entries.remove(&*self.id);
-        entries.insert(&entry);
-        Some(with_entries(pair.volume, entries))
+        // Without the record, nothing puts another policy back. Without marks, only a restore may do that.
+        let (marks, is_recorded) =
+            (Marks::of(volume), volume["metadata"]["annotations"][KeptVolume::ANNOTATION].is_string());
+        let marks = if marks.is_empty() { self.own(mark.max(Mark::Kept)) } else { marks.with(own) };
+        marks.patch(volume).filter(|_| is_recorded)
     }
 
     /// The volume and its claim as they are to be saved: as they will be once the fence is raised.
@@ -110,6 +122,10 @@ impl Fence {
             volume["metadata"]["annotations"][KeptVolume::ANNOTATION] = record;
             volume["spec"]["persistentVolumeReclaimPolicy"] = "Retain".into();
         }
+        if volume["metadata"]["annotations"][KeptVolume::ANNOTATION].is_string() {
+            // A restore removes the marks that its files have, so the copy has none of another command.
+            volume["metadata"]["annotations"][KeptVolume::FENCE_ANNOTATION] = self.own(Mark::Kept).to_value();
+        }
         let mut copies: Vec<Value> = [volume].into_iter().chain(pair.claim.cloned()).collect();
         for copy in copies.iter_mut().filter(|copy| !self.expects_to_go(copy)) {
             copy["metadata"]["annotations"][KeptVolume::PRECAUTION_ANNOTATION] = "true".into();
@@ -118,31 +134,34 @@ impl Fence {
     }
 
     /// What becomes of each volume that a run of this command has retained. `has_finished` says whether the deleted
-    /// objects were seen to be gone.
-    pub fn review<'a>(&self, storage: &'a Storage, has_finished: bool) -> Vec<(Pair<'a>, Outcome)> {
-        let pairs: Vec<Pair<'_>> = storage.pairs().filter(|pair| self.has_marked(pair.volume)).collect();
+    /// objects were seen to be gone. Until then, no volume is changed.
+    pub fn review<'a>(&self, storage: &'a Storage, has_finished: bool) -> Vec<Review<'a>> {
+        let marked: Vec<_> =
+            storage.pairs().filter_map(|pair| Some((pair, self.mark_of(pair.volume)?))).collect();
         // Whoever has deleted a claim that was to stay may delete more.
-        let is_surprise =
-            |pair: &Pair<'_>| entries(pair.volume).contains(&*self.id) && !storage.is_live(pair.claim);
-        let may_lift = has_finished && !pairs.iter().any(is_surprise);
-        let outcome = |Pair { volume, claim }: Pair<'_>| {
-            let mut entries = entries(volume);
-            match earlier_policy(volume) {
+        let is_calm =
+            marked.iter().all(|(pair, mark)| *mark != Mark::Temporary || storage.is_live(pair.claim));
+        let review = |(Pair { volume, claim }, mark): (Pair<'a>, Mark)| {
+            let outcome = match (storage.is_live(claim), mark) {
                 _ if self.expects_loss(volume) => Outcome::Kept,
-                _ if !storage.is_live(claim) => Outcome::Caught,
-                Some(policy)
-                    if may_lift && volume["status"]["phase"] == "Bound" && entries.remove(&*self.id) =>
-                {
-                    Outcome::Lift(if entries.is_empty() {
-                        KeptVolume::revert(volume, policy)
-                    } else {
-                        with_entries(volume, entries)
-                    })
-                }
-                _ => Outcome::Standing,
-            }
+                (false, Mark::Deleted) => Outcome::Kept,
+                (false, _) => Outcome::Caught,
+                (true, _) => Outcome::Standing,
+            };
+            let others = Marks::of(volume).without(&self.own(mark));
+            let patch = if claim.is_none() {
+                others.patch(volume)
+            } else if (outcome, mark) == (Outcome::Standing, Mark::Temporary)
+                && is_calm
+                && volume["status"]["phase"] == "Bound"
+            {
+                earlier_policy(volume).and_then(|policy| others.lift(volume, policy))
+            } else {
+                others.with(self.own(mark.max(Mark::Kept))).patch(volume)
+            };
+            Review { volume, outcome, patch: patch.filter(|_| has_finished) }
         };
-        pairs.into_iter().map(|pair| (pair, outcome(pair))).collect()
+        marked.into_iter().map(review).collect()
     }
 
     /// Whether the plan deletes a whole volume or its claim.
@@ -155,6 +174,14 @@ impl Fence {
         self.reach.deleted.contains(&uid_of(object))
     }
 
+    fn mark_of(&self, volume: &Value) -> Option<Mark> {
+        earlier_policy(volume).and_then(|_| Marks::of(volume).0.remove(&*self.id))
+    }
+
+    fn own(&self, mark: Mark) -> Marks<'_> {
+        Marks([(&*self.id, mark)].into())
+    }
+
     fn covers(&self, volume: &Value) -> bool {
         self.has_namespace(&volume["spec"]["claimRef"]) || self.expects_to_go(volume)
     }
@@ -162,30 +189,9 @@ impl Fence {
     fn has_namespace(&self, reference: &Value) -> bool {
         self.reach.namespaces.contains(text(&reference["namespace"]))
     }
-
-    fn has_marked(&self, volume: &Value) -> bool {
-        let entries = entries(volume);
-        earlier_policy(volume).is_some()
-            && (entries.contains(&*self.id) || entries.contains(&*self.kept_entry()))
-    }
-
-    fn kept_entry(&self) -> String {
-        format!("{}:kept", self.id)
-    }
 }
 
 /// The policy that a volume had before it was retained for the claim that it still names.
 fn earlier_policy(volume: &Value) -> Option<&str> {
     KeptVolume::earlier_policy(volume, text(&volume["spec"]["claimRef"]["uid"]))
-}
-
-fn entries(volume: &Value) -> BTreeSet<&str> {
-    text(&volume["metadata"]["annotations"][KeptVolume::FENCE_ANNOTATION]).split_terminator(',').collect()
-}
-
-fn with_entries(volume: &Value, entries: BTreeSet<&str>) -> Value {
-    let (metadata, list) = (&volume["metadata"], Vec::from_iter(entries).join(","));
-    let annotations = json!({KeptVolume::FENCE_ANNOTATION: list});
-    let (uid, version) = (&metadata["uid"], &metadata["resourceVersion"]);
-    json!({"metadata": {"uid": uid, "resourceVersion": version, "annotations": annotations}})
 }

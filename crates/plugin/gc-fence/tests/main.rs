@@ -1,7 +1,7 @@
 //! All tests of gc-fence. Those of gc-cli run the whole command beside controllers.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
 
-use gc_fence::{Fence, Outcome, Reach, Storage};
+use gc_fence::{Fence, Reach, Storage};
 use gc_graph::{Graph, Observation, OwnerReferenceRef, SourceId, Uid};
 use serde_json::{Value, json};
 
@@ -70,14 +70,12 @@ fn raise(fence: &Fence, storage: &mut Storage) -> usize {
     patches.len()
 }
 
-/// Returns the outcomes that change nothing, and the policy of the first volume.
+/// Returns the outcomes, and the policy of the first volume.
 fn finish(fence: &Fence, storage: &mut Storage, has_finished: bool) -> String {
     let mut words = String::new();
-    for (_, outcome) in fence.review(&storage.clone(), has_finished) {
-        match outcome {
-            Outcome::Lift(patch) => apply(storage, &patch),
-            other => words += &format!("{other:?} "),
-        }
+    for review in fence.review(&storage.clone(), has_finished) {
+        review.patch.iter().for_each(|patch| apply(storage, patch));
+        words += &format!("{:?} ", review.outcome);
     }
     words + storage.volumes[0]["spec"]["persistentVolumeReclaimPolicy"].as_str().unwrap()
 }
@@ -89,12 +87,12 @@ fn last_command_to_finish_puts_the_policy_back() {
     let annotations = json!({"kubectl-gc/reclaim-policy": "Delete,a", "kubectl-gc/fence": "1,2"});
     assert_eq!(storage.volumes[0]["metadata"]["annotations"], annotations);
     assert_eq!(finish(&first, storage, false), "Standing Retain");
-    assert_eq!(finish(&first, storage, true), "Retain");
-    assert_eq!([&first, &second].map(|fence| fence.is_unfinished(&storage.volumes[0])), [false, true]);
+    assert_eq!(finish(&first, storage, true), "Standing Retain");
+    assert_eq!([&first, &second].map(|fence| fence.has_marked(&storage.volumes[0])), [false, true]);
     let without_reach =
         |id: &str| Fence { id: id.into(), reach: Reach::default() }.concerns(&storage.volumes[0]);
     assert_eq!(["1", "2"].map(without_reach), [false, true]);
-    assert_eq!(finish(&second, storage, true), "Delete");
+    assert_eq!(finish(&second, storage, true), "Standing Delete");
     assert_eq!(storage.volumes[0]["metadata"]["annotations"], json!({}));
 }
 
@@ -128,23 +126,36 @@ fn no_policy_returns_while_claims_go() {
         "Caught Standing Retain"
     );
     assert_eq!(after(|it| it.terminating_namespaces = ["shop".into()].into()), "Caught Caught Retain");
-    assert_eq!(after(|it| it.volumes[0]["status"]["phase"] = "Released".into()), "Standing Retain");
+    assert_eq!(after(|it| it.volumes[0]["status"]["phase"] = "Released".into()), "Standing Standing Retain");
     assert_eq!(
         after(|it| it.volumes[0]["metadata"]["annotations"]["kubectl-gc/reclaim-policy"] = Value::Null),
-        "Retain"
+        "Standing Retain"
     );
 }
 
 #[test]
 fn volume_that_somebody_else_retains_stays_so() {
-    for annotations in
-        [json!({"meta.helm.sh/release-name": "disks"}), json!({"kubectl-gc/reclaim-policy": "Delete,a"})]
-    {
+    for (annotations, expected) in [
+        (json!({"meta.helm.sh/release-name": "disks"}), (0, "Retain")),
+        (json!({"kubectl-gc/reclaim-policy": "Delete,a"}), (1, "Standing Retain")),
+    ] {
         let storage = &mut storage(&["a"]);
         storage.volumes[0]["metadata"]["annotations"] = annotations;
         storage.volumes[0]["spec"]["persistentVolumeReclaimPolicy"] = "Retain".into();
-        assert_eq!((raise(&fence("1"), storage), &*finish(&fence("1"), storage, true)), (0, "Retain"));
+        assert_eq!((raise(&fence("1"), storage), &*finish(&fence("1"), storage, true)), expected);
     }
+}
+
+#[test]
+fn each_lost_claim_is_reported_once_as_what_it_was() {
+    let (storage, fence) = (&mut storage(&["stays", "caught", "shown"]), fence("1"));
+    for terminating in [2, 1] {
+        storage.claims[terminating]["metadata"]["deletionTimestamp"] = "now".into();
+        raise(&fence, storage);
+    }
+    storage.claims.truncate(1);
+    assert_eq!(finish(&fence, storage, true), "Standing Caught Kept Retain");
+    assert_eq!(finish(&fence, storage, true), "Standing Retain");
 }
 
 #[test]
@@ -156,8 +167,7 @@ fn plan_has_the_claims_with_data_in_reach() {
     fence.reach.deleted.insert(Uid::new("a"));
     let [pair] = fence.plan(&storage, &graph).unwrap()[..] else { panic!("not one volume") };
     let copies = fence.saved_copies(pair);
-    let annotations =
-        json!({"kubectl-gc/reclaim-policy": "Delete,a", "kubectl-gc/saved-as-precaution": "true"});
+    let annotations = json!({"kubectl-gc/reclaim-policy": "Delete,a", "kubectl-gc/fence": "1:kept", "kubectl-gc/saved-as-precaution": "true"});
     assert_eq!((&copies[0]["metadata"]["annotations"], &copies[1]), (&annotations, &storage.claims[0]));
     assert_eq!(copies[0]["spec"]["persistentVolumeReclaimPolicy"], "Retain");
 

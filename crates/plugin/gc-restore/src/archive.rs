@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_core::ApiResource;
+use gc_fence::Marks;
+use gc_loss::KeptVolume;
 use serde_json::{Value, json};
 
 use crate::embedded::{self, Embedded};
@@ -16,7 +18,8 @@ pub(crate) struct Item {
     /// The owner that each owner reference names. `None` if the reference cannot name one.
     pub(crate) owners: Vec<Option<Key>>,
     pub(crate) embedded: Vec<Embedded>,
-    /// Whether this is a namespace that saved objects are in, but that was not saved itself.
+    /// Whether this is a namespace that saved objects are in, but that was not saved itself, or the claim of a
+    /// StatefulSet that needs no restore.
     pub(crate) is_implied: bool,
 }
 
@@ -214,6 +217,11 @@ fn merge(mut copies: Vec<Value>, saved_uids: &BTreeMap<String, Key>) -> Option<V
             all.push(reference.clone());
             set(&mut chosen, &["metadata", "ownerReferences"], all);
         }
+    }
+    // Each file has the mark of the command that has saved it.
+    let marks = copies.iter().map(Marks::of).fold(Marks::of(&chosen), Marks::with).to_value();
+    if marks.is_string() {
+        set(&mut chosen, &["metadata", "annotations", KeptVolume::FENCE_ANNOTATION], marks);
     }
     Some(chosen)
 }

@@ -12,6 +12,9 @@ use crate::object::{annotation, elements, is_empty, is_terminating, remove, set,
 /// removes it, so a later run knows what an interrupted run has left to do.
 pub(crate) const UNFINISHED: &str = "kubectl-gc/restore-unfinished";
 
+/// Marks a claim that is in no file, and was made from the template of a StatefulSet. It is never sent.
+pub(crate) const FROM_TEMPLATE: &str = "kubectl-gc/from-template";
+
 pub(crate) const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 const TOKEN: &str = "kubernetes.io/service-account-token";
@@ -40,7 +43,11 @@ pub(crate) fn fresh(key: &Key, object: &Value) -> Value {
     if !finalizers.is_empty() {
         set(&mut body, &["metadata", "finalizers"], finalizers);
     }
-    remove(&mut body, "/metadata/annotations", &[UNFINISHED, KeptVolume::PRECAUTION_ANNOTATION]);
+    remove(
+        &mut body,
+        "/metadata/annotations",
+        &[UNFINISHED, FROM_TEMPLATE, KeptVolume::PRECAUTION_ANNOTATION],
+    );
     // For a custom resource without the subresource, `status` is ordinary data. With it, the server drops the field.
     if !is_custom(key) {
         remove(&mut body, "", &["status"]);

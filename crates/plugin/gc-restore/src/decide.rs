@@ -1,26 +1,23 @@
 //! Decides what one saved object needs next. The decision depends on the cluster, and hardly on what this run has done,
 //! so a second run continues an interrupted one.
 
-use gc_loss::KeptVolume;
 use serde_json::{Value, json};
 
 use crate::archive::{Archive, Item};
 use crate::body::{self, Allocation, UNFINISHED, account_settings, is_plain_default_account};
 use crate::embedded::{self, Embedded, Replacements};
-use crate::key::{ENDPOINTS, JOB, Key, SERVICE, VOLUME};
+use crate::key::{ENDPOINTS, JOB, Key, SERVICE};
 use crate::live::Seen;
 use crate::object::{
     annotation, conflict, elements, is_empty, is_same, is_terminating, references, remove, set, text,
 };
 use crate::order::webhook_services;
 use crate::plan::{Action, Remark};
+use crate::policy::{self, Return, STILL_RETAINED};
 use crate::risk::is_stale;
 use crate::skip::is_finished;
 use crate::view::{Owner, View};
-use crate::volumes::{
-    Binding, LastStep, POLICY_RESTORED, UNBOUND, binding, claim_of, last_step, policy_returns, rebinds,
-    volume_of,
-};
+use crate::volumes::{Binding, LastStep, UNBOUND, binding, last_step, rebinds, volume_of};
 use crate::write::{Method, Write, managers, patch_for, unowned_fields};
 use crate::{kept, needs, status};
 
@@ -90,13 +87,33 @@ impl<'a> Decision<'a> {
         Decision::new(Action::Fail, [remark])
     }
 
+    fn for_policy(volume: Key, step: Return) -> Decision<'a> {
+        match step {
+            Return::Patch(patch, remark) => Decision {
+                next: Some(Next::Revert(volume, patch)),
+                ..Decision::new(Action::Update, [remark])
+            },
+            Return::Wait(remark) => Decision { wait: Some(remark), ..Decision::new(Action::Update, None) },
+            Return::Leave(remark) => Decision::new(Action::Keep, remark),
+        }
+    }
+
+    /// Puts the next write off if the last one has had a setback.
+    fn after(mut self, history: &History) -> Decision<'a> {
+        if self.is_pending() {
+            self.wait = self.wait.or_else(|| history.setback.clone());
+            self.next = self.next.filter(|_| self.wait.is_none());
+        }
+        self
+    }
+
     pub(crate) fn is_pending(&self) -> bool {
         matches!(self.action, Action::Create | Action::Update)
     }
 
-    /// Whether the claim is complete, and only waits until its kept volume is bound.
+    /// Whether the claim is complete, and only waits until its kept volume can get its policy back.
     pub(crate) fn waits_for_binding(&self) -> bool {
-        self.wait.as_ref().is_some_and(|wait| wait.reason == UNBOUND)
+        self.wait.as_ref().is_some_and(|wait| [UNBOUND, STILL_RETAINED].contains(&wait.reason))
     }
 }
 
@@ -105,13 +122,13 @@ pub(crate) fn decide<'a>(view: &View<'a>, index: usize, history: &History) -> De
     if let Some(failure) = &history.failure {
         return Decision::failed(failure.clone());
     }
-    if let Some(decision) = end_retention(view, item, history) {
-        return decision;
+    if let Some(step) = policy::of_lone_volume(view, item) {
+        return Decision::for_policy(item.key.clone(), step).after(history);
     }
     if let Some(skip) = &view.skips[index] {
         return Decision::new(Action::Skip, [skip.clone()]);
     }
-    let mut decision = match view.live.get(&item.key) {
+    let decision = match view.live.get(&item.key) {
         Seen::Present(live) if !view.is_going(&item.key) => existing(view, item, live, history),
         Seen::Unknown(_) if view.is_settled(index) => Decision::new(Action::Keep, None),
         Seen::Unknown(error) if !error.is_temporary() => {
@@ -123,33 +140,7 @@ pub(crate) fn decide<'a>(view: &View<'a>, index: usize, history: &History) -> De
         }
         seen => missing(view, index, seen, history),
     };
-    if decision.is_pending() {
-        decision.wait = decision.wait.or_else(|| history.setback.clone());
-        decision.next = decision.next.filter(|_| decision.wait.is_none());
-    }
-    decision
-}
-
-/// Decides for a kept volume that is still there, and is restored without its claim.
-fn end_retention<'a>(view: &View<'a>, item: &Item, history: &History) -> Option<Decision<'a>> {
-    let volume = view
-        .live
-        .object(&item.key)
-        .filter(|live| item.key.kind() == VOLUME && is_same(&item.object, live))?;
-    let claim = claim_of(volume).filter(|claim| view.archive.find(claim).is_none())?;
-    annotation(&item.object, KeptVolume::ANNOTATION)?;
-    if KeptVolume::earlier_policy(volume, text(&volume["spec"]["claimRef"]["uid"])).is_none() {
-        return Some(Decision::new(Action::Keep, None));
-    }
-    let Some(policy) = kept::returning_policy(view.archive, view.live, volume, |key| view.is_at_risk(key))
-    else {
-        let message = format!("keeps the policy Retain, because {claim} is gone, or is not known to stay");
-        return Some(Decision::new(Action::Keep, [Remark::warning("StillRetained", message)]));
-    };
-    let remark = Remark::note(POLICY_RESTORED, format!("gets the reclaim policy {policy} back"));
-    let next = Next::Revert(item.key.clone(), KeptVolume::revert(volume, policy));
-    let (next, wait) = (history.setback.is_none().then_some(next), history.setback.clone());
-    Some(Decision { next, wait, ..Decision::new(Action::Update, [remark]) })
+    decision.after(history)
 }
 
 /// Decides for an object that does not exist, is about to be deleted, or cannot be read at the moment.
@@ -281,7 +272,7 @@ fn bind_volume<'a>(
     }
     let binding = binding(item, &key, seen, view.options);
     if let (Seen::Present(volume), Binding::Keep(_) | Binding::Reserve(..)) = (seen, &binding) {
-        decision.remarks.extend(policy_returns(item, &key, volume));
+        decision.remarks.extend(policy::announce(view, item, &key, volume));
     }
     match binding {
         Binding::Keep(remark) => decision.remarks.extend(remark),
@@ -378,12 +369,12 @@ fn complete_volume<'a>(view: &View<'a>, item: &Item, live: &Value, decision: &mu
     match last_step(item, live, &key, volume, view.options) {
         Some(LastStep::Reserve) => {
             decision.remarks.push(rebinds(&key));
-            decision.remarks.extend(policy_returns(item, &key, volume));
+            decision.remarks.extend(policy::announce(view, item, &key, volume));
             decision.next = Some(Next::Reserve(key, volume));
         }
-        Some(LastStep::Revert(patch)) => {
-            decision.remarks.extend(policy_returns(item, &key, volume));
-            decision.next = Some(Next::Revert(key, patch));
+        Some(LastStep::Revert(earlier)) => {
+            let step = policy::of_bound(view, &key, volume, earlier);
+            *decision = Decision::for_policy(key, step);
         }
         Some(LastStep::Wait(remark)) => decision.wait = Some(remark),
         Some(LastStep::Detached(remark)) => *decision = Decision::new(Action::Keep, [remark]),

@@ -3,10 +3,10 @@
 use gc_loss::{KeptVolume, Reclaim};
 use serde_json::Value;
 
-use crate::archive::{Archive, Item};
+use crate::archive::Item;
 use crate::key::{Key, NAMESPACE, VOLUME};
 use crate::live::Live;
-use crate::object::{annotation, is_same, is_terminating, references, remove, uid};
+use crate::object::{annotation, is_same, is_terminating, remove, uid};
 use crate::plan::Remark;
 use crate::volumes::claim_of;
 
@@ -15,7 +15,7 @@ fn is_precaution(item: &Item) -> bool {
 }
 
 /// The claim to which a live volume is bound, if it exists.
-fn bound_claim<'a>(live: &'a Live, volume: &Value) -> Option<&'a Value> {
+pub(crate) fn bound_claim<'a>(live: &'a Live, volume: &Value) -> Option<&'a Value> {
     live.object(&claim_of(volume)?).filter(|claim| volume["spec"]["claimRef"]["uid"] == uid(claim))
 }
 
@@ -53,19 +53,4 @@ pub(crate) fn to_read(item: &Item) -> impl Iterator<Item = Key> + use<> {
     let is_kept = item.key.kind() == VOLUME && annotation(&item.object, KeptVolume::ANNOTATION).is_some();
     let claim = claim_of(&item.object).filter(|_| is_kept);
     claim.into_iter().flat_map(|claim| [Key::new(NAMESPACE, "", &claim.namespace), claim])
-}
-
-/// The earlier policy of a live volume, if the claim for which it was kept, its namespace and its owners all exist, and
-/// none of them is at risk.
-pub(crate) fn returning_policy<'a>(
-    archive: &Archive,
-    live: &Live,
-    volume: &'a Value,
-    is_at_risk: impl Fn(&Key) -> bool,
-) -> Option<&'a str> {
-    let (key, claim) = (claim_of(volume)?, bound_claim(live, volume)?);
-    let owners = references(claim).iter().filter_map(|reference| archive.owner_key(&key, reference));
-    let mut needed = owners.chain([key.clone(), Key::new(NAMESPACE, "", &key.namespace)]);
-    let stays = needed.all(|key| live.object(&key).is_some() && !is_at_risk(&key));
-    KeptVolume::earlier_policy(volume, uid(claim)).filter(|_| stays && volume["status"]["phase"] == "Bound")
 }

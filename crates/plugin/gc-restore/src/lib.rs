@@ -16,6 +16,7 @@ mod old_uids;
 mod order;
 mod path;
 mod plan;
+mod policy;
 mod released;
 mod restore;
 mod review;

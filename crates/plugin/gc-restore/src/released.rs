@@ -3,10 +3,12 @@
 use serde_json::{Value, json};
 
 use crate::archive::Item;
+use crate::body::{FROM_TEMPLATE, fresh};
 use crate::compare::quantity;
 use crate::key::{CLAIM, Key, STATEFUL_SET, kind_of};
 use crate::live::{RequestError, Seen};
-use crate::object::{elements, set, text, uid};
+use crate::object::{annotation, elements, set, text, uid};
+use crate::order::claims_of;
 use crate::plan::Remark;
 use crate::view::View;
 use crate::volumes::{claim_of, detached, volume_of};
@@ -15,13 +17,15 @@ use crate::volumes::{claim_of, detached, volume_of};
 pub(crate) enum Found {
     /// The claim to restore, with the name of its volume.
     Claim(Value),
+    /// The claim is in no file, exists, and has the only volume of its name.
+    Needless,
     Warning(Remark),
     /// The claim must not be created, because it would get an empty volume or none.
     Failure(Remark),
 }
 
-/// The claims that the StatefulSets among `objects` would create with empty volumes, although `volumes` has released
-/// ones for them. Restore them together with `objects`. `namespace` is that of objects that name none.
+/// The claims that the StatefulSets among `objects` have or had according to `volumes`, and that `objects`
+/// lacks. Restore them together with `objects`. `namespace` is that of objects that name none.
 pub fn claims_of_templates(objects: &[Value], volumes: &[Value], namespace: &str) -> Vec<Value> {
     let key_of = |object: &Value, name: &str| {
         let own = object["metadata"]["namespace"].as_str().filter(|own| !own.is_empty());
@@ -29,13 +33,14 @@ pub fn claims_of_templates(objects: &[Value], volumes: &[Value], namespace: &str
     };
     let saved = objects.iter().filter(|object| kind_of(object) == CLAIM);
     let saved: Vec<Key> = saved.map(|claim| key_of(claim, text(&claim["metadata"]["name"]))).collect();
-    let released = volumes.iter().filter(|volume| volume["status"]["phase"] == "Released");
-    let unsaved: Vec<Key> = released.filter_map(claim_of).filter(|claim| !saved.contains(claim)).collect();
+    let unsaved: Vec<Key> =
+        volumes.iter().filter_map(claim_of).filter(|claim| !saved.contains(claim)).collect();
     let mut claims = Vec::new();
     for owner in objects.iter().filter(|object| kind_of(object) == STATEFUL_SET) {
         let spec = &owner["spec"];
         let first = spec["ordinals"]["start"].as_u64().unwrap_or(0);
-        let ordinals = first..first.saturating_add(spec["replicas"].as_u64().unwrap_or(1));
+        // Without a number, an autoscaler decides.
+        let ordinals = first..first.saturating_add(spec["replicas"].as_u64().unwrap_or(u64::MAX));
         for template in elements(&spec["volumeClaimTemplates"]) {
             let prefix =
                 format!("{}-{}-", text(&template["metadata"]["name"]), text(&owner["metadata"]["name"]));
@@ -56,6 +61,7 @@ fn from_template(key: &Key, template: &Value, spec: &Value) -> Value {
     set(&mut claim, &["spec"], template["spec"].clone());
     set(&mut claim, &["metadata", "namespace"], key.namespace.as_str());
     set(&mut claim, &["metadata", "name"], key.name.as_str());
+    set(&mut claim, &["metadata", "annotations", FROM_TEMPLATE], "true");
     for (label, value) in spec["selector"]["matchLabels"].as_object().into_iter().flatten() {
         set(&mut claim, &["metadata", "labels", label], value.clone());
     }
@@ -68,6 +74,16 @@ pub(crate) fn search(
     item: &Item,
     volumes: Result<&[Value], &RequestError>,
 ) -> Option<Found> {
+    if item.key.kind() == STATEFUL_SET {
+        let lacks_claims = !elements(&item.object["spec"]["volumeClaimTemplates"]).is_empty()
+            && claims_of(view.archive, item).is_empty();
+        let is_created = view.restored(&item.key).is_some_and(|index| !view.is_settled(index));
+        // For a StatefulSet from the server, the missing claims are named in any case.
+        return volumes
+            .err()
+            .filter(|_| lacks_claims && is_created && uid(&item.object).is_empty())
+            .map(unlisted);
+    }
     let is_gone = |key: Key| matches!(view.live.get(&key), Seen::Absent) && view.restored(&key).is_none();
     if item.key.kind() != CLAIM || view.restored(&item.key).is_none() || !volume_of(item).is_none_or(is_gone)
     {
@@ -84,8 +100,9 @@ pub(crate) fn search(
         |volume: &&Value| claim_of(volume).as_ref() == Some(&item.key) && volume["metadata"]["name"] != used;
     let candidates: Vec<&Value> = volumes.iter().filter(is_candidate).collect();
     let names = Vec::from_iter(candidates.iter().map(|volume| describe(volume))).join(", ");
+    let is_from_template = annotation(&item.object, FROM_TEMPLATE).is_some();
     match candidates[..] {
-        [] => None,
+        [] => (is_from_template && !view.is_at_risk(&item.key)).then_some(Found::Needless),
         _ if live.is_some_and(|live| uid(live) == uid(&item.object)) && !used.is_empty() => None,
         _ if !used.is_empty() => Some(Found::Warning(detached(
             used,
@@ -93,13 +110,18 @@ pub(crate) fn search(
             view.options,
         ))),
         [volume] => Some(bind(item, live, volume)),
-        _ => Some(Found::Failure(Remark::warning(
-            "VolumeAmbiguous",
-            format!(
+        _ => {
+            let mut message = format!(
                 "several volumes belonged to a claim of this name: {names}; choose one in spec.volumeName of \
                  the claim's manifest"
-            ),
-        ))),
+            );
+            if is_from_template {
+                let mut manifest = fresh(&item.key, &item.object);
+                set(&mut manifest, &["spec", "volumeName"], "NAME");
+                message += &format!(", and add that to the files: {manifest}");
+            }
+            Some(Found::Failure(Remark::warning("VolumeAmbiguous", message)))
+        }
     }
 }
 

@@ -15,12 +15,13 @@ use crate::live::{Live, RequestError, Seen};
 use crate::object::{references, uid};
 use crate::order::{Order, stage};
 use crate::plan::{Action, Entry, Options, Remark};
+use crate::policy::POLICY_RESTORED;
 use crate::released::{self, Found};
 use crate::review::review;
 use crate::selection::with_dependents;
 use crate::skip::is_record;
 use crate::view::View;
-use crate::volumes::{POLICY_RESTORED, volume_of};
+use crate::volumes::volume_of;
 use crate::write::{Method, Write, expects_apply};
 use crate::{kept, needs, status};
 
@@ -154,6 +155,7 @@ impl Restore {
         for ((item, history), found) in self.archive.items.iter_mut().zip(&mut self.histories).zip(found) {
             match found {
                 Some(Found::Claim(claim)) => item.object = claim,
+                Some(Found::Needless) => item.is_implied = true,
                 Some(Found::Warning(remark)) => history.volume_warning = Some(remark),
                 Some(Found::Failure(remark)) => history.failure = Some(remark),
                 None => {}

@@ -67,6 +67,10 @@ fn differences(
         // An object that was never deleted has had a life of its own since it was saved.
         if is_same(&item.object, live) {
             remove(object, "/metadata", &["labels", "annotations", "finalizers"]);
+            // Helm records a failed uninstallation there.
+            if live["type"] == "helm.sh/release.v1" {
+                remove(object, "", &["data"]);
+            }
         }
     }
     let Differences { mut lost, mut amended, added_metadata } =

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use crate::archive::Archive;
-use crate::key::Key;
+use crate::archive::{Archive, Item};
+use crate::kept::still_terminating;
+use crate::key::{Key, VOLUME};
 use crate::live::{Live, Seen};
 use crate::object::{is_terminating, set, text, uid};
 use crate::order::Order;
@@ -19,6 +20,8 @@ pub(crate) struct View<'a> {
     pub(crate) live: &'a Live,
     pub(crate) options: &'a Options,
     pub(crate) skips: Vec<Option<Remark>>,
+    /// A saved object that is still being deleted. Its controller may yet delete any claim.
+    pub(crate) unfinished: Option<&'a Key>,
     /// The live objects that will be deleted whatever the restore does.
     going: BTreeSet<&'a Key>,
     /// The same, and those that a garbage collector may delete until their owner references are repaired.
@@ -49,7 +52,11 @@ impl<'a> View<'a> {
         let at_risk = endangered(archive, live, &|_| false, &|key| going.contains(key));
         let skips =
             if going.is_empty() { first } else { skips(archive, live, options, &|key| going.contains(key)) };
-        View { archive, order, live, options, skips, going, at_risk }
+        let is_unfinished = |item: &&Item| {
+            going.contains(&item.key) && item.key.kind() != VOLUME && still_terminating(live, item).is_none()
+        };
+        let unfinished = archive.items.iter().find(is_unfinished).map(|item| &item.key);
+        View { archive, order, live, options, skips, unfinished, going, at_risk }
     }
 
     pub(crate) fn is_going(&self, key: &Key) -> bool {

@@ -40,7 +40,8 @@ fn retain_command(volume: &str, options: &Options) -> String {
 pub(crate) fn detached(used: &str, earlier: &str, options: &Options) -> Remark {
     let message = format!(
         "uses persistentvolume/{used}, but {earlier}; to change back, first keep the present data with {}; then stop \
-         what uses or creates the claim, delete the claim, and run this command again",
+         what uses or creates the claim, delete the claim, and run this command again with the old volume in \
+         spec.volumeName",
         retain_command(used, options)
     );
     Remark::warning("VolumeDetached", message)
@@ -107,20 +108,12 @@ pub(crate) fn rebinds(volume: &Key) -> Remark {
 /// The reason of a claim whose kept volume has to be bound before it gets its policy back.
 pub(crate) const UNBOUND: &str = "VolumeUnbound";
 
-pub(crate) const POLICY_RESTORED: &str = "PolicyRestored";
-
-/// Says that the volume gets its policy back, if `kubectl gc delete --keep-volumes` has retained it for this claim.
-pub(crate) fn policy_returns(claim: &Item, key: &Key, volume: &Value) -> Option<Remark> {
-    let policy = KeptVolume::earlier_policy(volume, uid(&claim.object))?;
-    Some(Remark::note(POLICY_RESTORED, format!("{key} gets its reclaim policy {policy} back")))
-}
-
 /// What is left to do for the saved volume of a claim that exists.
-pub(crate) enum LastStep {
+pub(crate) enum LastStep<'a> {
     /// The volume is still released from the old claim, and the new one has no other.
     Reserve,
-    /// This patch gives the volume its policy back.
-    Revert(Value),
+    /// The volume is bound, and had this policy.
+    Revert(&'a str),
     /// The volume has to be bound first. The policy Delete destroys a volume that is still released.
     Wait(Remark),
     /// The claim has another volume.
@@ -128,13 +121,13 @@ pub(crate) enum LastStep {
 }
 
 /// `live` is the claim in the cluster, and `volume` the one that the saved claim names.
-pub(crate) fn last_step(
+pub(crate) fn last_step<'a>(
     claim: &Item,
     live: &Value,
     key: &Key,
-    volume: &Value,
+    volume: &'a Value,
     options: &Options,
-) -> Option<LastStep> {
+) -> Option<LastStep<'a>> {
     let (reference, used) = (&volume["spec"]["claimRef"], text(&live["spec"]["volumeName"]));
     let is_for_claim =
         (text(&reference["namespace"]), text(&reference["name"])) == (&claim.key.namespace, &claim.key.name);
@@ -150,7 +143,7 @@ pub(crate) fn last_step(
     }
     let policy = KeptVolume::earlier_policy(volume, uid(&claim.object))?;
     Some(if volume["status"]["phase"] == "Bound" && reference["uid"] == uid(live) {
-        LastStep::Revert(KeptVolume::revert(volume, policy))
+        LastStep::Revert(policy)
     } else {
         let message = format!("{key} keeps the policy Retain until it is bound; then run this command again");
         LastStep::Wait(Remark::warning(UNBOUND, message))

@@ -1,6 +1,8 @@
 //! Steps a restore with a clock that the test sets. gc-cli tests the rest, against the simulated API server.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
+mod volumes;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -22,6 +24,9 @@ fn resources() -> Vec<ApiResource> {
         ("", "Namespace", false),
         ("", "ConfigMap", true),
         ("", "Service", true),
+        ("", "PersistentVolumeClaim", true),
+        ("", "PersistentVolume", false),
+        ("apps", "StatefulSet", true),
         ("", "Endpoints", true),
         ("admissionregistration.k8s.io", "ValidatingWebhookConfiguration", false),
     ];

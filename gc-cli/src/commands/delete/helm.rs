@@ -73,8 +73,7 @@ impl Helm {
             .replace(" --server=", " --kube-apiserver=");
         if has_hooks {
             let text = "Helm has failed. To go on, repair the cause, and run this command again. If a hook cannot be \
-                        repaired, this deletes the release with the data named above, and without any backup that \
-                        the hook would make:";
+                        repaired, this deletes what the plan above shows, without any backup that the hook would make:";
             out.advise(text, &format!("{} --no-hooks{flags}", self.describe()));
         }
         if let Some(undo) = undo {

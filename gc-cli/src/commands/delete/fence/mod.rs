@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use gc_client::Error;
 use gc_core::Target;
-use gc_fence::{Fence, Obstacle, Outcome, Pair, Reach, Storage, is_custom};
+use gc_fence::{Fence, Obstacle, Pair, Reach, Review, Storage, is_custom};
 use gc_loss::Reclaim;
 use gc_threads::lock;
 use serde_json::{Value, json};
@@ -46,7 +46,7 @@ impl Keeper {
         let id = digest(&format!("{} {:?} {:?}", cluster.shown_namespace(), flags.objects, flags.helm));
         let fence = Fence { id, reach: Reach::default() };
         let resumes =
-            cluster.list_volumes(|volume| fence.is_unfinished(volume)).is_ok_and(|found| !found.is_empty());
+            cluster.list_volumes(|volume| fence.has_marked(volume)).is_ok_and(|found| !found.is_empty());
         Keeper { fence, is_saved: !flags.no_save, resumes, rows: BTreeMap::new(), obstacle: None }
     }
 
@@ -172,28 +172,33 @@ impl Keeper {
         for attempt in 0..ATTEMPTS_MAX {
             let (storage, mut patches) = (read::storage(cluster, &self.fence)?, Vec::new());
             if attempt == 0 {
-                self.rows.iter_mut().for_each(|(name, row)| row.observe(name, &storage));
+                self.rows.iter_mut().for_each(|(name, row)| row.observe(name, &storage, &self.fence.reach));
             }
-            for (pair, outcome) in self.fence.review(&storage, has_finished) {
-                let (name, row) = Row::entry(pair.volume, State::of(&outcome));
-                // An earlier run may have planned the deletion of a claim that this one has never seen.
-                let is_earlier = outcome == Outcome::Caught
-                    && self.rows.get(&name).is_none_or(|row| row.state == State::Kept);
-                self.rows.insert(name, if is_earlier { Row { state: State::Kept, ..row } } else { row });
-                if let Outcome::Lift(patch) = outcome {
-                    patches.push((pair.volume, patch));
-                }
+            for Review { volume, outcome, patch } in self.fence.review(&storage, has_finished) {
+                self.rows.extend([Row::entry(volume, State::of(outcome))]);
+                patches.extend(patch.map(|patch| (volume, patch)));
             }
-            let mut has_conflict = false;
+            // A mark that shows an unexpected deletion goes last, or the next attempt would put policies back.
+            let has_claim = |(volume, _): &(&Value, Value)| {
+                storage
+                    .claims
+                    .iter()
+                    .any(|claim| claim["metadata"]["uid"] == volume["spec"]["claimRef"]["uid"])
+            };
+            let count = patches.len();
+            if patches.iter().any(has_claim) {
+                patches.retain(has_claim);
+            }
+            let mut has_more = patches.len() < count;
             for (volume, reply) in send(cluster, sender, patches) {
                 match reply {
                     Ok(stored) if Reclaim::of(&stored) == Reclaim::Retain => {}
                     Ok(_) => self.rows.extend([Row::entry(volume, State::PolicyRestored)]),
-                    Err(error) if is_stale(&error) => has_conflict = true,
+                    Err(error) if is_stale(&error) => has_more = true,
                     Err(error) => return Err(error.into()),
                 }
             }
-            if !has_conflict {
+            if !has_more {
                 break;
             }
         }

@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 use std::io;
 
 use gc_fence::{Fence, Outcome, Pair, Reach, Storage};
+use gc_graph::Uid;
 use gc_loss::{KeptVolume, Reclaim};
 use gc_why::shell_word;
 use serde_json::{Value, json};
 
 use crate::args::Format;
 use crate::cluster::Cluster;
+use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::style::Style;
 use crate::output::text::name;
@@ -26,8 +28,10 @@ pub(super) enum State {
     PolicyRestored,
     /// The command does not change it.
     Unchanged,
-    /// The object is gone.
+    /// The object is gone, because it was selected or terminating.
     Gone,
+    /// Somebody else has removed it or its policy Retain, and its claim is gone.
+    Lost,
 }
 
 impl State {
@@ -46,11 +50,11 @@ impl State {
     }
 
     /// The state before any policy is put back.
-    pub(super) fn of(outcome: &Outcome) -> State {
+    pub(super) fn of(outcome: Outcome) -> State {
         match outcome {
             Outcome::Kept => State::Kept,
             Outcome::Caught => State::Caught,
-            Outcome::Standing | Outcome::Lift(_) => State::StillRetained,
+            Outcome::Standing => State::StillRetained,
         }
     }
 }
@@ -59,9 +63,11 @@ impl State {
 pub(super) struct Row {
     pub(super) state: State,
     /// The `claimRef` of the volume.
-    pub(super) claim: Value,
+    claim: Value,
     /// The policy that the volume had before a fence, if it is retained by one.
-    pub(super) policy: Option<String>,
+    policy: Option<String>,
+    uid: Uid,
+    is_terminating: bool,
 }
 
 impl Row {
@@ -69,18 +75,21 @@ impl Row {
     pub(super) fn entry(volume: &Value, state: State) -> (String, Row) {
         let claim = volume["spec"]["claimRef"].clone();
         let policy = KeptVolume::earlier_policy(volume, text(&claim["uid"])).map(String::from);
-        (text(&volume["metadata"]["name"]).into(), Row { state, claim, policy })
+        let (uid, is_terminating) =
+            (Uid::new(text(&volume["metadata"]["uid"])), !volume["metadata"]["deletionTimestamp"].is_null());
+        (text(&volume["metadata"]["name"]).into(), Row { state, claim, policy, uid, is_terminating })
     }
 
     /// Replaces the planned state with what can be seen of the volume `name` without the marks of the fence.
-    pub(super) fn observe(&mut self, name: &str, storage: &Storage) {
+    pub(super) fn observe(&mut self, name: &str, storage: &Storage, reach: &Reach) {
         let has_claim = storage.claims.iter().any(|claim| claim["metadata"]["uid"] == self.claim["uid"]);
         self.state =
             match storage.volumes.iter().find(|volume| volume["metadata"]["name"] == name).map(Reclaim::of) {
-                None => State::Gone,
+                None if self.is_terminating || reach.deleted.contains(&self.uid) => State::Gone,
                 Some(Reclaim::Retain) if self.state == State::Kept => State::Kept,
                 Some(Reclaim::Retain) if !has_claim => State::Caught,
-                Some(_) => State::Unchanged,
+                Some(_) if has_claim => State::Unchanged,
+                _ => State::Lost,
             };
     }
 }
@@ -156,10 +165,23 @@ pub(super) fn result(
             names.join(", ")
         ));
     }
+    if let Some(names) = names(State::Lost) {
+        let failure = Failure::new(format!("the data of {} may be lost", names.join(", ")));
+        let failure = failure.because("somebody has removed the volume, or its policy Retain");
+        out.fail(failure.hint("look for the disk in the storage system"));
+    }
+    if !has_finished {
+        if rows.values().any(|row| row.policy.is_some()) {
+            let text = "volumes stay set to Retain, because the deletion has not finished; to end that, run this \
+                        command again, or restore the saved file";
+            out.warn(text.into());
+        }
+        return Ok(());
+    }
     if let Some(names) = names(State::PolicyRestored).filter(|_| out.format == Format::Text) {
         out.paragraph(&format!("Put the reclaim policy back for {}.", style.list(&names)))?;
     }
-    for policy in ["Delete", "Recycle"].into_iter().filter(|_| has_finished) {
+    for policy in ["Delete", "Recycle"] {
         let is_freed = |row: &Row| row.state == State::Kept && row.policy.as_deref() == Some(policy);
         let freed =
             rows.iter().filter(|(_, row)| is_freed(row)).map(|(name, row)| (name.clone(), row.clone()));
@@ -173,14 +195,10 @@ pub(super) fn result(
         }
     }
     if let Some(names) = names(State::StillRetained) {
-        let cause = if has_finished {
-            "an operator may still delete these claims"
-        } else {
-            "the deletion has not finished"
-        };
         let text = format!(
-            "The volumes of {} stay set to Retain, because {cause}. Later, this puts the policy back for each claim \
-             that is still there:",
+            "The volumes of {} stay set to Retain, because an operator may still delete these claims. Wait until \
+             it has cleaned up, and no other deletion runs there. Then this puts the policy back for each claim that \
+             is left:",
             style.list(&names)
         );
         let volumes = volumes(&|row| row.state == State::StillRetained);

@@ -1,0 +1,76 @@
+//! The annotation in which each command records that it needs a volume retained.
+
+use std::collections::BTreeMap;
+
+use gc_loss::KeptVolume;
+use serde_json::{Value, json};
+
+use crate::storage::text;
+
+/// Why a command needs a volume retained. A later run no longer sees the deleted objects, so the volume has to say it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Mark {
+    /// Only until the deletion has finished.
+    Temporary,
+    /// An operator may delete the claim at any time.
+    Kept,
+    /// The plan has shown that the claim goes.
+    Deleted,
+}
+
+/// The marks of one volume, by the ID of their command.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Marks<'a>(pub(crate) BTreeMap<&'a str, Mark>);
+
+impl<'a> Marks<'a> {
+    /// The marks of a whole volume.
+    pub fn of(volume: &'a Value) -> Marks<'a> {
+        let parse = |entry: &'a str| match entry.split_once(':') {
+            None => (entry, Mark::Temporary),
+            Some((id, "deleted")) => (id, Mark::Deleted),
+            Some((id, _)) => (id, Mark::Kept),
+        };
+        let list = text(&volume["metadata"]["annotations"][KeptVolume::FENCE_ANNOTATION]);
+        Marks(list.split_terminator(',').map(parse).collect())
+    }
+
+    /// Whether no command needs the volume retained.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Leaves out the commands that `others` has.
+    pub fn without(mut self, others: &Marks<'_>) -> Marks<'a> {
+        self.0.retain(|id, _| !others.0.contains_key(id));
+        self
+    }
+
+    /// Adds the commands that `others` has.
+    pub fn with(mut self, others: Marks<'a>) -> Marks<'a> {
+        self.0.extend(others.0);
+        self
+    }
+
+    /// The value of the annotation, or null.
+    pub fn to_value(&self) -> Value {
+        let entries = self.0.iter().map(|(id, mark)| match mark {
+            Mark::Temporary => (*id).to_owned(),
+            Mark::Kept => format!("{id}:kept"),
+            Mark::Deleted => format!("{id}:deleted"),
+        });
+        (!self.is_empty()).then(|| Vec::from_iter(entries).join(",")).into()
+    }
+
+    /// The patch that gives this version of a volume these marks. `None` if it has them.
+    pub(crate) fn patch(&self, volume: &Value) -> Option<Value> {
+        let (uid, version) = (&volume["metadata"]["uid"], &volume["metadata"]["resourceVersion"]);
+        let annotations = json!({KeptVolume::FENCE_ANNOTATION: self.to_value()});
+        let metadata = json!({"uid": uid, "resourceVersion": version, "annotations": annotations});
+        (*self != Marks::of(volume)).then(|| json!({ "metadata": metadata }))
+    }
+
+    /// The patch that leaves only these marks on a volume. Without any, it puts the earlier `policy` back.
+    pub fn lift(&self, volume: &Value, policy: &str) -> Option<Value> {
+        if self.is_empty() { Some(KeptVolume::revert(volume, policy)) } else { self.patch(volume) }
+    }
+}

@@ -1,0 +1,83 @@
+//! Decides when a volume that `kubectl gc delete --keep-volumes` has retained gets its reclaim policy back. From then on,
+//! its data goes with its claim.
+
+use gc_fence::Marks;
+use gc_loss::KeptVolume;
+use serde_json::Value;
+
+use crate::archive::Item;
+use crate::kept::bound_claim;
+use crate::key::{Key, NAMESPACE, VOLUME};
+use crate::object::{annotation, is_same, references, uid};
+use crate::plan::Remark;
+use crate::view::View;
+use crate::volumes::claim_of;
+
+pub(crate) const POLICY_RESTORED: &str = "PolicyRestored";
+pub(crate) const STILL_RETAINED: &str = "StillRetained";
+
+/// The next step for a kept volume.
+pub(crate) enum Return {
+    Patch(Value, Remark),
+    Wait(Remark),
+    Leave(Option<Remark>),
+}
+
+/// The marks of the deletions that the files do not undo.
+fn other_marks<'a>(view: &View<'_>, key: &Key, volume: &'a Value) -> Marks<'a> {
+    let saved = view.archive.find(key).map(|index| Marks::of(&view.archive.items[index].object));
+    Marks::of(volume).without(&saved.unwrap_or_default())
+}
+
+fn remark(view: &View<'_>, key: &Key, volume: &Value, policy: &str) -> Remark {
+    if other_marks(view, key, volume).is_empty() {
+        return Remark::note(POLICY_RESTORED, format!("{key} gets its reclaim policy {policy} back"));
+    }
+    let flags = &view.options.cluster_flags;
+    let message = format!(
+        "{key} keeps the policy Retain for another deletion; when that and its operator have finished, run: kubectl \
+         get {key} -o yaml{flags} | kubectl gc restore -f -{flags}"
+    );
+    Remark::warning(STILL_RETAINED, message)
+}
+
+/// Says what becomes of the policy, if the volume was retained for this saved claim.
+pub(crate) fn announce(view: &View<'_>, claim: &Item, key: &Key, volume: &Value) -> Option<Remark> {
+    Some(remark(view, key, volume, KeptVolume::earlier_policy(volume, uid(&claim.object))?))
+}
+
+/// Decides for a volume that had `policy`, and is bound to a claim that is not being deleted.
+pub(crate) fn of_bound(view: &View<'_>, key: &Key, volume: &Value, policy: &str) -> Return {
+    let remark = remark(view, key, volume, policy);
+    match (other_marks(view, key, volume).lift(volume, policy), view.unfinished) {
+        (None, _) => Return::Leave(Some(remark)),
+        (Some(_), Some(going)) => {
+            let message = format!("{key} keeps the policy Retain until {going} is gone");
+            Return::Wait(Remark::warning(STILL_RETAINED, message))
+        }
+        (Some(patch), None) => Return::Patch(patch, remark),
+    }
+}
+
+/// Decides for a kept volume that is still there, and is restored without its claim. `None` for any other item.
+pub(crate) fn of_lone_volume(view: &View<'_>, item: &Item) -> Option<Return> {
+    annotation(&item.object, KeptVolume::ANNOTATION).filter(|_| item.key.kind() == VOLUME)?;
+    let volume = view.live.object(&item.key).filter(|live| is_same(&item.object, live))?;
+    let key = claim_of(volume).filter(|claim| view.archive.find(claim).is_none())?;
+    // The record names an earlier claim if that was restored from a manifest.
+    let record = annotation(volume, KeptVolume::ANNOTATION).and_then(|record| record.split_once(','));
+    let Some(policy) = record.and_then(|(_, claim)| KeptVolume::earlier_policy(volume, claim)) else {
+        return Some(Return::Leave(None));
+    };
+    let stays = |claim: &Value| {
+        let owners = references(claim).iter().filter_map(|reference| view.archive.owner_key(&key, reference));
+        let mut needed = owners.chain([key.clone(), Key::new(NAMESPACE, "", &key.namespace)]);
+        item.object["spec"]["claimRef"]["uid"] == uid(claim)
+            && needed.all(|key| view.live.object(&key).is_some() && !view.is_at_risk(&key))
+    };
+    if volume["status"]["phase"] == "Bound" && bound_claim(view.live, volume).is_some_and(stays) {
+        return Some(of_bound(view, &item.key, volume, policy));
+    }
+    let message = format!("keeps the policy Retain, because {key} is gone, or is not known to stay");
+    Some(Return::Leave(Some(Remark::warning(STILL_RETAINED, message))))
+}
