@@ -134,5 +134,5 @@ impl<'a> Listing<'a> {
 }
 
 fn is_definition(node: Node<'_>) -> bool {
-    node.kind() == "CustomResourceDefinition" && group_of(node.api_version()) == "apiextensions.k8s.io"
+    (group_of(node.api_version()), node.kind()) == ("apiextensions.k8s.io", "CustomResourceDefinition")
 }

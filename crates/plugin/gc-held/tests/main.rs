@@ -4,7 +4,7 @@
 mod world;
 
 use gc_core::explain::Scope;
-use gc_core::{CASCADE_LIMIT_MAX, ObjectMeta};
+use gc_core::{CASCADE_LIMIT_MAX, CascadeCause, ObjectMeta};
 use gc_graph::Uid;
 use gc_held::{Confirmation, Listing, Rescue, Stale, edits, scopes, successor_places};
 use world::{World, hold, meta, names};
@@ -106,4 +106,30 @@ fn confirmation_covers_only_what_was_shown_as_deleted() {
     assert_eq!((shown.deleted_count(), shown.unprovable_kind()), (3, Some("Removed")));
     shown.hold.size.objects = CASCADE_LIMIT_MAX + 1;
     assert_eq!(shown.deleted_count(), CASCADE_LIMIT_MAX + 1);
+}
+
+#[test]
+fn hold_without_a_namespace_spans_the_cluster() {
+    let world = World::new("a ^absent @, b ^a");
+    let of_owner = CascadeCause::Owner(meta("a ^absent").owner_references[0].coordinate_in(""));
+    for cause in [CascadeCause::Restored, of_owner] {
+        let mut holds = [hold("any")];
+        (holds[0].cause, holds[0].namespace) = (cause, String::new());
+        assert_eq!(scopes(&holds), [Scope::Cluster]);
+        assert_eq!(
+            names(&Listing::new(&world.inventory, &world.discovery, &holds).objects(&holds[0])),
+            "a b"
+        );
+    }
+}
+
+#[test]
+fn successor_is_named_in_its_served_version() {
+    let (mut world, holds) = (World::new("a ^db, db#2"), [hold("db")]);
+    world.discovery.resources.iter_mut().for_each(|resource| resource.version = "v2".into());
+    let listing = Listing::new(&world.inventory, &world.discovery, &holds);
+    let rescues = [Rescue::new(&listing, hold("db"), &[].into())];
+    let (owner, target) = successor_places(&listing, &rescues).remove(0);
+    let edits = edits(&listing, &rescues, [(owner, (target, Uid::new("db#2")))].into());
+    assert_eq!(edits[&Uid::new("a")].references()[0].api_version, "v2");
 }

@@ -1,10 +1,10 @@
 //! The reasons against a plan, the order around Helm, and the registrations that return.
 
 use gc_core::Propagation::Background;
-use gc_graph::Uid;
-use gc_loss::Assessment;
+use gc_graph::{Graph, Uid};
+use gc_loss::{Assessment, Effect, Options};
 use gc_uninstall::registrations::{Shown, Verdict};
-use gc_uninstall::{checks, hooks};
+use gc_uninstall::{Approval, checks, hooks};
 use serde_json::json;
 
 use crate::world::{World, uids};
@@ -66,5 +66,43 @@ fn only_a_useless_namesake_is_deleted_again() {
     assert_eq!(
         [true, false].map(|is_dead| shown.judge(&api, |_| is_dead)),
         [Verdict::Report, Verdict::Leave]
+    );
+}
+
+/// A deletion of all objects.
+struct Everything<'a>(&'a Graph);
+
+impl gc_loss::Cluster for Everything<'_> {
+    fn graph(&self) -> &Graph {
+        self.0
+    }
+
+    fn finalizers(&self, _: &Uid) -> &[String] {
+        &[]
+    }
+
+    fn cascade(&self, _: &[Effect]) -> Vec<Uid> {
+        self.0.nodes().map(|node| node.uid()).collect()
+    }
+}
+
+#[test]
+fn new_loss_is_neither_shown_nor_saved() {
+    let inventory = World::parse("Secret saved @shop\nSecret shown @shop\nSecret new @shop").inventory();
+    let mut losses =
+        gc_loss::assess(&Everything(inventory.graph()), &[].into(), &Options::default()).unwrap().losses;
+    losses.iter_mut().for_each(|loss| loss.is_in_object = loss.object == Uid::new("saved"));
+    let new = checks::new_losses(&losses, &uids("shown"));
+    assert_eq!(Vec::from_iter(new.iter().map(|loss| loss.object.to_string())), ["new"]);
+}
+
+#[test]
+fn new_dependent_of_an_unseen_owner_is_not_approved() {
+    let mut world = World::parse("Namespace shop");
+    let approval = Approval::new(&world.inventory(), &world.plan(&["shop"], Background));
+    world.add("Pod new @shop ^unseen");
+    assert_eq!(
+        approval.unapproved(&world.inventory(), &world.plan(&["shop"], Background)),
+        [Uid::new("new")]
     );
 }
