@@ -1,6 +1,6 @@
 //! Which volume a claim gets, and when a kept volume gets its policy back.
 
-use gc_restore::{RequestError, claims_of_templates};
+use gc_restore::{Entry, RequestError, claims_of_templates};
 use serde_json::{Value, json};
 
 use crate::Cluster;
@@ -50,8 +50,8 @@ fn set(changes: &str) -> Value {
     )
 }
 
-/// The action and the reasons for each object. `code` is the answer to the list of volumes.
-fn plan_with(saved: &[Value], live: &[Value], code: u16) -> String {
+/// `code` is the answer to the list of volumes.
+fn entries(saved: &[Value], live: &[Value], code: u16) -> Vec<Entry> {
     let mut cluster = Cluster::default();
     cluster.insert("Namespace", "default", json!({}));
     for object in live {
@@ -65,7 +65,12 @@ fn plan_with(saved: &[Value], live: &[Value], code: u16) -> String {
     restore.match_volumes(if code == 200 { Ok(&volumes) } else { Err(&error) });
     let unread = restore.unread();
     cluster.read(&mut restore, &unread);
-    let entries = restore.plan().into_iter().map(|entry| {
+    restore.plan()
+}
+
+/// The action and the reasons for each object.
+fn plan_with(saved: &[Value], live: &[Value], code: u16) -> String {
+    let entries = entries(saved, live, code).into_iter().map(|entry| {
         let reasons = entry
             .remarks
             .iter()
@@ -123,6 +128,7 @@ fn stateful_set_brings_the_claims_that_are_gone_or_going() {
         plan(&[set("")], &[volume(""), claim("terminating")]),
         "Create Terminating VolumeRebound, Create"
     );
+    assert_eq!(claims_of_templates(&[set("metadata.namespace=default")], &[volume("")], "other").len(), 1);
     let third = [volume("spec.claimRef.name=data-db-2")];
     assert_eq!(plan(&[set("")], &third), "Create VolumeRebound, Create");
     assert_eq!(plan(&[set("spec.replicas=2")], &third), "Create");
@@ -203,4 +209,22 @@ fn precaution_is_not_waited_for_and_not_trusted() {
         plan(&live[1..], &[volume(""), claim("terminating")]),
         "Create Terminating WasTerminating VolumeRebound"
     );
+}
+
+#[test]
+fn way_back_names_the_volumes_and_retains_first() {
+    let time = "status.lastPhaseTransitionTime=noon";
+    let live = [
+        volume(&format!("{time} status.phase=Released")),
+        volume(&format!("{time} metadata.name=older")),
+        claim("metadata.uid=new spec.volumeName=empty"),
+    ];
+    let message = &entries(&[manifest("")], &live, 200)[0].remarks[0].message;
+    let parts = [
+        "/disk (1Gi, released noon)",
+        "/older (1Gi)",
+        "kubectl patch persistentvolume/empty",
+        "delete the claim",
+    ];
+    assert!(parts.map(|part| message.find(part).unwrap()).is_sorted(), "{message}");
 }

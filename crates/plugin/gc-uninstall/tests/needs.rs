@@ -47,7 +47,7 @@ fn outline_has_what_a_distant_deletion_can_reach() {
 #[test]
 fn related_scopes_follow_definitions_and_dependents() {
     let world = World::parse(
-        "CustomResourceDefinition gadgets.example.com\nGadget g\nNamespace a ^g\nPod p @b ^a\nPod other @c",
+        "CustomResourceDefinition gadgets.example.com\nGadget g\nNamespace a ^g\nPod p @b ^a\nPod other @c ^p",
     );
     let scopes = scope::related(&world.inventory(), &[Uid::new("gadgets.example.com")]);
     assert_eq!(
