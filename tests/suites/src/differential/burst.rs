@@ -27,8 +27,10 @@ pub struct Burst {
 /// Conditions, other than the state of the objects, that restrict the allowed steps.
 #[derive(Clone, Debug, Default)]
 pub struct Circumstances {
-    /// Whether the collector may be killed during the burst.
+    /// Whether the collector may be killed during this burst or a later one.
     pub has_kill: bool,
+    /// Whether the collector is killed during this burst.
+    pub is_restarting: bool,
     /// A kind whose definition was deleted and will be created again.
     pub unserved: Option<Kind>,
     /// Whether the burst rejects steps that add an unresolvable owner reference, see `Burst::has_unresolvable`.
@@ -92,6 +94,11 @@ impl Burst {
                 self.allows_create(owners, undecidable || !finalizers.is_empty())
             }
             Step::Delete { number, policy: Some(Propagation::Orphan) } => {
+                // kube-controller-manager starts its workers while it still adds listed objects to its graph. After a
+                // restart, it can therefore release the owner before it knows the dependents.
+                if self.circumstances.is_restarting && self.dependents(*number).next().is_some() {
+                    return false;
+                }
                 // When an owner is deleted with the Orphan policy, the collector misses dependents that it has not seen
                 // yet (kubernetes/kubernetes#131307). For dependents with an unresolvable owner reference, the
                 // collectors differ on purpose, see "undecidable" in `intended`.

@@ -196,9 +196,13 @@ impl Generator {
         (self.ending != Ending::Held && !releases.is_empty()).then_some(releases)
     }
 
+    fn is_restarting(&self) -> bool {
+        self.class == Class::Restarts && self.bursts.is_multiple_of(2)
+    }
+
     /// In every second burst of a `Restarts` history, inserts a step that kills the collector halfway through.
     fn with_kill(&mut self, mut steps: Vec<Step>) -> Vec<Step> {
-        if self.class == Class::Restarts && self.bursts.is_multiple_of(2) && !steps.is_empty() {
+        if self.is_restarting() && !steps.is_empty() {
             self.features.insert(Feature::Kill);
             steps.insert(steps.len().div_ceil(2), Step::Kill);
         }
@@ -235,6 +239,7 @@ impl Generator {
         let is_before = self.class == Class::Definitions && self.bursts < UNDEFINED_IN_BURST;
         Circumstances {
             has_kill: self.class == Class::Restarts,
+            is_restarting: self.is_restarting(),
             unserved: self.is_undefined().then_some(Kind::Widget),
             rejects_unresolvable: is_before,
             ended: self.ended.clone(),

@@ -34,7 +34,8 @@
 //! - *Races between a user and the collector*: while the collector may be deleting an object, the same burst does not
 //!   change its owner references or finalizers, and does not delete it with the policy Orphan.
 //! - *Orphaning new objects*: an owner is deleted with the policy Orphan only if its dependents existed before the
-//!   burst (kubernetes/kubernetes#131307).
+//!   burst (kubernetes/kubernetes#131307), and the collector does not restart in it. The simulation covers orphaning
+//!   across a restart of gc-daemon.
 //! - *Half-deleted objects*: an object can stay in the middle of a cascade because of a finalizer or an unresolvable
 //!   owner reference. A burst then deletes or changes at most one of the related objects. That step must not
 //!   cause any of the four races that `Burst::is_confluent` describes.
