@@ -10,7 +10,7 @@ use crate::marks::{Mark, Marks};
 use crate::reach::Reach;
 use crate::storage::{Pair, Storage, text, uid_of};
 
-/// The fence of one command.
+/// Keeps the volumes that one delete command can affect at the reclaim policy Retain.
 #[derive(Clone, Debug)]
 pub struct Fence {
     /// The same in each run of one command line. It has no comma or colon.
@@ -106,7 +106,8 @@ impl Fence {
             patch["metadata"]["annotations"][KeptVolume::FENCE_ANNOTATION] = own.to_value();
             return Some(patch);
         }
-        // Without the record, nothing puts another policy back. Without marks, only a restore may do that.
+        // The volume is retained already. It needs a mark only if an annotation records an earlier policy to put back.
+        // If it has no marks, an earlier deletion has retained it, and only a restore may put that policy back.
         let (marks, is_recorded) =
             (Marks::of(volume), volume["metadata"]["annotations"][KeptVolume::ANNOTATION].is_string());
         let marks = if marks.is_empty() { self.own(mark.max(Mark::Kept)) } else { marks.with(own) };
@@ -139,7 +140,7 @@ impl Fence {
         let marked: Vec<_> =
             storage.pairs().filter_map(|pair| Some((pair, self.mark_of(pair.volume)?))).collect();
         // Whoever has deleted a claim that was to stay may delete more.
-        let is_calm =
+        let no_unexpected_loss =
             marked.iter().all(|(pair, mark)| *mark != Mark::Temporary || storage.is_live(pair.claim));
         let review = |(Pair { volume, claim }, mark): (Pair<'a>, Mark)| {
             let outcome = match (storage.is_live(claim), mark) {
@@ -152,7 +153,7 @@ impl Fence {
             let patch = if claim.is_none() {
                 others.patch(volume)
             } else if (outcome, mark) == (Outcome::Standing, Mark::Temporary)
-                && is_calm
+                && no_unexpected_loss
                 && volume["status"]["phase"] == "Bound"
             {
                 earlier_policy(volume).and_then(|policy| others.lift(volume, policy))

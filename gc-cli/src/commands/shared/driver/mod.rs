@@ -13,7 +13,7 @@ use crate::output::report::Report;
 
 /// The plan of a command that writes. The driver calls the methods in this order, and stops at the first error.
 pub(crate) trait Change {
-    /// Completes "nothing was".
+    /// The last word of a message such as "nothing was deleted".
     const DONE: &str;
     /// What [`Change::apply`] returns.
     type Result;
@@ -29,7 +29,7 @@ pub(crate) trait Change {
     /// A hash of what the user agrees to, for `--expect`.
     fn digest(&self) -> String;
 
-    /// Completes "Do you want to". `None` if there is nothing to do.
+    /// The action in the prompt "Do you want to ...?". `None` if there is nothing to do.
     fn question(&self) -> Option<String>;
 
     /// Lets the server check requests. `sender` sends only dry runs.
@@ -46,7 +46,7 @@ pub(crate) trait Change {
         Ok(())
     }
 
-    /// Makes the change. The question may have been open for any time.
+    /// Makes the change. The cluster may have changed while the prompt waited for an answer.
     fn apply(
         &mut self,
         cluster: &mut Cluster,
