@@ -13,7 +13,7 @@ use crate::commands::preview::Deletion;
 use crate::commands::shared::driver::Driver;
 use crate::commands::{
     Args, Command, change, complete, delete, deleted, held, jobs, lint, orphans, preview, restore, tree, ui,
-    wait, why,
+    undo, wait, why,
 };
 use crate::output::failure::Failure;
 use crate::output::layout::Layout;
@@ -46,7 +46,7 @@ pub fn run(
     run_with_width(args, terminal, None, out, err)
 }
 
-/// Like [`run`], but `preview delete` and `delete` break their lines to fit this number of columns.
+/// Like [`run`], but `preview delete`, `delete` and `undo` break their lines to fit this number of columns.
 pub fn run_with_width(
     args: impl IntoIterator<Item = OsString>,
     terminal: Terminal<'_>,
@@ -70,7 +70,7 @@ pub fn run_with_width(
     args.connection.drop_unused_namespace();
     args.connection.start_log();
     let wraps = matches!(args.output, Format::Text | Format::Wide)
-        && matches!(args.command, Command::Preview { .. } | Command::Delete(_));
+        && matches!(args.command, Command::Preview { .. } | Command::Delete(_) | Command::Undo(_));
     let style = Style {
         is_wide: args.output == Format::Wide,
         has_color: terminal.has_color,
@@ -165,6 +165,7 @@ fn answer(
         }
         Command::Delete(flags) => delete::run(cluster, flags, &args.connection, driver, out),
         Command::Restore(flags) => restore::run(cluster, flags, driver, out),
+        Command::Undo(flags) => undo::run(cluster, flags, driver, out),
         Command::Deleted(flags) => deleted::run(cluster, flags, &args.connection, out),
         Command::Held(flags) => held::run(cluster, flags, &args.connection, driver, out),
         Command::Ui(_) | Command::Complete { .. } => Ok(false),

@@ -5,6 +5,7 @@ mod differences;
 mod files;
 mod random;
 mod selecting;
+mod undo;
 
 use std::collections::BTreeSet;
 use std::fs;

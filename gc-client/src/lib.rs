@@ -11,6 +11,7 @@ mod watch;
 pub mod wire;
 
 pub use api::discovery::{Get, ResourceNames, discover, discover_with};
+pub use api::list_objects::ListQuery;
 pub use api::read::MERGE_PATCH;
 pub use api::review::Review;
 pub use api::similar::similar_resource;

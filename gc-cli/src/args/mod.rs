@@ -1,6 +1,7 @@
 //! The arguments that several commands share, and the parsers of their values.
 
 pub(crate) mod advice;
+pub(crate) mod since;
 pub(crate) mod values;
 
 use std::ffi::OsString;
@@ -80,7 +81,7 @@ pub(crate) enum DryRun {
     Server,
 }
 
-fn parse_dry_run(text: &str) -> Result<DryRun, &'static str> {
+pub(crate) fn parse_dry_run(text: &str) -> Result<DryRun, &'static str> {
     match (text, parse_boolean(text)) {
         ("server", _) => Ok(DryRun::Server),
         ("client", _) | (_, Ok(true)) => Ok(DryRun::Client),

@@ -36,3 +36,7 @@ pub(crate) fn parse_timeout(text: &str) -> Result<Duration, &'static str> {
     let duration = parse_duration(text).ok_or("must be a duration such as 30s or 5m")?;
     Ok(Duration::try_from(duration).unwrap_or(WEEK))
 }
+
+pub(crate) fn is_uid(word: &str) -> bool {
+    word.len() == 36 && word.chars().all(|it| it == '-' || it.is_ascii_hexdigit())
+}

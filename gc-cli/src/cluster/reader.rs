@@ -134,6 +134,13 @@ impl Cluster {
         })
     }
 
+    /// Runs discovery again.
+    pub(crate) fn rediscover(&mut self) -> Result<(), Error> {
+        (self.discovery, self.types) = Types::discover(&self.client)?;
+        self.kinds = Kinds::new(self.discovery.resources.iter().cloned());
+        Ok(())
+    }
+
     /// Finds the resource that kubectl means by `word`, such as `deploy`, `Deployment.apps` or `deployments.v1.apps`.
     pub(crate) fn resource(&self, word: &str) -> Option<&ApiResource> {
         self.types.resolve(word).map(|found| found.resource)

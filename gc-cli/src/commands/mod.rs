@@ -13,6 +13,7 @@ pub(crate) mod restore;
 pub(crate) mod shared;
 pub(crate) mod tree;
 pub(crate) mod ui;
+pub(crate) mod undo;
 pub(crate) mod wait;
 pub(crate) mod why;
 
@@ -48,6 +49,8 @@ pub(crate) struct Args {
 pub(crate) enum Command {
     /// Say why an object is not deleted: what blocks it, and what to do. Or say why it was deleted.
     Why(why::Flags),
+    /// Take back a deletion of the last minutes. Nothing has to be installed beforehand.
+    Undo(undo::Flags),
     /// Show the owners above an object and the dependents below it.
     Tree {
         #[command(flatten)]

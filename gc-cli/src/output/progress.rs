@@ -19,6 +19,18 @@ pub struct Progress {
     pub write: fn(&str),
 }
 
+impl Progress {
+    /// Shows how many resources have had their past read, at once. The line is cleared after the last.
+    pub(crate) fn show_past(self, done: usize, total: usize) {
+        let text = if done < total {
+            format!("Read the past of {done} of {total} resources")
+        } else {
+            String::new()
+        };
+        (self.write)(&format!("\r{text:WIDTH$}\r"));
+    }
+}
+
 /// Tracks the progress of a batch of list requests. Dropping a `Scan` clears the progress line.
 pub(crate) struct Scan {
     progress: Option<Progress>,

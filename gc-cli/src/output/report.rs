@@ -87,6 +87,14 @@ impl<'a> Report<'a> {
             .extend(format!("\n{}\n{}\n", layout.fill("", "", text), layout.command("  ", command)).bytes());
     }
 
+    /// Tells the user something that they need in any format.
+    pub(crate) fn tell(&mut self, text: &str) {
+        if self.format != Format::Text {
+            return self.warn(text.into());
+        }
+        self.text.extend(format!("\n{}\n", self.style.layout.fill("", "", text)).bytes());
+    }
+
     /// Removes the empty lines at the end of the text.
     pub(crate) fn trim_end(&mut self) {
         while self.text.ends_with(b"\n\n") {

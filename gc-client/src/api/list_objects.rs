@@ -2,6 +2,7 @@
 
 use std::io::Read;
 
+use gc_api::escape_into;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -21,6 +22,37 @@ struct Page {
 struct PageMeta {
     #[serde(rename = "continue")]
     continue_token: Option<String>,
+    #[serde(rename = "resourceVersion")]
+    version: Option<String>,
+}
+
+const ACCEPT_METADATA_JSON: &str =
+    "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json";
+
+/// What [`Client::list_selected`] lists. The default is all objects as they are now.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct ListQuery<'a> {
+    /// Empty for all namespaces.
+    pub namespace: &'a str,
+    /// Empty for all names.
+    pub name: &'a str,
+    /// Lists the objects as they were at this resourceVersion.
+    pub version: Option<u64>,
+    /// Whether the server may leave out everything but the metadata.
+    pub is_metadata_enough: bool,
+}
+
+impl ListQuery<'_> {
+    /// The parameter that selects the name, with a leading `&`, or nothing.
+    pub fn name_parameter(&self) -> String {
+        let mut parameter = String::new();
+        if !self.name.is_empty() {
+            let name = self.name.replace('\\', r"\\").replace(',', r"\,").replace('=', r"\=");
+            parameter.push_str("&fieldSelector=");
+            escape_into(&mut parameter, &format!("metadata.name={name}"));
+        }
+        parameter
+    }
 }
 
 impl Client {
@@ -35,15 +67,40 @@ impl Client {
         namespace: &str,
         sink: &mut dyn FnMut(Value),
     ) -> Result<(), Error> {
-        let path = resource.path(namespace, "");
+        self.list_selected(resource, ListQuery { namespace, ..ListQuery::default() }, sink).map(drop)
+    }
+
+    /// Like [`Client::list_objects`], for a query. Returns the resourceVersion of the list, if that is a number.
+    ///
+    /// # Errors
+    ///
+    /// As [`Client::list_objects`]. The status is 410 if the version has expired. It is an [`Error::Decode`] if the
+    /// server answers with another version.
+    pub fn list_selected(
+        &self,
+        resource: &ApiResource,
+        query: ListQuery<'_>,
+        sink: &mut dyn FnMut(Value),
+    ) -> Result<Option<u64>, Error> {
+        let (path, name) = (resource.path(query.namespace, ""), query.name_parameter());
+        let accept = if query.is_metadata_enough { ACCEPT_METADATA_JSON } else { ACCEPT_JSON };
+        // Servers before 1.19 ignore `resourceVersionMatch`, but a limit has the same effect.
+        let exact =
+            query.version.map(|version| format!("&resourceVersion={version}&resourceVersionMatch=Exact"));
+        let parameters = name.clone() + &exact.unwrap_or_default();
+        let unpaged = path.clone() + &parameters.replacen('&', "?", 1);
         let invalid = |cause| Error::Decode { request: format!("GET {path}"), cause };
-        let mut page_request = page_path(&path, FULL_PAGE_SIZE, "");
+        let mut page_request = page_path(&path, FULL_PAGE_SIZE, "") + &parameters;
         for _ in 0..PAGES_MAX {
-            let body = match self.read_whole(&page_request) {
-                Err(error) if is_cache_behind(&error) => self.read_whole(&path)?,
+            let body = match self.read_whole(&page_request, accept) {
+                Err(error) if is_cache_behind(&error) => self.read_whole(&unpaged, accept)?,
                 body => body?,
             };
             let page: Page = serde_json::from_slice(&body).map_err(|cause| invalid(cause.to_string()))?;
+            let version = page.metadata.version.and_then(|version| version.parse().ok());
+            if query.version.is_some() && version != query.version {
+                return Err(invalid("the server does not list earlier versions".into()));
+            }
             for mut object in page.items.unwrap_or_default() {
                 let fields =
                     object.as_object_mut().ok_or_else(|| invalid("an item is not an object".into()))?;
@@ -52,19 +109,19 @@ impl Client {
                 sink(object);
             }
             page_request = match page.metadata.continue_token.as_deref() {
-                None | Some("") => return Ok(()),
-                Some(token) if can_continue(token) => page_path(&path, FULL_PAGE_SIZE, token),
-                Some(_) => path.clone(),
+                None | Some("") => return Ok(version),
+                Some(token) if can_continue(token) => page_path(&path, FULL_PAGE_SIZE, token) + &name,
+                Some(_) => unpaged.clone(),
             };
         }
         Err(invalid(format!("the list has more than {PAGES_MAX} pages")))
     }
 
     /// Reads a response that may be larger than [`Client::send`] allows.
-    fn read_whole(&self, path: &str) -> Result<Vec<u8>, Error> {
+    fn read_whole(&self, path: &str, accept: &str) -> Result<Vec<u8>, Error> {
         let mut retry = self.retry();
         let mut stream = loop {
-            match self.open(path, ACCEPT_JSON, self.command_timeout().unwrap_or(SILENCE_MAX)) {
+            match self.open(path, accept, self.command_timeout().unwrap_or(SILENCE_MAX)) {
                 Err(ref error @ Error::Status(ref status)) if !is_cache_behind(error) => {
                     let wait = retry.after_status(status.code, status.retry_after);
                     self.gate().pause(wait.ok_or_else(|| error.clone())?)?;

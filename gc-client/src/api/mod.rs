@@ -5,7 +5,7 @@ mod delete_response;
 pub(crate) mod discovery;
 mod dry_run;
 pub(crate) mod list;
-mod list_objects;
+pub(crate) mod list_objects;
 pub(crate) mod read;
 pub(crate) mod review;
 pub(crate) mod similar;

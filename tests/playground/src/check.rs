@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
 use crate::directory::Directory;
-use crate::play::{LESSON, Playground};
+use crate::play::{LESSON, Playground, programs};
 
 /// Shell commands, each with a text that its output must contain. Every command must succeed without a warning.
 const COMMANDS: &[(&str, &str)] = &[
@@ -77,6 +77,7 @@ fn run_script(script: &str, directory: &Path) -> Result<Output, Box<dyn Error>> 
     let mut command = Command::new("sh");
     command.args(["-e", "-c", script]).current_dir(directory).stdin(Stdio::null());
     command.env("KUBECONFIG", directory.join("kubeconfig"));
+    command.env("PATH", format!("{}:{}", programs().display(), std::env::var("PATH")?));
     // Redirect `HOME`, so that kubectl does not write its cache to the user's home directory.
     command.env("HOME", directory);
     Ok(command.output()?)

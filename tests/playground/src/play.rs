@@ -45,6 +45,11 @@ Create an owner and a dependent yourself:
   kubectl delete configmap owner
   kubectl wait --for=delete configmap/dependent
   kubectl explain configmap.metadata.ownerReferences
+
+Take that deletion back. Without arguments, kubectl gc undo shows the recent deletions, and asks which:
+
+  kubectl gc undo configmap/owner --yes --save "$(dirname "$KUBECONFIG")"
+  kubectl get configmap owner dependent
 "#;
 
 const CHECK_EVERY: Duration = Duration::from_millis(100);
@@ -192,6 +197,11 @@ fn path() -> io::Result<PathBuf> {
     Ok(target()?.join("play"))
 }
 
+/// The directory with kubectl-gc, which `cargo xtask play` builds.
+pub fn programs() -> PathBuf {
+    std::env::current_exe().unwrap_or_default().with_file_name("")
+}
+
 fn refuse_second() -> Result<(), Box<dyn Error>> {
     if is_running(&path()?) {
         return Err("it is running already; `cargo xtask play --stop` stops it".into());
@@ -210,11 +220,12 @@ fn print_instructions(kubeconfig: &Path, begin: &str, end: &str) {
     say(&format!(
         "A simulated Kubernetes API server and gc-daemon are running. {begin}:
 
-  export KUBECONFIG='{}'
+  export KUBECONFIG='{}' PATH='{}':\"$PATH\"
 
 {LESSON}
 No other controller is running, so a new Deployment gets no Pods. To stop, {end}.",
-        kubeconfig.display()
+        kubeconfig.display(),
+        programs().display()
     ));
 }
 

@@ -47,9 +47,12 @@ fn run_playground(arguments: &[OsString]) -> io::Result<ExitCode> {
             "Building gc-daemon and a simulated API server. The first time, this takes one or two minutes."
         );
     }
-    // Build both programs together, so that shared dependencies are compiled once.
+    // Build the programs together, so that shared dependencies are compiled once.
     let mut build = cargo();
     build.args(["build", "--package", "gc-daemon", "--package", "playground"]);
+    if arguments.first().is_some_and(|command| command == "play") {
+        build.args(["--package", "gc-cli"]);
+    }
     if !build.status()?.success() {
         return Ok(ExitCode::FAILURE);
     }

@@ -1,11 +1,12 @@
 //! The finalizers that delete a list of other objects. A vendor is one row.
 
+use gc_graph::group_of;
 use serde_json::Value;
 
 use crate::assessment::Route;
 use crate::condition::Condition;
 use crate::entries::Entries;
-use crate::facts::text;
+use crate::facts::{Question, Reference, text};
 use crate::pattern::matches;
 
 /// An object whose finalizer deletes the objects that it lists. That object is the *holder*.
@@ -202,6 +203,17 @@ impl Inventory {
         };
         is_marked && !self.spares.holds(object)
     }
+}
+
+/// What the finalizer of a whole object may delete in this cluster: the objects that it lists, and a Helm release.
+pub fn pruned_by(holder: &Value) -> (Vec<Reference>, Option<Question>) {
+    let (kind, group) = (text(&holder["kind"]), group_of(text(&holder["apiVersion"])));
+    let mut finalizers = holder["metadata"]["finalizers"].as_array().into_iter().flatten();
+    finalizers
+        .find_map(|finalizer| Inventory::find(text(finalizer), kind, group))
+        .filter(|row| !row.unless.holds(holder) && !row.elsewhere.holds(holder))
+        .map(|row| (row.entries.references(holder), row.entries.release(holder)))
+        .unwrap_or_default()
 }
 
 /// Whether `mark` is the `NAME` or the `NAMESPACE_NAME` of `holder`.

@@ -16,6 +16,7 @@ mod walk;
 pub use assessment::{Assessment, Claim, Effect, Loss, Pruning, Remedy, Route, Unseen};
 pub use condition::Condition;
 pub use facts::{Answer, Cluster, Facts, Question, Reference};
+pub use inventories::pruned_by;
 pub use metadata::{RUNS, Stake, belongs_to_runs, claim_uid_of_volume, is_ephemeral_claim};
 pub use pattern::matches;
 pub use rule::{Class, FINALIZERS, Rule};

@@ -5,7 +5,9 @@ use gc_loss::KeptVolume;
 use serde_json::{Value, json};
 
 use crate::archive::Item;
-use crate::key::{ACCOUNT, CLAIM, JOB, Key, POD, SECRET, SERVICE, SNAPSHOT_CONTENT, VOLUME, is_custom};
+use crate::key::{
+    ACCOUNT, CLAIM, DEFINITION, JOB, Key, POD, SECRET, SERVICE, SNAPSHOT_CONTENT, VOLUME, is_custom,
+};
 use crate::object::{annotation, elements, is_empty, is_terminating, remove, set, text};
 
 /// Marks an object that was created before its owners or without its status. The write that completes the object
@@ -14,6 +16,10 @@ pub(crate) const UNFINISHED: &str = "kubectl-gc/restore-unfinished";
 
 /// Marks a claim that is in no file, and was made from the template of a StatefulSet. It is never sent.
 pub(crate) const FROM_TEMPLATE: &str = "kubectl-gc/from-template";
+
+/// Marks the saved copy of a newcomer. That keeps its UID when it is patched, and can still be changed back. It is never
+/// sent.
+pub(crate) const REPLACED: &str = "kubectl-gc/replaced";
 
 pub(crate) const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
@@ -46,13 +52,22 @@ pub(crate) fn fresh(key: &Key, object: &Value) -> Value {
     remove(
         &mut body,
         "/metadata/annotations",
-        &[UNFINISHED, FROM_TEMPLATE, KeptVolume::PRECAUTION_ANNOTATION],
+        &[UNFINISHED, REPLACED, FROM_TEMPLATE, KeptVolume::PRECAUTION_ANNOTATION],
     );
     // For a custom resource without the subresource, `status` is ordinary data. With it, the server drops the field.
     if !is_custom(key) {
         remove(&mut body, "", &["status"]);
     }
     clean_kind(key, object, &mut body);
+    body
+}
+
+/// The body that creates a saved CustomResourceDefinition ahead of a restore. The restore then gives it its owners.
+pub fn early_definition(saved: &Value) -> Value {
+    let mut body = fresh(&Key::new(DEFINITION, "", text(&saved["metadata"]["name"])), saved);
+    if !is_empty(&saved["metadata"]["ownerReferences"]) {
+        set(&mut body, &["metadata", "annotations", UNFINISHED], "true");
+    }
     body
 }
 

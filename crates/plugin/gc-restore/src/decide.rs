@@ -366,7 +366,7 @@ fn existing<'a>(view: &View<'a>, item: &Item, live: &Value, history: &History) -
 fn complete_volume<'a>(view: &View<'a>, item: &Item, live: &Value, decision: &mut Decision<'a>) -> bool {
     let Some(key) = volume_of(item).filter(|_| !view.is_at_risk(&item.key)) else { return false };
     let Some(volume) = view.live.object(&key) else { return false };
-    match last_step(item, live, &key, volume, view.options) {
+    match last_step(item, live, &key, volume) {
         Some(LastStep::Reserve) => {
             decision.remarks.push(rebinds(&key));
             decision.remarks.extend(policy::announce(view, item, &key, volume));

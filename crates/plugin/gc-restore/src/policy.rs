@@ -49,7 +49,9 @@ pub(crate) fn announce(view: &View<'_>, claim: &Item, key: &Key, volume: &Value)
 /// Decides for a volume that had `policy`, and is bound to a claim that is not being deleted.
 pub(crate) fn of_bound(view: &View<'_>, key: &Key, volume: &Value, policy: &str) -> Return {
     let remark = remark(view, key, volume, policy);
-    match (other_marks(view, key, volume).lift(volume, policy), view.unfinished) {
+    // The restore waits for this volume to go, which it does only after its claim.
+    let awaited = (view.is_going(key) && view.restored(key).is_some()).then_some(key);
+    match (other_marks(view, key, volume).lift(volume, policy), view.unfinished.or(awaited)) {
         (None, _) => Return::Leave(Some(remark)),
         (Some(_), Some(going)) => {
             let message = format!("{key} keeps the policy Retain until {going} is gone");

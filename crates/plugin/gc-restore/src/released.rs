@@ -106,8 +106,9 @@ pub(crate) fn search(
         _ if live.is_some_and(|live| uid(live) == uid(&item.object)) && !used.is_empty() => None,
         _ if !used.is_empty() => Some(Found::Warning(detached(
             used,
-            &format!("an earlier claim of this name had {names}"),
-            view.options,
+            &format!(
+                "an earlier claim of this name had {names}; to change back, name the old volume in spec.volumeName of the claim's manifest, and add --replace"
+            ),
         ))),
         [volume] => Some(bind(item, live, volume)),
         _ => {

@@ -17,6 +17,7 @@ use crate::order::{Order, stage};
 use crate::plan::{Action, Entry, Options, Remark};
 use crate::policy::POLICY_RESTORED;
 use crate::released::{self, Found};
+use crate::replace::{Newcomer, newcomer};
 use crate::review::review;
 use crate::selection::with_dependents;
 use crate::skip::is_record;
@@ -159,6 +160,25 @@ impl Restore {
                 Some(Found::Warning(remark)) => history.volume_warning = Some(remark),
                 Some(Found::Failure(remark)) => history.failure = Some(remark),
                 None => {}
+            }
+        }
+    }
+
+    /// The Secrets, ConfigMaps and claims that have taken the place of saved ones. `volumes` are as for
+    /// [`Restore::match_volumes`]. The restore itself leaves them alone.
+    pub fn newcomers(&self, volumes: &[Value]) -> Vec<Newcomer> {
+        let view = self.view();
+        self.archive.items.iter().filter_map(|item| newcomer(&view, item, volumes)).collect()
+    }
+
+    /// Records that the caller has sent the writes for a newcomer, or why it could not. Everything is read again.
+    pub fn replaced(&mut self, key: &Key, result: Result<(), String>) {
+        self.live.reads.clear();
+        let Some(history) = self.archive.find(key).map(|index| &mut self.histories[index]) else { return };
+        match result {
+            Ok(()) => history.done = Some(Action::Update),
+            Err(cause) => {
+                history.failure = Some(Remark::warning("NotReplaced", format!("not replaced: {cause}")))
             }
         }
     }

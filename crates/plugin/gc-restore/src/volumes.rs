@@ -37,14 +37,8 @@ fn retain_command(volume: &str, options: &Options) -> String {
 }
 
 /// The warning for a claim that has the volume `used`. `earlier` is a clause that says where its old data is.
-pub(crate) fn detached(used: &str, earlier: &str, options: &Options) -> Remark {
-    let message = format!(
-        "uses persistentvolume/{used}, but {earlier}; to change back, first keep the present data with {}; then stop \
-         what uses or creates the claim, delete the claim, and run this command again with the old volume in \
-         spec.volumeName",
-        retain_command(used, options)
-    );
-    Remark::warning("VolumeDetached", message)
+pub(crate) fn detached(used: &str, earlier: &str) -> Remark {
+    Remark::warning("VolumeDetached", format!("uses persistentvolume/{used}, but {earlier}"))
 }
 
 /// Whether the deletion of its claim destroys the data of this volume.
@@ -126,7 +120,6 @@ pub(crate) fn last_step<'a>(
     live: &Value,
     key: &Key,
     volume: &'a Value,
-    options: &Options,
 ) -> Option<LastStep<'a>> {
     let (reference, used) = (&volume["spec"]["claimRef"], text(&live["spec"]["volumeName"]));
     let is_for_claim =
@@ -136,7 +129,7 @@ pub(crate) fn last_step<'a>(
         return None;
     }
     if !["", &key.name].contains(&used) {
-        return Some(LastStep::Detached(detached(used, &format!("its saved data is in {key}"), options)));
+        return Some(LastStep::Detached(detached(used, &format!("its saved data is in {key}"))));
     }
     if is_released {
         return Some(LastStep::Reserve);

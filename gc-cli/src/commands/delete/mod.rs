@@ -15,6 +15,7 @@ mod selection;
 mod send;
 mod stages;
 mod stuck;
+mod unexpected;
 mod verify;
 mod waiting;
 

@@ -3,7 +3,7 @@
 use std::io::Write;
 
 use gc_graph::Uid;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::fence::Keeper;
 use super::gaps::Gaps;
@@ -11,6 +11,7 @@ use super::helm::Helm;
 use super::object::count;
 use super::selection::Selected;
 use super::stages::{Confirmed, End, Execution};
+use super::unexpected::Start;
 use super::{Flags, checks, consent, rehearsal};
 use crate::args::{DryRun, Format};
 use crate::cluster::Cluster;
@@ -35,6 +36,8 @@ pub(super) struct Plan<'a> {
     /// With `--keep-volumes`.
     keeper: Option<Keeper>,
     saved: Option<Saved>,
+    /// What has gone without being in the plan.
+    unexpected: Option<Value>,
 }
 
 impl<'a> Plan<'a> {
@@ -61,7 +64,18 @@ impl<'a> Plan<'a> {
             );
         }
         let gaps = Gaps::accept(cluster, &survey, flags);
-        Ok(Plan { flags, connection, selected, survey, gaps, helm, before_hook, keeper, saved: None })
+        Ok(Plan {
+            flags,
+            connection,
+            selected,
+            survey,
+            gaps,
+            helm,
+            before_hook,
+            keeper,
+            saved: None,
+            unexpected: None,
+        })
     }
 
     fn description<'s>(&'s self, cluster: &'s Cluster, style: &'s Style) -> Description<'s> {
@@ -83,8 +97,11 @@ impl<'a> Plan<'a> {
 
     /// Adds the fields that are known only at the end.
     pub(super) fn add_outcome(&self, result: &mut Value) {
-        if let Some(Saved { path, count, .. }) = &self.saved {
-            result["saved"] = json!({"file": path.display().to_string(), "count": count});
+        if let Some(saved) = &self.saved {
+            result["saved"] = saved.to_json();
+        }
+        if let Some(unexpected) = &self.unexpected {
+            result["unexpected"] = unexpected.clone();
         }
         if let Some(keeper) = &self.keeper {
             result["fence"] = keeper.to_json();
@@ -203,7 +220,9 @@ impl Change for Plan<'_> {
         out: &mut Report<'_>,
     ) -> Result<End, Failure> {
         let is_empty = self.is_empty();
-        let Plan { flags, connection, selected, survey, gaps, helm, before_hook, keeper, saved } = self;
+        let Plan { flags, connection, selected, survey, gaps, helm, before_hook, keeper, saved, unexpected } =
+            self;
+        let start = flags.wait.then(|| Start::read(cluster, survey)).flatten();
         let confirmed = Confirmed {
             flags,
             selected,
@@ -223,6 +242,10 @@ impl Change for Plan<'_> {
         let finished =
             keeper.iter_mut().try_for_each(|keeper| keeper.finish(cluster, sender, has_finished, out));
         finished.unwrap_or_else(|failure| out.fail(failure));
+        match start.map_or(Ok(None), |start| start.compare(cluster, flags, out)) {
+            Ok(found) => *unexpected = found,
+            Err(failure) => out.warn(format!("cannot check or save what else has gone: {failure}")),
+        }
         end
     }
 }

@@ -6,8 +6,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use gc_client::Error;
+use gc_core::Target;
 use gc_core::explain::{Outlook, Scope, age};
-use gc_core::{Kinds, Target};
 use gc_graph::Uid;
 use gc_uninstall::checks::{listed_although_gone, new_losses};
 use gc_uninstall::hooks::is_left_to_helm;
@@ -25,7 +25,6 @@ use super::selection::Selected;
 use super::{Flags, checks, consent, send, stuck, verify, waiting};
 use crate::args::Format;
 use crate::cluster::connection::Connection;
-use crate::cluster::types::Types;
 use crate::cluster::{Cluster, Outline};
 use crate::commands::preview::Survey;
 use crate::commands::shared::driver::Sender;
@@ -283,8 +282,7 @@ impl<'a> Execution<'a> {
     fn survey(&mut self, cluster: &mut Cluster) -> Result<Survey, Failure> {
         cluster.forget();
         cluster.unread.clear();
-        (cluster.discovery, cluster.types) = Types::discover(&cluster.client)?;
-        cluster.kinds = Kinds::new(cluster.discovery.resources.iter().cloned());
+        cluster.rediscover()?;
         cluster.list_scopes(self.scopes.clone());
         let is_listed = |cluster: &Cluster, it: &Object| Object::find(cluster, &it.uid).is_some();
         let unlisted =

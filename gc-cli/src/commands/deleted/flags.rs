@@ -1,11 +1,9 @@
 //! The arguments of `kubectl gc deleted`, and the query parameters that they stand for.
 
-use std::time::Duration;
-
 use gc_why::shell_word;
-use jiff::Timestamp;
 
-use crate::args::values::parse_timeout;
+use crate::args::since::{Since, parse_since};
+use crate::args::values::is_uid;
 use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
 use crate::output::failure::Failure;
@@ -29,26 +27,6 @@ pub(crate) struct Flags {
     pub(super) daemon: Option<String>,
 }
 
-#[derive(Clone, Debug)]
-pub(super) struct Since {
-    /// What the user wrote.
-    text: String,
-    /// Seconds or a timestamp. gc-daemon subtracts the seconds from its own clock.
-    pub(super) parameter: String,
-}
-
-fn parse_since(text: &str) -> Result<Since, &'static str> {
-    let days = text.strip_suffix('d').and_then(|days| days.parse::<u32>().ok());
-    let period = days.map(|days| Duration::from_secs(86_400) * days);
-    let period =
-        period.or_else(|| parse_timeout(text).ok().filter(|it| !it.is_zero() && !text.starts_with('-')));
-    let seconds = period.map(|period| period.as_secs().max(1).to_string());
-    let parameter = seconds.or_else(|| Some(text.parse::<Timestamp>().ok()?.to_string()));
-    let parameter =
-        parameter.ok_or("must be a period such as 10m or 2d, or a time such as 2026-01-31T08:00:00Z")?;
-    Ok(Since { text: text.to_owned(), parameter })
-}
-
 impl Flags {
     /// The type and the name in the arguments. Each is empty if it is not given.
     pub(super) fn type_and_name(&self) -> (&str, &str) {
@@ -67,13 +45,11 @@ impl Flags {
             return Err(Failure::new(format!("{given:?} is not one type or one object"))
                 .hint("write TYPE or TYPE/NAME"));
         }
-        let is_uid =
-            self.because.len() == 36 && self.because.chars().all(|it| it == '-' || it.is_ascii_hexdigit());
         let because = match self.because.split_once('/') {
             Some((type_name, name)) if !type_name.is_empty() && !name.is_empty() => {
                 format!("{}/{name}", exact_type(cluster, type_name))
             }
-            None if is_uid || self.because.is_empty() => self.because.clone(),
+            None if is_uid(&self.because) || self.because.is_empty() => self.because.clone(),
             _ => {
                 return Err(Failure::new(format!("--because {:?} names no object", self.because))
                     .hint("write TYPE/NAME"));

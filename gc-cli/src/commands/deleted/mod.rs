@@ -2,6 +2,7 @@
 
 mod flags;
 mod gaps;
+mod recent;
 mod risk;
 mod text;
 mod volumes;
@@ -13,6 +14,7 @@ use crate::args::Format;
 use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
 use crate::cluster::daemon::{self, Daemon};
+use crate::cluster::port_forward::PortForward;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 pub(crate) use flags::Flags;
@@ -25,7 +27,16 @@ pub(crate) fn run(
     out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
     let filters = flags.filters(cluster)?;
-    let daemon = Daemon::reach(cluster, connection, flags.daemon.as_deref())?;
+    let daemon = match flags.daemon.as_deref().filter(|url| !url.is_empty()) {
+        Some(url) => Daemon::new(url)?,
+        None => match PortForward::start(cluster, connection, 0) {
+            Ok(forward) => Daemon::behind(forward)?,
+            Err(reason) => {
+                return recent::run(cluster, flags, &format!("{reason}{}", reason.advice()), out)
+                    .map(|()| false);
+            }
+        },
+    };
     let mut deletions = read_all(&daemon, &flags.since.parameter, &filters)?;
     let causes = deletions.causes.iter_mut().map(|cause| &mut cause.object);
     causes.chain(&mut deletions.objects).for_each(|object| complete_type(cluster, object));

@@ -104,7 +104,7 @@ fn is_namespaced(cluster: &Cluster, manifest: &Manifest) -> bool {
 }
 
 /// Each type with a name, or without one for all its objects. The words are `TYPE/NAME...` or `TYPE[,TYPE...] [NAME...]`.
-fn pairs(words: &[String]) -> Result<Vec<(&str, Option<&str>)>, Failure> {
+pub(crate) fn pairs(words: &[String]) -> Result<Vec<(&str, Option<&str>)>, Failure> {
     let Some((first, names)) = words.split_first() else { return Ok(Vec::new()) };
     if words.iter().any(|it| it.contains('/')) {
         let pairs = words.iter().map(|word| match word.split_once('/') {

@@ -3,21 +3,26 @@
 mod choose;
 mod plan;
 mod print;
+mod replace;
 mod send;
 
 use std::ffi::OsString;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use gc_restore::{Action, Entry, Options};
+use serde_json::Value;
 
+pub(crate) use self::choose::pairs;
 use self::plan::Plan;
 use crate::args::values::{OptionalValue, parse_boolean, parse_timeout};
 use crate::args::{Confirmation, Format};
 use crate::cluster::Cluster;
 use crate::commands::shared::driver::{Change, Driver, show_warnings};
+use crate::commands::shared::save::Saved;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
+use crate::output::style::Style;
 use crate::select::manifests::{self, Manifest};
 
 #[derive(Debug, clap::Args)]
@@ -35,6 +40,22 @@ pub(crate) struct Flags {
     /// Restore only the objects with these labels, for example app=web, with their dependents.
     #[arg(short = 'l', long, value_name = "LABELS", default_value = "", hide_default_value = true)]
     selector: String,
+    #[command(flatten)]
+    settings: Settings,
+    #[command(flatten)]
+    confirmation: Confirmation,
+}
+
+/// The flags that `restore` and `undo` share.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Settings {
+    /// If a Secret, ConfigMap or claim was created again with other data, save it, retain its volume, and bring the old
+    /// data back.
+    #[arg(long)]
+    replace: bool,
+    /// Save objects in this file or directory, instead of the current directory. No file is overwritten.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) save: Option<PathBuf>,
     /// Also create the ReplicaSets, ControllerRevisions, Pods and Jobs that a built-in controller would replace. This
     /// keeps the history for kubectl rollout undo.
     #[arg(long)]
@@ -49,8 +70,19 @@ pub(crate) struct Flags {
     /// does not wait.
     #[arg(long, value_name = "TIME", default_value = "2m", value_parser = parse_timeout, allow_hyphen_values = true)]
     timeout: Duration,
-    #[command(flatten)]
-    confirmation: Confirmation,
+}
+
+impl Settings {
+    fn options(&self, cluster: &Cluster, style: &Style) -> Options {
+        let mut options = Options::default();
+        options.namespace.clone_from(&cluster.namespace);
+        options.cluster_flags.clone_from(&style.cluster_flags);
+        options.include_controlled = self.include_controlled;
+        options.include_finished = self.include_finished;
+        options.include_status = self.include_status;
+        options.timeout = self.timeout;
+        options
+    }
 }
 
 /// Returns whether something is not restored as it was saved.
@@ -61,30 +93,44 @@ pub(crate) fn run(
     out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
     let (files, words) = choose::separate(&flags.filename, &flags.words);
-    let (manifests, mut options) = (read_files(&files, flags.recursive, out)?, options(cluster, flags));
+    let (manifests, mut options) =
+        (read_files(&files, flags.recursive, out)?, flags.settings.options(cluster, out.style));
     options.selected = choose::choose(cluster, &manifests, &words, &flags.selector)?;
-    options.cluster_flags.clone_from(&out.style.cluster_flags);
-    let mut plan =
-        Plan::new(cluster, manifests.into_iter().map(|manifest| manifest.object).collect(), options);
+    let objects = manifests.into_iter().map(|manifest| manifest.object).collect();
+    let plan = Plan::new(cluster, objects, options, &flags.settings);
+    carry_out(cluster, plan, &flags.confirmation, driver, out)
+}
+
+/// Like [`run`], for the objects that `undo` has just saved.
+pub(crate) fn run_saved(
+    cluster: &mut Cluster,
+    (mut objects, saved): (Vec<Value>, &Saved),
+    (settings, confirmation): (&Settings, &Confirmation),
+    driver: Driver<'_>,
+    out: &mut Report<'_>,
+) -> Result<bool, Failure> {
+    objects.iter_mut().for_each(gc_restore::file::fill_in_managed_fields);
+    let plan = Plan::new(cluster, objects, settings.options(cluster, out.style), settings).of_undo(saved);
+    carry_out(cluster, plan, confirmation, driver, out)
+}
+
+fn carry_out(
+    cluster: &mut Cluster,
+    mut plan: Plan<'_>,
+    confirmation: &Confirmation,
+    driver: Driver<'_>,
+    out: &mut Report<'_>,
+) -> Result<bool, Failure> {
     let (warnings_are_errors, is_empty) = (driver.warnings_are_errors, plan.question().is_none());
-    let result = driver.run(&mut plan, &flags.confirmation, cluster, out)?;
+    let result = driver.run(&mut plan, confirmation, cluster, out)?;
     if is_empty && out.format == Format::Text {
         out.paragraph("Nothing to do.")?;
     }
+    plan.offer_replacing(cluster, out);
     if show_warnings(cluster, out) && warnings_are_errors {
         out.fail(Failure::new("the server has sent warnings, and --warnings-as-errors is set"));
     }
-    Ok(conclude(result.as_ref().unwrap_or(&plan.entries), &plan.digest, out))
-}
-
-fn options(cluster: &Cluster, flags: &Flags) -> Options {
-    let mut options = Options::default();
-    options.namespace.clone_from(&cluster.namespace);
-    options.include_controlled = flags.include_controlled;
-    options.include_finished = flags.include_finished;
-    options.include_status = flags.include_status;
-    options.timeout = flags.timeout;
-    options
+    Ok(conclude(result.as_ref().unwrap_or(&plan.entries), &plan, out))
 }
 
 fn read_files(
@@ -110,9 +156,9 @@ fn read_files(
 }
 
 /// Adds the result for scripts and the errors. Returns whether there is a warning.
-fn conclude(entries: &[Entry], digest: &str, out: &mut Report<'_>) -> bool {
+fn conclude(entries: &[Entry], plan: &Plan<'_>, out: &mut Report<'_>) -> bool {
     if out.format != Format::Text {
-        out.add(print::json(entries, digest));
+        out.add(plan.to_json(entries));
     }
     let failed = entries.iter().filter(|it| it.action == Action::Fail).count();
     if 0 < failed {

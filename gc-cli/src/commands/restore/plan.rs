@@ -6,30 +6,42 @@ use std::time::{Duration, Instant};
 
 use gc_client::Error;
 use gc_core::Target;
-use gc_restore::{Action, Entry, Options, RequestError, Restore, Step, claims_of_templates};
+use gc_restore::{Action, Entry, Newcomer, Options, RequestError, Restore, Step, claims_of_templates};
 use serde_json::Value;
 
-use super::{print, send};
+use super::{Settings, print, replace, send};
 use crate::args::Format;
 use crate::cluster::Cluster;
 use crate::commands::shared::driver::{Change, Rehearsal, Sender};
-use crate::commands::shared::save::read_objects;
+use crate::commands::shared::save::{Saved, read_objects};
 use crate::output::failure::Failure;
+use crate::output::json;
 use crate::output::report::Report;
 use crate::output::text::digest;
 
 /// The user is told what the restore waits for once the pauses are this long.
 const LONG_PAUSE: Duration = Duration::from_secs(1);
 
-pub(super) struct Plan {
+pub(super) struct Plan<'a> {
+    settings: &'a Settings,
     restore: Restore,
     pub(super) entries: Vec<Entry>,
-    pub(super) digest: String,
+    /// What `--replace` replaces. These objects have no entries.
+    newcomers: Vec<Newcomer>,
+    saved_newcomers: Option<Saved>,
+    /// The file of `undo`.
+    source: Option<&'a Saved>,
+    digest: String,
     started: Instant,
 }
 
-impl Plan {
-    pub(super) fn new(cluster: &Cluster, mut objects: Vec<Value>, options: Options) -> Plan {
+impl<'a> Plan<'a> {
+    pub(super) fn new(
+        cluster: &Cluster,
+        mut objects: Vec<Value>,
+        options: Options,
+        settings: &'a Settings,
+    ) -> Plan<'a> {
         let volumes = list_volumes(cluster, &objects).map_err(request_error);
         objects.extend(claims_of_templates(
             &objects,
@@ -41,17 +53,67 @@ impl Plan {
         read_all(cluster, &mut restore);
         restore.match_volumes(volumes.as_deref());
         read_all(cluster, &mut restore);
-        Plan { entries: restore.plan(), digest: digest(&restore.fingerprint()), restore, started }
+        let mut newcomers =
+            if settings.replace { restore.newcomers(&volumes.unwrap_or_default()) } else { Vec::new() };
+        for Newcomer { key, replacement, .. } in newcomers.extract_if(.., |it| it.replacement.is_err()) {
+            restore.replaced(&key, replacement.map(drop));
+        }
+        read_all(cluster, &mut restore);
+        let replaced = newcomers.iter().map(|it| format!("\n{} {:?}", it.object, it.replacement));
+        let digest = digest(&(restore.fingerprint() + &String::from_iter(replaced)));
+        let entries = entries(&restore, &newcomers);
+        Plan { settings, restore, entries, newcomers, saved_newcomers: None, source: None, digest, started }
+    }
+
+    /// `undo` has no `--expect`, because its first steps change this plan.
+    pub(super) fn of_undo(self, source: &'a Saved) -> Plan<'a> {
+        Plan { source: Some(source), digest: String::new(), ..self }
+    }
+
+    pub(super) fn offer_replacing(&self, cluster: &Cluster, out: &mut Report<'_>) {
+        let names = Vec::from_iter(self.restore.newcomers(&[]).iter().map(|it| replace::name(cluster, it)));
+        if self.settings.replace || names.is_empty() {
+            return;
+        }
+        let text = format!(
+            "Created again with other data: {}. To save that, and bring the old data back,",
+            out.style.list(&names)
+        );
+        match self.source {
+            Some(saved) => {
+                out.advise(&format!("{text} run:"), &format!("{} --replace", saved.undo_command(out.style)))
+            }
+            None => out.tell(&format!("{text} add --replace.")),
+        }
+    }
+
+    pub(super) fn to_json(&self, entries: &[Entry]) -> Value {
+        let mut fields = print::json(entries, &self.digest);
+        if self.settings.replace {
+            fields["replaced"] =
+                self.newcomers.iter().map(|newcomer| json::target(&newcomer.target)).collect();
+        }
+        for (field, saved) in [("saved", self.source), ("savedReplaced", self.saved_newcomers.as_ref())] {
+            saved.into_iter().for_each(|saved| fields[field] = saved.to_json());
+        }
+        fields
     }
 }
 
-impl Change for Plan {
+fn entries(restore: &Restore, newcomers: &[Newcomer]) -> Vec<Entry> {
+    let mut entries = restore.plan();
+    entries.retain(|entry| newcomers.iter().all(|newcomer| newcomer.key != entry.key));
+    entries
+}
+
+impl Change for Plan<'_> {
     const DONE: &'static str = "restored";
     /// What has become of each object.
     type Result = Vec<Entry>;
 
     fn show(&self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
-        Ok(print::plan(cluster, &self.entries, out)?)
+        print::plan(cluster, &self.entries, out)?;
+        Ok(replace::show(cluster, &self.newcomers, out)?)
     }
 
     fn digest(&self) -> String {
@@ -61,10 +123,14 @@ impl Change for Plan {
     fn question(&self) -> Option<String> {
         let changes =
             self.entries.iter().filter(|it| matches!(it.action, Action::Create | Action::Update)).count();
-        (0 < changes).then(|| format!("restore {}", print::count(changes)))
+        let parts =
+            [("restore", changes), ("replace", self.newcomers.len())].into_iter().filter(|part| 0 < part.1);
+        parts
+            .map(|(verb, number)| format!("{verb} {}", print::count(number)))
+            .reduce(|a, b| format!("{a} and {b}"))
     }
 
-    /// No write is critical: an object that fails stops only those that need it. The server's errors change the plan.
+    /// Only replacements are critical: another object that fails stops only those that need it. The server's errors change the plan.
     fn rehearse(
         &mut self,
         cluster: &mut Cluster,
@@ -72,6 +138,12 @@ impl Change for Plan {
         rehearsal: Rehearsal,
         out: &mut Report<'_>,
     ) -> Result<(), Failure> {
+        for newcomer in &self.newcomers {
+            let refused = |cause| {
+                Failure::new(format!("cannot replace {}", replace::name(cluster, newcomer))).because(cause)
+            };
+            replace::send(sender, newcomer).map_err(refused)?;
+        }
         if rehearsal == Rehearsal::Critical {
             return Ok(());
         }
@@ -81,7 +153,7 @@ impl Change for Plan {
             }
         }
         read_all(cluster, &mut self.restore);
-        let shown = std::mem::replace(&mut self.entries, self.restore.plan());
+        let shown = std::mem::replace(&mut self.entries, entries(&self.restore, &self.newcomers));
         let is_new = |entry: &&Entry| {
             !shown.binary_search_by_key(&&entry.key, |it| &it.key).is_ok_and(|at| shown[at] == **entry)
         };
@@ -89,6 +161,14 @@ impl Change for Plan {
         if !changed.is_empty() && out.format == Format::Text {
             writeln!(out, "\nThe server's check has changed this part of the plan:\n")?;
             print::plan(cluster, &changed, out)?;
+        }
+        Ok(())
+    }
+
+    fn save(&mut self, cluster: &mut Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
+        if !self.newcomers.is_empty() {
+            self.saved_newcomers =
+                Some(replace::save(cluster, &self.newcomers, self.settings.save.as_deref(), out)?);
         }
         Ok(())
     }
@@ -101,6 +181,9 @@ impl Change for Plan {
     ) -> Result<Vec<Entry>, Failure> {
         if out.format == Format::Text {
             writeln!(out)?;
+        }
+        for newcomer in &self.newcomers {
+            self.restore.replaced(&newcomer.key, replace::send(sender, newcomer));
         }
         let result = execute(cluster, sender, &mut self.restore, self.started, out);
         if out.format == Format::Text {

@@ -4,6 +4,8 @@ pub(crate) mod audit;
 pub(crate) mod diagnosis;
 pub(crate) mod driver;
 pub(crate) mod loss;
+pub(crate) mod mounts;
+pub(crate) mod past;
 pub(crate) mod save;
 pub(crate) mod ttl;
 pub(crate) mod wake;

@@ -2,6 +2,7 @@
 
 mod journal;
 mod print;
+mod recent;
 pub(crate) mod snapshot;
 
 use std::io::Write;
@@ -91,7 +92,16 @@ pub(crate) fn why(
         // Without `--daemon`, each look at the journal starts `kubectl port-forward`, which is too slow for many.
         let told = match cluster.selects_many && cluster.daemon.is_none() {
             true => Err(error.into()),
-            false => journal::why_it_was_deleted(cluster, &Deleted::Named(&target), connection, out),
+            false => journal::why_it_was_deleted(cluster, &Deleted::Named(&target), connection, out).or_else(
+                |failure| {
+                    cluster
+                        .daemon
+                        .is_none()
+                        .then(|| recent::why_it_was_deleted(cluster, &target, out))
+                        .flatten()
+                        .ok_or(failure)
+                },
+            ),
         };
         if told.is_err() || (diagnosis.has_cause() && out.format == Format::Text) {
             print(diagnosis, out.style.for_diagnosis(), out)?;

@@ -12,8 +12,8 @@ use std::time::Duration;
 
 use hashbrown::HashSet;
 
-use crate::assumptions::http2::{DATA, END_STREAM, Frames, HEADERS, PREFACE, WINDOW_UPDATE, encode};
 use crate::support::failure::Result;
+use crate::support::http2::{DATA, END_STREAM, Frames, HEADERS, PREFACE, WINDOW_UPDATE, encode};
 use crate::support::net;
 use crate::support::threads::lock;
 

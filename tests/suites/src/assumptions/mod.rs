@@ -4,12 +4,11 @@
 //! server starts, its watch cache becomes stale, etcd is paused, and the second server stops.
 
 mod ask;
-mod compaction;
 mod discovery;
 mod etcd_proxy;
 mod extension;
-mod http2;
 mod leases;
+mod past;
 mod reads;
 mod restore;
 mod servers;
@@ -59,7 +58,7 @@ enum Run {
     Last(fn(&mut Rig, &Api) -> Result<String>),
 }
 
-static ALL: [Check; 36] = [
+static ALL: [Check; 39] = [
     Check { name: "delete-preconditions", run: Run::Healthy(writes::delete_preconditions) },
     Check { name: "delete-on-a-stale-server", run: Run::Stale(writes::on_a_stale_server) },
     Check { name: "patch-preconditions", run: Run::Healthy(writes::patch_preconditions) },
@@ -98,6 +97,9 @@ static ALL: [Check; 36] = [
     Check { name: "page-on-a-stale-server", run: Run::Stale(reads::page_on_a_stale_server) },
     Check { name: "ended-watch-is-behind", run: Run::Stale(watches::ended_watch_is_behind) },
     Check { name: "quiet-watch", run: Run::Throughout(watches::quiet_watch) },
+    Check { name: "past-lists", run: Run::Last(past::lists) },
+    Check { name: "past-events", run: Run::Last(past::events) },
+    Check { name: "past-of-definitions", run: Run::Last(past::definitions) },
     Check { name: "restored-etcd", run: Run::Last(restore::restored_etcd) },
 ];
 

@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 
 use crate::assumptions::ask::{self, Reply, version_of};
 pub use crate::assumptions::ask::{DEADLINE, object};
-use crate::assumptions::compaction::compact;
 use crate::assumptions::etcd_proxy::EtcdProxy;
 use crate::support::api::Api;
+use crate::support::compaction::compact;
 use crate::support::failure::{Result, ensure};
 use crate::support::flags::Storage;
 use crate::support::interrupt;

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use crate::bench::load::{CONNECTIONS, Loader, remaining};
 use crate::bench::testbed::NO_AUDIT;
-use crate::bench::{median, preview};
+use crate::bench::{median, preview, undo};
 use crate::support::cargo::build_release_cli;
 use crate::support::dirs::RunDir;
 use crate::support::failure::{Result, ensure};
@@ -39,6 +39,9 @@ pub struct Flags {
     /// Instead, measure the memory of `preview delete` for a small namespace beside this many other objects
     #[arg(long, value_name = "OBJECTS")]
     beside: Option<usize>,
+    /// With --beside, measure `undo` of a namespace with 1,000 objects instead, in a cluster with 300 definitions
+    #[arg(long, requires = "beside")]
+    undo: bool,
     /// Use this kubectl-gc instead of building one in release mode
     #[arg(long, value_name = "FILE")]
     cli: Option<PathBuf>,
@@ -47,10 +50,14 @@ pub struct Flags {
 /// Prints the times. Returns whether the plugin meets the goal.
 pub fn run(flags: &Flags) -> Result<bool> {
     let cli = flags.cli.clone().map_or_else(build_release_cli, Ok)?;
-    let binaries = rig::binaries_of(&Default::default(), &[Program::Kubectl])?;
+    let binaries =
+        rig::binaries_of(&Default::default(), &[Program::Kubectl, Program::KubeControllerManager])?;
     let (kubectl, dir) = (binaries.path(Program::Kubectl), RunDir::new("gc-bench-delete")?);
     let rig = Rig::start_with(binaries, Extras { audit_policy: Some(NO_AUDIT), ..Extras::default() })?;
     if let Some(unrelated) = flags.beside {
+        if flags.undo {
+            return undo::run(&rig, &cli, &dir, unrelated, flags.rounds);
+        }
         return preview::run(&rig, &cli, &dir, unrelated);
     }
     rig.api().create_namespace(NAMESPACE)?;

@@ -27,6 +27,7 @@ mod standing;
 mod stuck;
 mod testbed;
 mod ttl;
+mod undo;
 pub mod why;
 
 use std::collections::BTreeMap;

@@ -1,6 +1,7 @@
 //! The settings of a new installation of the Helm chart. Its service account is that of the rig; `cargo xtask deploy`
 //! compares the two.
 
+use std::path::PathBuf;
 use std::process::Command;
 
 use serde_json::Value;
@@ -10,11 +11,14 @@ use crate::support::failure::{Doing, Result};
 use crate::support::json::ValueExt;
 use crate::support::process::{find_on_path, output};
 
+/// Helm on the `PATH`, or where `.ci/with-deploy-tools` installs it.
+pub fn find_helm() -> Option<PathBuf> {
+    find_on_path("helm").or(Some(workspace().join("target/tools/conda/bin/helm")).filter(|it| it.is_file()))
+}
+
 /// Writes the chart's default configuration to `dir`, and returns the flag that names it. `None` without Helm.
 pub fn default_config(dir: &RunDir) -> Result<Option<String>> {
-    // `.ci/with-deploy-tools` installs Helm there.
-    let installed = Some(workspace().join("target/tools/conda/bin/helm")).filter(|it| it.is_file());
-    let Some(helm) = find_on_path("helm").or(installed) else {
+    let Some(helm) = find_helm() else {
         println!("SKIPPED the chart's configuration: it needs Helm, so gc-daemon runs with its own defaults");
         return Ok(None);
     };

@@ -3,7 +3,7 @@
 mod prompt;
 mod sender;
 
-use std::io::BufRead;
+use std::io::{self, BufRead};
 
 pub(crate) use self::sender::{DeleteOptions, Sender};
 use crate::args::{Confirmation, DryRun, Format};
@@ -26,7 +26,7 @@ pub(crate) trait Change {
         Ok(())
     }
 
-    /// A hash of what the user agrees to, for `--expect`.
+    /// A hash of what the user agrees to, for `--expect`. Empty if the command lacks that flag.
     fn digest(&self) -> String;
 
     /// The action in the prompt "Do you want to ...?". `None` if there is nothing to do.
@@ -73,6 +73,21 @@ pub(crate) struct Driver<'a> {
 }
 
 impl Driver<'_> {
+    /// A driver for one of several changes of a command.
+    pub(crate) fn reborrow(&mut self) -> Driver<'_> {
+        Driver { input: self.input.as_mut().map(|input| &mut **input as &mut dyn BufRead), ..*self }
+    }
+
+    /// Asks a question that is no confirmation. Returns `None` if nobody can be asked.
+    pub(crate) fn ask(
+        self,
+        cluster: &Cluster,
+        question: &str,
+        out: &mut Report<'_>,
+    ) -> io::Result<Option<String>> {
+        prompt::ask(cluster, question, self.input, self.needs_terminal, out)
+    }
+
     /// Returns `None` after a dry run, or if there was nothing to do.
     pub(crate) fn run<C: Change>(
         self,
@@ -103,7 +118,7 @@ impl Driver<'_> {
         }
         out.print(cluster)?;
         if is_dry_run {
-            if is_text {
+            if is_text && !digest.is_empty() {
                 out.paragraph(&format!(
                     "To make exactly this change, replace --dry-run with --expect {digest}"
                 ))?;
@@ -111,8 +126,9 @@ impl Driver<'_> {
             return Ok(None);
         }
         if !confirmation.yes {
-            let answer = prompt::ask(cluster, &question, self.input, self.needs_terminal, out)?;
-            if answer != Some(true) {
+            let answer =
+                self.ask(cluster, &format!("Do you want to {question} in {}? [y/N]", cluster.server), out)?;
+            if !matches!(answer.as_deref(), Some("y" | "Y" | "yes")) {
                 return Err(Failure::refused(nothing)
                     .hint_if(answer.is_none(), "to go on without a question, add --yes"));
             }

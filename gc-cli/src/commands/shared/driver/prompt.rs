@@ -1,4 +1,4 @@
-//! Asks for confirmation.
+//! Asks the user a question.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Write};
@@ -10,15 +10,15 @@ use crate::output::report::Report;
 /// The terminal of this process, whatever the standard input is.
 const TERMINAL: &str = if cfg!(windows) { "CONIN$" } else { "/dev/tty" };
 
-/// Returns whether the user wants to do `action`, or `None` if nobody can be asked. With `needs_terminal`, the answer
+/// Returns the answer, or `None` if nobody can be asked. With `needs_terminal`, the answer
 /// comes from the terminal, as with sudo and ssh.
 pub(super) fn ask(
     cluster: &Cluster,
-    action: &str,
+    question: &str,
     input: Option<&mut dyn BufRead>,
     needs_terminal: bool,
     out: &mut Report<'_>,
-) -> io::Result<Option<bool>> {
+) -> io::Result<Option<String>> {
     let mut terminal = needs_terminal.then(|| File::open(TERMINAL).ok().map(BufReader::new)).flatten();
     let input = match input {
         Some(input) => Some(input as &mut dyn BufRead),
@@ -27,11 +27,10 @@ pub(super) fn ask(
     let Some(input) = input.filter(|_| out.format == Format::Text) else { return Ok(None) };
     // These lines normally follow the output, but the user needs them for the answer.
     cluster.footer().iter().try_for_each(|line| out.paragraph(line))?;
-    let question = format!("Do you want to {action} in {}? [y/N]", cluster.server);
-    write!(out, "\n{} ", out.style.layout.fill("", "", &question))?;
+    write!(out, "\n{} ", out.style.layout.fill("", "", question))?;
     out.print(cluster)?;
     let mut answer = String::new();
     // A read error counts as "no".
     let _ = input.read_line(&mut answer);
-    Ok(Some(matches!(answer.trim(), "y" | "Y" | "yes")))
+    Ok(Some(answer.trim().into()))
 }

@@ -1,4 +1,4 @@
-//! Saves objects to a file before they are deleted.
+//! Saves objects to a file that `restore` reads.
 
 mod read;
 mod write;
@@ -42,8 +42,24 @@ impl Saved {
         )
     }
 
-    /// What the user has to know about the file, in lines that are safe for a terminal.
-    pub(crate) fn notice(&self, style: &Style) -> String {
+    /// Replaces the contents in one step. If that fails, the file stays as it was.
+    pub(crate) fn rewrite(
+        &mut self,
+        cluster: &Cluster,
+        objects: impl Iterator<Item = Value>,
+    ) -> Result<(), Failure> {
+        let new = save_copies(cluster, objects, Some(&self.path))?;
+        let is_renamed = std::fs::rename(&new.path, &self.path).is_ok();
+        *self = if is_renamed { Saved { path: self.path.clone(), ..new } } else { new };
+        Ok(())
+    }
+
+    pub(crate) fn to_json(&self) -> Value {
+        serde_json::json!({"file": self.path.display().to_string(), "count": self.count})
+    }
+
+    /// Two sentences about the file and its contents.
+    pub(crate) fn summary(&self) -> String {
         let path = self.path.display().to_string();
         let objects = if self.count == 1 { "1 object".into() } else { format!("{} objects", self.count) };
         let objects = match self.survivors {
@@ -57,15 +73,18 @@ impl Saved {
             1 => "1 Secret, not encrypted,".into(),
             count => format!("{count} Secrets, not encrypted,"),
         };
+        format!("Saved {objects} in {path}{fenced}. The file has {secrets} and no data of volumes.")
+    }
+
+    /// What the user of `delete` has to know about the file, in lines that are safe for a terminal.
+    pub(crate) fn notice(&self, style: &Style) -> String {
         // Nothing in the cluster shows for certain whether this run continues another.
         let example =
             self.earlier.as_ref().map(|it| format!(", such as -f {}", shell_word(&it.display().to_string())));
         let undo = self.undo_command(style);
         let fill = |text: String| style.layout.fill("", "", &text);
         let lines = [
-            fill(format!(
-                "Saved {objects} in {path}{fenced}. The file has {secrets} and no data of volumes."
-            )),
+            fill(self.summary()),
             style.layout.command("To undo this run: ", &undo),
             fill(format!(
                 "If earlier runs have deleted a part, add their files too{}.",
@@ -113,6 +132,32 @@ pub(crate) fn save(
     let (survivors, precautions) = (documents.len() - count, copied.difference(&deleted).count());
     count += copied.len() - precautions;
     documents.extend(copies.into_iter().map(file::document));
+    let (wanted, path) = write_file(cluster, &documents, path).map_err(not_saved)?;
+    let earlier = (path != wanted).then_some(wanted);
+    Ok(Saved { path, count, survivors, precautions, secrets, earlier })
+}
+
+/// Saves whole objects as they are. `path` is as for [`save`].
+pub(crate) fn save_copies(
+    cluster: &Cluster,
+    objects: impl Iterator<Item = Value>,
+    path: Option<&Path>,
+) -> Result<Saved, Failure> {
+    let mut secrets = 0;
+    let objects =
+        objects.inspect(|it| secrets += usize::from(it["apiVersion"] == "v1" && it["kind"] == "Secret"));
+    let documents: Vec<String> = objects.map(file::document).collect();
+    let (_, path) = write_file(cluster, &documents, path)
+        .map_err(|failure| failure.hint("name another file or directory with --save"))?;
+    Ok(Saved { path, count: documents.len(), survivors: 0, precautions: 0, secrets, earlier: None })
+}
+
+/// Returns the wanted name of the file, and the one that it has.
+fn write_file(
+    cluster: &Cluster,
+    documents: &[String],
+    path: Option<&Path>,
+) -> Result<(PathBuf, PathBuf), Failure> {
     let time = json::time(cluster.now_s());
     let name = format!("kubectl-gc-{}.yaml", time.replace(':', ""));
     let wanted = match path {
@@ -120,12 +165,11 @@ pub(crate) fn save(
         directory => directory.unwrap_or(Path::new("")).join(name),
     };
     let header = file::header(&format!("{time}, {}", cluster.server));
-    let parts = [&header].into_iter().chain(&documents).map(String::as_str);
-    let path = write::write_new(&wanted, parts).map_err(|error| {
-        not_saved(Failure::new(format!("cannot write {}", wanted.display())).because(error))
-    })?;
-    let earlier = (path != wanted).then_some(wanted);
-    Ok(Saved { path, count, survivors, precautions, secrets, earlier })
+    let parts = [&header].into_iter().chain(documents).map(String::as_str);
+    match write::write_new(&wanted, parts) {
+        Ok(path) => Ok((wanted, path)),
+        Err(error) => Err(Failure::new(format!("cannot write {}", wanted.display())).because(error)),
+    }
 }
 
 fn direct_dependents(cluster: &Cluster, owners: &BTreeSet<Uid>) -> BTreeSet<Uid> {

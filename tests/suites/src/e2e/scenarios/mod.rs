@@ -31,6 +31,7 @@ mod storage;
 mod survival;
 mod trouble;
 mod ttl;
+mod undo;
 mod uninstall;
 
 use crate::e2e::scenario::{Scenario, own, shared};
@@ -53,6 +54,7 @@ pub fn all() -> impl Iterator<Item = &'static Scenario> {
         reports::SCENARIOS,
         uninstall::SCENARIOS,
         restore::SCENARIOS,
+        undo::SCENARIOS,
         deleted::SCENARIOS,
         held::SCENARIOS,
         observer::SCENARIOS,

@@ -1,13 +1,14 @@
-//! Compacts etcd's history. This is the only request that the checks send directly to etcd. It uses gRPC instead of
+//! Compacts etcd's history. This is the only request that the suites send directly to etcd. It uses gRPC instead of
 //! etcd's JSON API, which the etcd replacement kine does not have.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
+use std::time::Duration;
 
-use crate::assumptions::ask::DEADLINE;
-use crate::assumptions::http2::{DATA, END_HEADERS, END_STREAM, Frames, HEADERS, PREFACE, SETTINGS, encode};
 use crate::support::failure::{Doing, Result, ensure};
+use crate::support::http2::{DATA, END_HEADERS, END_STREAM, Frames, HEADERS, PREFACE, SETTINGS, encode};
 
+const DEADLINE: Duration = Duration::from_secs(60);
 /// The HTTP/2 stream ID of the request, which is the first on its connection.
 const STREAM: u32 = 1;
 

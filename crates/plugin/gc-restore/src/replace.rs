@@ -1,0 +1,134 @@
+//! Decides how a saved Secret, ConfigMap or claim takes the place of a *newcomer*: another object that has its name.
+//!
+//! A newcomer is patched if it can be. After a deletion, its operator would be quicker than the restore.
+
+use gc_core::Target;
+use gc_loss::{KeptVolume, Reclaim, managed_reason, placeholder_reason};
+use serde_json::{Value, json};
+
+use crate::archive::Item;
+use crate::body::{REPLACED, token_account};
+use crate::key::{CLAIM, Key, SECRET, VOLUME};
+use crate::object::{annotation, elements, is_same, label, set, text, uid};
+use crate::view::View;
+use crate::volumes::{LastStep, last_step, volume_of};
+use crate::write::patch_for;
+
+const CLAIM_PROTECTION: &str = "kubernetes.io/pvc-protection";
+
+/// An object that has the name of a saved one, but other data.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Newcomer {
+    /// Its name.
+    pub key: Key,
+    /// Where it is.
+    pub target: Target,
+    /// The whole object, which the caller saves before any write.
+    pub object: Value,
+    /// How it is replaced, or why it cannot be.
+    pub replacement: Result<Replacement, String>,
+}
+
+/// The writes that make way for one saved object. The caller stops at the first that fails.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Replacement {
+    /// Merge patches with the UID and the resourceVersion as preconditions, in their order.
+    pub patches: Vec<(Target, Value)>,
+    /// Whether this version of the newcomer is deleted afterwards, with the Orphan policy.
+    pub deletes: bool,
+    /// What happens, as a clause for the user.
+    pub description: String,
+}
+
+/// `volumes` are those that name a claim in the item's namespace.
+pub(crate) fn newcomer(view: &View<'_>, item: &Item, volumes: &[Value]) -> Option<Newcomer> {
+    view.restored(&item.key).filter(|_| !view.is_going(&item.key))?;
+    let was_replaced = annotation(&item.object, REPLACED).is_some();
+    let live = view.live.object(&item.key).filter(|live| was_replaced || !is_same(&item.object, live))?;
+    let target = view.live.target(&item.key, "v1")?;
+    let replacement = match item.key.kind() {
+        CLAIM => of_claim(view, item, live, volumes)?,
+        // Without a UID, the file is a manifest, and the live object may be the only one that has ever existed.
+        SECRET | ("", "ConfigMap") if !uid(&item.object).is_empty() => Ok(of_data(item, live, &target)?),
+        _ => return None,
+    };
+    let finalizer =
+        elements(&live["metadata"]["finalizers"]).iter().map(text).find(|name| *name != CLAIM_PROTECTION);
+    let replacement = replacement.and_then(|replacement| match finalizer.filter(|_| replacement.deletes) {
+        Some(name) => Err(format!("it would have to be deleted, and its finalizer {name} may destroy data")),
+        None => Ok(replacement),
+    });
+    let mut object = live.clone();
+    set(&mut object, &["metadata", "annotations", REPLACED], "true");
+    Some(Newcomer { key: item.key.clone(), target, object, replacement })
+}
+
+fn of_data(item: &Item, live: &Value, target: &Target) -> Option<Replacement> {
+    let saved = &item.object;
+    // An old token is not valid, and an old record of Helm does not describe what is installed now.
+    let is_current = token_account(item).is_some() || label(saved, "owner") == Some("helm");
+    let mut patch = patch_for(live);
+    for field in ["data", "binaryData"] {
+        let keys = [saved, live]
+            .into_iter()
+            .filter_map(|object| object[field].as_object())
+            .flat_map(|data| data.keys());
+        for key in keys.filter(|key| saved[field][key] != live[field][key]) {
+            set(&mut patch, &[field, key], saved[field][key].clone());
+        }
+    }
+    if is_current || patch == patch_for(live) {
+        return None;
+    }
+    Some(if live["immutable"] == true || live["type"] != saved["type"] {
+        let description = "cannot be changed, so it is deleted and created again; its dependents stay".into();
+        Replacement { patches: Vec::new(), deletes: true, description }
+    } else {
+        let description = "gets the saved data; restart the pods that have read the present data".into();
+        Replacement { patches: vec![(target.clone(), patch)], deletes: false, description }
+    })
+}
+
+fn of_claim(
+    view: &View<'_>,
+    item: &Item,
+    live: &Value,
+    volumes: &[Value],
+) -> Option<Result<Replacement, String>> {
+    let old_key = volume_of(item)?;
+    let old = view.live.object(&old_key)?;
+    let LastStep::Detached(_) = last_step(item, live, &old_key, old)? else { return None };
+    let new_key = Key::new(VOLUME, "", text(&live["spec"]["volumeName"]));
+    let is_new =
+        |it: &&Value| it["metadata"]["name"] == new_key.name && it["spec"]["claimRef"]["uid"] == uid(live);
+    let Some(new) = volumes.iter().find(is_new) else {
+        return Some(Err(format!("{new_key} was not found bound to it, and so cannot be retained")));
+    };
+    let needs_retain = Reclaim::of(new).destroys_data();
+    let doubt = placeholder_reason(new)
+        .map(String::from)
+        .or_else(|| managed_reason(new, &[]).filter(|_| needs_retain));
+    if let Some(doubt) = doubt {
+        return Some(Err(format!("{new_key} cannot be retained: {doubt}")));
+    }
+    if !new["metadata"]["deletionTimestamp"].is_null() {
+        return Some(Err(format!("{new_key} is terminating, and would go with it")));
+    }
+    // An empty patch still proves that the policy has not changed since the plan.
+    let retain = if needs_retain { KeptVolume::retain(new) } else { patch_for(new) };
+    // The next claim of this name gets the old volume, even if a StatefulSet creates it.
+    let mut reserve = patch_for(old);
+    set(&mut reserve, &["spec", "claimRef"], json!({"uid": null, "resourceVersion": null}));
+    Some(Ok(Replacement {
+        patches: vec![
+            (view.live.target(&new_key, "v1")?, retain),
+            (view.live.target(&old_key, "v1")?, reserve),
+        ],
+        deletes: true,
+        description: format!(
+            "is deleted, and created again with {old_key}; its present data stays in {new_key}, with the policy Retain"
+        ),
+    }))
+}

@@ -1,0 +1,56 @@
+//! The server does not record when it removes an object. The writes before and after that often have a time.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use crate::object::{seconds, version_of};
+use crate::record::Record;
+
+/// The times of some versions, in seconds since the Unix epoch.
+#[derive(Clone, Debug, Default)]
+pub struct Clock(BTreeMap<u64, i64>);
+
+/// The bounds of an unknown time, in seconds since the Unix epoch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Period {
+    /// 0 if nothing is known.
+    pub earliest_s: i64,
+    /// Never before `earliest_s`.
+    pub latest_s: i64,
+}
+
+impl Clock {
+    /// Records when a version was written.
+    pub fn mark(&mut self, version: u64, time_s: Option<i64>) {
+        self.0.extend(time_s.map(|time_s| (version, time_s)));
+    }
+
+    /// Records the last renewal of a whole Lease.
+    pub fn mark_lease(&mut self, lease: &Value) {
+        self.mark(version_of(lease), seconds(&lease["spec"]["renewTime"]));
+    }
+
+    /// Adds the times of `other`.
+    pub fn merge(&mut self, other: Clock) {
+        self.0.extend(other.0);
+    }
+
+    /// When a write after the version `after`, and up to the version `by`, was made.
+    pub fn between(&self, after: u64, by: u64, now_s: i64) -> Period {
+        let earliest_s = self.0.range(..=after).next_back().map_or(0, |(_, time_s)| *time_s).min(now_s);
+        // A Lease can be changed without being renewed, and then has an old time.
+        let next = self.0.range(by..).map(|(_, time_s)| *time_s).find(|time_s| earliest_s <= *time_s);
+        Period { earliest_s, latest_s: next.unwrap_or(now_s).min(now_s) }
+    }
+
+    /// When the deletion of an object began.
+    pub fn deletion(&self, record: &Record, now_s: i64) -> Period {
+        if let Some(time_s) = record.deleted_s {
+            return Period { earliest_s: time_s, latest_s: time_s };
+        }
+        let Period { earliest_s, latest_s } =
+            self.between(record.before(), record.deleted_by.unwrap_or(u64::MAX), now_s);
+        Period { earliest_s: earliest_s.max(record.created_s.unwrap_or(0)).min(latest_s), latest_s }
+    }
+}

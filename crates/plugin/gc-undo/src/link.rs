@@ -1,0 +1,85 @@
+//! The ways in which the deletion of one object leads to that of another.
+
+use gc_graph::group_of;
+use gc_loss::{Question, Reclaim, Reference};
+use serde_json::Value;
+
+use crate::object::{elements, release_status, text, uid_of};
+
+/// A *leader* takes a *follower* along if both have the same link.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Link {
+    /// The UID of an owner.
+    Owner(String),
+    /// The UID of the claim of a volume.
+    Claim(String),
+    Namespace(String),
+    /// The API group and the kind of a definition.
+    Kind(String, String),
+    /// The namespace and the name of a Helm release.
+    Release(String, String),
+    /// The UID of the service account of a token.
+    Account(String),
+    /// The follower itself, as an inventory lists it.
+    Listed(Reference),
+    /// The namespace and the name of a Service and its Endpoints.
+    Service(String, String),
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Owner {
+    pub(crate) uid: String,
+    pub(crate) kind: Link,
+}
+
+pub(crate) fn owners(object: &Value) -> Vec<Owner> {
+    let owner = |reference: &Value| Owner {
+        uid: text(&reference["uid"]).into(),
+        kind: Link::Kind(group_of(text(&reference["apiVersion"])).into(), text(&reference["kind"]).into()),
+    };
+    elements(&object["metadata"]["ownerReferences"]).iter().map(owner).collect()
+}
+
+/// The links of a follower, other than those that its name and its owners give.
+pub(crate) fn of_follower(id: &Reference, object: &Value) -> Vec<Link> {
+    let annotation = |key: &str| object["metadata"]["annotations"][key].as_str().map(String::from);
+    let release = match release_status(object) {
+        Some(_) => Some((id.namespace.clone(), text(&object["metadata"]["labels"]["name"]).into())),
+        None if annotation("helm.sh/resource-policy").is_some() => None,
+        None => annotation("meta.helm.sh/release-namespace").zip(annotation("meta.helm.sh/release-name")),
+    };
+    let built_in = match (&*id.group, &*id.kind) {
+        ("", "Secret") => annotation("kubernetes.io/service-account.uid").map(Link::Account),
+        ("", "Endpoints") => Some(Link::Service(id.namespace.clone(), id.name.clone())),
+        ("", "PersistentVolume") if Reclaim::of(object).destroys_data() => {
+            object["spec"]["claimRef"]["uid"].as_str().map(|uid| Link::Claim(uid.into()))
+        }
+        _ => None,
+    };
+    release.map(|(namespace, name)| Link::Release(namespace, name)).into_iter().chain(built_in).collect()
+}
+
+/// The links of a whole object as a leader, other than as an owner.
+pub(crate) fn of_leader(id: &Reference, object: &Value) -> Vec<Link> {
+    let spec = &object["spec"];
+    let mut links = match (&*id.group, &*id.kind) {
+        ("", "Namespace") => vec![Link::Namespace(id.name.clone())],
+        ("", "PersistentVolumeClaim") => vec![Link::Claim(uid_of(object).into())],
+        ("", "ServiceAccount") => vec![Link::Account(uid_of(object).into())],
+        ("", "Service") => vec![Link::Service(id.namespace.clone(), id.name.clone())],
+        ("apiextensions.k8s.io", "CustomResourceDefinition") => {
+            vec![Link::Kind(text(&spec["group"]).into(), text(&spec["names"]["kind"]).into())]
+        }
+        _ => Vec::new(),
+    };
+    let (listed, release) = gc_loss::pruned_by(object);
+    for entry in listed {
+        // An inventory does not say whether a kind has namespaces.
+        links.push(Link::Listed(Reference { namespace: String::new(), ..entry.clone() }));
+        links.push(Link::Listed(entry));
+    }
+    if let Some(Question::Release { namespace, name }) = release {
+        links.push(Link::Release(namespace, name));
+    }
+    links
+}

@@ -1,0 +1,156 @@
+//! What is known about the life of one object. All versions are resourceVersions of the server's storage.
+
+use std::collections::BTreeMap;
+
+use gc_graph::group_of;
+use gc_loss::Reference;
+use serde_json::Value;
+
+use crate::link::{self, Link, Owner};
+use crate::object::{
+    deletion_time_s, elements, is_being_deleted, is_uninstalled, revive, seconds, text, uid_of, version_of,
+};
+use crate::routine::is_routine;
+
+/// Records by their UIDs.
+pub type Records = BTreeMap<String, Record>;
+
+/// One object. It is *intact* until its deletion begins.
+#[derive(Clone, Debug)]
+pub struct Record {
+    /// Its kind and name.
+    pub id: Reference,
+    /// The API version in which it was read.
+    pub api_version: String,
+    /// Its UID.
+    pub uid: String,
+    /// The last version at which it is known to have been intact.
+    pub intact_at: Option<u64>,
+    /// The first version at which its deletion is known to have begun.
+    pub deleted_by: Option<u64>,
+    /// The first version at which it is known to have been gone.
+    pub gone_by: Option<u64>,
+    /// Whether another object has its name now.
+    pub is_recreated: bool,
+    /// Whether it was deleted with the Orphan policy.
+    pub orphans: bool,
+    /// Whether a cluster deletes such objects all day.
+    pub is_routine: bool,
+    /// The Helm release whose uninstallation has begun with this object.
+    pub release: Option<String>,
+    pub(crate) created_s: Option<i64>,
+    pub(crate) deleted_s: Option<i64>,
+    pub(crate) owners: Vec<Owner>,
+    pub(crate) follows: Vec<Link>,
+    pub(crate) leads: Vec<Link>,
+    /// The whole object. Text takes a fraction of the memory of a [`Value`].
+    json: Option<String>,
+}
+
+impl Record {
+    /// The record of an object that was listed at `version`. Its metadata, `apiVersion` and `kind` are enough.
+    pub fn listed(object: &Value, version: u64) -> Record {
+        let (metadata, api_version) = (&object["metadata"], text(&object["apiVersion"]));
+        let id = Reference {
+            group: group_of(api_version).into(),
+            kind: text(&object["kind"]).into(),
+            namespace: text(&metadata["namespace"]).into(),
+            name: text(&metadata["name"]).into(),
+        };
+        let mut record = Record {
+            api_version: api_version.into(),
+            uid: uid_of(object).into(),
+            intact_at: None,
+            deleted_by: None,
+            gone_by: None,
+            is_recreated: false,
+            orphans: false,
+            is_routine: is_routine(&id, object),
+            release: None,
+            created_s: seconds(&metadata["creationTimestamp"]),
+            deleted_s: None,
+            owners: link::owners(object),
+            follows: link::of_follower(&id, object),
+            leads: Vec::new(),
+            json: None,
+            id,
+        };
+        record.observe(object, version);
+        record
+    }
+
+    /// Records that the object had this metadata at `version`.
+    pub fn observe(&mut self, object: &Value, version: u64) {
+        self.orphans |= elements(&object["metadata"]["finalizers"]).iter().any(|name| name == "orphan");
+        if !is_being_deleted(object) {
+            self.intact_at = self.intact_at.max(Some(version));
+            return;
+        }
+        lower(&mut self.deleted_by, version_of(object));
+        self.deleted_s = self.deleted_s.or(deletion_time_s(object));
+        if is_uninstalled(object) {
+            self.release = object["metadata"]["labels"]["name"].as_str().map(String::from);
+        }
+    }
+
+    /// Records that the object no longer existed at `version`.
+    pub fn observe_absence(&mut self, version: u64) {
+        lower(&mut self.deleted_by, version);
+        lower(&mut self.gone_by, version);
+    }
+
+    /// Keeps the whole object, as it is to be restored.
+    pub fn set_object(&mut self, object: &Value) {
+        self.owners = link::owners(object);
+        self.follows = link::of_follower(&self.id, object);
+        self.leads = link::of_leader(&self.id, object);
+        self.is_routine = is_routine(&self.id, object);
+        self.json = Some(object.to_string());
+    }
+
+    /// Whether more than the metadata was read.
+    pub fn has_object(&self) -> bool {
+        self.json.is_some()
+    }
+
+    /// The whole object, without the marks of its deletion.
+    pub fn object(&self) -> Option<Value> {
+        let mut object = serde_json::from_str(self.json.as_ref()?).ok()?;
+        revive(&mut object);
+        Some(object)
+    }
+
+    /// Whether the object is of this built-in kind without an API group.
+    pub fn is_core(&self, kind: &str) -> bool {
+        self.id.group.is_empty() && self.id.kind == kind
+    }
+
+    /// Whether the object is a CustomResourceDefinition.
+    pub fn is_definition(&self) -> bool {
+        self.id.group == "apiextensions.k8s.io" && self.id.kind == "CustomResourceDefinition"
+    }
+
+    /// The version just before the deletion, as far as that is known.
+    pub fn before(&self) -> u64 {
+        self.intact_at.unwrap_or(self.deleted_by.unwrap_or(0).saturating_sub(1))
+    }
+
+    /// Whether the very write that began the deletion is known.
+    pub fn is_exact(&self) -> bool {
+        self.intact_at.is_some_and(|version| version.checked_add(1) == self.deleted_by)
+    }
+
+    /// The namespace to which its followers are confined, apart from cluster-scoped ones. Empty if they can be anywhere.
+    pub fn reach(&self) -> &str {
+        let lists_others = self.leads.iter().any(|link| matches!(link, Link::Listed(_) | Link::Release(..)));
+        match self.is_core("Namespace") {
+            _ if lists_others || self.release.is_some() => "",
+            true => &self.id.name,
+            false => &self.id.namespace,
+        }
+    }
+}
+
+fn lower(bound: &mut Option<u64>, version: u64) {
+    *bound = Some(bound.map_or(version, |old| old.min(version)));
+}

@@ -1,0 +1,48 @@
+//! Turns the past events of a watch into records.
+
+use serde_json::Value;
+
+use crate::clock::Clock;
+use crate::object::{deletion_time_s, is_being_deleted, seconds, uid_of, version_of};
+use crate::record::{Record, Records};
+
+/// The events of one resource so far.
+#[derive(Default)]
+pub struct Replay {
+    records: Records,
+    clock: Clock,
+}
+
+impl Replay {
+    /// Adds the next event. `kind` is `ADDED`, `MODIFIED` or `DELETED`, and `object` is whole.
+    pub fn apply(&mut self, kind: &str, object: &Value) {
+        let (uid, version) = (uid_of(object), version_of(object));
+        let previous = version.saturating_sub(1);
+        if kind == "ADDED" {
+            self.clock.mark(version, seconds(&object["metadata"]["creationTimestamp"]));
+        }
+        // `helm rollback` makes the record of a release intact again.
+        if !is_being_deleted(object) {
+            self.records.remove(uid);
+        }
+        let record = self.records.entry(uid.into()).or_insert_with(|| {
+            let mut record = Record::listed(object, previous);
+            record.set_object(object);
+            record
+        });
+        if is_being_deleted(object) && record.deleted_by.is_none() {
+            record.intact_at = Some(previous);
+            self.clock.mark(version, deletion_time_s(object));
+        }
+        record.observe(object, previous);
+        if kind == "DELETED" {
+            record.observe_absence(version);
+        }
+    }
+
+    /// The objects whose deletion has begun, and the times that the events tell.
+    pub fn finish(mut self) -> (Records, Clock) {
+        self.records.retain(|_, record| record.deleted_by.is_some());
+        (self.records, self.clock)
+    }
+}

@@ -1,0 +1,210 @@
+//! Measures which versions the server still has, and lists objects at them.
+
+use std::sync::{Mutex, PoisonError};
+
+use gc_client::{ApiResource, Client, Error, ListQuery};
+use gc_threads::{for_each_in_parallel, lock};
+use gc_undo::search::{first_version, samples};
+use gc_undo::{Clock, Record};
+use serde_json::Value;
+
+use crate::findings::{Findings, Gap};
+use crate::watch;
+
+/// The maximum number of concurrent lists.
+pub(crate) const LISTS_MAX: usize = 16;
+/// The same for watches, each of which is idle for a second. macOS allows 256 open files.
+pub(crate) const WATCHES_MAX: usize = 64;
+/// Rust's default, because these threads parse whole objects.
+const STACK_BYTES: usize = 2 << 20;
+/// With ten minutes of history, this gives a time for every 10 s.
+const LEASE_SAMPLES: u32 = 60;
+/// A list of one name is cheap. No object needs to have it.
+const PROBE_NAME: &str = "kubectl-gc-probe";
+
+/// The objects of one resource that are read together.
+#[derive(Clone, Copy, Debug)]
+pub struct Place<'a> {
+    pub(crate) resource: &'a ApiResource,
+    pub(crate) namespace: &'a str,
+    pub(crate) name: &'a str,
+}
+
+impl<'a> Place<'a> {
+    /// All objects in a namespace, or in all if it is empty. It is ignored for a cluster-scoped resource.
+    pub fn new(resource: &'a ApiResource, namespace: &'a str) -> Place<'a> {
+        Place { resource, namespace: if resource.namespaced { namespace } else { "" }, name: "" }
+    }
+
+    /// Only the objects of one name, or all if it is empty.
+    pub fn named(self, name: &'a str) -> Place<'a> {
+        Place { name, ..self }
+    }
+
+    pub(crate) fn query(&self, version: Option<u64>, is_metadata_enough: bool) -> ListQuery<'a> {
+        ListQuery { namespace: self.namespace, name: self.name, version, is_metadata_enough }
+    }
+}
+
+/// The recent past of one API server.
+pub struct Past {
+    pub(crate) client: Client,
+    /// One version of each resource that the server has.
+    pub resources: Vec<ApiResource>,
+    /// The oldest version that could be listed when the past was opened.
+    pub oldest: u64,
+    pub(crate) newest: u64,
+    home: String,
+    progress: Box<dyn Fn(usize, usize) + Sync>,
+}
+
+/// The server's present version, and the first of `resources` that the user may list in the namespace `home`.
+///
+/// # Errors
+///
+/// If none can be listed.
+pub fn current_version<'a>(
+    client: &Client,
+    resources: &'a [ApiResource],
+    home: &'a str,
+) -> Result<(u64, Place<'a>), Error> {
+    let mut first_error = None;
+    for resource in resources.iter().filter(|resource| is_restorable(resource)) {
+        let probe = Place::new(resource, home).named(PROBE_NAME);
+        match client.list_selected(resource, probe.query(None, true), &mut drop) {
+            Ok(Some(version)) => return Ok((version, probe)),
+            Ok(None) => {}
+            Err(error @ Error::Status(_)) => first_error = first_error.or(Some(error)),
+            Err(error) => return Err(error),
+        }
+    }
+    let cause = "no list has a number as its resourceVersion".into();
+    Err(first_error.unwrap_or(Error::Decode { request: "GET".into(), cause }))
+}
+
+/// Events and Leases are of no use later, change all the time, and often have a storage of their own.
+fn is_restorable(resource: &ApiResource) -> bool {
+    let name = (&*resource.group, &*resource.resource);
+    resource.can_list
+        && resource.can_delete
+        && !matches!(name, ("" | "events.k8s.io", "events") | ("coordination.k8s.io", "leases"))
+        // Before 1.22, this group served the objects of other groups a second time.
+        && resource.group != "extensions"
+}
+
+impl Past {
+    /// Measures how far back the server can list. The namespace `home` is read where the user may not read all.
+    /// `progress` receives the number of finished reads and their total.
+    ///
+    /// # Errors
+    ///
+    /// If nothing can be listed.
+    pub fn open(
+        client: &Client,
+        resources: Vec<ApiResource>,
+        home: &str,
+        progress: impl Fn(usize, usize) + Sync + 'static,
+    ) -> Result<Past, Error> {
+        let (newest, probe) = current_version(client, &resources, home)?;
+        let oldest = first_version(1, newest, |version| {
+            match client.list_selected(probe.resource, probe.query(Some(version), true), &mut drop) {
+                Ok(_) => Ok(true),
+                // The watch cache may still work if a server refuses old versions in its own way.
+                Err(Error::Status(_) | Error::Decode { .. }) => Ok(false),
+                Err(error) => Err(error),
+            }
+        })?;
+        Ok(Past {
+            client: client.clone(),
+            resources,
+            oldest,
+            newest,
+            home: home.into(),
+            progress: Box::new(progress),
+        })
+    }
+
+    /// Every resource in a namespace, or in the whole cluster if that is empty.
+    pub fn places<'p>(&'p self, namespace: &'p str) -> impl Iterator<Item = Place<'p>> {
+        let is_wanted = move |it: &&ApiResource| is_restorable(it) && (it.namespaced || namespace.is_empty());
+        self.resources.iter().filter(is_wanted).map(move |resource| Place::new(resource, namespace))
+    }
+
+    /// The resource of a kind, if the server has it.
+    pub fn resource(&self, group: &str, kind: &str) -> Option<&ApiResource> {
+        self.resources.iter().find(|resource| resource.kind == kind && resource.group == group)
+    }
+
+    /// Where the object of a record was.
+    pub fn place_of<'p>(&'p self, Record { id, .. }: &'p Record) -> Option<Place<'p>> {
+        Some(Place::new(self.resource(&id.group, &id.kind)?, &id.namespace).named(&id.name))
+    }
+
+    /// The times at which the control plane has renewed its Leases. It is empty if they cannot be read.
+    pub fn lease_clock(&self) -> Clock {
+        let Some(leases) = self.resource("coordination.k8s.io", "Lease") else { return Clock::default() };
+        let (place, clock) = (Place::new(leases, "kube-system"), Mutex::new(Clock::default()));
+        let mark = |lease: Value| lock(&clock).mark_lease(&lease);
+        let listed = self.list(place, None, false, &mut &mark);
+        let later =
+            current_version(&self.client, &self.resources, &self.home).map_or(0, |(version, _)| version);
+        // The versions of another storage say nothing about this one.
+        if !listed.is_ok_and(|version| (self.newest..=later).contains(&version)) {
+            return Clock::default();
+        }
+        let versions = samples(self.oldest, self.newest, LEASE_SAMPLES).into_iter().map(Some);
+        // An error only makes the times less precise.
+        in_parallel([None].into_iter().chain(versions).collect(), LISTS_MAX, |version| match version {
+            None => drop(watch::replay(
+                &self.client,
+                place.resource,
+                place.query(None, false),
+                self.oldest..later,
+                &mut |_, lease| mark(lease),
+            )),
+            version => drop(self.list(place, version, false, &mut &mark)),
+        });
+        clock.into_inner().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the version of the list.
+    pub(crate) fn list(
+        &self,
+        place: Place<'_>,
+        version: Option<u64>,
+        is_metadata_enough: bool,
+        sink: &mut dyn FnMut(Value),
+    ) -> Result<u64, Gap> {
+        let listed =
+            self.client.list_selected(place.resource, place.query(version, is_metadata_enough), sink)?;
+        Ok(listed.unwrap_or(self.newest))
+    }
+
+    /// Calls `read` for each place, and merges what it has found, also before an error.
+    pub(crate) fn read_each(
+        &self,
+        places: Vec<Place<'_>>,
+        threads: usize,
+        read: impl Fn(Place<'_>, &mut Findings) -> Result<(), Gap> + Sync,
+    ) -> Findings {
+        let (total, all) = (places.len(), Mutex::new((0, Findings::default())));
+        in_parallel(places, threads, |place| {
+            let mut found = Findings::default();
+            let mut result = read(place, &mut found);
+            if result == Err(Gap::Forbidden) && place.resource.namespaced && place.namespace.is_empty() {
+                result =
+                    read(Place { namespace: &self.home, ..place }, &mut found).and(Err(Gap::OtherNamespaces));
+            }
+            found.gaps.extend(result.err().map(|gap| (place.resource.to_string(), gap)));
+            let (done, all) = &mut *lock(&all);
+            all.merge(found);
+            *done += 1;
+            (self.progress)(*done, total);
+        });
+        all.into_inner().unwrap_or_else(PoisonError::into_inner).1
+    }
+}
+
+pub(crate) fn in_parallel<T: Send>(items: Vec<T>, threads: usize, handle: impl Fn(T) + Sync) {
+    for_each_in_parallel(items.into_iter(), threads, "past", STACK_BYTES, handle);
+}

@@ -1,0 +1,139 @@
+//! Reads the objects as they were at one version, and what has become of each.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Mutex;
+
+use gc_threads::lock;
+use gc_undo::{Links, Record, Records, is_being_deleted, uid_of};
+
+use crate::findings::{Findings, Gap};
+use crate::server::{LISTS_MAX, Past, Place, WATCHES_MAX, in_parallel};
+
+/// With more namespaces than this, one list of the whole cluster is faster.
+const NAMESPACES_MAX: usize = 8;
+
+impl Past {
+    /// The objects that may have gone with `roots`, as they were just before. The members and survivors of the deletion
+    /// are whole. `earlier` is the result of a scan, and stands in for what can no longer be read.
+    pub fn around(&self, roots: &[&Record], earlier: &Records) -> Findings {
+        let version = roots.iter().map(|root| root.before()).min().unwrap_or(self.newest).max(1);
+        let records = roots.iter().map(|&root| (root.uid.clone(), root.clone())).collect();
+        let mut found = Findings { records, ..Findings::default() };
+        let (mut listed, mut asked) = (BTreeSet::new(), BTreeSet::new());
+        // Only the whole object shows what else it takes along.
+        loop {
+            let links = Links::new(&found.records);
+            let members = links.members(roots.iter().map(|root| &*root.uid));
+            let wanted = links.survivors(&members).into_iter().chain(members.iter().copied());
+            let unread = wanted.filter(|record| !record.has_object() && asked.insert(record.uid.clone()));
+            let unread: BTreeSet<String> = unread.map(|record| record.uid.clone()).collect();
+            let mut places = self.reach(&members);
+            places.retain(|Place { resource, namespace, .. }| {
+                !listed.contains(&resource.path("", "")) && listed.insert(resource.path(namespace, ""))
+            });
+            if places.is_empty() && unread.is_empty() {
+                return found;
+            }
+            let more = self.since(version, places, roots.iter().all(|root| root.intact_at.is_some()));
+            self.fill_in(&mut found, &unread);
+            found.merge(more);
+            for record in earlier.values() {
+                let is_lacking = found.records.get(&record.uid).is_none_or(|known| !known.has_object());
+                if is_lacking
+                    && self
+                        .place_of(record)
+                        .is_some_and(|it| found.gaps.contains_key(&it.resource.to_string()))
+                {
+                    found.records.insert(record.uid.clone(), record.clone());
+                }
+            }
+        }
+    }
+
+    /// Where the followers of `members` can be.
+    fn reach<'p>(&'p self, members: &[&'p Record]) -> Vec<Place<'p>> {
+        let namespaces: BTreeSet<&str> = members.iter().map(|member| member.reach()).collect();
+        if namespaces.contains("") || NAMESPACES_MAX < namespaces.len() {
+            return self.places("").collect();
+        }
+        let has_namespace = members.iter().any(|member| member.is_core("Namespace"));
+        let cluster_scoped = self.places("").filter(|place| has_namespace && !place.resource.namespaced);
+        namespaces.into_iter().flat_map(|namespace| self.places(namespace)).chain(cluster_scoped).collect()
+    }
+
+    /// The whole objects in `namespaces` that existed at `version`, were deleted since, and are wanted. `is_wanted` is
+    /// asked with the metadata, and again with the whole object.
+    pub fn deleted_since(
+        &self,
+        version: u64,
+        namespaces: &BTreeSet<String>,
+        is_wanted: impl Fn(&Record) -> bool,
+    ) -> Findings {
+        let places = match namespaces.len() {
+            0..=NAMESPACES_MAX => namespaces.iter().flat_map(|namespace| self.places(namespace)).collect(),
+            _ => self.places("").collect(),
+        };
+        let mut found = self.since(version, places, true);
+        found.records.retain(|_, record| {
+            Some(version) < record.deleted_by
+                && namespaces.contains(&record.id.namespace)
+                && is_wanted(record)
+        });
+        let unread = found.records.values().filter(|it| !it.has_object()).map(|it| it.uid.clone()).collect();
+        self.fill_in(&mut found, &unread);
+        found.records.retain(|_, record| is_wanted(record));
+        found
+    }
+
+    /// Compares `version` with the present. The watch cache is read instead if that has expired, or if a deletion may
+    /// have begun before it, so that it is not `is_intact`.
+    fn since(&self, version: u64, places: Vec<Place<'_>>, is_intact: bool) -> Findings {
+        let threads = if is_intact && self.oldest <= version { LISTS_MAX } else { WATCHES_MAX };
+        self.read_each(places, threads, |place, found| {
+            match if is_intact { self.compare(place, version) } else { Err(Gap::Expired) } {
+                Err(Gap::Expired) if self.read_history(place, found)? <= version => Ok(()),
+                compared => compared.map(|records| found.records = records),
+            }
+        })
+    }
+
+    fn compare(&self, place: Place<'_>, version: u64) -> Result<Records, Gap> {
+        let (mut gone, mut present) = (Records::new(), Records::new());
+        self.list(place, Some(version), true, &mut |object| {
+            if !is_being_deleted(&object) {
+                gone.insert(uid_of(&object).into(), Record::listed(&object, version));
+            }
+        })?;
+        if gone.is_empty() {
+            return Ok(gone);
+        }
+        let now = self.list(place, None, true, &mut |object| {
+            if let Some((uid, mut record)) = gone.remove_entry(uid_of(&object)) {
+                record.observe(&object, version);
+                present.insert(uid, record);
+            }
+        })?;
+        gone.values_mut().for_each(|record| record.observe_absence(now));
+        present.append(&mut gone);
+        Ok(present)
+    }
+
+    /// Reads the whole objects with these UIDs, each at the version at which it was listed.
+    fn fill_in(&self, found: &mut Findings, uids: &BTreeSet<String>) {
+        let mut lists: BTreeMap<_, Vec<&mut Record>> = BTreeMap::new();
+        for record in found.records.values_mut().filter(|record| uids.contains(&record.uid)) {
+            lists
+                .entry((record.id.group.clone(), record.id.kind.clone(), record.intact_at))
+                .or_default()
+                .push(record);
+        }
+        let gaps = Mutex::new(&mut found.gaps);
+        in_parallel(lists.into_iter().collect(), LISTS_MAX, |((group, kind, version), records)| {
+            if let Some(resource) = self.resource(&group, &kind)
+                && let Err(gap) = self.read_objects(Place::new(resource, ""), version, records)
+            {
+                lock(&gaps).insert(resource.to_string(), gap);
+            }
+        });
+    }
+}

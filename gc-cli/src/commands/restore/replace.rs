@@ -1,0 +1,91 @@
+//! `--replace`: shows, saves and sends what [`gc_restore::Restore::newcomers`] has decided.
+
+use std::io::{self, Write};
+use std::path::Path;
+
+use gc_client::Error;
+use gc_core::Propagation;
+use gc_graph::Uid;
+use gc_restore::Newcomer;
+use serde_json::Value;
+
+use super::print::count;
+use crate::cluster::Cluster;
+use crate::commands::shared::driver::{DeleteOptions, Sender};
+use crate::commands::shared::mounts::{Mounted, controller_of, pods_of};
+use crate::commands::shared::save::{Saved, save_copies};
+use crate::output::failure::Failure;
+use crate::output::report::Report;
+use crate::output::text::{self, printable};
+
+pub(super) fn name(cluster: &Cluster, Newcomer { key, .. }: &Newcomer) -> String {
+    text::name(&key.kind, "v1", &key.namespace, &key.name, &cluster.namespace)
+}
+
+pub(super) fn description(newcomer: &Newcomer) -> &str {
+    newcomer.replacement.as_ref().map_or("", |replacement| &replacement.description)
+}
+
+fn claims(newcomers: &[Newcomer]) -> impl Iterator<Item = Mounted<'_>> {
+    let keys =
+        newcomers.iter().map(|newcomer| &newcomer.key).filter(|key| key.kind == "PersistentVolumeClaim");
+    keys.map(|key| Mounted { namespace: &key.namespace, claim: &key.name, is_reserved: true })
+}
+
+pub(super) fn show(cluster: &Cluster, newcomers: &[Newcomer], out: &mut Report<'_>) -> io::Result<()> {
+    if newcomers.is_empty() {
+        return Ok(());
+    }
+    out.separate();
+    writeln!(out, "Save and replace {}", count(newcomers.len()))?;
+    for newcomer in newcomers {
+        writeln!(out, "  {}", printable(&format!("{}: {}", name(cluster, newcomer), description(newcomer))))?;
+    }
+    for claim in claims(newcomers) {
+        claim.advise(cluster, pods_of(cluster, claim.namespace, claim.claim).as_deref(), out);
+    }
+    Ok(())
+}
+
+pub(super) fn save(
+    cluster: &Cluster,
+    newcomers: &[Newcomer],
+    path: Option<&Path>,
+    out: &mut Report<'_>,
+) -> Result<Saved, Failure> {
+    let pods = claims(newcomers).filter_map(|claim| pods_of(cluster, claim.namespace, claim.claim)).flatten();
+    let pods: Vec<Value> = pods.filter(|pod| controller_of(pod).is_none()).collect();
+    let saved =
+        save_copies(cluster, newcomers.iter().map(|it| it.object.clone()).chain(pods.iter().cloned()), path)?;
+    let command = saved.undo_command(out.style);
+    out.advise(&format!("{} To change back:", saved.summary()), &format!("{command} --replace"));
+    if !pods.is_empty() {
+        out.advise("To create the stopped pods again afterwards:", &format!("{command} pods"));
+    }
+    out.print(cluster)?;
+    Ok(saved)
+}
+
+pub(super) fn send(
+    sender: &Sender,
+    Newcomer { target, object, replacement, .. }: &Newcomer,
+) -> Result<(), String> {
+    let (replacement, metadata) = (replacement.as_ref()?, &object["metadata"]);
+    let describe = |error: Error| match error {
+        Error::Status(status) if status.code == 409 => {
+            "it or its volume has changed since the plan was made".into()
+        }
+        error => error.to_string(),
+    };
+    replacement
+        .patches
+        .iter()
+        .try_for_each(|(target, patch)| sender.patch(target, patch).map(drop))
+        .map_err(describe)?;
+    if !replacement.deletes {
+        return Ok(());
+    }
+    let [uid, version] = ["uid", "resourceVersion"].map(|field| metadata[field].as_str().unwrap_or_default());
+    let options = DeleteOptions { policy: Propagation::Orphan, grace_period_s: None, version: Some(version) };
+    sender.delete(target, &Uid::new(uid), options).map_err(describe)
+}

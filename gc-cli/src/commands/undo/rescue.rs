@@ -1,0 +1,145 @@
+//! Retains the volumes of deleted claims while they still exist.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use gc_client::{ApiResource, Error};
+use gc_core::Target;
+use gc_loss::{KeptVolume, Reclaim};
+use gc_undo::disks::Storage;
+use gc_undo::{Record, uid_of};
+use serde_json::Value;
+
+use crate::args::Confirmation;
+use crate::cluster::Cluster;
+use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
+use crate::output::failure::{Failure, Kind};
+use crate::output::report::Report;
+
+/// The volume controller changes a volume when its claim goes, so a patch can meet a conflict.
+const ATTEMPTS_MAX: usize = 5;
+
+pub(super) struct Rescuer<'a> {
+    confirmation: &'a Confirmation,
+    /// The UIDs of the volumes in the last question. The same question is not asked twice.
+    offered: BTreeSet<String>,
+}
+
+impl<'a> Rescuer<'a> {
+    pub(super) fn new(confirmation: &'a Confirmation) -> Rescuer<'a> {
+        Rescuer { confirmation, offered: BTreeSet::new() }
+    }
+
+    /// Offers to retain the volumes of `members`, and returns all of them as they are afterwards. `None` if volumes
+    /// cannot be listed.
+    pub(super) fn run(
+        &mut self,
+        cluster: &mut Cluster,
+        members: &[&Record],
+        driver: Driver<'_>,
+        out: &mut Report<'_>,
+    ) -> Result<Option<Vec<Value>>, Failure> {
+        let Some((storage, resource)) =
+            Storage::among(members).zip(cluster.built_in("", "persistentvolumes"))
+        else {
+            return Ok(Some(Vec::new()));
+        };
+        let Some(volumes) = cluster.noting(resource, cluster.list_volumes(|volume| storage.has(volume)))
+        else {
+            return Ok(None);
+        };
+        let (volumes, safe): (Vec<_>, Vec<_>) =
+            volumes.into_iter().partition(|it| Reclaim::of(it).destroys_data());
+        let offered: BTreeSet<String> = volumes.iter().map(|volume| uid_of(volume).into()).collect();
+        let mut rescue = Rescue { resource: Arc::new(resource.clone()), volumes };
+        if !offered.is_empty() && offered != self.offered {
+            self.offered = offered;
+            match driver.run(&mut rescue, self.confirmation, cluster, out) {
+                Ok(_) | Err(Failure { kind: Kind::Refused, .. }) => {}
+                Err(failure) => return Err(failure),
+            }
+        }
+        Ok(Some([safe, rescue.volumes].concat()))
+    }
+}
+
+struct Rescue {
+    resource: Arc<ApiResource>,
+    volumes: Vec<Value>,
+}
+
+fn name_of(volume: &Value) -> &str {
+    volume["metadata"]["name"].as_str().unwrap_or_default()
+}
+
+impl Change for Rescue {
+    const DONE: &'static str = "retained";
+    type Result = ();
+
+    fn show(&self, _: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
+        out.paragraph("These volumes still exist, but their data goes with their claims:")?;
+        let row = |volume: &Value| {
+            let [namespace, name] =
+                ["namespace", "name"].map(|key| volume["spec"]["claimRef"][key].as_str().unwrap_or("-"));
+            vec![
+                format!("persistentvolume/{}", name_of(volume)),
+                format!("of the claim {name} -n {namespace}"),
+            ]
+        };
+        out.table("  ", &Vec::from_iter(self.volumes.iter().map(row)))?;
+        Ok(out.lines(
+            "",
+            "With the policy Retain, a volume stays. It gets its policy back when its claim is restored.",
+        )?)
+    }
+
+    fn digest(&self) -> String {
+        String::new()
+    }
+
+    fn question(&self) -> Option<String> {
+        Some("retain them now".into())
+    }
+
+    /// A patch that fails makes nothing worse, and there is no time to lose.
+    fn rehearse(
+        &mut self,
+        _: &mut Cluster,
+        _: &Sender,
+        _: Rehearsal,
+        _: &mut Report<'_>,
+    ) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    fn apply(&mut self, cluster: &mut Cluster, sender: &Sender, out: &mut Report<'_>) -> Result<(), Failure> {
+        for volume in &mut self.volumes {
+            let target = Target {
+                resource: Arc::clone(&self.resource),
+                namespace: String::new(),
+                name: name_of(volume).into(),
+            };
+            let name = format!("persistentvolume/{}", target.name);
+            match retain(cluster, sender, &target, volume) {
+                Ok(()) if volume["status"]["phase"] == "Bound" => out.tell(&format!("Retained {name}.")),
+                Ok(()) => out.tell(&format!(
+                    "Retained {name}. Its claim was gone already, so the deletion of its disk may have begun."
+                )),
+                Err(error) => out.warn(format!("cannot retain {name}: {error}")),
+            }
+        }
+        Ok(out.print(cluster)?)
+    }
+}
+
+fn retain(cluster: &Cluster, sender: &Sender, target: &Target, volume: &mut Value) -> Result<(), Error> {
+    let mut attempts = 1;
+    while Reclaim::of(volume).destroys_data() {
+        match sender.patch(target, &KeptVolume::retain(volume)) {
+            Err(Error::Status(status)) if status.code == 409 && attempts < ATTEMPTS_MAX => attempts += 1,
+            patched => return patched.map(|stored| *volume = stored),
+        }
+        *volume = cluster.client.read_object(&target.resource, "", &target.name)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,101 @@
+//! Kubernetes cannot cancel a deletion. This says what has to happen before it finishes, and does none of it.
+
+use gc_loss::RETAIN_PATCH;
+use gc_undo::{Record, disks, uid_of};
+use gc_why::shell_word;
+use serde_json::Value;
+
+use crate::cluster::Cluster;
+use crate::commands::shared::mounts::{Mounted, controller_of, pods_of};
+use crate::commands::shared::past::print;
+use crate::output::report::Report;
+
+/// Returns the live claims and pods that the user is told to delete. They must be saved before the advice is printed.
+/// `volumes` are those of `members`, if they can be read.
+pub(super) fn explain(
+    cluster: &Cluster,
+    members: &[&Record],
+    volumes: Option<&[Value]>,
+    out: &mut Report<'_>,
+) -> Vec<Value> {
+    let is_terminating =
+        |it: &&Record| it.deleted_by.is_some() && it.gone_by.is_none() && it.release.is_none();
+    let terminating: Vec<&Record> =
+        members.iter().copied().filter(is_terminating).filter(|it| !it.is_routine).collect();
+    if terminating.is_empty() {
+        return Vec::new();
+    }
+    let pods = members.iter().copied().filter(|member| member.is_core("Pod") && member.gone_by.is_none());
+    let pods = Some(print::names(pods, out.style)).filter(|names| !names.is_empty());
+    out.tell(&format!(
+        "Still terminating: {}. Kubernetes cannot cancel a deletion, so the restore waits until it has finished, and \
+         removes no finalizer.{}",
+        print::names(terminating.iter().copied(), out.style),
+        pods.map(|names| format!(" These pods stop: {names}.")).unwrap_or_default()
+    ));
+    let mut companions = Vec::new();
+    for record in terminating {
+        let is_its = |it: &&Value| uid_of(it) == record.uid || it["spec"]["claimRef"]["uid"] == record.uid;
+        match volumes.map(|volumes| volumes.iter().find(is_its)) {
+            Some(Some(volume)) => companions.extend(explain_volume(cluster, record, volume, members, out)),
+            None if record.is_core("PersistentVolumeClaim") => ask_administrator(record, out),
+            _ => {}
+        }
+    }
+    companions
+}
+
+fn ask_administrator(claim: &Record, out: &mut Report<'_>) {
+    if let Some(volume) = claim.object().unwrap_or_default()["spec"]["volumeName"].as_str() {
+        let text = format!(
+            "The volume of {} cannot be read, and may go with it. Do not stop its pods before an administrator has run:",
+            print::name(claim)
+        );
+        out.advise(&text, &format!("kubectl patch pv {} -p '{RETAIN_PATCH}'", shell_word(volume)));
+    }
+}
+
+/// `record` is the volume or its claim.
+fn explain_volume(
+    cluster: &Cluster,
+    record: &Record,
+    volume: &Value,
+    members: &[&Record],
+    out: &mut Report<'_>,
+) -> Vec<Value> {
+    let [namespace, name, uid] =
+        ["namespace", "name", "uid"].map(|key| volume["spec"]["claimRef"][key].as_str().unwrap_or_default());
+    let is_member = |uid: &str| members.iter().any(|member| member.uid == uid);
+    let claim = cluster.read_built_in("", "persistentvolumeclaims", namespace, name);
+    if claim["metadata"]["uid"] != uid || record.uid != uid && is_member(uid) {
+        return Vec::new();
+    }
+    if let Some(danger) = disks::danger(volume) {
+        out.tell(&format!(
+            "Do not stop the pods of persistentvolumeclaim/{name} -n {namespace} yet. Its volume is not safe: {danger}."
+        ));
+        return Vec::new();
+    }
+    let mut companions = Vec::new();
+    // Otherwise nothing would name the disk any more.
+    if !volume["metadata"]["deletionTimestamp"].is_null() {
+        companions.push(volume.clone());
+    }
+    if claim["metadata"]["deletionTimestamp"].is_null() {
+        let text = format!(
+            "{} keeps working, and goes only after its claim. The claim is saved too. To let it finish:",
+            print::name(record)
+        );
+        let (name, flags) = (shell_word(name), &out.style.cluster_flags);
+        out.advise(
+            &text,
+            &format!("kubectl delete pvc {name} -n {namespace} --cascade=orphan --wait=false{flags}"),
+        );
+        companions.push(claim);
+    }
+    let mut pods = pods_of(cluster, namespace, name);
+    pods.iter_mut().for_each(|pods| pods.retain(|pod| !is_member(uid_of(pod))));
+    Mounted { namespace, claim: name, is_reserved: false }.advise(cluster, pods.as_deref(), out);
+    companions.extend(pods.into_iter().flatten().filter(|pod| controller_of(pod).is_none()));
+    companions
+}

@@ -1,0 +1,159 @@
+# shellcheck shell=bash disable=SC2154
+# Deletions with plain kubectl and Helm, and their undo. The name of a case after `--` is one of its phases.
+
+delete_application() {
+    begin
+    k label namespace "$ns" team=a
+    secret key; secret old
+    k create deployment web --image web
+    k create service nodeport web --tcp 80
+    field service/web .spec.clusterIP > address
+    k delete secret old
+    k delete namespace "$ns"
+}
+
+application_is_back() {
+    has_password key
+    absent secret/old
+    is "namespace/$ns" .metadata.labels.team a
+    is service/web .spec.clusterIP "$(< address)"
+    is deployment/web .spec.replicas 1
+}
+
+namespace() {
+    delete_application
+    gc 0 why secret/key; said "It belonged to namespace/$ns"
+    gc 0 deleted; said secret/old
+    gc 3 undo --yes; absent "namespace/$ns"
+    gc 0 undo "namespace/$ns" --yes --save saved.yaml
+    application_is_back
+    [[ $(ls -l saved.yaml) == -rw-------* ]] || fail "others can read the file"
+    gc 0 restore -f saved.yaml; said "Nothing to do"
+}
+
+definition() {
+    begin; define_widgets; widgets a b old
+    secret key; owns "widgets.$ns.example/a" secret/key
+    k delete "widgets.$ns.example/old"
+    k delete "crd/widgets.$ns.example"
+    gc 0 undo "crd/widgets.$ns.example" --yes
+    is "widgets.$ns.example/b" .spec.size 3
+    absent "widgets.$ns.example/old"
+    has_password key; is_owner "widgets.$ns.example/a" secret/key
+}
+
+policies() {
+    begin
+    for policy in Background Foreground Orphan; do
+        local name=${policy,}
+        k create configmap "$name"
+        for dependent in "$name" "$name-old"; do secret "$dependent"; owns "cm/$name" "secret/$dependent"; done
+        [[ $policy == Orphan ]] || k delete "secret/$name-old"
+        k delete --raw "/api/v1/namespaces/$ns/configmaps/$name?propagationPolicy=$policy" > /dev/null
+        soon gone "cm/$name"
+        if [[ $policy == Orphan ]]; then k delete "secret/$name-old"; else soon gone "secret/$name"; fi
+        gc 0 undo "cm/$name" --yes
+        has_password "$name"; is_owner "cm/$name" "secret/$name"
+        is "cm/$name" .metadata.finalizers ''
+        absent "secret/$name-old"
+    done
+}
+
+delete_all() {
+    begin
+    for name in a b c; do secret "$name"; done
+    k delete secrets --all
+    gc '[02]' undo secrets --all --yes
+    for name in a b c; do has_password "$name"; done
+}
+
+release() {
+    begin; helm create chart
+    printf '%s\n' 'apiVersion: rbac.authorization.k8s.io/v1' 'kind: ClusterRole' 'metadata: {name: release}' > chart/templates/role.yaml
+    helm -n "$ns" install web chart > /dev/null
+    helm -n "$ns" upgrade web chart --set replicaCount=2 > /dev/null
+    helm -n "$ns" uninstall web
+    gc 0 undo --helm web --yes
+    is deployment/web-chart .spec.replicas 2
+    is clusterrole/release .metadata.name release
+    helm -n "$ns" upgrade web chart --set replicaCount=3 > /dev/null
+    is deployment/web-chart .spec.replicas 3
+    helm -n "$ns" rollback web 1
+    helm -n "$ns" uninstall web --keep-history
+    gc 2 undo "$(field secret/sh.helm.release.v1.web.v4 .metadata.uid)" --yes; said "helm rollback web 4"
+    helm -n "$ns" rollback web 4
+    helm -n "$ns" upgrade web chart > /dev/null
+}
+
+tenant() {
+    begin; secret key
+    k create role secrets --resource secrets --verb get,list,watch,create,patch,delete
+    k create rolebinding secrets --role secrets --user tenant
+    soon k delete secret key --as tenant
+    gc 0 undo secret/key --yes --as tenant; said "you may not list them"
+    has_password key
+}
+
+# Runs the undo, and then its advice, which is the last argument.
+undo_mounted() {
+    gc 0 undo "$1" --yes &
+    soon grep -qs "Waiting to restore" output
+    said pod/db
+    "${@:2}"
+    k delete pod db --force --grace-period 0 --wait=false
+    wait $!
+    is pvc/data .spec.volumeName "$ns-old"; is pvc/data .metadata.deletionTimestamp ''
+    is "pv/$ns-old" .spec.persistentVolumeReclaimPolicy Delete; is "pv/$ns-old" .metadata.deletionTimestamp ''
+    is pod/db .metadata.deletionTimestamp ''
+    kept_disk old
+}
+
+terminating_claim() {
+    begin; claim old; mount_claim
+    k delete pvc data --wait=false
+    undo_mounted pvc/data true
+}
+
+terminating_volume() {
+    begin; claim old; mount_claim
+    k delete "pv/$ns-old" --wait=false
+    undo_mounted "pv/$ns-old" k delete pvc data --wait=false
+}
+
+terminating_namespace() {
+    begin; claim old; mount_claim
+    k delete namespace "$ns" --wait=false
+    undo_mounted "namespace/$ns" true
+}
+
+destroyed_disk() {
+    begin; claim old
+    k delete pvc data
+    soon gone "pv/$ns-old"
+    gc 2 undo pvc/data --yes; said "without the old data"
+}
+
+made_again() {
+    begin; claim old; secret key
+    k patch "pv/$ns-old" -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'
+    k delete pvc/data secret/key
+    claim new; k create secret generic key --from-literal=other=new
+    gc 2 undo pvc/data secret/key --yes; said --replace
+    is pvc/data .spec.volumeName "$ns-new"
+    gc 0 undo pvc/data secret/key --yes --replace --save saved.yaml
+    has_password key; is secret/key .data.other ''; is pvc/data .spec.volumeName "$ns-old"
+    soon has pvc/data .status.phase Bound
+    gc 0 restore -f saved-2.yaml --replace --yes
+    is secret/key .data.other bmV3; is pvc/data .spec.volumeName "$ns-new"
+    kept_disk old; kept_disk new
+}
+
+restart--before() { delete_application; }
+restart--after() { gc 0 undo "namespace/$ns" --yes; application_is_back; }
+
+compaction--before() { delete_application; }
+compaction--after() { gc '[02]' undo "namespace/$ns" --yes; application_is_back; }
+
+# The server has been restarted and compacted since.
+too_late--before() { begin; secret key; k delete secret key; }
+too_late--after() { gc 1 undo secret/key --yes; said "The API server remembers"; }

@@ -1,0 +1,40 @@
+//! `kubectl gc undo` after plain kubectl and Helm, beside all controllers. The cases are shell scripts, as a user would
+//! type them.
+
+mod lab;
+
+use self::lab::Lab;
+use crate::e2e::scenario::{Scenario, own};
+use crate::e2e::world::World;
+use crate::support::chart::find_helm;
+use crate::support::failure::Result;
+
+pub const SCENARIOS: &[Scenario] =
+    &[own("undo", undo).only_on_rig("it starts its own API server").not_for_reference()];
+
+fn undo(world: &mut World<'_>) -> Result<()> {
+    let mut lab = Lab::start(world.flags(), include_str!("cases.sh"))?;
+    let mut cases = vec![
+        "namespace",
+        "definition",
+        "policies",
+        "delete_all",
+        "tenant",
+        "terminating_claim",
+        "terminating_volume",
+        "terminating_namespace",
+        "destroyed_disk",
+        "made_again",
+        "restart--before",
+        "too_late--before",
+    ];
+    match find_helm() {
+        Some(_) => cases.push("release"),
+        None => println!("SKIPPED the undo of a release: it needs Helm"),
+    }
+    lab.run(&cases)?;
+    lab.restart()?;
+    lab.run(&["restart--after", "compaction--before"])?;
+    lab.compact()?;
+    lab.run(&["compaction--after", "too_late--after"])
+}
