@@ -268,11 +268,15 @@ fn x1b_deleted_refuses_bad_input_with_advice() {
     check(&expect![[r#"
         cm/web @shop
         $ deleted
-        > error: this command needs gc-daemon, or its address in --daemon (no running pod of gc-daemon was found)
-        > exit status 1
+        > Found no such deletion in the recent past.
+        >
+        > The API server remembers at least the last 3d; an earlier deletion may have expired. A journal of gc-daemon would reach further, but no running pod of gc-daemon was found
+        > exit status 0
         $ deleted --daemon-namespace tools
-        > error: this command needs gc-daemon, or its address in --daemon (no running pod of gc-daemon was found in the namespace tools)
-        > exit status 1
+        > Found no such deletion in the recent past.
+        >
+        > The API server remembers at least the last 3d; an earlier deletion may have expired. A journal of gc-daemon would reach further, but no running pod of gc-daemon was found in the namespace tools
+        > exit status 0
         $ deleted --because shop
         > error: --because "shop" names no object; write TYPE/NAME
         > exit status 1
@@ -287,8 +291,12 @@ fn x1b_deleted_refuses_bad_input_with_advice() {
         ---
         forbidden pods
         $ deleted
-        > error: this command needs gc-daemon, or its address in --daemon (cannot search for gc-daemon: the server answered 403 Forbidden: pods is forbidden: User "alice" cannot list resource "pods")
-        > exit status 1
+        > Found no such deletion in the recent past.
+        >
+        > The API server remembers at least the last 3d; an earlier deletion may have expired. A journal of gc-daemon would reach further, but cannot search for gc-daemon: the server answered 403 Forbidden: pods is forbidden: User "alice" cannot list resource "pods"
+        >
+        > Not read, because you may not list them: pods.
+        > exit status 0
     "#]]);
 }
 
@@ -297,26 +305,34 @@ fn x1b_daemon_outside_of_pods_is_named() {
     check(&expect![[r#"
         lease kube-system/gc-daemon 1s master-1_0123456789abcdef
         $ deleted
-        > error: this command needs gc-daemon, or its address in --daemon (no running pod of gc-daemon was found, but its Lease is held by an instance on master-1). On that machine, add --daemon=http://127.0.0.1:10262, unless --metrics-bind-address names another address. On any other, first run this in a second terminal: ssh -N -L 10262:127.0.0.1:10262 master-1
-        > exit status 1
+        > Found no such deletion in the recent past.
+        >
+        > The API server remembers at least the last 3d; an earlier deletion may have expired. A journal of gc-daemon would reach further, but no running pod of gc-daemon was found, but its Lease is held by an instance on master-1. On that machine, add --daemon=http://127.0.0.1:10262, unless --metrics-bind-address names another address. On any other, first run this in a second terminal: ssh -N -L 10262:127.0.0.1:10262 master-1
+        > exit status 0
         $ why cm/gone
         > error: configmaps "gone" does not exist in the namespace "shop"; to find out why it was deleted, add --daemon with the address of gc-daemon (no running pod of gc-daemon was found, but its Lease is held by an instance on master-1). On that machine, add --daemon=http://127.0.0.1:10262, unless --metrics-bind-address names another address. On any other, first run this in a second terminal: ssh -N -L 10262:127.0.0.1:10262 master-1
         > exit status 1
         ---
         lease kube-system/gc-daemon 600s master-1_0123456789abcdef
         $ deleted
-        > error: this command needs gc-daemon, or its address in --daemon (no running pod of gc-daemon was found)
-        > exit status 1
+        > Found no such deletion in the recent past.
+        >
+        > The API server remembers at least the last 3d; an earlier deletion may have expired. A journal of gc-daemon would reach further, but no running pod of gc-daemon was found
+        > exit status 0
         ---
         lease default/gc-daemon 1s master-1_0123456789abcdef
         $ deleted
-        > error: this command needs gc-daemon, or its address in --daemon (no running pod of gc-daemon was found)
-        > exit status 1
+        > Found no such deletion in the recent past.
+        >
+        > The API server remembers at least the last 3d; an earlier deletion may have expired. A journal of gc-daemon would reach further, but no running pod of gc-daemon was found
+        > exit status 0
         ---
         lease kube-system/gc-daemon 1s -v_0123456789abcdef
         $ deleted
-        > error: this command needs gc-daemon, or its address in --daemon (no running pod of gc-daemon was found)
-        > exit status 1
+        > Found no such deletion in the recent past.
+        >
+        > The API server remembers at least the last 3d; an earlier deletion may have expired. A journal of gc-daemon would reach further, but no running pod of gc-daemon was found
+        > exit status 0
     "#]]);
 }
 

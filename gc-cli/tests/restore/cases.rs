@@ -252,6 +252,8 @@ fn live_objects_are_not_overwritten() {
         >   Warning: configmap/a: differs from the saved object in data.key, and is not overwritten
         >
         > Created 1 object.
+        >
+        > Created again with other data: configmap/a. To save that, and bring the old data back, add --replace.
         > exit status 2
         get configmaps a /data
         > {"key":"new"}

@@ -41,7 +41,7 @@ pub(super) fn run(
     });
     deletions.retain(|deletion| deletion.members.iter().any(|member| is_shown(member)));
     let mut gaps =
-        vec![format!("{} A journal of gc-daemon would reach further, but {reason}", print::window(&search))];
+        vec![format!("{} The journal of gc-daemon was not read: {reason}", print::window(&search))];
     gaps.extend(print::gaps(&search.found.gaps, out.style));
     if out.format != Format::Text {
         let (causes, objects) = to_json(&search, &deletions, &is_shown);
