@@ -52,6 +52,22 @@ journal:
   # By default the cluster's default class.
   storageClassName: ""
 
+# Let `kubectl gc undo` take back a deletion days later: see docs/trash.md. The trash is a StatefulSet with its own
+# service account. It changes the reclaim policy of volumes, also if dryRun is true.
+trash:
+  enabled: false
+  # How long a volume outlives its claim. Set it to 0 before you uninstall.
+  keepVolumesFor: 24h
+  # The storage classes whose volumes are kept; all by default.
+  keepVolumesClasses: []
+  maxAge: 168h
+  maxSize: 1Gi
+  # The trash's own claim. Leave room above maxSize for its journal, which needs up to 200 MiB.
+  size: 2Gi
+  storageClassName: ""
+  # The namespace of the Secret with the key. kube-system cannot be deleted.
+  keyNamespace: kube-system
+
 # Refuse to delete objects with the label gc-daemon/protected=true, whoever asks: see docs/protection.md. It is also
 # enforced if dryRun is true. Enable it in only one release. Helm never removes the policy.
 protection:

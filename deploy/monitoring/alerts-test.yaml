@@ -453,3 +453,26 @@ tests:
     - exp_labels: { severity: warning }
       exp_annotations:
         summary: About 10k objects were deleted in ten minutes, not counting Pods and Jobs. Run 'kubectl gc deleted'.
+
+- name: the trash keeps 2 TiB, and then cannot write
+  interval: 1m
+  input_series:
+  - series: gc_kept_volume_bytes{job="gc-daemon-trash"}
+    values: 2199023255552x40
+  - series: gc_trash_unrecorded_resources{job="gc-daemon-trash"}
+    values: 0x20 50x20
+  alert_rule_test:
+  - eval_time: 20m
+    alertname: GcDaemonManyKeptVolumes
+    exp_alerts:
+    - exp_labels: { severity: warning }
+      exp_annotations:
+        summary: Volumes of 2TiB are kept although their claims are gone.
+  - eval_time: 20m
+    alertname: GcDaemonTrashIncomplete
+  - eval_time: 40m
+    alertname: GcDaemonTrashIncomplete
+    exp_alerts:
+    - exp_labels: { severity: warning }
+      exp_annotations:
+        summary: Deleted objects do not reach the trash.

@@ -198,3 +198,17 @@ groups:
       severity: warning
     annotations:
       summary: The configuration file of gc-daemon has changes that are not in effect.
+  - alert: GcDaemonManyKeptVolumes
+    expr: max(gc_kept_volume_bytes{job=~"gc-daemon(-trash)?"}) > 2^40
+    for: 15m
+    labels:
+      severity: warning
+    annotations:
+      summary: Volumes of {{ $value | humanize1024 }}B are kept although their claims are gone.
+  - alert: GcDaemonTrashIncomplete
+    expr: max(gc_trash_unrecorded_resources{job=~"gc-daemon(-trash)?"}) > 0 or max(up{job="gc-daemon-trash"}) == 0
+    for: 15m
+    labels:
+      severity: warning
+    annotations:
+      summary: Deleted objects do not reach the trash.

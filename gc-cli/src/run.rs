@@ -165,7 +165,7 @@ fn answer(
         }
         Command::Delete(flags) => delete::run(cluster, flags, &args.connection, driver, out),
         Command::Restore(flags) => restore::run(cluster, flags, driver, out),
-        Command::Undo(flags) => undo::run(cluster, flags, driver, out),
+        Command::Undo(flags) => undo::run(cluster, flags, &args.connection, driver, out),
         Command::Deleted(flags) => deleted::run(cluster, flags, &args.connection, out),
         Command::Held(flags) => held::run(cluster, flags, &args.connection, driver, out),
         Command::Ui(_) | Command::Complete { .. } => Ok(false),

@@ -36,9 +36,7 @@ fn x10_manifest_gets_its_released_volume() {
 fn x10_user_chooses_among_several_volumes() {
     let site = Site::new(&format!("{DELETED}\n{NEWCOMER}"));
     let output = restore(&site, &json!({}), "--yes");
-    assert!(
-        output.find("kubectl patch persistentvolume/new").unwrap() < output.find("delete the claim").unwrap()
-    );
+    assert!(output.contains("add --replace"), "{output}");
     site.apply("delete persistentvolumeclaim/data @shop");
     let output = restore(&site, &json!({}), "--yes");
     assert!(

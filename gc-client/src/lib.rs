@@ -15,6 +15,7 @@ pub use api::list_objects::ListQuery;
 pub use api::read::MERGE_PATCH;
 pub use api::review::Review;
 pub use api::similar::similar_resource;
+pub use api::watch_error::{oldest_version, watch_error};
 pub use api::writer::{DeleteOptions, Writer};
 pub use gc_api::{
     ApiResource, Discovery, Error, Field, Malformed, MetaRef, NamespaceFilter, ObjectFields, ObjectMeta,

@@ -23,7 +23,7 @@ use serde_json::json;
 
 use crate::error::Error;
 use crate::flags::{Controller, Flags};
-use crate::settings::{protections, settings};
+use crate::settings::{exemptions, protections, retention, settings, trash};
 use crate::{config_file, reload};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -103,7 +103,8 @@ fn run_daemon(
     metrics.add_client(config.server(), client.request_counts());
     let values = Arc::new(flags.values.clone().into());
     let pages = Pages::new(sources.clone(), metrics.clone(), flags.lease(), values, config_file::with_flags)
-        .of_cluster(&config);
+        .of_cluster(&config)
+        .with_trash(&client, flags.trash.trash_dir.clone());
     let (reloads, _stop_reloads) = reload::start(flags, pages.flags.clone(), metrics.clone())?;
     let secure_server = serve_securely(flags, &pages, &config, &options)?;
     let server = serve(flags, pages)?;
@@ -154,12 +155,20 @@ fn start_controllers(
 ) -> Result<Controllers, gc_controllers::Error> {
     let mut controllers = Controllers::start(context, state.namespace_queue())?;
     protections(flags).try_for_each(|protection| controllers.start_protection(context, protection))?;
+    if let Some(settings) = retention(flags) {
+        controllers.start_retention(context, settings, exemptions(flags))?;
+    }
+    if let Some(settings) = trash(flags) {
+        controllers.start_trash(context, settings)?;
+    }
     Ok(controllers)
 }
 
 fn log_start(flags: &Flags, config: &Config) {
     let proxy = config.proxy_place().map(|place| format!(" through the proxy {place}")).unwrap_or_default();
-    let names: Vec<&str> = Controller::ALL.iter().filter(|c| flags.runs(**c)).map(|c| c.name()).collect();
+    let mut names: Vec<&str> = Controller::ALL.iter().filter(|c| flags.runs(**c)).map(|c| c.name()).collect();
+    names.extend(retention(flags).map(|_| "the trash for volumes"));
+    names.extend(trash(flags).map(|_| "the trash for objects"));
     info!("gc-daemon {VERSION} runs {} against {}{proxy}", names.join(", "), config.server());
     if !flags.namespaces.is_empty() {
         info!("only objects in these namespaces are changed (--namespaces): {}", flags.namespaces.join(", "));

@@ -10,6 +10,7 @@ mod exit;
 mod parse;
 #[cfg(test)]
 mod tests;
+mod trash;
 mod values;
 
 pub(crate) use controllers::Controller;

@@ -1,7 +1,9 @@
 //! Converts the flags to the settings of the controllers.
 
 use gc_controllers::ttl::config;
-use gc_controllers::{NamespaceSettings, Protection, Reloadable, Settings, TtlSettings};
+use gc_controllers::{
+    NamespaceSettings, Protection, Reloadable, RetentionSettings, Settings, TrashSettings, TtlSettings,
+};
 use gc_core::Propagation;
 use gc_core::scratch::Exemptions;
 use gc_core::ttl::Profile;
@@ -43,14 +45,32 @@ pub(crate) fn protections(flags: &Flags) -> impl Iterator<Item = Protection> {
     })
 }
 
-/// The settings that a change of the `--config` file applies without a restart.
-pub(crate) fn reloadable(flags: &Flags) -> Reloadable {
-    let limited = flags.cascade_limit.iter().filter_map(|limit| limit.named_resource().map(String::from));
+pub(crate) fn retention(Flags { trash, .. }: &Flags) -> Option<RetentionSettings> {
+    Some(RetentionSettings { period: trash.keep_volumes_for?, classes: trash.keep_volumes_classes.clone() })
+}
+
+pub(crate) fn trash(Flags { trash, scratch_namespaces, .. }: &Flags) -> Option<TrashSettings> {
+    Some(TrashSettings {
+        directory: trash.trash_dir.clone()?,
+        key_secret: trash.trash_key_secret.clone(),
+        age_max: trash.trash_max_age,
+        bytes_max: trash.trash_max_size,
+        scratch_namespaces: scratch_namespaces.clone(),
+    })
+}
+
+pub(crate) fn exemptions(flags: &Flags) -> Exemptions {
     let mut exemptions = Exemptions::default();
     exemptions.namespaces.clone_from(&flags.scratch_namespaces);
     exemptions.labels.clone_from(&flags.scratch_labels);
-    let defaults =
-        std::mem::replace(&mut exemptions.owners, flags.scratch_owners.iter().flatten().cloned().collect());
+    exemptions.owners = flags.scratch_owners.iter().flatten().cloned().collect();
+    exemptions
+}
+
+/// The settings that a change of the `--config` file applies without a restart.
+pub(crate) fn reloadable(flags: &Flags) -> Reloadable {
+    let limited = flags.cascade_limit.iter().filter_map(|limit| limit.named_resource().map(String::from));
+    let (exemptions, defaults) = (exemptions(flags), Exemptions::default().owners);
     // Few clusters serve all the default kinds.
     let owners = exemptions.owners.iter().filter(|owner| !defaults.contains(owner));
     Reloadable {

@@ -24,7 +24,7 @@ pub struct Mutants {
 }
 
 /// The crates in which a bug can delete the wrong object or leave garbage behind, with their folders.
-const CRATES: [(&str, &str); 14] = [
+const CRATES: [(&str, &str); 15] = [
     ("gc-queue", "gc-queue"),
     ("gc-api", "crates/decide/gc-api"),
     ("gc-election", "crates/decide/gc-election"),
@@ -37,6 +37,7 @@ const CRATES: [(&str, &str); 14] = [
     ("gc-fence", "crates/plugin/gc-fence"),
     ("gc-uninstall", "crates/plugin/gc-uninstall"),
     ("gc-restore", "crates/plugin/gc-restore"),
+    ("gc-retain", "crates/decide/gc-retain"),
     ("gc-core", "gc-core"),
     ("gc-graph", "gc-graph"),
 ];

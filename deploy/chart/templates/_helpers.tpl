@@ -3,6 +3,11 @@ app.kubernetes.io/name: gc-daemon
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
+{{- define "gc-daemon.trashLabels" -}}
+app.kubernetes.io/name: gc-daemon-trash
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
 {{- define "gc-daemon.name" -}}
 {{ ternary .Release.Name (print .Release.Name "-gc-daemon") (contains "gc-daemon" .Release.Name) }}
 {{- end }}
@@ -30,10 +35,10 @@ because it can be the default of an older chart.
 {{- toYaml $config }}
 {{- end }}
 
-{{- /* fsGroup makes the journal's volume writable. OpenShift assigns the user and this group, and refuses others. */}}
+{{- /* fsGroup makes the volume of the journal or the trash writable. OpenShift assigns the user and this group, and refuses others. */}}
 {{- define "gc-daemon.podSecurityContext" -}}
 {{- $context := dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault") }}
-{{- if and (.Values.journal).enabled (not (.Capabilities.APIVersions.Has "security.openshift.io/v1")) }}
+{{- if and (or .hasVolume (.Values.journal).enabled) (not (.Capabilities.APIVersions.Has "security.openshift.io/v1")) }}
 {{- $_ := set $context "fsGroup" 65532 }}
 {{- end }}
 {{- mergeOverwrite $context (.Values.podSecurityContext | default dict) | toYaml }}

@@ -41,7 +41,15 @@ spec:
   jobLabel: app.kubernetes.io/name
   selector:
     matchLabels:
+    {{- if (.Values.trash).enabled }}
+      app.kubernetes.io/instance: {{ .Release.Name | quote }}
+    matchExpressions:
+    - key: app.kubernetes.io/name
+      operator: In
+      values: [gc-daemon, gc-daemon-trash]
+    {{- else }}
       {{- include "gc-daemon.labels" . | nindent 6 }}
+    {{- end }}
   podMetricsEndpoints:
   - port: https
     scheme: https

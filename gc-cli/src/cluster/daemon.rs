@@ -18,9 +18,14 @@ pub(crate) struct Daemon {
 
 impl Daemon {
     pub(crate) fn new(url: &str) -> Result<Daemon, Failure> {
+        Daemon::of_flag("--daemon", url)
+    }
+
+    /// Errors name `flag` as the source of the address.
+    pub(crate) fn of_flag(flag: &str, url: &str) -> Result<Daemon, Failure> {
         let client = Client::new(&Config::plain(url), &Options::default());
-        let client = client.map_err(|error| Failure::new(format!("--daemon {url}")).because(error))?;
-        Ok(Daemon { label: format!("--daemon {url}"), client, _forward: None })
+        let client = client.map_err(|error| Failure::new(format!("{flag} {url}")).because(error))?;
+        Ok(Daemon { label: format!("{flag} {url}"), client, _forward: None })
     }
 
     /// Names this gc-daemon by its pod, and keeps `forward` while the client exists.

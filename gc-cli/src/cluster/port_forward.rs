@@ -143,11 +143,20 @@ pub(crate) struct DaemonPod {
 /// Any tenant can give a pod gc-daemon's label. So a pod counts only if it is in kube-system or `--daemon-namespace`,
 /// or if its service account may list all objects of the cluster.
 pub(crate) fn find(cluster: &Cluster, connection: &Connection) -> Result<DaemonPod, ForwardError> {
+    find_labelled(cluster, connection, "gc-daemon")
+}
+
+/// Like [`find`], for any value of the label `app.kubernetes.io/name`.
+pub(crate) fn find_labelled(
+    cluster: &Cluster,
+    connection: &Connection,
+    label: &str,
+) -> Result<DaemonPod, ForwardError> {
     let given = connection.daemon_namespace.as_deref().filter(|it| !it.is_empty());
     let namespace = given.unwrap_or(DEFAULT_NAMESPACE);
-    let mut pods = running_pods(cluster, namespace)?;
+    let mut pods = running_pods(cluster, namespace, label)?;
     if pods.is_empty() && given.is_none() {
-        pods = match running_pods(cluster, "") {
+        pods = match running_pods(cluster, "", label) {
             Ok(pods) => trusted(cluster, pods)?,
             Err(ForwardError::Search(Error::Status(status))) if status.code == 403 => {
                 return Err(ForwardError::MayNotSearch);
@@ -171,10 +180,10 @@ pub(crate) fn find(cluster: &Cluster, connection: &Connection) -> Result<DaemonP
 }
 
 /// The running pods with gc-daemon's label. An empty `namespace` means all.
-fn running_pods(cluster: &Cluster, namespace: &str) -> Result<Vec<Value>, ForwardError> {
+fn running_pods(cluster: &Cluster, namespace: &str, label: &str) -> Result<Vec<Value>, ForwardError> {
     let path = cluster.built_in("", "pods").ok_or(ForwardError::PodsNotServed)?.path(namespace, "");
     // With the version 0, the API server answers from its cache and does not read all pods from etcd.
-    let query = "labelSelector=app.kubernetes.io%2Fname%3Dgc-daemon&resourceVersion=0";
+    let query = format!("labelSelector=app.kubernetes.io%2Fname%3D{label}&resourceVersion=0");
     let mut pods = cluster.list_objects(&format!("{path}?{query}")).map_err(ForwardError::Search)?;
     pods.retain(|pod| pod["status"]["phase"] == "Running");
     Ok(pods)

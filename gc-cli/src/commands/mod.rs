@@ -49,7 +49,7 @@ pub(crate) struct Args {
 pub(crate) enum Command {
     /// Say why an object is not deleted: what blocks it, and what to do. Or say why it was deleted.
     Why(why::Flags),
-    /// Take back a deletion of the last minutes. Nothing has to be installed beforehand.
+    /// Take back a deletion of the last minutes, or an earlier one if the cluster has a trash.
     Undo(undo::Flags),
     /// Show the owners above an object and the dependents below it.
     Tree {

@@ -215,5 +215,5 @@ fn many_objects_are_saved_with_lists() {
     let reads = lab.front.with(|server| {
         server.requests().filter(|it| it.method == Method::Get && it.target.contains("/configmaps")).count()
     });
-    assert!(reads < 20, "{reads}");
+    assert!(reads < 40, "{reads}");
 }

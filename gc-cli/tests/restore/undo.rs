@@ -77,6 +77,7 @@ fn yes_never_chooses_between_two_of_one_name() {
     for args in ["", "secret/key", "secrets", "--since 9d"] {
         lab.says(&format!("undo {args} --yes"), 3, "do not say which deletion");
     }
+    lab.says("undo secret/key", 3, "To bring back number 2");
     assert!(lab.writes().is_empty());
     lab.says(&format!("undo {} --yes", first["metadata"]["uid"].as_str().unwrap()), 0, "Created 1 object");
     assert_eq!(lab.object("secrets", "shop", "key")["data"], first["data"]);
@@ -189,4 +190,22 @@ fn delete_saves_what_it_has_not_predicted() {
     });
     assert!(output.contains("not in the plan: configmap/surprise -n shop."), "{output}");
     lab.says("restore -f DIR --yes", 0, "Created 2 objects");
+}
+
+#[test]
+fn list_rescues_what_a_namespace_has_not_deleted_yet() {
+    let lab = Lab::new(&format!("{MOUNTED}\nsecret/key @shop\nstopped namespace-controller"));
+    lab.then("delete ns/shop");
+    lab.says("undo pvc/data", 1, "run at once: kubectl gc undo namespace/shop");
+    let output = lab.answer("undo", "y\n\n");
+    assert!(lab.saved().contains("Secret") && lab.policy("disk") == "Retain", "{output}");
+}
+
+#[test]
+fn restore_of_the_file_also_rescues() {
+    let lab = Lab::new(&format!("{MOUNTED}\nowns pod/db persistentvolumeclaim/data @shop"));
+    lab.then("delete persistentvolumeclaim/data @shop");
+    lab.says("undo pvc/data --dry-run", 2, "These volumes still exist");
+    assert_eq!(lab.policy("disk"), "Delete");
+    lab.says("restore -f DIR --yes --timeout 0", 1, "Retained persistentvolume/disk");
 }

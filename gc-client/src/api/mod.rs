@@ -9,4 +9,5 @@ pub(crate) mod list_objects;
 pub(crate) mod read;
 pub(crate) mod review;
 pub(crate) mod similar;
+pub(crate) mod watch_error;
 pub(crate) mod writer;

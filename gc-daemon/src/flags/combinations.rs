@@ -30,6 +30,9 @@ const SCRATCH_LABELS_MAX: usize = 16;
 impl Flags {
     pub(super) fn ineffective_flag_warnings(&self, matches: &ArgMatches) -> Vec<String> {
         let is_given = |flag: &str| matches.value_source(flag) == Some(ValueSource::CommandLine);
+        let is_given = |flag: &str| {
+            is_given(flag) && !(flag == "gc_ignored_resources" && self.trash.trash_dir.is_some())
+        };
         let idle = FLAGS_OF_CONTROLLERS.iter().filter(|(flag, it)| is_given(flag) && !self.runs(*it));
         idle.map(|(flag, controller)| {
             let (flag, name) = (flag.replace('_', "-"), controller.name());
@@ -56,11 +59,17 @@ impl Flags {
                 return Err(Conflict::NoDryRun(controller.name()));
             }
         }
-        if !self.ttl_list && Controller::ALL.iter().all(|controller| !self.runs(*controller)) {
+        if !self.ttl_list
+            && !self.trash.is_on()
+            && Controller::ALL.iter().all(|controller| !self.runs(*controller))
+        {
             return Err(Conflict::NoController);
         }
         if self.dry_run && !self.namespaces.is_empty() {
             return Err(Conflict::NamespacesInDryRun);
+        }
+        if self.trash.is_on() && !self.namespaces.is_empty() {
+            return Err(Conflict::NamespacesWithTrash);
         }
         let never = |it: &&String| NEVER_IGNORED.contains(&it.as_str());
         if let Some(resource) = self.gc_ignored_resources.iter().find(never) {
@@ -79,6 +88,9 @@ impl Flags {
     fn missing_flag(&self) -> Option<String> {
         if let (Some(resource), None) = (self.ttl_allowed_resources.first(), &self.ttl_config) {
             return Some(format!("--ttl-allowed-resources {resource}: has no effect without --ttl-config"));
+        }
+        if let (Some(class), None) = (self.trash.keep_volumes_classes.first(), self.trash.keep_volumes_for) {
+            return Some(format!("--keep-volumes-classes {class}: has no effect without --keep-volumes-for"));
         }
         if self.kube_api_burst > 0 && self.kube_api_qps == 0.0 {
             return Some(format!(
@@ -118,6 +130,10 @@ pub(super) enum Conflict<'f> {
     NoDryRun(&'static str),
     #[error("--namespaces: a dry run always covers all namespaces; remove one of the flags")]
     NamespacesInDryRun,
+    #[error(
+        "--namespaces: --keep-volumes-for and --trash-dir cover the whole cluster; run them in another instance"
+    )]
+    NamespacesWithTrash,
     #[error("--controllers: turns off all controllers; add one, or *")]
     NoController,
     #[error(

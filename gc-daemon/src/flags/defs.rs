@@ -15,6 +15,7 @@ use gc_graph::Coordinate;
 use gc_telemetry::logging::LogFormat;
 
 use super::controllers::{Controller, ControllerChoice};
+use super::trash::TrashFlags;
 use super::values::{self, MetricsBindAddress};
 use crate::config_file::Contents;
 
@@ -152,6 +153,9 @@ pub struct Flags {
         default_value = "Job.batch:direct,PipelineRun.tekton.dev:direct,TaskRun.tekton.dev:direct,Workflow.argoproj.io:direct"
     )]
     pub(crate) scratch_owners: Vec<Option<ExemptOwner>>,
+
+    #[command(flatten)]
+    pub(crate) trash: TrashFlags,
 
     /// Which controllers run, separated by commas; `*` means all but those for tests, `-NAME` turns one off.
     ///

@@ -180,6 +180,30 @@ pub(super) fn duration(text: &str) -> Result<Duration, Invalid> {
     duration.ok_or(Invalid::Rule("must be a duration such as 45s, 10m or 1h30m"))
 }
 
+pub(super) fn whole_seconds(text: &str) -> Result<Duration, Invalid> {
+    let duration = duration(text)?;
+    if duration.subsec_nanos() == 0 {
+        Ok(duration)
+    } else {
+        Err(Invalid::Rule("must be whole seconds, such as 24h"))
+    }
+}
+
+/// 0 could be meant as "no limit", and would empty the trash.
+pub(super) fn trash_age(text: &str) -> Result<Duration, Invalid> {
+    Some(duration(text)?).filter(|age| 3_600 <= age.as_secs()).ok_or(Invalid::Rule("must be at least 1h"))
+}
+
+pub(super) fn trash_size(text: &str) -> Result<u64, Invalid> {
+    let bytes = gc_api::quantity(&text.into()).map(|bytes| bytes as u64).filter(|bytes| 4 << 20 <= *bytes);
+    bytes.ok_or(Invalid::Rule("must be a size of at least 4Mi, such as 500Mi or 2Gi"))
+}
+
+pub(super) fn namespaced_name(text: &str) -> Result<String, Invalid> {
+    let (namespace, name) = text.split_once('/').ok_or(Invalid::Rule("must be NAMESPACE/NAME"))?;
+    Ok(format!("{}/{}", namespace_name(namespace)?, object_name(name)?))
+}
+
 fn whole_number<N: TryFrom<usize>>(text: &str, min: usize, max: usize) -> Result<N, Invalid> {
     let number = text.parse().ok().filter(|number| (min..=max).contains(number));
     number.and_then(|number| N::try_from(number).ok()).ok_or(Invalid::WholeNumber { min, max })

@@ -3,8 +3,11 @@
 use gc_graph::Uid;
 use serde_json::{Value, json};
 
-/// The merge patch that keeps a volume and its data when its claim is deleted.
-pub const RETAIN_PATCH: &str = r#"{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}"#;
+use crate::reprieve::Reprieve;
+
+/// The merge patch that keeps a volume and its data when its claim is deleted. It also ends a [`Reprieve`], where the
+/// policy alone would change nothing.
+pub const RETAIN_PATCH: &str = r#"{"spec":{"persistentVolumeReclaimPolicy":"Retain"},"metadata":{"annotations":{"gc-daemon/keep-for":null}}}"#;
 
 /// The reclaim policy of a volume.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,10 +21,10 @@ pub enum Reclaim {
 }
 
 impl Reclaim {
-    /// The policy of a whole PersistentVolume. An unknown policy counts as `Delete`.
+    /// The policy of a whole PersistentVolume. An unknown policy counts as `Delete`, and so does a [`Reprieve`].
     pub fn of(volume: &Value) -> Reclaim {
         match volume["spec"]["persistentVolumeReclaimPolicy"].as_str() {
-            Some("Retain") => Reclaim::Retain,
+            Some("Retain") if Reprieve::of(volume).is_none() => Reclaim::Retain,
             Some("Recycle") => Reclaim::Recycle,
             _ => Reclaim::Delete,
         }
@@ -63,7 +66,15 @@ impl KeptVolume {
     pub fn retain(volume: &Value) -> Value {
         let policy = volume["spec"]["persistentVolumeReclaimPolicy"].as_str().unwrap_or_default();
         let claim = volume["spec"]["claimRef"]["uid"].as_str().unwrap_or_default();
-        KeptVolume::patch(volume, "Retain", &format!("{policy},{claim}").into())
+        let policy = if Reprieve::of(volume).is_some() { "Delete" } else { policy };
+        let mut patch = KeptVolume::patch(volume, "Retain", &format!("{policy},{claim}").into());
+        if volume["metadata"]["annotations"][Reprieve::ANNOTATION]
+            .as_str()
+            .is_some_and(|it| it != Reprieve::NEVER)
+        {
+            patch["metadata"]["annotations"][Reprieve::ANNOTATION] = Value::Null;
+        }
+        patch
     }
 
     /// The policy that a volume had, if it was retained for the claim with the UID `claim` and still is.

@@ -1,7 +1,7 @@
 //! Removes from a saved object what belongs to its earlier life.
 
 use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
-use gc_loss::KeptVolume;
+use gc_loss::{KeptVolume, Reprieve};
 use serde_json::{Value, json};
 
 use crate::archive::Item;
@@ -106,6 +106,13 @@ fn clean_kind(key: &Key, object: &Value, body: &mut Value) {
         CLAIM => remove(body, "/metadata/annotations", &BINDING_ANNOTATIONS),
         // With the old UID, a controller takes the claim or the snapshot for deleted, and may delete the data.
         VOLUME => {
+            if annotation(object, Reprieve::ANNOTATION) != Some(Reprieve::NEVER) {
+                remove(
+                    body,
+                    "/metadata/annotations",
+                    &[Reprieve::ANNOTATION, Reprieve::COUNTDOWN_ANNOTATION],
+                );
+            }
             remove(body, "/spec/claimRef", &["uid", "resourceVersion"]);
             remove(body, "/metadata/annotations", &BINDING_ANNOTATIONS);
         }

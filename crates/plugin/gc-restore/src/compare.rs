@@ -2,6 +2,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use gc_api::quantity;
 use serde_json::{Map, Value};
 
 use crate::body::{self, LAST_APPLIED};
@@ -168,22 +169,4 @@ fn is_rewritten(path: &str, saved: &Value, live: &Value) -> bool {
     *saved == ""
         || is_zero && live.is_null()
         || is_quantity && quantity(saved).zip(quantity(live)).is_some_and(is_same)
-}
-
-/// The value of `0.5`, `500m` or `1Gi`.
-pub(crate) fn quantity(value: &Value) -> Option<f64> {
-    let Some(text) = value.as_str() else { return value.as_f64() };
-    let number = text.trim_end_matches(char::is_alphabetic);
-    let power =
-        |letter: &str| (1..).zip(["K", "M", "G", "T", "P", "E"]).find(|it| it.1 == letter).map(|it| it.0);
-    let factor = match text.strip_prefix(number)? {
-        "" => 1.0,
-        "m" => 1e-3,
-        "k" => 1e3,
-        unit => match unit.strip_suffix('i') {
-            Some(letter) => 1024_f64.powi(power(letter)?),
-            None => 1000_f64.powi(power(unit)?),
-        },
-    };
-    Some(number.parse::<f64>().ok()? * factor)
 }

@@ -1,6 +1,6 @@
 //! The claims and volumes that `kubectl gc delete --keep-volumes` has retained and saved, although they were to stay.
 
-use gc_loss::{KeptVolume, Reclaim};
+use gc_loss::{KeptVolume, Reprieve};
 use serde_json::Value;
 
 use crate::archive::Item;
@@ -38,11 +38,20 @@ pub(crate) fn unverified_disk(item: &Item) -> Option<Remark> {
 
 /// Removes from a `copy` of a volume what the plugin, or its advice, changes when it sets the policy to Retain and back.
 pub(crate) fn remove_own_changes(item: &Item, live: &Value, copy: &mut Value) {
-    let is_kept =
-        annotation(&item.object, KeptVolume::ANNOTATION).is_some() || Reclaim::of(live) == Reclaim::Retain;
+    let is_kept = annotation(&item.object, KeptVolume::ANNOTATION).is_some()
+        || live["spec"]["persistentVolumeReclaimPolicy"] == "Retain";
     if item.key.kind() == VOLUME && is_kept {
         remove(copy, "/spec", &["persistentVolumeReclaimPolicy"]);
-        remove(copy, "/metadata/annotations", &[KeptVolume::ANNOTATION, KeptVolume::FENCE_ANNOTATION]);
+        remove(
+            copy,
+            "/metadata/annotations",
+            &[
+                KeptVolume::ANNOTATION,
+                KeptVolume::FENCE_ANNOTATION,
+                Reprieve::ANNOTATION,
+                Reprieve::COUNTDOWN_ANNOTATION,
+            ],
+        );
         // Provisioners add and remove their finalizers with the policy.
         remove(copy, "/metadata", &["finalizers"]);
     }

@@ -1,10 +1,10 @@
 //! Finds the volume of a claim whose manifest names none, or one that is gone. A released volume still names its claim.
 
+use gc_api::quantity;
 use serde_json::{Value, json};
 
 use crate::archive::Item;
 use crate::body::{FROM_TEMPLATE, fresh};
-use crate::compare::quantity;
 use crate::key::{CLAIM, Key, STATEFUL_SET, kind_of};
 use crate::live::{RequestError, Seen};
 use crate::object::{annotation, elements, set, text, uid};

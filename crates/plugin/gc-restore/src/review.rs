@@ -8,9 +8,11 @@ use crate::body;
 use crate::compare::{Differences, absent_fields, compare};
 use crate::decide::{Decision, History};
 use crate::embedded;
+use crate::live::Seen;
 use crate::object::{contains, is_same, references, remove, text, uid};
 use crate::plan::{Action, Remark};
 use crate::view::{Owner, View};
+use crate::volumes::volume_of;
 use crate::{kept, needs, old_uids, path, status};
 
 /// Names the differences, old UIDs and missing configuration of one object, or of the one that is about to be created.
@@ -94,6 +96,12 @@ fn differences(
         } else if is_unnamed && !contains(&live["status"], &saved["status"]) {
             remarks.push(Remark::note("OtherStatus", "does not have the saved status"));
         }
+    }
+    if let Some(volume) = volume_of(item)
+        .filter(|key| matches!(view.live.get(key), Seen::Absent) && view.restored(key).is_none())
+        && lost.iter().any(|field| field == "spec.volumeName")
+    {
+        remarks.push(Remark::warning("VolumeLost", format!("does not have the old data: {volume} is gone")));
     }
     if !lost.is_empty() {
         let fields = path::list(&lost);

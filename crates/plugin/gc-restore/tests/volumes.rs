@@ -212,7 +212,7 @@ fn precaution_is_not_waited_for_and_not_trusted() {
 }
 
 #[test]
-fn way_back_names_the_volumes_and_retains_first() {
+fn way_back_names_the_volumes_and_the_flag() {
     let time = "status.lastPhaseTransitionTime=noon";
     let live = [
         volume(&format!("{time} status.phase=Released")),
@@ -220,11 +220,6 @@ fn way_back_names_the_volumes_and_retains_first() {
         claim("metadata.uid=new spec.volumeName=empty"),
     ];
     let message = &entries(&[manifest("")], &live, 200)[0].remarks[0].message;
-    let parts = [
-        "/disk (1Gi, released noon)",
-        "/older (1Gi)",
-        "kubectl patch persistentvolume/empty",
-        "delete the claim",
-    ];
+    let parts = ["/disk (1Gi, released noon)", "/older (1Gi)", "--replace"];
     assert!(parts.map(|part| message.find(part).unwrap()).is_sorted(), "{message}");
 }

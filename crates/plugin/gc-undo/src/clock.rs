@@ -49,6 +49,9 @@ impl Clock {
         if let Some(time_s) = record.deleted_s {
             return Period { earliest_s: time_s, latest_s: time_s };
         }
+        if let Some((earliest_s, latest_s)) = record.trashed_s {
+            return Period { earliest_s: earliest_s.min(latest_s), latest_s };
+        }
         let Period { earliest_s, latest_s } =
             self.between(record.before(), record.deleted_by.unwrap_or(u64::MAX), now_s);
         Period { earliest_s: earliest_s.max(record.created_s.unwrap_or(0)).min(latest_s), latest_s }

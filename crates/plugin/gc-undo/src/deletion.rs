@@ -6,9 +6,16 @@ use crate::clock::{Clock, Period};
 use crate::links::Links;
 use crate::record::{Record, Records};
 
-/// Objects of one kind and namespace count as one deletion, such as `kubectl delete --all`, if each is known to have
-/// gone within this time of the one before. In the quietest cluster, a Lease tells the time every 10 s.
-const BATCH_GAP_MAX_S: i64 = 22;
+/// Two deletions can be of one command, such as `kubectl delete --all`, if they are known to be at most this far apart.
+/// In the quietest cluster, a Lease tells the time every 10 s.
+const KNOWN_GAP_MAX_S: i64 = 22;
+/// They are not if they are known to be further apart than this.
+const PROVED_GAP_MAX_S: i64 = 2;
+
+fn are_close(earlier: Period, later: Period) -> bool {
+    later.latest_s - earlier.earliest_s <= KNOWN_GAP_MAX_S
+        && later.earliest_s - earlier.latest_s <= PROVED_GAP_MAX_S
+}
 
 /// One or more objects that somebody has deleted, and what went with them.
 #[derive(Clone, Debug)]
@@ -33,10 +40,11 @@ pub fn deletions<'a>(
     let (links, mut batches) = (Links::new(records), Vec::<Vec<&Record>>::new());
     let mut open: BTreeMap<[&str; 3], (usize, &Record, BTreeSet<&str>)> = BTreeMap::new();
     let is_close = |last: &Record, next: &Record| {
-        let gap_s = clock.deletion(next, now_s).latest_s - clock.deletion(last, now_s).earliest_s;
+        let [earlier, later] = [last, next].map(|record| clock.deletion(record, now_s));
         let is_adjacent =
             next.is_exact() && last.gone_by == next.intact_at && last.gone_by == last.deleted_by;
-        last.release.is_none() && next.release.is_none() && (is_adjacent || gap_s <= BATCH_GAP_MAX_S)
+        let stands_alone = last.release.is_some() || next.release.is_some() || next.is_core("Namespace");
+        !stands_alone && (are_close(earlier, later) || is_adjacent && later.earliest_s <= earlier.latest_s)
     };
     for root in roots(records, &links, is_wanted) {
         let (place, name) = ([&*root.id.group, &*root.id.kind, &*root.id.namespace], &*root.id.name);
@@ -100,7 +108,11 @@ impl Intent {
             deletions.iter().flat_map(|deletion| &deletion.roots).all(|root| names.insert(&root.id));
         match self {
             Intent::Open => false,
-            Intent::Matching => deletions.len() == 1,
+            Intent::Matching => {
+                let mut kinds = BTreeSet::new();
+                deletions.iter().all(|it| kinds.insert((&it.first.id.group, &it.first.id.kind)))
+                    && deletions.windows(2).all(|pair| are_close(pair[1].period, pair[0].period))
+            }
             Intent::Named => is_each_once,
             Intent::Since(time_s) => {
                 is_each_once && deletions.iter().all(|it| time_s <= it.period.earliest_s)

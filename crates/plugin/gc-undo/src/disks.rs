@@ -2,11 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use gc_loss::{Reclaim, managed_reason, placeholder_reason};
+use gc_loss::{Reclaim, Reprieve, managed_reason, placeholder_reason};
 use serde_json::Value;
 
 use crate::object::{text, uid_of};
 use crate::record::Record;
+
+/// A volume that gc-daemon keeps for longer than this is safe for the time of an undo.
+const REPRIEVE_MIN_S: i64 = 3_600;
 
 /// The UIDs of the claims and volumes of a deletion.
 pub struct Storage<'a>(BTreeSet<&'a str>);
@@ -27,9 +30,15 @@ impl<'a> Storage<'a> {
     }
 }
 
+/// Whether a live volume has to be retained now, or its data may be gone before a restore has bound it.
+pub fn needs_rescue(volume: &Value, now_s: i64) -> bool {
+    let lasts = |it: Reprieve| now_s + REPRIEVE_MIN_S < it.countdown_at(volume, now_s).until_s;
+    Reclaim::of(volume).destroys_data() && !Reprieve::of(volume).is_some_and(lasts)
+}
+
 /// Why the data of a live volume may not outlive its claim. `None` if it does.
-pub fn danger(volume: &Value) -> Option<String> {
-    if Reclaim::of(volume).destroys_data() {
+pub fn danger(volume: &Value, now_s: i64) -> Option<String> {
+    if needs_rescue(volume, now_s) {
         return Some("its reclaim policy destroys the data".into());
     }
     let is_changed = volume["metadata"]["annotations"][gc_loss::KeptVolume::ANNOTATION].is_string();

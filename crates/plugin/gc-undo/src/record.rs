@@ -38,6 +38,8 @@ pub struct Record {
     pub is_routine: bool,
     /// The Helm release whose uninstallation has begun with this object.
     pub release: Option<String>,
+    /// Between these two times, in seconds since the Unix epoch, a trash has seen its deletion begin.
+    pub trashed_s: Option<(i64, i64)>,
     pub(crate) created_s: Option<i64>,
     pub(crate) deleted_s: Option<i64>,
     pub(crate) owners: Vec<Owner>,
@@ -67,6 +69,7 @@ impl Record {
             orphans: false,
             is_routine: is_routine(&id, object),
             release: None,
+            trashed_s: None,
             created_s: seconds(&metadata["creationTimestamp"]),
             deleted_s: None,
             owners: link::owners(object),
@@ -97,6 +100,15 @@ impl Record {
     pub fn observe_absence(&mut self, version: u64) {
         lower(&mut self.deleted_by, version);
         lower(&mut self.gone_by, version);
+    }
+
+    /// Adds what a trash knows about the same object. The API server knows better what has become of it.
+    pub fn merge_trashed(&mut self, trashed: Record) {
+        if !self.is_exact() && trashed.deleted_by < self.deleted_by {
+            *self = Record { gone_by: self.gone_by, is_recreated: self.is_recreated, ..trashed };
+        } else {
+            self.trashed_s = trashed.trashed_s;
+        }
     }
 
     /// Keeps the whole object, as it is to be restored.

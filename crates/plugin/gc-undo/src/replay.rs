@@ -40,6 +40,16 @@ impl Replay {
         }
     }
 
+    /// Like [`Replay::apply`], for an event that a trash has seen between two times. It may come more than once.
+    pub fn apply_trashed(&mut self, kind: &str, object: &Value, seen_s: (i64, i64)) {
+        if self.records.get(uid_of(object)).is_none_or(|record| record.gone_by.is_none()) {
+            self.apply(kind, object);
+            self.records
+                .entry(uid_of(object).into())
+                .and_modify(|record| _ = record.trashed_s.get_or_insert(seen_s));
+        }
+    }
+
     /// The objects whose deletion has begun, and the times that the events tell.
     pub fn finish(mut self) -> (Records, Clock) {
         self.records.retain(|_, record| record.deleted_by.is_some());

@@ -23,6 +23,10 @@ pub(crate) fn is_routine(id: &Reference, object: &Value) -> bool {
         | ("storage.k8s.io", "VolumeAttachment" | "CSIStorageCapacity")
         | ("certificates.k8s.io", "CertificateSigningRequest") => true,
         ("", "ConfigMap") if id.name == "kube-root-ca.crt" => true,
+        // A StatefulSet that scales down also gives a claim its pod as the owner, but that claim has data.
+        ("", "PersistentVolumeClaim") => {
+            matches!(owners, [pod] if pod["kind"] == "Pod" && id.name.starts_with(&format!("{}-", text(&pod["name"]))))
+        }
         _ => {
             let is_of_pod =
                 matches!(owners, [owner] if owner["apiVersion"] == "v1" && owner["kind"] == "Pod");

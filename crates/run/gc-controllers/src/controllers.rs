@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 
 use gc_client::Discovery;
+use gc_core::scratch::Exemptions;
 use gc_graph::Uid;
 use gc_queue::Queue;
 
@@ -12,6 +13,8 @@ use crate::controller::{Controller, Threads};
 use crate::error::Error;
 use crate::namespaces::NamespaceController;
 use crate::protection::ProtectionController;
+use crate::retention::RetentionController;
+use crate::trash::{TrashController, TrashSettings};
 use crate::ttl::TtlController;
 
 /// The running controllers.
@@ -52,6 +55,29 @@ impl Controllers {
         kind: gc_protection::Controller,
     ) -> Result<(), Error> {
         self.add(ProtectionController::new(context, kind, self.namespaces.clone())).map(drop)
+    }
+
+    /// Also starts the controller that lets volumes outlive their claims.
+    ///
+    /// # Errors
+    ///
+    /// A thread cannot be started.
+    pub fn start_retention(
+        &mut self,
+        context: &Arc<Context>,
+        settings: gc_retain::Settings,
+        exemptions: Exemptions,
+    ) -> Result<(), Error> {
+        self.add(RetentionController::new(context, settings, exemptions)).map(drop)
+    }
+
+    /// Also starts the controller that keeps deleted objects.
+    ///
+    /// # Errors
+    ///
+    /// The directory cannot be used, or a thread cannot be started.
+    pub fn start_trash(&mut self, context: &Arc<Context>, settings: TrashSettings) -> Result<(), Error> {
+        self.add(TrashController::new(context, settings).map_err(Error::Trash)?).map(drop)
     }
 
     fn add<C: Controller + 'static>(&mut self, controller: C) -> Result<Arc<C>, Error> {

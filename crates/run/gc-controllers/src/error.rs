@@ -21,6 +21,9 @@ pub enum Error {
         /// Which field, and why.
         problem: String,
     },
+    /// The directory of the trash cannot be used.
+    #[error("--trash-dir: {0}")]
+    Trash(gc_trash_store::Error),
     /// The namespace controller does not support a dry run.
     #[error("the namespace controller cannot run dry")]
     NamespacesInDryRun,

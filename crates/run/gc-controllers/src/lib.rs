@@ -25,12 +25,14 @@ mod pause;
 mod permits;
 mod protection;
 mod request_report;
+mod retention;
 mod scheduling;
 mod searches;
 mod send;
 mod settings;
 mod slots;
 mod state;
+mod trash;
 pub mod ttl;
 mod watch;
 mod workers;
@@ -42,6 +44,7 @@ pub use deprecated::{initial_state, run};
 pub use error::Error;
 pub use event_loop::run_event_loop;
 pub use gc_protection::Controller as Protection;
+pub use gc_retain::Settings as RetentionSettings;
 pub use leader_election::{Election, Leadership};
 pub use namespaces::REQUESTS_IN_PARALLEL as NAMESPACE_REQUESTS_IN_PARALLEL;
 pub use protection::WORKERS as PROTECTION_WORKERS;
@@ -49,6 +52,7 @@ pub use scheduling::Scheduling;
 pub use send::leader_writer;
 pub use settings::{NamespaceSettings, Reloadable, Settings, TtlSettings};
 pub use state::ControllerState;
+pub use trash::TrashSettings;
 
 // The example in the README runs as a test.
 #[cfg(doctest)]

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gc_client::wire::Parts;
-use gc_client::{Client, DeleteOptions, Error, Terminating, Writer};
+use gc_client::{Client, DeleteOptions, Error, PatchType, Terminating, Writer};
 use gc_core::journal::Reason;
 use gc_core::{Reply, Request, Target};
 use gc_fair::{LATE_AFTER, RequestEnd};
@@ -92,6 +92,25 @@ pub(crate) fn send_protection(context: &Context, write: &Write, audit_id: &str) 
     let result =
         call(context, request, grace, Parts::WithoutOwners, Duration::MAX, audit_id, &mut terminating);
     Answer { terminating, ..Answer::new(request.target(), result) }
+}
+
+/// Sends a merge patch of a volume or of the trash's Secret at once. It has its preconditions in `metadata`.
+pub(crate) fn send_merge_patch(context: &Context, target: &Target, patch: &str, audit_id: &str) -> Answer {
+    let Target { resource, namespace, name } = target;
+    let result = context.writer.as_ref().map_or(Ok(Reply::DryRun), |writer| {
+        let writer = writer.with_audit_id(audit_id);
+        writer
+            .patch(
+                resource,
+                namespace,
+                name,
+                PatchType::StrategicMerge,
+                patch.as_bytes(),
+                Parts::WithoutOwners,
+            )
+            .map(Reply::from)
+    });
+    Answer::new(target, result)
 }
 
 /// The grace period of a DELETE.

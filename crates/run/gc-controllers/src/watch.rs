@@ -3,15 +3,15 @@
 use std::hash::{BuildHasher, RandomState};
 use std::ops::ControlFlow;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Sender, bounded};
 use gc_client::{ApiResource, Client, MetaRef, Reflector, ReflectorOptions, WatchEvent};
-use gc_threads::ThreadError;
-use log::error;
+use gc_threads::{ThreadError, lock};
+use log::{debug, error, warn};
 
 /// A controller's watch counts as broken once it has been failing for this long. The delay leaves time for an API
 /// server restart. A broken watch makes the daemon unready, but only if the garbage collector is disabled.
@@ -81,5 +81,24 @@ impl WatchStatus {
     /// [`FAILING_MAX`].
     pub(crate) fn works(&self) -> bool {
         self.is_listed && self.failing_since.is_none_or(|since| since.elapsed() < FAILING_MAX)
+    }
+}
+
+/// Records an event, and logs a failure.
+pub(crate) fn update_status(
+    status: &Mutex<WatchStatus>,
+    resource: &ApiResource,
+    event: &WatchEvent<MetaRef<'_>>,
+) {
+    let mut status = lock(status);
+    status.update(event);
+    match event {
+        WatchEvent::Failed(error) if !status.works() => {
+            warn!("{resource} cannot be listed; will retry: {error}");
+        }
+        WatchEvent::Failed(error) => {
+            debug!("the watch of {resource} failed and will be tried again: {error}");
+        }
+        _ => {}
     }
 }

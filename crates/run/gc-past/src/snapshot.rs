@@ -42,7 +42,7 @@ impl Past {
                 if is_lacking
                     && self
                         .place_of(record)
-                        .is_some_and(|it| found.gaps.contains_key(&it.resource.to_string()))
+                        .is_none_or(|it| found.gaps.contains_key(&it.resource.to_string()))
                 {
                     found.records.insert(record.uid.clone(), record.clone());
                 }

@@ -4,7 +4,7 @@ use std::io::BufReader;
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-use gc_client::{ApiResource, Client, Error, ListQuery, parse_status};
+use gc_client::{ApiResource, Client, Error, ListQuery, oldest_version, watch_error};
 use gc_undo::version_of;
 use serde_json::{Deserializer, Value};
 
@@ -44,7 +44,7 @@ pub(crate) fn replay(
             std::thread::sleep(PAUSE);
         } else {
             // Without a cache, the error names no version, and the watch reaches as far back as a list.
-            let oldest = oldest_in(&status.message).unwrap_or(stored.start).max(seen);
+            let oldest = oldest_version(&status).unwrap_or(stored.start).max(seen);
             let lead = if seen == 1 { 0 } else { stored.end.saturating_sub(oldest) / 8 };
             (start, seen) = (oldest + lead, oldest + lead);
         }
@@ -68,8 +68,7 @@ fn read(
             .map_err(|cause| Error::Decode { request: format!("GET {path}"), cause: cause.to_string() })?;
         let object = event.get_mut("object").map(Value::take).unwrap_or_default();
         if event["type"] == "ERROR" {
-            let code = object["code"].as_u64().and_then(|code| u16::try_from(code).ok()).unwrap_or(500);
-            return Err(parse_status(code, None, object.to_string().as_bytes()).into());
+            return Err(watch_error(&object.to_string()));
         }
         *seen = version_of(&object).max(*seen);
         sink(event["type"].as_str().unwrap_or_default(), object);
@@ -79,9 +78,4 @@ fn read(
         last_event = Instant::now();
     }
     Ok(*seen == first || SILENCE_MIN <= last_event.elapsed())
-}
-
-/// The second number in `too old resource version: 1 (2345)`.
-fn oldest_in(message: &str) -> Option<u64> {
-    message.rsplit_once('(')?.1.strip_suffix(')')?.parse().ok()
 }

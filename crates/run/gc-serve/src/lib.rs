@@ -18,6 +18,7 @@ mod request;
 mod routes;
 mod server;
 mod socket;
+mod trash;
 mod verbosity;
 
 pub use access::Access;

@@ -67,7 +67,7 @@ pub(crate) fn data(path: &str, query: &Query, pages: &Pages, viewer: &Viewer<'_>
         "/ui/deleted" => {
             let may_list = |resource: &str, namespace: &str| viewer.may_list(resource, namespace);
             match pages.sources.journal.deleted_with_volumes(&pages.sources.state, query, &may_list) {
-                Ok(deletions) => Answer::json(&deletions),
+                Ok(deletions) => Answer::json(&crate::trash::add_kept_until(json!(deletions), pages)),
                 Err(error) => Answer::error(400, &error.to_string()),
             }
         }

@@ -1,9 +1,10 @@
 //! The data that the pages show.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 
-use gc_client::Config;
+use gc_client::{Client, Config};
 use gc_graph::{Coordinate, Uid};
 use gc_telemetry::metrics::Metrics;
 use gc_telemetry::sources::Sources;
@@ -39,6 +40,10 @@ pub struct Pages {
     pub(crate) is_secure: bool,
     /// The name of the cluster on the live page; empty if it is not known.
     pub(crate) cluster: String,
+    /// Reads until when a volume is kept. Another instance may be the one that keeps it.
+    pub(crate) client: Option<Client>,
+    /// The value of `--trash-dir`.
+    pub(crate) trash: Option<PathBuf>,
 }
 
 impl Pages {
@@ -53,7 +58,24 @@ impl Pages {
         let state = Arc::clone(&sources.state);
         let graph_dot: GraphDot = Arc::new(move |uids| lock(&state).graph().dot(uids));
         let cluster = String::new();
-        Pages { sources, metrics, graph_dot, lease, flags, to_config, is_secure: false, cluster }
+        Pages {
+            sources,
+            metrics,
+            graph_dot,
+            lease,
+            flags,
+            to_config,
+            is_secure: false,
+            cluster,
+            client: None,
+            trash: None,
+        }
+    }
+
+    /// Makes the live page say until when volumes are kept, and serves the encrypted files in `directory`.
+    #[must_use]
+    pub fn with_trash(self, client: &Client, directory: Option<PathBuf>) -> Pages {
+        Pages { client: Some(client.clone()), trash: directory, ..self }
     }
 
     /// Makes the live page name the cluster of `config`: by its context and the address of its API server.

@@ -41,6 +41,8 @@ gc-daemon, the Kubernetes garbage collector
             ?namespace=NAMESPACE, ?because=TYPE/NAME or UID, ?search=TEXT, ?limit=N, ?continue=TOKEN
 /debug/remaining
             the objects that block the deletion of ?uid=UID, in JSON
+/debug/trash
+            the files of --trash-dir, in JSON; ?file=NAME for the encrypted frames of one
 /flagz      the flags that are in effect, also those from --config
 /configz    the same in JSON, which --config can read
 /statusz    the version, and when gc-daemon was started
@@ -99,6 +101,7 @@ pub(crate) fn page(path: &str, query: &Query, accepts: &dyn Fn(&str) -> bool, pa
                 Err(error) => Answer::error(400, &error.to_string()),
             }
         }
+        "/debug/trash" => crate::trash::page(query, pages),
         "/debug/remaining" => Answer::json(&remaining(query, pages)),
         _ => Answer::error(404, "no such page; / lists them"),
     }

@@ -15,6 +15,7 @@ mod registry;
 mod state;
 #[cfg(test)]
 mod tests;
+mod trash;
 mod ttl;
 
 use std::fmt;
@@ -41,6 +42,7 @@ use process::ProcessCollector;
 use queues::QueueCollector;
 use registry::{Labels, register};
 use state::StateCollector;
+pub use trash::TrashMetrics;
 pub use ttl::TtlMetrics;
 
 /// The content type of [`Metrics::open_metrics`].
@@ -59,6 +61,8 @@ pub struct Metrics {
     pub observed: Arc<ObservedDeletions>,
     /// The metrics of the TTL controllers.
     pub ttl: TtlMetrics,
+    /// The metrics of the trash.
+    pub trash: TrashMetrics,
     registry: Registry,
     /// Counts discoveries that failed or returned no resources. When garbage collection starts or resumes, the counter
     /// also increases by the number of kinds that have not been listed or are not being watched.
@@ -142,6 +146,7 @@ impl Metrics {
             deletion_log: DeletionLog::default(),
             observed,
             ttl: TtlMetrics::register(&mut registry),
+            trash: TrashMetrics::register(&mut registry),
             registry,
             sync_errors,
             requests,

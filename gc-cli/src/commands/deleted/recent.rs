@@ -50,7 +50,7 @@ pub(super) fn run(
     } else if deletions.is_empty() {
         out.lines("", "Found no such deletion in the recent past.")?;
     } else {
-        print::table(&deletions, search.now_s, out)?;
+        print::table(&deletions, &search, out)?;
         if !(word.is_empty() && flags.because.is_empty()) {
             let members =
                 deletions.iter().flat_map(|deletion| &deletion.members).filter(|member| is_shown(member));

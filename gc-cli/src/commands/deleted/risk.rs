@@ -1,15 +1,11 @@
 //! Finds out whether the volumes of deleted claims can still be saved. gc-daemon sees only their metadata, so the plugin
 //! reads their claims and reclaim policies.
 
-use std::ops::ControlFlow;
-
-use gc_client::Fields;
 use gc_core::journal::{DeletedVolume, Fate, retain_command};
 use gc_graph::{Coordinate, Uid};
-use gc_loss::{Reclaim, bound_claim};
+use gc_loss::{Reclaim, Reprieve, bound_claim};
 use gc_why::shell_word;
 use serde::Serialize;
-use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
 use crate::output::style::Style;
@@ -33,19 +29,23 @@ pub(super) struct Assessed {
     pub(super) risk: Risk,
     /// Empty if the volume is gone or cannot be read.
     pub(super) reclaim_policy: String,
+    /// When gc-daemon frees the volume at the earliest.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) kept_until: Option<String>,
 }
 
 struct Volume {
     object: Coordinate,
     claim: Option<Uid>,
     policy: Reclaim,
+    kept_until: Option<String>,
 }
 
 pub(super) fn assess(cluster: &Cluster, items: Vec<DeletedVolume>, style: &Style) -> Vec<Assessed> {
     let is_gone = |item: &DeletedVolume| matches!(item.fate, Fate::Destroyed | Fate::VolumeDeleted);
     let volumes = if items.iter().all(is_gone) { None } else { list_volumes(cluster) };
     let assess = |mut item: DeletedVolume| {
-        let (risk, policy) = match &volumes {
+        let (risk, volume) = match &volumes {
             Some(volumes) if !is_gone(&item) => compare(&mut item, volumes),
             _ if item.retain_command.is_empty() => (Risk::Gone, None),
             _ => (Risk::CanBeSaved, None),
@@ -62,7 +62,8 @@ pub(super) fn assess(cluster: &Cluster, items: Vec<DeletedVolume>, style: &Style
         Assessed {
             item,
             risk,
-            reclaim_policy: policy.map(|policy| format!("{policy:?}")).unwrap_or_default(),
+            reclaim_policy: volume.map(|volume| format!("{:?}", volume.policy)).unwrap_or_default(),
+            kept_until: volume.and_then(|volume| volume.kept_until.clone()),
         }
     };
     items.into_iter().map(assess).collect()
@@ -75,7 +76,7 @@ pub(super) fn retain_all<'a>(style: &Style, volumes: impl IntoIterator<Item = &'
 }
 
 /// Corrects `item` by the volumes that exist: a volume need not be named after its claim.
-fn compare(item: &mut DeletedVolume, volumes: &[Volume]) -> (Risk, Option<Reclaim>) {
+fn compare<'a>(item: &mut DeletedVolume, volumes: &'a [Volume]) -> (Risk, Option<&'a Volume>) {
     let claim = item.claim.as_ref().map(|claim| &claim.uid);
     let bound = volumes.iter().find(|volume| claim.is_some() && volume.claim.as_ref() == claim);
     let named = volumes
@@ -87,7 +88,7 @@ fn compare(item: &mut DeletedVolume, volumes: &[Volume]) -> (Risk, Option<Reclai
         (Some(volume), ..) => {
             item.volume = Some(volume.object.clone());
             item.fate = if item.fate == Fate::ClaimDeleted { Fate::VolumeRemains } else { item.fate };
-            (if volume.policy.destroys_data() { Risk::CanBeSaved } else { Risk::None }, Some(volume.policy))
+            (if volume.policy.destroys_data() { Risk::CanBeSaved } else { Risk::None }, Some(volume))
         }
         (None, Some(_), _) => (Risk::None, None),
         (None, None, _) if item.volume.is_some() => {
@@ -101,18 +102,18 @@ fn compare(item: &mut DeletedVolume, volumes: &[Volume]) -> (Risk, Option<Reclai
 
 /// `None` if the volumes cannot be listed.
 fn list_volumes(cluster: &Cluster) -> Option<Vec<Volume>> {
-    let resource = cluster.built_in("", "persistentvolumes")?;
-    let fields = Fields::new([["spec", "claimRef"], ["spec", "persistentVolumeReclaimPolicy"]]).ok()?;
-    let mut volumes = Vec::new();
-    let listed = cluster.client.list_fields(resource, "", Some(&fields), &mut |meta| {
-        let field =
-            |index: usize| meta.fields.get(index).and_then(|field| field.value()).unwrap_or(&Value::Null);
-        let volume = json!({ "spec": { "claimRef": field(0), "persistentVolumeReclaimPolicy": field(1) } });
-        let [api_version, kind, name] = ["v1", "PersistentVolume", meta.name].map(str::to_owned);
-        let object =
-            Coordinate { api_version, kind, name, uid: Uid::new(meta.uid), namespace: String::new() };
-        volumes.push(Volume { object, claim: bound_claim(&volume), policy: Reclaim::of(&volume) });
-        ControlFlow::Continue(())
+    let (resource, mut volumes) = (cluster.built_in("", "persistentvolumes")?, Vec::new());
+    let listed = cluster.client.list_objects(resource, "", &mut |volume| {
+        let [name, uid] = ["name", "uid"].map(|field| volume["metadata"][field].as_str().unwrap_or_default());
+        let [api_version, kind, name] = ["v1", "PersistentVolume", name].map(str::to_owned);
+        let object = Coordinate { api_version, kind, name, uid: Uid::new(uid), namespace: String::new() };
+        let kept_until = Reprieve::of(&volume).map(|it| it.countdown_at(&volume, cluster.now_s()).until());
+        volumes.push(Volume {
+            object,
+            claim: bound_claim(&volume),
+            policy: Reclaim::of(&volume),
+            kept_until,
+        });
     });
     cluster.noting(resource, listed).map(|()| volumes)
 }

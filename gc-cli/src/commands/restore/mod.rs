@@ -16,9 +16,10 @@ use serde_json::Value;
 pub(crate) use self::choose::pairs;
 use self::plan::Plan;
 use crate::args::values::{OptionalValue, parse_boolean, parse_timeout};
-use crate::args::{Confirmation, Format};
+use crate::args::{Confirmation, DryRun, Format};
 use crate::cluster::Cluster;
 use crate::commands::shared::driver::{Change, Driver, show_warnings};
+use crate::commands::shared::rescue::Rescuer;
 use crate::commands::shared::save::Saved;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
@@ -96,31 +97,41 @@ pub(crate) fn run(
     let (manifests, mut options) =
         (read_files(&files, flags.recursive, out)?, flags.settings.options(cluster, out.style));
     options.selected = choose::choose(cluster, &manifests, &words, &flags.selector)?;
-    let objects = manifests.into_iter().map(|manifest| manifest.object).collect();
-    let plan = Plan::new(cluster, objects, options, &flags.settings);
-    carry_out(cluster, plan, &flags.confirmation, driver, out)
+    let objects: Vec<Value> = manifests.into_iter().map(|manifest| manifest.object).collect();
+    let plan = |cluster: &Cluster| Plan::new(cluster, objects.clone(), options.clone(), &flags.settings);
+    carry_out(cluster, plan, Rescuer::new(&flags.confirmation), driver, out)
 }
 
 /// Like [`run`], for the objects that `undo` has just saved.
 pub(crate) fn run_saved(
     cluster: &mut Cluster,
     (mut objects, saved): (Vec<Value>, &Saved),
-    (settings, confirmation): (&Settings, &Confirmation),
+    (settings, rescuer): (&Settings, Rescuer<'_>),
     driver: Driver<'_>,
     out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
     objects.iter_mut().for_each(gc_restore::file::fill_in_managed_fields);
-    let plan = Plan::new(cluster, objects, settings.options(cluster, out.style), settings).of_undo(saved);
-    carry_out(cluster, plan, confirmation, driver, out)
+    let options = settings.options(cluster, out.style);
+    let plan =
+        |cluster: &Cluster| Plan::new(cluster, objects.clone(), options.clone(), settings).of_undo(saved);
+    carry_out(cluster, plan, rescuer, driver, out)
 }
 
-fn carry_out(
+fn carry_out<'a>(
     cluster: &mut Cluster,
-    mut plan: Plan<'_>,
-    confirmation: &Confirmation,
-    driver: Driver<'_>,
+    make_plan: impl Fn(&Cluster) -> Plan<'a>,
+    mut rescuer: Rescuer<'_>,
+    mut driver: Driver<'_>,
     out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
+    let (mut plan, confirmation) = (make_plan(cluster), rescuer.confirmation);
+    // A digest stands for the plan without this step.
+    if confirmation.expect.is_none() && confirmation.dry_run == DryRun::None {
+        let volumes = rescuer.offer(cluster, plan.released.clone(), driver.reborrow(), out)?;
+        if volumes.iter().any(|volume| !plan.released.contains(volume)) {
+            plan = make_plan(cluster);
+        }
+    }
     let (warnings_are_errors, is_empty) = (driver.warnings_are_errors, plan.question().is_none());
     let result = driver.run(&mut plan, confirmation, cluster, out)?;
     if is_empty && out.format == Format::Text {

@@ -31,6 +31,8 @@ pub(super) struct Plan<'a> {
     saved_newcomers: Option<Saved>,
     /// The file of `undo`.
     source: Option<&'a Saved>,
+    /// The volumes that name a claim of the plan which is gone or going.
+    pub(super) released: Vec<Value>,
     digest: String,
     started: Instant,
 }
@@ -53,8 +55,8 @@ impl<'a> Plan<'a> {
         read_all(cluster, &mut restore);
         restore.match_volumes(volumes.as_deref());
         read_all(cluster, &mut restore);
-        let mut newcomers =
-            if settings.replace { restore.newcomers(&volumes.unwrap_or_default()) } else { Vec::new() };
+        let mut released = volumes.unwrap_or_default();
+        let mut newcomers = if settings.replace { restore.newcomers(&released) } else { Vec::new() };
         for Newcomer { key, replacement, .. } in newcomers.extract_if(.., |it| it.replacement.is_err()) {
             restore.replaced(&key, replacement.map(drop));
         }
@@ -62,7 +64,25 @@ impl<'a> Plan<'a> {
         let replaced = newcomers.iter().map(|it| format!("\n{} {:?}", it.object, it.replacement));
         let digest = digest(&(restore.fingerprint() + &String::from_iter(replaced)));
         let entries = entries(&restore, &newcomers);
-        Plan { settings, restore, entries, newcomers, saved_newcomers: None, source: None, digest, started }
+        released.retain(|volume| {
+            let claim = &volume["spec"]["claimRef"];
+            let mut created = entries
+                .iter()
+                .filter(|it| it.action == Action::Create && it.key.kind == "PersistentVolumeClaim");
+            claim["uid"].is_string()
+                && created.any(|it| claim["namespace"] == it.key.namespace && claim["name"] == it.key.name)
+        });
+        Plan {
+            settings,
+            restore,
+            released,
+            entries,
+            newcomers,
+            saved_newcomers: None,
+            source: None,
+            digest,
+            started,
+        }
     }
 
     /// `undo` has no `--expect`, because its first steps change this plan.
@@ -71,8 +91,14 @@ impl<'a> Plan<'a> {
     }
 
     pub(super) fn offer_replacing(&self, cluster: &Cluster, out: &mut Report<'_>) {
-        let names = Vec::from_iter(self.restore.newcomers(&[]).iter().map(|it| replace::name(cluster, it)));
-        if self.settings.replace || names.is_empty() {
+        let mut left = self.restore.newcomers(&[]);
+        // With the flag, a claim is still left if its old volume had to be created first.
+        left.retain(|it| {
+            !self.settings.replace
+                || self.entries.iter().any(|entry| entry.key == it.key && entry.action != Action::Fail)
+        });
+        let names = Vec::from_iter(left.iter().map(|newcomer| replace::name(cluster, newcomer)));
+        if names.is_empty() {
             return;
         }
         let text = format!(
@@ -83,6 +109,7 @@ impl<'a> Plan<'a> {
             Some(saved) => {
                 out.advise(&format!("{text} run:"), &format!("{} --replace", saved.undo_command(out.style)))
             }
+            None if self.settings.replace => out.tell(&format!("{text} run this command again.")),
             None => out.tell(&format!("{text} add --replace.")),
         }
     }

@@ -16,13 +16,14 @@ use crate::output::report::Report;
 /// Returns whether something may be missing after the restore.
 pub(super) fn tell(cluster: &Cluster, contents: &Contents, roots: &[Record], out: &mut Report<'_>) -> bool {
     let (style, members) = (out.style, contents.members());
-    print::gaps(&contents.gaps, style).iter().for_each(|gap| out.tell(gap));
+    print::gaps(&contents.gaps, style).iter().chain(&contents.trash_gaps).for_each(|gap| out.tell(gap));
     let mut clauses: BTreeMap<String, Vec<&Record>> = BTreeMap::new();
     for &member in &members {
         clauses_of(member).into_iter().for_each(|clause| clauses.entry(clause).or_default().push(member));
     }
     let has_gap = contents.gaps.values().any(|gap| matches!(gap, Gap::Expired | Gap::Failed(_)));
-    let is_incomplete = has_gap || contents.lacks_orphans || !clauses.is_empty();
+    let is_incomplete =
+        has_gap || !contents.trash_gaps.is_empty() || contents.lacks_orphans || !clauses.is_empty();
     let mut sources: BTreeMap<&str, Vec<Value>> = BTreeMap::new();
     for (root, object) in roots.iter().filter_map(|root| Some((root, root.object()?))) {
         if let Some(source) = Source::of(&object) {
@@ -32,6 +33,12 @@ pub(super) fn tell(cluster: &Cluster, contents: &Contents, roots: &[Record], out
     }
     for (clause, records) in clauses {
         out.tell(&format!("{}: {clause}.", print::names(records, style)));
+    }
+    if !contents.volumes.is_empty() {
+        out.tell(&format!(
+            "{}: deleted too, with the policy Retain, and restored for its claim. Whether its disk still exists is unknown.",
+            print::names(contents.volumes.values(), style)
+        ));
     }
     if contents.lacks_orphans {
         out.tell(&format!(

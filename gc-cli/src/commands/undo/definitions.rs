@@ -34,7 +34,11 @@ pub(super) fn create(
         return Ok(false);
     };
     let is_absent = |record: &&Record| {
-        record.is_definition() && cluster.read_if_possible(&resource, "", &record.id.name).is_none()
+        // Only the trash has the objects of an expired version.
+        let is_readable = record.trashed_s.is_none() || past.oldest <= record.before();
+        record.is_definition()
+            && is_readable
+            && cluster.read_if_possible(&resource, "", &record.id.name).is_none()
     };
     let objects: Vec<Value> =
         contents.members().into_iter().filter(is_absent).filter_map(Record::object).collect();
@@ -44,7 +48,7 @@ pub(super) fn create(
     let mut change = Definitions { resource: Arc::new(resource), objects };
     let names = Vec::from_iter(change.objects.iter().map(|it| name_of(it).to_owned()));
     out.tell(&format!(
-        "The file lacks the objects of {}. The server lists them only when their definition exists again, and only \
+        "The file may lack objects of {}. The server lists them only when their definition exists again, and only \
          for a few minutes after the deletion.",
         out.style.list(&names)
     ));

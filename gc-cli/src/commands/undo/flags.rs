@@ -1,5 +1,7 @@
 //! The arguments of `kubectl gc undo`.
 
+use std::path::PathBuf;
+
 use clap::builder::NonEmptyStringValueParser;
 
 use crate::args::since::{Since, parse_since};
@@ -28,6 +30,12 @@ pub(crate) struct Flags {
     /// Take back all selected deletions of this period, such as 2m, or since this time, such as 2026-01-31T08:00:00Z.
     #[arg(long, value_name = "TIME", value_parser = parse_since)]
     since: Option<Since>,
+    /// The directory of a trash, or the address of its gc-daemon. Without it, the trash is found in the cluster.
+    #[arg(long, value_name = "DIR|URL", value_parser = NonEmptyStringValueParser::new())]
+    pub(super) trash: Option<String>,
+    /// A file with the private key of the trash. Without it, the key is read from its Secret.
+    #[arg(long, value_name = "FILE")]
+    pub(super) trash_key: Option<PathBuf>,
     /// Accepted so that the arguments of kubectl delete work here.
     #[arg(long = "all", hide = true)]
     _all: bool,

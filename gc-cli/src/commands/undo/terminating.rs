@@ -70,7 +70,7 @@ fn explain_volume(
     if claim["metadata"]["uid"] != uid || record.uid != uid && is_member(uid) {
         return Vec::new();
     }
-    if let Some(danger) = disks::danger(volume) {
+    if let Some(danger) = disks::danger(volume, cluster.now_s()) {
         out.tell(&format!(
             "Do not stop the pods of persistentvolumeclaim/{name} -n {namespace} yet. Its volume is not safe: {danger}."
         ));

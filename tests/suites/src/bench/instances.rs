@@ -1,4 +1,4 @@
-//! Measures leader failover and the overhead of `--record` in a cluster with many objects.
+//! Measures leader failover and the overhead of `--record` and of the trash in a cluster with many objects.
 
 use std::time::{Duration, Instant};
 
@@ -9,11 +9,12 @@ use serde_json::json;
 use crate::bench::load::{self, Shape};
 use crate::bench::testbed::{Contender, Running, Testbed};
 use crate::bench::{Plan, Results};
-use crate::support::failure::{Failure, Result};
+use crate::support::failure::{Failure, Result, ensure};
 use crate::support::kinds;
 use crate::support::poll::{Poll, eventually_to};
 
 const TAKEOVER: [&str; 2] = ["takeover", "takeover-crash"];
+const TRASH: [&str; 2] = ["trash-memory", "trash-rate"];
 const RECORD: [&str; 4] = ["record-time", "record-memory", "record-pause", "record-rate"];
 
 const LEASE: &str = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/gc-daemon";
@@ -30,12 +31,16 @@ const CASCADES: Shape = Shape { owners: 500, dependents_per_owner: 20, blocking:
 
 /// Whether `plan` selects a failover or recording benchmark.
 pub fn is_selected(plan: &Plan) -> bool {
-    plan.selects(&TAKEOVER) || plan.selects(&RECORD)
+    plan.selects(&TAKEOVER) || plan.selects(&RECORD) || plan.selects(&TRASH)
 }
 
 /// Runs the selected failover and recording benchmarks. The cluster must already be populated.
 pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> Result<()> {
     for round in 1..=plan.rounds {
+        if plan.selects(&TRASH) {
+            plan.print_progress(&format!("trash, round {round}"));
+            trash(testbed, round, results)?;
+        }
         if plan.selects(&TAKEOVER) {
             plan.print_progress(&format!("takeover, round {round}"));
             let took = takeover(testbed, false)?;
@@ -103,6 +108,34 @@ fn recording(testbed: &mut Testbed<'_>, results: &mut Results) -> Result<()> {
         }
     }
     results.add("record-rate", Contender::Ours, 100.0 * rates[1] / rates[0]);
+    Ok(())
+}
+
+/// Compares gc-daemon with and without the trash. Which comes first alternates.
+fn trash(testbed: &mut Testbed<'_>, round: u32, results: &mut Results) -> Result<()> {
+    let (directory, secret) = (testbed.fresh_path(), testbed.fresh_name());
+    testbed.api().create("/api/v1/namespaces/default/secrets", &json!({"metadata": {"name": secret}}))?;
+    let flags = [
+        "--keep-volumes-for=24h",
+        "--trash-dir",
+        &directory.to_string_lossy(),
+        &format!("--trash-key-secret=default/{secret}"),
+    ];
+    let mut figures = [(0.0, 0.0); 2];
+    for is_on in [round.is_multiple_of(2), !round.is_multiple_of(2)] {
+        let mut running = testbed.start_with(Contender::Ours, if is_on { &flags } else { &[] })?;
+        let server_cpu = testbed.rig.apiserver.cpu()?;
+        figures[usize::from(is_on)] = (rate(testbed, &mut running)?, running.peak()?);
+        let server_s = (testbed.rig.apiserver.cpu()? - server_cpu).as_secs_f64();
+        let bytes = running.collector.metric("gc_trash_bytes", "")?;
+        ensure(is_on == (0.0 < bytes), || format!("the trash has {bytes} bytes"))?;
+        results.note(&format!(
+            "a trash of {bytes} bytes: kube-apiserver took {server_s:.1} s of CPU to create and delete"
+        ));
+    }
+    let [(plain_rate, plain_peak), (rate, peak)] = figures;
+    results.add("trash-memory", Contender::Ours, peak - plain_peak);
+    results.add("trash-rate", Contender::Ours, 100.0 * rate / plain_rate);
     Ok(())
 }
 

@@ -141,6 +141,9 @@ pub const ROWS: &[Row] = &[
         Goal::AtMost(1.0),
         "The same after the leader was killed, from when its Lease has expired.",
     ),
+    less("trash-memory", Unit::Megabytes, Goal::AtMost(15e6), "How much --trash-dir and --keep-volumes-for add to the peak of resident memory, after the start in the filled \
+         cluster and the deletion of 10,000 objects."),
+    more("trash-rate", Unit::Percent, Goal::None, "Like record-rate, with these two flags."),
     less("record-time", Unit::Seconds, Goal::None, "Like time-sync, with --record."),
     less(
         "record-memory",

@@ -1,42 +1,11 @@
 //! Volumes whose reclaim policy comes from Git or a chart. Retain lasts only until that is applied again.
 
 use gc_graph::Node;
-use serde_json::Value;
 
 use super::Walk;
 use super::volumes::volume_loss;
+use crate::appliers::managed_reason;
 use crate::assessment::Loss;
-use crate::condition::field;
-use crate::facts::text;
-use crate::pattern::matches;
-
-/// A program that applies manifests again and again.
-struct Applier {
-    vendor: &'static str,
-    /// The field of an applied object that names its source.
-    mark: &'static str,
-    /// The kind of the source's object, and the pattern of its name. `{}` stands for the name in the mark.
-    source: (&'static str, &'static str),
-}
-
-const APPLIERS: [Applier; 4] = [
-    Applier {
-        vendor: "Flux",
-        mark: "label:kustomize.toolkit.fluxcd.io/name",
-        source: ("Kustomization", "{}"),
-    },
-    Applier {
-        vendor: "Argo CD",
-        mark: "annotation:argocd.argoproj.io/tracking-id",
-        source: ("Application", "{}"),
-    },
-    Applier { vendor: "Argo CD", mark: "label:argocd.argoproj.io/instance", source: ("Application", "{}") },
-    Applier {
-        vendor: "Helm",
-        mark: "annotation:meta.helm.sh/release-name",
-        source: ("Secret", "sh.helm.release.v1.{}.v*"),
-    },
-];
 
 impl Walk<'_> {
     /// Counts a volume as lost instead of kept if its source outlives the deletion.
@@ -56,20 +25,4 @@ impl Walk<'_> {
             }
         }
     }
-}
-
-/// Why a change of the reclaim policy of a whole PersistentVolume would not last, if its source is not among `deleted`.
-pub fn managed_reason(volume: &Value, deleted: &[Node<'_>]) -> Option<String> {
-    let survives = |Applier { mark, source: (kind, pattern), .. }: &&Applier| {
-        // Argo CD writes `[NAMESPACE_]NAME:…`.
-        let name = text(field(mark, volume))
-            .split(':')
-            .next()
-            .and_then(|name| name.rsplit('_').next())
-            .unwrap_or_default();
-        let pattern = pattern.replace("{}", name);
-        !name.is_empty() && !deleted.iter().any(|node| node.kind() == *kind && matches(&pattern, node.name()))
-    };
-    let vendor = APPLIERS.iter().find(survives)?.vendor;
-    Some(format!("{vendor} manages the volume and puts its policy back; set Retain in its manifest"))
 }

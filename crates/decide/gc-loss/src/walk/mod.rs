@@ -14,7 +14,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use gc_graph::{Node, Uid, group_of};
 use serde_json::Value;
 
-pub use self::managed::managed_reason;
 use crate::assessment::{Assessment, Effect, Route};
 use crate::facts::{Answer, Cluster, Facts, Question, uid_of};
 use crate::rule::Rule;

@@ -21,12 +21,11 @@ use gc_client::{ApiResource, MetaRef, ReflectorOptions, WatchEvent};
 use gc_protection::{Key, Tracker};
 use gc_queue::{Config, Limit, Queue, RateLimiter, TokenBucket};
 use gc_threads::{ThreadError, lock};
-use log::{debug, warn};
 
 use crate::context::Context;
 use crate::controller::{Controller, Threads};
 use crate::namespaces::NamespaceController;
-use crate::watch::{Watch, WatchStatus};
+use crate::watch::{Watch, WatchStatus, update_status};
 
 /// The number of workers of each such controller. Each sends one request at a time.
 pub const WORKERS: usize = 4;
@@ -127,19 +126,5 @@ impl Controller for ProtectionController {
     fn stop(&self) -> Option<JoinHandle<()>> {
         self.queue.shut_down();
         None
-    }
-}
-
-fn update_status(status: &Mutex<WatchStatus>, resource: &ApiResource, event: &WatchEvent<MetaRef<'_>>) {
-    let mut status = lock(status);
-    status.update(event);
-    match event {
-        WatchEvent::Failed(error) if !status.works() => {
-            warn!("{resource} cannot be listed; will retry: {error}");
-        }
-        WatchEvent::Failed(error) => {
-            debug!("the watch of {resource} failed and will be tried again: {error}");
-        }
-        _ => {}
     }
 }

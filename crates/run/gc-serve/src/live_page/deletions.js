@@ -1,7 +1,7 @@
 // The deletions of the last hour, with the causes and counts of `kubectl gc deleted`. A cause opens the list of the
 // objects that went with it.
 
-import { button, html, note, number, plural, show, svg, time, title } from "./dom.js";
+import { button, command, html, note, number, plural, show, svg, time, title } from "./dom.js";
 import { chosenNamespace, get } from "./server.js";
 
 /// The lengths of an open list. Each "Show more" takes the next one.
@@ -54,8 +54,15 @@ function deleted(parameters, version, used) {
   return answer.data;
 }
 
-const objectList = (objects) => html("ul", {}, objects.map((object) =>
-  html("li", {}, title(object), html("span", {}, object.isTerminating ? "terminating" : time(object.time)))));
+/// A name that a shell would not take as one word is replaced by the UID.
+function undo({ resource, namespace, name, uid }) {
+  const isWord = (text) => /^\w[\w.:-]*$/.test(text);
+  const what = isWord(resource) && isWord(name) ? `${resource}/${name}` : isWord(uid) && uid;
+  return what ? command(`kubectl gc undo ${what}${isWord(namespace) ? ` -n ${namespace}` : ""}`) : "";
+}
+
+const objectList = (objects, canUndo = false) => html("ul", {}, objects.map((object) =>
+  html("li", {}, title(object), html("span", {}, object.isTerminating ? "terminating" : time(object.time)), canUndo ? undo(object) : "")));
 
 function objectsOf(cause, list) {
   if (!list) return note("Loading…");
@@ -72,14 +79,14 @@ function objectsOf(cause, list) {
   ];
 }
 
-function rows(key, name, details, count, content) {
+function rows(key, name, details, count, content, action = "") {
   const toggle = () => {
     if (!open.delete(key)) open.set(key, LIMITS[0]);
     refresh();
   };
   return html("tbody", {},
     html("tr", {},
-      html("th", { scope: "row" }, button(`cause-${key}`, name, toggle, { "aria-expanded": open.has(key) }), html("small", {}, details)),
+      html("th", { scope: "row" }, button(`cause-${key}`, name, toggle, { "aria-expanded": open.has(key) }), html("small", {}, details), action),
       html("td", { class: "count" }, number(count))),
     open.has(key) ? html("tr", {}, html("td", { colspan: 2, class: "along" }, content())) : "");
 }
@@ -93,7 +100,8 @@ function causeRows({ list, ...cause }) {
     cause.isTerminating ? " · still terminating" : "",
     cause.lost > 0 ? ` · at least ${number(cause.lost)} more are no longer in the journal` : "",
   ];
-  return rows(cause.uid, title({ ...cause, namespace: "" }), details, cause.count, () => objectsOf(cause, list));
+  return rows(cause.uid, title({ ...cause, namespace: "" }), details, cause.count, () => objectsOf(cause, list),
+    cause.wasObserved ? undo(cause) : "");
 }
 
 function render({ error, namespace, count, since, timeline, causes, causeCount, others, otherCount }) {
@@ -101,7 +109,7 @@ function render({ error, namespace, count, since, timeline, causes, causeCount, 
   if (count === undefined) return note("Loading…");
   const where = namespace && ` in ${namespace}`;
   if (count + causes.length === 0) return note(`Nothing was deleted${where} since ${since}.`);
-  const newest = () => [objectList(others), otherCount > others.length ? note("These are the newest. To find another, search for its name.") : ""];
+  const newest = () => [objectList(others, true), otherCount > others.length ? note("These are the newest. To find another, search for its name.") : ""];
   return [
     html("p", {}, html("strong", {}, plural(count, "object")), `${where} since ${since}`),
     chart(timeline),

@@ -35,10 +35,10 @@ export function judgeVolumes({ counts = {} } = {}) {
   return { parts: parts.filter((part) => part), isUrgent: savable > 0 };
 }
 
-function row({ time: since, fate, claim, volume, cause, retainCommand }) {
+function row({ time: since, fate, claim, volume, cause, retainCommand, keptUntil }) {
   const name = !claim ? `Volume ${volume.name}` : `${volume ? "Volume of" : "Claim"} ${path(claim)}`;
   const existing = retainCommand && (OF_CLAIMS.includes(fate) ? claim : volume);
-  const details = [time(since), cause && `with ${title(cause)}`];
+  const details = [time(since), cause && `with ${title(cause)}`, keptUntil && `kept until ${time(keptUntil)}`];
   return html("li", { title: volume?.name ?? "" },
     html("div", {},
       existing ? link(existing, name) : html("b", {}, name),

@@ -19,6 +19,8 @@ use crate::socket::HEAD_TIMEOUT;
 pub(crate) fn pages() -> Pages {
     let sources = Sources::new(State::new(gc_core::Options::default()));
     Pages {
+        client: None,
+        trash: None,
         sources: sources.clone(),
         lease: None,
         flags: Arc::new(Mutex::new(

@@ -1,6 +1,6 @@
 //! What a deletion destroys, and what of it the user has to accept.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use gc_graph::Uid;
 use gc_loss::{Assessment, Loss, Pruning};
@@ -12,6 +12,8 @@ pub(crate) struct Consequences {
     pub(crate) assessment: Assessment,
     /// The objects of the assessment that stay as long as protected objects keep their label.
     pub(crate) spared: BTreeSet<Uid>,
+    /// For each volume that gc-daemon keeps for a while, until when it would if its claim went now.
+    pub(crate) kept_until: BTreeMap<Uid, String>,
     /// Why the volumes cannot be listed, if they were needed.
     pub(crate) volume_error: Option<String>,
 }

@@ -22,7 +22,7 @@ impl Consequences {
         let claim =
             |claim: &Claim| json!({"namespace": claim.namespace, "name": claim.name, "volume": claim.volume});
         let loss = |loss: &Loss| {
-            json!({
+            let mut fields = json!({
                 "object": object(&loss.object),
                 "class": format!("{:?}", loss.class),
                 "destroys": loss.destroys,
@@ -31,7 +31,11 @@ impl Consequences {
                 "isSelected": loss.is_selected,
                 "isProtected": self.spared.contains(&loss.object),
                 "keep": commands(cluster, style, &Vec::from_iter(loss.remedies())),
-            })
+            });
+            if let Some(time) = self.kept_until.get(&loss.object) {
+                fields["keptUntil"] = time.as_str().into();
+            }
+            fields
         };
         let pruning = |pruning: &Pruning| {
             json!({

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 
 use gc_core::Propagation;
 use gc_graph::{Graph, Uid};
-use gc_loss::{Assessment, Effect, Facts, Question};
+use gc_loss::{Assessment, Effect, Facts, Question, Reprieve};
 use gc_uninstall::Deletion;
 
 pub(crate) use self::consequences::Consequences;
@@ -71,7 +71,14 @@ impl<'a> Assessor<'a> {
             }
         }
         let volume_error = self.facts.get(&Question::Volumes).and_then(|answer| answer.clone().err());
-        Consequences { assessment: all, spared, volume_error }
+        let volumes = self.facts.get(&Question::Volumes).into_iter().flatten().flatten();
+        let kept_until = volumes.filter_map(|volume| {
+            let until = Reprieve::of(volume)?.countdown_at(volume, cluster.now_s()).until();
+            // gc-daemon cannot keep a volume that is deleted itself.
+            Some((Uid::new(volume["metadata"]["uid"].as_str()?), until))
+                .filter(|(uid, _)| !self.request.targets.contains(uid))
+        });
+        Consequences { assessment: all, spared, kept_until: kept_until.collect(), volume_error }
     }
 
     /// The request with all that controllers add to it.

@@ -26,7 +26,10 @@ pub(crate) fn write_losses(
     let (protected, lost): (Vec<&Loss>, Vec<_>) =
         assessment.losses.iter().partition(|loss| spared.contains(&loss.object));
     let (saved, lost): (Vec<_>, Vec<_>) = lost.into_iter().partition(|loss| is_saved && loss.is_in_object);
+    let (kept, lost): (Vec<_>, Vec<_>) =
+        lost.into_iter().partition(|loss| consequences.kept_until.contains_key(&loss.object));
     write_section(cluster, "DESTROYED FOR GOOD", &lost, out)?;
+    write_kept(cluster, consequences, &kept, out)?;
     write_section(cluster, "DESTROYED IF THE PROTECTION LABEL IS REMOVED", &protected, out)?;
     write_section(cluster, "LOST WITHOUT THE SAVED FILE", &saved, out)?;
     if !assessment.prunings.is_empty() {
@@ -62,6 +65,25 @@ fn write_section(cluster: &Cluster, title: &str, losses: &[&Loss], out: &mut Rep
             .iter()
             .try_for_each(|line| writeln!(out, "{}", out.style.layout.fill("    ", "      ", line)))?;
     }
+    writeln!(out)
+}
+
+fn write_kept(
+    cluster: &Cluster,
+    consequences: &Consequences,
+    losses: &[&Loss],
+    out: &mut Report<'_>,
+) -> io::Result<()> {
+    if losses.is_empty() {
+        return Ok(());
+    }
+    writeln!(out, "DESTROYED LATER, unless {} undo takes the deletion back", out.style.program)?;
+    let with_times =
+        losses.iter().filter_map(|loss| Some((loss, consequences.kept_until.get(&loss.object)?)));
+    let lines = with_times.flat_map(|(loss, time)| {
+        claim_lines(cluster, loss).map(move |it| format!("{it}, kept until {time}"))
+    });
+    BTreeSet::from_iter(lines).iter().try_for_each(|line| out.lines("  ", line))?;
     writeln!(out)
 }
 

@@ -1,10 +1,13 @@
 //! Which deleted objects a command line selects, and where they are looked for.
 
+use std::collections::BTreeSet;
+
 use gc_api::LabelSelector;
 use gc_client::ApiResource;
 use gc_past::{Past, Place};
 use gc_undo::{Intent, Record};
 
+use super::trash::Window;
 use crate::cluster::Cluster;
 use crate::output::failure::Failure;
 use crate::output::style::Style;
@@ -66,6 +69,32 @@ impl Filter {
             past.resource("", "Namespace").filter(|_| is_namespaced && !self.namespace.is_empty());
         places.extend(namespaces.map(|resource| place(resource).named(&self.namespace)));
         places
+    }
+
+    /// The part of the trash that can have a selected object.
+    pub(super) fn window(&self) -> Window {
+        let home =
+            self.types.iter().map(|(resource, name)| match (resource.namespaced, &*resource.resource) {
+                (true, _) => Some(self.namespace.clone()),
+                (false, "namespaces") => Some(name.clone()),
+                (false, _) => None,
+            });
+        let all: BTreeSet<String> =
+            home.flatten().chain(self.types.is_empty().then(|| self.namespace.clone())).collect();
+        Window {
+            namespaces: (!all.contains("")).then_some(all),
+            from_s: self.since_s.unwrap_or(0),
+            to_s: i64::MAX,
+        }
+    }
+
+    /// Whether an object is in one of the [places](Filter::places), or has a wanted UID.
+    pub(super) fn reads(&self, record: &Record) -> bool {
+        let is_home = record.is_core("Namespace") && record.id.name == self.namespace;
+        let is_inside = self.namespace.is_empty() || record.id.namespace == self.namespace;
+        let is_named =
+            self.uids.contains(&record.uid) || self.types.iter().any(|wanted| matches(wanted, record));
+        is_home || is_named || self.types.is_empty() && self.uids.is_empty() && is_inside
     }
 
     pub(crate) fn selects(&self, record: &Record) -> bool {

@@ -2,6 +2,7 @@
 
 mod filter;
 pub(crate) mod print;
+pub(crate) mod trash;
 
 use std::collections::BTreeSet;
 
@@ -10,8 +11,13 @@ use gc_past::{Findings, Gap, Past, Place};
 use gc_undo::{Deletion, Period, Record, deletions};
 
 pub(crate) use self::filter::Filter;
+use self::trash::Trash;
 use crate::cluster::Cluster;
 use crate::output::failure::Failure;
+use crate::output::style::Style;
+
+/// A list of all recent deletions reads this much of the trash. Unpacked, it is about ten times as large.
+const LISTED_TRASH_BYTES_MAX: u64 = 16 << 20;
 
 pub(crate) fn resources(cluster: &Cluster) -> Vec<ApiResource> {
     cluster.discovery.resources.iter().filter(|resource| resource.preferred).cloned().collect()
@@ -29,6 +35,11 @@ pub(crate) struct Search<'a> {
     pub(crate) filter: &'a Filter,
     pub(crate) found: Findings,
     pub(crate) now_s: i64,
+    pub(crate) trash: Option<Trash>,
+    /// The UIDs of the objects that the API server has not shown.
+    pub(crate) only_in_trash: BTreeSet<String>,
+    /// Sentences about what the trash may lack.
+    pub(crate) trash_gaps: Vec<String>,
 }
 
 impl<'a> Search<'a> {
@@ -47,9 +58,48 @@ impl<'a> Search<'a> {
         if !filter.is_narrow() {
             found.gaps.extend(unavailable(cluster));
         }
-        let mut search = Search { past, filter, found, now_s: cluster.now_s() };
+        let mut search = Search {
+            past,
+            filter,
+            found,
+            now_s: cluster.now_s(),
+            trash: None,
+            only_in_trash: BTreeSet::new(),
+            trash_gaps: Vec::new(),
+        };
         search.pinpoint();
         Ok(search)
+    }
+
+    /// Also searches the trash.
+    pub(crate) fn add_trash(&mut self, trash: Trash, style: &Style) {
+        let (filter, window) = (self.filter, self.filter.window());
+        let is_bounded = filter.is_narrow() || filter.since_s.is_some() || !filter.uids.is_empty();
+        let is_wanted = |object: &serde_json::Value| filter.reads(&Record::listed(object, 0));
+        let (records, unread) = trash.read(
+            &window,
+            if is_bounded { u64::MAX } else { LISTED_TRASH_BYTES_MAX },
+            &is_wanted,
+            style,
+        );
+        for (uid, trashed) in records {
+            if let Some(record) = self.found.records.get_mut(&uid) {
+                record.merge_trashed(trashed);
+            } else {
+                self.only_in_trash.insert(uid.clone());
+                self.found.records.insert(uid, trashed);
+            }
+        }
+        self.trash_gaps = [unread, trash.gaps(&window, self.now_s, style)].concat();
+        self.trash = Some(trash);
+        self.pinpoint();
+    }
+
+    /// Whether the trash records a resource, or leaves it out because controllers derive its objects.
+    pub(crate) fn is_in_trash(&self, name: &str) -> bool {
+        let is_needed =
+            self.past.resources.iter().any(|it| it.to_string() == name && gc_trash::is_watched(it));
+        self.trash.as_ref().is_some_and(|trash| !is_needed || trash.records(name))
     }
 
     /// Also reads the other resources, which have the leaders and followers of the selected objects.

@@ -61,25 +61,31 @@ pub(crate) fn ago(Period { earliest_s, latest_s }: Period, now_s: i64) -> String
 }
 
 /// Writes the newest deletions with their numbers, and returns how many those are.
-pub(crate) fn table(deletions: &[Deletion<'_>], now_s: i64, out: &mut Report<'_>) -> io::Result<usize> {
+pub(crate) fn table(
+    deletions: &[Deletion<'_>],
+    search: &Search<'_>,
+    out: &mut Report<'_>,
+) -> io::Result<usize> {
     let shown = if out.style.is_wide { deletions.len() } else { deletions.len().min(ROWS_MAX) };
     let mut rows = vec![["#", "WHEN", "DELETED", "WITH IT", "STATE", "UID"].map(String::from).to_vec()];
     for (number, deletion) in (1..).zip(&deletions[..shown]) {
         let Deletion { first, roots, members, period } = deletion;
+        let is_only_trashed = search.only_in_trash.contains(&first.uid);
         let state = match roots.iter().all(|root| root.is_recreated) {
+            _ if is_only_trashed => "in the trash",
             true => "exists again",
             false if roots.iter().any(|root| root.gone_by.is_none() && root.release.is_none()) => {
                 "terminating"
             }
             false => "gone",
         };
-        let is_definition = first.is_definition() && first.gone_by.is_some();
-        let followers =
-            if is_definition { "unknown".into() } else { (members.len() - roots.len()).to_string() };
+        let is_unknown = first.is_definition() && first.gone_by.is_some()
+            || first.trashed_s.is_some() && search.filter.is_narrow();
+        let followers = if is_unknown { "unknown".into() } else { (members.len() - roots.len()).to_string() };
         let uids = and_more(first.uid.clone(), roots.len() - 1);
         rows.push(vec![
             format!("{number}"),
-            ago(*period, now_s),
+            ago(*period, search.now_s),
             title(deletion),
             followers,
             state.into(),
@@ -99,8 +105,13 @@ pub(crate) fn table(deletions: &[Deletion<'_>], now_s: i64, out: &mut Report<'_>
     Ok(shown)
 }
 
-/// A sentence that says how far back the search has reached.
-pub(crate) fn window(Search { past, found, now_s, .. }: &Search<'_>) -> String {
+/// Sentences that say how far back the search has reached.
+pub(crate) fn window(Search { past, found, now_s, trash, trash_gaps, .. }: &Search<'_>) -> String {
+    if let Some(trash) = trash {
+        return [&[format!("The trash reaches back to {}.", time(trash.since_s()))], &trash_gaps[..]]
+            .concat()
+            .join(" ");
+    }
     match now_s - found.clock.between(past.oldest, past.oldest, *now_s).latest_s {
         ..=0 => {
             "The API server remembers only the recent past, and how far back could not be measured.".into()

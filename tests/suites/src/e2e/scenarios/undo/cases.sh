@@ -63,7 +63,7 @@ delete_all() {
     begin
     for name in a b c; do secret "$name"; done
     k delete secrets --all
-    gc '[02]' undo secrets --all --yes
+    gc 0 undo secrets --all --yes
     for name in a b c; do has_password "$name"; done
 }
 
@@ -83,6 +83,9 @@ release() {
     gc 2 undo "$(field secret/sh.helm.release.v1.web.v4 .metadata.uid)" --yes; said "helm rollback web 4"
     helm -n "$ns" rollback web 4
     helm -n "$ns" upgrade web chart > /dev/null
+    helm -n "$ns" uninstall web; helm -n "$ns" install web chart > /dev/null
+    gc 2 undo secret/sh.helm.release.v1.web.v6 --yes; said "mix the two histories"
+    absent secret/sh.helm.release.v1.web.v6
 }
 
 tenant() {
@@ -131,6 +134,15 @@ destroyed_disk() {
     k delete pvc data
     soon gone "pv/$ns-old"
     gc 2 undo pvc/data --yes; said "without the old data"
+    gc 2 undo pvc/data --yes; said "does not have the old data"
+}
+
+deleted_volume() {
+    begin; claim old
+    k patch "pv/$ns-old" -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'
+    k delete "pv/$ns-old" pvc/data
+    gc 0 undo pvc/data --yes
+    is pvc/data .spec.volumeName "$ns-old"; kept_disk old
 }
 
 made_again() {

@@ -54,7 +54,7 @@ claim() {
     k create -f - << END
 apiVersion: v1
 kind: PersistentVolume
-metadata: {name: $ns-$1}
+metadata: {name: $ns-$1, annotations: {pv.kubernetes.io/provisioned-by: kubernetes.io/host-path}}
 spec: {capacity: {storage: 1Gi}, accessModes: [ReadWriteOnce], hostPath: {path: $disk}, storageClassName: $ns,
   persistentVolumeReclaimPolicy: Delete}
 ---

@@ -19,9 +19,9 @@ use crate::support::threads::in_parallel;
 
 pub struct Lab {
     controllers: Process,
-    rig: Rig,
+    pub rig: Rig,
     programs: Programs,
-    dir: RunDir,
+    pub dir: RunDir,
     script: &'static str,
 }
 

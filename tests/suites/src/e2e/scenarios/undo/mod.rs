@@ -2,6 +2,7 @@
 //! type them.
 
 mod lab;
+mod trash;
 
 use self::lab::Lab;
 use crate::e2e::scenario::{Scenario, own};
@@ -9,8 +10,10 @@ use crate::e2e::world::World;
 use crate::support::chart::find_helm;
 use crate::support::failure::Result;
 
-pub const SCENARIOS: &[Scenario] =
-    &[own("undo", undo).only_on_rig("it starts its own API server").not_for_reference()];
+pub const SCENARIOS: &[Scenario] = &[
+    own("undo", undo).only_on_rig("it starts its own API server").not_for_reference(),
+    own("trash", trash::trash).only_on_rig("it starts its own API server").not_for_reference(),
+];
 
 fn undo(world: &mut World<'_>) -> Result<()> {
     let mut lab = Lab::start(world.flags(), include_str!("cases.sh"))?;
@@ -24,6 +27,7 @@ fn undo(world: &mut World<'_>) -> Result<()> {
         "terminating_volume",
         "terminating_namespace",
         "destroyed_disk",
+        "deleted_volume",
         "made_again",
         "restart--before",
         "too_late--before",

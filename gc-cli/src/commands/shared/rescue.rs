@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use gc_client::{ApiResource, Error};
 use gc_core::Target;
-use gc_loss::{KeptVolume, Reclaim};
-use gc_undo::disks::Storage;
+use gc_loss::{KeptVolume, Reclaim, Reprieve};
+use gc_undo::disks::{Storage, needs_rescue};
 use gc_undo::{Record, uid_of};
 use serde_json::Value;
 
@@ -19,20 +19,20 @@ use crate::output::report::Report;
 /// The volume controller changes a volume when its claim goes, so a patch can meet a conflict.
 const ATTEMPTS_MAX: usize = 5;
 
-pub(super) struct Rescuer<'a> {
-    confirmation: &'a Confirmation,
+pub(crate) struct Rescuer<'a> {
+    pub(crate) confirmation: &'a Confirmation,
     /// The UIDs of the volumes in the last question. The same question is not asked twice.
     offered: BTreeSet<String>,
 }
 
 impl<'a> Rescuer<'a> {
-    pub(super) fn new(confirmation: &'a Confirmation) -> Rescuer<'a> {
+    pub(crate) fn new(confirmation: &'a Confirmation) -> Rescuer<'a> {
         Rescuer { confirmation, offered: BTreeSet::new() }
     }
 
     /// Offers to retain the volumes of `members`, and returns all of them as they are afterwards. `None` if volumes
     /// cannot be listed.
-    pub(super) fn run(
+    pub(crate) fn run(
         &mut self,
         cluster: &mut Cluster,
         members: &[&Record],
@@ -48,8 +48,20 @@ impl<'a> Rescuer<'a> {
         else {
             return Ok(None);
         };
+        self.offer(cluster, volumes, driver, out).map(Some)
+    }
+
+    /// Like [`Rescuer::run`], for whole volumes.
+    pub(crate) fn offer(
+        &mut self,
+        cluster: &mut Cluster,
+        volumes: Vec<Value>,
+        driver: Driver<'_>,
+        out: &mut Report<'_>,
+    ) -> Result<Vec<Value>, Failure> {
+        let Some(resource) = cluster.built_in("", "persistentvolumes") else { return Ok(volumes) };
         let (volumes, safe): (Vec<_>, Vec<_>) =
-            volumes.into_iter().partition(|it| Reclaim::of(it).destroys_data());
+            volumes.into_iter().partition(|it| needs_rescue(it, cluster.now_s()));
         let offered: BTreeSet<String> = volumes.iter().map(|volume| uid_of(volume).into()).collect();
         let mut rescue = Rescue { resource: Arc::new(resource.clone()), volumes };
         if !offered.is_empty() && offered != self.offered {
@@ -59,7 +71,7 @@ impl<'a> Rescuer<'a> {
                 Err(failure) => return Err(failure),
             }
         }
-        Ok(Some([safe, rescue.volumes].concat()))
+        Ok([safe, rescue.volumes].concat())
     }
 }
 
@@ -77,7 +89,7 @@ impl Change for Rescue {
     type Result = ();
 
     fn show(&self, _: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
-        out.paragraph("These volumes still exist, but their data goes with their claims:")?;
+        out.paragraph("These volumes still exist, but their data goes with their claims, or soon after:")?;
         let row = |volume: &Value| {
             let [namespace, name] =
                 ["namespace", "name"].map(|key| volume["spec"]["claimRef"][key].as_str().unwrap_or("-"));
@@ -89,7 +101,7 @@ impl Change for Rescue {
         out.table("  ", &Vec::from_iter(self.volumes.iter().map(row)))?;
         Ok(out.lines(
             "",
-            "With the policy Retain, a volume stays. It gets its policy back when its claim is restored.",
+            "With the policy Retain, a volume stays. It gets its policy back when the saved claim is restored.",
         )?)
     }
 
@@ -120,8 +132,11 @@ impl Change for Rescue {
                 name: name_of(volume).into(),
             };
             let name = format!("persistentvolume/{}", target.name);
+            let was_kept = Reprieve::of(volume).is_some();
             match retain(cluster, sender, &target, volume) {
-                Ok(()) if volume["status"]["phase"] == "Bound" => out.tell(&format!("Retained {name}.")),
+                Ok(()) if was_kept || volume["status"]["phase"] == "Bound" => {
+                    out.tell(&format!("Retained {name}."))
+                }
                 Ok(()) => out.tell(&format!(
                     "Retained {name}. Its claim was gone already, so the deletion of its disk may have begun."
                 )),

@@ -1,0 +1,51 @@
+//! Serves the files of the trash as they are on the disk, and says until when volumes are kept.
+
+use std::time::Duration;
+
+use gc_client::ApiResource;
+use gc_loss::Reprieve;
+use gc_trash_store::{read_index, read_segment};
+use serde_json::Value;
+
+use crate::answer::Answer;
+use crate::pages::Pages;
+use crate::request::{Query, parameter};
+
+/// How many volumes are read for one page, and how long each read may take.
+const VOLUMES_MAX: usize = 20;
+const READ_TIMEOUT: Duration = Duration::from_secs(1);
+
+pub(crate) fn page(query: &Query, pages: &Pages) -> Answer {
+    let Some(directory) = &pages.trash else { return Answer::error(404, "--trash-dir is not set") };
+    let answer = match parameter(query, "file") {
+        Some(name) => read_segment(directory, name).map(|frames| Answer::json(&frames)),
+        None => read_index(directory).map(|index| Answer::json(&index)),
+    };
+    answer.unwrap_or_else(|error| Answer::error(500, &error.to_string()))
+}
+
+/// Adds `keptUntil` to the first volumes of `/ui/deleted` that have outlived their claims.
+pub(crate) fn add_kept_until(mut deletions: Value, pages: &Pages) -> Value {
+    let Some(client) = pages.client.as_ref().map(|client| client.with_response_timeout(READ_TIMEOUT)) else {
+        return deletions;
+    };
+    let volumes = ApiResource {
+        namespaced: false,
+        ..ApiResource::new("", "v1", "persistentvolumes", "PersistentVolume")
+    };
+    let items = deletions.pointer_mut("/volumes/items").and_then(Value::as_array_mut).into_iter().flatten();
+    for item in items.filter(|item| item["fate"] == "volumeRemains").take(VOLUMES_MAX) {
+        let Ok(volume) =
+            client.read_object(&volumes, "", item["volume"]["name"].as_str().unwrap_or_default())
+        else {
+            break;
+        };
+        if let Some(reprieve) =
+            Reprieve::of(&volume).filter(|_| volume["spec"]["claimRef"]["uid"] == item["claim"]["uid"])
+        {
+            item["keptUntil"] =
+                reprieve.countdown_at(&volume, jiff::Timestamp::now().as_second()).until().into();
+        }
+    }
+    deletions
+}

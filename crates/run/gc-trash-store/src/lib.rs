@@ -1,0 +1,10 @@
+#![doc = include_str!("../README.md")]
+#![forbid(unsafe_code)]
+
+mod directory;
+mod keys;
+mod store;
+
+pub use directory::{Error, read_index, read_segment};
+pub use keys::{PrivateKey, PublicKey};
+pub use store::Store;

@@ -1,0 +1,46 @@
+//! The flags of the trash.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use super::values;
+
+#[derive(Clone, Debug, PartialEq, clap::Args)]
+#[group(skip)]
+pub(crate) struct TrashFlags {
+    /// Let volumes outlive their claims for this time, such as 24h, and then destroy them.
+    ///
+    /// Provisioned volumes with the reclaim policy Delete are set to Retain while they are bound. A volume is kept no
+    /// longer than it has lived, but at least for 10m. With 0, bound volumes get their policy back. See docs/trash.md.
+    #[arg(long, value_name = "DURATION", help_heading = "Trash", value_parser = values::whole_seconds)]
+    pub(crate) keep_volumes_for: Option<Duration>,
+
+    /// The storage classes whose volumes are kept; all by default.
+    #[arg(long, value_name = "LIST", help_heading = "Trash", value_delimiter = ',', value_parser = values::object_name)]
+    pub(crate) keep_volumes_classes: Vec<String>,
+
+    /// Keep deleted objects in this directory, encrypted, for `kubectl gc undo`.
+    ///
+    /// Each instance needs its own directory.
+    #[arg(long, value_name = "DIR", help_heading = "Trash", value_parser = values::path)]
+    pub(crate) trash_dir: Option<PathBuf>,
+
+    /// The Secret with the key of the trash; if it is empty, gc-daemon creates a key in it.
+    #[arg(long, value_name = "NAMESPACE/NAME", help_heading = "Trash", value_parser = values::namespaced_name)]
+    #[arg(default_value = "kube-system/gc-daemon-trash")]
+    pub(crate) trash_key_secret: String,
+
+    /// How long the trash keeps an object.
+    #[arg(long, value_name = "DURATION", help_heading = "Trash", default_value = "168h", value_parser = values::trash_age)]
+    pub(crate) trash_max_age: Duration,
+
+    /// The size of the trash; beyond it, the largest namespace loses its oldest objects.
+    #[arg(long, value_name = "SIZE", help_heading = "Trash", default_value = "1Gi", value_parser = values::trash_size)]
+    pub(crate) trash_max_size: u64,
+}
+
+impl TrashFlags {
+    pub(super) fn is_on(&self) -> bool {
+        self.keep_volumes_for.is_some() || self.trash_dir.is_some()
+    }
+}
