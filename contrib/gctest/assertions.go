@@ -97,7 +97,8 @@ func (c *Collector) AssertNothingLeft(t TB, namespace string) {
 //
 // The owner's direct and indirect dependents must go, and so must all other objects in its namespace, except its own
 // owners. To check the whole cluster, or to share a namespace with older objects, call it on the result of
-// [Collector.Mark]. The mark must be older than the owner. A cluster-scoped owner needs a mark.
+// [Collector.Mark]. The mark must be older than the owner. A cluster-scoped owner needs a mark. With a mark, the
+// owner's own owners count as leaks if they are newer than the mark.
 //
 // A wrong reference counts if it leads to one of these objects. With a mark, so does each new object that is collected for a
 // wrong reference or a made-up owner.

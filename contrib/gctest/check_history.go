@@ -36,7 +36,16 @@ func (c *check) completeHistory(h *history, f *leakFilter, hasGaps bool) error {
 	mayStay, deadline := f.excepted(seen), time.Now().Add(journalLag)
 	for _, use := range h.uses {
 		uid := use.reference.UID
-		if h.isKnown[uid] || h.neverExisted[uid] || !seen.isResolvable(use.dependent, use.reference) {
+		if h.isKnown[uid] || h.neverExisted[uid] || c.mark.hasReference(use) {
+			continue
+		}
+		if !seen.isResolvable(use.dependent, use.reference) {
+			// No garbage collector follows this reference. Only its UID shows whether it leads to an object of the test.
+			if c.mark != nil && c.mark.existing.byUID[uid] == nil && use.effect == notDropped && isServerUID(uid) {
+				if _, err := c.addDeletedOwner(h, uid, deadline); err != nil {
+					return err
+				}
+			}
 			continue
 		}
 		// With a mark, a dropped reference also concerns the test if its owner turns out to be one of the test's objects.
@@ -56,17 +65,25 @@ func (c *check) completeHistory(h *history, f *leakFilter, hasGaps bool) error {
 		if wouldBeKnown && isServerUID(uid) {
 			until = deadline
 		}
-		entries, err := journal.waitForEntriesOf(uid, until)
-		if err != nil && !errors.Is(err, errNotRunning) {
+		isFound, err := c.addDeletedOwner(h, uid, until)
+		if err != nil {
 			return err
 		}
-		if len(entries) > 0 {
-			h.addEarlierOwner(h.objectOf(entries[0]))
-		} else {
-			h.neverExisted[uid] = wouldBeKnown || !hasGaps && !isServerUID(uid)
-		}
+		h.neverExisted[uid] = !isFound && (wouldBeKnown || !hasGaps && !isServerUID(uid))
 	}
 	return nil
+}
+
+// addDeletedOwner adds the object with a UID to a history, if the journal has it by the deadline.
+func (c *check) addDeletedOwner(h *history, uid types.UID, deadline time.Time) (isFound bool, err error) {
+	entries, err := c.collector.journal().waitForEntriesOf(uid, deadline)
+	if err != nil && !errors.Is(err, errNotRunning) {
+		return false, err
+	}
+	if len(entries) > 0 {
+		h.addEarlierOwner(h.objectOf(entries[0]))
+	}
+	return len(entries) > 0, nil
 }
 
 // ownerIn returns where a garbage collector looks for the owner. The reference must be resolvable.

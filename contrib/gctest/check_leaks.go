@@ -21,9 +21,14 @@ func (m *mark) has(o *object) bool {
 	return m != nil && m.existing.byUID[o.UID] != nil
 }
 
+// hasReference tells whether a reference is older than the mark, so that the test has not written it.
+func (m *mark) hasReference(use referenceUse) bool {
+	return m.has(use.dependent) && uidSet{use.reference.UID: true}.hasAnyOwnerOf(m.existing.byUID[use.dependent.UID])
+}
+
 // excepted returns the objects that may stay. An exception for a namespace covers its contents, but not those that the
-// assertion is about; otherwise it could hide every leak.
-func excepted(s *snapshot, exceptions []target, isSubject func(*object) bool) uidSet {
+// assertion is about; otherwise it could hide every leak. For the same reason, the deleted owner inherits no exception.
+func excepted(s *snapshot, exceptions []target, owner types.UID, isSubject func(*object) bool) uidSet {
 	set := uidSet{}
 	set.grow(s, func(o *object) bool {
 		for _, it := range exceptions {
@@ -31,7 +36,7 @@ func excepted(s *snapshot, exceptions []target, isSubject func(*object) bool) ui
 				return true
 			}
 		}
-		return set.hasAnyOwnerOf(o)
+		return o.UID != owner && set.hasAnyOwnerOf(o)
 	})
 	return set
 }
@@ -58,7 +63,7 @@ func (c *check) nothingLeft(namespace string) error {
 	}
 	// Objects outlive their namespace if a test removes its finalizer, so they are listed in any case.
 	result := c.waitForNone(scope, func(s *snapshot) []*object {
-		mayStay := excepted(s, exceptions, func(o *object) bool { return o.Namespace == namespace })
+		mayStay := excepted(s, exceptions, "", func(o *object) bool { return o.Namespace == namespace })
 		return s.filter(func(o *object) bool {
 			return o.Namespace == namespace && !mayStay[o.UID] && !c.mark.has(o) && !o.isFromKubernetes()
 		})

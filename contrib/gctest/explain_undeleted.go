@@ -75,6 +75,10 @@ func (x *explainer) visitUnowned(o *object, chain []link) {
 		if former.Kind == "Job" && former.APIVersion == "batch/v1" || former.Kind == "ReplicationController" {
 			fix += "; the default for a " + former.Kind + " is Orphan"
 		}
+	case isLeak && x.leaks.ancestors[o.UID]:
+		cause = fmt.Sprintf("it is an owner of %s, not a dependent", x.leaks.owner)
+		fix = "if it should go, swap the arguments of controllerutil.SetControllerReference, which takes the owner first; " +
+			"if it may stay, create it before the mark, or name it in Except"
 	case o.is(leaseKind):
 		// With an owner, a manager would lose its Lease while it runs.
 		fix = "if it is for leader election, it must stay, so name it in Except; otherwise let its creator delete it"

@@ -7,12 +7,14 @@ type leakFilter struct {
 	exceptions []target
 	// The owner, and all objects that have had a path of references to it.
 	family uidSet
-	// The owner's owners and namespace, which do not go with it.
+	// The owner's direct and indirect owners.
 	ancestors uidSet
+	// The owner's namespace and definition, which do not go with it.
+	containers uidSet
 }
 
 func newLeakFilter(s *snapshot, owner *object, mark *mark, exceptions []target) *leakFilter {
-	f := &leakFilter{owner, mark, exceptions, uidSet{owner.UID: true}, uidSet{}}
+	f := &leakFilter{owner, mark, exceptions, uidSet{owner.UID: true}, uidSet{}, uidSet{}}
 	f.family.grow(s, f.family.hasAnyOwnerOf)
 	for next := []*object{owner}; len(next) > 0; next = next[1:] {
 		for _, reference := range next[0].OwnerReferences {
@@ -24,14 +26,14 @@ func newLeakFilter(s *snapshot, owner *object, mark *mark, exceptions []target) 
 	}
 	for _, it := range s.objects {
 		if it.is(namespaceKind) && it.Name == owner.Namespace || it.is(definitionKind) && it.Name == owner.resource.GroupResource().String() {
-			f.ancestors[it.UID] = true
+			f.containers[it.UID] = true
 		}
 	}
 	return f
 }
 
 func (f *leakFilter) excepted(s *snapshot) uidSet {
-	return excepted(s, f.exceptions, func(o *object) bool { return o.Namespace == f.owner.Namespace || f.family[o.UID] })
+	return excepted(s, f.exceptions, f.owner.UID, func(o *object) bool { return o.Namespace == f.owner.Namespace || f.family[o.UID] })
 }
 
 func (f *leakFilter) left(s *snapshot) []*object {
@@ -42,8 +44,14 @@ func (f *leakFilter) left(s *snapshot) []*object {
 			return true
 		}
 		return !mayStay[o.UID] &&
-			(f.family[o.UID] || f.isInScope(o) && !f.mark.has(o) && !f.ancestors[o.UID] && !o.isFromKubernetes())
+			(f.family[o.UID] || f.isInScope(o) && !f.isInput(o) && !o.isFromKubernetes())
 	})
+}
+
+// isInput is true for objects that the owner cannot have left behind. An ancestor that is newer than the mark is none:
+// with swapped arguments, SetControllerReference makes a dependent the owner.
+func (f *leakFilter) isInput(o *object) bool {
+	return f.containers[o.UID] || f.mark.has(o) || f.mark == nil && f.ancestors[o.UID]
 }
 
 func (f *leakFilter) isInScope(o *object) bool {
@@ -57,7 +65,7 @@ func (f *leakFilter) isInScope(o *object) bool {
 	}
 }
 
-// isSubject is true for the objects of the test: those that must go, and the owner's new owners.
+// isSubject is true for the objects of the test: those that must go, and the owner's owners.
 func (f *leakFilter) isSubject(o *object, mayStay uidSet) bool {
 	return f.family[o.UID] || f.isInScope(o) && !f.mark.has(o) && !mayStay[o.UID] && !o.isFromKubernetes()
 }

@@ -50,6 +50,9 @@ func madeUpOwner(s *snapshot, dependent *object, reference metav1.OwnerReference
 // an object that was created since the mark has it and is collected for it.
 func (f *leakFilter) concerns(known *snapshot, mayStay uidSet, use referenceUse) bool {
 	o, isResolvable := use.dependent, known.isResolvable(use.dependent, use.reference)
+	if f.mark.hasReference(use) {
+		return false
+	}
 	if !isResolvable && use.effect != notDropped {
 		// gc-daemon has looked for the owner, so its kind was served then.
 		return false
@@ -61,5 +64,14 @@ func (f *leakFilter) concerns(known *snapshot, mayStay uidSet, use referenceUse)
 	// An exception lets an object stay. It does not let an object go for a wrong reference.
 	isCollected := use.effect == objectDeleted || use.effect == notDropped && isResolvable && len(o.OwnerReferences) == 1
 	return (isCollected || !mayStay[o.UID]) &&
-		(leadsToTest(known.byUID[use.reference.UID]) || isResolvable && leadsToTest(known.namedBy(o, use.reference)))
+		(leadsToTest(known.byUID[use.reference.UID]) || isResolvable && leadsToTest(meantByName(known, use)))
+}
+
+// meantByName returns the object that a reference names, unless the dependent was deleted before that object existed.
+func meantByName(known *snapshot, use referenceUse) *object {
+	named, o := known.namedBy(use.dependent, use.reference), known.byUID[use.dependent.UID]
+	if named != nil && o != nil && o.DeletionTimestamp.Before(&named.CreationTimestamp) {
+		return nil
+	}
+	return named
 }

@@ -31,9 +31,7 @@ func (w world) collectedCopy(of client.Object) {
 func (w world) expectCopyIsNamed(assertions gctest.Assertions, owner client.Object) {
 	w.Helper()
 	want := fmt.Sprintf("secret/%s -n default\n  Cause   its owner configmap/child -n %[1]s is in another namespace", w.namespace.Name)
-	if text := messagesOf(w.T, func(t tb) { assertions.AssertCollectedWith(t, owner) }); !strings.Contains(text, want) {
-		w.Errorf("got:\n%s\nwant:\n%s", text, want)
-	}
+	w.expectFailure(assertions, owner, want)
 }
 
 func referenceToAnObjectOfTheOperatorIsNamed(w world) {
@@ -57,6 +55,44 @@ func referenceToAnObjectOfTheOperatorIsNamed(w world) {
 	w.collectedCopy(child)
 	w.remove(child)
 	w.expectCopyIsNamed(mark, owner)
+}
+
+func (w world) expectFailure(assertions gctest.Assertions, owner client.Object, want string) {
+	w.Helper()
+	if text := messagesOf(w.T, func(t tb) { assertions.AssertCollectedWith(t, owner) }); !strings.Contains(text, want) {
+		w.Errorf("got:\n%s\nwant:\n%s", text, want)
+	}
+}
+
+func unservedReferenceToADeletedChildIsNamed(w world) {
+	mark := w.gc.Mark(w, w.namespace.Name)
+	owner := w.configMap("owner")
+	child := w.configMap("child", w.referenceTo(owner))
+	secret := &corev1.Secret{ObjectMeta: w.meta("typo", w.referenceTo(child))}
+	secret.Namespace, secret.OwnerReferences[0].Kind = "default", "Configmap"
+	defer w.remove(add(w, secret))
+	w.remove(child)
+	w.expectFailure(mark, owner, "secret/typo -n default\n  Cause   its owner reference has apiVersion \"v1\" and kind \"Configmap\"")
+}
+
+func swappedOwnerIsALeak(w world) {
+	mark := w.gc.Mark(w, w.namespace.Name)
+	secret := add(w, &corev1.Secret{ObjectMeta: w.meta("password")})
+	newOwner := func() client.Object { return w.configMap("owner", w.referenceTo(secret)) }
+	w.expectFailure(mark.Within(brief), newOwner(), "secret/password -n swapped\n  Cause   it is an owner of configmap/owner")
+	mark.Except(secret).AssertCollectedWith(w, newOwner())
+
+	// The exception does not extend to the owner's dependents.
+	owner := newOwner()
+	w.finalized("child", w.referenceTo(owner))
+	w.expectFailure(mark.Except(secret).Within(brief), owner, "configmap/child -n swapped")
+}
+
+func leftoverOfAnEarlierTestPasses(w world) {
+	earlier := metav1.OwnerReference{APIVersion: "v1", Kind: "ConfigMap", Name: "owner", UID: "11111111-1111-4111-8111-111111111112"}
+	w.remove(w.finalized("leftover", earlier))
+	mark := w.gc.Mark(w, w.namespace.Name)
+	mark.AssertCollectedWith(w, w.configMap("owner"))
 }
 
 // cleanUpAsOperator waits for the deletion of the owner, deletes the child, and removes the owner's finalizer.

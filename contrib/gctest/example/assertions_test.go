@@ -50,6 +50,9 @@ func TestAssertions(t *testing.T) {
 		{"second-reference", wrongReferenceBesideARightOneIsNamed},
 		{"operator-child", referenceToAnObjectOfTheOperatorIsNamed},
 		{"made-up", madeUpOwnerSinceTheMarkIsNamed},
+		{"deleted-child", unservedReferenceToADeletedChildIsNamed},
+		{"swapped", swappedOwnerIsALeak},
+		{"leftover", leftoverOfAnEarlierTestPasses},
 		{"policies", finalizersChooseThePolicy},
 		{"retained", retainedDependentsAreNamed},
 		{"pending", pendingFinalizerIsNotALeak},
@@ -270,8 +273,8 @@ func correctOperatorPasses(w world) {
 	w.configMap("child", w.referenceTo(earlier))
 	w.gc.DeleteAndWait(w, earlier)
 
-	mark := w.gc.Mark(w, w.namespace.Name)
 	parent := w.configMap("parent")
+	mark := w.gc.Mark(w, w.namespace.Name)
 	owner := w.configMap("owner", w.referenceTo(parent))
 	// The API server creates an IPAddress for it.
 	service := w.service("web", w.referenceTo(owner))
@@ -282,7 +285,7 @@ func correctOperatorPasses(w world) {
 
 	mark.Except(&corev1.Service{ObjectMeta: w.meta("input")}).AssertCollectedWith(w, owner)
 	w.expectAbsent(owner, service, grandchild)
-	mark.Except(parent, &corev1.Service{}).AssertNothingLeft(w, w.namespace.Name)
+	mark.Except(&corev1.Service{}).AssertNothingLeft(w, w.namespace.Name)
 	w.gc.AssertNothingLeft(w, "kube-system")
 }
 
