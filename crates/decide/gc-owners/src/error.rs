@@ -58,4 +58,19 @@ pub enum Error {
         /// The name of the owner.
         name: String,
     },
+    /// The owner has the UID of the dependent, so the garbage collector would never delete it.
+    #[error(
+        "an object cannot be its own owner; pass the metadata of the dependent, and another object as the owner"
+    )]
+    OwnsItself,
+    /// No API server serves such a type, so the garbage collector would never delete the dependent.
+    #[error(
+        "the owner has the apiVersion {api_version:?} and the kind {kind:?}; write them like \"apps/v1\" and \"Deployment\", in this order"
+    )]
+    InvalidType {
+        /// The owner's `apiVersion`.
+        api_version: String,
+        /// The owner's kind.
+        kind: String,
+    },
 }

@@ -58,6 +58,10 @@ impl<'a> Owner<'a> {
         if let Some((field, _)) = fields.into_iter().find(|(_, value)| value.is_empty()) {
             return Err(Error::IncompleteOwner { field });
         }
+        // Groups and versions are DNS names, and a kind is a DNS label except for its capitals.
+        if api_version.contains(char::is_uppercase) || kind.contains(['/', '.']) || kind == "v1" {
+            return Err(Error::InvalidType { api_version: api_version.into(), kind: kind.into() });
+        }
         let controller = is_controller.then_some(true);
         let block_owner_deletion = block_owner_deletion.or(controller);
         Ok(Reference { api_version, kind, name, uid, controller, block_owner_deletion })

@@ -24,7 +24,8 @@ pub fn set_controller_reference<M: Metadata>(dependent: &mut M, owner: &Owner<'_
 ///
 /// # Errors
 ///
-/// The owner has a namespace that is not that of the dependent, or it lacks a field, such as the UID.
+/// The owner has a namespace that is not that of the dependent, lacks a field such as the UID, has a malformed type, or
+/// is the dependent itself.
 pub fn set_owner_reference<M: Metadata>(dependent: &mut M, owner: &Owner<'_>) -> Result<(), Error> {
     let references = create::<M>(with_owner(dependent, owner, false)?);
     dependent.set_owner_references(references);
@@ -87,6 +88,9 @@ pub(crate) fn with_owner<'a>(
     is_controller: bool,
 ) -> Result<Vec<Reference<'a>>, Error> {
     let new = owner.reference(dependent.namespace(), is_controller)?;
+    if new.uid == dependent.uid() {
+        return Err(Error::OwnsItself);
+    }
     let mut others: Vec<_> = references(dependent).filter(|it| !owner.is_named_by(it)).collect();
     if is_controller && let Some(other) = others.iter().find(|it| it.is_controller()) {
         return Err(Error::AlreadyControlled { kind: other.kind.into(), name: other.name.into() });

@@ -70,6 +70,12 @@ pub const STRICTER: &str = "
     an owner without a name               |                      | control #1                       | IncompleteOwner { field: name }
     a group without a version             |                      | set apps/:Deployment:web#1       | IncompleteOwner { field: apiVersion }
     a malformed version                   |                      | set a/b/c:Deployment:web#1       | IncompleteOwner { field: apiVersion }
+    its own owner                         |                      | set web#self                     | OwnsItself
+    its own controller                    |                      | control web#self                 | OwnsItself
+    such a reference can be removed       | web#self             | remove web#self                  |
+    kind and apiVersion are swapped       |                      | set Deployment:apps/v1:web#1     | InvalidType { api_version: Deployment, kind: apps/v1 }
+    the same in the core group            |                      | control Pod:v1:p#1               | InvalidType { api_version: Pod, kind: v1 }
+    the kind has its group                |                      | set batch/v1:Job.batch:j#1       | InvalidType { api_version: batch/v1, kind: Job.batch }
     two references become one             | web#1 x#7 web#2+C    | control web#2                    | web#2+CB x#7
     no stale reference remains            | web#2 web#1          | remove web#2                     |
     the controller is the second of two   | web#1 web#2+C        | remove_controller web#2          |

@@ -3,7 +3,7 @@
 //! A reference is `[API_VERSION:KIND:]NAME#UID`, by default of a Deployment in `apps/v1`. Flags follow after `+`: `C` and
 //! `c` for `controller` true and false, `B` and `b` for `blockOwnerDeletion`. Owner and dependent are in the namespace
 //! `a`, unless `@NAMESPACE` follows the owner or the function. The result is the references afterwards, an answer, or an
-//! error.
+//! error. The dependent has the UID `self`.
 
 use gc_owners::*;
 use serde_json::{Value, json};
@@ -47,7 +47,7 @@ pub fn check<M: Metadata>(table: &str, parse: fn(Value) -> M) {
         };
         let (function, argument) = call.split_once(' ').unwrap_or((call, "#"));
         let (function, namespace) = function.split_once('@').unwrap_or((function, "a"));
-        let mut dependent = with_references(parse(json!({ "namespace": namespace })), before);
+        let mut dependent = with_references(parse(json!({ "namespace": namespace, "uid": "self" })), before);
         let after = match run(function, &mut dependent, &owner(argument)) {
             Some(answer) => {
                 assert_eq!(answer, result, "{row}");

@@ -130,7 +130,7 @@ fn collector_that_may_not_delete_says_so() {
         configmap/child should be deleted, because all of its owners have been deleted.
 
         OWNER             STATE
-        configmap/owner   gone
+        configmap/owner   not found
 
         About configmap/child
           Controller   the garbage collector, which may or may not run: there is no Lease kube-system/kube-controller-manager or kube-system/gc-daemon
@@ -203,9 +203,9 @@ fn wrong_references_fail_the_check_although_their_object_is_gone() {
         format!("{}\n", collector.check_owners(&wrong).unwrap_err()).replace(uid, "U")
     });
     expect![[r#"
-        configmap/child -n b would not go with its owner: its owner ConfigMap owner (v1, UID U) is gone; check its kind, name and UID, and that it is in the namespace of the dependent
-        configmap/child -n a would not go with its owner: its owner Secret owner (v1, UID U) is gone; check its kind, name and UID, and that it is in the namespace of the dependent
-        configmap/child -n a would not go with its owner: its owner ConfigMap owner (v1, UID other) is gone; another object has its name now; check its kind, name and UID, and that it is in the namespace of the dependent
+        configmap/child -n b would not go with its owner: its owner ConfigMap owner (v1, UID U) is in the namespace a, so it counts as deleted; check its kind, name and UID, and that it is in the namespace of the dependent
+        configmap/child -n a would not go with its owner: its owner Secret owner (v1, UID U) is not found; check its kind, name and UID, and that it is in the namespace of the dependent
+        configmap/child -n a would not go with its owner: its owner ConfigMap owner (v1, UID other) is not found; the object with its name has another UID; check its kind, name and UID, and that it is in the namespace of the dependent
         configmap/child -n a would not go with its owner: its owner ConfigMap owner (core/v1, UID U) is unknown: its kind is not served
         configmap/child -n a would not go with its owner: it has no owner references
     "#]].assert_eq(&errors.concat());

@@ -32,7 +32,24 @@ pub(super) fn classify(
         OwnerState::Terminating(finalizers) if !finalizers.is_empty() => {
             format!("being deleted, but held by {}", finalizers.join(", "))
         }
+        OwnerState::Absent(_) | OwnerState::Replaced => match other_namespace(server, reference) {
+            Some(other) => format!("in the namespace {other}, so it counts as deleted"),
+            // The reference can also be wrong, so the owner need not be gone.
+            None if matches!(state, OwnerState::Replaced) => {
+                "not found; the object with its name has another UID".into()
+            }
+            None => "not found".into(),
+        },
         _ => state.to_string(),
     };
     (state.class(), words)
+}
+
+/// The namespace of the object with the kind, the name and the UID of `reference`.
+fn other_namespace(server: &Server<'_>, reference: &OwnerReference) -> Option<String> {
+    let resource =
+        server.kinds.resolve(&reference.api_version, &reference.kind).filter(|it| it.namespaced)?;
+    let fields = format!("metadata.name={}", reference.name);
+    let Answer::Objects(namesakes) = server.list(&resource.to_string(), "", "", &fields) else { return None };
+    namesakes.iter().map(ObjectId::of).find(|it| it.uid == reference.uid).map(|it| it.namespace)
 }
