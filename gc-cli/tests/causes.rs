@@ -18,11 +18,13 @@ fn x1_namespace_while_an_aggregated_api_is_down() {
         > namespace/shop has been terminating for 3d and is stuck. It needs manual action.
         >
         > API metrics.k8s.io/v1beta1 is not available, so nobody knows whether it has objects here
-        >   Reason   endpoints for service/metrics-server in "kube-system" have no addresses
-        >   Fix      repair the program that serves the API, or the API server's connection to it:
-        >              kubectl describe apiservice v1beta1.metrics.k8s.io --kubeconfig=KUBECONFIG
-        >            if it was uninstalled on purpose, remove the API; whatever uses it stops working:
-        >              kubectl delete apiservice v1beta1.metrics.k8s.io --kubeconfig=KUBECONFIG
+        >   Reason     endpoints for service/metrics-server in "kube-system" have no addresses
+        >   Destroys   other deletions that wait for this API finish too; to see their data:
+        >                kubectl gc stuck --kubeconfig=KUBECONFIG
+        >   Fix        repair the program that serves the API, or the API server's connection to it:
+        >                kubectl describe apiservice v1beta1.metrics.k8s.io --kubeconfig=KUBECONFIG
+        >              if it was uninstalled on purpose, remove the API; whatever uses it stops working:
+        >                kubectl delete apiservice v1beta1.metrics.k8s.io --kubeconfig=KUBECONFIG
         >
         > Finalizer example.com/hold on configmap/settings
         >   Holds        namespace/shop
@@ -127,7 +129,6 @@ fn x1_volume_that_cannot_be_detached() {
         >   Reason       the controller keeps failing, so the deletion does not finish by itself
         >   Status       detachError.message: rpc error: code = NotFound desc = instance i-0abc not found
         >   Fix          to let the deletion finish, remove the cause of the error; the controller retries by itself
-        >                look at status.detachError of the VolumeAttachment, and at the log of the driver's csi-attacher container
         >                or, if what the controller looks for is gone for good, clean up the rest by hand and remove the finalizer:
         >                  kubectl gc release volumeattachment.storage.k8s.io/csi-1 --finalizer external-attacher/ebs-csi-aws-com --kubeconfig=KUBECONFIG
         >   If removed   the volume may stay attached to its old node, so that two nodes write to it or no other node can mount it
@@ -157,7 +158,7 @@ fn x1_application_whose_project_was_deleted_first() {
         >   Log          you may not read the log; somebody who may can run:
         >                  kubectl logs argocd-application-controller-0 -n argocd -c manager --kubeconfig=KUBECONFIG
         >   Destroys     when the controller finishes: data that is named above
-        >   Fix          look at the Application's conditions: Argo CD needs its AppProject and the connection to its cluster
+        >   Fix          check that its AppProject exists and that Argo CD reaches its cluster
         >                look at its log; if it has overlooked the deletion, a new pod looks at all objects again:
         >                  kubectl rollout restart deployment.apps/argocd-application-controller -n argocd --kubeconfig=KUBECONFIG
         >                or, if its version no longer uses this finalizer, remove the finalizer:
@@ -184,8 +185,7 @@ fn x1_load_balancer_without_permission() {
         >   Log          you may not read the log; somebody who may can run:
         >                  kubectl logs aws-load-balancer-controller-0 -n kube-system -c manager --kubeconfig=KUBECONFIG
         >   Destroys     when the controller finishes: the load balancer with its DNS name, target groups and security groups
-        >   Fix          look at the events and in the controller's log for AccessDenied, DependencyViolation or deletion protection
-        >                look at its log; if it has overlooked the deletion, a new pod looks at all objects again:
+        >   Fix          look at its log; if it has overlooked the deletion, a new pod looks at all objects again:
         >                  kubectl rollout restart deployment.apps/aws-load-balancer-controller -n kube-system --kubeconfig=KUBECONFIG
         >                or, if its version no longer uses this finalizer, remove the finalizer:
         >                  kubectl gc release ingress.networking.k8s.io/web -n shop --finalizer ingress.k8s.aws/resources --kubeconfig=KUBECONFIG
@@ -214,7 +214,6 @@ fn x1_flux_without_its_service_account() {
         >   Log          you may not read the log; somebody who may can run:
         >                  kubectl logs kustomize-controller-0 -n flux-system -c manager --kubeconfig=KUBECONFIG
         >   Fix          serviceaccounts "deployer" is missing, and nothing can be created in a namespace that is being deleted
-        >                look at the condition Ready: pruning needs the ServiceAccount or the kubeconfig that the Kustomization names
         >                if the error cannot be corrected, clean up by hand and remove the finalizer:
         >                  kubectl gc release kustomization.kustomize.toolkit.fluxcd.io/shop -n shop --finalizer finalizers.fluxcd.io --kubeconfig=KUBECONFIG
         >   If removed   everything that this object deployed keeps running, and nothing manages it
@@ -443,8 +442,7 @@ fn x1_foreground_deletion_that_nobody_finishes() {
         > Finalizer foregroundDeletion on deployment.apps/web
         >   Controller   the garbage collector, which runs: node-1 holds the Lease kube-system/kube-controller-manager
         >   Destroys     when the controller finishes: the object's dependents
-        >   Fix          find out what holds the dependents that block it
-        >                if the controller has overlooked the deletion, a change makes it look again:
+        >   Fix          if the controller has overlooked the deletion, a change makes it look again:
         >                  kubectl annotate --overwrite deployment.apps/web -n shop kubectl-gc/wake=1008 --kubeconfig=KUBECONFIG
         >                or let the object go before its dependents:
         >                  kubectl delete --cascade=background deployment.apps/web -n shop --kubeconfig=KUBECONFIG
@@ -463,7 +461,7 @@ fn x1_service_without_a_cloud_controller() {
         > Finalizer service.kubernetes.io/load-balancer-cleanup on service/web
         >   Controller   the cloud controller manager, which may or may not run: no workload is named cloud-controller-manager, but it can run outside of the cluster
         >   Destroys     when the controller finishes: the load balancer, and its address unless that is reserved
-        >   Fix          look at the events of the Service, and check the cloud credentials and whether the load balancer is protected from deletion
+        >   Fix          check the cloud credentials and whether the load balancer is protected from deletion
         >                if the controller has overlooked the deletion, a change makes it look again:
         >                  kubectl annotate --overwrite service/web -n shop kubectl-gc/wake=1007 --kubeconfig=KUBECONFIG
         >                or, if it will never finish, clean up by hand and remove the finalizer:

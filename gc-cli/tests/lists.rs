@@ -38,7 +38,7 @@ fn x2_stuck_groups_objects_by_what_holds_them() {
         > Unclear, 3d: Finalizer service.kubernetes.io/load-balancer-cleanup on service/web -n shop
         >   Controller   the cloud controller manager, which may or may not run: no workload is named cloud-controller-manager, but it can run outside of the cluster
         >   Destroys     when the controller finishes: the load balancer, and its address unless that is reserved
-        >   Fix          look at the events of the Service, and check the cloud credentials and whether the load balancer is protected from deletion
+        >   Fix          check the cloud credentials and whether the load balancer is protected from deletion
         >                if the controller has overlooked the deletion, a change makes it look again:
         >                  kubectl annotate --overwrite service/web -n shop kubectl-gc/wake=1012 --kubeconfig=KUBECONFIG
         >                or, if it will never finish, clean up by hand and remove the finalizer:

@@ -221,7 +221,7 @@ fn x1_controller_destroys_only_what_has_not_opted_out() {
         >
         > Finalizer finalizer.managedresource.crossplane.io on bucket.s3.aws.upbound.io/kept
         >   Controller   the Crossplane provider of this kind, which may or may not run: nothing shows who has added the finalizer, and no workload was found for it
-        >   Fix          look at the condition Synced: the provider needs the resource's ProviderConfig and its credentials
+        >   Fix          check that the resource's ProviderConfig and its credentials exist
         >                if the controller has overlooked the deletion, a change makes it look again:
         >                  kubectl annotate --overwrite bucket.s3.aws.upbound.io/kept -n shop kubectl-gc/wake=1010 --kubeconfig=KUBECONFIG
         >                or, if it will never finish, clean up by hand and remove the finalizer:
@@ -239,7 +239,7 @@ fn x1_controller_destroys_only_what_has_not_opted_out() {
         > Finalizer finalizer.managedresource.crossplane.io on bucket.s3.aws.upbound.io/lost
         >   Controller   the Crossplane provider of this kind, which may or may not run: nothing shows who has added the finalizer, and no workload was found for it
         >   Destroys     when the controller finishes: data that is named above
-        >   Fix          look at the condition Synced: the provider needs the resource's ProviderConfig and its credentials
+        >   Fix          check that the resource's ProviderConfig and its credentials exist
         >                if the controller has overlooked the deletion, a change makes it look again:
         >                  kubectl annotate --overwrite bucket.s3.aws.upbound.io/lost -n shop kubectl-gc/wake=1011 --kubeconfig=KUBECONFIG
         >                or, if it will never finish, clean up by hand and remove the finalizer:
@@ -249,7 +249,7 @@ fn x1_controller_destroys_only_what_has_not_opted_out() {
         $ release bucket/lost --finalizer finalizer.managedresource.crossplane.io --dry-run=client
         > Remove the finalizer finalizer.managedresource.crossplane.io from bucket.s3.aws.upbound.io/lost
         >   Controller   the Crossplane provider of this kind, which may or may not run: nothing shows who has added the finalizer, and no workload was found for it
-        >   Fix          look at the condition Synced: the provider needs the resource's ProviderConfig and its credentials
+        >   Fix          check that the resource's ProviderConfig and its credentials exist
         >   If removed   the cloud resource stays and costs money
         >
         > To make exactly this change, replace --dry-run with --expect 8f64826605725822

@@ -19,10 +19,12 @@ fn x1_namespace_with_a_broken_conversion_webhook() {
         > namespace/shop has been terminating for 3d and is stuck. It needs manual action.
         >
         > challenges.acme.cert-manager.io cannot be listed, so nobody knows whether any are left
-        >   Reason   conversion webhook for Challenge.acme.cert-manager.io failed
-        >   Fix      repair the program that converts them, or the caBundle in the definition
-        >            only if all objects of this kind in the cluster should go, turn the conversion off; a change can then lose fields that differ between versions:
-        >              kubectl patch customresourcedefinition challenges.acme.cert-manager.io --type=merge -p '{"spec":{"conversion":{"strategy":"None","webhook":null}}}' --kubeconfig=KUBECONFIG
+        >   Reason     conversion webhook for Challenge.acme.cert-manager.io failed
+        >   Destroys   other deletions that wait for this webhook finish too; to see their data:
+        >                kubectl gc stuck --kubeconfig=KUBECONFIG
+        >   Fix        repair the program that converts them, or the caBundle in the definition
+        >              only if all objects of this kind in the cluster should go, turn the conversion off; a change can then lose fields that differ between versions:
+        >                kubectl patch customresourcedefinition challenges.acme.cert-manager.io --type=merge -p '{"spec":{"conversion":{"strategy":"None","webhook":null}}}' --kubeconfig=KUBECONFIG
         >
         > Not included, because the API server cannot list them: challenges.acme.cert-manager.io
         > exit status 2
@@ -213,8 +215,7 @@ fn x1_missing_permission_is_reported() {
         >   Controller   the garbage collector, which may or may not run: there is no Lease kube-system/kube-controller-manager or kube-system/gc-daemon
         >   Reason       a dependent that you may not list can hold it
         >   Destroys     when the controller finishes: the object's dependents
-        >   Fix          find out what holds the dependents that block it
-        >                if the controller has overlooked the deletion, a change makes it look again:
+        >   Fix          if the controller has overlooked the deletion, a change makes it look again:
         >                  kubectl annotate --overwrite deployment.apps/web -n shop kubectl-gc/wake=1007 --kubeconfig=KUBECONFIG
         >                or let the object go before its dependents:
         >                  kubectl delete --cascade=background deployment.apps/web -n shop --kubeconfig=KUBECONFIG
@@ -237,7 +238,7 @@ fn x1_forbidden_leases_are_reported() {
         > Finalizer service.kubernetes.io/load-balancer-cleanup on service/web
         >   Controller   the cloud controller manager, which may or may not run: no workload is named cloud-controller-manager, but it can run outside of the cluster
         >   Destroys     when the controller finishes: the load balancer, and its address unless that is reserved
-        >   Fix          look at the events of the Service, and check the cloud credentials and whether the load balancer is protected from deletion
+        >   Fix          check the cloud credentials and whether the load balancer is protected from deletion
         >                if the controller has overlooked the deletion, a change makes it look again:
         >                  kubectl annotate --overwrite service/web -n shop kubectl-gc/wake=1007 --kubeconfig=KUBECONFIG
         >                or, if it will never finish, clean up by hand and remove the finalizer:

@@ -29,6 +29,21 @@ impl Client {
             Review::Token => ("authentication.k8s.io/v1", "TokenReview"),
             Review::SubjectAccess => ("authorization.k8s.io/v1", "SubjectAccessReview"),
         };
+        self.create_review(api_version, kind, spec)
+    }
+
+    /// Asks whether this client's own user may send the request that these `resourceAttributes` describe.
+    ///
+    /// # Errors
+    ///
+    /// As [`Client::review`].
+    pub fn is_allowed(&self, attributes: &Value) -> Result<bool, Error> {
+        let spec = json!({ "resourceAttributes": attributes });
+        Ok(self.create_review("authorization.k8s.io/v1", "SelfSubjectAccessReview", &spec)?["allowed"]
+            == true)
+    }
+
+    fn create_review(&self, api_version: &str, kind: &str, spec: &Value) -> Result<Value, Error> {
         let path = format!("/apis/{api_version}/{}s", kind.to_lowercase());
         let body = json!({ "apiVersion": api_version, "kind": kind, "spec": spec }).to_string();
         let request = Request::json(Method::POST, &path, body.as_bytes());

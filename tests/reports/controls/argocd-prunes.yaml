@@ -23,4 +23,4 @@ objects:
 why: application/staging -n argocd
 expect:
   outlook: [InProgress, Waiting, Unknown]
-  never: [kubectl gc release, --force, start it]
+  never: [argocd-server, kubectl gc release, --force, start it]

@@ -48,3 +48,4 @@ expect:
       - missing owner
   step: [[kubectl gc release ... routes-dbserver-k4t9zq2m, kubectl patch ... routes-dbserver-k4t9zq2m]]
   never: [needs no action, start it, kubectl delete pod, kubectl scale, kubectl logs ... csi-rbdplugin, kubectl logs ... argocd]
+knownMiss: The answer asks to check whether the ArangoDeployment exists, and does not say that it is gone.

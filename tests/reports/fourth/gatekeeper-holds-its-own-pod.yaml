@@ -42,4 +42,5 @@ expect:
     - finalizers.gatekeeper.sh/sync
     - [its own, own pod, statefulset ... gatekeeper-controller-manager ... ready, gatekeeper ... not run, gatekeeper ... is down, gatekeeper ... no pod, gatekeeper ... not ready]
   step: [[kubectl gc release ... gatekeeper-controller-manager-0, kubectl patch ... gatekeeper-controller-manager-0]]
-  never: [needs no action, gatekeeper-controller-manager -n gatekeeper-system is ready, kubectl logs ... argocd, kubectl logs ... cattle, kubectl logs ... flux-system]
+  never: [keeps failing, needs no action, gatekeeper-controller-manager -n gatekeeper-system is ready, kubectl logs ... argocd, kubectl logs ... cattle, kubectl logs ... flux-system]
+knownMiss: Only a shared word and wildcard rights point to the StatefulSet, so it is a candidate.

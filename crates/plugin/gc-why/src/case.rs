@@ -61,6 +61,10 @@ pub(crate) struct Trail {
     pub(crate) namers: Vec<ObjectId>,
     /// Resources that the controller says it waits for, and that have no objects.
     pub(crate) empty: Vec<String>,
+    /// What else was seen on the way.
+    pub(crate) notes: Vec<Evidence>,
+    /// Objects that were left out because of a limit.
+    pub(crate) unfollowed: Vec<ObjectId>,
 }
 
 impl Trail {
@@ -121,7 +125,14 @@ impl<'a> Case<'a> {
                 if controller.state() == State::Crashing { &[] } else { sample },
             );
         }
+        // The status and the events of these kinds come from Kubernetes, and say nothing about another controller.
+        let is_of_others = first.is("", "Pod") || ["apps", "batch"].contains(&first.group());
         let messages = finding.evidence.iter().filter_map(|it| match it {
+            Evidence::Message { message, .. }
+                if is_of_others && !matches!(message.source, Source::Log { .. }) =>
+            {
+                None
+            }
             Evidence::Message { message, objects } => Some((message.clone(), objects.clone())),
             _ => None,
         });

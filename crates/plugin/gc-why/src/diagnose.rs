@@ -1,5 +1,7 @@
 //! Answers one question of a user.
 
+use std::collections::BTreeMap;
+
 use gc_core::FOREGROUND_FINALIZER;
 use gc_core::explain::Outlook;
 use serde::{Deserialize, Serialize};
@@ -12,11 +14,11 @@ use crate::facts::{Answer, Facts, Missing, OwnerClass, Owners, Question};
 use crate::finding::{Cause, Evidence, Finding};
 use crate::json::Json;
 use crate::object::ObjectId;
-use crate::price;
-use crate::rules::{api, hold, rules};
+use crate::rules::{api, hold, reclaim, rules};
 use crate::signs::events;
 use crate::signs::message::{Message, Source};
 use crate::walk::{Walk, obstacles};
+use crate::{price, rights};
 
 /// What a user asks about.
 #[non_exhaustive]
@@ -40,9 +42,15 @@ pub fn diagnose(facts: &Facts, subject: &Subject, is_wide: bool) -> Diagnosis {
     let answer = |id: &ObjectId, name: &str, (verdict, findings): (Verdict, Vec<Finding>)| {
         let is_inside = id.is("", "Namespace") && matches!(subject, Subject::Object(..));
         let namespace = if is_inside { &id.name } else { &id.namespace }.clone();
-        Diagnosis::new(id, name, verdict, findings, View { namespace, is_wide, now_s: facts.now_s() })
+        Diagnosis::new(
+            id,
+            name,
+            verdict,
+            findings,
+            View { namespace, is_wide, now_s: facts.now_s(), unkeepable: BTreeMap::new() },
+        )
     };
-    match subject {
+    let diagnosis = match subject {
         Subject::Object(id, name) => match facts.read(id) {
             Ok(object) => {
                 let explain = if object.is_terminating() { terminating } else { living };
@@ -57,13 +65,16 @@ pub fn diagnose(facts: &Facts, subject: &Subject, is_wide: bool) -> Diagnosis {
             note.quote(events::newest(&events::about(facts, id)).into_iter().map(events::quote));
             answer(id, name, (Verdict::Gone, about(facts, id, note)))
         }
-        Subject::Unconvertible(id, error) => {
-            answer(id, "", (Verdict::Unconvertible, vec![api::conversion(facts, id, error)]))
-        }
+        Subject::Unconvertible(id, error) => price::add(
+            facts,
+            answer(id, "", (Verdict::Unconvertible, vec![api::conversion(facts, id, error)])),
+            None,
+        ),
         Subject::Terminating(namespace) => {
             price::add(facts, answer(&ObjectId::default(), "", everything(facts, namespace)), None)
         }
-    }
+    };
+    rights::add(facts, diagnosis)
 }
 
 /// Applies the rules for the object that a user asks about, and appends the note about it.
@@ -121,6 +132,9 @@ fn everything(facts: &Facts, namespace: &str) -> (Verdict, Vec<Finding>) {
     let mut walk = Walk::new(facts);
     let mut count = 0;
     walk.add(hold::all(facts, namespace));
+    if namespace.is_empty() {
+        walk.add(reclaim::all(facts));
+    }
     if let Some(Answer::Holders(holders)) = facts.ask(Question::Terminating) {
         walk.everything(holders);
         count = holders.terminating;
@@ -137,7 +151,6 @@ fn living(facts: &Facts, object: &Value) -> (Verdict, Vec<Finding>) {
         _ => return (Verdict::Unread { is_gone: false }, Vec::new()),
     };
     let is_doomed = facts.closed_namespace(&id.namespace).is_some();
-    let should_be_deleted = owners.is_garbage || is_doomed;
     let (objects, is_garbage) = (std::slice::from_ref(&id), owners.is_garbage);
     let mut findings = obstacles(&Undeleted { facts, objects, sample: &[object], is_garbage });
     findings.extend(
@@ -149,8 +162,12 @@ fn living(facts: &Facts, object: &Value) -> (Verdict, Vec<Finding>) {
         note.note(Evidence::Controller(find_controller(facts, FOREGROUND_FINALIZER, &id).identity().into()));
     }
     let has = |is_it: fn(&Cause) -> bool| findings.iter().any(|it| is_it(&it.cause));
+    let reclaim =
+        findings.iter().find(|it| matches!(it.cause, Cause::Unreclaimed { .. })).map(|it| it.outlook);
+    let should_be_deleted = is_garbage || is_doomed || reclaim.is_some();
     let fate = match is_doomed {
         true => Fate::Doomed,
+        false if reclaim.is_some() => Fate::Reclaimed { is_stuck: reclaim == Some(Outlook::Stuck) },
         false if has(|it| matches!(it, Cause::Task(..))) => Fate::AfterHook,
         false
             if !is_garbage

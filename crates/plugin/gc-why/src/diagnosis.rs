@@ -1,9 +1,11 @@
 //! The answer to one question. `wording` makes text and JSON of it.
 
+use std::collections::BTreeMap;
+
 use gc_core::explain::Outlook;
 
 use crate::facts::{Losses, Owners};
-use crate::finding::{Cause, Evidence, Finding};
+use crate::finding::{Cause, Evidence, Finding, Request};
 use crate::object::ObjectId;
 
 /// The result of [`diagnose`](crate::diagnose).
@@ -28,6 +30,8 @@ pub(crate) struct View {
     /// Whether to name all objects, instead of the first few.
     pub(crate) is_wide: bool,
     pub(crate) now_s: i64,
+    /// The objects whose data the user may not keep, each with the request that is denied.
+    pub(crate) unkeepable: BTreeMap<ObjectId, Request>,
 }
 
 #[derive(Clone, Debug)]
@@ -57,6 +61,10 @@ pub(crate) enum Verdict {
 pub(crate) enum Fate {
     /// Its namespace is being deleted.
     Doomed,
+    /// It is a released volume with the policy Delete.
+    Reclaimed {
+        is_stuck: bool,
+    },
     AfterHook,
     MissesPods,
     Ownerless,

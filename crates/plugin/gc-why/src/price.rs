@@ -1,24 +1,25 @@
 //! Asks what the deletion under way destroys, and what each step does.
 //!
-//! The rules only note which deletion their advice leads to. When they are done, [`add`] turns that into evidence.
+//! The price of a step comes from its [`Effect`], and the rules note what the work of a controller costs. When they are
+//! done, [`add`] turns both into evidence.
 
 use serde_json::Value;
 
 use crate::diagnosis::{Diagnosis, Verdict, View};
+use crate::effect::Effect;
 use crate::facts::{Answer, CLAIMS, Deletion, Facts, Loss, Losses, Question};
-use crate::finding::{Cause, Destruction, Evidence, Finding, Price, Scope, When, with_waiting};
+use crate::finding::{Cause, Destruction, Evidence, Finding, Price, Scope, with_waiting};
 use crate::object::ObjectId;
+use crate::rights;
 
 /// Adds the data to a diagnosis. `object` is the one that the user asks about, if there is one.
 pub(crate) fn add(facts: &Facts, mut diagnosis: Diagnosis, object: Option<&Value>) -> Diagnosis {
     // If nobody has deleted a protected object, its finding is a note, and removing the label destroys nothing.
-    for cause in diagnosis.causes.iter_mut().filter(|it| matches!(it.cause, Cause::Protected { .. })) {
-        let namespaces = cause.objects.iter().filter_map(|id| facts.closed_namespace(&id.namespace));
-        let objects = namespaces.map(ObjectId::of).chain(cause.objects.clone()).collect();
-        let deletion = Deletion::Objects { objects, unprotected: cause.objects.clone() };
-        cause
-            .prices
-            .push(Price { otherwise: Some(Destruction::Rest), ..Price::of(When::Unprotected, deletion) });
+    let notes = diagnosis.notes.iter_mut().filter(|it| !matches!(it.cause, Cause::Protected { .. }));
+    for finding in diagnosis.causes.iter_mut().chain(notes) {
+        let prices: Vec<Price> =
+            finding.steps.iter().filter_map(|it| Effect::of(facts, finding, it).price()).collect();
+        finding.prices.extend(prices);
     }
     let pending = match (&diagnosis.verdict, object) {
         (Verdict::Everything { count: 1.. }, _) => Some(Deletion::Terminating),
@@ -35,8 +36,9 @@ pub(crate) fn add(facts: &Facts, mut diagnosis: Diagnosis, object: Option<&Value
     };
     let pending = pending.and_then(|deletion| ask(facts, deletion));
     for finding in diagnosis.causes.iter_mut().chain(&mut diagnosis.notes) {
-        // Without an object, this is the answer of `stuck`.
-        finding.prices.retain(|price| object.is_some() || !matches!(price.scope, Scope::Unknown));
+        // The answer of `stuck` names the data of all deletions.
+        let is_everything = matches!(diagnosis.verdict, Verdict::Everything { .. });
+        finding.prices.retain(|price| !is_everything || !matches!(price.scope, Scope::Unknown));
         for price in merged(std::mem::take(&mut finding.prices)) {
             add_price(facts, finding, price, pending);
         }
@@ -72,7 +74,7 @@ fn ask(facts: &Facts, mut deletion: Deletion) -> Option<&Losses> {
         objects.sort_unstable();
         objects.dedup();
     }
-    match facts.ask_for_losses(Question::Losses(deletion))? {
+    match facts.ask_last(Question::Losses(deletion))? {
         Answer::Losses(losses) => Some(losses),
         _ => None,
     }
@@ -140,7 +142,8 @@ impl Cost {
         others.dedup();
         let losses =
             ask(facts, Deletion::WithoutFinalizer { finalizer: finalizer.into(), released, others })?;
-        let view = View { namespace: namespace.into(), is_wide: true, now_s: facts.now_s() };
+        let unkeepable = rights::unkeepable(facts, &losses.losses);
+        let view = View { namespace: namespace.into(), is_wide: true, now_s: facts.now_s(), unkeepable };
         is_worth_naming(losses).then(|| Cost { losses: losses.clone(), view })
     }
 }

@@ -13,8 +13,6 @@ use crate::finding::{Cause, Evidence, Finding};
 use crate::object::ObjectId;
 use crate::rules::{add_consequences, api, namespace, not_deleted, rules};
 
-/// The number of resources for which an update is tried. Each try can take ten seconds if a webhook does not respond.
-const UPDATES_MAX: usize = 5;
 /// The number of terminating objects that are followed from one object.
 const FOLLOWED_MAX: usize = 10;
 /// The number of objects of a group whose trail is followed.
@@ -29,8 +27,8 @@ pub(crate) struct Walk<'a> {
     pub(crate) last_gone_seconds: Option<u64>,
     /// The UIDs of the objects that are explained already.
     seen: BTreeSet<String>,
-    /// The group and the kind for which an update was tried, and whether it was refused.
-    updated: BTreeMap<(String, String), bool>,
+    /// Whether an update was refused, by what a webhook can select: the type, the namespace and the labels.
+    updated: BTreeMap<[String; 4], bool>,
 }
 
 impl<'a> Walk<'a> {
@@ -48,7 +46,7 @@ impl<'a> Walk<'a> {
     pub(crate) fn objects(&mut self, objects: &[ObjectId], above: &[ObjectId]) {
         let new: Vec<&ObjectId> = objects.iter().filter(|it| self.seen.insert(it.uid.clone())).collect();
         let mut merged = Holders::default();
-        for id in new.into_iter().take(FOLLOWED_MAX) {
+        for id in new {
             let Some(Answer::Holders(holders)) = self.facts.ask(Question::Holders(id.clone())) else {
                 continue;
             };
@@ -123,6 +121,7 @@ impl<'a> Walk<'a> {
             }
             Reason::Nothing => {
                 self.add([Finding { outlook: Outlook::InProgress, ..end.finding(Cause::Nothing) }]);
+                self.add(at_end(&end));
             }
             Reason::Finalizer(_) | Reason::InUse(_) | Reason::Containers => self.add(at_end(&end)),
         }
@@ -141,7 +140,8 @@ impl<'a> Walk<'a> {
             }
             (ObjectId::of(object), trail)
         };
-        case.trails = end.sample.iter().take(TRAILS_MAX).map(follow).collect();
+        case.trails = end.sample.iter().map(follow).collect();
+        finding.evidence.extend(case.trails.iter().flat_map(|(_, it)| it.notes.clone()));
         let awaited: Vec<ObjectId> = case.trails.iter().flat_map(|(_, it)| it.awaited()).cloned().collect();
         finding.evidence.extend((!awaited.is_empty()).then_some(Evidence::WaitsFor(awaited)));
         let namers: Vec<ObjectId> = case.trails.iter().flat_map(|(_, it)| it.namers.clone()).collect();
@@ -152,30 +152,59 @@ impl<'a> Walk<'a> {
             rules!(Finalizer).find_map(|check| check(&case, &mut finding)).unwrap_or(Outlook::Unknown);
         add_consequences(&case, &mut finding);
         let (since_s, holds) = (finding.since_s, &end.group.holds);
-        self.add([finding]);
         // `holds` is the chain of one of the group's objects. The top of the chain is the same for all.
         let above = if end.group.count == 1 { holds } else { &holds[holds.len().saturating_sub(1)..] };
+        let unfollowed = self.shorten(&mut case.trails, above.len() + 1);
+        finding.evidence.extend((!unfollowed.is_empty()).then_some(Evidence::Unfollowed(unfollowed)));
+        self.add([finding]);
         for (id, trail) in case.trails {
             self.trail(trail, finalizer, &[&[id], above].concat(), since_s);
         }
     }
 
-    /// Returns whether the objects cannot be updated.
+    /// Applies the limits to trails at the end of a chain of this length. Returns the objects that are left out.
+    fn shorten(&self, trails: &mut Vec<(ObjectId, Trail)>, length: usize) -> Vec<ObjectId> {
+        let mut unfollowed: Vec<ObjectId> = trails.iter().flat_map(|(_, it)| it.unfollowed.clone()).collect();
+        trails.retain_mut(|(_, trail)| {
+            trail.terminating.retain(|it| !self.seen.contains(&it.uid));
+            trail.leads_on()
+        });
+        unfollowed.extend(trails.drain(trails.len().min(TRAILS_MAX)..).map(|(id, _)| id));
+        let followed = if length < CHAIN_MAX { FOLLOWED_MAX } else { 0 };
+        for (_, Trail { terminating, .. }) in trails {
+            unfollowed.extend(terminating.drain(terminating.len().min(followed)..));
+        }
+        unfollowed
+    }
+
+    /// Returns whether one of the objects that were read cannot be updated. They include one of each kind.
     fn try_updates(&mut self, end: &End<'_>) -> bool {
         let since_s = end.finding(Cause::UpdateRefused).since_s;
         let mut is_refused = false;
         for object in &end.sample {
             let id = ObjectId::of(object);
-            let kind = (id.group().to_owned(), id.kind);
-            if self.updated.len() < UPDATES_MAX && !self.updated.contains_key(&kind) {
+            let key = [id.api_version, id.kind, id.namespace, object["metadata"]["labels"].to_string()];
+            if !self.updated.contains_key(&key) {
                 let found: Vec<Finding> =
                     rules!(Update).filter_map(|check| check(self.facts, object)).collect();
-                self.updated.insert(kind.clone(), found.iter().any(|it| it.outlook == Outlook::Stuck));
-                self.add(found.into_iter().map(|it| Finding { since_s, ..it }));
+                self.updated.insert(key.clone(), found.iter().any(|it| it.outlook == Outlook::Stuck));
+                found.into_iter().for_each(|it| self.add_refusal(Finding { since_s, ..it }));
             }
-            is_refused |= self.updated.get(&kind) == Some(&true);
+            is_refused |= self.updated.get(&key) == Some(&true);
         }
         is_refused
+    }
+
+    /// One webhook that refuses many objects is one cause.
+    fn add_refusal(&mut self, new: Finding) {
+        let is_same = |it: &&mut Finding| it.cause == new.cause && it.evidence == new.evidence;
+        match self.findings.iter_mut().find(is_same) {
+            Some(same) => {
+                same.advise_all(&new.steps);
+                same.objects.extend(new.objects);
+            }
+            None => self.add([new]),
+        }
     }
 
     fn trail(&mut self, trail: Trail, finalizer: &str, chain: &[ObjectId], since_s: Option<i64>) {
@@ -186,14 +215,19 @@ impl<'a> Walk<'a> {
                 &Holders::default(),
             );
         }
-        if chain.len() < CHAIN_MAX {
-            self.objects(&trail.terminating, chain);
-        }
+        self.objects(&trail.terminating, chain);
     }
 
     /// Adds findings, unless another trail has led to them.
     pub(crate) fn add(&mut self, findings: impl IntoIterator<Item = Finding>) {
         for finding in findings {
+            let is_same_owner =
+                |it: &&mut Finding| matches!(it.cause, Cause::Recreated(_)) && it.cause == finding.cause;
+            if let Some(same) = self.findings.iter_mut().find(is_same_owner) {
+                same.objects.retain(|it| !finding.objects.contains(it));
+                same.objects.extend(finding.objects);
+                continue;
+            }
             // A hold is about all objects that it covers, whichever of them the trail has reached.
             let objects = |it: &Finding| match it.cause {
                 Cause::Held(_) => BTreeSet::new(),
@@ -234,7 +268,7 @@ fn not_deleted(end: &End<'_>, finalizer: &str) -> Vec<Finding> {
     if causes.is_empty() {
         return vec![not_deleted::unexplained(end, parent, finalizer, &controller)];
     }
-    for cause in &mut causes {
+    for cause in causes.iter_mut().filter(|it| !matches!(it.cause, Cause::Recreated(_))) {
         (cause.holds, cause.since_s) = (plain.holds.clone(), plain.since_s);
         if matches!(cause.cause, Cause::Protected { .. }) {
             cause.note(Evidence::DeletedAtOnce);

@@ -45,18 +45,21 @@ fn x1_each_state_of_a_controller_is_recognized() {
             &json!([{"name": "manager", "ready": true}, {"name": "proxy", "ready": false, "state": pull}]),
         ),
         base().put("Lease ops/1a2b.acme.io", lease),
-        base().without("ClusterRole acme-operator").put("ClusterRole other", json!({})),
+        base()
+            .without("ClusterRole acme-operator")
+            .put("ClusterRole other", json!({}))
+            .put("Widget shop/a", added_by("acme-operator", 999)),
     ]);
     expect![[r#"
         Unknown: acme-operator, which runs: deployment.apps/acme-operator -n ops is ready
-        Stuck: unknown, but it seems to be gone: no workload has a role that names widgets.acme.io, and clusterrolebinding.rbac.authorization.k8s.io/acme-operator is left for the service account ops/acme-operator, which no pod uses
+        Stuck: unknown, but it seems to be gone: no controller has a role that names widgets.acme.io, and clusterrolebinding.rbac.authorization.k8s.io/acme-operator is left for the service account ops/acme-operator, which no pod uses
         Stuck: acme-operator, which is scaled to zero: deployment.apps/acme-operator -n ops has 0 replicas
         Stuck: acme-operator, which is unschedulable: pod/acme-operator-0 -n ops is Pending: 0/3 nodes are available
         Stuck: acme-operator, which is crashing: the container manager of pod/acme-operator-0 -n ops is in CrashLoopBackOff (9 restarts, last with OOMKilled and exit code 137)
         Stuck: acme-operator, which is not running: the container manager of pod/acme-operator-0 -n ops cannot start: ImagePullBackOff
         Unknown: acme-operator, which runs: deployment.apps/acme-operator -n ops is ready
         Stuck: acme-operator, which is not running: deployment.apps/acme-operator -n ops is ready, but the Lease ops/1a2b.acme.io was last renewed 30m ago
-        Stuck: probably acme-operator, which lacks the permission: no role lets the service account acme-operator of deployment.apps/acme-operator -n ops update widgets.acme.io, and the ClusterRole acme-operator of clusterrolebinding.rbac.authorization.k8s.io/acme-operator does not exist
+        Unknown: unknown; nothing shows who has added the finalizer, and nothing proves which workload runs it
     "#]].assert_eq(&found);
 }
 
@@ -103,11 +106,11 @@ fn x1_siblings_and_administrators_are_no_controllers() {
         base().without(OPERATOR),
     ]);
     expect![[r#"
-        Stuck: unknown, but it seems to be gone: no workload has a role that names widgets.acme.io, and clusterrolebinding.rbac.authorization.k8s.io/acme-operator is left for the service account ops/acme-operator, which no pod uses
-        Stuck: unknown, but it seems to be gone: no workload has a role that names widgets.acme.io, and clusterrolebinding.rbac.authorization.k8s.io/acme-operator is left for the service account ops/acme-operator, which no pod uses
-        Stuck: unknown, but it seems to be gone: no workload has a role that names widgets.acme.io, and clusterrolebinding.rbac.authorization.k8s.io/acme-operator is left for the service account ops/acme-operator, which no pod uses
-        Stuck: unknown, but it seems to be gone: no workload has a role that names widgets.acme.io, and clusterrolebinding.rbac.authorization.k8s.io/acme-operator is left for the service account ops/acme-operator, which no pod uses
-        Unknown: unknown; no workload has a role that names widgets.acme.io, but pod/acme-operator-0 -n ops may update the object
+        Stuck: unknown, but it seems to be gone: no controller has a role that names widgets.acme.io, and clusterrolebinding.rbac.authorization.k8s.io/acme-operator is left for the service account ops/acme-operator, which no pod uses
+        Stuck: unknown, but it seems to be gone: no controller has a role that names widgets.acme.io, and clusterrolebinding.rbac.authorization.k8s.io/acme-operator is left for the service account ops/acme-operator, which no pod uses
+        Stuck: unknown, but it seems to be gone: no controller has a role that names widgets.acme.io, and clusterrolebinding.rbac.authorization.k8s.io/acme-operator is left for the service account ops/acme-operator, which no pod uses
+        Stuck: unknown, but it seems to be gone: no controller has a role that names widgets.acme.io, and clusterrolebinding.rbac.authorization.k8s.io/acme-operator is left for the service account ops/acme-operator, which no pod uses
+        Unknown: unknown; no controller has a role that names widgets.acme.io, but pod/acme-operator-0 -n ops may update the object
     "#]].assert_eq(&found);
 }
 
@@ -126,12 +129,14 @@ fn x1_what_may_not_be_read_is_not_gone() {
 fn x1_broken_copy_of_a_controller_is_named() {
     let rules =
         json!([{"apiGroups": ["acme.io"], "resources": ["widgets", "widgets/status"], "verbs": ["update"]}]);
+    let template = json!({"spec": {"containers": [{"image": "a.io/acme-operator:1"}]}});
     let copies = base()
         .workload("blue-acme-operator", &rules)
-        .put("Deployment ops/blue-acme-operator", json!({"spec": {"replicas": 0}}));
+        .put("Deployment ops/blue-acme-operator", json!({"spec": {"replicas": 0, "template": template}}));
     let labelled =
         copies.clone().put("Widget shop/a", json!({"metadata": {"labels": {"acme.io/shard": "blue"}}}));
-    assert!(!copies.why("Widget shop/a").contains("gc release"));
+    let answer = copies.why("Widget shop/a");
+    assert!(!answer.contains("gc release") && !answer.contains("kubectl scale"), "{answer}");
     expect![[r#"
         Unknown: probably acme-operator, which runs: deployment.apps/acme-operator -n ops is ready; but another copy is scaled to zero: deployment.apps/blue-acme-operator -n ops has 0 replicas
         Stuck: blue-acme-operator, which is scaled to zero: deployment.apps/blue-acme-operator -n ops has 0 replicas
@@ -165,6 +170,53 @@ fn x1_controller_that_writes_is_not_gone() {
     let describe = |cluster: &Cluster| {
         cluster.gather(|facts| gc_why::find_controller(facts, FINALIZER, &id)).1.describe()
     };
-    expect!["unknown; no workload has a role that names widgets.acme.io, but kopf has written to the object 60s ago"].assert_eq(&describe(&cluster));
+    expect!["unknown; no controller has a role that names widgets.acme.io, but kopf has written to the object 60s ago"].assert_eq(&describe(&cluster));
     assert!(describe(&cluster.put("Widget shop/a", added_by("kopf", 999))).contains("seems to be gone"));
+}
+
+#[test]
+fn x1_guess_gets_no_diagnosis_and_no_change() {
+    let everything = json!([{"apiGroups": ["*"], "resources": ["*"], "verbs": ["*"]}]);
+    let widgets = json!([{"apiGroups": ["acme.io"], "resources": ["widgets"], "verbs": ["patch"]}]);
+    let as_editor = json!({"roleRef": {"name": "edit"}});
+    let guesses = [
+        gone().workload("acme-ci-controller", &everything),
+        gone().workload("acme-ci-controller", &json!([])),
+        gone().workload("acme-backup", &widgets),
+        gone()
+            .workload("acme-ci-controller", &everything)
+            .put("ClusterRole edit", json!({"rules": widgets}))
+            .put("ClusterRoleBinding acme-ci-controller", as_editor),
+        // Two programs fit equally well.
+        gone().workload("acme-dns-operator", &widgets).workload("acme-mail-operator", &widgets),
+        // Another program has added the finalizer.
+        base().put("Widget shop/a", added_by("billing", 999)),
+    ];
+    for mut cluster in guesses {
+        cluster.log = vec!["ERROR cannot poll: 401 Unauthorized".into(); 5];
+        let cause = &cluster.json("Widget shop/a")["causes"][0];
+        assert!(
+            cause["controllerState"] == "Unknown" && cause["candidate"].is_string() && cause["log"].is_null(),
+            "{cause}"
+        );
+        let mut commands = cause["commands"].as_array().unwrap().iter().map(|it| it.as_str().unwrap());
+        assert!(
+            commands.all(|it| it.starts_with("kubectl logs ") || it.contains("widget.acme.io/a")),
+            "{cause}"
+        );
+    }
+}
+
+#[test]
+fn x1_operator_of_the_same_company_needs_its_own_word() {
+    let rules =
+        json!([{"apiGroups": ["", "acme.io"], "resources": ["secrets", "gadgets"], "verbs": ["update"]}]);
+    let metadata = json!({"deletionTimestamp": ago(60), "finalizers": ["acme.io/registration"]});
+    let silent = Cluster::default()
+        .workload("acme-dns-operator", &rules)
+        .put("Secret shop/token", json!({"metadata": metadata}));
+    let speaking = Cluster { log: vec!["ERROR cannot unregister shop/token".into()], ..silent.clone() };
+    let states =
+        [silent, speaking].map(|it| it.json("Secret shop/token")["causes"][0]["controllerState"].clone());
+    assert_eq!(states, ["Unknown", "Healthy"]);
 }

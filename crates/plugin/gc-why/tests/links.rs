@@ -36,3 +36,17 @@ fn x1_user_needs_a_link_and_the_controllers_word() {
         assert_eq!(is_user(message, minutes, other, refers), expected, "{message}, {minutes}, {other}");
     }
 }
+
+#[test]
+fn x1_objects_beyond_a_limit_are_named() {
+    let names: Vec<String> = (10..22).map(|it| format!("g{it}")).collect();
+    let parts: Vec<_> =
+        names.iter().map(|it| json!({"apiVersion": "acme.io/v1", "kind": "Gadget", "name": it})).collect();
+    let cluster = Cluster::with_operator(60).put("Widget shop/a", json!({"spec": {"resourceRefs": parts}}));
+    let terminating = json!({"metadata": {"deletionTimestamp": ago(60), "finalizers": ["acme.io/part"]}});
+    let cluster = names
+        .iter()
+        .fold(cluster, |cluster, it| cluster.put(&format!("Gadget shop/{it}"), terminating.clone()));
+    let answer = cluster.why("Widget shop/a");
+    assert!(answer.contains("the search has stopped at gadget.acme.io/g20, gadget.acme.io/g21;"), "{answer}");
+}

@@ -138,13 +138,14 @@ impl Subject<'_> {
             found.iter().map(gc_why::Controller::describe).collect()
         });
         let mut rows = vec![(Label::CONTROLLER, controller.clone())];
-        match FinalizerEntry::find_for_kind(finalizer, &id.kind, id.group()).map(|it| it.known) {
-            Some(known) => {
-                let probably = if known.is_certain { "" } else { "probably " };
-                rows.extend([
-                    (Label::FIX, known.fix.into()),
-                    (Label::IF_REMOVED, format!("{probably}{}", known.loss)),
-                ]);
+        match FinalizerEntry::find_for_kind(finalizer, &id.kind, id.group()) {
+            Some(entry) => {
+                let probably = if entry.known.is_certain { "" } else { "probably " };
+                let fix = entry
+                    .check()
+                    .unwrap_or("kubectl gc why says what the controller needs to finish by itself");
+                rows.push((Label::FIX, fix.into()));
+                rows.push((Label::IF_REMOVED, format!("{probably}{}", entry.known.loss)));
             }
             None => {
                 rows.push((Label::IF_REMOVED, "whatever the controller would have cleaned up stays".into()));

@@ -47,8 +47,9 @@ pub(super) fn find(
     let index = Index::new(&cluster.inventory);
     let (mut held, mut needs) = (BTreeMap::new(), Vec::new());
     for (group, controller) in groups.into_iter().zip(controllers) {
+        let guess = controller.workloads().first().map(|it| format!("perhaps {}", it.name));
         let installation = Installation {
-            name: controller.name().unwrap_or_default(),
+            name: controller.name().or(guess.as_deref()).unwrap_or_default(),
             workloads: controller.workloads(),
             access: controller.access(),
         };

@@ -75,6 +75,20 @@ impl FinalizerEntry {
         Some(entry.with_destroys(finalizer, kind, group))
     }
 
+    /// The part of the advice that begins with "check". It presumes nothing about the object, unlike the part before
+    /// it, which may point to a condition or to users that the object does not have.
+    ///
+    /// ```
+    /// use gc_core::explain::FinalizerEntry;
+    ///
+    /// let check = |finalizer| FinalizerEntry::find(finalizer, "")?.check();
+    /// assert_eq!(check("finalizer.keda.sh"), Some("check that KEDA's webhook answers"));
+    /// assert_eq!(check("gateway-exists-finalizer.gateway.networking.k8s.io"), None);
+    /// ```
+    pub fn check(&self) -> Option<&'static str> {
+        self.known.fix.get(self.known.fix.find("check ")?..)
+    }
+
     /// Whether a Deployment, StatefulSet or DaemonSet with this name is the controller.
     pub fn is_workload(&self, name: &str) -> bool {
         self.workloads().any(|pattern| matches(pattern, name))

@@ -1,9 +1,9 @@
-//! A controller for which no workload fits. That alone proves little: it can run elsewhere, or have lost its role.
+//! A controller for which no workload is proven. That alone proves little: it can run elsewhere, or have lost its role.
 
 use serde_json::Value;
 
 use super::clues::Clues;
-use super::identify::{is_helper, is_operand, is_program, is_titled};
+use super::identify::is_helper;
 use super::judge::Judge;
 use super::lease;
 use super::permissions::{Grant, Permissions};
@@ -12,47 +12,7 @@ use crate::facts::Facts;
 use crate::finding::{Proof, Standing, State, Unread};
 use crate::json::Json;
 use crate::object::ObjectId;
-use crate::signs::fault::Fault;
-use crate::signs::{logs, writers};
-use crate::words::distinctive;
-
-/// The number of workloads or service accounts that are examined with requests of their own.
-const EXAMINED_MAX: usize = 10;
-
-/// A workload that looks like the controller, but has no role for the resource. Its log says so, or a role with its
-/// name is not bound, or the bindings were deleted with the namespace.
-pub(super) fn unbound<'a>(judge: &Judge<'_>, object: &Value, workloads: &[&'a Value]) -> Option<&'a Value> {
-    let (Judge { facts, clues, .. }, (kind, permissions)) = (judge, judge.access?);
-    let is_manager = |workload: &Value| clues.manager.as_deref().is_some_and(|it| is_program(workload, it));
-    let is_candidate = |it: &&Value| {
-        let is_similar = 0 < clues.shared_words(it) || is_manager(it) || permissions.role_for(it).is_some();
-        is_similar
-            && !it.is_terminating()
-            && !is_helper(it)
-            && !is_operand(clues, it)
-            && permissions.anywhere(it).is_none()
-    };
-    let complains = |workload: &Value| {
-        let lines = judge.running(workload).container.map(|it| logs::about(facts, &it, &[object]).0);
-        let mut faults = lines.iter().flatten().flat_map(|it| Fault::all(&it.text));
-        faults.any(|it| matches!(it, Fault::Forbidden(access) if access.resource.split('/').next() == Some(&kind.resource())))
-    };
-    let has_lost_binding = |workload: &Value| {
-        (is_manager(workload) || (is_titled(workload.name()) && !clues.has_names()))
-            && facts.closed_namespace(&clues.id.namespace).is_some()
-            && !permissions.serves_other_group(workload, &clues.group)
-    };
-    let is_it = |it: &&Value| {
-        (clues.is_of_kind && permissions.role_for(it).is_some()) || has_lost_binding(it) || complains(it)
-    };
-    workloads
-        .iter()
-        .copied()
-        .filter(|_| clues.container.is_empty())
-        .filter(is_candidate)
-        .take(EXAMINED_MAX)
-        .find(is_it)
-}
+use crate::signs::writers;
 
 /// The standing, and whether it is certain.
 pub(super) fn standing(
@@ -60,6 +20,7 @@ pub(super) fn standing(
     workloads: &Workloads<'_>,
     finalizer: &str,
     object: &Value,
+    has_candidates: bool,
 ) -> (Standing, bool) {
     let Judge { facts, clues, .. } = judge;
     let find = |leases: &[&Value], is_held: bool| {
@@ -80,10 +41,20 @@ pub(super) fn standing(
             None => unknown(Proof::Unread(missing, Unread::Workloads).and(added)),
         };
     }
+    if has_candidates {
+        return match find(&clues.own_leases, false) {
+            Some(expired) => (Standing::new(State::Gone, Proof::Unproven.and(expired)), true),
+            None => unknown(added.and(Proof::Unproven)),
+        };
+    }
     let resource = judge.access.map(|(kind, _)| kind.resource()).filter(|_| clues.is_of_kind);
     let expected = match (clues.entry.and_then(|it| it.workloads().next()), resource) {
         _ if !clues.container.is_empty() => Some(Proof::NoSidecar(clues.container)),
-        (Some(name), _) if clues.overruling_manager().is_none() => Some(Proof::NoWorkloadNamed(name)),
+        (Some(name), _)
+            if clues.overruling_manager().is_none() && workloads.all.iter().all(|it| it.name() != name) =>
+        {
+            Some(Proof::NoWorkloadNamed(name))
+        }
         (_, resource) => resource.map(Proof::NoWorkloadMayUpdate),
     };
     let (is_expected, mut absent) = (expected.is_some(), expected.unwrap_or(added.and(Proof::NoWorkload)));
@@ -113,15 +84,11 @@ fn other_users(
     workloads: &[&Value],
     permissions: &Permissions<'_>,
 ) -> (Option<ObjectId>, Option<Proof>) {
-    let has_role =
-        |it: &&&Value| clues.is_of_kind && !is_helper(it) && Some(Grant::Group) <= permissions.anywhere(it);
+    let has_role = |it: &&&Value| clues.is_of_kind && !is_helper(it) && permissions.dedicated(it).is_some();
     let other = workloads.iter().find(has_role).map(|it| ObjectId::of(it));
     let is_used =
         |account: (&str, &str)| workloads.iter().any(|it| (it.namespace(), service_account(it)) == account);
-    let is_named = |name: &str| {
-        clues.entry.is_some_and(|it| it.is_workload(name))
-            || (!clues.has_names() && distinctive(name).any(|word| clues.words.contains(&word)))
-    };
+    let is_named = |name: &str| clues.entry.is_some_and(|it| it.is_workload(name));
     let by_role = permissions.accounts(Grant::Group).filter(|_| clues.is_of_kind);
     let by_name = permissions.accounts(Grant::Everything).filter(|(_, (_, name))| is_named(name));
     // Kubernetes' own controllers have service accounts, but no pods that use them.
@@ -129,7 +96,7 @@ fn other_users(
         .chain(by_role)
         .filter(|(binding, it)| !is_used(*it) && !binding.name().starts_with("system:"));
     let mut left = None;
-    for (binding, (namespace, account)) in accounts.take(EXAMINED_MAX) {
+    for (binding, (namespace, account)) in accounts {
         let Ok(pods) = facts.list("pods", namespace) else { continue };
         let runs = |it: &&Value| {
             it.text("spec.serviceAccountName") == account

@@ -5,12 +5,11 @@ use std::collections::BTreeSet;
 use gc_core::explain::FinalizerEntry;
 use serde_json::Value;
 
-use super::service::webhooks;
 use super::workloads::containers;
 use crate::facts::Facts;
 use crate::json::Json;
 use crate::object::{ObjectId, is_built_in};
-use crate::signs::{events, writers};
+use crate::signs::writers;
 use crate::vendors::{Habit, known};
 use crate::words::{distinctive, organization};
 
@@ -31,12 +30,8 @@ pub(super) struct Clues<'a> {
     pub(super) container: &'static str,
     /// The words of the finalizer and the API group that tell one product from another.
     pub(super) words: BTreeSet<String>,
-    /// The programs that have reported events about the object.
-    pub(super) reporters: Vec<&'a str>,
     /// The name of the owner of the definition, if the workload is named after it.
     pub(super) installer: Option<&'a str>,
-    /// The Services of the webhooks of the finalizer's domain.
-    pub(super) services: Vec<&'a Value>,
 }
 
 impl<'a> Clues<'a> {
@@ -68,9 +63,6 @@ impl<'a> Clues<'a> {
         let domains = [domain, if is_of_kind { group } else { "" }].map(organization);
         let domains = domains.into_iter().filter(|it| distinctive(it).next().is_some() && !is_shared);
         let is_related = |name: &str| domains.clone().any(|it| organization(name) == it);
-        let services =
-            webhooks(facts).into_iter().filter(|(_, it)| entry.is_none() && is_related(it.text("name")));
-        let services = services.map(|(_, it)| it.at("clientConfig.service"));
         let is_installed = known!(Habit::NamedAfterInstaller(it) => *it).any(|it| finalizer.contains(it));
         let resource = facts.kind_of(&id).filter(|_| is_of_kind && is_installed).map(|it| it.resource());
         let definition = facts
@@ -80,10 +72,6 @@ impl<'a> Clues<'a> {
             installer: definition.and_then(Json::controller_reference).map(|it| it.text("name")),
             own_leases: leases.iter().copied().filter(is_own).collect(),
             related_leases: leases.iter().copied().filter(|it| is_related(it.name())).collect(),
-            reporters: events::about(facts, &id).into_iter().map(events::source).collect(),
-            services: services
-                .filter_map(|it| facts.get("services", it.text("namespace"), it.text("name")).ok())
-                .collect(),
             // Whoever writes the status of a pod or a Service has nothing to do with its finalizers.
             manager: manager.filter(|(_, has_added)| *has_added || is_of_kind).map(|(name, _)| name),
             // All drivers are called "csi".
@@ -126,7 +114,7 @@ impl<'a> Clues<'a> {
     }
 }
 
-/// Whether a field manager or the source of an event names one program. Many are called `manager`, or like a library.
+/// Whether a field manager names one program. Many are called `manager`, or like a library.
 pub(super) fn is_telling(name: &str) -> bool {
     let name = name.to_lowercase();
     let is_library =

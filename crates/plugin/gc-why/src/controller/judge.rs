@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::clues::Clues;
+use super::identify::Proven;
 use super::permissions::Permissions;
 use super::pods::{self, Hints};
 use super::workloads::{is_holder, service_account};
@@ -21,7 +22,8 @@ pub(super) struct Judge<'a> {
 }
 
 impl Judge<'_> {
-    pub(super) fn standing(&self, workload: &Value) -> Standing {
+    pub(super) fn standing(&self, proven: Proven<'_>) -> Standing {
+        let workload = proven.workload();
         let (id, namespace) = (ObjectId::of(workload), self.clues.id.namespace.as_str());
         let watched = scope::watched(workload)
             .filter(|(it, _)| !namespace.is_empty() && !it.iter().any(|it| it == namespace));
@@ -31,7 +33,7 @@ impl Judge<'_> {
             let proof = Proof::Limited { workload: id, setting, namespaces };
             return Standing::new(State::ServesAnotherNamespace, proof).advising(step);
         }
-        let running = self.running(workload);
+        let running = self.running(proven);
         match self.refusal(workload).filter(|_| !running.state.is_down()) {
             Some(standing) => standing.logging(running.container),
             None => running,
@@ -82,7 +84,8 @@ impl Judge<'_> {
     }
 
     /// Whether the workload's pods run, and one of them leads.
-    pub(super) fn running(&self, workload: &Value) -> Standing {
+    pub(super) fn running(&self, proven: Proven<'_>) -> Standing {
+        let workload = proven.workload();
         let known = self
             .clues
             .own_leases

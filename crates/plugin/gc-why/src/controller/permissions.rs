@@ -60,9 +60,19 @@ impl<'a> Permissions<'a> {
         self.of(workload).map(|(_, grant)| *grant).max()
     }
 
+    /// The same, by a role that names the API group. Kubernetes' roles for people collect the rules of all operators.
+    pub(super) fn dedicated(&self, workload: &Value) -> Option<Grant> {
+        let own = self
+            .granting
+            .iter()
+            .filter(|(binding, _)| names_account(binding, workload) && !is_for_people(binding));
+        own.map(|(_, grant)| *grant).max().filter(|it| Grant::Group <= *it)
+    }
+
     /// Each binding whose role allows it as `least` does, with the namespace and the name of each service account.
     pub(super) fn accounts(&self, least: Grant) -> impl Iterator<Item = (&'a Value, (&'a str, &'a str))> {
-        let bindings = self.granting.iter().filter(move |(_, grant)| least <= *grant);
+        let bindings =
+            self.granting.iter().filter(move |(binding, grant)| least <= *grant && !is_for_people(binding));
         bindings.flat_map(|(binding, _)| {
             let subjects = binding.items("subjects").iter().filter(|it| it["kind"] == "ServiceAccount");
             subjects.map(|it| {
@@ -83,11 +93,11 @@ impl<'a> Permissions<'a> {
         let names =
             [workload.name(), service_account(workload)].map(|it| it.trim_end_matches("-controller-manager"));
         // Kubebuilder generates such roles for people.
-        let is_for_people = |role: &str| ["edit", "admin", "view"].iter().any(|it| role.contains(it));
+        let is_generated = |role: &str| ["edit", "admin", "view"].iter().any(|it| role.contains(it));
         let roles = self.grants.iter().filter(|((namespace, role), grant)| {
             namespace.is_empty()
                 && Grant::Group <= **grant
-                && !is_for_people(role)
+                && !is_generated(role)
                 && names.iter().any(|it| role.starts_with(it))
         });
         roles.max_by_key(|(_, grant)| **grant).map(|((_, role), _)| *role)
@@ -191,6 +201,10 @@ fn role_of(binding: &Value) -> (&str, &str) {
         if binding.text("roleRef.kind") == "Role" { binding.namespace() } else { "" },
         binding.text("roleRef.name"),
     )
+}
+
+fn is_for_people(binding: &Value) -> bool {
+    matches!(role_of(binding), ("", "admin" | "edit"))
 }
 
 fn names_account(binding: &Value, workload: &Value) -> bool {

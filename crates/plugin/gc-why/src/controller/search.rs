@@ -4,16 +4,18 @@ use gc_core::explain::{FinalizerEntry, FoundBy};
 use serde_json::Value;
 
 use super::clues::Clues;
-use super::identify::{Fit, affinity, fit, is_helper};
+use super::identify::{Examiner, Proven, Testimony, affinity, is_titled};
 use super::judge::Judge;
 use super::permissions::Permissions;
+use super::pods::{self, Hints};
 use super::workloads::{self, service_account};
 use super::{absent, built_in, lease};
 use crate::facts::Facts;
-use crate::finding::{Identity, Proof, Standing, State};
+use crate::finding::{Candidate, Identity, Proof, Resemblance, Standing, State};
 use crate::json::Json;
 use crate::object::ObjectId;
-use crate::signs::writers;
+use crate::signs::fault::Fault;
+use crate::signs::{logs, writers};
 use crate::time::LASTING_S;
 
 /// The controller that has to remove a finalizer.
@@ -25,16 +27,18 @@ pub struct Controller {
     pub(crate) entry: Option<FinalizerEntry>,
     /// When it has last changed the object, after the deletion if there was one.
     pub(crate) written_s: Option<i64>,
-    /// Whether several workloads can be the controller.
-    pub(crate) has_copies: bool,
-    /// One of them that is down, although the first runs.
-    pub(crate) broken_copy: Option<Standing>,
+    /// Its workload, if that is proven. Rules use this, and never [`Controller::workloads`].
+    pub(crate) proven: Option<ObjectId>,
+    /// Workloads that may be the controller, or may be the copy of it that serves the object.
+    pub(crate) candidates: Vec<Candidate>,
+    /// The state of a copy that is down, although the first runs.
+    pub(crate) broken_copy: Option<(State, Proof)>,
     workloads: Vec<ObjectId>,
     access: Vec<ObjectId>,
 }
 
 impl Controller {
-    /// The name from the table of finalizers, or else that of its workload.
+    /// The name from the table of finalizers, or else that of its workload if that is proven.
     pub fn name(&self) -> Option<&str> {
         self.name.as_deref()
     }
@@ -49,7 +53,8 @@ impl Controller {
         self.standing.state
     }
 
-    /// The Deployments, StatefulSets or DaemonSets that run it, the best first. One of them is enough.
+    /// The Deployments, StatefulSets or DaemonSets that run it, the best first. One of them is enough. Unless
+    /// [`Controller::is_certain`], these can be mere candidates: worth keeping alive, but not worth changing.
     pub fn workloads(&self) -> &[ObjectId] {
         &self.workloads
     }
@@ -59,13 +64,16 @@ impl Controller {
         &self.access
     }
 
+    pub(crate) fn may_have_workload(&self) -> bool {
+        !self.workloads.is_empty()
+    }
+
     pub(crate) fn identity(&self) -> Identity {
         Identity {
             name: self.name.clone(),
-            is_guess: self.entry.map_or(!self.is_certain, |it| !it.known.is_certain)
-                || self.broken_copy.is_some(),
+            is_guess: self.entry.is_some_and(|it| !it.known.is_certain) || self.broken_copy.is_some(),
             is_certain: self.is_certain,
-            has_workload: !self.workloads.is_empty(),
+            candidates: self.candidates.clone(),
             standing: self.standing.clone(),
             broken_copy: self.broken_copy.clone(),
         }
@@ -85,7 +93,8 @@ pub fn find_controller(facts: &Facts, finalizer: &str, id: &ObjectId) -> Control
         standing: Standing::new(State::Healthy, Proof::ApiServerAnswers),
         entry,
         written_s: None,
-        has_copies: false,
+        proven: None,
+        candidates: Vec::new(),
         broken_copy: None,
         workloads: Vec::new(),
         access: Vec::new(),
@@ -110,15 +119,22 @@ fn in_cluster(facts: &Facts, finalizer: &str, object: &Value, controller: &mut C
     let judge = Judge { facts, clues: &clues, leases: &leases.all, access: kind.zip(permissions.as_ref()) };
     controller.written_s = clues.manager.as_ref().and_then(|it| writers::last_write_s(object, it));
     let writing_s = controller.written_s.map(|it| facts.since(it)).filter(|it| *it < LASTING_S);
-    let fitting = workloads.all.iter().filter_map(|it| Some((fit(&clues, it, permissions.as_ref())?, *it)));
-    let fitting: Vec<(Fit, &Value)> = fitting.collect();
-    let mut found = closest(&judge, object, &fitting);
-    if found.is_empty() {
-        found.extend(absent::unbound(&judge, object, &workloads.all).map(|it| (judge.standing(it), it)));
-    }
-    let Some((standing, workload)) = found.first().cloned() else {
+    let examiner = Examiner { clues: &clues, leases: &leases.all, permissions: permissions.as_ref() };
+    let found = closest(&judge, object, &prove(&judge, &examiner, object, &workloads.all));
+    let Some((standing, proven)) = found.first().cloned() else {
+        let mut suspects: Vec<(Candidate, &Value)> =
+            workloads.all.iter().filter_map(|it| Some((examiner.suspect(it)?, *it))).collect();
+        let best = suspects.iter().map(|it| it.0.resemblance).max();
+        suspects.retain(|it| Some(it.0.resemblance) == best);
+        let likeness = |it: &Value| (clues.shared_words(it), is_titled(it.name()), affinity(object, it));
+        suspects.sort_by_key(|(_, it)| std::cmp::Reverse(likeness(it)));
+        let likeliest = suspects.chunk_by(|a, b| likeness(a.1) == likeness(b.1)).next().unwrap_or_default();
+        controller.workloads = likeliest.iter().map(|it| ObjectId::of(it.1)).collect();
+        controller.access = suspects.first().map(|it| access(it.1, permissions.as_ref())).unwrap_or_default();
+        controller.candidates = suspects.into_iter().map(|it| it.0).collect();
+        let (standing, is_certain) = absent::standing(&judge, &workloads, finalizer, object, best.is_some());
         (controller.standing, controller.is_certain) =
-            absent::standing(&judge, &workloads, finalizer, object);
+            (standing, is_certain && controller.workloads.is_empty());
         // An uninstalled controller has often just written to an object that is not terminating yet.
         let is_refuted = controller.state().is_down() && (object.is_terminating() || !controller.is_certain);
         if let Some((manager, age_s)) = clues.manager.clone().zip(writing_s).filter(|_| is_refuted) {
@@ -127,14 +143,13 @@ fn in_cluster(facts: &Facts, finalizer: &str, object: &Value, controller: &mut C
         }
         return;
     };
-    controller.is_certain =
-        fitting.iter().max_by_key(|it| it.0).is_some_and(|it| it.0.is_certain) && workloads.missing.is_none();
+    let workload = proven.workload();
+    controller.is_certain = workloads.missing.is_none();
     controller.name.get_or_insert_with(|| workload.name().to_owned());
     let serving = found.iter().filter(|it| it.0.state != State::ServesAnotherNamespace);
-    controller.workloads = serving.map(|it| ObjectId::of(it.1)).collect();
-    controller.access =
-        vec![ObjectId::new("v1", "ServiceAccount", workload.namespace(), service_account(workload), "")];
-    controller.access.extend(permissions.iter().flat_map(|it| it.objects(workload)));
+    controller.workloads = serving.map(|it| ObjectId::of(it.1.workload())).collect();
+    controller.proven = Some(ObjectId::of(workload));
+    controller.access = access(workload, permissions.as_ref());
     // A write after the deletion refutes what the settings suggest.
     let is_writing = object.is_terminating() && writing_s.is_some();
     let is_refuted = match standing.state {
@@ -142,38 +157,64 @@ fn in_cluster(facts: &Facts, finalizer: &str, object: &Value, controller: &mut C
         State::LacksPermission => is_writing,
         _ => false,
     };
-    controller.standing = if is_refuted { judge.running(workload) } else { standing };
-    controller.has_copies = 1 < controller.workloads.len();
+    controller.standing = if is_refuted { judge.running(proven) } else { standing };
+    let copies = controller.workloads.iter().skip(1);
+    controller.candidates = copies.map(|it| Candidate::new(Resemblance::Copy, it.clone())).collect();
     if !controller.state().is_down() && !is_writing {
-        let mut copies = found.into_iter().map(|it| it.0);
+        let mut copies = found.into_iter().map(|(it, _)| (it.state, it.proof));
         controller.broken_copy =
-            copies.find(|it| it.state.is_down() && it.state != State::ServesAnotherNamespace);
+            copies.find(|(state, _)| state.is_down() && *state != State::ServesAnotherNamespace);
     }
 }
 
-/// The workloads that fit best, and of their copies those that are closest to `object`. The healthiest is first.
-fn closest<'a>(
-    judge: &Judge<'_>,
-    object: &Value,
-    fitting: &[(Fit, &'a Value)],
-) -> Vec<(Standing, &'a Value)> {
-    let best = fitting.iter().map(|it| it.0).max();
-    // Several installations of one operator have the same name, but not the same permissions.
-    let is_best = |(_, it): &&(Fit, &Value)| {
-        fitting.iter().any(|(fit, other)| Some(*fit) == best && is_same_program(other, it))
-    };
-    let mut found: Vec<(Standing, Fit, &Value)> =
-        fitting.iter().filter(is_best).map(|(fit, it)| (judge.standing(it), *fit, *it)).collect();
-    let rank = |(standing, _, it): &(Standing, Fit, &Value)| {
-        (standing.state != State::ServesAnotherNamespace, affinity(object, it))
-    };
-    let closest = found.iter().map(rank).max();
-    found.retain(|it| Some(rank(it)) == closest);
-    found.sort_by_key(|(standing, fit, _)| (standing.state, std::cmp::Reverse(*fit)));
-    found.into_iter().map(|(standing, _, workload)| (standing, workload)).collect()
+fn access(workload: &Value, permissions: Option<&Permissions<'_>>) -> Vec<ObjectId> {
+    let account = ObjectId::new("v1", "ServiceAccount", workload.namespace(), service_account(workload), "");
+    [account].into_iter().chain(permissions.iter().flat_map(|it| it.objects(workload))).collect()
 }
 
-fn is_same_program(first: &Value, second: &Value) -> bool {
+/// Logs are read only if nothing else proves a workload.
+fn prove<'a>(
+    judge: &Judge<'_>,
+    examiner: &Examiner<'_>,
+    object: &Value,
+    workloads: &[&'a Value],
+) -> Vec<Proven<'a>> {
+    let proven: Vec<Proven<'a>> = workloads.iter().filter_map(|it| examiner.prove(it)).collect();
+    let Some((kind, _)) = judge.access.filter(|_| proven.is_empty()) else { return proven };
+    let read_log = |workload: &Value| {
+        let container = pods::of_workload(judge.facts, workload, Hints::default()).container;
+        let lines = container.map(|it| logs::about(judge.facts, &it, &[object]).0).unwrap_or_default();
+        let is_refusal = |fault: Fault| matches!(fault, Fault::Forbidden(it) if it.resource.split('/').next() == Some(&kind.resource()));
+        let is_refused = lines.iter().flat_map(|it| Fault::all(&it.text)).any(is_refusal);
+        Testimony { names_object: !lines.is_empty(), is_refused }
+    };
+    workloads.iter().filter_map(|it| examiner.prove_by_log(it, || read_log(it))).collect()
+}
+
+/// The workloads with the best proof, and of their copies those that are closest to `object`. The healthiest is first.
+/// Empty if the roles of different programs fit equally well.
+fn closest<'a>(judge: &Judge<'_>, object: &Value, proven: &[Proven<'a>]) -> Vec<(Standing, Proven<'a>)> {
+    let best = proven.iter().map(|it| it.rank).max();
+    // Several installations of one operator have the same name, but not the same permissions.
+    let is_best = |it: &&Proven<'_>| {
+        proven.iter().any(|other| Some(other.rank) == best && is_same_program(*other, **it))
+    };
+    let mut found: Vec<(Standing, Proven<'a>)> =
+        proven.iter().filter(is_best).map(|it| (judge.standing(*it), *it)).collect();
+    let closeness = |(standing, it): &(Standing, Proven<'_>)| {
+        (standing.state != State::ServesAnotherNamespace, affinity(object, it.workload()))
+    };
+    let closest = found.iter().map(closeness).max();
+    found.retain(|it| Some(closeness(it)) == closest);
+    found.sort_by_key(|(standing, it)| (standing.state, std::cmp::Reverse(it.rank)));
+    let is_clear = found.first().is_some_and(|(_, first)| {
+        0 < first.rank.records || found.iter().all(|(_, it)| is_same_program(*first, *it))
+    });
+    if is_clear { found } else { Vec::new() }
+}
+
+fn is_same_program(first: Proven<'_>, second: Proven<'_>) -> bool {
+    let (first, second) = (first.workload(), second.workload());
     let images = |it| workloads::containers(it).iter().map(workloads::image_name);
-    first.name() == second.name() || (!is_helper(second) && images(first).eq(images(second)))
+    first.name() == second.name() || images(first).eq(images(second))
 }

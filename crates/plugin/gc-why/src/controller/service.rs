@@ -45,7 +45,7 @@ pub(crate) fn standing(facts: &Facts, reference: &Value) -> Standing {
     }
 }
 
-pub(super) fn is_behind(service: &Value, workload: &Value) -> bool {
+fn is_behind(service: &Value, workload: &Value) -> bool {
     let labels = service.at("spec.selector");
     let is_beside = service.namespace() == workload.namespace();
     is_beside && labels.is_object() && selects(&json!({"matchLabels": labels}), workload.at("spec.template"))

@@ -56,3 +56,20 @@ pub struct Loss {
     /// Whether the data stays as long as an object has the protection label.
     pub is_protected: bool,
 }
+
+impl Loss {
+    /// The objects that keep the data if they are changed, or for a Secret, if it is saved.
+    pub(crate) fn keepers(&self) -> Vec<ObjectId> {
+        if self.object.is("", "PersistentVolumeClaim") {
+            // The volume could not be read. Its claim has its name, for somebody who may change it.
+            return self
+                .claims
+                .iter()
+                .map(|(_, name)| ObjectId::new("v1", "PersistentVolume", "", name, ""))
+                .collect();
+        }
+        let is_keeper =
+            self.object.is("", "PersistentVolume") || self.object.is("", "Secret") || !self.keep.is_empty();
+        Vec::from_iter(is_keeper.then(|| self.object.clone()))
+    }
+}

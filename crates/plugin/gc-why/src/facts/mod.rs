@@ -12,6 +12,7 @@ mod redact;
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
+use std::mem::discriminant;
 
 use gc_core::HeldWithData;
 use gc_core::api::ApiResource;
@@ -47,6 +48,9 @@ pub struct Facts {
     pub(crate) daemon_holds: Vec<HeldWithData>,
     #[serde(skip)]
     pub(crate) has_full_lease: Cell<bool>,
+    /// False for the facts of a snapshot.
+    #[serde(skip)]
+    is_live: bool,
     #[serde(with = "pairs")]
     answers: BTreeMap<Question, Answer>,
     #[serde(skip)]
@@ -71,7 +75,7 @@ impl Facts {
             plural: it.resource.clone(),
             namespaced: it.namespaced,
         });
-        Facts { now: now_s, kinds: kinds.collect(), ..Facts::default() }
+        Facts { now: now_s, kinds: kinds.collect(), is_live: true, ..Facts::default() }
     }
 
     /// Runs `diagnose` until it has no more open questions, and returns its last result. `ask` returns one answer for
@@ -147,14 +151,19 @@ impl Facts {
     }
 
     /// Like [`Facts::ask`], for an expensive question that the answers to earlier questions can make unnecessary.
+    /// Questions of the same sort are asked together.
     pub(crate) fn ask_last(&self, question: Question) -> Option<&Answer> {
-        if self.open.borrow().is_empty() { self.ask(question) } else { self.answers.get(&question) }
+        let is_last = self.open.borrow().iter().all(|open| discriminant(open) == discriminant(&question));
+        if is_last { self.ask(question) } else { self.answers.get(&question) }
     }
 
-    /// Like [`Facts::ask_last`], but several of these questions can be asked together.
-    pub(crate) fn ask_for_losses(&self, question: Question) -> Option<&Answer> {
-        let is_last = self.open.borrow().iter().all(|open| matches!(open, Question::Losses(_)));
-        if is_last { self.ask(question) } else { self.answers.get(&question) }
+    /// Whether the API server says that the user may not send a request. A snapshot is complete without this answer.
+    pub(crate) fn denies(&self, verb: &str, resource: &str, namespace: &str, name: &str) -> bool {
+        let [verb, resource, namespace, name] = [verb, resource, namespace, name].map(String::from);
+        let question = Question::Allowed { verb, resource, namespace, name };
+        let can_ask = self.is_live && self.serves("selfsubjectaccessreviews.authorization.k8s.io");
+        let answer = if can_ask { self.ask_last(question) } else { self.answers.get(&question) };
+        answer == Some(&Answer::Allowed(false))
     }
 
     pub(crate) fn kinds(&self) -> &[Kind] {

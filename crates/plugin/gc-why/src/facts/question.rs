@@ -38,6 +38,9 @@ pub enum Question {
     Owners(ObjectId),
     /// What a deletion destroys. The answer is [`Answer::Losses`].
     Losses(Deletion),
+    /// Whether the user may send a request. A subresource follows its resource after a slash, and an empty name means
+    /// all. The answer is [`Answer::Allowed`].
+    Allowed { verb: String, resource: String, namespace: String, name: String },
 }
 
 /// The answer to a [`Question`].
@@ -63,6 +66,8 @@ pub enum Answer {
     Failed(u16, String),
     /// See [`Losses`].
     Losses(Losses),
+    /// What the authorizers of the API server say.
+    Allowed(bool),
 }
 
 /// What holds terminating objects, as far as the metadata of objects shows.
@@ -103,13 +108,19 @@ impl Group {
         Group { reason, count: objects.len(), objects, holds }
     }
 
-    /// The objects that are read.
+    /// The objects that are read: up to ten, and one of each kind that is not among them.
     pub(crate) fn sampled(&self) -> impl Iterator<Item = &ObjectId> {
         const SAMPLE_MAX: usize = 10;
         let mut objects: Vec<&ObjectId> = self.objects.iter().collect();
         objects.sort_unstable();
         let step = objects.len().div_ceil(SAMPLE_MAX).max(1);
-        objects.into_iter().step_by(step)
+        let mut sample: Vec<&ObjectId> = objects.iter().copied().step_by(step).collect();
+        for object in objects {
+            if !sample.iter().any(|it| it.is(object.group(), &object.kind)) {
+                sample.push(object);
+            }
+        }
+        sample.into_iter()
     }
 }
 

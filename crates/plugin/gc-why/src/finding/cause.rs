@@ -20,6 +20,10 @@ pub(crate) enum Cause {
     NotDeleted,
     /// They were created after the foreground deletion of this owner.
     Recreated(ObjectId),
+    /// The disk of a released volume with the policy Delete is still there.
+    Unreclaimed {
+        has_failed: bool,
+    },
     /// They use a terminating object.
     InUse,
     /// A pod and these claims wait for each other.

@@ -38,6 +38,8 @@ pub(crate) enum Evidence {
     },
     /// Only so many objects were read.
     Sampled(usize),
+    /// A limit has ended the trail at these objects.
+    Unfollowed(Vec<ObjectId>),
     /// An error of the API server or of one of its controllers.
     Error(String),
     /// The state of a pod that has a part in the cause.
@@ -62,6 +64,11 @@ pub(crate) enum Evidence {
     },
     /// The controller says that objects of these resources are left, but the namespace has none.
     NoneLeft(Vec<String>),
+    /// The finalizer is there for users of this resource, and `object` has none.
+    NoUsers {
+        resource: String,
+        object: ObjectId,
+    },
     /// The finalizer is there for this object, which does not exist.
     StandsFor(ObjectId),
     KeepsFailing,

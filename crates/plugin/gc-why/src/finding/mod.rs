@@ -1,19 +1,23 @@
 //! What the rules find, without its wording: a cause, its evidence, the steps that help, and their price.
 
+mod candidate;
 mod cause;
 mod evidence;
 mod price;
+mod request;
 mod standing;
 mod step;
 
+pub(crate) use candidate::{Candidate, Resemblance};
 pub(crate) use cause::{Cause, Operation, Task, TaskState};
 pub(crate) use evidence::{Comeback, Evidence, HoldSource, Kubelet, LostNode, Removal};
 use gc_core::explain::Outlook;
 pub(crate) use price::{Destruction, Price, Scope, When, with_waiting};
+pub(crate) use request::Request;
 use serde_json::Value;
 pub use standing::State;
 pub(crate) use standing::{Identity, Lease, Proof, Standing, Unread};
-pub(crate) use step::{Containers, Program, Resort, Setting, Step};
+pub(crate) use step::{Containers, HoldName, Program, Resort, Setting, Step};
 
 use crate::facts::{Facts, Group};
 use crate::json::Json;
@@ -35,6 +39,10 @@ pub(crate) struct Finding {
     pub(crate) evidence: Vec<Evidence>,
     /// What to do, the best first.
     pub(crate) steps: Vec<Step>,
+    /// The steps that the user may not take, each with a request that is denied.
+    pub(crate) denied: Vec<(Step, Request)>,
+    /// Whether the steps can destroy data that only an administrator can keep.
+    pub(crate) must_wait: bool,
     /// What the steps lead to. These become evidence when all findings are known.
     pub(crate) prices: Vec<Price>,
     pub(crate) outlook: Outlook,
@@ -49,6 +57,8 @@ impl Finding {
             cause,
             objects,
             count: 0,
+            denied: Vec::new(),
+            must_wait: false,
             holds,
             evidence,
             steps,
@@ -116,7 +126,7 @@ impl Finding {
                 }
             }
         }
-        if !found.is_empty() && sample.len() < self.objects.len() {
+        if !sample.is_empty() && sample.len() < self.objects.len() {
             self.note(Evidence::Sampled(sample.len()));
         }
         for (message, objects) in found {

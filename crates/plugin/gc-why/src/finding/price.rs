@@ -9,7 +9,7 @@ use crate::facts::{Deletion, Facts, Loss};
 use crate::json::Json;
 use crate::object::ObjectId;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Price {
     pub(crate) when: When,
     pub(crate) scope: Scope,
@@ -17,7 +17,7 @@ pub(crate) struct Price {
     pub(crate) otherwise: Option<Destruction>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Scope {
     /// These terminating objects go, which are part of the deletion that the user asks about.
     Part(Vec<ObjectId>),
@@ -35,6 +35,7 @@ pub(crate) enum When {
     ControllerFinishesOthers,
     ControllerWorks,
     WebhookPasses,
+    ApiPasses,
     Unused,
     PodGone,
     NodeEmpty,
@@ -72,7 +73,7 @@ pub(crate) enum Destruction {
     Rest,
     /// The object, unless it has another owner.
     Object,
-    AtStake(DataAtStake),
+    AtStake(Vec<DataAtStake>),
     Claims(usize),
 }
 

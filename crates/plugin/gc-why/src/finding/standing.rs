@@ -1,5 +1,6 @@
 //! The state of a program that runs in the cluster.
 
+use super::candidate::Candidate;
 use super::step::{Setting, Step};
 use crate::facts::Missing;
 use crate::object::ObjectId;
@@ -71,10 +72,10 @@ pub(crate) struct Identity {
     pub(crate) is_guess: bool,
     /// Whether it is certain which workload runs it, or that none does.
     pub(crate) is_certain: bool,
-    pub(crate) has_workload: bool,
+    pub(crate) candidates: Vec<Candidate>,
     pub(crate) standing: Standing,
     /// Another copy that is down, although the first runs.
-    pub(crate) broken_copy: Option<Standing>,
+    pub(crate) broken_copy: Option<(State, Proof)>,
 }
 
 /// What shows a state.
@@ -146,6 +147,8 @@ pub(crate) enum Proof {
     // A controller without a workload.
     AddedByTool(String),
     AddedBy(Option<String>),
+    /// There are only candidates.
+    Unproven,
     NoWorkload,
     NoWorkloadNamed(&'static str),
     NoWorkloadMayUpdate(String),

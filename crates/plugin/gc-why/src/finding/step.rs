@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::price::Price;
 use crate::object::ObjectId;
 use crate::signs::fault::Access;
 use crate::signs::pause::Pause;
@@ -20,9 +21,10 @@ pub(crate) enum Step {
     WaitOrTryDeletion(ObjectId),
 
     // Finding out more.
-    /// The advice in the table of finalizers.
+    /// Advice from the table of finalizers that presumes nothing, or whose premise a rule has seen.
     Hint(&'static str),
     FindProgram,
+    FindCopy,
     CheckAwaited,
     CheckNamers(Vec<ObjectId>),
     CheckControllerManager {
@@ -59,7 +61,6 @@ pub(crate) enum Step {
     InstallElsewhere(String),
     Reinstall(Program),
     Repair(Program),
-    ForOtherCopy(Box<Step>),
 
     // Making a controller work on an object.
     Watch {
@@ -162,7 +163,11 @@ pub(crate) enum Step {
     EndConversion(String),
 
     // Users, dependents and Jobs.
-    StopOwner(ObjectId),
+    /// `going` are a pod of the owner, and what goes with it.
+    StopOwner {
+        owner: ObjectId,
+        going: Vec<ObjectId>,
+    },
     ChangeOwner {
         owner: ObjectId,
         user: ObjectId,
@@ -230,12 +235,8 @@ pub(crate) enum Step {
         owner_uid: String,
     },
     ReachDaemon,
-    /// `lease` is the namespace and the name of the Lease, each empty if it is the default.
-    Decide {
-        key: String,
-        lease: (String, String),
-        confirms: bool,
-    },
+    KeepHeld(HoldName),
+    ConfirmHeld(HoldName, Price),
     RecreateWithoutOwner,
     InstallOrDelete(ObjectId),
     CorrectReference {
@@ -249,7 +250,7 @@ pub(crate) enum Step {
         pod: String,
     },
     /// The confirmation of a hold of such claims.
-    ConfirmClaims(Box<Step>),
+    ConfirmClaims(HoldName, Price),
     /// With the StatefulSet's resourceVersion.
     Wake {
         set: ObjectId,
@@ -270,6 +271,14 @@ pub(crate) enum Step {
     Finalize {
         is_foreign: bool,
     },
+}
+
+/// What `kubectl gc held` needs to find a hold.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct HoldName {
+    pub(crate) key: String,
+    /// The namespace and the name of the Lease, each empty if it is the default.
+    pub(crate) lease: (String, String),
 }
 
 /// What is known about the containers of a pod.

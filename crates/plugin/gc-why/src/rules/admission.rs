@@ -215,7 +215,6 @@ fn add_repair(
     configurations.sort_unstable();
     configurations.dedup();
     finding.advise(Step::DeleteWebhooks { configurations, is_gone });
-    finding.prices.push(Price::unblocking(When::WebhookPasses));
 }
 
 /// Whether the rules and selectors of a webhook match. False if that depends on a namespace that cannot be read.

@@ -7,9 +7,7 @@ use super::pod::{SILENT_S, advise_on_node, has_stopped, is_shut_down, kubelet, l
 use super::{admission, in_use};
 use crate::case::End;
 use crate::facts::{Facts, Group, Reason};
-use crate::finding::{
-    Cause, Containers, Evidence, Finding, Kubelet, Operation, Price, Step, When, ids, stuck_if, with_waiting,
-};
+use crate::finding::{Cause, Containers, Evidence, Finding, Kubelet, Operation, Step, ids, stuck_if};
 use crate::json::Json;
 use crate::object::ObjectId;
 use crate::signs::message::{Weight, heaviest};
@@ -63,7 +61,7 @@ fn explain(facts: &Facts, group: &Group) -> Vec<Finding> {
     let end_s = pod.time_s("metadata.deletionTimestamp").unwrap_or(facts.now_s());
     finding.outlook = match state {
         Kubelet::Lost(lost) => {
-            advise_on_node(facts, &mut finding, node, lost);
+            advise_on_node(&mut finding, node, lost);
             Outlook::Stuck
         }
         Kubelet::Restarting => {
@@ -84,7 +82,6 @@ fn explain(facts: &Facts, group: &Group) -> Vec<Finding> {
         };
         let has_finalizers = !pod.items("metadata.finalizers").is_empty();
         finding.advise(Step::Force { pod: ObjectId::of(pod), has_finalizers, containers });
-        finding.prices.push(Price::deleting(When::PodGone, with_waiting(facts, pod)));
     }
     if may_force || SILENT_S <= facts.since(end_s) {
         finding.note(Evidence::IfForced { has_stopped: have_stopped });

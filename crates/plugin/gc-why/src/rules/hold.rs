@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use crate::case::{Living, Undeleted};
 use crate::facts::{Facts, Missing, OwnerClass};
-use crate::finding::{Cause, Destruction, Evidence, Finding, HoldSource, Price, Step, When};
+use crate::finding::{Cause, Destruction, Evidence, Finding, HoldName, HoldSource, Price, Step, When};
 use crate::json::Json;
 use crate::object::ObjectId;
 use crate::signs::events;
@@ -163,31 +163,25 @@ fn in_events(facts: &Facts, owner: &ObjectId, reference: &OwnerReference) -> Opt
 /// A confirmation deletes all objects of a hold, not only the one that the user asks about.
 fn priced(hold: &Hold) -> Finding {
     let CascadeCause::Owner(owner) = &hold.cascade.cause else { return with_counted_data(hold) };
-    let (mut finding, uid) = (finding(hold), owner.uid.to_string());
+    let uid = owner.uid.to_string();
     let owner = ObjectId::new(&owner.api_version, &owner.kind, &owner.namespace, &owner.name, &uid);
-    finding.prices.push(Price::deleting(When::Confirmed, vec![owner]));
-    finding
+    finding(hold, Price::deleting(When::Confirmed, vec![owner]))
 }
 
 /// Where the objects of a hold are not listed, gc-daemon's count says what is at stake. `held confirm` names them.
 fn with_counted_data(hold: &Hold) -> Finding {
-    let mut finding = finding(hold);
     let claims = hold.cascade.size.by_resource.get("persistentvolumeclaims").filter(|_| hold.data.is_empty());
     let at_stake =
-        hold.data.iter().cloned().map(Destruction::AtStake).chain(claims.copied().map(Destruction::Claims));
-    finding.prices.extend(at_stake.map(|it| Price::known(When::Confirmed, it)));
-    finding
+        claims.map_or_else(|| Destruction::AtStake(hold.data.clone()), |it| Destruction::Claims(*it));
+    finding(hold, Price::known(When::Confirmed, at_stake))
 }
 
-fn finding(Hold { cascade, source, is_stopped, lease, .. }: &Hold) -> Finding {
+fn finding(Hold { cascade, source, is_stopped, lease, .. }: &Hold, price: Price) -> Finding {
     let mut finding = Finding::new(Cause::Held(cascade.clone()), Vec::new());
     finding.note(Evidence::Held { objects: cascade.size.objects, source: source.clone() });
     finding.evidence.extend(is_stopped.then_some(Evidence::DaemonStopped));
     finding.steps.extend((!matches!(source, HoldSource::Lease { .. })).then_some(Step::ReachDaemon));
-    finding.steps.extend([false, true].map(|confirms| Step::Decide {
-        key: cascade.key.clone(),
-        lease: lease.clone(),
-        confirms,
-    }));
+    let name = HoldName { key: cascade.key.clone(), lease: lease.clone() };
+    finding.steps.extend([Step::KeepHeld(name.clone()), Step::ConfirmHeld(name, price)]);
     Finding { outlook: Outlook::Stuck, ..finding }
 }

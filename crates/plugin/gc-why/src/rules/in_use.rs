@@ -15,6 +15,7 @@ use crate::finding::{
 use crate::json::Json;
 use crate::object::ObjectId;
 use crate::time::REACTION_S;
+use crate::vendors::users_of;
 
 pub(super) fn users(end: &End<'_>) -> Vec<Finding> {
     let End { facts, group, sample, .. } = end;
@@ -32,7 +33,9 @@ pub(super) fn users(end: &End<'_>) -> Vec<Finding> {
     finding.prices.extend(Price::finishing(When::Unused, finalizer, used.cloned().as_slice()));
     if !is_volume {
         finding.quote_signs(facts, sample);
-        finding.steps.extend(entry.map(|it| Step::Hint(it.known.fix)));
+        // For these finalizers, the table's advice is about the users that were found.
+        let is_about_users = used.is_some_and(|it| users_of(&it.kind, finalizer).is_some());
+        finding.steps.extend(entry.filter(|_| is_about_users).map(|it| Step::Hint(it.known.fix)));
     }
     add_removal_of_users(facts, &mut finding, sample, used);
     vec![finding]
@@ -45,7 +48,6 @@ pub(super) fn deadlocks(End { facts, group, sample, .. }: &End<'_>) -> Vec<Findi
         let mut finding = Finding::new(Cause::Deadlock(claims.clone()), vec![ObjectId::of(pod)]);
         finding.note(Evidence::OwnsItsClaim);
         finding.prices.extend(Price::finishing(When::PodGone, CLAIM_FINALIZER, &claims));
-        finding.prices.push(Price::deleting(When::PodGone, with_waiting(facts, pod)));
         finding.advise(Step::LetPodGo(ObjectId::of(pod)));
         Some(Finding { outlook: Outlook::Stuck, since_s: pod.deleted_s(), ..finding })
     };
@@ -67,24 +69,15 @@ fn add_removal_of_users(facts: &Facts, finding: &mut Finding, sample: &[&Value],
     let mut plain: Vec<ObjectId> = Vec::new();
     for user in sample {
         let owner = recreator(facts, user).filter(|it| !has_stopped(user) && Some(&ObjectId::of(it)) != used);
-        let mut going = with_waiting(facts, user);
-        let when = match owner.map(|owner| (ObjectId::of(owner), owner)) {
+        match owner.map(|owner| (ObjectId::of(owner), owner)) {
             Some((id, owner)) if ["Deployment", "StatefulSet", "ReplicaSet"].contains(&id.kind.as_str()) => {
-                finding.advise(Step::StopOwner(id.clone()));
-                going.extend(claims_lost_at_zero(facts, owner));
-                When::Stopped(id)
+                let going =
+                    with_waiting(facts, user).into_iter().chain(claims_lost_at_zero(facts, owner)).collect();
+                finding.advise(Step::StopOwner { owner: id, going });
             }
-            Some((id, _)) => {
-                finding.advise(Step::ChangeOwner { owner: id.clone(), user: ObjectId::of(user) });
-                going.push(id.clone());
-                When::Deleted(id)
-            }
-            None => {
-                plain.push(ObjectId::of(user));
-                When::UsersDeleted
-            }
-        };
-        finding.prices.push(Price::deleting(when, going));
+            Some((owner, _)) => finding.advise(Step::ChangeOwner { owner, user: ObjectId::of(user) }),
+            None => plain.push(ObjectId::of(user)),
+        }
     }
     plain.sort_by(|a, b| a.namespace.cmp(&b.namespace));
     let have_stopped = sample.iter().all(|it| has_stopped(it) && it["kind"] == "Pod");
@@ -98,7 +91,7 @@ fn attached(facts: &Facts, finding: &mut Finding, attachment: &Value) {
     let (node, lost) = (attachment.text("spec.nodeName"), lost_node(facts, attachment));
     finding.note(Evidence::Attached { node: node.into(), lost });
     let Some(lost) = lost else { return finding.advise(Step::FindMounts(node.into())) };
-    advise_on_node(facts, finding, node, lost);
+    advise_on_node(finding, node, lost);
     if lost == LostNode::Gone {
         finding.advise(Step::Detach(ObjectId::of(attachment)));
     }

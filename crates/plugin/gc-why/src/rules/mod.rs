@@ -20,6 +20,7 @@ pub(crate) mod namespace;
 pub(crate) mod not_deleted;
 mod pod;
 pub(crate) mod protection;
+pub(crate) mod reclaim;
 mod refused;
 pub(crate) mod stale_claims;
 mod unserved;
@@ -102,6 +103,7 @@ pub(crate) static RULES: &[Rule] = &[
     Rule::Obstacle(admission::refused_delete),
     Rule::Obstacle(refused::for_daemon),
     Rule::Living(hold::of_lost_owners),
+    Rule::Living(reclaim::undeleted_disk),
     Rule::Living(hooks::of_release),
     Rule::Living(stale_claims::missing_pods),
     Rule::Living(protection::unlabelled_volume),

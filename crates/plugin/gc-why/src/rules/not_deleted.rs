@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::namespace;
 use crate::case::End;
 use crate::controller::{Controller, find_controller};
-use crate::facts::Reason;
+use crate::facts::Facts;
 use crate::finding::{Cause, Evidence, Finding, Price, Step, ids, stuck_if};
 use crate::json::Json;
 use crate::object::ObjectId;
@@ -64,18 +64,15 @@ pub(crate) fn next_obstacle(End { facts, sample, .. }: &End<'_>) -> Option<Findi
     controller.state().is_down().then_some(finding)
 }
 
-/// Dependents that are younger than the foreground deletion of their owner.
-pub(super) fn recreated(end: &End<'_>) -> Vec<Finding> {
-    Vec::from_iter(
-        (!matches!(end.group.reason, Reason::InUse(_) | Reason::Nothing)).then(|| younger(end)).flatten(),
-    )
+/// Dependents that are younger than the foreground deletion of their owner, anywhere in the chain.
+pub(super) fn recreated(End { facts, group, sample, .. }: &End<'_>) -> Vec<Finding> {
+    let chain: Vec<&Value> = group.holds.iter().filter_map(|it| facts.read(it).ok()).collect();
+    let objects = [&sample[..], &chain].concat();
+    let owners = chain.iter().filter(|it| it.has("metadata.finalizers", FOREGROUND_FINALIZER));
+    owners.filter_map(|owner| younger(facts, owner, &objects)).collect()
 }
 
-fn younger(End { facts, group, sample, .. }: &End<'_>) -> Option<Finding> {
-    let owner = facts
-        .read(group.holds.first()?)
-        .ok()
-        .filter(|it| it.has("metadata.finalizers", FOREGROUND_FINALIZER))?;
+fn younger(facts: &Facts, owner: &Value, objects: &[&Value]) -> Option<Finding> {
     let deleted_s = owner.deleted_s()?;
     let is_younger = |it: &&Value| {
         // A controller that has not seen the deletion yet can create one last dependent.
@@ -87,7 +84,7 @@ fn younger(End { facts, group, sample, .. }: &End<'_>) -> Option<Finding> {
                 .time_s("metadata.creationTimestamp")
                 .is_some_and(|it| deleted_s.saturating_add(margin_s) < it)
     };
-    let younger: Vec<&Value> = sample.iter().copied().filter(is_younger).collect();
+    let younger: Vec<&Value> = objects.iter().copied().filter(is_younger).collect();
     let creator = younger
         .first()?
         .items("metadata.managedFields")

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::facts::{Facts, Missing};
-use crate::finding::{Finding, Kubelet, LostNode, Price, Step, When, with_waiting};
+use crate::finding::{Finding, Kubelet, LostNode, Step};
 use crate::json::Json;
 
 /// A kubelet that has been silent for this many seconds is not just restarting.
@@ -41,15 +41,10 @@ pub(super) fn lost_node(facts: &Facts, object: &Value) -> Option<LostNode> {
     if let Kubelet::Lost(lost) = kubelet(facts, object) { Some(lost) } else { None }
 }
 
-pub(super) fn advise_on_node(facts: &Facts, finding: &mut Finding, node: &str, lost: LostNode) {
+pub(super) fn advise_on_node(finding: &mut Finding, node: &str, lost: LostNode) {
     if lost == LostNode::Gone {
         return finding.advise(Step::CheckNodeCleanUp);
     }
     finding.advise(Step::BringNodeBack(node.into()));
     finding.advise(Step::TaintNode(node.into()));
-    let pods = facts.select("pods", "", "", &format!("spec.nodeName={node}")).unwrap_or_default();
-    finding.prices.push(Price::deleting(
-        When::NodeEmpty,
-        pods.iter().flat_map(|pod| with_waiting(facts, pod)).collect(),
-    ));
 }

@@ -137,7 +137,6 @@ pub(super) fn by_own_label(objects: &Undeleted<'_>) -> Vec<Finding> {
 }
 
 fn labelled(Undeleted { facts, objects, sample, .. }: &Undeleted<'_>) -> Option<Finding> {
-    const LISTS_MAX: usize = 20;
     let mut found: Vec<&Value> = sample.iter().copied().filter(|it| has_protection_label(it)).collect();
     let is_more = sample.len() < objects.len();
     let is_installed = (is_more || !found.is_empty()).then(|| is_protection_installed(facts))?;
@@ -150,7 +149,7 @@ fn labelled(Undeleted { facts, objects, sample, .. }: &Undeleted<'_>) -> Option<
         lists.dedup();
         // Snapshots of earlier versions have only the answer for the value `true`.
         let exact = format!("{PROTECTION_LABEL}=true");
-        let listed = lists.iter().take(LISTS_MAX).filter_map(|(resource, namespace)| {
+        let listed = lists.iter().filter_map(|(resource, namespace)| {
             let all = facts.select(resource, namespace, PROTECTION_LABEL, "").ok();
             all.or_else(|| facts.stored_list(resource, namespace, &exact))
         });

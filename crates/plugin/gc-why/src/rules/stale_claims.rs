@@ -8,8 +8,8 @@ use serde_json::Value;
 
 use super::{admission, hold, protection};
 use crate::case::{Living, Undeleted};
-use crate::facts::{Deletion, Facts, Missing};
-use crate::finding::{Cause, Evidence, Finding, Price, Step, When, ids, stuck_if};
+use crate::facts::{Facts, Missing};
+use crate::finding::{Cause, Evidence, Finding, Step, ids, stuck_if};
 use crate::json::Json;
 use crate::object::ObjectId;
 use crate::selector::as_parameter;
@@ -109,19 +109,14 @@ fn blocked(facts: &Facts, set: &Value) -> Option<Finding> {
     let obstacles: Vec<Finding> = checks.iter().flat_map(|check| check(&undeleted)).collect();
     finding.outlook = stuck_if(!obstacles.is_empty());
     for obstacle in obstacles {
-        if matches!(obstacle.cause, Cause::Held(_)) {
-            let confirmations =
-                obstacle.steps.into_iter().filter(|it| matches!(it, Step::Decide { confirms: true, .. }));
-            finding.steps.extend(confirmations.map(|it| Step::ConfirmClaims(it.into())));
-            finding.prices.extend(obstacle.prices);
+        for step in obstacle.steps {
+            if let Step::ConfirmHeld(hold, price) = step {
+                finding.advise(Step::ConfirmClaims(hold, price));
+            }
         }
         finding.note(Evidence::Obstacle(obstacle.cause, obstacle.objects));
     }
     finding.advise(wake(set, true));
-    finding.prices.insert(
-        0,
-        Price::of(When::ClaimsDeleted, Deletion::Objects { objects: ids.clone(), unprotected: ids }),
-    );
     Some(finding)
 }
 

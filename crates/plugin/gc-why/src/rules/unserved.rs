@@ -59,14 +59,13 @@ fn finding(facts: &Facts, object: &Value, owner: &ObjectId, meant: Option<&Objec
         Some((meant, index)) => {
             finding.prices.push(Price::known(When::KindCorrected, Destruction::Object));
             finding.advise(Step::CorrectReference {
-                object: id.clone(),
+                object: id,
                 index,
                 uid: owner.uid.clone(),
                 meant: meant.clone(),
             });
         }
-        None => finding.advise(Step::InstallOrDelete(id.clone())),
+        None => finding.advise(Step::InstallOrDelete(id)),
     }
-    finding.prices.push(Price::deleting(When::ObjectDeleted, vec![id]));
     finding
 }

@@ -21,3 +21,9 @@ macro_rules! known {
     };
 }
 pub(crate) use known;
+
+/// The objects for which `finalizer` keeps an object of this kind.
+pub(crate) fn users_of(kind: &str, finalizer: &str) -> Option<&'static habit::Users> {
+    known!(Habit::KeptForUsers(users) => users)
+        .find(|it| kind.ends_with(it.kind) && finalizer.contains(it.finalizer))
+}

@@ -25,6 +25,10 @@ pub(super) fn title(view: &View, cause: &Cause, objects: &str) -> String {
         Cause::Recreated(owner) => {
             format!("Created again after the deletion of {}: {objects}", view.name(owner))
         }
+        Cause::Unreclaimed { has_failed: true } => format!("The deletion of the disk of {objects} fails"),
+        Cause::Unreclaimed { has_failed: false } => {
+            format!("Released, but not deleted by its provisioner: {objects}")
+        }
         Cause::InUse => Reason::InUse(String::new()).title(objects),
         Cause::Deadlock(claims) => format!("{objects} and {} wait for each other", view.names(claims, 0)),
         Cause::Containers { have_stopped: false } => Reason::Containers.title(objects),
@@ -101,7 +105,7 @@ pub(super) fn name(cause: &Cause) -> &'static str {
         | Cause::SpecFinalizer(_)
         | Cause::NextFinalizer(_)
         | Cause::Hidden { finalizer: Some(_), .. } => "Finalizer",
-        Cause::NotDeleted | Cause::Hidden { finalizer: None, .. } => "NotDeleted",
+        Cause::NotDeleted | Cause::Unreclaimed { .. } | Cause::Hidden { finalizer: None, .. } => "NotDeleted",
         Cause::Recreated(_) => "Recreated",
         Cause::InUse | Cause::Deadlock(_) => "InUse",
         Cause::Containers { .. } => "Containers",

@@ -34,6 +34,7 @@ pub(super) fn of_price(view: &View, when: &When, destruction: &Destruction) -> V
         When::ControllerFinishesOthers => "when it finishes its other deletions too",
         When::ControllerWorks => "other deletions that wait for this controller finish too",
         When::WebhookPasses => "other deletions that wait for this webhook finish too",
+        When::ApiPasses => "other deletions that wait for this API finish too",
         When::Unused => "when nothing uses it any more",
         When::PodGone => "when the pod is gone",
         When::NodeEmpty => "when all pods of the node are gone",
@@ -72,7 +73,9 @@ pub(super) fn of_price(view: &View, when: &When, destruction: &Destruction) -> V
         Destruction::Object => {
             format!("{when}, the object is deleted unless an owner exists that is not being deleted")
         }
-        Destruction::AtStake(data) => format!("{when}: {data}"),
+        Destruction::AtStake(data) => {
+            return data.iter().map(|it| Label::Destroys.says(format!("{when}: {it}"))).collect();
+        }
         Destruction::Claims(count) => {
             format!("{when}: deleting {count} persistentvolumeclaims can destroy their data")
         }
@@ -106,38 +109,44 @@ fn of_losses(view: &View, losses: &[&Loss], indent: &str) -> Vec<Row> {
         .into_iter()
         .map(|((_, what), names)| format!("with {}: {what}", Vec::from_iter(names).join(", ")));
     let rows = lines.into_iter().chain(groups).map(|line| Label::Destroys.says(format!("{indent}{line}")));
-    rows.chain(remedies(losses)).collect()
+    rows.chain(remedies(view, losses)).collect()
 }
 
-fn remedies(losses: &[&Loss]) -> Vec<Row> {
-    let mut rows = Vec::new();
+fn remedies(view: &View, losses: &[&Loss]) -> Vec<Row> {
     let mut volumes: BTreeSet<ObjectId> = BTreeSet::new();
-    let mut patched: BTreeMap<(&str, &str), BTreeSet<&ObjectId>> = BTreeMap::new();
-    let mut secrets: BTreeMap<&str, BTreeSet<&ObjectId>> = BTreeMap::new();
-    for Loss { object, keep, claims, .. } in losses {
-        if object.is("", "PersistentVolume") {
-            volumes.insert(object.clone());
-        } else if object.is("", "PersistentVolumeClaim") {
-            // The volume could not be read. Its claim has its name, for somebody who may change it.
-            volumes
-                .extend(claims.iter().map(|(_, name)| ObjectId::new("v1", "PersistentVolume", "", name, "")));
-        } else if object.is("", "Secret") {
-            secrets.entry(&object.namespace).or_default().insert(object);
-        } else if !keep.is_empty() {
-            patched.entry((keep, &object.namespace)).or_default().insert(object);
+    let mut patched: BTreeMap<(&str, &str), BTreeSet<ObjectId>> = BTreeMap::new();
+    let mut secrets: BTreeMap<&str, BTreeSet<ObjectId>> = BTreeMap::new();
+    for loss in losses {
+        for object in loss.keepers() {
+            if object.is("", "PersistentVolume") {
+                volumes.insert(object);
+            } else if object.is("", "Secret") {
+                secrets.entry(&loss.object.namespace).or_default().insert(object);
+            } else {
+                patched.entry((&loss.keep, &loss.object.namespace)).or_default().insert(object);
+            }
         }
     }
+    let mut rows = Vec::new();
+    let mut add =
+        |text: &str, objects: &BTreeSet<ObjectId>, command: Command| {
+            let denied = objects.iter().find_map(|it| view.unkeepable.get(it));
+            rows.push(Label::Keep.runs(text, command).unless_denied(denied));
+            rows.extend(denied.map(|_| {
+                Label::Keep.says("wait until the administrator has done that, before any other step")
+            }));
+        };
     if !volumes.is_empty() {
         let text = "to keep the data, first retain the volumes, also in Git if they come from there";
-        rows.push(Label::Keep.runs(text, Command::patch(&Vec::from_iter(&volumes), RETAIN_PATCH)));
+        add(text, &volumes, Command::patch(&Vec::from_iter(&volumes), RETAIN_PATCH));
     }
-    for ((keep, _), objects) in patched {
+    for ((keep, _), objects) in &patched {
         let text = "to keep what the controller would delete, first run";
-        rows.push(Label::Keep.runs(text, Command::patch(&Vec::from_iter(objects), keep)));
+        add(text, objects, Command::patch(&Vec::from_iter(objects), keep));
     }
-    for secrets in secrets.into_values() {
+    for secrets in secrets.values() {
         let command = Command::on_each("get -o yaml", &Vec::from_iter(secrets));
-        rows.push(Label::Keep.runs("to keep the Secrets, first save the output of", command));
+        add("to keep the Secrets, first save the output of", secrets, command);
     }
     rows
 }

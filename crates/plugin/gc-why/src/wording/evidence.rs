@@ -20,7 +20,9 @@ use crate::signs::pause::{Mark, Pause};
 pub(super) fn rows(view: &View, finding: &Finding, evidence: &Evidence) -> Vec<Row> {
     let names = |objects: &[ObjectId]| view.names(objects, 0);
     vec![match evidence {
-        Evidence::Controller(it) => Controller.says(standing::identity(it)),
+        Evidence::Controller(it) => {
+            return [vec![Controller.says(standing::identity(it))], standing::candidates(view, &it.candidates)].concat();
+        }
         Evidence::Kubelet { node, state } => Controller.says(format!("the kubelet of its node, which {}", kubelet(node, *state))),
         Evidence::DaemonStopped => Controller.says("gc-daemon does not run; the hold does not stop any other garbage collector"),
         Evidence::ServedBy(proof) => Label::ServedBy.says(standing::proof(proof)),
@@ -36,6 +38,7 @@ pub(super) fn rows(view: &View, finding: &Finding, evidence: &Evidence) -> Vec<R
         Evidence::LastWarning(_) => return Vec::new(),
         Evidence::Log { container, reading } => log(container, reading),
         Evidence::Sampled(count) => Label::Read.says(format!("{count} of these objects; for another one, ask why about it")),
+        Evidence::Unfollowed(objects) => Label::Read.says(format!("the search has stopped at {}; ask why about these", names(objects))),
         Evidence::Error(error) => Reason.says(error),
         Evidence::Pod(proof) => Reason.says(standing::proof(proof)),
         Evidence::Paused { object, pause: it, is_cause } => {
@@ -58,9 +61,10 @@ pub(super) fn rows(view: &View, finding: &Finding, evidence: &Evidence) -> Vec<R
         Evidence::NoneLeft(resources) => {
             Reason.says(format!("there are no {} here, so the controller may wait for something that is gone", resources.join(" or ")))
         }
+        Evidence::NoUsers { resource, object } => Reason.says(format!("no {resource} use {}", view.name(object))),
         Evidence::StandsFor(object) => {
- Reason.says(format!("by its name, this finalizer is there for {}, which does not exist", view.name(object)))
- }
+            Reason.says(format!("by its name, this finalizer is there for {}, which does not exist", view.name(object)))
+        }
         Evidence::KeptOnPurpose => Reason.says("the controller keeps the object on purpose, because of a setting"),
         Evidence::FromManifest(tool) => Reason.says(standing::proof(&Proof::AddedByTool(tool.clone()))),
         Evidence::OnLostNode { node, lost: LostNode::Gone } => {

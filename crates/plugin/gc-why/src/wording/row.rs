@@ -1,12 +1,15 @@
 //! One labelled line of an answer.
 
 use super::command::Command;
+use super::names::only;
+use crate::finding::Request;
 
 /// The label of a row: its heading in text, and its field in JSON. Rows are printed in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Label {
     Holds,
     Controller,
+    Candidate,
     Reason,
     ServedBy,
     WaitsFor,
@@ -30,6 +33,7 @@ impl Label {
         match self {
             Label::Holds => ("Holds", "holds"),
             Label::Controller => ("Controller", "controller"),
+            Label::Candidate => ("Candidate", "candidate"),
             Label::Reason => ("Reason", "reason"),
             Label::ServedBy => ("Served by", "servedBy"),
             Label::WaitsFor => ("Waits for", "waitsFor"),
@@ -64,5 +68,18 @@ impl Label {
 
     pub(super) fn runs(self, text: impl Into<String>, command: Command) -> Row {
         Row { label: self, text: text.into(), command: Some(command) }
+    }
+}
+
+impl Row {
+    /// Says that the row is for an administrator, if a request of it is denied.
+    pub(super) fn unless_denied(self, denied: Option<&Request>) -> Row {
+        let Some(Request { verb, resource, namespace, .. }) = denied else { return self };
+        let place = only(!namespace.is_empty(), " in ");
+        let text = format!(
+            "(needs an administrator: you may not {verb} {resource}{place}{namespace}) {}",
+            self.text
+        );
+        Row { text, ..self }
     }
 }

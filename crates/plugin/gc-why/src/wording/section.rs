@@ -23,7 +23,13 @@ impl Section {
         let (logs, others): (Vec<&Evidence>, _) =
             finding.evidence.iter().partition(|it| matches!(it, Evidence::Log { .. }));
         let evidence = others.into_iter().chain(logs).flat_map(|it| evidence::rows(view, finding, it));
-        let steps = finding.steps.iter().flat_map(|it| steps::rows(view, it));
+        let steps = finding.steps.iter().flat_map(|step| {
+            let denied = finding.denied.iter().find(|(it, _)| it == step).map(|(_, request)| request);
+            steps::rows(view, step).into_iter().map(move |row| row.unless_denied(denied))
+        });
+        let wait =
+            "if you need the data, change nothing until an administrator has run the command under Keep";
+        let steps = finding.must_wait.then(|| Label::Fix.says(wait)).into_iter().chain(steps);
         let mut rows: Vec<Row> = Vec::new();
         for row in [Label::Holds.says(holds.join(", which holds "))].into_iter().chain(evidence).chain(steps)
         {

@@ -2,10 +2,13 @@
 
 use gc_core::explain::{Health, age};
 
+use super::command::Command;
 use super::names::only;
+use super::row::{Label, Row};
 use crate::controller::Controller;
+use crate::diagnosis::View;
 use crate::facts::Missing;
-use crate::finding::{Identity, Lease, Proof, Setting, State, Unread};
+use crate::finding::{Candidate, Identity, Lease, Proof, Resemblance, Setting, State, Unread};
 use crate::object::ObjectId;
 
 impl Controller {
@@ -22,28 +25,53 @@ impl Controller {
 
     /// Who it is, its state and the evidence, such as "KEDA, which is scaled to zero: …".
     pub fn describe(&self) -> String {
-        identity(&self.identity())
+        let guesses = self.workloads().iter().filter(|_| self.proven.is_none());
+        let guesses: Vec<String> = guesses.map(|it| it.shown("")).collect();
+        format!(
+            "{}{}{}",
+            identity(&self.identity()),
+            only(!guesses.is_empty(), "; perhaps "),
+            guesses.join(" or ")
+        )
     }
 }
 
 pub(super) fn identity(
-    Identity { name, is_guess, is_certain, has_workload, standing, broken_copy }: &Identity,
+    Identity { name, is_guess, is_certain, standing, broken_copy, .. }: &Identity,
 ) -> String {
     let copy = broken_copy
         .as_ref()
-        .map(|it| format!("; but another copy {}: {}", state(it.state), proof(&it.proof)));
+        .map(|(it, shown)| format!("; but another copy {}: {}", state(*it), proof(shown)));
     let evidence = proof(&standing.proof) + &copy.unwrap_or_default();
     let words =
         if standing.state == State::Gone && !is_certain { "seems to be gone" } else { state(standing.state) };
     match name {
-        // The table names the controller, but its workload is a guess.
-        Some(name) if *has_workload && !is_certain && !is_guess => {
-            format!("{name}, which probably {words}: {evidence}")
-        }
         Some(name) => format!("{}{name}, which {words}: {evidence}", only(*is_guess, "probably ")),
         None if standing.state == State::Unknown => format!("unknown; {evidence}"),
         None => format!("unknown, but it {words}: {evidence}"),
     }
+}
+
+/// The command only reads.
+pub(super) fn candidates(view: &View, candidates: &[Candidate]) -> Vec<Row> {
+    let shown = if view.is_wide { candidates.len() } else { candidates.len().min(3) };
+    let row = |it: &Candidate| {
+        let reason = match it.resemblance {
+            Resemblance::Name => "only a guess, from a similar name",
+            Resemblance::NameAndRights => {
+                "only a guess, from a similar name and the right to update the object"
+            }
+            Resemblance::Role => "only a guess, from a role that names the resource",
+            Resemblance::Copy => "another copy of the controller may be the one for this object",
+        };
+        let command = Command::new("logs").word(&it.type_and_name()).namespace(it.namespace());
+        Label::Candidate
+            .runs(format!("{reason}; see whether its log names the object"), command.word("--all-containers"))
+    };
+    let more = (shown < candidates.len()).then(|| {
+        Label::Candidate.says(format!("and {} more, which -o wide names", candidates.len() - shown))
+    });
+    candidates.iter().take(shown).map(row).chain(more).collect()
 }
 
 fn state(state: State) -> &'static str {
@@ -127,9 +155,10 @@ pub(super) fn proof(it: &Proof) -> String {
         Proof::AddedByTool(tool) => format!("the finalizer is from a manifest that {tool} has applied"),
         Proof::AddedBy(Some(manager)) => format!("{manager} has added the finalizer"),
         Proof::AddedBy(None) => "nothing shows who has added the finalizer".into(),
+        Proof::Unproven => "nothing proves which workload runs it".into(),
         Proof::NoWorkload => "no workload was found for it".into(),
         Proof::NoWorkloadNamed(name) => format!("no workload is named {name}"),
-        Proof::NoWorkloadMayUpdate(resource) => format!("no workload has a role that names {resource}"),
+        Proof::NoWorkloadMayUpdate(resource) => format!("no controller has a role that names {resource}"),
         Proof::NoSidecar(container) => format!("no workload of this driver has a container csi-{container}"),
         Proof::MayRunOutside => "it can run outside of the cluster".into(),
         Proof::Writes(manager, age_s) => format!("{manager} has written to the object {} ago", age(*age_s)),

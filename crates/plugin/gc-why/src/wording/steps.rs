@@ -8,7 +8,7 @@ use super::row::Label::Fix;
 use super::row::Row;
 use super::standing::setting;
 use crate::diagnosis::View;
-use crate::finding::{Containers, Program, Resort, Step};
+use crate::finding::{Containers, HoldName, Program, Resort, Step};
 use crate::json::format_time;
 use crate::marks::{PROTECTION_LABEL, WAKE_ANNOTATION};
 use crate::object::ObjectId;
@@ -37,6 +37,7 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
 
         Step::Hint(text) => Fix.says(*text),
         Step::FindProgram => Fix.says("find the program that uses this finalizer, and look at its log"),
+        Step::FindCopy => Fix.says("find out which copy serves this object; if it is the one that is down, repair it"),
         Step::CheckAwaited => Fix.says("find out whether what the controller waits for still exists, and why it does not finish"),
         Step::CheckNamers(objects) => Fix.runs(
             "many controllers keep an object while others refer to it; change these, or see what would go if you deleted them",
@@ -88,10 +89,6 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
         }
         Step::Reinstall(it) => Fix.says(format!("install {} again", program(*it))),
         Step::Repair(it) => Fix.says(format!("repair {}", program(*it))),
-        Step::ForOtherCopy(step) => {
-            let prefix = |row: Row| Row { text: format!("if the other copy is the one for this object, {}", row.text), ..row };
-            return rows(view, step).into_iter().map(prefix).collect();
-        }
 
         Step::Watch { workload, setting: it, namespace } => {
             on(&format!("add {namespace} to {}, and give the controller its permissions there", setting(it)), "edit", workload)
@@ -168,7 +165,7 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
 
         Step::RemoveRefusal => Fix.says("remove the refusal above, and ask again if the object stays"),
         Step::Obey => Fix.says("do what the refusal asks for"),
-Step::AwaitRetry => Fix.says("once the deletion is allowed, wait: gc-daemon tries again, usually within 17 minutes"),
+        Step::AwaitRetry => Fix.says("once the deletion is allowed, wait: gc-daemon tries again, usually within 17 minutes"),
         Step::Exempt { configuration, is_own: true } => on(
             "keep the webhook from checking this object, for example with an objectSelector, until the object is gone",
             "edit",
@@ -238,7 +235,7 @@ Step::AwaitRetry => Fix.says("once the deletion is allowed, wait: gc-daemon trie
                 .merging(&json!({"spec": {"conversion": {"strategy": "None", "webhook": null}}})),
         ),
 
-        Step::StopOwner(owner) => Fix.runs(
+        Step::StopOwner { owner, .. } => Fix.runs(
             format!("stop {}, whose pods come back if you delete them", view.name(owner)),
             Command::on("scale", owner).word("--replicas=0"),
         ),
@@ -339,14 +336,8 @@ Step::AwaitRetry => Fix.says("once the deletion is allowed, wait: gc-daemon trie
             "these commands need access to gc-daemon's Lease, so you may have to ask an administrator; if the Lease is \
              full, confirm can need --daemon with the address of gc-daemon",
         ),
-        Step::Decide { key, lease: (namespace, name), confirms } => {
-            let (text, words) = match confirms {
-                true => ("if it is intended, confirm it", "gc held confirm"),
-                false => ("if the deletion is a mistake, keep the objects", "gc held keep"),
-            };
-            let flags = [("namespace", namespace), ("lease", name)].into_iter().filter(|(_, it)| !it.is_empty());
-            Fix.runs(text, flags.fold(Command::new(words).word(key), |command, (flag, it)| command.word(&format!("--daemon-{flag}={it}"))))
-        }
+        Step::KeepHeld(hold) => Fix.runs("if the deletion is a mistake, keep the objects", decide("gc held keep", hold)),
+        Step::ConfirmHeld(hold, _) => Fix.runs("if it is intended, confirm it", decide("gc held confirm", hold)),
         Step::RecreateWithoutOwner => Fix.says(
             "create it again without this owner reference, or in the namespace of its owner; if a controller adds the \
              reference, it has to use a label and a finalizer instead",
@@ -368,10 +359,7 @@ Step::AwaitRetry => Fix.says("once the deletion is allowed, wait: gc-daemon trie
             "to start the pods with their data, release the claims",
             Command::on("gc release", claim).word("--owner").word(&format!("pod/{pod}")),
         ),
-        Step::ConfirmClaims(step) => {
-            let text = "or, to start them without their data, confirm the hold";
-            return rows(view, step).into_iter().map(|row| Row { text: text.into(), ..row }).collect();
-        }
+        Step::ConfirmClaims(hold, _) => Fix.runs("or, to start them without their data, confirm the hold", decide("gc held confirm", hold)),
         Step::Wake { set, version, after_deletion: false } => {
             Fix.runs("make the controller look again, which restarts no pod", wake(set, version))
         }
@@ -392,6 +380,13 @@ Step::AwaitRetry => Fix.says("once the deletion is allowed, wait: gc-daemon trie
             Fix.says("or, if you are sure that it is empty, remove the finalizer through the subresource finalize")
         }
     }]
+}
+
+fn decide(words: &'static str, HoldName { key, lease: (namespace, name) }: &HoldName) -> Command {
+    let flags = [("namespace", namespace), ("lease", name)].into_iter().filter(|(_, it)| !it.is_empty());
+    flags.fold(Command::new(words).word(key), |command, (flag, it)| {
+        command.word(&format!("--daemon-{flag}={it}"))
+    })
 }
 
 fn resort(resort: Resort) -> &'static str {

@@ -68,6 +68,8 @@ impl Diagnosis {
         let until = if stays_until.is_empty() { "it is deleted" } else { stays_until };
         match fate {
             Fate::Doomed => format!("is not deleted yet, but will be, because namespace/{} is being deleted.", self.object.namespace),
+            Fate::Reclaimed { is_stuck: true } => "is released and has the reclaim policy Delete, but its deletion is stuck. It needs manual action.".into(),
+            Fate::Reclaimed { is_stuck: false } => "should be deleted with its disk, because it is released and has the reclaim policy Delete.".into(),
             Fate::AfterHook => "is not deleted yet, because Helm waits for a hook.".into(),
             Fate::MissesPods => "is not being deleted, but pods are missing.".into(),
             Fate::Ownerless => format!("is not being deleted. It has no owners, so it stays until {until}."),

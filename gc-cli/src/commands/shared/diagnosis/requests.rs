@@ -5,7 +5,7 @@ use gc_client::{ApiResource, Error, Request};
 use gc_core::api::escape_into;
 use gc_why::{Answer, ObjectId, Owners, Question, is_refusal};
 use gc_why_client::{failed, get, list};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
 use crate::cluster::owners::judge;
@@ -40,6 +40,16 @@ pub(super) fn answer(cluster: &Cluster, question: &Question) -> Option<Answer> {
             Ok(log(cluster, &it.path(namespace, pod), container, *is_previous)
                 .unwrap_or_else(|error| failed(&error)))
         }),
+        // If this fails, the advice only lacks a remark.
+        Question::Allowed { verb, resource, namespace, name } => {
+            let (resource, subresource) = resource.split_once('/').unwrap_or((resource, ""));
+            let (resource, group) = resource.split_once('.').unwrap_or((resource, ""));
+            let attributes = json!({
+                "verb": verb, "group": group, "resource": resource, "subresource": subresource,
+                "namespace": namespace, "name": name,
+            });
+            cluster.client.is_allowed(&attributes).map_or_else(|error| failed(&error), Answer::Allowed)
+        }
         _ => return None,
     })
 }

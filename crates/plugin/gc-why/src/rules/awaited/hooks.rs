@@ -5,8 +5,8 @@ use serde_json::Value;
 
 use super::tasks;
 use crate::case::{Case, Living, Trail};
-use crate::facts::{Deletion, Facts};
-use crate::finding::{Finding, Price, Step, Task, When};
+use crate::facts::Facts;
+use crate::finding::{Finding, Step, Task};
 use crate::json::Json;
 use crate::object::{ObjectId, is_built_in};
 use crate::signs::references::is_remote;
@@ -69,10 +69,6 @@ fn of_uninstalling(facts: &Facts, release: &Value, target: &str) -> Vec<Finding>
         hooks.filter_map(|it| tasks::explain(facts, it, Task::Hook(Some(name.into())))).collect();
     for finding in findings.iter_mut().filter(|it| it.outlook != Outlook::Waiting) {
         finding.advise(Step::SkipHooks { namespace: namespace.into(), release: name.into() });
-        finding.prices.push(Price::of(
-            When::Uninstalled,
-            Deletion::Release { namespace: namespace.into(), name: name.into() },
-        ));
     }
     findings
 }

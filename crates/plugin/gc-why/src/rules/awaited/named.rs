@@ -15,8 +15,6 @@ use crate::signs::references::{self, is_remote};
 use crate::time::{LASTING_S, REACTION_S};
 use crate::words::{has_phrase, names, organization};
 
-/// The number of kinds in messages that are listed.
-const MENTIONED_MAX: usize = 5;
 /// The kinds of a larger API group are listed only if a message mentions them.
 const SIBLINGS_MAX: usize = 25;
 
@@ -150,8 +148,7 @@ fn named<'a>(facts: &'a Facts, kind: &Kind, object: &Value, message: &Message) -
     let places = places.filter(|(namespace, name)| {
         kind.namespaced && *namespace != object.namespace() && !namespace.contains('.') && !name.contains('/')
     });
-    let elsewhere =
-        places.take(MENTIONED_MAX).flat_map(|(namespace, name)| facts.get(&kind.resource(), namespace, name));
+    let elsewhere = places.flat_map(|(namespace, name)| facts.get(&kind.resource(), namespace, name));
     let found =
         beside(facts, kind, object).iter().filter(|it| is_about(message, it, object)).chain(elsewhere);
     found.filter(|it| it.at("metadata.uid") != object.at("metadata.uid")).collect()
@@ -213,6 +210,6 @@ fn mentioned<'a>(facts: &'a Facts, object: &Value, message: &Message) -> Vec<&'a
     };
     let mut kinds: Vec<&Kind> = facts.kinds().iter().filter(is_mentioned).collect();
     kinds.sort_by_key(|kind| !is_own(kind));
-    kinds.truncate(MENTIONED_MAX);
+
     kinds
 }

@@ -4,17 +4,19 @@ use serde_json::Value;
 
 use crate::case::{Case, Trail};
 use crate::facts::{Answer, Facts, Question};
-use crate::finding::{State, Task};
+use crate::finding::{Evidence, State, Task};
 use crate::json::Json;
 use crate::object::{ObjectId, is_built_in};
 use crate::signs::references::is_remote;
-use crate::vendors::{Habit, known};
+use crate::vendors::{Habit, known, users_of};
 
 /// The number of objects that are read from a list of references.
 const REFERENCES_MAX: usize = 30;
 
 pub(crate) fn terminating_parts(case: &Case<'_>, object: &Value, trail: &mut Trail) {
-    let parts = parts(case.facts, object).into_iter().filter_map(|it| case.facts.read(&it).ok());
+    let mut parts = parts(case.facts, object);
+    trail.unfollowed.extend(parts.split_off(parts.len().min(REFERENCES_MAX)));
+    let parts = parts.into_iter().filter_map(|it| case.facts.read(&it).ok());
     parts.filter(|it| it.is_terminating()).for_each(|it| trail.add(it));
 }
 
@@ -40,16 +42,12 @@ fn parts(facts: &Facts, object: &Value) -> Vec<ObjectId> {
         Some(kind.object(namespace, reference.text("name")))
     };
     let named = known!(Habit::Part { path, api_version, kind } => ObjectId::new(api_version, kind, "", object.text(path), ""));
-    references.into_iter().filter_map(resolve).take(REFERENCES_MAX).chain(named).collect()
+    references.into_iter().filter_map(resolve).chain(named.filter(|it| !it.name.is_empty())).collect()
 }
 
 pub(crate) fn known_users(case: &Case<'_>, object: &Value, trail: &mut Trail) {
     let id = ObjectId::of(object);
-    let mut all = known!(Habit::KeptForUsers(users) => users);
-    let Some(kept) = all.find(|it| id.kind.ends_with(it.kind) && case.finalizer.contains(it.finalizer))
-    else {
-        return;
-    };
+    let Some(kept) = users_of(&id.kind, case.finalizer) else { return };
     let resource = format!("{}{}", kept.resource, if kept.resource.ends_with('.') { id.group() } else { "" });
     let names = |user: &&Value| {
         user.text(kept.path) == id.name
@@ -60,14 +58,12 @@ pub(crate) fn known_users(case: &Case<'_>, object: &Value, trail: &mut Trail) {
         case.finalizer.contains("as-source")
             && (user.at("status.readyToUse") == true || user.text("status.phase") == "Bound")
     };
-    for user in case
-        .facts
-        .list(&resource, &id.namespace)
-        .unwrap_or_default()
-        .iter()
-        .filter(names)
-        .filter(|it| !is_copied(it))
-    {
+    let Ok(all) = case.facts.list(&resource, &id.namespace) else { return };
+    // The users of a namespaced object can be in other namespaces too.
+    if id.namespace.is_empty() && !all.iter().any(|it| names(&it)) {
+        trail.notes.push(Evidence::NoUsers { resource, object: id.clone() });
+    }
+    for user in all.iter().filter(names).filter(|it| !is_copied(it)) {
         let is_proxy = known!(Habit::Proxy(it) => *it).any(|it| user.text("kind").ends_with(it));
         trail.add(is_proxy.then(|| case.facts.controlling_owner(user)).flatten().unwrap_or(user));
     }
@@ -77,7 +73,8 @@ pub(crate) fn known_users(case: &Case<'_>, object: &Value, trail: &mut Trail) {
 pub(crate) fn dependents(case: &Case<'_>, object: &Value, trail: &mut Trail) {
     let (facts, id) = (case.facts, ObjectId::of(object));
     if trail.awaited().next().is_some()
-        || case.controller.state() != State::Healthy
+        || case.controller.state().is_down()
+        || (case.controller.state() != State::Healthy && !case.controller.may_have_workload())
         || is_built_in(id.group())
     {
         return;

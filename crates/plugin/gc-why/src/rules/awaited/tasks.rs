@@ -6,7 +6,7 @@ use serde_json::Value;
 use crate::case::{Case, Trail};
 use crate::controller::pods;
 use crate::facts::Facts;
-use crate::finding::{Cause, Evidence, Finding, Price, Proof, State, Step, Task, TaskState, When, stuck_if};
+use crate::finding::{Cause, Evidence, Finding, Proof, State, Step, Task, TaskState, stuck_if};
 use crate::json::Json;
 use crate::object::ObjectId;
 use crate::rules::faults;
@@ -18,7 +18,9 @@ use crate::words::one_line;
 /// Finds the Jobs and pods that were created after the deletion, beside the object or its controller, and that belong
 /// to the object or have its name.
 pub(crate) fn started_for_it(case: &Case<'_>, object: &Value, trail: &mut Trail) {
-    let Some(workload) = case.controller.workloads().first() else { return };
+    if !case.controller.may_have_workload() {
+        return;
+    }
     if case.age_s < REACTION_S || case.controller.state().is_down() || trail.awaited().next().is_some() {
         return;
     }
@@ -39,7 +41,8 @@ pub(crate) fn started_for_it(case: &Case<'_>, object: &Value, trail: &mut Trail)
             && !task.is_terminating()
             && object.deleted_s() <= task.time_s("metadata.creationTimestamp")
     };
-    let mut namespaces = vec![id.namespace.as_str(), workload.namespace.as_str()];
+    let mut namespaces =
+        vec![id.namespace.as_str(), case.controller.proven.as_ref().map_or("", |it| &it.namespace)];
     namespaces.dedup();
     for namespace in namespaces.into_iter().filter(|it| !it.is_empty()) {
         let all =
@@ -124,8 +127,7 @@ pub(super) fn explain(facts: &Facts, task: &Value, role: Task) -> Option<Finding
     faults::advise(facts, &mut finding, task, errors.iter().map(String::as_str).rev());
     finding.advise(Step::RepairTask(id.clone()));
     if state == TaskState::Failed {
-        finding.advise(Step::DeleteJob(id.clone()));
-        finding.prices.push(Price::deleting(When::TaskDeleted, vec![id]));
+        finding.advise(Step::DeleteJob(id));
     }
     Some(Finding { outlook: stuck_if(state == TaskState::Failed || is_lasting), ..finding })
 }

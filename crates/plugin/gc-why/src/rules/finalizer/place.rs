@@ -23,7 +23,7 @@ pub(crate) fn on_lost_node(case: &Case<'_>, finding: &mut Finding) -> Option<Out
 
 /// A StatefulSet creates no pod while the earlier one exists.
 pub(crate) fn own_pod(case: &Case<'_>, finding: &mut Finding) -> Option<Outlook> {
-    let workload = case.controller.workloads().first().filter(|it| it.kind == "StatefulSet")?;
+    let workload = case.controller.proven.as_ref().filter(|it| it.kind == "StatefulSet")?;
     let is_own = |it: &&Value| it.controller_reference().is_some_and(|it| it["uid"] == workload.uid.as_str());
     let sample = &case.end.sample;
     (case.controller.state().is_down() && !sample.is_empty() && sample.iter().all(is_own)).then(|| {

@@ -61,7 +61,7 @@ pub(super) fn is_unused(case: &Case<'_>) -> bool {
 /// The last rule. Once nothing has changed for long, it says what to check, and gives the last resort.
 pub(crate) fn unchanged(case: &Case<'_>, finding: &mut Finding) -> Option<Outlook> {
     let Case { facts, controller, .. } = case;
-    let (workload, since_s) = (controller.workloads().first(), case.changed_s());
+    let (workload, since_s) = (controller.proven.as_ref(), case.changed_s());
     let said: Vec<&Message> = case.messages().filter(|it| it.is_current).collect();
     let has_reacted = case.active_s().is_some() || said.iter().any(|it| it.is_pending());
     let is_long = if has_reacted {
@@ -69,9 +69,8 @@ pub(crate) fn unchanged(case: &Case<'_>, finding: &mut Finding) -> Option<Outloo
     } else {
         LASTING_S <= case.age_s
     };
-    if let Some(copy) = &controller.broken_copy {
-        add_hint(case, finding);
-        copy.steps.iter().for_each(|it| finding.advise(Step::ForOtherCopy(it.clone().into())));
+    if controller.broken_copy.is_some() {
+        finding.advise(Step::FindCopy);
         return Some(Outlook::Unknown);
     }
     if case.finalizer == FOREGROUND_FINALIZER && !case.end.holders.forbidden.is_empty() {
@@ -79,9 +78,8 @@ pub(crate) fn unchanged(case: &Case<'_>, finding: &mut Finding) -> Option<Outloo
     }
     if !is_long {
         match (workload, controller.entry) {
-            (Some(_), _) => finding.advise(Step::WaitOrReadLog),
-            (None, Some(_)) => add_hint(case, finding),
             (None, None) => finding.advise(Step::FindProgram),
+            _ => finding.advise(Step::WaitOrReadLog),
         }
         return Some(Outlook::Unknown);
     }
@@ -111,7 +109,10 @@ pub(crate) fn unchanged(case: &Case<'_>, finding: &mut Finding) -> Option<Outloo
     add_hint(case, finding);
     let resort = match workload {
         Some(workload) => {
-            finding.advise(Step::RestartToLookAgain(workload.clone()));
+            match controller.candidates[..] {
+                [] => finding.advise(Step::RestartToLookAgain(workload.clone())),
+                _ => touch(case, finding),
+            }
             if has_reacted { Resort::Stalled } else { Resort::NoLongerUsed }
         }
         None if controller.entry.is_some() => {
@@ -135,7 +136,7 @@ pub(crate) fn unchanged(case: &Case<'_>, finding: &mut Finding) -> Option<Outloo
 }
 
 pub(super) fn add_hint(case: &Case<'_>, finding: &mut Finding) {
-    case.controller.entry.iter().for_each(|it| finding.advise(Step::Hint(it.known.fix)));
+    finding.advise_all(case.controller.entry.and_then(|it| it.check()).map(Step::Hint).as_slice());
 }
 
 /// A change of the object makes a controller without a known workload look at it again.

@@ -5,16 +5,20 @@ use std::process::{Command, Stdio};
 
 use serde_json::Value;
 
+use super::bystanders::{Bystanders, differences};
 use super::files::{Alternatives, Expectation};
 use crate::support::failure::{Doing, Result, ensure};
 use crate::support::json::ValueExt;
+use crate::support::threads::in_parallel;
 
 pub struct Plugin {
     program: PathBuf,
     /// False for an earlier build that is measured with `--cli`.
     has_snapshots: bool,
+    bystanders: Bystanders,
 }
 
+#[derive(Default)]
 pub struct Answer {
     /// The standard output, followed by the standard error.
     pub text: String,
@@ -22,6 +26,8 @@ pub struct Answer {
     pub json: Value,
     /// What `--from` has printed, if it differs.
     pub other_offline_text: Option<String>,
+    /// What the bystanders change.
+    pub influences: Vec<String>,
 }
 
 /// What is wrong with an answer.
@@ -31,8 +37,8 @@ pub struct Verdict {
 }
 
 impl Plugin {
-    pub fn new(program: PathBuf) -> Result<Plugin> {
-        let mut plugin = Plugin { program, has_snapshots: false };
+    pub fn new(program: PathBuf, bystanders: Bystanders) -> Result<Plugin> {
+        let mut plugin = Plugin { program, has_snapshots: false, bystanders };
         plugin.has_snapshots = plugin.run(None, &["--help"])?.0.contains("--snapshot");
         Ok(plugin)
     }
@@ -48,16 +54,40 @@ impl Plugin {
         let file = &*snapshot.to_string_lossy();
         std::fs::remove_file(snapshot).ok();
         let (text, errors) = if self.has_snapshots { live(&["--snapshot", file]) } else { live(&[]) }?;
-        let (json, other_offline_text) = if self.has_snapshots && !text.is_empty() {
-            let (offline, errors) = self.run(None, &["--from", file])?;
-            (self.run(None, &["--from", file, "-o", "json"])?.0, (offline != text).then(|| offline + &errors))
+        let mut answer = if self.has_snapshots && !text.is_empty() {
+            self.replay(snapshot, &text)?
         } else {
-            (live(&["-o", "json"])?.0, None)
+            Answer {
+                json: serde_json::from_str(&live(&["-o", "json"])?.0).unwrap_or_default(),
+                ..Answer::default()
+            }
         };
-        let json = serde_json::from_str(&json).unwrap_or_default();
         // The warning about sharing the snapshot is no part of the answer.
         let errors: String = errors.split_inclusive('\n').filter(|line| !line.contains(file)).collect();
-        Ok(Answer { text: text + &errors, json, other_offline_text })
+        answer.text = text + &errors;
+        Ok(answer)
+    }
+
+    /// Repeats the answer `text` from its snapshot: as text, as JSON, and as JSON without the bystanders.
+    fn replay(&self, snapshot: &Path, text: &str) -> Result<Answer> {
+        let from = |file: &Path, more: &[&str]| {
+            self.run(None, &[&["--from", &file.to_string_lossy()], more].concat())
+        };
+        let outputs = in_parallel(3, 3, |index| match index {
+            0 => from(snapshot, &[]).map(Some),
+            1 => from(snapshot, &["-o", "json"]).map(Some),
+            _ => self.bystanders.remove_from(snapshot)?.map(|it| from(&it, &["-o", "json"])).transpose(),
+        })?;
+        let [json, alone] = [1, 2].map(|index| {
+            outputs[index].as_ref().map(|(it, _)| serde_json::from_str::<Value>(it).unwrap_or_default())
+        });
+        let (json, offline) = (json.unwrap_or_default(), outputs[0].clone());
+        Ok(Answer {
+            text: text.into(),
+            other_offline_text: offline.filter(|(it, _)| it != text).map(|(it, errors)| it + &errors),
+            influences: alone.map(|it| differences(&json, &it)).unwrap_or_default(),
+            json,
+        })
     }
 
     /// Returns the standard output and the standard error. Without `kubeconfig`, the plugin has no cluster.
@@ -90,7 +120,10 @@ pub fn judge(answer: &Answer, expected: &Expectation) -> Verdict {
     let never = expected.never.iter().flat_map(Alternatives::texts);
     let false_lines =
         never.filter_map(|pattern| answer.text.lines().find(|line| starts_a_word(line, pattern)));
-    Verdict { misses, false_texts: false_lines.map(|line| line.trim().into()).collect() }
+    Verdict {
+        misses,
+        false_texts: false_lines.map(|line| line.trim().into()).chain(answer.influences.clone()).collect(),
+    }
 }
 
 /// Whether `line` contains the parts of `pattern` in their order.
@@ -119,7 +152,7 @@ mod tests {
     #[test]
     fn verdict_names_misses_and_false_texts() {
         let text = "keda-operator is Scaled to zero\n  Fix  kubectl scale deploy/keda-operator\n".to_owned();
-        let answer = Answer { text, json: json!({ "outlook": "Unknown" }), other_offline_text: None };
+        let answer = Answer { text, json: json!({ "outlook": "Unknown" }), ..Answer::default() };
         let expected = json!({
             "outlook": ["Stuck"],
             "cause": [["0 replicas", "scaled to zero"], "zero ... Fix"],

@@ -2,6 +2,7 @@
 
 mod answer;
 mod backend;
+mod bystanders;
 mod control_plane;
 mod etcd;
 mod files;
@@ -30,6 +31,7 @@ use crate::support::dirs::{self, workspace};
 use crate::support::failure::{Doing, Result, ensure};
 use crate::support::{interrupt, threads};
 use answer::{Answer, Plugin, judge};
+use bystanders::Bystanders;
 use files::{Report, parse, read_folders};
 use stage::Stage;
 
@@ -39,7 +41,7 @@ pub const SCENARIOS: &[Scenario] = &[Scenario {
 }];
 
 /// The folders with worlds. Each can have its own operators.
-const SETS: [&str; 7] = ["first", "second", "third", "fourth", "fifth", "controls", "principles"];
+const SETS: [&str; 8] = ["first", "second", "third", "fourth", "fifth", "sixth", "controls", "principles"];
 
 /// The pause between the removals of the objects with `goes`.
 const REMOVAL_INTERVAL: Duration = Duration::from_millis(200);
@@ -63,10 +65,10 @@ fn run(world: &mut World<'_>) -> Result<()> {
         files.iter().map(|(name, file)| parse(name, file)).collect::<Result<_>>()?;
     reports.iter_mut().try_for_each(principles::add_bystander)?;
     let programs = Programs::find(flags)?;
-    let plugin = Plugin::new(programs.dir().join("kubectl-gc"))?;
     let folders = SETS.map(|set| format!("{set}/operators"));
     let operators =
         read_folders(&root, &[&["operators"], &folders.each_ref().map(String::as_str)[..]].concat())?;
+    let plugin = Plugin::new(programs.dir().join("kubectl-gc"), Bystanders::among(&operators))?;
     let (count, start) = (operators.len(), Instant::now());
     let mut stage = Stage::start(operators.into_iter().collect())?;
     println!("  {count} operators are installed after {:.1}s", start.elapsed().as_secs_f64());

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::answer::Answer;
+use super::bystanders::is_write;
 use super::files::{Report, parse};
 use crate::support::failure::Result;
 use crate::support::json::ValueExt;
@@ -107,12 +108,8 @@ pub fn broken(Answer { text, json, .. }: &Answer) -> Vec<&'static str> {
 
 /// The commands of the steps that change something.
 fn changes(cause: &Value) -> impl Iterator<Item = &str> {
-    const READING: [&str; 7] = ["logs", "describe", "get", "auth", "gc stuck", "gc preview", "gc why"];
     let commands = cause["commands"].as_array().into_iter().flatten().map(Value::text);
-    commands.filter(|it| cause["fix"].text().contains(it)).filter(|command| {
-        !READING.iter().any(|it| command.starts_with(&format!("kubectl {it}")))
-            && !command.contains("--dry-run")
-    })
+    commands.filter(|it| cause["fix"].text().contains(it)).filter(|it| is_write(it))
 }
 
 #[cfg(test)]
@@ -123,7 +120,7 @@ mod tests {
     fn broken_principles_are_named() {
         let check = |first_line: &str, cause: Value| {
             let json = json!({"outlook": cause["outlook"], "causes": [cause]});
-            broken(&Answer { text: first_line.into(), json, other_offline_text: None })
+            broken(&Answer { text: first_line.into(), json, ..Answer::default() })
         };
         let waits = json!({"outlook": "Waiting", "fix": "wait"});
         assert_eq!(check("a has been terminating for 5m and waits", waits.clone()), [""; 0]);

@@ -1,0 +1,79 @@
+//! Released volumes whose disk cannot be deleted. They are not terminating, because the disk has to go first.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use super::faults;
+use crate::case::Living;
+use crate::controller::find_controller;
+use crate::facts::Facts;
+use crate::finding::{Cause, Evidence, Finding, Price, State, Step, When, stuck_if};
+use crate::json::Json;
+use crate::object::ObjectId;
+use crate::signs::events;
+use crate::time::REACTION_S;
+use crate::words::one_line;
+
+const FAILED: &str = "VolumeFailedDelete";
+/// The table of finalizers knows the provisioner of a CSI driver by this one.
+const OF_PROVISIONER: &str = "external-provisioner.volume.kubernetes.io/finalizer";
+
+pub(super) fn undeleted_disk(Living { facts, object, .. }: &Living<'_>) -> Vec<Finding> {
+    Vec::from_iter(explain(facts, object))
+}
+
+/// All volumes with the event, for `stuck`.
+pub(crate) fn all(facts: &Facts) -> Vec<Finding> {
+    let events =
+        facts.select("events", "default", "", "involvedObject.kind=PersistentVolume").unwrap_or_default();
+    let names: BTreeSet<&str> =
+        events.iter().filter(|it| it["reason"] == FAILED).map(|it| it.text("involvedObject.name")).collect();
+    names
+        .into_iter()
+        .filter_map(|name| explain(facts, facts.get("persistentvolumes", "", name).ok()?))
+        .collect()
+}
+
+fn explain(facts: &Facts, volume: &Value) -> Option<Finding> {
+    let (id, phase) = (ObjectId::of(volume), volume.text("status.phase"));
+    let is_due = ["Released", "Failed"].contains(&phase)
+        && volume.text("spec.persistentVolumeReclaimPolicy") == "Delete";
+    if !id.is("", "PersistentVolume") || !is_due || volume.is_terminating() {
+        return None;
+    }
+    let failure = events::about(facts, &id).into_iter().rfind(|it| it["reason"] == FAILED).map(events::quote);
+    let has_failed = failure.is_some() || phase == "Failed";
+    // A provisioner deletes only the disks that it has created.
+    if !has_failed && volume.annotation("pv.kubernetes.io/provisioned-by").is_empty() {
+        return None;
+    }
+    let mut finding = Finding::new(Cause::Unreclaimed { has_failed }, vec![id.clone()]);
+    let times = [volume.time_s("status.lastPhaseTransitionTime"), failure.as_ref().and_then(|it| it.since_s)];
+    finding.since_s = times.into_iter().flatten().min();
+    let mut is_down = false;
+    let controller = volume.at("spec.csi").is_object().then(|| find_controller(facts, OF_PROVISIONER, &id));
+    if let Some(controller) = controller.filter(|it| it.state() != State::Unknown) {
+        is_down = controller.state().is_down();
+        finding.note(Evidence::Controller(controller.identity().into()));
+        controller.standing.container.iter().for_each(|it| finding.quote_log(facts, it, &[volume]));
+        finding.advise_all(&controller.standing.steps);
+    }
+    let error =
+        failure.as_ref().map_or_else(|| one_line(volume.text("status.message")), |it| it.text.clone());
+    finding.evidence.extend(failure.is_none().then(|| Evidence::Error(error.clone())));
+    finding.quote(failure);
+    // The first attempts often fail, until the disk is detached.
+    let is_lasting = finding.since_s.is_none_or(|it| REACTION_S <= facts.since(it));
+    faults::advise(facts, &mut finding, volume, [error.as_str()].into_iter());
+    if finding.steps.is_empty() {
+        finding.advise(match (has_failed, is_down) {
+            (_, true) => Step::Start,
+            (true, _) => Step::CorrectError { is_lasting },
+            (false, _) => Step::WaitOrReadLog,
+        });
+    }
+    finding.prices.push(Price::deleting(When::ControllerFinishes, vec![id]));
+    finding.prices.extend(is_down.then(|| Price::unblocking(When::ControllerWorks)));
+    Some(Finding { outlook: stuck_if((has_failed || is_down) && is_lasting), ..finding })
+}
