@@ -12,6 +12,7 @@ const WEBHOOKS: &str = "validatingwebhookconfigurations.admissionregistration.k8
 const BINDINGS: &str = "validatingadmissionpolicybindings.admissionregistration.k8s.io";
 
 /// The requests leave out reads that the diagnosis has sent itself.
+#[expect(clippy::large_enum_variant, reason = "effects are never stored")]
 pub(crate) enum Effect {
     Harmless(Vec<Request>),
     /// The deletion goes on. The answer begins with its data, and the rule prices what else a controller does then.

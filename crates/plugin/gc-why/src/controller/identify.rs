@@ -103,8 +103,7 @@ impl Examiner<'_> {
     pub(super) fn suspect(&self, workload: &Value) -> Option<Candidate> {
         let clues = self.clues;
         let may_update = self.permissions.is_some_and(|it| it.anywhere(workload).is_some());
-        if self.is_excluded(workload) || is_helper(workload) || (!may_update && self.serves_others(workload))
-        {
+        if self.is_excluded(workload) || is_helper(workload) {
             return None;
         }
         let has_word = !clues.has_names() && 0 < clues.shared_words(workload);
@@ -121,7 +120,9 @@ impl Examiner<'_> {
         } else {
             return None;
         };
-        Some(Candidate::new(resemblance, ObjectId::of(workload)))
+        // This comes last, because it compares the workload with all bindings.
+        (may_update || !self.serves_others(workload))
+            .then(|| Candidate::new(resemblance, ObjectId::of(workload)))
     }
 
     fn is_excluded(&self, workload: &Value) -> bool {
@@ -200,8 +201,9 @@ impl Examiner<'_> {
             holds(workload, &[lease])
                 && lease.items("metadata.managedFields").iter().any(|it| it["manager"] == manager)
         };
-        let is_program =
-            is_called(workload, manager) || starts(workload, manager) || self.leases.iter().any(renews);
+        let is_program = is_called(workload, manager)
+            || starts(workload, manager)
+            || (has_role && self.leases.iter().any(renews));
         let may_update = self.permissions.is_some_and(|it| it.anywhere(workload).is_some());
         // A Helm release puts its name in front, but `gitlab-runner` need not be the program `runner`.
         let has_name = workload.name().eq_ignore_ascii_case(manager)
@@ -259,7 +261,7 @@ pub(super) fn affinity(object: &Value, workload: &Value) -> (usize, bool) {
 
 /// Whether the name of the workload ends with that of a field manager.
 fn is_called(workload: &Value, manager: &str) -> bool {
-    is_telling(manager) && format!("-{}", workload.name()).ends_with(&format!("-{}", manager.to_lowercase()))
+    format!("-{}", workload.name()).ends_with(&format!("-{}", manager.to_lowercase())) && is_telling(manager)
 }
 
 /// Whether a word of `name` is in the name of the workload, of an image or of a program.
@@ -271,5 +273,5 @@ fn resembles(workload: &Value, name: &str) -> bool {
 
 /// Whether a container of the workload starts a program of this name.
 fn starts(workload: &Value, name: &str) -> bool {
-    is_telling(name) && containers(workload).iter().any(|it| program(it) == name || image_name(it) == name)
+    containers(workload).iter().any(|it| program(it) == name || image_name(it) == name) && is_telling(name)
 }

@@ -77,10 +77,8 @@ pub(crate) fn unchanged(case: &Case<'_>, finding: &mut Finding) -> Option<Outloo
         finding.note(Evidence::HiddenDependents);
     }
     if !is_long {
-        match (workload, controller.entry) {
-            (None, None) => finding.advise(Step::FindProgram),
-            _ => finding.advise(Step::WaitOrReadLog),
-        }
+        let is_known = workload.is_some() || controller.entry.is_some();
+        finding.advise(if is_known { Step::WaitOrReadLog } else { Step::FindProgram });
         return Some(Outlook::Unknown);
     }
     let is_waiting = said.iter().any(|it| it.is_pending() || it.is_about_others());
