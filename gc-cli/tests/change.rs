@@ -170,6 +170,7 @@ fn x6_release_of_a_finalizer_shows_what_is_lost() {
         $ release cm/child --finalizer kubernetes.io/pvc-protection
         > Remove the finalizer kubernetes.io/pvc-protection from configmap/child
         >   Controller   kube-controller-manager, which may or may not run: there is no Lease kube-system/kube-controller-manager
+        >   Fix          kubectl gc why says what the controller needs to finish by itself
         >   If removed   the volume can be deleted while a pod uses it, and its data is lost
         >
         > Do you want to change it in CLUSTER? [y/N] configmap/child was changed.

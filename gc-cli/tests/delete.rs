@@ -167,7 +167,7 @@ fn objects_with_finalizers_go_before_their_operator() {
         > Widget                     1       system/a
         >
         > WAITS FOR FINALIZER   COUNT   CONTROLLER
-        > example.com/clean     1       unknown; nothing shows who has added the finalizer, and nothing proves which workload runs it
+        > example.com/clean     1       widget-operator, which runs: deployment.apps/widget-operator -n system is ready
         >
         > STAGE   WHAT                             COUNT   OBJECTS
         > 1       objects that need a controller   1       Widget
@@ -198,7 +198,7 @@ fn stranded_objects_stop_it_unless_included_or_accepted() {
         > ClusterRole   1       widget-operator
         >
         > Stranded: widget.example.com/a
-        >   Need      , for the finalizer example.com/clean
+        >   Need      widget-operator, for the finalizer example.com/clean
         >   Deleted   clusterrole.rbac.authorization.k8s.io/widget-operator
         >   Effect    when they are deleted, they stay terminating
         > error: the deletion would strand widget.example.com/a; to delete these too, add --include-stranded; to accept that, add --allow-stranded
@@ -213,7 +213,7 @@ fn stranded_objects_stop_it_unless_included_or_accepted() {
         > Widget       1       shop/a
         >
         > WAITS FOR FINALIZER   COUNT   CONTROLLER
-        > example.com/clean     1       unknown; nothing shows who has added the finalizer, and nothing proves which workload runs it
+        > example.com/clean     1       widget-operator, which runs: deployment.apps/widget-operator -n system is ready
         >
         > STAGE   WHAT                             COUNT   OBJECTS
         > 1       objects that need a controller   1       Widget
@@ -236,7 +236,7 @@ fn stranded_objects_stop_it_unless_included_or_accepted() {
         > Pod          1       widget-operator-1
         >
         > Stranded: widget.example.com/a -n shop
-        >   Need      , for the finalizer example.com/clean
+        >   Need      widget-operator, for the finalizer example.com/clean
         >   Deleted   deployment.apps/widget-operator
         >   Effect    when they are deleted, they stay terminating
         >

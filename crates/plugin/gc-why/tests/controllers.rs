@@ -59,7 +59,7 @@ fn x1_each_state_of_a_controller_is_recognized() {
         Stuck: acme-operator, which is not running: the container manager of pod/acme-operator-0 -n ops cannot start: ImagePullBackOff
         Unknown: acme-operator, which runs: deployment.apps/acme-operator -n ops is ready
         Stuck: acme-operator, which is not running: deployment.apps/acme-operator -n ops is ready, but the Lease ops/1a2b.acme.io was last renewed 30m ago
-        Unknown: unknown; nothing shows who has added the finalizer, and nothing proves which workload runs it
+        Stuck: acme-operator, which lacks the permission: no role lets the service account acme-operator of deployment.apps/acme-operator -n ops update widgets.acme.io, and the ClusterRole acme-operator of clusterrolebinding.rbac.authorization.k8s.io/acme-operator does not exist
     "#]].assert_eq(&found);
 }
 
