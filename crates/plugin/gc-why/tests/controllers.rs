@@ -178,6 +178,8 @@ fn x1_controller_that_writes_is_not_gone() {
 fn x1_guess_gets_no_diagnosis_and_no_change() {
     let everything = json!([{"apiGroups": ["*"], "resources": ["*"], "verbs": ["*"]}]);
     let widgets = json!([{"apiGroups": ["acme.io"], "resources": ["widgets"], "verbs": ["patch"]}]);
+    let gadgets = json!([{"apiGroups": ["acme.io"], "resources": ["gadgets"], "verbs": ["patch"]}]);
+    let lease = json!({"spec": {"holderIdentity": "acme-gadget-operator-0_1", "renewTime": ago(0)}});
     let as_editor = json!({"roleRef": {"name": "edit"}});
     let guesses = [
         gone().workload("acme-ci-controller", &everything),
@@ -187,6 +189,8 @@ fn x1_guess_gets_no_diagnosis_and_no_change() {
             .workload("acme-ci-controller", &everything)
             .put("ClusterRole edit", json!({"rules": widgets}))
             .put("ClusterRoleBinding acme-ci-controller", as_editor),
+        // The operator of another kind of the same API group.
+        gone().workload("acme-gadget-operator", &gadgets).put("Lease ops/1a2b.acme.io", lease),
         // Two programs fit equally well.
         gone().workload("acme-dns-operator", &widgets).workload("acme-mail-operator", &widgets),
         // Another program has added the finalizer.

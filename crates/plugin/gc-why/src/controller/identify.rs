@@ -77,7 +77,8 @@ impl Examiner<'_> {
             _ if !clues.is_of_kind || self.permissions.is_none() => false,
             Some(Grant::Subresource) => has_lease || has_word || has_title,
             Some(_) => has_lease || (has_word && has_title),
-            None => has_lease && !self.serves_others(workload),
+            // The operator of another kind can have the same API group, and a Lease of the same domain.
+            None => has_lease && self.permissions.is_some_and(|it| !it.writes_custom_resources(workload)),
         };
         let rank = Rank { records, role, words, has_lease };
         (0 < records || (is_made_for_it && self.is_unrefuted(workload))).then_some(Proven { workload, rank })

@@ -132,10 +132,14 @@ impl<'a> Permissions<'a> {
 
     /// Whether `workload` is the controller of other custom resources, and none of its roles names `group`.
     pub(super) fn serves_other_group(&self, workload: &Value, group: &str) -> bool {
+        self.writes_custom_resources(workload) && !self.names_group(workload, group)
+    }
+
+    /// Whether a role of `workload` names the API group of any custom resource, and allows updates in it.
+    pub(super) fn writes_custom_resources(&self, workload: &Value) -> bool {
         let mut writes =
             self.rules(workload).filter(|it| it.allows("verbs", "update") || it.allows("verbs", "patch"));
         writes.any(|rule| rule.items("apiGroups").iter().any(|it| !is_built_in(it.text(""))))
-            && !self.names_group(workload, group)
     }
 
     /// Whether a role of `workload` names `group`. For another one than the resource's, its organization is enough.
