@@ -167,7 +167,7 @@ fn objects_with_finalizers_go_before_their_operator() {
         > Widget                     1       system/a
         >
         > WAITS FOR FINALIZER   COUNT   CONTROLLER
-        > example.com/clean     1       probably widget-operator, which runs: deployment.apps/widget-operator -n system is ready
+        > example.com/clean     1       widget-operator, which runs: deployment.apps/widget-operator -n system is ready
         >
         > STAGE   WHAT                             COUNT   OBJECTS
         > 1       objects that need a controller   1       Widget
@@ -213,7 +213,7 @@ fn stranded_objects_stop_it_unless_included_or_accepted() {
         > Widget       1       shop/a
         >
         > WAITS FOR FINALIZER   COUNT   CONTROLLER
-        > example.com/clean     1       probably widget-operator, which runs: deployment.apps/widget-operator -n system is ready
+        > example.com/clean     1       widget-operator, which runs: deployment.apps/widget-operator -n system is ready
         >
         > STAGE   WHAT                             COUNT   OBJECTS
         > 1       objects that need a controller   1       Widget
