@@ -270,12 +270,12 @@ fn x1b_deleted_refuses_bad_input_with_advice() {
         $ deleted
         > Found no such deletion in the recent past.
         >
-        > The API server remembers at least the last 3d; an earlier deletion may have expired. A journal of gc-daemon would reach further, but no running pod of gc-daemon was found
+        > The API server remembers at least the last 3d; an earlier deletion may have expired. The journal of gc-daemon was not read: no running pod of gc-daemon was found
         > exit status 0
         $ deleted --daemon-namespace tools
         > Found no such deletion in the recent past.
         >
-        > The API server remembers at least the last 3d; an earlier deletion may have expired. A journal of gc-daemon would reach further, but no running pod of gc-daemon was found in the namespace tools
+        > The API server remembers at least the last 3d; an earlier deletion may have expired. The journal of gc-daemon was not read: no running pod of gc-daemon was found in the namespace tools
         > exit status 0
         $ deleted --because shop
         > error: --because "shop" names no object; write TYPE/NAME
@@ -293,7 +293,7 @@ fn x1b_deleted_refuses_bad_input_with_advice() {
         $ deleted
         > Found no such deletion in the recent past.
         >
-        > The API server remembers at least the last 3d; an earlier deletion may have expired. A journal of gc-daemon would reach further, but cannot search for gc-daemon: the server answered 403 Forbidden: pods is forbidden: User "alice" cannot list resource "pods"
+        > The API server remembers at least the last 3d; an earlier deletion may have expired. The journal of gc-daemon was not read: cannot search for gc-daemon: the server answered 403 Forbidden: pods is forbidden: User "alice" cannot list resource "pods"
         >
         > Not read, because you may not list them: pods.
         > exit status 0
@@ -307,7 +307,7 @@ fn x1b_daemon_outside_of_pods_is_named() {
         $ deleted
         > Found no such deletion in the recent past.
         >
-        > The API server remembers at least the last 3d; an earlier deletion may have expired. A journal of gc-daemon would reach further, but no running pod of gc-daemon was found, but its Lease is held by an instance on master-1. On that machine, add --daemon=http://127.0.0.1:10262, unless --metrics-bind-address names another address. On any other, first run this in a second terminal: ssh -N -L 10262:127.0.0.1:10262 master-1
+        > The API server remembers at least the last 3d; an earlier deletion may have expired. The journal of gc-daemon was not read: no running pod of gc-daemon was found, but its Lease is held by an instance on master-1. On that machine, add --daemon=http://127.0.0.1:10262, unless --metrics-bind-address names another address. On any other, first run this in a second terminal: ssh -N -L 10262:127.0.0.1:10262 master-1
         > exit status 0
         $ why cm/gone
         > error: configmaps "gone" does not exist in the namespace "shop"; to find out why it was deleted, add --daemon with the address of gc-daemon (no running pod of gc-daemon was found, but its Lease is held by an instance on master-1). On that machine, add --daemon=http://127.0.0.1:10262, unless --metrics-bind-address names another address. On any other, first run this in a second terminal: ssh -N -L 10262:127.0.0.1:10262 master-1
@@ -317,21 +317,21 @@ fn x1b_daemon_outside_of_pods_is_named() {
         $ deleted
         > Found no such deletion in the recent past.
         >
-        > The API server remembers at least the last 3d; an earlier deletion may have expired. A journal of gc-daemon would reach further, but no running pod of gc-daemon was found
+        > The API server remembers at least the last 3d; an earlier deletion may have expired. The journal of gc-daemon was not read: no running pod of gc-daemon was found
         > exit status 0
         ---
         lease default/gc-daemon 1s master-1_0123456789abcdef
         $ deleted
         > Found no such deletion in the recent past.
         >
-        > The API server remembers at least the last 3d; an earlier deletion may have expired. A journal of gc-daemon would reach further, but no running pod of gc-daemon was found
+        > The API server remembers at least the last 3d; an earlier deletion may have expired. The journal of gc-daemon was not read: no running pod of gc-daemon was found
         > exit status 0
         ---
         lease kube-system/gc-daemon 1s -v_0123456789abcdef
         $ deleted
         > Found no such deletion in the recent past.
         >
-        > The API server remembers at least the last 3d; an earlier deletion may have expired. A journal of gc-daemon would reach further, but no running pod of gc-daemon was found
+        > The API server remembers at least the last 3d; an earlier deletion may have expired. The journal of gc-daemon was not read: no running pod of gc-daemon was found
         > exit status 0
     "#]]);
 }
@@ -379,32 +379,32 @@ fn x1b_deleted_begins_with_claims_and_their_volumes() {
     deleted_volumes(
         "",
         &expect![[r#"
-        GET /debug/journal/deleted?since=3600&namespace=shop
-        gc-daemon knows of no deletion in the namespace shop since 2026-12-19T22:00:00Z. To look further back, use --since.
+            GET /debug/journal/deleted?since=3600&namespace=shop
+            gc-daemon knows of no deletion in the namespace shop since 2026-12-19T22:00:00Z. To look further back, use --since.
 
-        Claims and volumes that are gone: 3
-          persistentvolumeclaim/uploads   deleted at 2026-12-19T22:10:05Z, with namespace/shop
-            persistentvolume/pvc-1        destroyed, with its disk
-          persistentvolumeclaim/cache     deleted at 2026-12-19T22:10:05Z
-            persistentvolume/pvc-2        gone; its disk may be destroyed
-          persistentvolumeclaim/unbound   deleted at 2026-12-19T22:10:05Z; no volume of it is known
+            Claims and volumes that are gone: 3
+              persistentvolumeclaim/uploads   deleted at 2026-12-19T22:10:05Z, with namespace/shop
+                persistentvolume/pvc-1        destroyed, with its disk
+              persistentvolumeclaim/cache     deleted at 2026-12-19T22:10:05Z
+                persistentvolume/pvc-2        gone; its disk may be destroyed
+              persistentvolumeclaim/unbound   deleted at 2026-12-19T22:10:05Z; no volume of it is known
 
-        Volumes that can still be saved: 2
-          persistentvolumeclaim/orders   terminating since 2026-12-19T22:10:05Z
-            persistentvolume/nfs         its reclaim policy is Delete
-          persistentvolumeclaim/logs     not deleted
-            persistentvolume/pvc-3       terminating since 2026-12-19T22:10:05Z; its reclaim policy is Delete
+            Volumes that can still be saved: 2
+              persistentvolumeclaim/orders   terminating since 2026-12-19T22:10:05Z
+                persistentvolume/nfs         its reclaim policy is Delete
+              persistentvolumeclaim/logs     not deleted
+                persistentvolume/pvc-3       terminating since 2026-12-19T22:10:05Z; its reclaim policy is Delete
 
-          Keep the data   kubectl patch pv nfs pvc-3 -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'
+              Keep the data   kubectl patch pv nfs pvc-3 -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"},"metadata":{"annotations":{"gc-daemon/keep-for":null}}}'
 
-        Claims and volumes whose data is not at risk: 2
-          persistentvolumeclaim/archive   terminating since 2026-12-19T22:10:05Z
-            persistentvolume/kept         its reclaim policy is Retain
-          persistentvolumeclaim/pending   terminating since 2026-12-19T22:10:05Z; it has no volume
+            Claims and volumes whose data is not at risk: 2
+              persistentvolumeclaim/archive   terminating since 2026-12-19T22:10:05Z
+                persistentvolume/kept         its reclaim policy is Retain
+              persistentvolumeclaim/pending   terminating since 2026-12-19T22:10:05Z; it has no volume
 
-        2 more claims and volumes are not named above; select fewer with -n or --since.
-        exit status 0
-    "#]],
+            2 more claims and volumes are not named above; select fewer with -n or --since.
+            exit status 0
+        "#]],
     );
 }
 
@@ -413,30 +413,30 @@ fn x1b_deleted_does_not_guess_hidden_reclaim_policies() {
     deleted_volumes(
         "forbidden persistentvolumes",
         &expect![[r#"
-        GET /debug/journal/deleted?since=3600&namespace=shop
-        gc-daemon knows of no deletion in the namespace shop since 2026-12-19T22:00:00Z. To look further back, use --since.
+            GET /debug/journal/deleted?since=3600&namespace=shop
+            gc-daemon knows of no deletion in the namespace shop since 2026-12-19T22:00:00Z. To look further back, use --since.
 
-        Claims and volumes that are gone: 3
-          persistentvolumeclaim/uploads   deleted at 2026-12-19T22:10:05Z, with namespace/shop
-            persistentvolume/pvc-1        destroyed, with its disk
-          persistentvolumeclaim/cache     deleted at 2026-12-19T22:10:05Z
-            persistentvolume/pvc-2        gone; its disk may be destroyed
-          persistentvolumeclaim/unbound   deleted at 2026-12-19T22:10:05Z; no volume of it is known
+            Claims and volumes that are gone: 3
+              persistentvolumeclaim/uploads   deleted at 2026-12-19T22:10:05Z, with namespace/shop
+                persistentvolume/pvc-1        destroyed, with its disk
+              persistentvolumeclaim/cache     deleted at 2026-12-19T22:10:05Z
+                persistentvolume/pvc-2        gone; its disk may be destroyed
+              persistentvolumeclaim/unbound   deleted at 2026-12-19T22:10:05Z; no volume of it is known
 
-        Volumes that can still be saved: 4
-          persistentvolumeclaim/archive   terminating since 2026-12-19T22:10:05Z; its volume is unknown, because volumes cannot be listed
-          persistentvolumeclaim/orders    terminating since 2026-12-19T22:10:05Z; its volume is unknown, because volumes cannot be listed
-          persistentvolumeclaim/pending   terminating since 2026-12-19T22:10:05Z; its volume is unknown, because volumes cannot be listed
-          persistentvolumeclaim/logs      not deleted
-            persistentvolume/pvc-3        terminating since 2026-12-19T22:10:05Z; its reclaim policy cannot be read
+            Volumes that can still be saved: 4
+              persistentvolumeclaim/archive   terminating since 2026-12-19T22:10:05Z; its volume is unknown, because volumes cannot be listed
+              persistentvolumeclaim/orders    terminating since 2026-12-19T22:10:05Z; its volume is unknown, because volumes cannot be listed
+              persistentvolumeclaim/pending   terminating since 2026-12-19T22:10:05Z; its volume is unknown, because volumes cannot be listed
+              persistentvolumeclaim/logs      not deleted
+                persistentvolume/pvc-3        terminating since 2026-12-19T22:10:05Z; its reclaim policy cannot be read
 
-          Keep the data   kubectl patch pv pvc-3 -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'
-          Keep the data   kubectl patch pv $(kubectl get pvc archive -n shop) -p PATCH
-          Keep the data   kubectl patch pv $(kubectl get pvc orders -n shop) -p PATCH
-          Keep the data   kubectl patch pv $(kubectl get pvc pending -n shop) -p PATCH
+              Keep the data   kubectl patch pv pvc-3 -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"},"metadata":{"annotations":{"gc-daemon/keep-for":null}}}'
+              Keep the data   kubectl patch pv $(kubectl get pvc archive -n shop) -p PATCH
+              Keep the data   kubectl patch pv $(kubectl get pvc orders -n shop) -p PATCH
+              Keep the data   kubectl patch pv $(kubectl get pvc pending -n shop) -p PATCH
 
-        2 more claims and volumes are not named above; select fewer with -n or --since.
-        exit status 0
-    "#]],
+            2 more claims and volumes are not named above; select fewer with -n or --since.
+            exit status 0
+        "#]],
     );
 }

@@ -64,10 +64,14 @@ fn x10_volume_of_a_terminating_claim_can_be_saved() {
     let site =
         Site::new("disk shop/data Delete\nuses pod/db @shop data\ndelete persistentvolumeclaim/data @shop");
     expect![[r#"
+
+        These volumes still exist, but their data goes with their claims, or soon after:
+          persistentvolume/disk-data   of the claim data -n shop
+        With the policy Retain, a volume stays. It gets its policy back when the saved claim is restored.
         Create 1 object
           PersistentVolumeClaim   -n shop   data
           persistentvolumeclaim/data: waits until the old object of this name is deleted
-          Warning: persistentvolumeclaim/data: gets a new volume without the old data: persistentvolume/disk-data still exists, but its policy destroys it; to keep it, run this at once, before the restore: kubectl patch persistentvolume/disk-data -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
+          Warning: persistentvolumeclaim/data: gets a new volume without the old data: persistentvolume/disk-data still exists, but its policy destroys it; to keep it, run this at once, before the restore: kubectl patch persistentvolume/disk-data -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"},"metadata":{"annotations":{"gc-daemon/keep-for":null}}}' --kubeconfig=KUBECONFIG
         error: nothing was restored; to go on without a question, add --yes
         exit status 3
     "#]].assert_eq(&restore(&site, &json!({}), ""));

@@ -395,12 +395,18 @@ fn claims_take_only_their_own_retained_volumes() {
         saved {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: e}, spec: {volumeName: saved}}
         saved {apiVersion: v1, kind: PersistentVolume, metadata: {name: saved}, spec: {persistentVolumeReclaimPolicy: Retain, claimRef: {namespace: shop, name: e, uid: old}}}
         $ restore -f DIR/dump.yaml --yes
+        >
+        > These volumes still exist, but their data goes with their claims, or soon after:
+        >   persistentvolume/doomed   of the claim c -n shop
+        > With the policy Retain, a volume stays. It gets its policy back when the saved claim is restored.
+        >
+        > Retained persistentvolume/doomed. Its claim was gone already, so the deletion of its disk may have begun.
         > Create 5 objects
         >   PersistentVolume                  saved
         >   PersistentVolumeClaim   -n shop   b, c, d and 1 more
+        >   persistentvolumeclaim/c: bound to persistentvolume/doomed again
         >   persistentvolumeclaim/e: bound to persistentvolume/saved again
         >   Warning: persistentvolumeclaim/d: gets a new volume without the old data: persistentvolume/destroyed is gone
-        >   Warning: persistentvolumeclaim/c: gets a new volume without the old data: persistentvolume/doomed still exists, but its policy destroys it; to keep it, run this at once, before the restore: kubectl patch persistentvolume/doomed -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
         >   Warning: persistentvolumeclaim/b: gets a new volume without the old data: persistentvolume/taken belongs to the claim other/b
         >
         > Already in the cluster: 2 objects
@@ -415,7 +421,7 @@ fn claims_take_only_their_own_retained_volumes() {
         get persistentvolumes taken /spec/claimRef
         > {"name":"b","namespace":"other","uid":"other"}
         get persistentvolumes doomed /spec/claimRef
-        > {"name":"c","namespace":"shop","uid":"old"}
+        > {"name":"c","namespace":"shop"}
         get persistentvolumes saved /spec/claimRef
         > {"name":"e","namespace":"shop"}
         get persistentvolumeclaims b /spec/volumeName

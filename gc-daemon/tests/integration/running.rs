@@ -58,10 +58,13 @@ fn r2_metrics_have_kube_controller_managers_names() {
         gc_dry_run_writes_total counter
         gc_events_dropped_total counter
         gc_failing_objects gauge
+        gc_freed_volumes_total counter
         gc_graph_bytes gauge
         gc_graph_nodes gauge
         gc_held_cascades gauge
         gc_journal_file_lost_entries_total counter
+        gc_kept_volume_bytes gauge
+        gc_kept_volumes gauge
         gc_kind_synced gauge
         gc_kinds_missing gauge
         gc_large_cascades gauge
@@ -72,6 +75,8 @@ fn r2_metrics_have_kube_controller_managers_names() {
         gc_observed_deletions_total counter
         gc_orphaning_owners_waiting gauge
         gc_requests_total counter
+        gc_trash_bytes gauge
+        gc_trash_unrecorded_resources gauge
         gc_unanswering_resources gauge
         gc_watch_cache_stalled gauge
         gc_watch_failures_total counter

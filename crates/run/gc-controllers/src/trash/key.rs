@@ -22,7 +22,8 @@ impl Source {
     /// `secret` is `NAMESPACE/NAME`.
     pub(super) fn read(&mut self, context: &Context, secret: &str) -> Option<PublicKey> {
         let (namespace, name) = secret.split_once('/')?;
-        let resource = Arc::new(ApiResource::new("", "v1", "secrets", "Secret"));
+        let resource =
+            Arc::new(ApiResource { namespaced: true, ..ApiResource::new("", "v1", "secrets", "Secret") });
         let result =
             read_or_create(context, &Target { resource, namespace: namespace.into(), name: name.into() });
         let problem = result.as_ref().err().cloned().unwrap_or_default();
