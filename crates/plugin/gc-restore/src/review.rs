@@ -99,7 +99,8 @@ fn differences(
     }
     if let Some(volume) = volume_of(item)
         .filter(|key| matches!(view.live.get(key), Seen::Absent) && view.restored(key).is_none())
-        && lost.iter().any(|field| field == "spec.volumeName")
+        && live["spec"]["volumeName"] != volume.name
+        && !is_named("VolumeLost")
     {
         remarks.push(Remark::warning("VolumeLost", format!("does not have the old data: {volume} is gone")));
     }

@@ -5,6 +5,7 @@ address() { echo "http://$(grep -o '"metricsBindAddress":"[^"]*' ../first.log | 
 has_policy() { has "pv/$ns-old" .spec.persistentVolumeReclaimPolicy "$1"; }
 has_count() { [[ $(k get "$1" -o name | grep -c /n) == "$2" ]]; }
 records() { grep -qs "\"$2\":{\"version\":[1-9]" "../$1/state.json"; }
+has_finished() { ! records "$@"; }
 kept_claim() { begin; claim old; soon has_policy Retain; }
 
 key() {
@@ -35,6 +36,8 @@ many--before() {
     widgets n{1..1000}
     soon records first "widgets.$ns.example"
     k delete "crd/widgets.$ns.example"
+    # The events go with the definition, so a kill before the next write would leave a gap.
+    soon has_finished first "widgets.$ns.example"
 }
 
 many--after() {
