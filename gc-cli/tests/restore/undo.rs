@@ -105,7 +105,7 @@ fn inventory_comes_back_with_its_holder() {
          cm/listed @other\ncm/bystander @shop"
     ));
     let send = |request: Request| {
-        assert!(lab.front.with(|server| server.handle(Timestamp::now(), &request).code) < 300)
+        assert!(lab.front.with(|server| server.handle(Timestamp::now(), &request).code) < 300);
     };
     let status = json!({"status": {"inventory": {"entries": [{"id": "other_listed__ConfigMap"}]}}});
     send(Request::merge_patch(&format!("{path}/app/status"), &status));

@@ -99,6 +99,12 @@ impl Client {
             let page: Page = serde_json::from_slice(&body).map_err(|cause| invalid(cause.to_string()))?;
             let version = page.metadata.version.and_then(|version| version.parse().ok());
             if query.version.is_some() && version != query.version {
+                if !query.name.is_empty() {
+                    // Kubernetes 1.17 ignores the version in a list of one name.
+                    let is_named = |object: &Value| object["metadata"]["name"] == query.name;
+                    let mut sink = |object| Some(object).filter(is_named).into_iter().for_each(&mut *sink);
+                    return self.list_selected(resource, ListQuery { name: "", ..query }, &mut sink);
+                }
                 return Err(invalid("the server does not list earlier versions".into()));
             }
             for mut object in page.items.unwrap_or_default() {

@@ -115,7 +115,7 @@ impl World {
             }
             Event::KeepForGood => self.keep(&serde_json::from_str(RETAIN_PATCH).unwrap_or_default()),
             Event::KeepForPlugin if Reclaim::of(&self.volume).destroys_data() => {
-                self.keep(&KeptVolume::retain(&self.volume))
+                self.keep(&KeptVolume::retain(&self.volume));
             }
             Event::Protect => self.keep(&json!({"metadata": {"labels": {"gc-daemon/protected": "True"}}})),
             Event::DeleteClaim | Event::Reserve | Event::Bind | Event::KeepForPlugin => {}

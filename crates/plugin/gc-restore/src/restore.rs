@@ -178,7 +178,7 @@ impl Restore {
         match result {
             Ok(()) => history.done = Some(Action::Update),
             Err(cause) => {
-                history.failure = Some(Remark::warning("NotReplaced", format!("not replaced: {cause}")))
+                history.failure = Some(Remark::warning("NotReplaced", format!("not replaced: {cause}")));
             }
         }
     }

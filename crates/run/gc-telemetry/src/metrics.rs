@@ -127,9 +127,8 @@ impl Metrics {
         let durations = Family::new_with_constructor(request_duration as fn() -> Histogram);
         let request_duration =
             register(&mut registry, "rest_client_request_duration_seconds", help, durations);
-        let clients = Clients::default();
+        let (clients, watch_lag) = (Clients::default(), WatchLag::default());
         registry.register_collector(Box::new(clients.clone()));
-        let watch_lag = WatchLag::default();
         let help = "Seconds from the server's answer to a delete of this program until a watch had shown it to the graph";
         register(&mut registry, "gc_watch_lag_seconds", help, watch_lag.histogram());
         let help = "1 if this instance holds the Lease with this name, else 0";

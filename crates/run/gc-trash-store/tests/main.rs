@@ -84,7 +84,7 @@ fn secret_with_data_gets_no_new_key() {
 fn no_gap_is_forgotten() {
     let mut state = State::new(0);
     (0..500).for_each(|number| {
-        state.add_gap(Gap::of_resource(&number.to_string(), number * 10, number * 10, "x"))
+        state.add_gap(Gap::of_resource(&number.to_string(), number * 10, number * 10, "x"));
     });
     let is_covered = |number: i64| {
         let has_name = |gap: &Gap| gap.resources.is_empty() || gap.resources.contains(&number.to_string());

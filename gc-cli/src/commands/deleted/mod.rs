@@ -38,6 +38,10 @@ pub(crate) fn run(
         },
     };
     let mut deletions = read_all(&daemon, &flags.since.parameter, &filters)?;
+    let has_no_collector = || daemon.flag("controllers").is_some_and(|list| list.contains("-garbage"));
+    if deletions.objects.is_empty() && has_no_collector() {
+        return recent::run(cluster, flags, "this instance runs no garbage collector", out).map(|()| false);
+    }
     let causes = deletions.causes.iter_mut().map(|cause| &mut cause.object);
     causes.chain(&mut deletions.objects).for_each(|object| complete_type(cluster, object));
     deletions.objects.sort_by_key(|object| object.time);

@@ -107,7 +107,7 @@ impl<'a> Plan<'a> {
         );
         match self.source {
             Some(saved) => {
-                out.advise(&format!("{text} run:"), &format!("{} --replace", saved.undo_command(out.style)))
+                out.advise(&format!("{text} run:"), &format!("{} --replace", saved.undo_command(out.style)));
             }
             None if self.settings.replace => out.tell(&format!("{text} run this command again.")),
             None => out.tell(&format!("{text} add --replace.")),

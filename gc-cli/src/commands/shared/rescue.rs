@@ -88,20 +88,23 @@ impl Change for Rescue {
     const DONE: &'static str = "retained";
     type Result = ();
 
-    fn show(&self, _: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
+    fn show(&self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
         out.paragraph("These volumes still exist, but their data goes with their claims, or soon after:")?;
         let row = |volume: &Value| {
             let [namespace, name] =
                 ["namespace", "name"].map(|key| volume["spec"]["claimRef"][key].as_str().unwrap_or("-"));
+            let kept = Reprieve::of(volume)
+                .map(|it| format!("kept until {}", it.countdown_at(volume, cluster.now_s()).until()));
             vec![
                 format!("persistentvolume/{}", name_of(volume)),
                 format!("of the claim {name} -n {namespace}"),
+                kept.unwrap_or_default(),
             ]
         };
         out.table("  ", &Vec::from_iter(self.volumes.iter().map(row)))?;
         Ok(out.lines(
             "",
-            "With the policy Retain, a volume stays. It gets its policy back when the saved claim is restored.",
+            "A volume that this command retains stays. It gets its policy back when the saved claim is restored.",
         )?)
     }
 
@@ -135,7 +138,7 @@ impl Change for Rescue {
             let was_kept = Reprieve::of(volume).is_some();
             match retain(cluster, sender, &target, volume) {
                 Ok(()) if was_kept || volume["status"]["phase"] == "Bound" => {
-                    out.tell(&format!("Retained {name}."))
+                    out.tell(&format!("Retained {name}."));
                 }
                 Ok(()) => out.tell(&format!(
                     "Retained {name}. Its claim was gone already, so the deletion of its disk may have begun."

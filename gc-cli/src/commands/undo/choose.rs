@@ -185,7 +185,10 @@ fn ask<'a>(
             Some(chosen) if Intent::Named.means_all(&chosen) => return Ok(chosen),
             Some(_) => out.lines("", "Two of these have the same name, and only one can come back.")?,
             None => {
-                out.lines("", &format!("The numbers go from 1 to {}. An empty line quits.", deletions.len()))?
+                out.lines(
+                    "",
+                    &format!("The numbers go from 1 to {}. An empty line quits.", deletions.len()),
+                )?;
             }
         }
     }

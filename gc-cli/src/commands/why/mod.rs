@@ -11,7 +11,9 @@ use std::path::PathBuf;
 use gc_client::Error;
 use gc_core::Target;
 use gc_core::explain::ObjectHistory;
+use gc_loss::{RETAIN_PATCH, Reprieve};
 use gc_why::{Answer, Diagnosis, Facts, ObjectId, Question, Subject};
+use serde_json::Value;
 
 use self::journal::Deleted;
 use self::print::print;
@@ -22,6 +24,7 @@ use crate::cluster::daemon::Daemon;
 use crate::commands::shared::diagnosis::{diagnose_with_backlog, new_facts};
 use crate::output::failure::{Failure, Kind};
 use crate::output::report::Report;
+use crate::output::style::Style;
 use crate::select::selector::{Selected, select};
 
 #[derive(Debug, clap::Args)]
@@ -49,7 +52,7 @@ pub(crate) fn why(
 ) -> Result<bool, Failure> {
     cluster.daemon = flags.daemon.as_deref().filter(|url| !url.is_empty()).map(Daemon::new).transpose()?;
     let mut facts = new_facts(cluster);
-    let mut earlier: Vec<Option<String>> = Vec::new();
+    let mut notes: Vec<Option<String>> = Vec::new();
     let (subjects, missing): (Vec<Subject>, _) = match select(cluster, &flags.objects, out) {
         Ok(selection) => {
             out.has_items = cluster.selects_many;
@@ -57,7 +60,12 @@ pub(crate) fn why(
                 let created_s = object.as_ref().and_then(|it| ObjectHistory::new(it).created_s);
                 let ask =
                     |created_s| journal::earlier_object(cluster, connection, target, &meta.uid, created_s);
-                earlier.push(created_s.filter(|_| out.format == Format::Text).and_then(ask));
+                let is_text = out.format == Format::Text;
+                let kept = object
+                    .as_ref()
+                    .filter(|_| is_text)
+                    .and_then(|object| kept_until(cluster, object, out.style));
+                notes.push(kept.or_else(|| created_s.filter(|_| is_text).and_then(ask)));
             }
             let subjects = selection.found.into_iter().map(|it| existing(cluster, it, &mut facts));
             (subjects.collect(), selection.missing)
@@ -84,7 +92,7 @@ pub(crate) fn why(
     let (found, gone) = diagnoses.split_at(diagnoses.len() - missing.len());
     for (index, diagnosis) in found.iter().enumerate() {
         print(diagnosis, out.style.for_diagnosis(), out)?;
-        if let Some(Some(line)) = earlier.get(index) {
+        if let Some(Some(line)) = notes.get(index) {
             writeln!(out, "\n{line}")?;
         }
     }
@@ -126,6 +134,17 @@ pub(crate) fn stuck(
     let diagnoses = diagnose_with_backlog(cluster, connection, &mut facts, &[subject], out)?;
     diagnoses.iter().try_for_each(|it| print(it, out.style.for_diagnosis(), out))?;
     Ok(diagnoses.iter().any(Diagnosis::needs_attention))
+}
+
+/// The warning for a released volume that the trash will destroy, although it shows the policy Retain.
+fn kept_until(cluster: &Cluster, volume: &Value, style: &Style) -> Option<String> {
+    let is_due = volume["status"]["phase"] == "Released" && volume["metadata"]["deletionTimestamp"].is_null();
+    let until = Reprieve::of(volume).filter(|_| is_due)?.countdown_at(volume, cluster.now_s()).until();
+    let (name, flags) = (gc_why::shell_word(volume["metadata"]["name"].as_str()?), &style.cluster_flags);
+    Some(format!(
+        "But it is kept only until {until}. Then gc-daemon has it deleted, with its data. To keep it for good:\n  \
+         kubectl patch pv {name} -p '{RETAIN_PATCH}'{flags}"
+    ))
 }
 
 fn existing(cluster: &Cluster, Selected { target, meta, object }: Selected, facts: &mut Facts) -> Subject {

@@ -59,7 +59,7 @@ fn read_or_create(context: &Context, target: &Target) -> Result<Option<PublicKey
         PrivateKey::complete(&secret).ok_or("it has other data; name an empty one in --trash-key-secret")?;
     match send_merge_patch(context, target, &patch.to_string(), "").reply {
         Reply::Object(_) => {
-            info!("the key of the trash is in the Secret {namespace}/{name}; keep a copy of it")
+            info!("the key of the trash is in the Secret {namespace}/{name}; keep a copy of it");
         }
         Reply::DryRun => {
             let key = PrivateKey::of_secret(&secret)

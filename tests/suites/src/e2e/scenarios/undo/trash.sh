@@ -19,6 +19,8 @@ later--before() {
     gc '[02]' preview delete "namespace/$ns"; said "kept until"
     k delete secret old
     k delete namespace "$ns"
+    soon has "pv/$ns-old" .status.phase Released
+    gc '[02]' why "pv/$ns-old"; said "kept only until"
 }
 
 later--after() {
