@@ -398,7 +398,7 @@ fn claims_take_only_their_own_retained_volumes() {
         >
         > These volumes still exist, but their data goes with their claims, or soon after:
         >   persistentvolume/doomed   of the claim c -n shop
-        > With the policy Retain, a volume stays. It gets its policy back when the saved claim is restored.
+        > A volume that this command retains stays. It gets its policy back when the saved claim is restored.
         >
         > Retained persistentvolume/doomed. Its claim was gone already, so the deletion of its disk may have begun.
         > Create 5 objects
