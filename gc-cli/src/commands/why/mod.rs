@@ -97,14 +97,14 @@ pub(crate) fn why(
         }
     }
     for ((target, error), diagnosis) in missing.into_iter().zip(gone) {
+        // A snapshot cannot repeat what the past says.
+        let reads_past = cluster.daemon.is_none() && flags.snapshot.is_none() && !diagnosis.has_cause();
         // Without `--daemon`, each look at the journal starts `kubectl port-forward`, which is too slow for many.
         let told = match cluster.selects_many && cluster.daemon.is_none() {
             true => Err(error.into()),
             false => journal::why_it_was_deleted(cluster, &Deleted::Named(&target), connection, out).or_else(
                 |failure| {
-                    cluster
-                        .daemon
-                        .is_none()
+                    reads_past
                         .then(|| recent::why_it_was_deleted(cluster, &target, out))
                         .flatten()
                         .ok_or(failure)
