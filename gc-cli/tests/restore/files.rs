@@ -213,7 +213,12 @@ fn many_objects_are_saved_with_lists() {
     let lab = Lab::new(&format!("cm/owner @shop\n{dependents}"));
     assert!(lab.run("delete cm/owner --yes --save DIR").contains("Saved 1201 objects"));
     let reads = lab.front.with(|server| {
-        server.requests().filter(|it| it.method == Method::Get && it.target.contains("/configmaps")).count()
+        server
+            .requests()
+            .filter(|it| it.method == Method::Get && it.target.contains("/configmaps"))
+            // The search for the oldest version lists a name that no object has.
+            .filter(|it| !it.target.contains("kubectl-gc-probe"))
+            .count()
     });
-    assert!(reads < 40, "{reads}");
+    assert!(reads < 20, "{reads}");
 }

@@ -11,7 +11,7 @@ use crate::claim::{Claim, text};
 /// How often the time that was waited is written to the volume. A restart loses at most this much.
 const CHECKPOINT_S: i64 = 900;
 /// How soon a volume is looked at again if its claim prevents a change. No watch shows the claim.
-const CLAIM_AGAIN: Duration = Duration::from_secs(60);
+const CLAIM_RECHECK_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The values of the flags.
 #[derive(Clone, Debug)]
@@ -70,7 +70,7 @@ pub fn needs_claim(settings: &Settings, volume: &Value) -> bool {
     }
 }
 
-/// Decides from one look.
+/// Decides from one read of a volume and its claim.
 pub fn decide(settings: &Settings, look: &Look<'_>) -> Decision {
     let volume = look.volume;
     let is_terminating = !volume["metadata"]["deletionTimestamp"].is_null();
@@ -121,7 +121,7 @@ fn bound(settings: &Settings, Look { volume, claim, .. }: &Look<'_>, reprieve: R
         (0, Claim::Live | Claim::Precious | Claim::Scratch) => {
             patch(Change::PutBack, volume, Some("Delete"), &no_marks())
         }
-        (0, Claim::Unknown | Claim::Absent | Claim::Unsettled) => Decision::Wait(CLAIM_AGAIN),
+        (0, Claim::Unknown | Claim::Absent | Claim::Unsettled) => Decision::Wait(CLAIM_RECHECK_INTERVAL),
         (period_s, _) if period_s == reprieve.period_s && !has_countdown => Decision::Leave,
         _ => patch(Change::Annotate, volume, None, &marks(settings, volume)),
     }
@@ -138,7 +138,7 @@ fn released(&Look { volume, claim, server_time_s, waited }: &Look<'_>, reprieve:
     let left_s = recorded_s.saturating_sub(seconds(waited)).max(0);
     match left_s.max(until_s - server_time_s) {
         0 if claim == Claim::Absent => patch(Change::Free, volume, Some("Delete"), &no_marks()),
-        0 => Decision::Wait(CLAIM_AGAIN),
+        0 => Decision::Wait(CLAIM_RECHECK_INTERVAL),
         _ if CHECKPOINT_S <= recorded_s - left_s => record(Change::Annotate, Countdown { until_s, left_s }),
         wait_s => Decision::Wait(Duration::from_secs(wait_s.min(CHECKPOINT_S).unsigned_abs())),
     }

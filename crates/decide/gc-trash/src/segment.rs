@@ -65,7 +65,7 @@ impl Segment {
 /// The bounds of a trash.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// Entries are kept at least this long, if there is room.
+    /// Entries are kept at least this long, unless the size limit is reached.
     pub age_s: i64,
     /// The size of all files together.
     pub bytes: u64,

@@ -68,7 +68,7 @@ pub(crate) fn newcomer(view: &View<'_>, item: &Item, volumes: &[Value]) -> Optio
 fn of_data(item: &Item, live: &Value, target: &Target) -> Option<Replacement> {
     let saved = &item.object;
     // An old token is not valid, and an old record of Helm does not describe what is installed now.
-    let is_current = token_account(item).is_some() || label(saved, "owner") == Some("helm");
+    let is_saved_obsolete = token_account(item).is_some() || label(saved, "owner") == Some("helm");
     let mut patch = patch_for(live);
     for field in ["data", "binaryData"] {
         let keys = [saved, live]
@@ -79,7 +79,7 @@ fn of_data(item: &Item, live: &Value, target: &Target) -> Option<Replacement> {
             set(&mut patch, &[field, key], saved[field][key].clone());
         }
     }
-    if is_current || patch == patch_for(live) {
+    if is_saved_obsolete || patch == patch_for(live) {
         return None;
     }
     Some(if live["immutable"] == true || live["type"] != saved["type"] {
