@@ -37,7 +37,7 @@ pub fn run(mut command: Command) -> Result<ExitStatus> {
 }
 
 /// Replaces this process with a build of itself in the profile `simulation`, which optimizes the crates under test and
-/// builds faster than `release`. This function returns only if cargo cannot be started.
+/// builds faster than `dist`. This function returns only if cargo cannot be started.
 pub fn run_optimized() -> Failure {
     eprintln!("building the suites with the profile simulation");
     let mut command = cargo(&["run", "--quiet", "--profile", "simulation", "--package", "suites", "--"]);
@@ -66,19 +66,19 @@ pub fn build_cli() -> Result<PathBuf> {
     build("dev", "gc-cli", "--bin", "kubectl-gc")
 }
 
-/// Builds gc-daemon in release mode and returns the path of the binary.
+/// Builds gc-daemon as for a release and returns the path of the binary.
 pub fn build_release_daemon() -> Result<PathBuf> {
-    build("release", "gc-daemon", "--bin", "gc-daemon")
+    build("dist", "gc-daemon", "--bin", "gc-daemon")
 }
 
-/// Builds kubectl-gc in release mode and returns the path of the binary.
+/// Builds kubectl-gc as for a release and returns the path of the binary.
 pub fn build_release_cli() -> Result<PathBuf> {
-    build("release", "gc-cli", "--bin", "kubectl-gc")
+    build("dist", "gc-cli", "--bin", "kubectl-gc")
 }
 
 /// Builds the example program that measures gc-queue, and returns the path of the binary.
 pub fn build_queue_example() -> Result<PathBuf> {
-    build("release", "gc-queue", "--example", "speed")
+    build("dist", "gc-queue", "--example", "speed")
 }
 
 fn build(profile: &str, package: &str, kind: &str, name: &str) -> Result<PathBuf> {
