@@ -2,7 +2,7 @@
 #
 #   kubectl apply -f deploy/rbac.yaml -f deploy/deployment.yaml
 #
-# Before you apply it, set `image` to an image that your nodes can pull. deploy/Dockerfile builds it.
+# Before you apply it, set `image` to the image of a release, or to one that you built with deploy/Dockerfile.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -55,7 +55,8 @@ spec:
           type: RuntimeDefault
       containers:
       - name: gc-daemon
-        image: gc-daemon:0.1.0
+        # Invalid on purpose: with a valid tag, the node would pull this name from Docker Hub, where it is not ours.
+        image: gc-daemon:{set-your-image}
         # To see what gc-daemon would delete while the built-in garbage collector still runs, add --dry-run.
         # --cascade-limit holds deletions until you decide, also intended ones: see docs/holds.md.
         args: ["--secure-port=10263"]

@@ -4,6 +4,8 @@
 # gives gc-daemon the same priority in the namespace that `subjects` names. Set it to yours:
 #
 #   kubectl apply -f deploy/flowschema.yaml
+#
+# On Kubernetes 1.23 to 1.28, change the version below to v1beta2.
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: FlowSchema
 metadata:

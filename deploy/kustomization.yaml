@@ -1,8 +1,7 @@
-# The Kustomize base. It contains gc-daemon as a Deployment, with its permissions:
+# The Kustomize base. It contains gc-daemon as a Deployment, with its permissions. Your overlay must name the image:
 #
-#   kubectl apply -k deploy
-#
-# To change something, such as the image, write an overlay. docs/guide.md has an example.
+#   images:
+#   - {name: gc-daemon, newName: REGISTRY/gc-daemon, newTag: VERSION}
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

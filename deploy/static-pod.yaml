@@ -6,6 +6,7 @@
 #   install -o 65532 -m 0400 KUBECONFIG /etc/kubernetes/gc-daemon.conf
 #   install -m 0600 deploy/static-pod.yaml /etc/kubernetes/manifests/gc-daemon.yaml
 #
+# First set `image` to the image of a release, or to one that you built with deploy/Dockerfile.
 # The settings of the container are those in deployment.yaml, and a test compares them.
 apiVersion: v1
 kind: Pod
@@ -33,7 +34,8 @@ spec:
       type: File
   containers:
   - name: gc-daemon
-    image: gc-daemon:0.1.0
+    # Invalid on purpose: with a valid tag, the node would pull this name from Docker Hub, where it is not ours.
+    image: gc-daemon:{set-your-image}
     # --cascade-limit holds deletions until you decide, also intended ones: see docs/holds.md.
     args: ["--kubeconfig=/etc/kubernetes/gc-daemon.conf", "--secure-port=10263"]
     volumeMounts:

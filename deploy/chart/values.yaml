@@ -1,8 +1,8 @@
 # docs/guide.md describes how to install and remove this chart.
 
 image:
-  # An image that your nodes can pull. deploy/Dockerfile builds it.
-  repository: gc-daemon
+  # Required. The chart of a release names the image of that release; deploy/Dockerfile builds your own.
+  repository: ""
   # By default the appVersion of the chart.
   tag: ""
 imagePullSecrets: []

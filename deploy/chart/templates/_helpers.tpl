@@ -12,6 +12,11 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{ ternary .Release.Name (print .Release.Name "-gc-daemon") (contains "gc-daemon" .Release.Name) }}
 {{- end }}
 
+{{- define "gc-daemon.image" -}}
+{{- $help := "image.repository is not set; install the chart of a release, or add --set image.repository=REGISTRY/gc-daemon" -}}
+{{ required $help .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{- end }}
+
 {{- /*
 Instances cannot share a journal file, and only a StatefulSet gives each pod its own volume.
 After `helm upgrade --reuse-values` from an older chart, optional values such as `journal` can be missing.

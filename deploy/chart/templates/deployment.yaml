@@ -79,7 +79,7 @@ spec:
       {{- end }}
       containers:
       - name: gc-daemon
-        image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+        image: {{ include "gc-daemon.image" . | quote }}
         args:
         - --secure-port=10263
         - --config=/etc/gc-daemon/config.yaml

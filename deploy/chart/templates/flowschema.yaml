@@ -1,6 +1,13 @@
 {{- /* deploy/flowschema.yaml explains these objects. `cargo xtask deploy` compares both files. */}}
 {{- if and (ne .Release.Namespace "kube-system") (not .Values.dryRun) }}
-apiVersion: flowcontrol.apiserver.k8s.io/v1
+{{- /* The newest version that the cluster serves. v1 needs Kubernetes 1.29. */}}
+{{- $version := "v1" }}
+{{- range list "v1beta1" "v1beta2" "v1beta3" "v1" }}
+{{- if $.Capabilities.APIVersions.Has (printf "flowcontrol.apiserver.k8s.io/%s/FlowSchema" .) }}
+{{- $version = . }}
+{{- end }}
+{{- end }}
+apiVersion: flowcontrol.apiserver.k8s.io/{{ $version }}
 kind: FlowSchema
 metadata:
   name: {{ include "gc-daemon.name" . }}

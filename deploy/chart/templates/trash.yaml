@@ -62,7 +62,7 @@ spec:
       securityContext: {{- include "gc-daemon.podSecurityContext" (dict "hasVolume" true "Values" .Values "Capabilities" .Capabilities) | nindent 8 }}
       containers:
       - name: gc-daemon
-        image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+        image: {{ include "gc-daemon.image" . | quote }}
         args:
         - --secure-port=10263
         - --controllers=-garbage-collector-controller

@@ -345,13 +345,9 @@ fn r10_static_pod_matches_the_deployment() {
 }
 
 #[test]
-fn r10c_chart_and_manifests_have_the_current_version() {
-    for (file, key) in [
-        ("deploy/chart/Chart.yaml", "version: "),
-        ("deploy/chart/Chart.yaml", "appVersion: "),
-        ("deploy/deployment.yaml", "image: gc-daemon:"),
-        ("deploy/static-pod.yaml", "image: gc-daemon:"),
-    ] {
+fn r10c_chart_has_the_current_version() {
+    let file = "deploy/chart/Chart.yaml";
+    for key in ["version: ", "appVersion: "] {
         let line = format!("{key}{}\n", env!("CARGO_PKG_VERSION"));
         assert!(read(file).contains(&line), "{file} must contain {line}");
     }

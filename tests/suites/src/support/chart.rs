@@ -24,7 +24,7 @@ pub fn default_config(dir: &RunDir) -> Result<Option<String>> {
     };
     let mut command = Command::new(helm);
     command
-        .args(["template", "--show-only", "templates/configmap.yaml"])
+        .args(["template", "--set=image.repository=unused", "--show-only", "templates/configmap.yaml"])
         .arg(workspace().join("deploy/chart"));
     let map: Value =
         serde_saphyr::from_str(&output("helm", command)?).doing(|| "read the chart's ConfigMap".into())?;
