@@ -33,13 +33,12 @@ const COMMANDS: &[(&str, &str)] = &[
     ("kubectl delete namespace team", "deleted"),
 ];
 
-/// Runs the kubectl commands and checks their output. If kubectl is not installed, prints a message and succeeds.
+/// Runs the kubectl commands and checks their output.
 pub fn run() -> Result<(), Box<dyn Error>> {
     let mut playground = Playground::start(Directory::new("play-check")?)?;
     let shell = |script: &str| run_script(script, playground.directory());
     if !shell("kubectl version --client")?.status.success() {
-        println!("SKIPPED: kubectl is not installed");
-        return Ok(());
+        return Err("this check needs kubectl on the PATH; install it".into());
     }
     let lesson: Vec<&str> = LESSON.lines().filter_map(|line| line.strip_prefix("  ")).collect();
     let output = expect_success(&lesson.join("\n"), &shell)?;

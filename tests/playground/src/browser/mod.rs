@@ -8,11 +8,10 @@ mod tab;
 use std::env;
 use std::error::Error;
 
-/// Tests the live page. If Chromium is not installed, prints a message and succeeds.
+/// Tests the live page.
 pub fn run() -> Result<(), Box<dyn Error>> {
     if !env::split_paths(&env::var_os("PATH").unwrap_or_default()).any(|it| it.join("chromium").is_file()) {
-        println!("SKIPPED: chromium is not installed");
-        return Ok(());
+        return Err("this check needs chromium on the PATH; install it".into());
     }
     accident::with_holds()?;
     accident::in_dry_run()?;

@@ -32,6 +32,7 @@ use crate::support::dirs::{self, RunDir};
 use crate::support::failure::{Result, ensure};
 use crate::support::flags::{CollectorKind, E2e, Provider};
 use crate::support::interrupt;
+use crate::support::skip::skip;
 use crate::support::suite::{self, Tally};
 
 /// Runs the tests. Returns whether all scenarios passed. With `keep`, a kind cluster is not deleted.
@@ -89,6 +90,7 @@ pub fn run(flags: &E2e, keep: bool) -> Result<bool> {
         }?;
         let has_node = cluster.has_node()?;
         scenarios.retain(|it| !skipped.add(it.name, it.unmet_need(&cluster.version, has_node)));
+        let scenarios = with_installed_programs(scenarios, provider)?;
         let ran = run_scenarios(flags, &cluster, daemon, &scenarios, &mut tally);
         // The removal can take minutes, so give the reason first.
         if let (Err(failure), true) = (&ran, cluster.is_existing()) {
@@ -102,6 +104,17 @@ pub fn run(flags: &E2e, keep: bool) -> Result<bool> {
     }
     print!("{skipped}");
     Ok(tally.finish())
+}
+
+fn with_installed_programs(scenarios: Vec<&Scenario>, provider: Provider) -> Result<Vec<&Scenario>> {
+    let mut runnable = Vec::new();
+    for scenario in scenarios {
+        match scenario.missing_program(provider) {
+            Some(program) => skip(program, scenario.name)?,
+            None => runnable.push(scenario),
+        }
+    }
+    Ok(runnable)
 }
 
 fn run_scenarios(

@@ -73,8 +73,13 @@ impl Scenario {
             (Place::Disposable(reason), Provider::Kubeconfig) => {
                 Some(format!("--provider rig or kind: {reason}"))
             }
-            _ => self.programs.iter().find(|program| !is_installed(program)).map(ToString::to_string),
+            _ => None,
         }
+    }
+
+    /// A program that the scenario runs and this machine lacks. The rig has its own programs.
+    pub fn missing_program(&self, provider: Provider) -> Option<&'static str> {
+        self.programs.iter().copied().find(|program| provider != Provider::Rig && !is_installed(program))
     }
 
     /// What the scenario needs and a cluster with this `version` lacks.

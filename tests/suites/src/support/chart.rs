@@ -10,8 +10,9 @@ use crate::support::dirs::{RunDir, workspace};
 use crate::support::failure::{Doing, Result};
 use crate::support::json::ValueExt;
 use crate::support::process::{find_on_path, output};
+use crate::support::skip::skip;
 
-/// Helm on the `PATH`, or where `.ci/with-deploy-tools` installs it.
+/// Helm on the `PATH`, or where `.ci/install-tools` installs it.
 pub fn find_helm() -> Option<PathBuf> {
     find_on_path("helm").or(Some(workspace().join("target/tools/conda/bin/helm")).filter(|it| it.is_file()))
 }
@@ -19,7 +20,7 @@ pub fn find_helm() -> Option<PathBuf> {
 /// Writes the chart's default configuration to `dir`, and returns the flag that names it. `None` without Helm.
 pub fn default_config(dir: &RunDir) -> Result<Option<String>> {
     let Some(helm) = find_helm() else {
-        println!("SKIPPED the chart's configuration: it needs Helm, so gc-daemon runs with its own defaults");
+        skip("helm", "the chart's configuration")?;
         return Ok(None);
     };
     let mut command = Command::new(helm);

@@ -19,6 +19,7 @@ pub mod poll;
 pub mod process;
 pub mod proxy;
 pub mod rig;
+pub mod skip;
 pub mod suite;
 pub mod threads;
 pub mod ttl_kinds;

@@ -86,11 +86,11 @@ impl Lab {
         Ok(Lab { rig, sides, has_terminals, has_pods, dir, _programs: programs })
     }
 
-    /// Why this machine cannot run rows in `place`.
-    pub fn obstacle(&self, place: Place) -> Option<&'static str> {
+    /// What rows in `place` need and this machine lacks.
+    pub fn unmet_need(&self, place: Place) -> Option<&'static str> {
         match place {
-            Place::Terminal(_) if !self.has_terminals => Some("a terminal needs util-linux's script"),
-            Place::Pod if !self.has_pods => Some("a pod needs a mount namespace, but unshare -rm fails"),
+            Place::Terminal(_) if !self.has_terminals => Some("util-linux-script"),
+            Place::Pod if !self.has_pods => Some("user-namespaces"),
             _ => None,
         }
     }

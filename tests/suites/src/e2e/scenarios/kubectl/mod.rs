@@ -20,6 +20,7 @@ pub use tables::{TABLES, Table};
 use crate::support::failure::{Result, ensure};
 use crate::support::flags::E2e;
 use crate::support::interrupt;
+use crate::support::skip::skip;
 use crate::support::suite::{self, Tally};
 use lab::Lab;
 use row::Row;
@@ -44,8 +45,8 @@ pub fn run(flags: &E2e, tables: &[&Table], tally: &mut Tally) -> Result<()> {
 fn run_rows(lab: &Lab, table: &str, rows: &[&Row]) -> Result<String> {
     let (mut count, mut failures) = (0, Vec::new());
     for (index, row) in rows.iter().enumerate() {
-        if let Some(reason) = lab.obstacle(row.place) {
-            println!("SKIPPED {table}: {}: {reason}", row.name);
+        if let Some(need) = lab.unmet_need(row.place) {
+            skip(need, &format!("{table}: {}", row.name))?;
             continue;
         }
         count += 1;

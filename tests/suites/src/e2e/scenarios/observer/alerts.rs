@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use crate::support::dirs::{RunDir, workspace};
 use crate::support::failure::Result;
 use crate::support::process::{find_on_path, output};
+use crate::support::skip::skip;
 
 /// Checks that exactly the alerts `expected` fire if Prometheus scrapes the page `before` for five minutes, and then the
 /// page `after` for `minutes`.
@@ -21,11 +22,10 @@ pub fn check_one(before: &str, after: &str, minutes: u32, expected: &str) -> Res
 }
 
 fn evaluate(before: &str, after: &str, minutes: u32, pattern: &str, expected: &[&str]) -> Result<()> {
-    // `.ci/with-deploy-tools` installs promtool there.
+    // `.ci/install-tools` installs promtool there.
     let installed = Some(workspace().join("target/tools/usr/bin/promtool")).filter(|it| it.is_file());
     let Some(promtool) = find_on_path("promtool").or(installed) else {
-        println!("SKIPPED the evaluation of the alert rules for {expected:?}: it needs promtool");
-        return Ok(());
+        return skip("promtool", &format!("the evaluation of the alert rules for {expected:?}"));
     };
     let before = samples(before);
     let mut input = vec![json!({ "series": "up{job=\"gc-daemon\"}", "values": "1x60" })];

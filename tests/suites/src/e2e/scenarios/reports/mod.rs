@@ -29,6 +29,7 @@ use crate::e2e::scenarios::kubectl::Programs;
 use crate::e2e::world::World;
 use crate::support::dirs::{self, workspace};
 use crate::support::failure::{Doing, Result, ensure};
+use crate::support::skip::skip;
 use crate::support::{interrupt, threads};
 use answer::{Answer, Plugin, judge};
 use bystanders::Bystanders;
@@ -77,7 +78,7 @@ fn run(world: &mut World<'_>) -> Result<()> {
     let mut failures = Vec::new();
     for ((name, _), report) in files.iter().zip(&reports) {
         if report.kopf.is_some() && !kopf::program().is_file() {
-            println!("SKIPPED {name}: it needs Kopf; run .ci/install-tools");
+            skip("kopf", name)?;
             continue;
         }
         let start = Instant::now();

@@ -9,6 +9,7 @@ use crate::e2e::scenario::{Scenario, own};
 use crate::e2e::world::World;
 use crate::support::chart::find_helm;
 use crate::support::failure::Result;
+use crate::support::skip::skip;
 
 pub const SCENARIOS: &[Scenario] = &[
     own("undo", undo).only_on_rig("it starts its own API server").not_for_reference(),
@@ -34,7 +35,7 @@ fn undo(world: &mut World<'_>) -> Result<()> {
     ];
     match find_helm() {
         Some(_) => cases.push("release"),
-        None => println!("SKIPPED the undo of a release: it needs Helm"),
+        None => skip("helm", "the undo of a release")?,
     }
     lab.run(&cases)?;
     lab.restart()?;

@@ -4,13 +4,13 @@ use super::contains;
 use super::lab::Lab;
 use crate::support::dirs::{RunDir, workspace};
 use crate::support::failure::{Result, ensure};
+use crate::support::skip::skip;
 
 /// kube-controller-manager deletes the directory of a hostPath volume, but only below /tmp.
 pub fn volume_survives_only_if_kept(lab: &mut Lab) -> Result<()> {
     let disk = RunDir::new("gc-disk")?;
     if !disk.path().starts_with("/tmp") {
-        println!("SKIPPED uninstall: the test of volumes needs TMPDIR=/tmp");
-        return Ok(());
+        return skip("TMPDIR=/tmp", "the uninstall of volumes");
     }
     let (file, path) = (disk.write("rows", "data")?, disk.path().display());
     let modes = "accessModes: [ReadWriteOnce]";
@@ -69,8 +69,7 @@ pub fn volume_survives_only_if_kept(lab: &mut Lab) -> Result<()> {
 pub fn helm_uninstalls_the_rest(lab: &mut Lab) -> Result<()> {
     let helm = format!("PATH=\"$PATH:{}\"", workspace().join("target/tools/conda/bin").display());
     if lab.run(&format!("{helm}; command -v helm || true"), 0)?.is_empty() {
-        println!("SKIPPED uninstall: the test of --helm needs helm; run .ci/with-deploy-tools true");
-        return Ok(());
+        return skip("helm", "the uninstall with --helm");
     }
     let chart = workspace().join("tests/suites/src/e2e/scenarios/uninstall/chart");
     let mut run = |line: &str, status| lab.run(&format!("{helm}; {line}"), status);

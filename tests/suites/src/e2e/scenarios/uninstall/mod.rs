@@ -9,6 +9,7 @@ use crate::e2e::scenario::{Scenario, own};
 use crate::e2e::world::World;
 use crate::support::dirs::workspace;
 use crate::support::failure::{Result, ensure};
+use crate::support::skip::skip;
 
 pub const SCENARIOS: &[Scenario] =
     &[own("uninstall", uninstall).only_on_rig("it starts its own API server").not_for_reference()];
@@ -22,8 +23,7 @@ const TERMINAL: &str =
 
 fn uninstall(world: &mut World<'_>) -> Result<()> {
     if !operator::kopf().is_file() {
-        println!("SKIPPED uninstall: it needs Kopf; run .ci/install-tools");
-        return Ok(());
+        return skip("kopf", "uninstall");
     }
     let lab = &mut Lab::start(world.flags())?;
     data::volume_survives_only_if_kept(lab)?;
