@@ -1,7 +1,7 @@
-# An image that contains only the statically linked program, its license and its SBOM:
+# An image that contains only the statically linked program, its licenses and its SBOM:
 #
 #   cargo xtask dist linux-amd64
-#   docker build -f deploy/Dockerfile -t gc-daemon:0.1.0 target/dist
+#   docker build -f deploy/Dockerfile -t REGISTRY/gc-daemon:VERSION target/dist
 #
 # For ARM, build linux-arm64, and use `docker buildx build --platform=linux/arm64`.
 FROM scratch

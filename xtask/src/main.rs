@@ -4,6 +4,7 @@
 
 mod ci;
 mod mutants;
+mod release;
 mod workspace;
 
 use std::os::unix::process::CommandExt;
@@ -26,6 +27,9 @@ enum Command {
         #[arg(long)]
         verify: bool,
     },
+    /// Run a step of the release workflow; see docs/dev/releasing.md
+    #[command(subcommand)]
+    Release(release::Step),
 }
 
 fn main() -> ExitCode {
@@ -34,9 +38,11 @@ fn main() -> ExitCode {
         Command::Ci(flags) => ci::run(&flags),
         Command::Mutants(flags) => mutants::run(&flags),
         Command::Dist { platforms, verify } => {
-            let mut script = workspace::command(workspace::root().join("xtask/scripts/dist"));
-            let error = script.args(platforms).args(verify.then_some("--verify")).exec();
-            Err(format!("cannot start xtask/scripts/dist: {error}"))
+            exec_script("dist", platforms.into_iter().chain(verify.then(|| "--verify".into())))
+        }
+        Command::Release(step) => {
+            let (script, arguments) = step.script();
+            exec_script(script, arguments)
         }
     };
     match result {
@@ -47,4 +53,10 @@ fn main() -> ExitCode {
             ExitCode::FAILURE
         }
     }
+}
+
+/// Replaces this process with a script, so it returns only an error.
+fn exec_script(name: &str, arguments: impl IntoIterator<Item = String>) -> Result<bool, String> {
+    let error = workspace::command(workspace::root().join("xtask/scripts").join(name)).args(arguments).exec();
+    Err(format!("cannot start xtask/scripts/{name}: {error}"))
 }

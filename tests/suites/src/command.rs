@@ -13,7 +13,8 @@ const OTHER_COMMANDS: &str = "To begin:
 To check and release:
   ci             Run the checks that a change must pass; all, the quick ones, or single steps
   mutants        Change the code that decides in thousands of small ways, and check that the tests notice
-  dist           Build the archives of a release into target/dist, and check them";
+  dist           Build the archives of a release into target/dist, and check them
+  release        Run a step of the release workflow; see docs/dev/releasing.md";
 
 /// Tests and measures gc-daemon
 #[derive(Debug, Parser)]

@@ -1,8 +1,8 @@
 //! `cargo xtask`: builds and runs the binary that implements the given command.
 //!
 //! This launcher has no dependencies, so it starts within a second in a fresh clone, and can tell the user that a slow
-//! build follows. `demo` and `play` are in the package `playground`, and `ci`, `dist` and `mutants` in `xtask`. All
-//! other commands are in the package `suites`, which takes much longer to build.
+//! build follows. `demo` and `play` are in the package `playground`, and `ci`, `dist`, `mutants` and `release` in
+//! `xtask`. All other commands are in the package `suites`, which takes much longer to build.
 
 #![forbid(unsafe_code)]
 
@@ -16,7 +16,7 @@ fn main() -> ExitCode {
     let arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
     let result = match arguments.first().and_then(|command| command.to_str()) {
         Some("demo" | "play") => run_playground(&arguments),
-        Some("ci" | "dist" | "mutants") => run_package("xtask", &arguments),
+        Some("ci" | "dist" | "mutants" | "release") => run_package("xtask", &arguments),
         _ => run_package("suites", &arguments),
     };
     match result {
