@@ -39,13 +39,18 @@ impl Reprieve {
 
     /// `None` unless gc-daemon has retained this very volume, and nobody else is known to want that. `volume` is whole.
     pub fn of(volume: &Value) -> Option<Reprieve> {
+        let label = text(&volume["metadata"]["labels"]["gc-daemon/protected"]);
+        Reprieve::without_protection(volume).filter(|_| !label.eq_ignore_ascii_case("true"))
+    }
+
+    /// What applies once the volume has no protection label.
+    pub(crate) fn without_protection(volume: &Value) -> Option<Reprieve> {
         let metadata = &volume["metadata"];
         let (period, uid) = metadata["annotations"][Reprieve::ANNOTATION].as_str()?.split_once(',')?;
         let is_ours = metadata["uid"] == uid
             && volume["spec"]["persistentVolumeReclaimPolicy"] == "Retain"
             && policy_managers(volume).all(|entry| entry["manager"] == MANAGER)
-            && !has_manifest(volume)
-            && !text(&metadata["labels"]["gc-daemon/protected"]).eq_ignore_ascii_case("true");
+            && !has_manifest(volume);
         let period_s = period.parse().ok().filter(|period_s| is_ours && 0 < *period_s)?;
         Some(Reprieve { period_s, countdown: countdown(volume) })
     }

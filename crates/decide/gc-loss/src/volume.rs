@@ -62,11 +62,17 @@ impl KeptVolume {
     /// An annotation in saved files only. The claim or volume was saved as a precaution, and was not expected to go.
     pub const PRECAUTION_ANNOTATION: &str = "kubectl-gc/saved-as-precaution";
 
+    /// Whether a whole volume needs [`KeptVolume::retain`] to be kept for good. The protection label is not enough,
+    /// because it only suspends a [`Reprieve`].
+    pub fn needs_retain(volume: &Value) -> bool {
+        Reclaim::of(volume).destroys_data() || Reprieve::without_protection(volume).is_some()
+    }
+
     /// The merge patch that retains exactly this version of a whole volume, and records its policy and its claim.
     pub fn retain(volume: &Value) -> Value {
         let policy = volume["spec"]["persistentVolumeReclaimPolicy"].as_str().unwrap_or_default();
         let claim = volume["spec"]["claimRef"]["uid"].as_str().unwrap_or_default();
-        let policy = if Reprieve::of(volume).is_some() { "Delete" } else { policy };
+        let policy = if Reprieve::without_protection(volume).is_some() { "Delete" } else { policy };
         let mut patch = KeptVolume::patch(volume, "Retain", &format!("{policy},{claim}").into());
         if volume["metadata"]["annotations"][Reprieve::ANNOTATION]
             .as_str()

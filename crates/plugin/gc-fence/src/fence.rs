@@ -101,7 +101,7 @@ impl Fence {
             Mark::Temporary
         };
         let own = self.own(earlier.map_or(mark, |earlier| earlier.max(mark)));
-        if Reclaim::of(volume).destroys_data() {
+        if KeptVolume::needs_retain(volume) {
             let mut patch = KeptVolume::retain(volume);
             patch["metadata"]["annotations"][KeptVolume::FENCE_ANNOTATION] = own.to_value();
             return Some(patch);
@@ -117,7 +117,7 @@ impl Fence {
     /// The volume and its claim as they are to be saved: as they will be once the fence is raised.
     pub fn saved_copies(&self, pair: Pair<'_>) -> Vec<Value> {
         let mut volume = pair.volume.clone();
-        if Reclaim::of(&volume).destroys_data() {
+        if KeptVolume::needs_retain(&volume) {
             let record =
                 KeptVolume::retain(&volume)["metadata"]["annotations"][KeptVolume::ANNOTATION].take();
             volume["metadata"]["annotations"][KeptVolume::ANNOTATION] = record;

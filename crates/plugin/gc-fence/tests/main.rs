@@ -199,3 +199,15 @@ fn reach_needs_no_table_of_vendors() {
     );
     assert_eq!(String::from_iter(reach.namespaces), "abc");
 }
+
+#[test]
+fn protected_volume_leaves_the_trash() {
+    let storage = &mut storage(&["a"]);
+    let annotations = json!({"gc-daemon/keep-for": "600,disk-a", "pv.kubernetes.io/provisioned-by": "csi"});
+    let metadata = json!({"labels": {"gc-daemon/protected": "true"}, "annotations": annotations});
+    let in_trash = json!({"metadata": metadata, "spec": {"persistentVolumeReclaimPolicy": "Retain"}});
+    json_patch::merge(&mut storage.volumes[0], &in_trash);
+    assert_eq!(raise(&fence("1"), storage), 1);
+    storage.volumes[0]["metadata"]["labels"] = json!({});
+    assert_eq!(gc_loss::Reclaim::of(&storage.volumes[0]), gc_loss::Reclaim::Retain);
+}

@@ -3,7 +3,7 @@
 //! A newcomer is patched if it can be. After a deletion, its operator would be quicker than the restore.
 
 use gc_core::Target;
-use gc_loss::{KeptVolume, Reclaim, managed_reason, placeholder_reason};
+use gc_loss::{KeptVolume, managed_reason, placeholder_reason};
 use serde_json::{Value, json};
 
 use crate::archive::Item;
@@ -106,7 +106,7 @@ fn of_claim(
     let Some(new) = volumes.iter().find(is_new) else {
         return Some(Err(format!("{new_key} was not found bound to it, and so cannot be retained")));
     };
-    let needs_retain = Reclaim::of(new).destroys_data();
+    let needs_retain = KeptVolume::needs_retain(new);
     let doubt = placeholder_reason(new)
         .map(String::from)
         .or_else(|| managed_reason(new, &[]).filter(|_| needs_retain));

@@ -10,7 +10,7 @@ use std::time::Duration;
 use gc_client::Error;
 use gc_core::Target;
 use gc_fence::{Fence, Obstacle, Pair, Reach, Review, Storage, is_custom};
-use gc_loss::Reclaim;
+use gc_loss::{KeptVolume, Reclaim};
 use gc_threads::lock;
 use serde_json::{Value, json};
 
@@ -131,7 +131,7 @@ impl Keeper {
                 let failure = Failure::new(format!("cannot set {} to Retain", name_of(volume, "")));
                 match reply {
                     Ok(stored) if Reclaim::of(&stored) == Reclaim::Retain => {
-                        changed += usize::from(Reclaim::of(volume).destroys_data());
+                        changed += usize::from(KeptVolume::needs_retain(volume));
                     }
                     Ok(_) => {
                         return Err(failure

@@ -40,7 +40,7 @@ impl State {
             || claim.is_some_and(|claim| !claim["metadata"]["deletionTimestamp"].is_null())
         {
             State::Kept
-        } else if Reclaim::of(volume) == Reclaim::Retain {
+        } else if !KeptVolume::needs_retain(volume) {
             State::Unchanged
         } else if fence.reach.has_operator {
             State::StillRetained
