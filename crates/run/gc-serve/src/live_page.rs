@@ -49,12 +49,12 @@ pub(crate) fn data(path: &str, query: &Query, pages: &Pages, viewer: &Viewer<'_>
     let view = View { pages, viewer, namespace: parameter("namespace") };
     Some(match path {
         "/ui/events" => {
-            let data = json!({
-                "status": view.status(),
-                "waiting": view.waiting(),
-                "stuck": view.stuck(),
-                "deletions": view.deletions(),
-            });
+            let mut data =
+                json!({"status": view.status(), "stuck": view.stuck(), "deletions": view.deletions()});
+            // The page does not use this field, but released programs may.
+            if parameter("waiting") != "false" {
+                data["waiting"] = json!(view.waiting());
+            }
             Answer::ok(EVENTS, format!("data: {data}\n\n"))
         }
         "/ui/status" => Answer::json(&view.status()),

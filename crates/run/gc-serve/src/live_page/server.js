@@ -27,7 +27,7 @@ export const get = async (path, parameters) => (await request(address(path, para
 
 /// Passes server-sent events to `update` until the stream ends. EventSource cannot send the token.
 export async function readEvents(signal, update) {
-  const response = await request(address("/ui/events", { namespace: chosenNamespace() }), signal);
+  const response = await request(address("/ui/events", { namespace: chosenNamespace(), waiting: "false" }), signal);
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
   for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {

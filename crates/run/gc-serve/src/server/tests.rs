@@ -289,6 +289,18 @@ fn r14_parts_of_the_page_are_json() {
 }
 
 #[test]
+fn r14_events_have_waiting_objects_unless_declined() {
+    use std::io::{BufRead, BufReader};
+    let server = start(pages());
+    let has_waiting = ["", "?waiting=false"].map(|query| {
+        let stream = connect(&server, format!("GET /ui/events{query} HTTP/1.1\r\n\r\n").as_bytes());
+        let mut lines = BufReader::new(stream).lines().map(Result::unwrap);
+        lines.find(|line| line.starts_with("data: ")).unwrap().contains(r#""waiting":"#)
+    });
+    assert_eq!(has_waiting, [true, false]);
+}
+
+#[test]
 fn r14_event_streams_send_changes_and_block_nobody() {
     use std::io::{BufRead, BufReader};
     let server = start(pages());
