@@ -18,8 +18,6 @@ mod pairs;
 mod report;
 pub mod scratch;
 mod state;
-mod tables;
-mod text;
 pub mod watches;
 
 #[doc(inline)]
@@ -30,10 +28,12 @@ pub use collect::{DeleteAttempt, OrphanAttempt, Outcome, Reply, Request, Step, V
 #[doc(inline)]
 pub use gc_election as leader_election;
 #[doc(inline)]
+pub use gc_journal::{journal, tally};
+#[doc(inline)]
 pub use gc_namespaces as namespaces;
 #[doc(inline)]
 pub use gc_ttl as ttl;
-pub use report::{explain, journal, recording, tally};
+pub use report::{explain, recording};
 pub use state::{Options, State};
 
 // Shorter paths. The documentation shows these items in their modules, or in gc-fair.

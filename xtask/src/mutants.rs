@@ -18,13 +18,13 @@ pub struct Mutants {
     /// Only this crate; may be given several times
     #[arg(long = "crate", value_name = "NAME")]
     only: Vec<String>,
-    /// Arguments for `cargo mutants` itself, for example `--file gc-core/src/collect/verdict.rs` or `--jobs 4`
+    /// Arguments for `cargo mutants` itself, for example `--file gc-core/src/collect/delete.rs` or `--jobs 4`
     #[arg(last = true, value_name = "ARGUMENT")]
     args: Vec<String>,
 }
 
 /// The crates in which a bug can delete the wrong object or leave garbage behind, with their folders.
-const CRATES: [(&str, &str); 15] = [
+const CRATES: [(&str, &str); 16] = [
     ("gc-queue", "gc-queue"),
     ("gc-api", "crates/decide/gc-api"),
     ("gc-election", "crates/decide/gc-election"),
@@ -38,6 +38,7 @@ const CRATES: [(&str, &str); 15] = [
     ("gc-uninstall", "crates/plugin/gc-uninstall"),
     ("gc-restore", "crates/plugin/gc-restore"),
     ("gc-retain", "crates/decide/gc-retain"),
+    ("gc-verdict", "crates/decide/gc-verdict"),
     ("gc-core", "gc-core"),
     ("gc-graph", "gc-graph"),
 ];

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use gc_fair::memory::shorten;
 use gc_graph::{Coordinate, Graph, Node, Uid};
 use serde::{Deserialize, Serialize};
 
@@ -9,7 +10,6 @@ use super::hold::owner_key;
 use super::releases::Release;
 use super::restored::RESTORE_LASTS;
 use super::{CascadeCause, CascadeContext, CascadeSize, Cascades, HeldCascade, Root};
-use crate::text::shorten;
 use crate::{MANY_OWNERS_THRESHOLD, ObjectMeta, Outcome, OwnerReference};
 
 /// How long the size of an allowed cascade is cached. During this time, as many objects as were counted may be deleted

@@ -139,7 +139,11 @@ impl<'a> DataSurvey<'a> {
             DataAtStake {
                 resource: self.context.resource_name(api_version, kind),
                 count: names.len(),
-                names: names.iter().take(NAMES_MAX).map(|name| crate::text::shorten(name).into()).collect(),
+                names: names
+                    .iter()
+                    .take(NAMES_MAX)
+                    .map(|name| gc_fair::memory::shorten(name).into())
+                    .collect(),
                 destroys: destroys.into(),
             }
         };

@@ -27,7 +27,7 @@ impl<'a> FromIterator<&'a HeldCascade> for HoldOrder<'a> {
 
 impl<'a> HoldOrder<'a> {
     /// From this number on, similar holds are a backlog.
-    pub const MANY: usize = 5;
+    pub const MANY: usize = gc_fair::BACKLOG_MIN;
 
     /// The key for sorting. Backlogs come last, the longest at the end. Otherwise data comes first, and then size.
     pub fn rank(&self, hold: &'a HeldCascade, has_data: bool) -> impl Ord + Copy + use<'a> {

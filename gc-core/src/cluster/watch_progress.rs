@@ -25,13 +25,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gc_api::expected::Defines;
+use gc_fair::memory::shrink;
 use gc_graph::{Graph, SourceId, Uid, group_of};
 use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
 
 use super::missing_kinds::MissingKinds;
 use crate::ApiResource;
-use crate::tables::shrink;
 
 /// The code assumes that a new watch replays all missed events within this time, and that no event takes longer to
 /// arrive.

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use gc_graph::{Coordinate, Node, Uid};
+use gc_verdict::{FactSource, OwnerFact, Reason};
 
 use super::classify::Known;
-use super::reason::{FactSource, OwnerFact, Reason};
 use crate::{
     Class, Facts, MANY_OWNERS_THRESHOLD, ObjectMeta, OwnerReference, Propagation, State, Target, Verdict,
     policy_of_finalizers, verdict,

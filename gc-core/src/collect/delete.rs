@@ -6,12 +6,12 @@ use std::ops::ControlFlow;
 use std::time::Duration;
 
 use gc_graph::{Node, Uid};
+use gc_verdict::Reason;
 
 use super::decision::{Decision, Item, Source};
 use super::foreground;
 use super::owner_check::{OwnerCheck, Pending, Progress, keeps_changing, read_item};
 use super::patch_attempt::PatchAttempt;
-use super::reason::Reason;
 use super::step::{EVIDENCE_VOID, forget, require_uid, retry, unprocessed};
 use crate::cascades::DefinitionRead;
 use crate::{

@@ -6,11 +6,11 @@
 use std::time::Duration;
 
 use gc_graph::{Coordinate, Uid, quoted};
+use gc_verdict::FactSource;
 
 use super::classify::Known;
 use super::decision::{Decision, Item, Source};
 use super::patch::{Edit, edit_references};
-use super::reason::FactSource;
 use super::step::EVIDENCE_EXPIRED;
 use crate::state::CONFIRM_DELAY;
 use crate::{

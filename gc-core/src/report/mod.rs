@@ -1,6 +1,5 @@
-//! Reports about what was decided, and why. No decision depends on them: no other module imports this one.
+//! The reports that read private fields of the state. No decision depends on them: no other module imports this one.
 
 pub mod explain;
-pub mod journal;
 pub mod recording;
-pub mod tally;
+mod view;

@@ -3,11 +3,10 @@
 use std::cell::Cell;
 
 use gc_fair::Shares;
+use gc_fair::memory::shrink;
 use gc_graph::{Coordinate, Uid};
 use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
-
-use crate::tables::shrink;
 
 /// The maximum number of coordinates with the same UID. A lookup scans them linearly, and a tenant can refer to one UID
 /// under thousands of names.

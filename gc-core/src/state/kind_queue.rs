@@ -3,11 +3,10 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
+use gc_fair::memory::shorten;
 use gc_graph::{Graph, Node, Uid, quoted};
 use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
-
-use crate::text::shorten;
 
 /// [`KindQueue::add`] prunes items that have left the graph only if the queue has at least this many items. The queue
 /// also keeps this much capacity when it shrinks.

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use gc_fair::memory::shorten;
 use gc_graph::{Graph, Node, Uid};
 use hashbrown::HashMap;
 
 use crate::api::MetaRef;
-use crate::text::shorten;
 
 /// The maximum number of tracked objects. With typical finalizers, this many objects take 3 MB.
 const OBJECTS_MAX: usize = 20_000;

@@ -92,7 +92,8 @@ fn circles_are_found_through_re_exports() {
 }
 
 fn is_report(import: &Import) -> bool {
-    matches!(import, Import::Module(path) if path.first().is_some_and(|it| it == "report"))
+    let (Import::Module(path) | Import::External(path)) = import;
+    path.first().is_some_and(|it| ["report", "gc_journal", "gc_explain"].contains(&it.as_str()))
 }
 
 #[test]
@@ -119,7 +120,7 @@ fn schedules_or_reports(path: &[String]) -> bool {
 fn audited_files_neither_schedule_nor_report() {
     let rows = table("Auditing one DELETE");
     let files: Vec<&str> = rows.iter().flat_map(|row| quoted(&row[0])).collect();
-    assert!(files.contains(&"gc-core/src/collect/verdict.rs"), "the list of files has moved");
+    assert!(files.contains(&"crates/decide/gc-verdict/src/verdict.rs"), "the list of files has moved");
     for file in files {
         let library = library(&crate_of(file).folder);
         let (.., imports) = library.imports().find(|(_, path, _)| path.ends_with(file)).expect(file);

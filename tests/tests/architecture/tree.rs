@@ -79,7 +79,7 @@ impl Crate {
 
     /// Whether the crate only decides, and does no I/O.
     pub fn is_pure(&self) -> bool {
-        ["crates/decide", "crates/plugin", "gc-core", "gc-graph"]
+        ["crates/decide", "crates/plugin", "crates/report", "gc-core", "gc-graph"]
             .iter()
             .any(|folder| Path::new(&self.folder).starts_with(folder))
     }

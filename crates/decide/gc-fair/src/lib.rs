@@ -3,6 +3,7 @@
 
 mod breaker;
 mod limits;
+pub mod memory;
 mod postponed;
 mod searches;
 mod shares;
@@ -14,3 +15,6 @@ pub use postponed::Postponed;
 pub use searches::{Search, SearchSchedule, SearchStatus};
 pub use shares::Shares;
 pub use slots::{Slot, Slots};
+
+/// From this number on, similar items are a backlog, which a list shows last so that it hides no other item.
+pub const BACKLOG_MIN: usize = 5;

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use gc_api::NAMESPACE_FINALIZER;
+use gc_explain::KnownFinalizer;
 use gc_graph::{Coordinate, Node};
 use serde::Serialize;
 
-use super::finalizers::KnownFinalizer;
 use crate::State;
 
 /// An object is shown only after it has been terminating for this long, because most deletions finish sooner. An object

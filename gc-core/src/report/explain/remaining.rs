@@ -4,12 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
+use gc_explain::blockers::{is_definition, is_namespace};
+use gc_explain::{DEFINITION_FINALIZER, NAMESPACE_FINALIZER};
 use gc_graph::{Node, Uid};
 use hashbrown::HashSet;
 use serde::{Deserialize, Serialize};
 
-use super::inventory::{is_definition, is_namespace};
-use super::{DEFINITION_FINALIZER, NAMESPACE_FINALIZER};
 use crate::api::ObjectMeta;
 use crate::{FOREGROUND_FINALIZER, State};
 

@@ -4,13 +4,12 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use gc_explain::blockers::{Blockers, Objects, Step, is_namespace};
+use gc_explain::{Cause, FinalizerEntry, NAMESPACE_FINALIZER};
 use gc_graph::{Coordinate, Graph, Node, Uid, group_of};
 use hashbrown::HashSet;
 use serde::Serialize;
 
-use super::blockers::{Blockers, Objects, Step};
-use super::inventory::is_namespace;
-use super::{Cause, FinalizerEntry, NAMESPACE_FINALIZER};
 use crate::{ApiResource, State};
 
 /// The maximum number of causes.

@@ -6,8 +6,7 @@ use gc_graph::{Coordinate, group_of};
 use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
-use crate::ApiResource;
-use crate::api::NAME_BYTES_MAX;
+use crate::{ApiResource, NAME_BYTES_MAX};
 
 /// The kinds in the latest discovery response.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -61,11 +60,12 @@ impl Kinds {
     }
 
     /// The resource that serves a kind, in its preferred version if possible. All versions serve the same objects.
-    pub(crate) fn resolve_any_version(&self, api_version: &str, kind: &str) -> Option<&Arc<ApiResource>> {
+    pub fn resolve_any_version(&self, api_version: &str, kind: &str) -> Option<&Arc<ApiResource>> {
         self.resolve_in_group(group_of(api_version), kind)
     }
 
-    pub(crate) fn resolve_in_group(&self, group: &str, kind: &str) -> Option<&Arc<ApiResource>> {
+    /// Like [`Kinds::resolve_any_version`], for a group.
+    pub fn resolve_in_group(&self, group: &str, kind: &str) -> Option<&Arc<ApiResource>> {
         self.by_group.get(group)?.get(kind)
     }
 
@@ -90,14 +90,14 @@ impl Kinds {
     }
 
     /// Whether a kind is namespaced, or `None` if nothing serves it.
-    pub(crate) fn is_namespaced(&self, api_version: &str, kind: &str) -> Option<bool> {
+    pub fn is_namespaced(&self, api_version: &str, kind: &str) -> Option<bool> {
         Some(self.resolve(api_version, kind)?.namespaced)
     }
 }
 
 /// Whether `name` is short enough for a request and is a valid path segment (`IsValidPathSegmentName` in apimachinery).
 /// Names from owner references need this check, because they can contain any text.
-pub(crate) fn is_possible_name(name: &str) -> bool {
+pub fn is_possible_name(name: &str) -> bool {
     let escaped_len =
         || name.bytes().map(|byte| if byte.is_ascii_alphanumeric() { 1 } else { 3 }).sum::<usize>();
     name.len() <= NAME_BYTES_MAX

@@ -2,14 +2,13 @@
 
 use std::cmp::Ordering;
 
+use gc_api::{ApiResource, FOREGROUND_FINALIZER, MetaRef, ORPHAN_FINALIZER};
 use gc_graph::{Coordinate, Graph, Node, SourceId, Uid};
 use hashbrown::{HashMap, HashSet};
 
-use super::blockers::{Blockers, Objects};
-pub(crate) use super::blockers::{is_definition, is_namespace};
-use super::{DEFINITION_FINALIZER, NAMESPACE_FINALIZER};
-use crate::api::{ApiResource, MetaRef};
-use crate::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
+use crate::blockers::{Blockers, Objects};
+pub(crate) use crate::blockers::{is_definition, is_namespace};
+use crate::{DEFINITION_FINALIZER, NAMESPACE_FINALIZER};
 
 /// The objects that were listed, with their owners and finalizers. The inventory can be incomplete, because the caller
 /// may not be allowed to list everything.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use gc_fair::Shares;
+use gc_fair::{BACKLOG_MIN, Shares};
 use gc_graph::{Coordinate, Graph, Node, Uid};
 use gc_loss::{RETAIN_PATCH, claim_uid_of_volume, is_ephemeral_claim};
 use hashbrown::HashMap;
@@ -11,8 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::reclaim::{claim_in, is_claim, is_volume};
 use super::{Entry, Journal, as_text};
-use crate::State;
-use crate::cascades::HoldOrder;
+use crate::View;
 
 /// The maximum length of [`Volumes::items`].
 const ITEMS_MAX: usize = 1_000;
@@ -174,15 +173,15 @@ impl Journal {
 /// See `Deletions::claims_and_volumes`.
 pub(super) fn in_present_state(
     mut pairs: Pairs,
-    state: &State,
+    state: &dyn View,
     whole_namespace: Option<&str>,
     started_at: Timestamp,
 ) -> Vec<ClaimAndVolume> {
     let graph = state.graph();
     let mut namespaces = HashMap::new();
-    for (uid, deletion) in state.terminating.objects.iter().filter(|_| whole_namespace.is_some()) {
+    for (uid, first_seen) in state.terminating().filter(|_| whole_namespace.is_some()) {
         let Some(node) = graph.get(uid).filter(|node| node.is_being_deleted()) else { continue };
-        let time = started_at.checked_add(deletion.first_seen).unwrap_or(started_at);
+        let time = started_at.checked_add(first_seen).unwrap_or(started_at);
         if is_namespace(node) && whole_namespace.is_some_and(|chosen| ["", node.name()].contains(&chosen)) {
             namespaces.insert(node.name(), (node, time));
         }
@@ -294,7 +293,7 @@ fn rare_first(items: &[DeletedVolume]) -> impl Iterator<Item = &DeletedVolume> {
     let ranks = items.iter().map(|item| {
         let position = positions.entry(group(item)).or_default();
         *position += 1;
-        let many = Some(sizes.of(&group(item))).filter(|size| HoldOrder::MANY <= *size);
+        let many = Some(sizes.of(&group(item))).filter(|size| BACKLOG_MIN <= *size);
         (Fate::Destroyed <= item.fate, many.is_some() && EXAMPLES_MAX < *position, many)
     });
     let mut ranked: Vec<_> = ranks.zip(items).collect();

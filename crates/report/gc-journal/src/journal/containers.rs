@@ -3,12 +3,12 @@
 
 use std::collections::VecDeque;
 
+use gc_fair::memory::shrink;
 use gc_graph::{Uid, group_of};
 use hashbrown::HashMap;
 
 use super::moment::{Moment, PROVEN_LAG_MAX};
 use super::{Deletion, Entry, Journal, Name, OVERHEAD_BYTES, Owner};
-use crate::tables::shrink;
 
 /// A journal keeps one container for this many bytes of its limit, so that most of it remains for entries.
 const BYTES_PER_CONTAINER: usize = 2_048;

@@ -1,13 +1,23 @@
-//! Keeps the hash tables of caches from growing while their number of entries stays the same (R12).
+//! Bounds the memory that the entries of caches take (R12).
 
 use std::hash::Hash;
 
 use hashbrown::HashMap;
 
+/// The length at which strings are truncated. Most object names have at most 253 bytes, but an owner reference can
+/// contain any text.
+const TEXT_BYTES_MAX: usize = 253;
+
+/// Truncates untrusted text that is kept in memory.
+pub fn shorten(text: &str) -> Box<str> {
+    let end = (0..=TEXT_BYTES_MAX.min(text.len())).rfind(|end| text.is_char_boundary(*end));
+    text.get(..end.unwrap_or_default()).unwrap_or_default().into()
+}
+
 /// Shrinks a table, but keeps 25% spare capacity, so that rehashing is rare. Call this regularly: removed entries leave
 /// tombstones, which make a table that is more than half full double in size, even if its number of entries is
 /// constant.
-pub(crate) fn shrink<K: Eq + Hash, V>(table: &mut HashMap<K, V>) {
+pub fn shrink<K: Eq + Hash, V>(table: &mut HashMap<K, V>) {
     table.shrink_to(table.len() + table.len() / 4);
 }
 

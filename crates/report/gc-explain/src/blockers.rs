@@ -2,14 +2,14 @@
 
 use std::cell::OnceCell;
 
+use gc_api::{ApiResource, FOREGROUND_FINALIZER};
 use gc_graph::{Graph, Node, Uid, group_of};
 use hashbrown::HashMap;
 
-use super::{CLAIM_FINALIZER, DEFINITION_FINALIZER, NAMESPACE_FINALIZER, VOLUME_FINALIZER};
-use crate::{ApiResource, FOREGROUND_FINALIZER};
+use crate::{CLAIM_FINALIZER, DEFINITION_FINALIZER, NAMESPACE_FINALIZER, VOLUME_FINALIZER};
 
 /// The objects that are searched.
-pub(super) trait Objects {
+pub trait Objects {
     fn graph(&self) -> &Graph;
     /// The resource from whose list or watch the object came.
     fn resource(&self, node: Node<'_>) -> Option<&ApiResource>;
@@ -20,28 +20,28 @@ pub(super) trait Objects {
 }
 
 /// A target, or an object that blocks a target's deletion directly or transitively.
-pub(super) struct Step {
-    pub(super) object: Uid,
+pub struct Step {
+    pub object: Uid,
     /// The index of the step that `object` blocks, and the blocked object's finalizer that waits for `object`. `None`
     /// for a target.
-    pub(super) holds: Option<(usize, &'static str)>,
+    pub holds: Option<(usize, &'static str)>,
     /// The index of the first step that `object` blocks, also for a target.
-    pub(super) blocks: Option<usize>,
+    pub blocks: Option<usize>,
 }
 
-pub(super) struct Blockers<'a> {
-    pub(super) objects: &'a dyn Objects,
+pub struct Blockers<'a> {
+    pub objects: &'a dyn Objects,
     /// The contents of all terminating namespaces and definitions, by their names. Only a definition's has a dot.
     contents: OnceCell<HashMap<&'a str, Vec<Node<'a>>>>,
 }
 
 impl<'a> Blockers<'a> {
-    pub(super) fn new(objects: &'a dyn Objects) -> Blockers<'a> {
+    pub fn new(objects: &'a dyn Objects) -> Blockers<'a> {
         Blockers { objects, contents: OnceCell::new() }
     }
 
     /// The targets and all objects that transitively block them, in breadth-first order and without duplicates.
-    pub(super) fn steps(&self, targets: &[Uid]) -> Vec<Step> {
+    pub fn steps(&self, targets: &[Uid]) -> Vec<Step> {
         let mut steps: Vec<Step> =
             targets.iter().map(|target| Step { object: target.clone(), holds: None, blocks: None }).collect();
         let mut indexes: HashMap<Uid, usize> = targets.iter().cloned().zip(0..).collect();
@@ -64,7 +64,7 @@ impl<'a> Blockers<'a> {
 
     /// The objects that block the deletion of a terminating object: its dependents, the contents of a namespace or CRD,
     /// and the objects that use a claim or volume. Each is paired with the finalizer of `node` that waits for it.
-    pub(super) fn holders(&self, node: Node<'_>) -> Vec<(Uid, &'static str)> {
+    pub fn holders(&self, node: Node<'_>) -> Vec<(Uid, &'static str)> {
         let (uid, mut holders) = (node.uid(), Vec::new());
         if is_namespace(node) || is_definition(node) {
             let finalizer = if is_namespace(node) { NAMESPACE_FINALIZER } else { DEFINITION_FINALIZER };
@@ -102,10 +102,10 @@ impl<'a> Blockers<'a> {
     }
 }
 
-pub(crate) fn is_namespace(node: Node<'_>) -> bool {
+pub fn is_namespace(node: Node<'_>) -> bool {
     node.kind() == "Namespace" && node.api_version() == "v1"
 }
 
-pub(crate) fn is_definition(node: Node<'_>) -> bool {
+pub fn is_definition(node: Node<'_>) -> bool {
     node.kind() == "CustomResourceDefinition" && group_of(node.api_version()) == "apiextensions.k8s.io"
 }

@@ -1,10 +1,10 @@
 //! Finds the deletions that caused an entry.
 
 use gc_graph::{Coordinate, Uid};
+use gc_verdict::Class;
 
 use super::moment::Moment;
 use super::{ActionName, Deletion, Entry, Journal};
-use crate::Class;
 
 /// The maximum cascade depth that the journal follows. Cascades of built-in kinds have only a few levels.
 const LEVELS_MAX: usize = 32;

@@ -1,8 +1,7 @@
 //! A pure function that decides whether to keep an object, remove some of its owner references, or delete it.
 
+use gc_api::Propagation;
 use serde::{Deserialize, Serialize};
-
-use crate::Propagation;
 
 /// The state of the owner that an owner reference points to. The serialized names appear in the journal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,7 +31,7 @@ pub struct Facts<'a> {
     pub has_dependents: bool,
     /// Whether a dependent of the object is in foreground deletion. The two may then be in an ownership cycle.
     pub has_dependent_in_foreground_deletion: bool,
-    /// The propagation policy that the finalizers of the live object imply ([`crate::policy_of_finalizers`]).
+    /// The propagation policy that the finalizers of the live object imply ([`gc_api::policy_of_finalizers`]).
     pub finalizer_policy: Propagation,
 }
 
@@ -54,21 +53,6 @@ pub enum Verdict {
 }
 
 /// Decides what to do with an object, given the state of its owners.
-///
-/// ```
-/// use gc_core::{Class, Facts, Propagation, Verdict, verdict};
-/// let facts = Facts {
-///     classes: &[Class::Dangling, Class::Solid],
-///     has_dependents: false,
-///     has_dependent_in_foreground_deletion: false,
-///     finalizer_policy: Propagation::Background,
-/// };
-/// assert_eq!(verdict(&facts), Verdict::RemoveReferences(vec![0]));
-/// assert_eq!(
-///     verdict(&Facts { classes: &[Class::Dangling], ..facts }),
-///     Verdict::Delete { policy: Propagation::Background, unblock: false },
-/// );
-/// ```
 pub fn verdict(facts: &Facts<'_>) -> Verdict {
     let any = |class| facts.classes.contains(&class);
     if facts.classes.is_empty() {

@@ -2,12 +2,13 @@
 
 use std::collections::VecDeque;
 
+use gc_api::{Kinds, Propagation, policy_of_finalizers};
 use gc_graph::{Node, OwnerReference, OwnerState, Uid};
+use gc_verdict::{Class, Facts, Verdict, verdict};
 use hashbrown::{HashMap, HashSet};
 
-use super::Inventory;
-use super::inventory::is_namespace;
-use crate::{Class, Facts, Kinds, Propagation, Verdict, policy_of_finalizers, verdict};
+use crate::Inventory;
+use crate::inventory::is_namespace;
 
 /// The predicted result of a deletion, assuming that all controllers remove their finalizers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

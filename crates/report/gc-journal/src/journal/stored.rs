@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use gc_api::{ApiResource, OwnerReference};
 use gc_graph::Uid;
 use hashbrown::HashMap;
 use jiff::Timestamp;
@@ -13,7 +14,6 @@ use serde::{Deserialize, Serialize};
 
 use super::moment::Moment;
 use super::{ACCEPTED, ActionName, Deletion, DeletionRecord, Entry, Journal, Name, OwnerFact, Record};
-use crate::{ApiResource, OwnerReference};
 
 /// A line of the journal file: a [`Record`] with further fields, which older files lack.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -7,13 +7,13 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::Duration;
 
+use gc_api::ApiResource;
+use gc_fair::memory::shrink;
 use gc_graph::{Coordinate, Node, Uid, group_of};
 use gc_loss::is_ephemeral_claim;
 use hashbrown::HashMap;
 
 use super::journal::Journal;
-use crate::ApiResource;
-use crate::tables::shrink;
 
 /// The sizes by which [`Tally::cascades_over`] counts cascades, in objects.
 pub const SIZES: [usize; 5] = [0, 10, 100, 1_000, 10_000];

@@ -12,7 +12,7 @@ use super::containers::is_namespace;
 use super::reclaim::is_volume;
 use super::volumes::{Pairs, in_present_state};
 use super::{ClaimAndVolume, Deletion, Entry, Journal, ReasonName, Timeline, Volumes, as_text};
-use crate::State;
+use crate::AsView;
 
 /// The maximum number of objects and of causes on a page. Even with the longest names, such a page is smaller than the
 /// 16 MiB that gc-client accepts.
@@ -340,8 +340,13 @@ impl Deletions {
 
     /// The selected claims and volumes in their present state. Unless the query selects single objects or causes, this
     /// includes those that were deleted before the period and are still terminating. Scans the graph if there are any.
-    pub fn claims_and_volumes(&self, state: &State) -> Vec<ClaimAndVolume> {
-        in_present_state(self.pairs.clone(), state, self.whole_namespace.as_deref(), self.started_at)
+    pub fn claims_and_volumes(&self, state: &impl AsView) -> Vec<ClaimAndVolume> {
+        in_present_state(
+            self.pairs.clone(),
+            state.as_view(),
+            self.whole_namespace.as_deref(),
+            self.started_at,
+        )
     }
 }
 

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use gc_api::OwnerReference;
 use gc_graph::Uid;
 use serde::{Deserialize, Serialize};
 
-use crate::{Class, OwnerReference};
+use crate::Class;
 
 /// How and when an attempt learned the state of an owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use gc_api::FOREGROUND_FINALIZER;
 use gc_graph::{Node, Uid, group_of};
 
-use super::blockers::{Blockers, Step};
-use super::inventory::is_namespace;
-use super::{CLAIM_FINALIZER, Inventory, NAMESPACE_FINALIZER, VOLUME_FINALIZER};
-use crate::FOREGROUND_FINALIZER;
+use crate::blockers::{Blockers, Step};
+use crate::inventory::is_namespace;
+use crate::{CLAIM_FINALIZER, Inventory, NAMESPACE_FINALIZER, VOLUME_FINALIZER};
 
 /// Why an object still exists, although it is being deleted or blocks another deletion.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -64,7 +64,7 @@ impl Inventory {
 
 impl Blockers<'_> {
     /// Each cause, with the indexes of the steps to which it applies.
-    pub(super) fn causes(&self, steps: &[Step], by_api_group: bool) -> Vec<(Cause, Vec<usize>)> {
+    pub fn causes(&self, steps: &[Step], by_api_group: bool) -> Vec<(Cause, Vec<usize>)> {
         let mut found: BTreeMap<(Cause, _), Vec<usize>> = BTreeMap::new();
         for (index, step) in steps.iter().enumerate() {
             let Some(node) = self.objects.graph().get(&step.object) else { continue };
