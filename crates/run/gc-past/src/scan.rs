@@ -17,22 +17,37 @@ const SAMPLES_OF_RESOURCE: u32 = 2;
 /// Up to this number, objects or namespaces are listed one by one.
 const SINGLE_LISTS_MAX: usize = 4;
 
+/// The UIDs of the objects of one resource, by namespace and name.
+type Names = BTreeMap<[String; 2], String>;
+
+fn name_of(object: &Value) -> [String; 2] {
+    ["namespace", "name"].map(|field| object["metadata"][field].as_str().unwrap_or_default().into())
+}
+
 impl Past {
     /// The whole objects in `places` that are terminating, or that were deleted within the server's memory.
     pub fn scan(&self, places: Vec<Place<'_>>) -> Findings {
         self.read_each(places, WATCHES_MAX, |place, found| {
-            let result = self.read_history(place, found).map(drop);
+            let result = self.read_history(place, found, is_being_deleted).map(drop);
             found.records.retain(|_, record| record.deleted_by.is_some() && record.has_object());
             result
         })
     }
 
-    /// Reads the deleted objects, and the metadata of the others. Returns the version from which on the watch has
-    /// shown every deletion.
-    pub(crate) fn read_history(&self, place: Place<'_>, found: &mut Findings) -> Result<u64, Gap> {
-        let mut present = Records::new();
+    /// Reads the deleted objects, and the metadata of the present ones that are wanted. Returns the version from which
+    /// on the watch has shown every deletion.
+    pub(crate) fn read_history(
+        &self,
+        place: Place<'_>,
+        found: &mut Findings,
+        is_wanted: fn(&Value) -> bool,
+    ) -> Result<u64, Gap> {
+        let (mut present, mut names) = (Records::new(), Names::new());
         let now = self.list(place, None, true, &mut |object| {
-            present.insert(uid_of(&object).into(), Record::listed(&object, self.newest));
+            names.insert(name_of(&object), uid_of(&object).into());
+            if is_wanted(&object) {
+                present.insert(uid_of(&object).into(), Record::listed(&object, self.newest));
+            }
         })?;
         let (mut replay, query) = (Replay::default(), place.query(None, false));
         let mut apply = |kind: &str, object: Value| replay.apply(kind, &object);
@@ -40,14 +55,13 @@ impl Past {
         let watched =
             watch::replay(&self.client, place.resource, query, self.oldest..now, &mut apply).unwrap_or(now);
         (found.records, found.clock) = replay.finish();
-        let names: BTreeMap<_, _> =
-            present.values().map(|record| (record.id.clone(), record.uid.clone())).collect();
         found.merge(Findings { records: present, ..Findings::default() });
         let terminating = found.records.values_mut().filter(|it| it.deleted_by.is_some() && !it.has_object());
         self.read_objects(place, Some(now), terminating.collect())?;
-        let sampled = self.sample(place, watched, now, &mut found.records);
+        let sampled = self.sample(place, watched, now, &names, &mut found.records);
         for record in found.records.values_mut() {
-            record.is_recreated = names.get(&record.id).is_some_and(|uid| *uid != record.uid);
+            let name = [record.id.namespace.clone(), record.id.name.clone()];
+            record.is_recreated = names.get(&name).is_some_and(|uid| *uid != record.uid);
         }
         match sampled {
             Ok(()) | Err(Gap::Expired) => Ok(watched),
@@ -57,13 +71,21 @@ impl Past {
 
     /// Adds the objects that only lists of earlier versions have. The oldest is listed even if the watch has covered it,
     /// because a slow server can end a watch before its first event.
-    fn sample(&self, place: Place<'_>, watched: u64, now: u64, records: &mut Records) -> Result<(), Gap> {
+    fn sample(
+        &self,
+        place: Place<'_>,
+        watched: u64,
+        now: u64,
+        present: &Names,
+        records: &mut Records,
+    ) -> Result<(), Gap> {
         let count = if place.name.is_empty() { SAMPLES_OF_RESOURCE } else { SAMPLES_OF_NAME };
         let mut later = now;
         for version in samples(self.oldest, watched, count) {
             let mut gone = Records::new();
             self.list(place, Some(version), true, &mut |object| {
-                if !records.contains_key(uid_of(&object)) {
+                let is_present = present.get(&name_of(&object)).is_some_and(|uid| uid == uid_of(&object));
+                if !is_present && !records.contains_key(uid_of(&object)) {
                     gone.insert(uid_of(&object).into(), Record::listed(&object, version));
                 }
             })?;

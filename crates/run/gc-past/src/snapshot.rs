@@ -91,7 +91,7 @@ impl Past {
         let threads = if is_intact && self.oldest <= version { LISTS_MAX } else { WATCHES_MAX };
         self.read_each(places, threads, |place, found| {
             match if is_intact { self.compare(place, version) } else { Err(Gap::Expired) } {
-                Err(Gap::Expired) if self.read_history(place, found)? <= version => Ok(()),
+                Err(Gap::Expired) if self.read_history(place, found, |_| true)? <= version => Ok(()),
                 compared => compared.map(|records| found.records = records),
             }
         })
