@@ -56,7 +56,7 @@ func buildOnce() (string, error) {
 }
 
 func buildInCheckout() (string, error) {
-	const advice = "; run `cargo build --release -p gc-daemon` in gc-daemon's repository, and copy target/release/gc-daemon to $" +
+	const advice = "; download it from a release or run `cargo build --release -p gc-daemon` in its repository, and copy it to $" +
 		assetsVariable + " or set " + binaryVariable + " to its path"
 	root, err := checkout()
 	if err != nil {

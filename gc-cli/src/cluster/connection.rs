@@ -28,12 +28,12 @@ pub(crate) struct Connection {
     #[arg(long, global = true, value_name = "NAME")]
     context: Option<String>,
 
-    /// The namespace. Without it, the namespace of the context is used; stuck, orphans, lint and jobs
+    /// The namespace. Without it, the namespace of the context is used; stuck, orphans, lint, jobs, held and deleted
     /// search all namespaces.
     #[arg(short, long, global = true, value_name = "NAME")]
     pub(crate) namespace: Option<String>,
 
-    /// Search all namespaces. This is already the default for stuck, orphans, lint and jobs.
+    /// Search all namespaces. This is already the default for stuck, orphans, lint, jobs, held and deleted.
     #[arg(short = 'A', long, global = true, value_name = "BOOL")]
     #[arg(value_parser = parse_boolean, optional_value = "true")]
     pub(crate) all_namespaces: bool,

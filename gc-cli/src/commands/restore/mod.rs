@@ -174,9 +174,11 @@ fn conclude(entries: &[Entry], plan: &Plan<'_>, out: &mut Report<'_>) -> bool {
     let failed = entries.iter().filter(|it| it.action == Action::Fail).count();
     if 0 < failed {
         let failed = print::count(failed);
+        // The past can expire before a second `undo`.
+        let retry = plan.source.map_or("the command again".into(), |saved| saved.undo_command(out.style));
         out.fail(
             Failure::new(format!("cannot restore {failed}"))
-                .hint("remove the cause, and run the command again"),
+                .hint(format!("remove the cause, and run {retry}")),
         );
     }
     entries.iter().flat_map(|it| &it.remarks).any(|it| it.is_warning)

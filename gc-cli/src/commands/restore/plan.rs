@@ -30,7 +30,7 @@ pub(super) struct Plan<'a> {
     newcomers: Vec<Newcomer>,
     saved_newcomers: Option<Saved>,
     /// The file of `undo`.
-    source: Option<&'a Saved>,
+    pub(super) source: Option<&'a Saved>,
     /// The volumes that name a claim of the plan which is gone or going.
     pub(super) released: Vec<Value>,
     digest: String,
