@@ -15,12 +15,15 @@ use steps::Step;
 /// `cargo xtask ci`
 #[derive(clap::Args, Debug)]
 pub struct Flags {
-    /// Run only these steps, and those that they need; by default all
+    /// Run only these steps, and those that they need; by default all but the extra ones
     #[arg(value_name = "STEP")]
     steps: Vec<String>,
     /// Check the format, the lints of Rust, and the tests that need no server, with a short simulation
     #[arg(long)]
     quick: bool,
+    /// Run the slow checks that only a release must pass
+    #[arg(long)]
+    extra: bool,
     /// Print the chosen steps with their commands, and exit
     #[arg(long)]
     list: bool,
@@ -31,7 +34,9 @@ pub struct Flags {
 
 /// Returns whether all chosen steps have passed.
 pub fn run(flags: &Flags) -> Result<bool, String> {
-    let steps = choose(steps::all(&flags.test_command), &flags.steps, flags.quick)?;
+    let (all, mut names) = (steps::all(&flags.test_command), flags.steps.clone());
+    names.extend(all.iter().filter(|step| flags.extra && step.is_extra).map(|step| step.name.to_owned()));
+    let steps = choose(all, &names, flags.quick)?;
     if flags.list {
         steps.iter().for_each(|step| println!("{}\n    {}", step.name, step.commands.join("\n    ")));
         return Ok(true);
@@ -56,6 +61,7 @@ fn choose(mut steps: Vec<Step>, names: &[String], is_quick: bool) -> Result<Vec<
         return Err(format!("there is no step {name:?}; use {}", known.join(", ")));
     }
     if names.is_empty() && !is_quick {
+        steps.retain(|step| !step.is_extra);
         return Ok(steps);
     }
     let mut wanted: Vec<&str> = names.iter().map(String::as_str).collect();
@@ -85,7 +91,11 @@ mod tests {
             ["tools", "programs", "optimized", "e2e", "chaos"]
         );
         assert_eq!(chosen(&["doc"], true).unwrap(), ["format", "clippy", "doc", "test"]);
-        assert_eq!(chosen(&[], false).unwrap().len(), steps::all("true").len());
+        let (usual, all) = (chosen(&[], false).unwrap(), steps::all("true"));
+        let left_out: Vec<&str> =
+            all.iter().map(|step| step.name).filter(|name| !usual.contains(name)).collect();
+        assert_eq!(left_out, ["assumptions", "providers", "gctest-oldest", "fairness", "bench"]);
+        assert_eq!(chosen(&["bench"], false).unwrap(), ["optimized", "bench"]);
         assert!(
             chosen(&["e3e"], false).unwrap_err().starts_with("there is no step \"e3e\"; use tools, format")
         );

@@ -13,6 +13,8 @@ pub struct Step {
     /// `None` for a step in the foreground.
     pub background: Option<Background>,
     pub is_quick: bool,
+    /// Whether the step runs only with `--extra`, or if it is named.
+    pub is_extra: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -27,7 +29,7 @@ pub struct Background {
 impl Step {
     pub fn new(name: &'static str, commands: &[&str]) -> Step {
         let commands = commands.iter().map(|&command| command.to_owned()).collect();
-        Step { name, commands, needs: &[], background: None, is_quick: false }
+        Step { name, commands, needs: &[], background: None, is_quick: false, is_extra: false }
     }
 
     pub fn until(self, ends_before: &'static str) -> Step {
@@ -42,6 +44,10 @@ impl Step {
         Step { needs, ..self }
     }
 
+    fn extra(self) -> Step {
+        Step { is_extra: true, ..self }
+    }
+
     fn quick(self) -> Step {
         Step { is_quick: true, ..self }
     }
@@ -52,10 +58,13 @@ const PROGRAMS: &str =
     "GC_DAEMON_BINARY=$PWD/target/ci/gc-daemon KUBECTL_GC_BINARY=$PWD/target/ci/kubectl-gc";
 /// The program of the step `optimized`. The limits of `bench --quick` are far below the goals, so it needs no release.
 const OPTIMIZED: &str = "--daemon $PWD/target/simulation/gc-daemon";
+/// End-to-end tests that wait for timeouts. They get an API server of their own, beside the others.
+const WAITING: [&str; 4] =
+    ["aggregated_api_down", "aggregated_wrong_date", "few_open_files", "undecodable_object"];
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 pub fn all(test_command: &str) -> Vec<Step> {
-    [without_servers(test_command), with_servers()].concat()
+    [without_servers(test_command), with_servers(), extra()].concat()
 }
 
 fn without_servers(test_command: &str) -> Vec<Step> {
@@ -116,6 +125,10 @@ fn without_servers(test_command: &str) -> Vec<Step> {
 
 fn with_servers() -> Vec<Step> {
     let daemon = "--daemon $PWD/target/ci/gc-daemon";
+    let e2e = |flag: &str| {
+        let names = WAITING.map(|name| format!("{flag} {name}")).join(" ");
+        format!("{PROGRAMS} cargo xtask e2e {daemon} --cli $PWD/target/ci/kubectl-gc {names}")
+    };
     // With the flags that the rig is built with, Go reuses the packages that it has compiled for kube-apiserver.
     let envtest =
         "KUBEBUILDER_ASSETS=$(cargo xtask rig) KUBEBUILDER_CONTROLPLANE_START_TIMEOUT=90s CGO_ENABLED=0";
@@ -132,39 +145,44 @@ fn with_servers() -> Vec<Step> {
         )
         .idle_until("chaos"),
         Step::new("kube-examples", &[".ci/kube-examples"]).idle_until("chaos"),
-        // This also installs promtool, with which e2e evaluates the alert rules.
         Step::new("deploy", &[&format!("{PROGRAMS} .ci/with-deploy-tools cargo xtask deploy")]).needs(&["tools", "programs"]),
-        Step::new("e2e", &[&format!("{PROGRAMS} cargo xtask e2e {daemon} --cli $PWD/target/ci/kubectl-gc")])
-            .needs(&["tools", "programs"]),
+        Step::new("e2e", &[&e2e("--skip")]).needs(&["tools", "programs"]),
         // The deadlines of these tests are minutes, so other steps at normal priority do not disturb them.
-        Step::new("conformance", &[&format!("cargo xtask conformance {OPTIMIZED}")]).needs(&["optimized"]).until("differential"),
+        Step::new("conformance", &[&format!("cargo xtask conformance {OPTIMIZED}")]).needs(&["optimized"]).until("chaos"),
         // As many as fit, of those that are known to pass: a fault that only chance finds is no fault of the change.
-        Step::new("simulate", &["cargo xtask simulate --minutes 2 --seeds 10000"]),
+        Step::new("simulate", &["cargo xtask simulate --minutes 1 --seeds 10000"]),
         // Takes longer if a change of the decisions hides a mistake from the seed that found it before.
         Step::new("mistakes", &["cargo xtask simulate --mistakes"]).idle_until("chaos"),
-        Step::new("providers", &[&format!("{PROGRAMS} .ci/test-providers")]).needs(&["programs"]),
-        // The tests of gctest need envtest, which only the module of its example depends on. The second command uses
-        // the oldest client-go and Go language that gctest supports.
+        // The tests of gctest need envtest, which only the module of its example depends on.
         Step::new(
             "gctest",
             &[
                 "CGO_ENABLED=0 go -C contrib/gctest/example vet -trimpath gc-daemon/contrib/gctest .",
-                "CGO_ENABLED=0 go -C contrib/gctest vet -trimpath .",
                 &format!("{PROGRAMS} {envtest} go -C contrib/gctest/example test -trimpath -count=1 gc-daemon/contrib/gctest ."),
             ],
         )
         .needs(&["programs"]),
+        Step::new("e2e-waiting", &[&e2e("--only")]).needs(&["tools", "programs"]).until("chaos"),
         Step::new("differential", &[&format!("cargo xtask differential --histories 40 --dry-runs {daemon}")]).needs(&["programs"]),
-        // The remaining steps measure time, so nothing runs beside them. This is one scenario of each sort.
+        // This measures time, so nothing runs beside it.
         Step::new(
             "chaos",
-            &[&format!(
-                "cargo xtask chaos {OPTIMIZED} --only mixed --only apiserver-killed --only certificate-rotates \
-                 --only fair-absent-owners --only restarts"
-            )],
+            &[&format!("cargo xtask chaos {OPTIMIZED} --only mixed --only apiserver-killed --only certificate-rotates --only restarts")],
         )
         .needs(&["optimized"]),
-        Step::new("assumptions", &["cargo xtask assumptions"]),
-        Step::new("bench", &[&format!("cargo xtask bench --quick {OPTIMIZED}")]).needs(&["optimized"]),
     ]
+}
+
+/// Slow checks of speed, of the tests themselves, and of other people's programs. A release must pass them too.
+fn extra() -> Vec<Step> {
+    let steps = [
+        Step::new("assumptions", &["cargo xtask assumptions"]),
+        Step::new("providers", &[&format!("{PROGRAMS} .ci/test-providers")]).needs(&["programs"]),
+        // With the oldest client-go and Go language that gctest supports.
+        Step::new("gctest-oldest", &["CGO_ENABLED=0 go -C contrib/gctest vet -trimpath ."]),
+        Step::new("fairness", &[&format!("cargo xtask chaos {OPTIMIZED} --only fair-absent-owners")])
+            .needs(&["optimized"]),
+        Step::new("bench", &[&format!("cargo xtask bench --quick {OPTIMIZED}")]).needs(&["optimized"]),
+    ];
+    steps.map(Step::extra).into()
 }

@@ -82,7 +82,8 @@ const FIRST: &[Scenario] = &[
     shared("ttl_volcano_job", ttl::volcano).disturbs(DELETES_JOBS).not_for_reference(),
     shared("ttl_custom_kind", ttl::custom_kind).disturbs(DELETES_JOBS).not_for_reference(),
     shared("manifests_are_accepted", manifests::are_accepted)
-        .only_on_rig("a real cluster would start the Pods in deploy/"),
+        .only_on_rig("a real cluster would start the Pods in deploy/")
+        .needs("admission policies", 30),
     shared("kubectl_plugin", plugin::of_kubectl).runs(&["kubectl"]),
     // kube-controller-manager has no journal.
     shared("journal_matches_audit_log", journal::matches_the_audit_log)

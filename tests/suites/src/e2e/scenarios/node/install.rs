@@ -1,4 +1,4 @@
-//! Installs and removes gc-daemon with the steps of docs/guide.md.
+//! Installs and removes gc-daemon with the steps of docs/deploy.md.
 
 use std::fs;
 
