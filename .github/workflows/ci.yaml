@@ -38,6 +38,11 @@ jobs:
       - name: Allow the user namespaces in which tests imitate a pod
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
+        env:
+          ALLOW_SKIP: none
+      - name: Run the slow checks of a release
+        if: github.ref_type == 'tag'
+        run: cargo xtask ci --extra
 
   kind:
     runs-on: ubuntu-24.04

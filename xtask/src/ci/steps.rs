@@ -104,7 +104,7 @@ fn without_servers(test_command: &str) -> Vec<Step> {
             "playground",
             &[
                 "cargo xtask demo",
-                "cargo xtask play --check",
+                "PATH=$PATH:$PWD/target/tools/conda/bin cargo xtask play --check",
                 "cargo xtask play --browser",
                 "cargo xtask play --background",
                 "cargo xtask play --stop",

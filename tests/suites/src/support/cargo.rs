@@ -85,6 +85,10 @@ fn build(profile: &str, package: &str, kind: &str, name: &str) -> Result<PathBuf
     eprintln!("building {package} ({profile})");
     let mut command = cargo(&["build", "--quiet", "--package", package, kind, name, "--profile", profile]);
     command.args(JSON_MESSAGES);
+    if profile == "dist" {
+        // target/dist has the files of a release.
+        command.args(["--target-dir", "target/cross"]);
+    }
     executable_of(package, command)
 }
 

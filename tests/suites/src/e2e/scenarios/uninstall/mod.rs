@@ -11,8 +11,10 @@ use crate::support::dirs::workspace;
 use crate::support::failure::{Result, ensure};
 use crate::support::skip::skip;
 
-pub const SCENARIOS: &[Scenario] =
-    &[own("uninstall", uninstall).only_on_rig("it starts its own API server").not_for_reference()];
+pub const SCENARIOS: &[Scenario] = &[own("uninstall", uninstall)
+    .only_on_rig("it starts its own API server")
+    .not_for_reference()
+    .needs("admission policies", 30)];
 
 /// The number of objects in bundle.yaml.
 const OBJECTS: usize = 9;
