@@ -57,6 +57,7 @@ spec:
         port: https
         path: /livez
       periodSeconds: 10
+      timeoutSeconds: 5
       failureThreshold: 6
     readinessProbe:
       httpGet:
@@ -64,6 +65,7 @@ spec:
         port: https
         path: /readyz
       periodSeconds: 5
+      timeoutSeconds: 5
     # docs/performance.md says how much memory gc-daemon needs for your number of objects and resources.
     resources:
       requests:

@@ -52,7 +52,7 @@ journal:
   # By default the cluster's default class.
   storageClassName: ""
 
-# Let `kubectl gc undo` take back a deletion days later: see docs/trash.md. The trash is a StatefulSet with its own
+# Let `kubectl gc undo` bring objects back days later: see docs/trash.md. The trash is a StatefulSet with its own
 # service account. It changes the reclaim policy of volumes, also if dryRun is true.
 trash:
   enabled: false

@@ -117,6 +117,7 @@ spec:
             port: https
             path: /livez
           periodSeconds: 10
+          timeoutSeconds: 5
           failureThreshold: 6
         readinessProbe:
           httpGet:
@@ -124,6 +125,7 @@ spec:
             port: https
             path: /readyz
           periodSeconds: 5
+          timeoutSeconds: 5
         {{- with .Values.resources }}
         resources: {{- toYaml . | nindent 10 }}
         {{- end }}

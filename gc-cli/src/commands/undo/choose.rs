@@ -164,8 +164,12 @@ fn ambiguous(intent: Intent) -> Failure {
     let has_since = matches!(intent, Intent::Since(_));
     Failure::refused("nothing was restored, because the arguments do not say which deletion is meant")
         .hint_if(has_since, "one may be older than --since, or a name was deleted twice")
-        .hint("name the objects, or their UIDs, which -o wide shows")
+        .hint(match intent {
+            Intent::Named => "name the UID, which -o wide shows",
+            _ => "name the objects, or their UIDs, which -o wide shows",
+        })
         .hint_if(!has_since, "or add --since to take back all of a period")
+        .hint("until then, this command retains no volume")
 }
 
 fn ask<'a>(
