@@ -279,10 +279,14 @@ mod tests {
             let pairs = Journal::default().deleted(&query, &|_, _| true).claims_and_volumes(&state);
             Volumes::new(pairs, &|_, _| true).counts.into_keys().collect::<Vec<_>>()
         };
-        let all = DeletionQuery::default;
-        assert_eq!(fates(DeletionQuery { namespace: "shop".into(), ..all() }), [Fate::ClaimTerminating]);
-        assert_eq!(fates(DeletionQuery { namespace: "other".into(), ..all() }), []);
-        assert_eq!(fates(DeletionQuery { because: "cm/other".into(), ..all() }), []);
+        let with = |change: fn(&mut DeletionQuery)| {
+            let mut query = DeletionQuery::default();
+            change(&mut query);
+            query
+        };
+        assert_eq!(fates(with(|query| query.namespace = "shop".into())), [Fate::ClaimTerminating]);
+        assert_eq!(fates(with(|query| query.namespace = "other".into())), []);
+        assert_eq!(fates(with(|query| query.because = "cm/other".into())), []);
     }
 
     #[test]
