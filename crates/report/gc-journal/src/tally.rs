@@ -79,7 +79,7 @@ impl Cause {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Category {
-    /// Pods, Jobs, what they own other than claims, and objects with [scratch data](crate::scratch). A healthy cluster
+    /// Pods, Jobs, what they own other than claims, and objects with scratch data. A healthy cluster
     /// deletes them all the time.
     Transient,
     /// PersistentVolumeClaims without scratch data.

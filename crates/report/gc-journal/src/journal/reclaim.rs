@@ -46,7 +46,7 @@ impl Journal {
         self.deletion_entry(uid).is_some_and(|entry| entry.is_ephemeral)
     }
 
-    /// Whether this deleted claim or cluster-scoped object had [scratch data](crate::scratch). The volume of such a
+    /// Whether this deleted claim or cluster-scoped object had scratch data. The volume of such a
     /// claim has, too.
     pub fn is_scratch(&self, uid: &Uid) -> bool {
         self.deletion_entry(uid).is_some_and(|entry| entry.is_scratch)
