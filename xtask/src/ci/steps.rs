@@ -56,7 +56,7 @@ impl Step {
 /// The programs of the step `programs`. gctest and `.ci/test-providers` read these variables.
 const PROGRAMS: &str =
     "GC_DAEMON_BINARY=$PWD/target/ci/gc-daemon KUBECTL_GC_BINARY=$PWD/target/ci/kubectl-gc";
-/// The program of the step `optimized`. The limits of `bench --quick` are far below the goals, so it needs no release.
+/// The program of the step `optimized`.
 const OPTIMIZED: &str = "--daemon $PWD/target/simulation/gc-daemon";
 /// End-to-end tests that wait for timeouts. They get an API server of their own, beside the others.
 const WAITING: [&str; 4] =
@@ -182,7 +182,8 @@ fn extra() -> Vec<Step> {
         Step::new("gctest-oldest", &["CGO_ENABLED=0 go -C contrib/gctest vet -trimpath ."]),
         Step::new("fairness", &[&format!("cargo xtask chaos {OPTIMIZED} --only fair-absent-owners")])
             .needs(&["optimized"]),
-        Step::new("bench", &[&format!("cargo xtask bench --quick {OPTIMIZED}")]).needs(&["optimized"]),
+        // With the profile `dist`: the size of the code counts as memory.
+        Step::new("bench", &["cargo xtask bench --quick"]),
     ];
     steps.map(Step::extra).into()
 }
