@@ -58,7 +58,7 @@ const PROGRAMS: &str =
     "GC_DAEMON_BINARY=$PWD/target/ci/gc-daemon KUBECTL_GC_BINARY=$PWD/target/ci/kubectl-gc";
 /// The program of the step `optimized`.
 const OPTIMIZED: &str = "--daemon $PWD/target/simulation/gc-daemon";
-/// End-to-end tests that wait for timeouts. They get an API server of their own, beside the others.
+/// End-to-end tests that wait for timeouts. They run beside `differential`, with an API server of their own.
 const WAITING: [&str; 4] =
     ["aggregated_api_down", "aggregated_wrong_date", "few_open_files", "undecodable_object"];
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -173,7 +173,7 @@ fn with_servers() -> Vec<Step> {
     ]
 }
 
-/// Slow checks of speed, of the tests themselves, and of other people's programs. A release must pass them too.
+/// Slow checks that a release must pass, but not every change.
 fn extra() -> Vec<Step> {
     let steps = [
         Step::new("assumptions", &["cargo xtask assumptions"]),
@@ -182,7 +182,7 @@ fn extra() -> Vec<Step> {
         Step::new("gctest-oldest", &["CGO_ENABLED=0 go -C contrib/gctest vet -trimpath ."]),
         Step::new("fairness", &[&format!("cargo xtask chaos {OPTIMIZED} --only fair-absent-owners")])
             .needs(&["optimized"]),
-        // With the profile `dist`: the size of the code counts as memory.
+        // This builds gc-daemon with the profile `dist`, because larger code takes more resident memory.
         Step::new("bench", &["cargo xtask bench --quick"]),
     ];
     steps.map(Step::extra).into()

@@ -16,5 +16,5 @@ pub use searches::{Search, SearchSchedule, SearchStatus};
 pub use shares::Shares;
 pub use slots::{Slot, Slots};
 
-/// From this number on, similar items are a backlog, which a list shows last so that it hides no other item.
+/// Groups of at least this many similar holds or volumes are listed last, so that they do not hide the others.
 pub const BACKLOG_MIN: usize = 5;

@@ -43,7 +43,7 @@ impl Reprieve {
         Reprieve::without_protection(volume).filter(|_| !label.eq_ignore_ascii_case("true"))
     }
 
-    /// What applies once the volume has no protection label.
+    /// Like [`Reprieve::of`], but ignores the protection label, which can be removed later.
     pub(crate) fn without_protection(volume: &Value) -> Option<Reprieve> {
         let metadata = &volume["metadata"];
         let (period, uid) = metadata["annotations"][Reprieve::ANNOTATION].as_str()?.split_once(',')?;

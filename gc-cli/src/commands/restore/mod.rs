@@ -174,7 +174,7 @@ fn conclude(entries: &[Entry], plan: &Plan<'_>, out: &mut Report<'_>) -> bool {
     let failed = entries.iter().filter(|it| it.action == Action::Fail).count();
     if 0 < failed {
         let failed = print::count(failed);
-        // The past can expire before a second `undo`.
+        // The API server may forget the objects before a second `undo`, so advise the saved file.
         let retry = plan.source.map_or("the command again".into(), |saved| saved.undo_command(out.style));
         out.fail(
             Failure::new(format!("cannot restore {failed}"))
