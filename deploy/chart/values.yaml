@@ -53,10 +53,10 @@ journal:
   storageClassName: ""
 
 # Let `kubectl gc undo` bring objects back days later: see docs/trash.md. The trash is a StatefulSet with its own
-# service account. It changes the reclaim policy of volumes, also if dryRun is true.
+# service account. It labels and reserves volumes, also if dryRun is true. Enable it in only one release.
 trash:
   enabled: false
-  # How long a volume outlives its claim. Set it to 0 before you uninstall.
+  # How long a volume outlives its claim: see docs/volumes.md. This needs Kubernetes 1.30.
   keepVolumesFor: 24h
   # The storage classes whose volumes are kept; all by default.
   keepVolumesClasses: []

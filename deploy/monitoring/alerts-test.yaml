@@ -476,3 +476,18 @@ tests:
     - exp_labels: { severity: warning }
       exp_annotations:
         summary: Deleted objects do not reach the trash.
+
+- name: the admission policy of the trash takes a minute to work, and is removed later
+  interval: 1m
+  input_series:
+  - series: gc_volumes_not_kept{job="gc-daemon-trash"}
+    values: 1 1 0x10 1x10
+  alert_rule_test:
+  - eval_time: 10m
+    alertname: GcDaemonVolumesNotKept
+  - eval_time: 20m
+    alertname: GcDaemonVolumesNotKept
+    exp_alerts:
+    - exp_labels: { severity: warning }
+      exp_annotations:
+        summary: The trash does not keep the volumes of deleted claims, because its admission policy does not work.

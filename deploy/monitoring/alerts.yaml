@@ -205,6 +205,13 @@ groups:
       severity: warning
     annotations:
       summary: Volumes of {{ $value | humanize1024 }}B are kept although their claims are gone.
+  - alert: GcDaemonVolumesNotKept
+    expr: max(gc_volumes_not_kept{job=~"gc-daemon(-trash)?"}) > 0
+    for: 5m
+    labels:
+      severity: warning
+    annotations:
+      summary: The trash does not keep the volumes of deleted claims, because its admission policy does not work.
   - alert: GcDaemonTrashIncomplete
     expr: max(gc_trash_unrecorded_resources{job=~"gc-daemon(-trash)?"}) > 0 or max(up{job="gc-daemon-trash"}) == 0
     for: 15m

@@ -88,7 +88,7 @@ fn x2_preview_of_a_namespace_with_its_controller() {
         > Without the word preview, this command deletes the objects before the programs that they need.
         >
         > To keep the data of the volumes, run this first:
-        >   kubectl patch persistentvolume/disk-1 --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"},"metadata":{"annotations":{"gc-daemon/keep-for":null}}}' --kubeconfig=KUBECONFIG
+        >   kubectl patch persistentvolume/disk-1 --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
         > If Git or a controller manages these objects, make the change there too.
         > exit status 2
     "#]]);

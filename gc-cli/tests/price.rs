@@ -44,7 +44,7 @@ fn x1_terminating_namespace_leads_with_its_data() {
         >              the data of persistentvolumeclaim/d, in persistentvolume/disk-d
         >              with secret/password: the passwords and keys in Secrets
         >   Keep       to keep the data, first retain the volumes, also in Git if they come from there:
-        >                kubectl patch persistentvolume/disk-a persistentvolume/disk-b persistentvolume/disk-c persistentvolume/disk-d --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"},"metadata":{"annotations":{"gc-daemon/keep-for":null}}}' --kubeconfig=KUBECONFIG
+        >                kubectl patch persistentvolume/disk-a persistentvolume/disk-b persistentvolume/disk-c persistentvolume/disk-d --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
         >              to keep the Secrets, first save the output of:
         >                kubectl get -o yaml secret/password -n shop --kubeconfig=KUBECONFIG
         >
@@ -64,7 +64,7 @@ fn x1_terminating_namespace_leads_with_its_data() {
         >              the data of persistentvolumeclaim/d, in persistentvolume/disk-d
         >              with secret/password: the passwords and keys in Secrets
         >   Keep       to keep the data, first retain the volumes, also in Git if they come from there:
-        >                kubectl patch persistentvolume/disk-a persistentvolume/disk-b persistentvolume/disk-c persistentvolume/disk-d --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"},"metadata":{"annotations":{"gc-daemon/keep-for":null}}}' --kubeconfig=KUBECONFIG
+        >                kubectl patch persistentvolume/disk-a persistentvolume/disk-b persistentvolume/disk-c persistentvolume/disk-d --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
         >              to keep the Secrets, first save the output of:
         >                kubectl get -o yaml secret/password -n shop --kubeconfig=KUBECONFIG
         >
@@ -114,7 +114,7 @@ fn x1_unreadable_volumes_and_claims_are_named() {
         > Data that is lost if this deletion finishes
         >   Destroys   perhaps the data of persistentvolumeclaim/a, in persistentvolume/disk-a (you may not read persistentvolumes)
         >   Keep       to keep the data, first retain the volumes, also in Git if they come from there:
-        >                kubectl patch persistentvolume/disk-a --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"},"metadata":{"annotations":{"gc-daemon/keep-for":null}}}' --kubeconfig=KUBECONFIG
+        >                kubectl patch persistentvolume/disk-a --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
         >
         > Not deleted yet: persistentvolumeclaim/a
         >   Holds        namespace/shop
@@ -159,7 +159,7 @@ fn x1_dependents_go_when_the_finalizer_is_removed() {
         > Data that is lost after this change
         >   Destroys   the data of persistentvolumeclaim/below, in persistentvolume/disk-b
         >   Keep       to keep the data, first retain the volumes, also in Git if they come from there:
-        >                kubectl patch persistentvolume/disk-b --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"},"metadata":{"annotations":{"gc-daemon/keep-for":null}}}' --kubeconfig=KUBECONFIG
+        >                kubectl patch persistentvolume/disk-b --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
         >
         > Remove the finalizer example.com/hold from configmap/owner
         >   Controller   unknown; nothing shows who has added the finalizer, and no workload was found for it
@@ -190,7 +190,7 @@ fn x1_scaling_down_names_all_claims_of_the_set() {
         > Data that is lost if this deletion finishes
         >   Destroys   the data of persistentvolumeclaim/data-db-0, in persistentvolume/disk-0
         >   Keep       to keep the data, first retain the volumes, also in Git if they come from there:
-        >                kubectl patch persistentvolume/disk-0 --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"},"metadata":{"annotations":{"gc-daemon/keep-for":null}}}' --kubeconfig=KUBECONFIG
+        >                kubectl patch persistentvolume/disk-0 --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
         >
         > Used by pod/db-0
         >   Holds        persistentvolumeclaim/data-db-0
@@ -199,7 +199,7 @@ fn x1_scaling_down_names_all_claims_of_the_set() {
         >                  the data of persistentvolumeclaim/data-db-0, in persistentvolume/disk-0
         >                  the data of persistentvolumeclaim/data-db-1, in persistentvolume/disk-1
         >   Keep         to keep the data, first retain the volumes, also in Git if they come from there:
-        >                  kubectl patch persistentvolume/disk-0 persistentvolume/disk-1 --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"},"metadata":{"annotations":{"gc-daemon/keep-for":null}}}' --kubeconfig=KUBECONFIG
+        >                  kubectl patch persistentvolume/disk-0 persistentvolume/disk-1 --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
         >   Fix          stop statefulset.apps/db, whose pods come back if you delete them:
         >                  kubectl scale statefulset.apps/db -n shop --replicas=0 --kubeconfig=KUBECONFIG
         >   If removed   the volume can be deleted while a pod uses it, and its data is lost
@@ -315,7 +315,7 @@ fn x1_removing_one_label_names_three_disks() {
                      the data of persistentvolumeclaim/c, in persistentvolume/disk-c
           Stays      while the protection label is there: the data of persistentvolumeclaim/a
           Keep       to keep the data, first retain the volumes, also in Git if they come from there:
-                       kubectl patch persistentvolume/disk-b persistentvolume/disk-c --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"},"metadata":{"annotations":{"gc-daemon/keep-for":null}}}' --kubeconfig=KUBECONFIG
+                       kubectl patch persistentvolume/disk-b persistentvolume/disk-c --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
 
         Protected from deletion: persistentvolumeclaim/a
           Holds      namespace/shop
@@ -326,7 +326,7 @@ fn x1_removing_one_label_names_three_disks() {
                        the data of persistentvolumeclaim/b, in persistentvolume/disk-b
                        the data of persistentvolumeclaim/c, in persistentvolume/disk-c
           Keep       to keep the data, first retain the volumes, also in Git if they come from there:
-                       kubectl patch persistentvolume/disk-a persistentvolume/disk-b persistentvolume/disk-c --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"},"metadata":{"annotations":{"gc-daemon/keep-for":null}}}' --kubeconfig=KUBECONFIG
+                       kubectl patch persistentvolume/disk-a persistentvolume/disk-b persistentvolume/disk-c --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
           Fix        only if it should really be deleted, remove the label:
                        kubectl label persistentvolumeclaim/a -n shop gc-daemon/protected- --kubeconfig=KUBECONFIG
         exit status 2
@@ -348,7 +348,7 @@ fn x1_label_of_a_volume_protects_its_claim() {
                      the data of persistentvolumeclaim/c, in persistentvolume/disk-c
           Stays      while the protection label is there: the data of persistentvolumeclaim/a
           Keep       to keep the data, first retain the volumes, also in Git if they come from there:
-                       kubectl patch persistentvolume/disk-b persistentvolume/disk-c --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"},"metadata":{"annotations":{"gc-daemon/keep-for":null}}}' --kubeconfig=KUBECONFIG
+                       kubectl patch persistentvolume/disk-b persistentvolume/disk-c --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
 
         Protected by the label of the volume: persistentvolumeclaim/a
           Holds      namespace/shop
@@ -359,7 +359,7 @@ fn x1_label_of_a_volume_protects_its_claim() {
                        the data of persistentvolumeclaim/b, in persistentvolume/disk-b
                        the data of persistentvolumeclaim/c, in persistentvolume/disk-c
           Keep       to keep the data, first retain the volumes, also in Git if they come from there:
-                       kubectl patch persistentvolume/disk-a persistentvolume/disk-b persistentvolume/disk-c --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"},"metadata":{"annotations":{"gc-daemon/keep-for":null}}}' --kubeconfig=KUBECONFIG
+                       kubectl patch persistentvolume/disk-a persistentvolume/disk-b persistentvolume/disk-c --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
           Fix        only if the claim should really be deleted, remove the label:
                        kubectl label persistentvolume/disk-a gc-daemon/protected- --kubeconfig=KUBECONFIG
         exit status 2

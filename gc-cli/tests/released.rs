@@ -71,7 +71,7 @@ fn x10_volume_of_a_terminating_claim_can_be_saved() {
         Create 1 object
           PersistentVolumeClaim   -n shop   data
           persistentvolumeclaim/data: waits until the old object of this name is deleted
-          Warning: persistentvolumeclaim/data: gets a new volume without the old data: persistentvolume/disk-data still exists, but its policy destroys it; to keep it, run this at once, before the restore: kubectl patch persistentvolume/disk-data -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"},"metadata":{"annotations":{"gc-daemon/keep-for":null}}}' --kubeconfig=KUBECONFIG
+          Warning: persistentvolumeclaim/data: gets a new volume without the old data: persistentvolume/disk-data still exists, but its policy destroys it; to keep it, run this at once, before the restore: kubectl patch pv disk-data -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
         error: nothing was restored; to go on without a question, add --yes
         exit status 3
     "#]].assert_eq(&restore(&site, &json!({}), ""));

@@ -25,7 +25,7 @@ fn x1_stale_claims_block_a_stateful_set() {
         >   Destroys   if the claims are deleted:
         >                the data of persistentvolumeclaim/data-db-0, in persistentvolume/disk-0
         >   Keep       to keep the data, first retain the volumes, also in Git if they come from there:
-        >                kubectl patch persistentvolume/disk-0 --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"},"metadata":{"annotations":{"gc-daemon/keep-for":null}}}' --kubeconfig=KUBECONFIG
+        >                kubectl patch persistentvolume/disk-0 --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
         >   Fix        to start the pods with their data, release the claims:
         >                kubectl gc release persistentvolumeclaim/data-db-0 -n shop --owner pod/db-0 --kubeconfig=KUBECONFIG
         >              or, to start them without their data, let the claims be deleted; when they are gone, make the controller look again:
@@ -40,7 +40,7 @@ fn x1_stale_claims_block_a_stateful_set() {
         > Data that is lost if this deletion finishes
         >   Destroys   the data of persistentvolumeclaim/data-db-0, in persistentvolume/disk-0
         >   Keep       to keep the data, first retain the volumes, also in Git if they come from there:
-        >                kubectl patch persistentvolume/disk-0 --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"},"metadata":{"annotations":{"gc-daemon/keep-for":null}}}' --kubeconfig=KUBECONFIG
+        >                kubectl patch persistentvolume/disk-0 --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
         >
         > statefulset.apps/db cannot create pod/db-0
         >   Reason     with whenScaled: Delete, it creates no pod whose claim is still owned by an earlier pod: persistentvolumeclaim/data-db-0

@@ -129,6 +129,11 @@ impl Site {
     fn reconcile_volume(&self, server: &mut ApiServer, volume: &Value) {
         let (reference, at) = (&volume["spec"]["claimRef"], path(VOLUMES, volume));
         let claim = server.object(CLAIMS, text(&reference["namespace"]), text(&reference["name"]));
+        // A claim that has another volume keeps it.
+        let claim = claim.filter(|claim| {
+            let used = &claim["spec"]["volumeName"];
+            reference["uid"].is_string() || used.is_null() || *used == volume["metadata"]["name"]
+        });
         let phase = match claim {
             Some(claim) if reference["uid"].is_null() => {
                 patch(server, &at, &json!({"spec": {"claimRef": {"uid": claim["metadata"]["uid"]}}}));

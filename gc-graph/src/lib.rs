@@ -134,7 +134,7 @@ pub use deprecated::ResourceVersion;
 pub use graph::Graph;
 pub use node::{Node, OwnerState};
 #[doc(hidden)]
-pub use printable::{printable, quoted};
+pub use printable::{printable, quoted, shell_word};
 pub use query::{BLOCKING_CHAIN_LIMIT, BlockingChain, BlockingStep};
 #[cfg(any(test, feature = "fixture"))]
 #[doc(hidden)]

@@ -22,6 +22,12 @@ pub fn quoted(text: &str) -> Cow<'_, str> {
     if text.contains(char::is_whitespace) { format!("{text:?}").into() } else { text.into() }
 }
 
+/// Quotes `text` if a POSIX shell would interpret it.
+pub fn shell_word(text: &str) -> String {
+    let is_plain = text.chars().all(|it| it.is_ascii_alphanumeric() || "-_./:@=,".contains(it));
+    if is_plain && !text.is_empty() { text.to_owned() } else { format!("'{}'", text.replace('\'', r"'\''")) }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

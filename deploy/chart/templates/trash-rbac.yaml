@@ -16,8 +16,12 @@ rules:
   resources: ["*"]
   verbs: ["get", "list", "watch"]
 - apiGroups: [""]
-  resources: ["persistentvolumes"]
+  # The status is patched only in a dry run, which shows whether the admission policy works.
+  resources: ["persistentvolumes", "persistentvolumes/status"]
   verbs: ["patch"]
+- apiGroups: ["", "events.k8s.io"]
+  resources: ["events"]
+  verbs: ["create"]
 - apiGroups: ["authentication.k8s.io"]
   resources: ["tokenreviews"]
   verbs: ["create"]

@@ -400,7 +400,7 @@ fn claims_take_only_their_own_retained_volumes() {
         >   persistentvolume/doomed   of the claim c -n shop
         > A volume that this command retains stays. It gets its policy back when the saved claim is restored.
         >
-        > Retained persistentvolume/doomed. Its claim was gone already, so the deletion of its disk may have begun.
+        > Retained persistentvolume/doomed.
         > Create 5 objects
         >   PersistentVolume                  saved
         >   PersistentVolumeClaim   -n shop   b, c, d and 1 more

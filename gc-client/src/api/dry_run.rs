@@ -14,8 +14,30 @@ impl Client {
     ///
     /// As [`Client::read`]. [`Error::Status`] has the reason why an update is refused.
     pub fn check_update(&self, resource: &ApiResource, namespace: &str, name: &str) -> Result<(), Error> {
-        let path = object_path(&Method::PATCH, resource, namespace, name)? + "?dryRun=All";
-        let request = Request::json(Method::PATCH, &path, b"{}");
+        self.send_dry_run(&object_path(&Method::PATCH, resource, namespace, name)?, b"{}")
+    }
+
+    /// Asks whether the API server would accept a merge patch of an object's status now.
+    ///
+    /// The request is a dry run. Choose a patch that does no harm even if it is stored.
+    ///
+    /// # Errors
+    ///
+    /// As [`Client::check_update`].
+    pub fn check_status_patch(
+        &self,
+        resource: &ApiResource,
+        namespace: &str,
+        name: &str,
+        patch: &[u8],
+    ) -> Result<(), Error> {
+        let path = object_path(&Method::PATCH, resource, namespace, name)? + "/status";
+        self.send_dry_run(&path, patch)
+    }
+
+    fn send_dry_run(&self, path: &str, patch: &[u8]) -> Result<(), Error> {
+        let path = format!("{path}?dryRun=All");
+        let request = Request::json(Method::PATCH, &path, patch);
         let request = Request { accept: ACCEPT_METADATA, content_type: MERGE_PATCH, ..request };
         require_success(self.send_write(&request, &|_| Ok(()))?)?;
         Ok(())

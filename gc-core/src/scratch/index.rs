@@ -4,16 +4,14 @@
 
 use std::time::Duration;
 
-use gc_api::NamespaceFilter;
 use gc_graph::{Graph, Node, Observation, OwnerState, Uid};
 use gc_loss::is_ephemeral_claim;
 use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
 use super::Exemptions;
+use super::rule::{Found, Owner, Subject, Traits};
 
-/// The maximum number of owner references that are followed for one object. Owners can form a cycle.
-const REFERENCES_MAX: usize = 32;
 /// The interval of pruning. An object that is gone is remembered at least this long, because the watches of its
 /// dependents and contents can be behind.
 const PRUNE_INTERVAL: Duration = Duration::from_secs(60);
@@ -78,7 +76,8 @@ impl ScratchIndex {
         if !self.depends_on_watches() {
             return;
         }
-        if graph.get(uid).is_some_and(|node| self.has_exempt_owners(node, false, &mut 0)) {
+        let owned = graph.get(uid).map(|node| Indexed { index: self, node });
+        if owned.is_some_and(|owned| self.exemptions.cover_owners(&owned, false, &mut 0)) {
             self.deleted.insert(uid.clone());
         }
         if self.pruned_at + PRUNE_INTERVAL <= now {
@@ -89,45 +88,25 @@ impl ScratchIndex {
 
     /// Whether an owner can be exempt although the reference to it does not show that.
     pub(crate) fn depends_on_watches(&self) -> bool {
-        !self.exemptions.labels.is_empty() || self.exemptions.owners.iter().any(|owner| !owner.is_direct)
+        self.exemptions.are_inherited()
     }
 
     /// Implements `State::is_scratch`.
     pub(crate) fn contains(&self, node: Node<'_>) -> bool {
         let is_namespace = (node.api_version(), node.kind()) == ("v1", "Namespace");
         let namespace = if is_namespace { node.name() } else { node.namespace() };
-        is_ephemeral_claim(node)
-            || NamespaceFilter::matches(&self.exemptions.namespaces, namespace)
-            || self.namespaces.contains_key(namespace)
-            || self.labelled.contains_key(&node.uid())
-            || self.has_exempt_owners(node, is_claim_or_secret(node), &mut 0)
+        let traits = Traits {
+            namespace,
+            has_exempt_label: self.namespaces.contains_key(namespace)
+                || self.labelled.contains_key(&node.uid()),
+            is_ephemeral_claim: is_ephemeral_claim(node),
+            is_claim_or_secret: is_claim_or_secret(node),
+        };
+        self.exemptions.cover(&Indexed { index: self, node }, &traits)
     }
 
     pub(crate) fn len(&self) -> usize {
         self.labelled.len() + self.deleted.len()
-    }
-
-    /// Whether `node` has owners, and each is exempt by its kind, its label or its own owners. `followed` counts the
-    /// references that were needed for the last two.
-    fn has_exempt_owners(&self, node: Node<'_>, allows_direct: bool, followed: &mut usize) -> bool {
-        let mut owners = node.owner_states().peekable();
-        owners.peek().is_some()
-            && owners.all(|(reference, state)| {
-                let mut kinds = self.exemptions.owners.iter().filter(|kind| allows_direct || !kind.is_direct);
-                if kinds.any(|kind| kind.matches(&reference.api_version, &reference.kind)) {
-                    return true;
-                }
-                *followed += 1;
-                if !self.depends_on_watches() || REFERENCES_MAX < *followed {
-                    return false;
-                }
-                let uid = Uid::new(&reference.uid);
-                self.labelled.contains_key(&uid)
-                    || match state {
-                        OwnerState::Observed(owner) => self.has_exempt_owners(owner, false, followed),
-                        _ => self.deleted.contains(&uid),
-                    }
-            })
     }
 
     fn prune(&mut self, graph: &Graph) {
@@ -142,6 +121,37 @@ impl ScratchIndex {
         self.labelled.retain(|uid, _| stays(uid));
         self.deleted.retain(stays);
         self.namespaces.retain(|_, uid| self.labelled.contains_key(uid));
+    }
+}
+
+/// A node of the graph, with the facts that the graph lacks.
+struct Indexed<'a> {
+    index: &'a ScratchIndex,
+    node: Node<'a>,
+}
+
+impl<'a> Indexed<'a> {
+    fn look_up(&self, uid: &Uid, state: OwnerState<'a>) -> Found<Indexed<'a>> {
+        match state {
+            _ if self.index.labelled.contains_key(uid) => Found::Exempt,
+            OwnerState::Observed(node) => Found::Object(Indexed { index: self.index, node }),
+            _ if self.index.deleted.contains(uid) => Found::Exempt,
+            _ => Found::Unknown,
+        }
+    }
+}
+
+impl Subject for Indexed<'_> {
+    fn has_only_owners(&self, mut test: impl FnMut(Owner<'_, Self>) -> bool) -> bool {
+        let mut owners = self.node.owner_states().peekable();
+        owners.peek().is_some()
+            && owners.all(|(reference, state)| {
+                test(Owner {
+                    api_version: &reference.api_version,
+                    kind: &reference.kind,
+                    look_up: &|| self.look_up(&Uid::new(&reference.uid), state),
+                })
+            })
     }
 }
 

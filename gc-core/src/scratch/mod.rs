@@ -1,10 +1,12 @@
 //! Scratch data: data whose deletion is routine, such as the workspace of a build (R5j).
 //!
-//! [`State::is_scratch`](crate::State::is_scratch) is the one test for it. The limit `data` does not hold such objects,
-//! and metrics, the log and the list of deleted volumes do not report them as data.
+//! [`State::is_scratch`](crate::State::is_scratch) and [`Exemptions::cover_claim`] apply the same rule. The limit `data`
+//! does not hold such objects, the trash does not keep their volumes, and no report counts them as data.
 
+mod claim;
 mod exemptions;
 mod index;
+mod rule;
 
 pub use exemptions::{ExemptOwner, Exemptions};
 pub(crate) use index::ScratchIndex;

@@ -10,8 +10,9 @@ use super::values;
 pub(crate) struct TrashFlags {
     /// Let volumes outlive their claims for this time, such as 24h, and then destroy them.
     ///
-    /// Provisioned volumes with the reclaim policy Delete are set to Retain while they are bound. A volume is kept no
-    /// longer than it has lived, but at least for 10m. With 0, bound volumes get their policy back. See docs/trash.md.
+    /// This needs the admission policy in deploy/trash.yaml, and concerns provisioned volumes with the reclaim policy
+    /// Delete. A volume is kept no longer than it has lived, but at least for 10m. With 0, bound volumes are no longer
+    /// kept. See docs/volumes.md.
     #[arg(long, value_name = "DURATION", help_heading = "Trash", value_parser = values::whole_seconds)]
     pub(crate) keep_volumes_for: Option<Duration>,
 

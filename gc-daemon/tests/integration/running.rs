@@ -79,6 +79,7 @@ fn r2_metrics_have_kube_controller_managers_names() {
         gc_trash_bytes gauge
         gc_trash_unrecorded_resources gauge
         gc_unanswering_resources gauge
+        gc_volumes_not_kept gauge
         gc_watch_cache_stalled gauge
         gc_watch_failures_total counter
         gc_watch_lag_seconds histogram

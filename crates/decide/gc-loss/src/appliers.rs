@@ -50,3 +50,18 @@ pub fn managed_reason(volume: &Value, deleted: &[Node<'_>]) -> Option<String> {
     let vendor = APPLIERS.iter().find(survives)?.vendor;
     Some(format!("{vendor} manages the volume and puts its policy back; set Retain in its manifest"))
 }
+
+/// The entries of `managedFields` that own the reclaim policy of a whole volume.
+pub(crate) fn policy_managers(volume: &Value) -> impl Iterator<Item = &Value> {
+    let entries = volume["metadata"]["managedFields"].as_array().into_iter().flatten();
+    entries.filter(|entry| entry["fieldsV1"]["f:spec"]["f:persistentVolumeReclaimPolicy"].is_object())
+}
+
+/// Whether a whole volume comes from somebody's manifest, and not only from a provisioner.
+pub fn has_manifest(volume: &Value) -> bool {
+    let annotations = &volume["metadata"]["annotations"];
+    annotations["pv.kubernetes.io/provisioned-by"].is_null()
+        || annotations["kubectl.kubernetes.io/last-applied-configuration"].is_string()
+        || policy_managers(volume).any(|entry| entry["operation"] == "Apply")
+        || managed_reason(volume, &[]).is_some()
+}

@@ -4,25 +4,28 @@
 mod appliers;
 mod assessment;
 mod condition;
+mod deprecated;
 mod entries;
 mod facts;
 mod inventories;
 mod metadata;
 mod pattern;
-mod reprieve;
 mod rule;
 mod storage;
-mod volume;
+pub mod volume;
 mod walk;
 
-pub use appliers::managed_reason;
+pub use appliers::{has_manifest, managed_reason};
 pub use assessment::{Assessment, Claim, Effect, Loss, Pruning, Remedy, Route, Unseen};
 pub use condition::Condition;
+#[expect(deprecated, reason = "released names")]
+pub use deprecated::{KeptVolume, RETAIN_PATCH, Reprieve};
 pub use facts::{Answer, Cluster, Facts, Question, Reference};
 pub use inventories::pruned_by;
-pub use metadata::{RUNS, Stake, belongs_to_runs, claim_uid_of_volume, is_ephemeral_claim};
+pub use metadata::{
+    RUNS, Stake, belongs_to_runs, claim_uid_of_volume, is_ephemeral_claim, is_named_after_pod,
+};
 pub use pattern::matches;
-pub use reprieve::{Countdown, Reprieve, has_manifest};
 pub use rule::{Class, FINALIZERS, Rule};
-pub use volume::{KeptVolume, RETAIN_PATCH, Reclaim, bound_claim, placeholder_reason};
+pub use volume::{Countdown, Reclaim, bound_claim, placeholder_reason};
 pub use walk::{Options, assess};

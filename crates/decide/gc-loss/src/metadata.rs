@@ -41,7 +41,12 @@ pub fn is_ephemeral_claim(node: Node<'_>) -> bool {
     let mut owners = node.named_owners().map(|(owner, _)| owner);
     (node.api_version(), node.kind()) == ("v1", "PersistentVolumeClaim")
         && matches!((owners.next(), owners.next()), (Some(["v1", "Pod", pod]), None)
-            if node.name().strip_prefix(pod).is_some_and(|volume| volume.starts_with('-')))
+            if is_named_after_pod(node.name(), pod))
+}
+
+/// Whether the name of a claim has the form `POD-VOLUME`.
+pub fn is_named_after_pod(claim: &str, pod: &str) -> bool {
+    claim.strip_prefix(pod).is_some_and(|volume| volume.starts_with('-'))
 }
 
 /// The API groups and kinds of the objects that run once, like a Job.

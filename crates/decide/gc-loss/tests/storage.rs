@@ -1,7 +1,8 @@
 //! Claims, volumes, the objects of drivers, snapshots, Secrets and nodes.
 
 use gc_graph::Uid;
-use gc_loss::{KeptVolume, claim_uid_of_volume};
+use gc_loss::volume::{Change, Volume};
+use gc_loss::{Reclaim, claim_uid_of_volume};
 use serde_json::{Value, json};
 
 use crate::world::{World, object, owned_by, with};
@@ -130,10 +131,10 @@ fn only_secrets_that_nobody_makes_again_are_data() {
 fn policy_returns_only_for_the_same_claim() {
     let mut kept = volume("data", "Retain");
     kept["metadata"]["annotations"] =
-        KeptVolume::retain(&volume("data", "Delete"))["metadata"]["annotations"].clone();
-    assert_eq!(KeptVolume::earlier_policy(&kept, "data"), Some("Delete"));
-    assert_eq!(KeptVolume::earlier_policy(&kept, "a-later-claim"), None);
-    assert_eq!(KeptVolume::earlier_policy(&volume("data", "Retain"), "data"), None);
+        Volume::new(&volume("data", "Delete")).patch(Change::Retain)["metadata"]["annotations"].clone();
+    assert_eq!(Volume::new(&kept).policy_before_retain("data"), Some(Reclaim::Delete));
+    assert_eq!(Volume::new(&kept).policy_before_retain("a-later-claim"), None);
+    assert_eq!(Volume::new(&volume("data", "Retain")).policy_before_retain("data"), None);
 }
 
 #[test]

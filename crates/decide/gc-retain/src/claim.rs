@@ -1,29 +1,39 @@
 //! What the claim that a volume names means for the volume.
 
-use gc_api::NamespaceFilter;
 use gc_core::scratch::Exemptions;
+use gc_loss::volume::Volume;
 use serde_json::Value;
 
 /// With `true`, the volume of this claim is kept whatever its class and the exemptions say.
-const ALWAYS_ANNOTATION: &str = "gc-daemon/keep-volume";
-/// How many levels of owners are read. Beyond them, the data counts as worth keeping.
-const DEPTH_MAX: usize = 6;
+pub(crate) const ALWAYS_ANNOTATION: &str = "gc-daemon/keep-volume";
 
-/// The state of the claim with the name in a volume's `claimRef`.
+/// The state of the claim that has the name of a volume's claim.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Claim {
-    /// It was not read, or the read has failed.
-    Unknown,
-    /// No claim has the name, or the one that has it uses another volume.
+pub enum ClaimState {
+    /// No claim has the name, or the one that has it does not use the volume.
     Absent,
-    /// It may be going, or it is a new one that may be waiting for the volume.
-    Unsettled,
-    /// It is bound to the volume, and is not being deleted.
-    Live,
-    /// The same, and it asks to be kept.
-    Precious,
-    /// It is ephemeral, or has scratch data.
+    /// It names the volume, but cannot get it, because the volume belongs to an earlier claim.
+    Waiting,
+    /// It is being bound to the volume.
+    Binding,
+    /// It is bound to the volume.
+    Bound {
+        /// Whether its data is kept.
+        worth: Worth,
+        /// Whether it is known that neither the claim nor its namespace is being deleted.
+        stays: bool,
+    },
+}
+
+/// Whether the data of a claim is worth keeping.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Worth {
+    /// No: the claim is ephemeral, or has scratch data.
     Scratch,
+    /// Yes, if the flags select its storage class.
+    Normal,
+    /// Yes, because the claim asks for it.
+    Always,
 }
 
 /// What is needed to judge a claim, besides itself.
@@ -36,64 +46,34 @@ pub struct Surroundings<'a> {
     pub owner: &'a dyn Fn(&Value) -> Option<Value>,
 }
 
-impl Claim {
-    /// Judges a whole claim that has the name in the whole `volume`.
-    pub fn of(claim: &Value, volume: &Value, around: &Surroundings<'_>) -> Claim {
-        let (metadata, used) = (&claim["metadata"], text(&claim["spec"]["volumeName"]));
-        let stays = |object: &Value| object.is_object() && object["metadata"]["deletionTimestamp"].is_null();
-        if metadata["uid"] != volume["spec"]["claimRef"]["uid"] {
-            return if used.is_empty() || volume["metadata"]["name"] == used {
-                Claim::Unsettled
-            } else {
-                Claim::Absent
-            };
-        }
-        let is_precious = metadata["annotations"][ALWAYS_ANNOTATION] == "true";
-        match stays(claim) && stays(around.namespace) {
-            _ if !is_precious && around.is_scratch(claim) => Claim::Scratch,
-            false => Claim::Unsettled,
-            true if is_precious => Claim::Precious,
-            true => Claim::Live,
+impl ClaimState {
+    /// Judges a whole claim that has the name of the volume's claim.
+    pub fn of(claim: &Value, volume: &Volume<'_>, around: &Surroundings<'_>) -> ClaimState {
+        let is_referenced = !volume.is_in_trash && volume.claim_uid() == claim["metadata"]["uid"].as_str();
+        match claim["spec"]["volumeName"].as_str().filter(|name| !name.is_empty()) {
+            Some(used) if used == volume.name && is_referenced => ClaimState::Bound {
+                worth: worth(claim, around),
+                stays: stays(claim) && stays(around.namespace),
+            },
+            Some(used) if used == volume.name => ClaimState::Waiting,
+            None if is_referenced => ClaimState::Binding,
+            Some(_) | None => ClaimState::Absent,
         }
     }
 }
 
-impl Surroundings<'_> {
-    /// The rules of `gc_core::scratch`, without the graph, which only the garbage collector has.
-    fn is_scratch(&self, claim: &Value) -> bool {
-        let is_ephemeral = matches!(owners(claim), [pod] if pod["apiVersion"] == "v1" && pod["kind"] == "Pod"
-            && text(&claim["metadata"]["name"]).starts_with(&format!("{}-", text(&pod["name"]))));
-        is_ephemeral
-            || NamespaceFilter::matches(&self.exemptions.namespaces, text(&claim["metadata"]["namespace"]))
-            || self.has_label(self.namespace)
-            || self.is_exempt(claim, 0)
-    }
-
-    fn is_exempt(&self, object: &Value, depth: usize) -> bool {
-        let Exemptions { labels, owners: kinds, .. } = self.exemptions;
-        let can_inherit =
-            depth < DEPTH_MAX && (!labels.is_empty() || kinds.iter().any(|kind| !kind.is_direct));
-        let is_exempt_owner = |reference: &Value| {
-            let mut kinds = kinds.iter().filter(|kind| depth == 0 || !kind.is_direct);
-            let owner =
-                || (self.owner)(reference).filter(|owner| owner["metadata"]["uid"] == reference["uid"]);
-            kinds.any(|kind| kind.matches(text(&reference["apiVersion"]), text(&reference["kind"])))
-                || can_inherit && owner().is_some_and(|owner| self.is_exempt(&owner, depth + 1))
-        };
-        self.has_label(object) || !owners(object).is_empty() && owners(object).iter().all(is_exempt_owner)
-    }
-
-    fn has_label(&self, object: &Value) -> bool {
-        let labels = &object["metadata"]["labels"];
-        self.exemptions.labels.iter().any(|label| match label.split_once('=') {
-            Some((key, value)) => labels[key] == value,
-            None => labels[label].is_string(),
-        })
+fn worth(claim: &Value, around: &Surroundings<'_>) -> Worth {
+    if claim["metadata"]["annotations"][ALWAYS_ANNOTATION] == "true" {
+        Worth::Always
+    } else if around.exemptions.cover_claim(claim, around.namespace, around.owner) {
+        Worth::Scratch
+    } else {
+        Worth::Normal
     }
 }
 
-fn owners(object: &Value) -> &[Value] {
-    object["metadata"]["ownerReferences"].as_array().map_or(&[], Vec::as_slice)
+fn stays(object: &Value) -> bool {
+    object.is_object() && object["metadata"]["deletionTimestamp"].is_null()
 }
 
 pub(crate) fn text(value: &Value) -> &str {

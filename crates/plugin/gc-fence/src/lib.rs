@@ -1,12 +1,16 @@
 #![doc = include_str!("../README.md")]
 #![forbid(unsafe_code)]
 
-mod fence;
+mod keep_volumes;
 mod marks;
 mod reach;
 mod storage;
 
-pub use fence::{Fence, Obstacle, Outcome, Review};
+pub use keep_volumes::{KeepVolumes, Obstacle, Outcome, Review};
 pub use marks::Marks;
 pub use reach::{Reach, is_custom};
 pub use storage::{Pair, Storage};
+
+/// The earlier name of [`KeepVolumes`].
+#[deprecated(note = "use `KeepVolumes`")]
+pub type Fence = KeepVolumes;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use gc_loss::KeptVolume;
+use gc_loss::volume::{Change, Reclaim, Volume, keys};
 use serde_json::{Value, json};
 
 use crate::storage::text;
@@ -30,7 +30,7 @@ impl<'a> Marks<'a> {
             Some((id, "deleted")) => (id, Mark::Deleted),
             Some((id, _)) => (id, Mark::Kept),
         };
-        let list = text(&volume["metadata"]["annotations"][KeptVolume::FENCE_ANNOTATION]);
+        let list = text(&volume["metadata"]["annotations"][keys::COMMANDS]);
         Marks(list.split_terminator(',').map(parse).collect())
     }
 
@@ -64,13 +64,23 @@ impl<'a> Marks<'a> {
     /// The patch that gives this version of a volume these marks. `None` if it has them.
     pub(crate) fn patch(&self, volume: &Value) -> Option<Value> {
         let (uid, version) = (&volume["metadata"]["uid"], &volume["metadata"]["resourceVersion"]);
-        let annotations = json!({KeptVolume::FENCE_ANNOTATION: self.to_value()});
+        let annotations = json!({keys::COMMANDS: self.to_value()});
         let metadata = json!({"uid": uid, "resourceVersion": version, "annotations": annotations});
         (*self != Marks::of(volume)).then(|| json!({ "metadata": metadata }))
     }
 
     /// The patch that leaves only these marks on a volume. Without any, it puts the earlier `policy` back.
+    pub fn leave_on(&self, volume: &Value, policy: Reclaim) -> Option<Value> {
+        if self.is_empty() {
+            Some(Volume::new(volume).patch(Change::PutBack(policy)))
+        } else {
+            self.patch(volume)
+        }
+    }
+
+    /// Like [`Marks::leave_on`], for the name of a policy.
+    #[deprecated(note = "use `leave_on`")]
     pub fn lift(&self, volume: &Value, policy: &str) -> Option<Value> {
-        if self.is_empty() { Some(KeptVolume::revert(volume, policy)) } else { self.patch(volume) }
+        self.leave_on(volume, Reclaim::parse(policy)?)
     }
 }

@@ -9,9 +9,9 @@ use serde_json::Value;
 /// Whole objects. The volumes must be read before the claims, so that a patch fails if a claim has gone in between.
 #[derive(Clone, Debug, Default)]
 pub struct Storage {
-    /// The volumes that [concern](crate::Fence::concerns) the fence.
+    /// The volumes that [concern](crate::KeepVolumes::concerns) the command.
     pub volumes: Vec<Value>,
-    /// The claims in the namespaces of the fence and of these volumes.
+    /// The claims in the namespaces that the command affects, and in those of these volumes.
     pub claims: Vec<Value>,
     /// Those of these namespaces that are being deleted.
     pub terminating_namespaces: BTreeSet<String>,

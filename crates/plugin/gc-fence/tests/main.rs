@@ -1,14 +1,14 @@
 //! All tests of gc-fence. Those of gc-cli run the whole command beside controllers.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
 
-use gc_fence::{Fence, Reach, Storage};
+use gc_fence::{KeepVolumes, Reach, Storage};
 use gc_graph::{Graph, Observation, OwnerReferenceRef, SourceId, Uid};
 use serde_json::{Value, json};
 
-fn fence(id: &str) -> Fence {
+fn fence(id: &str) -> KeepVolumes {
     let mut reach = Reach::default();
     reach.namespaces.insert("shop".into());
-    Fence { id: id.into(), reach }
+    KeepVolumes { id: id.into(), reach }
 }
 
 /// Bound claims in `shop`, whose volumes `disk-NAME` have the policy Delete.
@@ -63,15 +63,16 @@ fn apply(storage: &mut Storage, patch: &Value) {
 }
 
 /// Returns the number of patches.
-fn raise(fence: &Fence, storage: &mut Storage) -> usize {
+fn raise(fence: &KeepVolumes, storage: &mut Storage) -> usize {
     let pairs = fence.plan(storage, &Graph::new()).unwrap();
-    let patches: Vec<Value> = pairs.into_iter().filter_map(|pair| fence.raise(storage, pair)).collect();
+    let patches: Vec<Value> =
+        pairs.into_iter().filter_map(|pair| fence.retain_patch(storage, pair)).collect();
     patches.iter().for_each(|patch| apply(storage, patch));
     patches.len()
 }
 
 /// Returns the outcomes, and the policy of the first volume.
-fn finish(fence: &Fence, storage: &mut Storage, has_finished: bool) -> String {
+fn finish(fence: &KeepVolumes, storage: &mut Storage, has_finished: bool) -> String {
     let mut words = String::new();
     for review in fence.review(&storage.clone(), has_finished) {
         review.patch.iter().for_each(|patch| apply(storage, patch));
@@ -90,7 +91,7 @@ fn last_command_to_finish_puts_the_policy_back() {
     assert_eq!(finish(&first, storage, true), "Standing Retain");
     assert_eq!([&first, &second].map(|fence| fence.has_marked(&storage.volumes[0])), [false, true]);
     let without_reach =
-        |id: &str| Fence { id: id.into(), reach: Reach::default() }.concerns(&storage.volumes[0]);
+        |id: &str| KeepVolumes { id: id.into(), reach: Reach::default() }.concerns(&storage.volumes[0]);
     assert_eq!(["1", "2"].map(without_reach), [false, true]);
     assert_eq!(finish(&second, storage, true), "Standing Delete");
     assert_eq!(storage.volumes[0]["metadata"]["annotations"], json!({}));
@@ -209,5 +210,5 @@ fn protected_volume_leaves_the_trash() {
     json_patch::merge(&mut storage.volumes[0], &in_trash);
     assert_eq!(raise(&fence("1"), storage), 1);
     storage.volumes[0]["metadata"]["labels"] = json!({});
-    assert_eq!(gc_loss::Reclaim::of(&storage.volumes[0]), gc_loss::Reclaim::Retain);
+    assert_eq!(gc_loss::volume::Volume::new(&storage.volumes[0]).policy, gc_loss::Reclaim::Retain);
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gc_core::ApiResource;
 use gc_fence::Marks;
-use gc_loss::KeptVolume;
+use gc_loss::volume::keys;
 use serde_json::{Value, json};
 
 use crate::embedded::{self, Embedded};
@@ -221,7 +221,7 @@ fn merge(mut copies: Vec<Value>, saved_uids: &BTreeMap<String, Key>) -> Option<V
     // Each file has the mark of the command that has saved it.
     let marks = copies.iter().map(Marks::of).fold(Marks::of(&chosen), Marks::with).to_value();
     if marks.is_string() {
-        set(&mut chosen, &["metadata", "annotations", KeptVolume::FENCE_ANNOTATION], marks);
+        set(&mut chosen, &["metadata", "annotations", keys::COMMANDS], marks);
     }
     Some(chosen)
 }

@@ -1,7 +1,7 @@
 //! Removes from a saved object what belongs to its earlier life.
 
 use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
-use gc_loss::{KeptVolume, Reprieve};
+use gc_loss::volume::{Mark, Volume, keys};
 use serde_json::{Value, json};
 
 use crate::archive::Item;
@@ -49,11 +49,7 @@ pub(crate) fn fresh(key: &Key, object: &Value) -> Value {
     if !finalizers.is_empty() {
         set(&mut body, &["metadata", "finalizers"], finalizers);
     }
-    remove(
-        &mut body,
-        "/metadata/annotations",
-        &[UNFINISHED, REPLACED, FROM_TEMPLATE, KeptVolume::PRECAUTION_ANNOTATION],
-    );
+    remove(&mut body, "/metadata/annotations", &[UNFINISHED, REPLACED, FROM_TEMPLATE, keys::PRECAUTION]);
     // For a custom resource without the subresource, `status` is ordinary data. With it, the server drops the field.
     if !is_custom(key) {
         remove(&mut body, "", &["status"]);
@@ -106,12 +102,15 @@ fn clean_kind(key: &Key, object: &Value, body: &mut Value) {
         CLAIM => remove(body, "/metadata/annotations", &BINDING_ANNOTATIONS),
         // With the old UID, a controller takes the claim or the snapshot for deleted, and may delete the data.
         VOLUME => {
-            if annotation(object, Reprieve::ANNOTATION) != Some(Reprieve::NEVER) {
-                remove(
-                    body,
-                    "/metadata/annotations",
-                    &[Reprieve::ANNOTATION, Reprieve::COUNTDOWN_ANNOTATION],
-                );
+            // The marks of the trash belong to the old object, but a person's exemption stays.
+            let volume = Volume::new(object);
+            if volume.mark() != Mark::Exempt {
+                remove(body, "/metadata/labels", &[keys::LABEL]);
+                remove(body, "/metadata/annotations", &[keys::LEGACY_PERIOD, keys::LEGACY_COUNTDOWN]);
+            }
+            remove(body, "/metadata/annotations", &[keys::PERIOD, keys::RECORD]);
+            if let Some(claim) = volume.claim.filter(|_| volume.is_in_trash) {
+                set(body, &["spec", "claimRef", "name"], claim.name);
             }
             remove(body, "/spec/claimRef", &["uid", "resourceVersion"]);
             remove(body, "/metadata/annotations", &BINDING_ANNOTATIONS);

@@ -1,7 +1,8 @@
 //! Decides what one saved object needs next. The decision depends on the cluster, and hardly on what this run has done,
 //! so a second run continues an interrupted one.
 
-use serde_json::{Value, json};
+use gc_loss::volume::{Change, Volume};
+use serde_json::Value;
 
 use crate::archive::{Archive, Item};
 use crate::body::{self, Allocation, UNFINISHED, account_settings, is_plain_default_account};
@@ -366,7 +367,7 @@ fn existing<'a>(view: &View<'a>, item: &Item, live: &Value, history: &History) -
 fn complete_volume<'a>(view: &View<'a>, item: &Item, live: &Value, decision: &mut Decision<'a>) -> bool {
     let Some(key) = volume_of(item).filter(|_| !view.is_at_risk(&item.key)) else { return false };
     let Some(volume) = view.live.object(&key) else { return false };
-    match last_step(item, live, &key, volume) {
+    match last_step(item, live, &key, volume, view.options) {
         Some(LastStep::Reserve) => {
             decision.remarks.push(rebinds(&key));
             decision.remarks.extend(policy::announce(view, item, &key, volume));
@@ -496,12 +497,11 @@ pub(crate) fn request(
             (*method, view.live.target(&item.key, item.api_version())?, body.clone())
         }
         Next::Revert(key, body) => (Method::Patch, view.live.target(key, "v1")?, body.clone()),
-        // A volume whose claimRef has no UID waits for a claim of that name, and no other claim can take it.
-        Next::Reserve(key, volume) => {
-            let mut body = patch_for(volume);
-            set(&mut body, &["spec", "claimRef"], json!({"uid": null, "resourceVersion": null}));
-            (Method::Patch, view.live.target(key, "v1")?, body)
-        }
+        Next::Reserve(key, volume) => (
+            Method::Patch,
+            view.live.target(key, "v1")?,
+            Volume::new(volume).patch(Change::ReserveForRestore),
+        ),
     };
     Some(Write { method, target, body, item: index })
 }

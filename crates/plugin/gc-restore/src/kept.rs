@@ -1,6 +1,6 @@
 //! The claims and volumes that `kubectl gc delete --keep-volumes` has retained and saved, although they were to stay.
 
-use gc_loss::{KeptVolume, Reprieve};
+use gc_loss::volume::{Reclaim, Volume, keys};
 use serde_json::Value;
 
 use crate::archive::Item;
@@ -11,12 +11,12 @@ use crate::plan::Remark;
 use crate::volumes::claim_of;
 
 fn is_precaution(item: &Item) -> bool {
-    annotation(&item.object, KeptVolume::PRECAUTION_ANNOTATION).is_some()
+    annotation(&item.object, keys::PRECAUTION).is_some()
 }
 
 /// The claim to which a live volume is bound, if it exists.
 pub(crate) fn bound_claim<'a>(live: &'a Live, volume: &Value) -> Option<&'a Value> {
-    live.object(&claim_of(volume)?).filter(|claim| volume["spec"]["claimRef"]["uid"] == uid(claim))
+    live.object(&claim_of(volume)?).filter(|claim| Volume::new(volume).claim_uid() == Some(uid(claim)))
 }
 
 /// A reason to skip an object that was terminating before the deletion and is still in use. It may stay for months.
@@ -38,19 +38,14 @@ pub(crate) fn unverified_disk(item: &Item) -> Option<Remark> {
 
 /// Removes from a `copy` of a volume what the plugin, or its advice, changes when it sets the policy to Retain and back.
 pub(crate) fn remove_own_changes(item: &Item, live: &Value, copy: &mut Value) {
-    let is_kept = annotation(&item.object, KeptVolume::ANNOTATION).is_some()
-        || live["spec"]["persistentVolumeReclaimPolicy"] == "Retain";
+    let is_kept = annotation(&item.object, keys::EARLIER_POLICY).is_some()
+        || Volume::new(live).policy == Reclaim::Retain;
     if item.key.kind() == VOLUME && is_kept {
         remove(copy, "/spec", &["persistentVolumeReclaimPolicy"]);
         remove(
             copy,
             "/metadata/annotations",
-            &[
-                KeptVolume::ANNOTATION,
-                KeptVolume::FENCE_ANNOTATION,
-                Reprieve::ANNOTATION,
-                Reprieve::COUNTDOWN_ANNOTATION,
-            ],
+            &[keys::EARLIER_POLICY, keys::COMMANDS, keys::LEGACY_PERIOD, keys::LEGACY_COUNTDOWN],
         );
         // Provisioners add and remove their finalizers with the policy.
         remove(copy, "/metadata", &["finalizers"]);
@@ -59,7 +54,7 @@ pub(crate) fn remove_own_changes(item: &Item, live: &Value, copy: &mut Value) {
 
 /// The objects that say whether a kept volume may get its policy back.
 pub(crate) fn to_read(item: &Item) -> impl Iterator<Item = Key> + use<> {
-    let is_kept = item.key.kind() == VOLUME && annotation(&item.object, KeptVolume::ANNOTATION).is_some();
+    let is_kept = item.key.kind() == VOLUME && annotation(&item.object, keys::EARLIER_POLICY).is_some();
     let claim = claim_of(&item.object).filter(|_| is_kept);
     claim.into_iter().flat_map(|claim| [Key::new(NAMESPACE, "", &claim.namespace), claim])
 }

@@ -23,6 +23,8 @@ pub struct Options {
     pub timeout: Duration,
     /// The end of a kubectl command in a remark, such as ` --context=prod`.
     pub cluster_flags: String,
+    /// The API server's time in seconds since the Unix epoch, for remarks about volumes in the trash.
+    pub now_s: i64,
 }
 
 impl Default for Options {
@@ -34,6 +36,7 @@ impl Default for Options {
             include_status: false,
             selected: None,
             cluster_flags: String::new(),
+            now_s: 0,
             timeout: Duration::from_secs(120),
         }
     }

@@ -2,7 +2,7 @@
 //! its data goes with its claim.
 
 use gc_fence::Marks;
-use gc_loss::KeptVolume;
+use gc_loss::volume::{Phase, Reclaim, Volume, keys};
 use serde_json::Value;
 
 use crate::archive::Item;
@@ -29,9 +29,12 @@ fn other_marks<'a>(view: &View<'_>, key: &Key, volume: &'a Value) -> Marks<'a> {
     Marks::of(volume).without(&saved.unwrap_or_default())
 }
 
-fn remark(view: &View<'_>, key: &Key, volume: &Value, policy: &str) -> Remark {
+fn remark(view: &View<'_>, key: &Key, volume: &Value, policy: Reclaim) -> Remark {
     if other_marks(view, key, volume).is_empty() {
-        return Remark::note(POLICY_RESTORED, format!("{key} gets its reclaim policy {policy} back"));
+        return Remark::note(
+            POLICY_RESTORED,
+            format!("{key} gets its reclaim policy {} back", policy.as_str()),
+        );
     }
     let flags = &view.options.cluster_flags;
     let message = format!(
@@ -43,15 +46,15 @@ fn remark(view: &View<'_>, key: &Key, volume: &Value, policy: &str) -> Remark {
 
 /// Says what becomes of the policy, if the volume was retained for this saved claim.
 pub(crate) fn announce(view: &View<'_>, claim: &Item, key: &Key, volume: &Value) -> Option<Remark> {
-    Some(remark(view, key, volume, KeptVolume::earlier_policy(volume, uid(&claim.object))?))
+    Some(remark(view, key, volume, Volume::new(volume).policy_before_retain(uid(&claim.object))?))
 }
 
 /// Decides for a volume that had `policy`, and is bound to a claim that is not being deleted.
-pub(crate) fn of_bound(view: &View<'_>, key: &Key, volume: &Value, policy: &str) -> Return {
+pub(crate) fn of_bound(view: &View<'_>, key: &Key, volume: &Value, policy: Reclaim) -> Return {
     let remark = remark(view, key, volume, policy);
     // The restore waits for this volume to go, which it does only after its claim.
     let awaited = (view.is_going(key) && view.restored(key).is_some()).then_some(key);
-    match (other_marks(view, key, volume).lift(volume, policy), view.unfinished.or(awaited)) {
+    match (other_marks(view, key, volume).leave_on(volume, policy), view.unfinished.or(awaited)) {
         (None, _) => Return::Leave(Some(remark)),
         (Some(_), Some(going)) => {
             let message = format!("{key} keeps the policy Retain until {going} is gone");
@@ -63,21 +66,21 @@ pub(crate) fn of_bound(view: &View<'_>, key: &Key, volume: &Value, policy: &str)
 
 /// Decides for a kept volume that is still there, and is restored without its claim. `None` for any other item.
 pub(crate) fn of_lone_volume(view: &View<'_>, item: &Item) -> Option<Return> {
-    annotation(&item.object, KeptVolume::ANNOTATION).filter(|_| item.key.kind() == VOLUME)?;
+    annotation(&item.object, keys::EARLIER_POLICY).filter(|_| item.key.kind() == VOLUME)?;
     let volume = view.live.object(&item.key).filter(|live| is_same(&item.object, live))?;
     let key = claim_of(volume).filter(|claim| view.archive.find(claim).is_none())?;
     // The record names an earlier claim if that was restored from a manifest.
-    let record = annotation(volume, KeptVolume::ANNOTATION).and_then(|record| record.split_once(','));
-    let Some(policy) = record.and_then(|(_, claim)| KeptVolume::earlier_policy(volume, claim)) else {
+    let record = annotation(volume, keys::EARLIER_POLICY).and_then(|record| record.split_once(','));
+    let Some(policy) = record.and_then(|(_, claim)| Volume::new(volume).policy_before_retain(claim)) else {
         return Some(Return::Leave(None));
     };
     let stays = |claim: &Value| {
         let owners = references(claim).iter().filter_map(|reference| view.archive.owner_key(&key, reference));
         let mut needed = owners.chain([key.clone(), Key::new(NAMESPACE, "", &key.namespace)]);
-        item.object["spec"]["claimRef"]["uid"] == uid(claim)
+        Volume::new(&item.object).claim_uid() == Some(uid(claim))
             && needed.all(|key| view.live.object(&key).is_some() && !view.is_at_risk(&key))
     };
-    if volume["status"]["phase"] == "Bound" && bound_claim(view.live, volume).is_some_and(stays) {
+    if Volume::new(volume).phase == Phase::Bound && bound_claim(view.live, volume).is_some_and(stays) {
         return Some(of_bound(view, &item.key, volume, policy));
     }
     let message = format!("keeps the policy Retain, because {key} is gone, or is not known to stay");

@@ -1,6 +1,7 @@
 //! Finds the volume of a claim whose manifest names none, or one that is gone. A released volume still names its claim.
 
 use gc_api::quantity;
+use gc_loss::volume::{Fate, Volume};
 use serde_json::{Value, json};
 
 use crate::archive::Item;
@@ -99,7 +100,8 @@ pub(crate) fn search(
     let is_candidate =
         |volume: &&Value| claim_of(volume).as_ref() == Some(&item.key) && volume["metadata"]["name"] != used;
     let candidates: Vec<&Value> = volumes.iter().filter(is_candidate).collect();
-    let names = Vec::from_iter(candidates.iter().map(|volume| describe(volume))).join(", ");
+    let names =
+        Vec::from_iter(candidates.iter().map(|volume| describe(volume, view.options.now_s))).join(", ");
     let is_from_template = annotation(&item.object, FROM_TEMPLATE).is_some();
     match candidates[..] {
         [] => (is_from_template && !view.is_at_risk(&item.key)).then_some(Found::Needless),
@@ -110,7 +112,7 @@ pub(crate) fn search(
                 "an earlier claim of this name had {names}; to change back, name the old volume in spec.volumeName of the claim's manifest, and add --replace"
             ),
         ))),
-        [volume] => Some(bind(item, live, volume)),
+        [volume] => Some(bind(item, live, volume, view.options.now_s)),
         _ => {
             let mut message = format!(
                 "several volumes belonged to a claim of this name: {names}; choose one in spec.volumeName of \
@@ -139,7 +141,7 @@ fn unlisted(error: &RequestError) -> Found {
 }
 
 /// Kubernetes leaves a claim pending if it asks for more than the volume that it names can give.
-fn bind(item: &Item, live: Option<&Value>, volume: &Value) -> Found {
+fn bind(item: &Item, live: Option<&Value>, volume: &Value, now_s: i64) -> Found {
     let (mut claim, has) = (item.object.clone(), &volume["spec"]);
     set(&mut claim, &["spec", "volumeName"], volume["metadata"]["name"].clone());
     // Otherwise the claim would get today's default class.
@@ -162,13 +164,14 @@ fn bind(item: &Item, live: Option<&Value>, volume: &Value) -> Found {
     };
     let message = format!(
         "a claim of this name had {}, which has another {what}; change the claim to match",
-        describe(volume)
+        describe(volume, now_s)
     );
     Found::Failure(Remark::warning("VolumeMismatch", message))
 }
 
 /// The name of a volume, with what helps to choose among several.
-fn describe(volume: &Value) -> String {
+fn describe(volume: &Value, now_s: i64) -> String {
+    let expiry = Some(Volume::new(volume).fate(now_s)).filter(|fate| matches!(fate, Fate::KeptUntil(_)));
     let is_released = volume["status"]["phase"] == "Released";
     let details = [
         volume["spec"]["capacity"]["storage"].as_str().map(String::from),
@@ -177,6 +180,7 @@ fn describe(volume: &Value) -> String {
             .as_str()
             .filter(|_| is_released)
             .map(|time| format!("released {time}")),
+        expiry.map(|fate| fate.describe(now_s)),
     ];
     let details: Vec<String> = details.into_iter().flatten().collect();
     format!("persistentvolume/{} ({})", text(&volume["metadata"]["name"]), details.join(", "))

@@ -3,8 +3,9 @@
 //! A newcomer is patched if it can be. After a deletion, its operator would be quicker than the restore.
 
 use gc_core::Target;
-use gc_loss::{KeptVolume, managed_reason, placeholder_reason};
-use serde_json::{Value, json};
+use gc_loss::volume::{Change, Volume};
+use gc_loss::{managed_reason, placeholder_reason};
+use serde_json::Value;
 
 use crate::archive::Item;
 use crate::body::{REPLACED, token_account};
@@ -99,28 +100,28 @@ fn of_claim(
 ) -> Option<Result<Replacement, String>> {
     let old_key = volume_of(item)?;
     let old = view.live.object(&old_key)?;
-    let LastStep::Detached(_) = last_step(item, live, &old_key, old)? else { return None };
+    let LastStep::Detached(_) = last_step(item, live, &old_key, old, view.options)? else { return None };
     let new_key = Key::new(VOLUME, "", text(&live["spec"]["volumeName"]));
-    let is_new =
-        |it: &&Value| it["metadata"]["name"] == new_key.name && it["spec"]["claimRef"]["uid"] == uid(live);
+    let is_new = |it: &&Value| {
+        it["metadata"]["name"] == new_key.name && Volume::new(it).claim_uid() == Some(uid(live))
+    };
     let Some(new) = volumes.iter().find(is_new) else {
         return Some(Err(format!("{new_key} was not found bound to it, and so cannot be retained")));
     };
-    let needs_retain = KeptVolume::needs_retain(new);
+    let needs_retain = Volume::new(new).needs_retain();
     let doubt = placeholder_reason(new)
         .map(String::from)
         .or_else(|| managed_reason(new, &[]).filter(|_| needs_retain));
     if let Some(doubt) = doubt {
         return Some(Err(format!("{new_key} cannot be retained: {doubt}")));
     }
-    if !new["metadata"]["deletionTimestamp"].is_null() {
+    if Volume::new(new).is_terminating() {
         return Some(Err(format!("{new_key} is terminating, and would go with it")));
     }
-    // An empty patch still proves that the policy has not changed since the plan.
-    let retain = if needs_retain { KeptVolume::retain(new) } else { patch_for(new) };
+    // Even if the volume is retained already, the patch proves that its policy has not changed since the plan.
+    let retain = Volume::new(new).patch(Change::Retain);
     // The next claim of this name gets the old volume, even if a StatefulSet creates it.
-    let mut reserve = patch_for(old);
-    set(&mut reserve, &["spec", "claimRef"], json!({"uid": null, "resourceVersion": null}));
+    let reserve = Volume::new(old).patch(Change::ReserveForRestore);
     Some(Ok(Replacement {
         patches: vec![
             (view.live.target(&new_key, "v1")?, retain),

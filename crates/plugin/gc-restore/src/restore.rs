@@ -164,6 +164,12 @@ impl Restore {
         }
     }
 
+    /// The name of the volume that a claim of the files is to get, after [`Restore::match_volumes`].
+    pub fn volume_of(&self, claim: &Key) -> Option<String> {
+        let item = self.archive.items.get(self.archive.find(claim)?)?;
+        Some(volume_of(item)?.name)
+    }
+
     /// The Secrets, ConfigMaps and claims that have taken the place of saved ones. `volumes` are as for
     /// [`Restore::match_volumes`]. The restore itself leaves them alone.
     pub fn newcomers(&self, volumes: &[Value]) -> Vec<Newcomer> {

@@ -1,5 +1,8 @@
 //! Decides which saved objects are left out.
 
+use gc_loss::volume::Volume;
+use serde_json::Value;
+
 use std::collections::BTreeSet;
 
 use crate::archive::{Archive, Item};
@@ -10,7 +13,6 @@ use crate::live::{Live, Seen};
 use crate::object::{annotation, elements, is_same, label, text};
 use crate::order::{REVISION, is_made_by};
 use crate::plan::{Options, Remark};
-use crate::volumes::goes_with_claim;
 
 /// The ConfigMaps that a controller puts into every namespace.
 pub(crate) const ROOT_CERTIFICATES: [&str; 2] = ["kube-root-ca.crt", "openshift-service-ca.crt"];
@@ -117,7 +119,7 @@ fn of_its_own(archive: &Archive, live: &Live, item: &Item, options: &Options) ->
     } else if key.kind() == POD && item.controller().is_some_and(|it| it.kind() == JOB) {
         // A Job does not adopt Pods that have the UID of another Job in their labels.
         Some(Remark::note("Recreated", "a restored Job makes new ones"))
-    } else if key.kind() == VOLUME && goes_with_claim(object) {
+    } else if key.kind() == VOLUME && may_have_lost_its_disk(object) {
         Some(Remark::warning("VolumeLost", "the reclaim policy destroys the data when the claim is deleted"))
     } else if key.group == "snapshot.storage.k8s.io" && source.is_object() && !has_snapshot {
         Some(Remark::warning("Snapshot", "would take a new snapshot instead of bringing back the old one"))
@@ -169,4 +171,10 @@ pub(crate) fn is_finished(item: &Item) -> bool {
         }),
         _ => false,
     }
+}
+
+/// Whether a saved volume was to be destroyed, with its claim or after its time in the trash.
+fn may_have_lost_its_disk(saved: &Value) -> bool {
+    let volume = Volume::new(saved);
+    volume.goes_with_claim() || volume.is_in_trash && volume.policy.destroys_data()
 }

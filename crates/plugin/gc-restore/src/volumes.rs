@@ -1,12 +1,12 @@
 //! Decides which volume a restored claim gets, and when a volume that was kept for it gets its policy back.
 
-use gc_loss::{KeptVolume, RETAIN_PATCH};
+use gc_loss::volume::{Advice, Fate, Phase, Reclaim, Volume};
 use serde_json::Value;
 
 use crate::archive::Item;
 use crate::key::{CLAIM, Key, VOLUME};
 use crate::live::Seen;
-use crate::object::{annotation, is_terminating, text, uid};
+use crate::object::{annotation, text, uid};
 use crate::plan::{Options, Remark};
 
 pub(crate) enum Binding<'a> {
@@ -28,12 +28,12 @@ pub(crate) fn volume_of(item: &Item) -> Option<Key> {
 
 /// The claim that a volume names. It may be gone.
 pub(crate) fn claim_of(volume: &Value) -> Option<Key> {
-    let reference = &volume["spec"]["claimRef"];
-    Some(Key::new(CLAIM, reference["namespace"].as_str()?, reference["name"].as_str()?))
+    let claim = Volume::new(volume).claim.filter(|claim| !claim.name.is_empty())?;
+    Some(Key::new(CLAIM, claim.namespace, claim.name))
 }
 
 fn retain_command(volume: &str, options: &Options) -> String {
-    format!("kubectl patch {} -p '{RETAIN_PATCH}'{}", Key::new(VOLUME, "", volume), options.cluster_flags)
+    Advice::Retain.command(&[volume]) + &options.cluster_flags
 }
 
 /// The warning for a claim that has the volume `used`. `earlier` is a clause that says where its old data is.
@@ -41,11 +41,17 @@ pub(crate) fn detached(used: &str, earlier: &str) -> Remark {
     Remark::warning("VolumeDetached", format!("uses persistentvolume/{used}, but {earlier}"))
 }
 
-/// Whether the deletion of its claim destroys the data of this volume.
-pub(crate) fn goes_with_claim(volume: &Value) -> bool {
-    let spec = &volume["spec"];
-    !text(&spec["claimRef"]["uid"]).is_empty()
-        && matches!(text(&spec["persistentVolumeReclaimPolicy"]), "Delete" | "Recycle")
+/// A clause to append to the name of a volume whose data expires. Empty for other volumes.
+pub(crate) fn expiry(volume: &Volume<'_>, options: &Options) -> String {
+    match volume.fate(options.now_s) {
+        fate @ Fate::KeptUntil(_) => format!(", which is {}", fate.describe(options.now_s)),
+        Fate::DestroyedWithClaim | Fate::KeptForRestore | Fate::KeptForGood => String::new(),
+    }
+}
+
+/// Whether the volume has to be reserved before a new claim of its claim's name can get it.
+fn belongs_to_earlier_claim(volume: &Volume<'_>, new_claim_uid: &str) -> bool {
+    volume.is_in_trash || volume.claim_uid().is_some_and(|uid| uid != new_claim_uid)
 }
 
 /// Decides for a claim that does not exist. `seen` is its volume, whose key is `key`.
@@ -68,18 +74,25 @@ pub(crate) fn binding<'a>(claim: &Item, key: &Key, seen: Seen<'a>, options: &Opt
         Seen::Absent | Seen::Unserved if was_bound(&claim.object) => return lost("is gone"),
         Seen::Absent | Seen::Unserved => return Binding::Keep(None),
     };
-    let reference = &volume["spec"]["claimRef"];
-    let (namespace, name) = (text(&reference["namespace"]), text(&reference["name"]));
-    if !name.is_empty() && (namespace, name) != (&claim.key.namespace, &claim.key.name) {
-        return lost(&format!("belongs to the claim {namespace}/{name}"));
+    let parsed = Volume::new(volume);
+    if let Some(other) = claim_of(volume).filter(|other| *other != claim.key) {
+        return lost(&format!("belongs to the claim {}/{}", other.namespace, other.name));
     }
-    if goes_with_claim(volume) {
+    if parsed.goes_with_claim() {
         let command = retain_command(&key.name, options);
         return lost(&format!(
             "still exists, but its policy destroys it; to keep it, run this at once, before the restore: {command}"
         ));
     }
-    if is_terminating(volume) {
+    if parsed.is_terminating() && parsed.policy.destroys_data() {
+        let message = format!(
+            "{key} is terminating, and cannot be bound; retain it, which lets the object go without its disk, and add \
+             the output to the files of this command: {} -o yaml",
+            retain_command(&key.name, options)
+        );
+        return Binding::Fail(Remark::warning("VolumeTerminating", message));
+    }
+    if parsed.is_terminating() {
         let message = format!(
             "{key} is terminating, and only this object names the disk; save it at once, and add that file to this \
              command: kubectl get {key} -o yaml{}",
@@ -88,10 +101,10 @@ pub(crate) fn binding<'a>(claim: &Item, key: &Key, seen: Seen<'a>, options: &Opt
         return Binding::Fail(Remark::warning("VolumeTerminating", message));
     }
     let remark = rebinds(key);
-    if text(&reference["uid"]).is_empty() {
-        Binding::Keep(Some(remark))
-    } else {
+    if belongs_to_earlier_claim(&parsed, "") {
         Binding::Reserve(volume, remark)
+    } else {
+        Binding::Keep(Some(remark))
     }
 }
 
@@ -103,11 +116,11 @@ pub(crate) fn rebinds(volume: &Key) -> Remark {
 pub(crate) const UNBOUND: &str = "VolumeUnbound";
 
 /// What is left to do for the saved volume of a claim that exists.
-pub(crate) enum LastStep<'a> {
+pub(crate) enum LastStep {
     /// The volume is still released from the old claim, and the new one has no other.
     Reserve,
     /// The volume is bound, and had this policy.
-    Revert(&'a str),
+    Revert(Reclaim),
     /// The volume has to be bound first. The policy Delete destroys a volume that is still released.
     Wait(Remark),
     /// The claim has another volume.
@@ -115,27 +128,29 @@ pub(crate) enum LastStep<'a> {
 }
 
 /// `live` is the claim in the cluster, and `volume` the one that the saved claim names.
-pub(crate) fn last_step<'a>(
+pub(crate) fn last_step(
     claim: &Item,
     live: &Value,
     key: &Key,
-    volume: &'a Value,
-) -> Option<LastStep<'a>> {
-    let (reference, used) = (&volume["spec"]["claimRef"], text(&live["spec"]["volumeName"]));
-    let is_for_claim =
-        (text(&reference["namespace"]), text(&reference["name"])) == (&claim.key.namespace, &claim.key.name);
-    let is_released = !["", uid(live)].contains(&text(&reference["uid"]));
-    if !is_for_claim || (is_released && (is_terminating(volume) || goes_with_claim(volume))) {
+    object: &Value,
+    options: &Options,
+) -> Option<LastStep> {
+    let volume = Volume::new(object);
+    let used = text(&live["spec"]["volumeName"]);
+    let is_released = belongs_to_earlier_claim(&volume, uid(live));
+    let is_lost = is_released && (volume.is_terminating() || volume.goes_with_claim());
+    if claim_of(object).as_ref() != Some(&claim.key) || is_lost {
         return None;
     }
     if !["", &key.name].contains(&used) {
-        return Some(LastStep::Detached(detached(used, &format!("its saved data is in {key}"))));
+        let earlier = format!("its saved data is in {key}{}", expiry(&volume, options));
+        return Some(LastStep::Detached(detached(used, &earlier)));
     }
     if is_released {
         return Some(LastStep::Reserve);
     }
-    let policy = KeptVolume::earlier_policy(volume, uid(&claim.object))?;
-    Some(if volume["status"]["phase"] == "Bound" && reference["uid"] == uid(live) {
+    let policy = volume.policy_before_retain(uid(&claim.object))?;
+    Some(if volume.phase == Phase::Bound && volume.claim_uid() == Some(uid(live)) {
         LastStep::Revert(policy)
     } else {
         let message = format!("{key} keeps the policy Retain until it is bound; then run this command again");

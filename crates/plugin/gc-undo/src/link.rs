@@ -1,7 +1,8 @@
 //! The ways in which the deletion of one object leads to that of another.
 
 use gc_graph::group_of;
-use gc_loss::{Question, Reclaim, Reference};
+use gc_loss::volume::Volume;
+use gc_loss::{Question, Reference};
 use serde_json::Value;
 
 use crate::object::{elements, release_status, text, uid_of};
@@ -51,8 +52,8 @@ pub(crate) fn of_follower(id: &Reference, object: &Value) -> Vec<Link> {
     let built_in = match (&*id.group, &*id.kind) {
         ("", "Secret") => annotation("kubernetes.io/service-account.uid").map(Link::Account),
         ("", "Endpoints") => Some(Link::Service(id.namespace.clone(), id.name.clone())),
-        ("", "PersistentVolume") if Reclaim::of(object).destroys_data() => {
-            object["spec"]["claimRef"]["uid"].as_str().map(|uid| Link::Claim(uid.into()))
+        ("", "PersistentVolume") if Volume::new(object).policy.destroys_data() => {
+            Volume::new(object).claim_uid().map(|uid| Link::Claim(uid.into()))
         }
         _ => None,
     };

@@ -11,7 +11,7 @@ use crate::case::{Living, Undeleted};
 use crate::controller::find_controller;
 use crate::diagnosis::{Diagnosis, Fate, Verdict, View};
 use crate::facts::{Answer, Facts, Missing, OwnerClass, Owners, Question};
-use crate::finding::{Cause, Evidence, Finding};
+use crate::finding::{Cause, Evidence, Finding, TrashState};
 use crate::json::Json;
 use crate::object::ObjectId;
 use crate::rules::{api, hold, reclaim, rules};
@@ -165,6 +165,11 @@ fn living(facts: &Facts, object: &Value) -> (Verdict, Vec<Finding>) {
     let reclaim =
         findings.iter().find(|it| matches!(it.cause, Cause::Unreclaimed { .. })).map(|it| it.outlook);
     let should_be_deleted = is_garbage || is_doomed || reclaim.is_some();
+    let trash = findings.iter().find_map(|it| match it.cause {
+        Cause::Trash(TrashState::Legacy | TrashState::Reserved) => None,
+        Cause::Trash(state) => Some(state),
+        _ => None,
+    });
     let fate = match is_doomed {
         true => Fate::Doomed,
         false if reclaim.is_some() => Fate::Reclaimed { is_stuck: reclaim == Some(Outlook::Stuck) },
@@ -177,7 +182,7 @@ fn living(facts: &Facts, object: &Value) -> (Verdict, Vec<Finding>) {
         {
             Fate::MissesPods
         }
-        false => fate(&owners),
+        false => trash.filter(|_| !is_garbage).map_or_else(|| fate(&owners), Fate::Trash),
     };
     findings.extend(about(facts, &id, note));
     (Verdict::Living { fate, should_be_deleted, owners }, findings)

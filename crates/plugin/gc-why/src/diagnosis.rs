@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use gc_core::explain::Outlook;
 
 use crate::facts::{Losses, Owners};
-use crate::finding::{Cause, Evidence, Finding, Request};
+use crate::finding::{Cause, Evidence, Finding, Request, TrashState};
 use crate::object::ObjectId;
 
 /// The result of [`diagnose`](crate::diagnose).
@@ -65,6 +65,8 @@ pub(crate) enum Fate {
     Reclaimed {
         is_stuck: bool,
     },
+    /// It is a volume whose claim is gone, or a claim that waits for one.
+    Trash(TrashState),
     AfterHook,
     MissesPods,
     Ownerless,

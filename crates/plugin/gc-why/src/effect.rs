@@ -3,7 +3,7 @@
 use std::slice::from_ref;
 
 use crate::facts::{Deletion, Facts};
-use crate::finding::{Destruction, Finding, Price, Request, Step, When, with_waiting};
+use crate::finding::{Destruction, Finding, Price, Request, Scope, Step, When, with_waiting};
 use crate::object::ObjectId;
 
 const DEFINITIONS: &str = "customresourcedefinitions.apiextensions.k8s.io";
@@ -146,6 +146,12 @@ impl Effect {
             Step::Release { objects, .. } => Unblocks(each("patch", objects, "")),
             Step::Finalize { .. } => Unblocks(each("update", &finding.objects, "/finalize")),
 
+            Step::ChangeVolume(volume, advice) if advice.destroys_data() => {
+                let otherwise =
+                    Some(Destruction::ByRule { destroys: "the disk and its data", is_certain: true });
+                Destroys(patch(volume), Price { when: When::VolumeFreed, scope: Scope::Known, otherwise })
+            }
+            Step::ChangeVolume(volume, _) => Harmless(patch(volume)),
             Step::DeleteWebhooks { configurations, .. } => {
                 Destroys(each("delete", configurations, ""), Price::unblocking(When::WebhookPasses))
             }

@@ -40,4 +40,4 @@ pub use rules::protection::{
 };
 pub use rules::stale_claims::{deletes_scaled_claims, desired_pods, stateful_set_of};
 pub use snapshot::Snapshot;
-pub use wording::{Style, shell_word};
+pub use wording::{Style, free_all, shell_word};

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use gc_client::ApiResource;
-use gc_loss::Reprieve;
+use gc_loss::volume::Volume;
 use gc_trash_store::{read_index, read_segment};
 use serde_json::Value;
 
@@ -34,17 +34,18 @@ pub(crate) fn add_kept_until(mut deletions: Value, pages: &Pages) -> Value {
         ..ApiResource::new("", "v1", "persistentvolumes", "PersistentVolume")
     };
     let items = deletions.pointer_mut("/volumes/items").and_then(Value::as_array_mut).into_iter().flatten();
-    for item in items.filter(|item| item["fate"] == "volumeRemains").take(VOLUMES_MAX) {
+    let has_outlived =
+        |item: &&mut Value| item["fate"] == "volumeRemains" || item["fate"] == "volumeReclaiming";
+    for item in items.filter(has_outlived).take(VOLUMES_MAX) {
         let Ok(volume) =
             client.read_object(&volumes, "", item["volume"]["name"].as_str().unwrap_or_default())
         else {
             break;
         };
-        if let Some(reprieve) =
-            Reprieve::of(&volume).filter(|_| volume["spec"]["claimRef"]["uid"] == item["claim"]["uid"])
-        {
-            item["keptUntil"] =
-                reprieve.countdown_at(&volume, jiff::Timestamp::now().as_second()).until().into();
+        let volume = Volume::new(&volume);
+        let fate = volume.fate(jiff::Timestamp::now().as_second());
+        if let Some(until) = fate.until().filter(|_| volume.claim_uid() == item["claim"]["uid"].as_str()) {
+            item["keptUntil"] = until.into();
         }
     }
     deletions

@@ -15,6 +15,7 @@ use gc_threads::lock;
 use crate::cascades::WouldHold;
 use crate::problems::{Problem, Problems, current_time};
 use crate::text::list_names;
+use crate::volumes::VolumeReports;
 
 /// After this time without a heartbeat, the event loop is considered stuck, and `/livez` and `/readyz` fail. The loop
 /// normally sends a heartbeat every second, and restarting the process loses no work (S6).
@@ -30,6 +31,7 @@ pub struct Health {
     last_beat: Mutex<Instant>,
     state: Mutex<State>,
     would_hold: WouldHold,
+    volumes: Mutex<VolumeReports>,
 }
 
 /// The health information that the event loop maintains.
@@ -87,12 +89,21 @@ impl Health {
     /// Creates the initial health state: alive, but not ready.
     pub fn new(now: Instant) -> Health {
         let state = State { not_ready: Some("starting".to_owned()), ..State::default() };
-        Health { last_beat: Mutex::new(now), state: Mutex::new(state), would_hold: WouldHold::default() }
+        Health {
+            last_beat: Mutex::new(now),
+            state: Mutex::new(state),
+            would_hold: WouldHold::default(),
+            volumes: Mutex::default(),
+        }
     }
 
     /// Locks the state, to read or set its fields.
     pub fn state(&self) -> MutexGuard<'_, State> {
         lock(&self.state)
+    }
+
+    pub(crate) fn volumes(&self) -> MutexGuard<'_, VolumeReports> {
+        lock(&self.volumes)
     }
 
     /// Records a heartbeat. The event loop calls this at least once a second, even when it is idle.

@@ -21,6 +21,7 @@ pub mod recording;
 pub mod sources;
 pub mod status;
 pub mod text;
+pub mod volumes;
 
 pub use backlog::FLUSH_WITHIN;
 

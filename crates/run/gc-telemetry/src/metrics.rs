@@ -19,7 +19,7 @@ mod trash;
 mod ttl;
 
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, MutexGuard};
 use std::time::{Duration, Instant};
 
 use gc_client::{Error, RequestCounts};
@@ -36,6 +36,7 @@ use crate::health::Health;
 use crate::lag::WatchLag;
 use crate::observed::ObservedDeletions;
 use crate::sources::Sources;
+use crate::volumes::VolumeReports;
 use clients::Clients;
 use observed::ObservedCollector;
 use process::ProcessCollector;
@@ -193,6 +194,11 @@ impl Metrics {
         send: impl FnOnce() -> Result<T, Error>,
     ) -> Result<T, Error> {
         self.measure_since(Instant::now(), verb, send)
+    }
+
+    /// Locks what `/status` says about the volumes of the trash.
+    pub fn volume_reports(&self) -> MutexGuard<'_, VolumeReports> {
+        self.health.volumes()
     }
 
     /// Like [`Metrics::measure`], for a request that has waited for the rate limit since `began`.

@@ -14,6 +14,7 @@ use crate::cascades;
 pub use crate::problems::HoldFilter;
 use crate::problems::{NAMED_MAX, Problem, Problems};
 use crate::sources::Sources;
+use crate::volumes::TrashStatus;
 
 /// The content of `/status`.
 #[derive(Debug, Default, Serialize)]
@@ -37,6 +38,9 @@ pub struct Status {
     malformed_objects: Problems,
     /// The large cascading deletions of the last week. They are reported even without `--cascade-limit`.
     large_cascades: Problems,
+    /// `None` without `--keep-volumes-for`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    trash: Option<TrashStatus>,
     queues: Vec<QueueStatus>,
 }
 
@@ -103,6 +107,7 @@ impl Status {
             waiting_orphaned_owners: Problems::new(state.watches().orphaning_len(), owners),
             held_cascades,
             large_cascades,
+            trash: sources.health.volumes().status(),
             queues: queues.collect(),
             not_ready: health.not_ready,
             leader: health.leader,
@@ -128,6 +133,11 @@ impl fmt::Display for Status {
         let ready = if self.not_ready.is_empty() { "yes" } else { &self.not_ready };
         writeln!(f, "gc-daemon {}\nready: {}", self.version, printable(ready))?;
         self.leader.iter().try_for_each(|leader| writeln!(f, "leader: {}", printable(leader)))?;
+        if let Some(trash) = self.trash.as_ref().filter(|trash| !trash.volumes_not_kept.is_empty()) {
+            writeln!(f, "{}", printable(&trash.volumes_not_kept))?;
+        }
+        let volumes =
+            self.trash.as_ref().map(|trash| ("volumes that need attention", &trash.volume_problems));
         let (waiting, held) = if self.dry_run {
             writeln!(f, "dry run: this instance deletes nothing, and stops no deletion")?;
             if !self.has_cascade_limit {
@@ -145,7 +155,10 @@ impl fmt::Display for Status {
             (held, &self.held_cascades),
             ("malformed objects", &self.malformed_objects),
             ("large deletions of the last week", &self.large_cascades),
-        ] {
+        ]
+        .into_iter()
+        .chain(volumes)
+        {
             writeln!(f, "\n{title}: {}", problems.count)?;
             for Problem { name, since, message, .. } in &problems.items {
                 let since = if since.is_empty() { String::new() } else { format!(" since {since}") };

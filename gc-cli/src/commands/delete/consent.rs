@@ -7,7 +7,7 @@ use gc_loss::{Loss, Pruning, Remedy};
 use gc_uninstall::checks::includable;
 
 use super::Flags;
-use super::fence::cannot_keep;
+use super::keep_volumes::cannot_keep;
 use crate::args::Format;
 use crate::cluster::Cluster;
 use crate::commands::preview::Survey;

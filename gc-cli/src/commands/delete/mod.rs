@@ -3,9 +3,9 @@
 mod checks;
 mod consent;
 mod dependents;
-mod fence;
 mod gaps;
 mod helm;
+mod keep_volumes;
 mod kubectl;
 mod object;
 mod plan;

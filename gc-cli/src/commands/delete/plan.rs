@@ -5,9 +5,9 @@ use std::io::Write;
 use gc_graph::Uid;
 use serde_json::Value;
 
-use super::fence::Keeper;
 use super::gaps::Gaps;
 use super::helm::Helm;
+use super::keep_volumes::KeptVolumes;
 use super::object::count;
 use super::selection::Selected;
 use super::stages::{Confirmed, End, Execution};
@@ -34,7 +34,7 @@ pub(super) struct Plan<'a> {
     /// The objects with data that have to go before a pre-delete hook of Helm runs.
     before_hook: Vec<Uid>,
     /// With `--keep-volumes`.
-    keeper: Option<Keeper>,
+    kept_volumes: Option<KeptVolumes>,
     saved: Option<Saved>,
     /// What has gone without being in the plan.
     unexpected: Option<Value>,
@@ -47,8 +47,9 @@ impl<'a> Plan<'a> {
         connection: &'a Connection,
         out: &mut Report<'_>,
     ) -> Result<Plan<'a>, Failure> {
-        let mut keeper = flags.keep_volumes.then(|| Keeper::new(cluster, flags));
-        let mut selected = Selected::new(cluster, flags, keeper.as_ref().is_some_and(Keeper::resumes), out)?;
+        let mut kept_volumes = flags.keep_volumes.then(|| KeptVolumes::new(cluster, flags));
+        let mut selected =
+            Selected::new(cluster, flags, kept_volumes.as_ref().is_some_and(KeptVolumes::resumes), out)?;
         if out.has_failed() {
             return Err(Failure::new("nothing was deleted"));
         }
@@ -56,8 +57,8 @@ impl<'a> Plan<'a> {
         let helm = release.map(|objects| Helm::new(connection, &objects.release)).transpose()?;
         let survey = selected.survey(cluster, flags);
         let before_hook = selected.data_before_hook(cluster, &survey);
-        if let Some(keeper) = &mut keeper {
-            keeper.plan(
+        if let Some(kept_volumes) = &mut kept_volumes {
+            kept_volumes.plan(
                 cluster,
                 &survey,
                 selected.release.as_ref().is_some_and(|it| !it.release.hooks.is_empty()),
@@ -72,7 +73,7 @@ impl<'a> Plan<'a> {
             gaps,
             helm,
             before_hook,
-            keeper,
+            kept_volumes,
             saved: None,
             unexpected: None,
         })
@@ -103,8 +104,8 @@ impl<'a> Plan<'a> {
         if let Some(unexpected) = &self.unexpected {
             result["unexpected"] = unexpected.clone();
         }
-        if let Some(keeper) = &self.keeper {
-            result["fence"] = keeper.to_json();
+        if let Some(kept_volumes) = &self.kept_volumes {
+            result["fence"] = kept_volumes.to_json();
         }
     }
 
@@ -131,7 +132,7 @@ impl Change for Plan<'_> {
         if !self.is_empty() {
             self.description(cluster, out.style).write(out)?;
         }
-        self.keeper.iter().try_for_each(|keeper| keeper.show(cluster, out))?;
+        self.kept_volumes.iter().try_for_each(|kept_volumes| kept_volumes.show(cluster, out))?;
         if let Some(helm) = &self.helm {
             out.paragraph(&format!("The objects of the release go last, with: {}", helm.describe()))?;
         }
@@ -147,11 +148,11 @@ impl Change for Plan<'_> {
     }
 
     fn check(&mut self, cluster: &mut Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
-        let Plan { flags, selected, survey, gaps, keeper, .. } = self;
+        let Plan { flags, selected, survey, gaps, kept_volumes, .. } = self;
         checks::check_kept(cluster, survey, &selected.kept, out.style)?;
         checks::check_plan(cluster, survey, flags, gaps, out.style)?;
         consent::check(cluster, survey, flags, out)?;
-        keeper.iter_mut().try_for_each(Keeper::check)?;
+        kept_volumes.iter_mut().try_for_each(KeptVolumes::check)?;
         let price = consent::price_of_including(cluster, &selected.request, survey, flags, out)?;
         checks::check_stranded(cluster, survey, flags, &|_| false, price, out.style)?;
         self.check_hook(cluster, out.style)
@@ -163,7 +164,7 @@ impl Change for Plan<'_> {
 
     fn question(&self) -> Option<String> {
         if self.is_empty() {
-            let resumes = self.keeper.as_ref().is_some_and(Keeper::resumes);
+            let resumes = self.kept_volumes.as_ref().is_some_and(KeptVolumes::resumes);
             return resumes.then(|| "put the policies of volumes back where that is safe".into());
         }
         let objects = count(self.survey.plan.preview.deleted.len());
@@ -186,7 +187,9 @@ impl Change for Plan<'_> {
         which: Rehearsal,
         out: &mut Report<'_>,
     ) -> Result<(), Failure> {
-        self.keeper.iter().try_for_each(|keeper| keeper.raise(cluster, sender).map(drop))?;
+        self.kept_volumes
+            .iter()
+            .try_for_each(|kept_volumes| kept_volumes.retain_all(cluster, sender).map(drop))?;
         rehearsal::rehearse(cluster, sender, &self.survey.plan, self.flags, which, out)
     }
 
@@ -198,8 +201,12 @@ impl Change for Plan<'_> {
         let objects = preview.deleted.iter().chain(&preview.unknown);
         let objects: Vec<Uid> =
             objects.filter(|uid| !consequences.assessment.storage.contains(uid)).cloned().collect();
-        let copies =
-            self.keeper.as_ref().map(|keeper| keeper.copies(cluster)).transpose()?.unwrap_or_default();
+        let copies = self
+            .kept_volumes
+            .as_ref()
+            .map(|kept_volumes| kept_volumes.copies(cluster))
+            .transpose()?
+            .unwrap_or_default();
         let saved = self.saved.insert(save(cluster, &objects, copies, self.flags.save.as_deref())?);
         let mut notice = saved.notice(out.style);
         if !consequences.destructive().is_empty() {
@@ -220,8 +227,18 @@ impl Change for Plan<'_> {
         out: &mut Report<'_>,
     ) -> Result<End, Failure> {
         let is_empty = self.is_empty();
-        let Plan { flags, connection, selected, survey, gaps, helm, before_hook, keeper, saved, unexpected } =
-            self;
+        let Plan {
+            flags,
+            connection,
+            selected,
+            survey,
+            gaps,
+            helm,
+            before_hook,
+            kept_volumes,
+            saved,
+            unexpected,
+        } = self;
         let start = flags.wait.then(|| Start::read(cluster, survey)).flatten();
         let confirmed = Confirmed {
             flags,
@@ -234,13 +251,13 @@ impl Change for Plan<'_> {
         };
         let end = match is_empty {
             true => Ok(End::Done),
-            false => {
-                Execution::new(cluster, connection, sender, confirmed, keeper.as_mut()).run(cluster, out)
-            }
+            false => Execution::new(cluster, connection, sender, confirmed, kept_volumes.as_mut())
+                .run(cluster, out),
         };
         let has_finished = matches!(end, Ok(End::Done)) && flags.wait;
-        let finished =
-            keeper.iter_mut().try_for_each(|keeper| keeper.finish(cluster, sender, has_finished, out));
+        let finished = kept_volumes
+            .iter_mut()
+            .try_for_each(|kept_volumes| kept_volumes.finish(cluster, sender, has_finished, out));
         finished.unwrap_or_else(|failure| out.fail(failure));
         match start.map_or(Ok(None), |start| start.compare(cluster, flags, out)) {
             Ok(found) => *unexpected = found,

@@ -16,9 +16,9 @@ use gc_why::Diagnosis;
 use serde_json::Value;
 
 use super::dependents::Dependents;
-use super::fence::Keeper;
 use super::gaps::Gaps;
 use super::helm::Helm;
+use super::keep_volumes::KeptVolumes;
 use super::object::{self, Object};
 use super::registrations::Registrations;
 use super::selection::Selected;
@@ -69,7 +69,7 @@ pub(super) struct Confirmed<'a> {
 pub(super) struct Execution<'a> {
     confirmed: Confirmed<'a>,
     sender: &'a Sender,
-    keeper: Option<&'a mut Keeper>,
+    kept_volumes: Option<&'a mut KeptVolumes>,
     connection: &'a Connection,
     approval: Approval,
     /// The selected objects that may still exist.
@@ -95,14 +95,14 @@ impl<'a> Execution<'a> {
         connection: &'a Connection,
         sender: &'a Sender,
         confirmed: Confirmed<'a>,
-        keeper: Option<&'a mut Keeper>,
+        kept_volumes: Option<&'a mut KeptVolumes>,
     ) -> Execution<'a> {
         let Confirmed { selected, survey, helm, .. } = confirmed;
         let outline = (cluster.outline == Outline::Complete).then_some(Scope::Cluster);
         Execution {
             confirmed,
             sender,
-            keeper,
+            kept_volumes,
             connection,
             approval: Approval::new(&cluster.inventory, &survey.plan),
             targets: Object::find_all(cluster, &selected.request.targets),
@@ -164,7 +164,7 @@ impl<'a> Execution<'a> {
                 writeln!(out)?;
             }
             // Before each stage, because a claim may have been bound since the first plan.
-            self.raise_fence(cluster, survey, out)?;
+            self.retain_volumes(cluster, survey, out)?;
             self.stages += 1;
             let (awaited, is_last) = match self.helm.take_if(|_| is_left_to_helm(&cluster.inventory, stage)) {
                 Some(helm) => self.uninstall(cluster, helm, out)?,
@@ -194,15 +194,15 @@ impl<'a> Execution<'a> {
         Ok(End::Done)
     }
 
-    fn raise_fence(
+    fn retain_volumes(
         &mut self,
         cluster: &mut Cluster,
         survey: &Survey,
         out: &mut Report<'_>,
     ) -> Result<(), Failure> {
-        let Some(keeper) = &mut self.keeper else { return Ok(()) };
-        keeper.extend(cluster, survey)?;
-        match keeper.raise(cluster, self.sender)? {
+        let Some(kept_volumes) = &mut self.kept_volumes else { return Ok(()) };
+        kept_volumes.extend(cluster, survey)?;
+        match kept_volumes.retain_all(cluster, self.sender)? {
             0 => {}
             1 => self.tell(cluster, "Set 1 volume to Retain.", out),
             count => self.tell(cluster, &format!("Set {count} volumes to Retain."), out),

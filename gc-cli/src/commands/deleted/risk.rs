@@ -3,7 +3,7 @@
 
 use gc_core::journal::{DeletedVolume, Fate, retain_command};
 use gc_graph::{Coordinate, Uid};
-use gc_loss::{Reclaim, Reprieve, bound_claim};
+use gc_loss::{Reclaim, bound_claim, volume};
 use gc_why::shell_word;
 use serde::Serialize;
 
@@ -32,13 +32,16 @@ pub(super) struct Assessed {
     /// When gc-daemon frees the volume at the earliest.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) kept_until: Option<String>,
+    /// The same in words.
+    #[serde(skip)]
+    pub(super) expiry: Option<String>,
 }
 
 struct Volume {
     object: Coordinate,
     claim: Option<Uid>,
     policy: Reclaim,
-    kept_until: Option<String>,
+    fate: volume::Fate,
 }
 
 pub(super) fn assess(cluster: &Cluster, items: Vec<DeletedVolume>, style: &Style) -> Vec<Assessed> {
@@ -63,7 +66,8 @@ pub(super) fn assess(cluster: &Cluster, items: Vec<DeletedVolume>, style: &Style
             item,
             risk,
             reclaim_policy: volume.map(|volume| format!("{:?}", volume.policy)).unwrap_or_default(),
-            kept_until: volume.and_then(|volume| volume.kept_until.clone()),
+            kept_until: volume.and_then(|volume| volume.fate.until()),
+            expiry: volume.filter(|it| it.fate.until().is_some()).map(|it| it.fate.describe(cluster.now_s())),
         }
     };
     items.into_iter().map(assess).collect()
@@ -107,13 +111,9 @@ fn list_volumes(cluster: &Cluster) -> Option<Vec<Volume>> {
         let [name, uid] = ["name", "uid"].map(|field| volume["metadata"][field].as_str().unwrap_or_default());
         let [api_version, kind, name] = ["v1", "PersistentVolume", name].map(str::to_owned);
         let object = Coordinate { api_version, kind, name, uid: Uid::new(uid), namespace: String::new() };
-        let kept_until = Reprieve::of(&volume).map(|it| it.countdown_at(&volume, cluster.now_s()).until());
-        volumes.push(Volume {
-            object,
-            claim: bound_claim(&volume),
-            policy: Reclaim::of(&volume),
-            kept_until,
-        });
+        let parsed = volume::Volume::new(&volume);
+        let fate = parsed.fate(cluster.now_s());
+        volumes.push(Volume { object, claim: bound_claim(&volume), policy: parsed.policy, fate });
     });
     cluster.noting(resource, listed).map(|()| volumes)
 }

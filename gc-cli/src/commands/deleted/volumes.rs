@@ -63,7 +63,7 @@ fn write_commands(section: &[&Assessed], out: &mut Report<'_>) -> io::Result<()>
     write_table(out, "  ", &rows.collect::<Vec<_>>())
 }
 
-fn rows(Assessed { item, risk, reclaim_policy, kept_until }: &Assessed, namespace: &str) -> Vec<Vec<String>> {
+fn rows(Assessed { item, risk, reclaim_policy, expiry, .. }: &Assessed, namespace: &str) -> Vec<Vec<String>> {
     let DeletedVolume { time, fate, claim, is_claim_deleted, volume, cause, .. } = item;
     let name = |object: &Coordinate| {
         text::name(&object.kind, &object.api_version, &object.namespace, &object.name, namespace)
@@ -88,7 +88,7 @@ fn rows(Assessed { item, risk, reclaim_policy, kept_until }: &Assessed, namespac
         }
         (_, _, policy) => format!("its reclaim policy is {policy}"),
     };
-    let state = kept_until.as_ref().map_or(state, |time| format!("kept until {time}, and then destroyed"));
+    let state = expiry.clone().unwrap_or(state);
     let below = |volume: &Coordinate| format!("  {}", name(volume));
     match (claim, volume) {
         (Some(claim), Some(volume)) if *is_claim_deleted || *fate == Fate::NamespaceTerminating => {

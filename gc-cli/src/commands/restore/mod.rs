@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use gc_restore::{Action, Entry, Options};
+use gc_undo::disks::needs_retain_for_restore;
 use serde_json::Value;
 
 pub(crate) use self::choose::pairs;
@@ -19,8 +20,8 @@ use crate::args::values::{OptionalValue, parse_boolean, parse_timeout};
 use crate::args::{Confirmation, DryRun, Format};
 use crate::cluster::Cluster;
 use crate::commands::shared::driver::{Change, Driver, show_warnings};
-use crate::commands::shared::rescue::Rescuer;
 use crate::commands::shared::save::Saved;
+use crate::commands::shared::volumes::RetainOffers;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::style::Style;
@@ -82,6 +83,7 @@ impl Settings {
         options.include_finished = self.include_finished;
         options.include_status = self.include_status;
         options.timeout = self.timeout;
+        options.now_s = cluster.now_s();
         options
     }
 }
@@ -99,14 +101,16 @@ pub(crate) fn run(
     options.selected = choose::choose(cluster, &manifests, &words, &flags.selector)?;
     let objects: Vec<Value> = manifests.into_iter().map(|manifest| manifest.object).collect();
     let plan = |cluster: &Cluster| Plan::new(cluster, objects.clone(), options.clone(), &flags.settings);
-    carry_out(cluster, plan, Rescuer::new(&flags.confirmation), driver, out)
+    carry_out(cluster, plan, RetainOffers::new(&flags.confirmation), driver, out)
 }
 
 /// Like [`run`], for the objects that `undo` has just saved.
 pub(crate) fn run_saved(
     cluster: &mut Cluster,
-    (mut objects, saved): (Vec<Value>, &Saved),
-    (settings, rescuer): (&Settings, Rescuer<'_>),
+    mut objects: Vec<Value>,
+    saved: &Saved,
+    settings: &Settings,
+    offers: RetainOffers<'_>,
     driver: Driver<'_>,
     out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
@@ -114,20 +118,21 @@ pub(crate) fn run_saved(
     let options = settings.options(cluster, out.style);
     let plan =
         |cluster: &Cluster| Plan::new(cluster, objects.clone(), options.clone(), settings).of_undo(saved);
-    carry_out(cluster, plan, rescuer, driver, out)
+    carry_out(cluster, plan, offers, driver, out)
 }
 
 fn carry_out<'a>(
     cluster: &mut Cluster,
     make_plan: impl Fn(&Cluster) -> Plan<'a>,
-    mut rescuer: Rescuer<'_>,
+    mut offers: RetainOffers<'_>,
     mut driver: Driver<'_>,
     out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
-    let (mut plan, confirmation) = (make_plan(cluster), rescuer.confirmation);
+    let (mut plan, confirmation) = (make_plan(cluster), offers.confirmation);
     // A digest stands for the plan without this step.
     if confirmation.expect.is_none() && confirmation.dry_run == DryRun::None {
-        let volumes = rescuer.offer(cluster, plan.released.clone(), driver.reborrow(), out)?;
+        let volumes =
+            offers.offer(cluster, plan.released.clone(), needs_retain_for_restore, driver.reborrow(), out)?;
         if volumes.iter().any(|volume| !plan.released.contains(volume)) {
             plan = make_plan(cluster);
         }

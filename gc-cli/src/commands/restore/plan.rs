@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use gc_client::Error;
 use gc_core::Target;
+use gc_loss::volume::Volume;
 use gc_restore::{Action, Entry, Newcomer, Options, RequestError, Restore, Step, claims_of_templates};
 use serde_json::Value;
 
@@ -31,7 +32,7 @@ pub(super) struct Plan<'a> {
     saved_newcomers: Option<Saved>,
     /// The file of `undo`.
     pub(super) source: Option<&'a Saved>,
-    /// The volumes that name a claim of the plan which is gone or going.
+    /// The volumes that the claims of the plan are to get, and whose earlier claims are gone or going.
     pub(super) released: Vec<Value>,
     digest: String,
     started: Instant,
@@ -64,13 +65,14 @@ impl<'a> Plan<'a> {
         let replaced = newcomers.iter().map(|it| format!("\n{} {:?}", it.object, it.replacement));
         let digest = digest(&(restore.fingerprint() + &String::from_iter(replaced)));
         let entries = entries(&restore, &newcomers);
-        released.retain(|volume| {
-            let claim = &volume["spec"]["claimRef"];
-            let mut created = entries
-                .iter()
-                .filter(|it| it.action == Action::Create && it.key.kind == "PersistentVolumeClaim");
-            claim["uid"].is_string()
-                && created.any(|it| claim["namespace"] == it.key.namespace && claim["name"] == it.key.name)
+        // Earlier claims of the same name can have left other volumes, which this restore does not need.
+        let created = entries.iter().filter(|entry| entry.action == Action::Create);
+        let needed: BTreeSet<String> = created.filter_map(|entry| restore.volume_of(&entry.key)).collect();
+        released.retain(|object| {
+            let volume = Volume::new(object);
+            // Retained, a terminating volume in the trash would go at once, and no file would name its disk.
+            let would_vanish = volume.is_in_trash && volume.is_terminating();
+            needed.contains(volume.name) && volume.claim_uid().is_some() && !would_vanish
         });
         Plan {
             settings,

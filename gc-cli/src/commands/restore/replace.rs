@@ -14,6 +14,7 @@ use crate::cluster::Cluster;
 use crate::commands::shared::driver::{DeleteOptions, Sender};
 use crate::commands::shared::mounts::{Mounted, controller_of, pods_of};
 use crate::commands::shared::save::{Saved, save_copies};
+use crate::commands::shared::volumes::{PatchError, patch_volume};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::text::{self, printable};
@@ -77,11 +78,17 @@ pub(super) fn send(
         }
         error => error.to_string(),
     };
-    replacement
-        .patches
-        .iter()
-        .try_for_each(|(target, patch)| sender.patch(target, patch).map(drop))
-        .map_err(describe)?;
+    for (target, patch) in &replacement.patches {
+        if target.resource.kind != "PersistentVolume" {
+            sender.patch(target, patch).map_err(describe)?;
+            continue;
+        }
+        match patch_volume(sender, target, patch) {
+            Ok(_) => {}
+            Err(PatchError::Stale(error)) => return Err(describe(error)),
+            Err(error) => return Err(format!("cannot change persistentvolume/{}: {error}", target.name)),
+        }
+    }
     if !replacement.deletes {
         return Ok(());
     }

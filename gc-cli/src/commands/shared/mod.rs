@@ -6,7 +6,7 @@ pub(crate) mod driver;
 pub(crate) mod loss;
 pub(crate) mod mounts;
 pub(crate) mod past;
-pub(crate) mod rescue;
 pub(crate) mod save;
 pub(crate) mod ttl;
+pub(crate) mod volumes;
 pub(crate) mod wake;

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_undo::disks::needs_retain_before_choice;
 use gc_undo::{Deletion, Intent, Record, uid_of};
 use serde_json::Value;
 
@@ -11,8 +12,8 @@ use crate::args::Format;
 use crate::cluster::Cluster;
 use crate::commands::shared::driver::Driver;
 use crate::commands::shared::past::{Search, print};
-use crate::commands::shared::rescue::Rescuer;
 use crate::commands::shared::save::{Saved, save_copies};
+use crate::commands::shared::volumes::RetainOffers;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::style::Style;
@@ -26,7 +27,7 @@ pub(super) fn choose(
     cluster: &mut Cluster,
     search: &mut Search<'_>,
     flags: &Flags,
-    rescuer: &mut Rescuer<'_>,
+    offers: &mut RetainOffers<'_>,
     driver: &mut Driver<'_>,
     out: &mut Report<'_>,
 ) -> Result<Vec<Vec<Record>>, Failure> {
@@ -50,13 +51,13 @@ pub(super) fn choose(
             let members = deletions.iter().flat_map(|deletion| deletion.members.iter().copied());
             let members = members.filter(|member| !search.only_in_trash.contains(&member.uid));
             let members = Vec::from_iter(members.chain(ongoing.values().flat_map(Contents::members)));
-            rescuer.run(cluster, &members, driver.reborrow(), out)?;
+            offers.offer_for(cluster, &members, needs_retain_before_choice, driver.reborrow(), out)?;
         }
         files?;
         if !can_ask {
             return Err(ambiguous(search.filter.intent()));
         }
-        ask(cluster, &deletions[..shown], driver, out)?
+        ask(cluster, &deletions[..shown], driver, out).inspect_err(|_| offers.name_unneeded(&[], out))?
     };
     if out.format == Format::Text {
         for deletion in &chosen {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_loss::volume::{Reclaim, Volume};
 use gc_past::{Findings, Gap, Place};
 use gc_undo::{Links, Record, Records, uid_of, version_of};
 use serde_json::Value;
@@ -126,12 +127,16 @@ impl Contents {
         self.members.values().collect()
     }
 
-    /// Gives the members that are among the live `volumes` their present reclaim policy. Returns whether there is one.
+    /// Gives the members that are among the live `volumes` their present reclaim policy, and adds the other volumes that
+    /// have left the trash by being retained while they were terminating. Returns whether there is one.
     pub(super) fn add_volumes(&mut self, volumes: &[Value]) -> bool {
         let mut is_any = false;
         for volume in volumes {
             if let Some(member) = self.members.get_mut(uid_of(volume)) {
                 member.set_object(volume);
+                is_any = true;
+            } else if is_leaving_trash(&Volume::new(volume)) {
+                self.add_live(vec![volume.clone()]);
                 is_any = true;
             }
         }
@@ -145,8 +150,7 @@ impl Contents {
             self.volumes.clear();
             return false;
         };
-        let claim_of =
-            |volume: &Value| volume["spec"]["claimRef"]["uid"].as_str().unwrap_or_default().to_owned();
+        let claim_of = |volume: &Value| Volume::new(volume).claim_uid().unwrap_or_default().to_owned();
         let claims = self.members.values().filter(|member| member.is_core("PersistentVolumeClaim"));
         let lacking = &claims.map(|claim| claim.uid.clone()).collect::<BTreeSet<_>>()
             - &live.iter().map(claim_of).collect();
@@ -154,9 +158,8 @@ impl Contents {
             self.volumes.extend(search.past.scan(vec![Place::new(resource, "")]).records);
         }
         self.volumes.retain(|uid, record| {
-            let is_wanted = |it: Value| {
-                lacking.contains(&claim_of(&it)) && it["spec"]["persistentVolumeReclaimPolicy"] == "Retain"
-            };
+            let is_wanted =
+                |it: Value| lacking.contains(&claim_of(&it)) && Volume::new(&it).policy == Reclaim::Retain;
             !self.members.contains_key(uid) && !record.is_recreated && record.object().is_some_and(is_wanted)
         });
         add(&mut self.companions, self.volumes.values());
@@ -177,6 +180,10 @@ impl Contents {
         let sorted: BTreeMap<_, &Record> = all.map(|record| ((&record.id, &record.uid), record)).collect();
         sorted.into_values().filter_map(Record::object)
     }
+}
+
+fn is_leaving_trash(volume: &Volume<'_>) -> bool {
+    volume.is_in_trash && volume.is_terminating() && volume.policy == Reclaim::Retain
 }
 
 /// A whole object that was read earlier stays, because its version may have expired since.

@@ -1,6 +1,6 @@
 //! Kubernetes cannot cancel a deletion. This says what has to happen before it finishes, and does none of it.
 
-use gc_loss::RETAIN_PATCH;
+use gc_loss::volume::{Advice, Volume};
 use gc_undo::{Record, disks, uid_of};
 use gc_why::shell_word;
 use serde_json::Value;
@@ -35,7 +35,8 @@ pub(super) fn explain(
     ));
     let mut companions = Vec::new();
     for record in terminating {
-        let is_its = |it: &&Value| uid_of(it) == record.uid || it["spec"]["claimRef"]["uid"] == record.uid;
+        let is_its =
+            |it: &&Value| uid_of(it) == record.uid || Volume::new(it).claim_uid() == Some(&record.uid);
         match volumes.map(|volumes| volumes.iter().find(is_its)) {
             Some(Some(volume)) => companions.extend(explain_volume(cluster, record, volume, members, out)),
             None if record.is_core("PersistentVolumeClaim") => ask_administrator(record, out),
@@ -51,7 +52,7 @@ fn ask_administrator(claim: &Record, out: &mut Report<'_>) {
             "The volume of {} cannot be read, and may go with it. Do not stop its pods before an administrator has run:",
             print::name(claim)
         );
-        out.advise(&text, &format!("kubectl patch pv {} -p '{RETAIN_PATCH}'", shell_word(volume)));
+        out.advise(&text, &Advice::Retain.command(&[volume]));
     }
 }
 

@@ -11,9 +11,7 @@ use std::path::PathBuf;
 use gc_client::Error;
 use gc_core::Target;
 use gc_core::explain::ObjectHistory;
-use gc_loss::{RETAIN_PATCH, Reprieve};
 use gc_why::{Answer, Diagnosis, Facts, ObjectId, Question, Subject};
-use serde_json::Value;
 
 use self::journal::Deleted;
 use self::print::print;
@@ -24,7 +22,6 @@ use crate::cluster::daemon::Daemon;
 use crate::commands::shared::diagnosis::{diagnose_with_backlog, new_facts};
 use crate::output::failure::{Failure, Kind};
 use crate::output::report::Report;
-use crate::output::style::Style;
 use crate::select::selector::{Selected, select};
 
 #[derive(Debug, clap::Args)]
@@ -61,11 +58,7 @@ pub(crate) fn why(
                 let ask =
                     |created_s| journal::earlier_object(cluster, connection, target, &meta.uid, created_s);
                 let is_text = out.format == Format::Text;
-                let kept = object
-                    .as_ref()
-                    .filter(|_| is_text)
-                    .and_then(|object| kept_until(cluster, object, out.style));
-                notes.push(kept.or_else(|| created_s.filter(|_| is_text).and_then(ask)));
+                notes.push(created_s.filter(|_| is_text).and_then(ask));
             }
             let subjects = selection.found.into_iter().map(|it| existing(cluster, it, &mut facts));
             (subjects.collect(), selection.missing)
@@ -96,6 +89,7 @@ pub(crate) fn why(
             writeln!(out, "\n{line}")?;
         }
     }
+    advise_freeing(found, out);
     for ((target, error), diagnosis) in missing.into_iter().zip(gone) {
         // A snapshot cannot repeat what the past says.
         let reads_past = cluster.daemon.is_none() && flags.snapshot.is_none() && !diagnosis.has_cause();
@@ -136,15 +130,15 @@ pub(crate) fn stuck(
     Ok(diagnoses.iter().any(Diagnosis::needs_attention))
 }
 
-/// The warning for a released volume that the trash will destroy, although it shows the policy Retain.
-fn kept_until(cluster: &Cluster, volume: &Value, style: &Style) -> Option<String> {
-    let is_due = volume["status"]["phase"] == "Released" && volume["metadata"]["deletionTimestamp"].is_null();
-    let until = Reprieve::of(volume).filter(|_| is_due)?.countdown_at(volume, cluster.now_s()).until();
-    let (name, flags) = (gc_why::shell_word(volume["metadata"]["name"].as_str()?), &style.cluster_flags);
-    Some(format!(
-        "But it is kept only until {until}. Then gc-daemon has it deleted, with its data. To keep it for good:\n  \
-         kubectl patch pv {name} -p '{RETAIN_PATCH}'{flags}"
-    ))
+/// After an uninstall, nothing frees the volumes in the trash but a person.
+fn advise_freeing(diagnoses: &[Diagnosis], out: &mut Report<'_>) {
+    let command = gc_why::free_all(diagnoses, out.style.for_diagnosis());
+    if let Some(command) = command.filter(|_| out.format == Format::Text) {
+        out.advise(
+            "To destroy the data of all volumes above that nothing needs, now and without gc-daemon:",
+            &command,
+        );
+    }
 }
 
 fn existing(cluster: &Cluster, Selected { target, meta, object }: Selected, facts: &mut Facts) -> Subject {

@@ -9,6 +9,7 @@ use super::Walk;
 use crate::assessment::Route;
 use crate::condition::Condition;
 use crate::facts::{Question, Reference, text, uid_of};
+use crate::volume::Volume;
 
 const CLAIM: &str = "PersistentVolumeClaim";
 
@@ -75,8 +76,8 @@ impl<'a> Walk<'a> {
         let mut names: BTreeSet<[&str; 2]> = nodes.map(|node| [node.namespace(), node.name()]).collect();
         if kind == CLAIM {
             self.ask(Question::Volumes);
-            let references = self.volumes_by_claim.values().map(|volume| &volume["spec"]["claimRef"]);
-            names.extend(references.map(|claim| [text(&claim["namespace"]), text(&claim["name"])]));
+            let claims = self.volumes_by_claim.values().filter_map(|volume| Volume::new(volume).claim);
+            names.extend(claims.map(|claim| [claim.namespace, claim.name]));
         }
         names.retain(|[namespace, _]| namespaces.contains(namespace));
         let read = |[namespace, name]: [&str; 2]| {

@@ -9,7 +9,7 @@ use crate::facts::{Question, Reference, text, uid_of};
 use crate::metadata::is_ephemeral_claim;
 use crate::rule::Class;
 use crate::storage::BACKENDS;
-use crate::volume::{Reclaim, bound_claim, placeholder_reason};
+use crate::volume::{Reclaim, Volume, bound_claim, placeholder_reason};
 
 const VOLUME_DATA: &str = "the volume and its data";
 
@@ -48,7 +48,7 @@ impl<'a> Walk<'a> {
             }
             return;
         }
-        if Reclaim::of(volume) == Reclaim::Recycle {
+        if Volume::new(volume).policy == Reclaim::Recycle {
             self.add_volume_loss(volume);
         } else {
             self.add_effect(claim, uid_of(volume), Route::Reclaim, false);
@@ -81,7 +81,7 @@ impl<'a> Walk<'a> {
         };
         match volume {
             Some(Ok(volume)) if placeholder_reason(volume).is_some() => {}
-            Some(Ok(volume)) if !self.survives(volume) && Reclaim::of(volume) == Reclaim::Delete => {
+            Some(Ok(volume)) if !self.survives(volume) && Volume::new(volume).policy == Reclaim::Delete => {
                 self.add_volume_loss(volume);
                 self.follow_driver(node, volume);
             }
@@ -95,7 +95,7 @@ impl<'a> Walk<'a> {
 
     /// Whether the data of a volume outlives its claim. Records why.
     fn survives(&mut self, volume: &Value) -> bool {
-        if !Reclaim::of(volume).destroys_data() {
+        if !Volume::new(volume).policy.destroys_data() {
             self.result.retained.push(uid_of(volume));
         } else if self.options.keeps_volumes && !self.is_ephemeral(volume) {
             self.result.to_retain.push(uid_of(volume));
@@ -177,10 +177,10 @@ pub(super) fn volume_loss(volume: &Value) -> Loss {
 }
 
 fn claim_of(volume: &Value) -> Option<Claim> {
-    let reference = &volume["spec"]["claimRef"];
+    let claim = Volume::new(volume).claim.filter(|claim| !claim.name.is_empty())?;
     Some(Claim {
-        namespace: text(&reference["namespace"]).into(),
-        name: reference["name"].as_str()?.into(),
+        namespace: claim.namespace.into(),
+        name: claim.name.into(),
         volume: text(&volume["metadata"]["name"]).into(),
         size: text(&volume["spec"]["capacity"]["storage"]).into(),
     })

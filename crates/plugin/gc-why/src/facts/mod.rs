@@ -14,6 +14,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::discriminant;
 
+pub(crate) use self::redact::DISK_FIELD;
 use gc_core::HeldWithData;
 use gc_core::api::ApiResource;
 pub(crate) use kind::Kind;

@@ -1,6 +1,7 @@
 //! Removes what can contain credentials from an answer. This happens before the diagnosis, so that a snapshot gives the
 //! same result as the cluster.
 
+use gc_loss::volume::Volume;
 use serde_json::{Map, Value, json};
 
 use super::entries;
@@ -11,6 +12,9 @@ use crate::json::Json;
 use crate::object::is_built_in;
 use crate::vendors::{Habit, known};
 use crate::words::{is_failure, names};
+
+/// The field in which a redacted volume has its disk. The other details of its source are dropped.
+pub(crate) const DISK_FIELD: &str = "disk";
 
 /// The number of lines of a log that are kept.
 const LINES_MAX: usize = 20;
@@ -123,6 +127,9 @@ fn siblings(object: &Value, kinds: &[Kind]) -> Vec<String> {
 
 fn redact_object(object: &mut Value, siblings: &[String]) {
     let kind = object.text("kind").to_owned();
+    if kind == "PersistentVolume" && object.get(DISK_FIELD).is_none() {
+        object[DISK_FIELD] = json!(Volume::new(object).disk());
+    }
     let Some(fields) = object.as_object_mut() else { return };
     if let Some(metadata) = fields.get_mut("metadata").and_then(Value::as_object_mut) {
         redact_metadata(metadata, kind == "Secret");
@@ -134,7 +141,8 @@ fn redact_object(object: &mut Value, siblings: &[String]) {
         }
         return;
     }
-    fields.retain(|key, value| key == "metadata" || keep(key, value, key == "status", siblings));
+    let is_whole = |key: &str| key == "metadata" || key == DISK_FIELD && kind == "PersistentVolume";
+    fields.retain(|key, value| is_whole(key) || keep(key, value, key == "status", siblings));
 }
 
 fn redact_metadata(metadata: &mut Map<String, Value>, is_secret: bool) {

@@ -1,6 +1,7 @@
 //! The kinds of causes. A cause is about the objects of its finding.
 
 use gc_core::HeldCascade;
+use gc_loss::volume::Fate;
 
 use crate::object::ObjectId;
 
@@ -24,6 +25,8 @@ pub(crate) enum Cause {
     Unreclaimed {
         has_failed: bool,
     },
+    /// The trash has a part in what becomes of these volumes.
+    Trash(TrashState),
     /// They use a terminating object.
     InUse,
     /// A pod and these claims wait for each other.
@@ -81,6 +84,20 @@ pub(crate) enum Cause {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum TrashState {
+    /// It is in the trash, and is freed in time.
+    Kept(Fate),
+    /// It is in the trash, and a person has to act.
+    Blocked,
+    /// Its claim is gone, but it is neither released nor in the trash.
+    Unreleased,
+    /// It waits for the claim of a restore.
+    Reserved,
+    /// The earlier trash has set it to Retain.
+    Legacy,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Operation {
     Update,
     Delete,
@@ -115,6 +132,7 @@ impl Cause {
     pub(crate) fn is_note(&self) -> bool {
         use Cause::{About, LastEvents, Namesake, StaleClaims, UnlabelledVolume};
         matches!(self, About | LastEvents | UnlabelledVolume | Namesake | StaleClaims { is_now: false, .. })
+            || matches!(self, Cause::Trash(TrashState::Kept(_) | TrashState::Reserved | TrashState::Legacy))
     }
 
     /// Whether no other step can change the objects before this cause is removed.

@@ -1,6 +1,7 @@
 //! The kinds of evidence: what was seen, and what it means.
 
 use gc_core::explain::FinalizerEntry;
+use gc_loss::volume::Fate;
 
 use super::cause::{Cause, Operation};
 use super::price::{Destruction, When};
@@ -21,6 +22,13 @@ pub(crate) enum Evidence {
         state: Kubelet,
     },
     DaemonStopped,
+    /// This volume has the data of the claim `NAMESPACE/NAME`.
+    DataOf(ObjectId, String),
+    InTrash(ObjectId, Fate),
+    /// The claim of this marked volume is gone.
+    ReleaseStopped(ObjectId),
+    /// The words of gc-loss for a problem of this volume.
+    VolumeProblem(ObjectId, String),
     /// The state of the Service of a webhook or an API.
     ServedBy(Proof),
 

@@ -9,7 +9,7 @@ mod standing;
 mod step;
 
 pub(crate) use candidate::{Candidate, Resemblance};
-pub(crate) use cause::{Cause, Operation, Task, TaskState};
+pub(crate) use cause::{Cause, Operation, Task, TaskState, TrashState};
 pub(crate) use evidence::{Comeback, Evidence, HoldSource, Kubelet, LostNode, Removal};
 use gc_core::explain::Outlook;
 pub(crate) use price::{Destruction, Price, Scope, When, with_waiting};

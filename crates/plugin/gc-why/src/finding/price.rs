@@ -52,6 +52,7 @@ pub(crate) enum When {
     Unprotected,
     Allowed,
     Confirmed,
+    VolumeFreed,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

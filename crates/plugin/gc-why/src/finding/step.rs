@@ -1,5 +1,6 @@
 //! The kinds of steps that an answer advises.
 
+use gc_loss::volume::Advice;
 use serde_json::Value;
 
 use super::price::Price;
@@ -98,6 +99,9 @@ pub(crate) enum Step {
     RestartToLookAgain(ObjectId),
     /// With the object's resourceVersion.
     Touch(ObjectId, String),
+
+    // Deciding about a volume that the trash concerns.
+    ChangeVolume(ObjectId, Advice),
 
     // Removing the cause of an error.
     CorrectError {

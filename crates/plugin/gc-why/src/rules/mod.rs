@@ -23,6 +23,7 @@ pub(crate) mod protection;
 pub(crate) mod reclaim;
 mod refused;
 pub(crate) mod stale_claims;
+mod trash;
 mod unserved;
 
 pub use admission::is_refusal;
@@ -82,6 +83,7 @@ pub(crate) static RULES: &[Rule] = &[
     Rule::Awaited(parts::dependents),
     // Why it has not removed its finalizer. A rule that is sure of its cause stands before the ones that read errors,
     // and these before the ones for a controller that says nothing.
+    Rule::Finalizer(trash::terminating),
     Rule::Finalizer(place::on_lost_node),
     Rule::Finalizer(failing::in_closed_namespace),
     Rule::Finalizer(paused::paused),
@@ -104,6 +106,7 @@ pub(crate) static RULES: &[Rule] = &[
     Rule::Obstacle(refused::for_daemon),
     Rule::Living(hold::of_lost_owners),
     Rule::Living(reclaim::undeleted_disk),
+    Rule::Living(trash::living),
     Rule::Living(hooks::of_release),
     Rule::Living(stale_claims::missing_pods),
     Rule::Living(protection::unlabelled_volume),

@@ -5,7 +5,7 @@ use gc_core::CascadeCause;
 use super::names::only;
 use crate::diagnosis::View;
 use crate::facts::Reason;
-use crate::finding::{Cause, Operation, Task, TaskState};
+use crate::finding::{Cause, Operation, Task, TaskState, TrashState};
 
 /// `objects` are the names of the objects that the cause is about.
 #[expect(clippy::too_many_lines, reason = "one arm for each cause")]
@@ -29,6 +29,10 @@ pub(super) fn title(view: &View, cause: &Cause, objects: &str) -> String {
         Cause::Unreclaimed { has_failed: false } => {
             format!("Released, but not deleted by its provisioner: {objects}")
         }
+        Cause::Trash(TrashState::Kept(_) | TrashState::Blocked) => format!("In the trash: {objects}"),
+        Cause::Trash(TrashState::Unreleased) => format!("Not released: {objects}"),
+        Cause::Trash(TrashState::Reserved) => format!("Kept for a restore: {objects}"),
+        Cause::Trash(TrashState::Legacy) => format!("Retained by an earlier gc-daemon: {objects}"),
         Cause::InUse => Reason::InUse(String::new()).title(objects),
         Cause::Deadlock(claims) => format!("{objects} and {} wait for each other", view.names(claims, 0)),
         Cause::Containers { have_stopped: false } => Reason::Containers.title(objects),
@@ -107,6 +111,7 @@ pub(super) fn name(cause: &Cause) -> &'static str {
         | Cause::Hidden { finalizer: Some(_), .. } => "Finalizer",
         Cause::NotDeleted | Cause::Unreclaimed { .. } | Cause::Hidden { finalizer: None, .. } => "NotDeleted",
         Cause::Recreated(_) => "Recreated",
+        Cause::Trash(_) => "Trash",
         Cause::InUse | Cause::Deadlock(_) => "InUse",
         Cause::Containers { .. } => "Containers",
         Cause::Nothing => "Nothing",

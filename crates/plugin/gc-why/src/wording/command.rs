@@ -2,6 +2,9 @@
 
 use std::borrow::Borrow;
 
+pub use gc_graph::shell_word;
+use gc_loss::volume::Advice;
+
 use crate::object::ObjectId;
 
 /// How to print a diagnosis.
@@ -75,14 +78,13 @@ impl Command {
         Command::on_each("patch", objects).word("--type=merge").word("-p").word(patch)
     }
 
+    pub(super) fn on_volumes(volumes: &[&ObjectId], advice: &Advice) -> Command {
+        let names: Vec<&str> = volumes.iter().map(|volume| volume.name.as_str()).collect();
+        Command(advice.command(&names), "")
+    }
+
     /// Appends a JSON merge patch.
     pub(super) fn merging(self, patch: &serde_json::Value) -> Command {
         self.word("--type=merge").word("-p").word(&patch.to_string())
     }
-}
-
-/// Quotes `text` if a POSIX shell would interpret it.
-pub fn shell_word(text: &str) -> String {
-    let is_plain = text.chars().all(|it| it.is_ascii_alphanumeric() || "-_./:@=,".contains(it));
-    if is_plain && !text.is_empty() { text.to_owned() } else { format!("'{}'", text.replace('\'', r"'\''")) }
 }

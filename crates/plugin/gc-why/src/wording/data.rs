@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gc_loss::RETAIN_PATCH;
+use gc_loss::volume::Volume;
 use serde_json::{Value, json};
 
 use super::command::{Command, Style};
@@ -50,6 +50,7 @@ pub(super) fn of_price(view: &View, when: &When, destruction: &Destruction) -> V
         When::Unprotected => "when the protection ends",
         When::Allowed => "when the deletion is allowed",
         When::Confirmed => "if you confirm it",
+        When::VolumeFreed => "if you free it",
     };
     let text = match destruction {
         Destruction::Losses(losses) => {
@@ -138,7 +139,7 @@ fn remedies(view: &View, losses: &[&Loss]) -> Vec<Row> {
         };
     if !volumes.is_empty() {
         let text = "to keep the data, first retain the volumes, also in Git if they come from there";
-        add(text, &volumes, Command::patch(&Vec::from_iter(&volumes), RETAIN_PATCH));
+        add(text, &volumes, Command::patch(&Vec::from_iter(&volumes), Volume::RETAIN_PATCH));
     }
     for ((keep, _), objects) in &patched {
         let text = "to keep what the controller would delete, first run";

@@ -19,7 +19,24 @@ use crate::signs::pause::{Mark, Pause};
 #[expect(clippy::too_many_lines, reason = "one arm for each kind of evidence")]
 pub(super) fn rows(view: &View, finding: &Finding, evidence: &Evidence) -> Vec<Row> {
     let names = |objects: &[ObjectId]| view.names(objects, 0);
+    // A finding about one volume has its name in the title.
+    let about = |volume: &ObjectId, text: String| match finding.objects.len() {
+        1 => text,
+        _ => format!("{}: {text}", view.name(volume)),
+    };
     vec![match evidence {
+        Evidence::DataOf(volume, claim) => Reason.says(about(volume, format!("it has the data of the claim {claim}"))),
+        Evidence::InTrash(volume, fate) => Reason.says(about(
+            volume,
+            format!("the data is {}; gc-daemon frees it, and counts only the time in which it runs", fate.describe(view.now_s)),
+        )),
+        Evidence::ReleaseStopped(volume) => Reason.says(about(
+            volume,
+            "that claim is gone, but the volume has the label gc-daemon/trash, for which an admission policy stops its \
+             release; gc-daemon has not put it into the trash yet"
+                .into(),
+        )),
+        Evidence::VolumeProblem(volume, text) => Reason.says(about(volume, text.clone())),
         Evidence::Controller(it) => {
             return [vec![Controller.says(standing::identity(it))], standing::candidates(view, &it.candidates)].concat();
         }

@@ -11,5 +11,7 @@ mod section;
 mod standing;
 mod steps;
 mod text;
+mod volumes;
 
 pub use command::{Style, shell_word};
+pub use volumes::free_all;

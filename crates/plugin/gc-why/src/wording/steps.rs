@@ -35,6 +35,8 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
             on("wait; if nothing changes, see whether the API server refuses the deletion", "delete --dry-run=server", object)
         }
 
+        Step::ChangeVolume(volume, advice) => Fix.runs(advice.purpose(), Command::on_volumes(&[volume], advice)),
+
         Step::Hint(text) => Fix.says(*text),
         Step::FindProgram => Fix.says("find the program that uses this finalizer, and look at its log"),
         Step::FindCopy => Fix.says("find out which copy serves this object; if it is the one that is down, repair it"),

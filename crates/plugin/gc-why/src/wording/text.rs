@@ -9,7 +9,7 @@ use super::row::{Label, Row};
 use super::section::Section;
 use crate::diagnosis::{Diagnosis, Fate, Verdict, View};
 use crate::facts::{Losses, Owners};
-use crate::finding::{Cause, Finding};
+use crate::finding::{Cause, Finding, TrashState};
 use crate::price::Cost;
 
 impl Diagnosis {
@@ -70,6 +70,10 @@ impl Diagnosis {
             Fate::Doomed => format!("is not deleted yet, but will be, because namespace/{} is being deleted.", self.object.namespace),
             Fate::Reclaimed { is_stuck: true } => "is released and has the reclaim policy Delete, but its deletion is stuck. It needs manual action.".into(),
             Fate::Reclaimed { is_stuck: false } => "should be deleted with its disk, because it is released and has the reclaim policy Delete.".into(),
+            Fate::Trash(_) if self.object.is("", "PersistentVolumeClaim") => "stays pending, because its volume is in the trash. It needs manual action.".into(),
+            Fate::Trash(TrashState::Kept(fate)) => format!("is in the trash. Its data is {}.", fate.describe(self.view.now_s)),
+            Fate::Trash(TrashState::Blocked) => "is in the trash, and is not freed. It needs manual action.".into(),
+            Fate::Trash(_) => "has lost its claim, but is not released.".into(),
             Fate::AfterHook => "is not deleted yet, because Helm waits for a hook.".into(),
             Fate::MissesPods => "is not being deleted, but pods are missing.".into(),
             Fate::Ownerless => format!("is not being deleted. It has no owners, so it stays until {until}."),

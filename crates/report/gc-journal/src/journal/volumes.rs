@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use gc_fair::{BACKLOG_MIN, Shares};
 use gc_graph::{Coordinate, Graph, Node, Uid};
-use gc_loss::{RETAIN_PATCH, claim_uid_of_volume, is_ephemeral_claim};
+use gc_loss::volume::Volume;
+use gc_loss::{claim_uid_of_volume, is_ephemeral_claim};
 use hashbrown::HashMap;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -99,7 +100,7 @@ pub(super) type Pairs = HashMap<Uid, ClaimAndVolume>;
 /// The command that sets the reclaim policy of `volumes` to `Retain`. The API server allows only names that are safe in
 /// a shell.
 pub fn retain_command(volumes: &str) -> String {
-    format!("kubectl patch pv {volumes} -p '{RETAIN_PATCH}'")
+    format!("kubectl patch pv {volumes} -p '{}'", Volume::RETAIN_PATCH)
 }
 
 impl Journal {

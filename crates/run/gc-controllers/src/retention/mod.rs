@@ -1,22 +1,26 @@
-//! Runs `gc_retain`. A watch of the volumes' metadata fills the queue, and each decision follows from new reads.
+//! Runs `gc_retain`. Watches of volumes and claims fill the queue, and each decision follows from new reads.
 
+mod admission;
+mod report;
+mod watches;
 mod worker;
 
-use std::ops::ControlFlow;
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use gc_client::{ApiResource, Discovery, ReflectorOptions, WatchEvent};
+use gc_client::{ApiResource, Discovery};
 use gc_core::Kinds;
 use gc_core::scratch::Exemptions;
 use gc_queue::{Config, Limit, Queue, RateLimiter};
-use gc_retain::{Settings, Timers};
+use gc_retain::{Disks, Settings, Tracker};
 use gc_threads::{ThreadError, lock};
 
+use self::admission::ProbeSchedule;
+use self::watches::PendingClaims;
 use crate::context::Context;
 use crate::controller::{Controller, Threads};
-use crate::watch::{Watch, WatchStatus, update_status};
+use crate::watch::WatchStatus;
 
 const WORKERS: usize = 2;
 /// The longest back-off. No event shows that a webhook or a permission was repaired.
@@ -28,13 +32,19 @@ pub(crate) struct RetentionController {
     settings: Settings,
     exemptions: Exemptions,
     volumes: Arc<ApiResource>,
+    claims: ApiResource,
     /// For the owners of claims. `None` before the first discovery.
     kinds: Mutex<Option<Kinds>>,
-    timers: Mutex<Timers>,
+    tracker: Mutex<Tracker>,
+    /// The last list of volumes.
+    disks: Mutex<Disks>,
+    pending_claims: Mutex<PendingClaims>,
+    probes: Mutex<ProbeSchedule>,
     /// The names of volumes.
     queue: Queue<String>,
-    status: Mutex<WatchStatus>,
-    /// The origin of the timers.
+    volumes_status: Mutex<WatchStatus>,
+    claims_status: Mutex<WatchStatus>,
+    /// The origin of the tracker's time.
     start: Instant,
 }
 
@@ -50,37 +60,36 @@ impl RetentionController {
     ) -> RetentionController {
         let rate_limiter =
             RateLimiter::new(Limit::Exponential { base: Duration::from_millis(50), max: BACK_OFF_MAX });
+        context.metrics.volume_reports().turn_on();
         RetentionController {
             context: Arc::clone(context),
             settings,
             exemptions,
             volumes: Arc::new(core_resource("persistentvolumes", "PersistentVolume", false)),
+            claims: core_resource("persistentvolumeclaims", "PersistentVolumeClaim", true),
             kinds: Mutex::default(),
-            timers: Mutex::default(),
+            tracker: Mutex::default(),
+            disks: Mutex::default(),
+            pending_claims: Mutex::default(),
+            probes: Mutex::default(),
             queue: Queue::new(Config { rate_limiter, ..Config::default() }),
-            status: Mutex::default(),
+            volumes_status: Mutex::default(),
+            claims_status: Mutex::default(),
             start: Instant::now(),
         }
+    }
+
+    fn forget(&self, volume: &str) {
+        lock(&self.tracker).forget(volume);
+        self.context.metrics.volume_reports().clear(volume);
     }
 }
 
 impl Controller for RetentionController {
     fn start(self: Arc<Self>, threads: &mut Threads) -> Result<(), ThreadError> {
         threads.start_workers("retain", WORKERS, &self, Self::work)?;
-        let this = Arc::clone(&self);
-        let watch =
-            Watch::start(&self.context.client, &self.volumes, ReflectorOptions::default(), move |event| {
-                update_status(&this.status, &this.volumes, &event);
-                if let WatchEvent::Deleted(volume) = &event {
-                    lock(&this.timers).forget(volume.name);
-                    // On a standby instance, no worker takes the name out.
-                    this.queue.retain(|name| name != volume.name);
-                } else if let Some(volume) = event.objects() {
-                    this.queue.add(volume.name.to_owned());
-                }
-                ControlFlow::Continue(())
-            })?;
-        threads.watches.push(watch);
+        threads.watches.push(self.watch_volumes()?);
+        threads.watches.push(self.watch_claims()?);
         Ok(())
     }
 
@@ -89,14 +98,17 @@ impl Controller for RetentionController {
     }
 
     fn is_watched(&self) -> bool {
-        lock(&self.status).works()
+        lock(&self.volumes_status).works() && lock(&self.claims_status).works()
     }
 
     fn tick(&self) {
-        let (count, bytes) =
-            if self.context.leadership.is_leader() { lock(&self.timers).totals() } else { (0, 0.0) };
-        self.context.metrics.trash.kept_volumes.set(count as i64);
-        self.context.metrics.trash.kept_bytes.set(bytes as i64);
+        let is_leader = self.context.leadership.is_leader();
+        let kept: Vec<f64> = if is_leader { lock(&self.tracker).kept_bytes().collect() } else { Vec::new() };
+        let metrics = &self.context.metrics;
+        metrics.trash.kept_volumes.set(kept.len() as i64);
+        metrics.trash.kept_bytes.set(kept.iter().sum::<f64>() as i64);
+        self.schedule_probe(is_leader);
+        metrics.trash.volumes_not_kept.set(metrics.volume_reports().are_not_kept().into());
     }
 
     fn stop(&self) -> Option<JoinHandle<()>> {

@@ -1,4 +1,4 @@
-//! Reads a volume and its claim, and sends the patch that `gc_retain` has decided.
+//! Reads a volume and what else `gc_retain` asks for, and sends the patch that it has decided.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -7,11 +7,13 @@ use gc_client::Error;
 use gc_core::journal::Reason;
 use gc_core::{Propagation, Reply, Request, Target};
 use gc_graph::Uid;
-use gc_retain::{Change, Claim, Decision, Look, Surroundings, decide, needs_claim};
+use gc_loss::volume::{Change, Reclaim, Volume};
+use gc_retain::{ClaimState, Disks, Reading, Sharing, Step, Surroundings, next_step};
 use gc_threads::lock;
-use log::{Level, debug, info, log};
+use log::{Level, log};
 use serde_json::Value;
 
+use super::report::log_change;
 use super::{RetentionController, core_resource};
 use crate::send::send_merge_patch;
 
@@ -28,9 +30,14 @@ impl RetentionController {
                 item.requeue_after(wait);
             }
             Err(cause) => {
+                let is_lasting = WARN_AFTER_FAILURES <= item.num_requeues();
+                let message = format!("cannot be processed; will retry: {cause}");
+                if is_lasting {
+                    self.context.metrics.volume_reports().report(&item, &message);
+                }
                 let level =
                     if item.num_requeues() == WARN_AFTER_FAILURES { Level::Warn } else { Level::Debug };
-                log!(level, "persistentvolume {} cannot be processed; will retry: {cause}", *item);
+                log!(level, "persistentvolume {} {message}", *item);
                 item.retry();
             }
         });
@@ -46,104 +53,129 @@ impl RetentionController {
             || self.context.client.send_without_waiting(&gc_client::Request::get(&path, "application/json"));
         let response = match self.context.metrics.measure("GET", read) {
             Err(Error::Status(status)) if status.proves_absent(&self.volumes, name) => {
-                lock(&self.timers).forget(name);
+                self.forget(name);
                 return Ok(None);
             }
             response => response.map_err(|error| error.to_string())?,
         };
-        let volume: Value = serde_json::from_slice(&response.body).map_err(|error| error.to_string())?;
+        let object: Value = serde_json::from_slice(&response.body).map_err(|error| error.to_string())?;
         let server_time_s =
             response.server_time_ms().ok_or("the API server has sent no Date header")? / 1_000;
-        let waited = lock(&self.timers).observe(&volume, self.start.elapsed());
-        let claim =
-            if needs_claim(&self.settings, &volume) { self.read_claim(&volume) } else { Claim::Unknown };
-        match decide(&self.settings, &Look { volume: &volume, claim, server_time_s, waited }) {
-            Decision::Wait(wait) => Ok(Some(wait)),
-            Decision::Patch(change, patch) if !self.context.is_stopping() => {
-                let reply = self.send(name, change, &patch);
-                report(name, &volume, change, reply).map(|()| None)
+        let volume = Volume::new(&object);
+        let waited = lock(&self.tracker).observe(&volume, self.start.elapsed());
+        self.probe(&volume);
+        let mut reading = Reading::new(volume, server_time_s, waited);
+        reading.pending_claim = self.pending_claim_of(name);
+        self.take_steps(reading)
+    }
+
+    fn take_steps(&self, mut reading: Reading<'_>) -> Result<Option<Duration>, String> {
+        let volume = reading.volume;
+        let wait = loop {
+            match next_step(&self.settings, &reading) {
+                Step::ReadClaim => reading.claim = Some(self.read_claim(&volume)?),
+                Step::ListVolumes => reading.sharing = Some(self.sharing(&volume)?),
+                Step::Report(problem, wait) => {
+                    self.report(&volume, &problem);
+                    return Ok(Some(wait));
+                }
+                Step::Patch(change) if !self.context.is_stopping() => {
+                    self.change(&volume, change)?;
+                    break None;
+                }
+                Step::Wait(wait) => break Some(wait),
+                _ => break None,
             }
-            Decision::Patch(..) | Decision::Leave => Ok(None),
+        };
+        self.context.metrics.volume_reports().clear(volume.name);
+        Ok(wait)
+    }
+
+    fn pending_claim_of(&self, volume: &str) -> Option<(String, String)> {
+        let pending = lock(&self.pending_claims);
+        pending.iter().find(|(_, named)| *named == volume).map(|(claim, _)| claim.clone())
+    }
+
+    fn read_claim(&self, volume: &Volume<'_>) -> Result<ClaimState, String> {
+        let Some(reference) = volume.claim else { return Ok(ClaimState::Absent) };
+        let client = &self.context.client;
+        let claim = match client.read_object(&self.claims, reference.namespace, reference.name) {
+            Err(Error::Status(status)) if status.proves_absent(&self.claims, reference.name) => {
+                return Ok(ClaimState::Absent);
+            }
+            read => read.map_err(|error| error.to_string())?,
+        };
+        let namespaces = core_resource("namespaces", "Namespace", false);
+        let namespace = client.read_object(&namespaces, "", reference.namespace).unwrap_or_default();
+        let owner = |owner: &Value| self.read_owner(reference.namespace, owner);
+        let around = Surroundings { exemptions: &self.exemptions, namespace: &namespace, owner: &owner };
+        Ok(ClaimState::of(&claim, volume, &around))
+    }
+
+    fn read_owner(&self, namespace: &str, reference: &Value) -> Option<Value> {
+        let api_version = reference["apiVersion"].as_str()?;
+        let resource =
+            lock(&self.kinds).as_ref()?.resolve(api_version, reference["kind"].as_str()?).cloned()?;
+        let namespace = if resource.namespaced { namespace } else { "" };
+        self.context.client.read_object(&resource, namespace, reference["name"].as_str()?).ok()
+    }
+
+    fn sharing(&self, volume: &Volume<'_>) -> Result<Sharing, String> {
+        // Only workers take this lock, and the other one can use the list that it waits for.
+        let mut disks = lock(&self.disks);
+        if !disks.is_valid_for(volume, self.start.elapsed()) {
+            let mut listed = Disks::new(self.start.elapsed());
+            let mut add = |other: Value| listed.add(&Volume::new(&other));
+            self.context
+                .client
+                .list_objects(&self.volumes, "", &mut add)
+                .map_err(|error| error.to_string())?;
+            *disks = listed;
         }
+        Ok(disks.sharing(volume))
     }
 
-    fn read_claim(&self, volume: &Value) -> Claim {
-        let ([namespace, name], client) = (claim_of(volume), &self.context.client);
-        let claims = core_resource("persistentvolumeclaims", "PersistentVolumeClaim", true);
-        let claim = match client.read_object(&claims, namespace, name) {
-            Ok(claim) => claim,
-            Err(Error::Status(status)) if status.proves_absent(&claims, name) => return Claim::Absent,
-            Err(_) => return Claim::Unknown,
+    fn change(&self, volume: &Volume<'_>, change: Change<'_>) -> Result<(), String> {
+        let verb = match self.send(volume, change) {
+            Reply::Object(_) | Reply::Deleted => "patched",
+            Reply::DryRun => "would patch",
+            Reply::Refused(cause) | Reply::Failed(cause) => return Err(cause),
+            other => return Err(format!("{other:?}")),
         };
-        let owner = |reference: &Value| {
-            let [api_version, kind, name] =
-                ["apiVersion", "kind", "name"].map(|field| text(&reference[field]));
-            let resource = lock(&self.kinds).as_ref()?.resolve(api_version, kind).cloned()?;
-            client.read_object(&resource, if resource.namespaced { namespace } else { "" }, name).ok()
-        };
-        let namespace = client
-            .read_object(&core_resource("namespaces", "Namespace", false), "", namespace)
-            .unwrap_or_default();
-        Claim::of(
-            &claim,
-            volume,
-            &Surroundings { exemptions: &self.exemptions, namespace: &namespace, owner: &owner },
-        )
+        log_change(verb, volume, change);
+        Ok(())
     }
 
-    fn send(&self, name: &str, change: Change, patch: &Value) -> Reply {
-        let (context, began) = (&*self.context, Instant::now());
-        let target =
-            Target { resource: Arc::clone(&self.volumes), namespace: String::new(), name: name.into() };
+    /// The patch names the UID and the resourceVersion, so a person's change since the read wins.
+    fn send(&self, volume: &Volume<'_>, change: Change<'_>) -> Reply {
+        let context = &*self.context;
+        let began = Instant::now();
+        let target = Target {
+            resource: Arc::clone(&self.volumes),
+            namespace: String::new(),
+            name: volume.name.into(),
+        };
+        let frees = change == Change::Release && volume.policy == Reclaim::Delete;
         let send = |audit_id: &str| {
-            let answer = send_merge_patch(context, &target, &patch.to_string(), audit_id);
+            let answer = send_merge_patch(context, &target, &volume.patch(change).to_string(), audit_id);
             match answer.reply {
                 Reply::DryRun => _ = context.metrics.dry_run_writes.inc(),
                 _ => context.metrics.request("PATCH", answer.code, began.elapsed()),
             }
-            let is_freed = change == Change::Free && matches!(answer.reply, Reply::Object(_));
+            let is_freed = frees && matches!(answer.reply, Reply::Object(_));
             context.metrics.trash.freed_volumes.inc_by(is_freed.into());
             (if is_freed { Reply::Deleted } else { answer.reply }, answer.end)
         };
-        if change != Change::Free {
+        if !frees {
             return send("").0;
         }
         // The provisioner deletes the volume because of this patch, so the journal has it as the deletion.
-        let (uid, version) =
-            (Uid::new(text(&patch["metadata"]["uid"])), text(&patch["metadata"]["resourceVersion"]));
         let deletion = Request::Delete {
             target: target.clone(),
-            uid,
-            resource_version: version.into(),
+            uid: Uid::new(volume.uid),
+            resource_version: volume.version().into(),
             policy: Propagation::Background,
         };
         context.journal.record(&deletion, Reason::Expired, send).0
     }
-}
-
-fn report(name: &str, volume: &Value, change: Change, reply: Reply) -> Result<(), String> {
-    let verb = match reply {
-        Reply::Object(_) | Reply::Deleted => "patched",
-        Reply::DryRun => "would patch",
-        Reply::Refused(cause) | Reply::Failed(cause) => return Err(cause),
-        other => return Err(format!("{other:?}")),
-    };
-    let subject = format!("{verb} persistentvolume {name} of the claim {}", claim_of(volume).join("/"));
-    match change {
-        Change::Retain => info!("{subject} to the policy Retain, so that it outlives the claim"),
-        Change::Begin(countdown) => info!("{subject}: the claim is gone; kept until {}", countdown.until()),
-        Change::Yield => info!("{subject}: somebody has put the policy Delete back, so it is not kept"),
-        Change::PutBack => info!("{subject} back to the policy Delete: --keep-volumes-for is 0"),
-        Change::Free => info!("{subject} back to the policy Delete, which destroys it: its time is over"),
-        Change::Annotate => debug!("{subject}: only annotations"),
-    }
-    Ok(())
-}
-
-fn claim_of(volume: &Value) -> [&str; 2] {
-    ["namespace", "name"].map(|field| text(&volume["spec"]["claimRef"][field]))
-}
-
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
 }

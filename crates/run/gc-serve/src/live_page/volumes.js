@@ -42,7 +42,7 @@ function row({ time: since, fate, claim, volume, cause, retainCommand, keptUntil
   return html("li", { title: volume?.name ?? "" },
     html("div", {},
       existing ? link(existing, name) : html("b", {}, name),
-      html("small", {}, html("strong", { class: fate }, fates[fate]), details.map((detail) => detail ? ` · ${detail}` : ""))),
+      html("small", {}, html("strong", { class: fate }, keptUntil ? "volume is in the trash" : fates[fate]), details.map((detail) => detail ? ` · ${detail}` : ""))),
     retainCommand ? command(retainCommand) : "");
 }
 

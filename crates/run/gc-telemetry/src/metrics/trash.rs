@@ -16,6 +16,8 @@ pub struct TrashMetrics {
     pub kept_bytes: Gauge,
     /// The volumes whose time was over.
     pub freed_volumes: Counter,
+    /// 1 if the admission policy is not known to stop the release of marked volumes.
+    pub volumes_not_kept: Gauge,
     /// The size of the trash.
     pub bytes: Gauge,
     /// The resources whose deletions are not being recorded.
@@ -24,13 +26,17 @@ pub struct TrashMetrics {
 
 impl TrashMetrics {
     pub(super) fn register(registry: &mut Registry) -> TrashMetrics {
-        let help = "Kept volumes that got the policy Delete back, because their time was over";
+        let help = "Kept volumes that were released to be destroyed";
         let freed_volumes = register(registry, "gc_freed_volumes", help, Counter::default());
         let mut gauge = |name: &str, help: &str| register(registry, name, help, Gauge::default());
         TrashMetrics {
             kept_volumes: gauge("gc_kept_volumes", "Volumes without a claim that --keep-volumes-for keeps"),
             kept_bytes: gauge("gc_kept_volume_bytes", "The capacity of the volumes in gc_kept_volumes"),
             freed_volumes,
+            volumes_not_kept: gauge(
+                "gc_volumes_not_kept",
+                "1 if the admission policy of --keep-volumes-for does not work",
+            ),
             bytes: gauge("gc_trash_bytes", "What the files of --trash-dir count towards its limit"),
             unrecorded: gauge(
                 "gc_trash_unrecorded_resources",

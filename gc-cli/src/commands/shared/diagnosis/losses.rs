@@ -6,7 +6,8 @@ use std::sync::Arc;
 use gc_client::Error;
 use gc_core::{Propagation, Target};
 use gc_graph::{Node, Uid};
-use gc_loss::{Assessment, Claim, Class, RETAIN_PATCH, Remedy, Rule};
+use gc_loss::volume::Volume;
+use gc_loss::{Assessment, Claim, Class, Remedy, Rule};
 use gc_why::{Deletion, Facts, Loss, Losses, ObjectId, is_built_in, protected_objects};
 use gc_why_client::object_id;
 
@@ -171,7 +172,7 @@ impl Appraiser {
             loss.object = object_id(cluster.inventory.graph().get(uid)?);
             (loss.class, loss.destroys) = (format!("{class:?}"), destroys);
             loss.keep = match remedy {
-                Remedy::Retain => RETAIN_PATCH,
+                Remedy::Retain => Volume::RETAIN_PATCH,
                 Remedy::Patch(patch) => patch,
                 _ => "",
             }

@@ -85,12 +85,8 @@ fn volumes(cluster: &mut Cluster) -> Answer {
         cluster.built_in("", "persistentvolumes").ok_or("persistentvolumes are not served")?.clone();
     let mut volumes = Vec::new();
     let listed = cluster.client.list_objects(&resource, "", &mut |mut volume| {
-        // These fields are most of a volume, and say nothing about its data. The managers can end a reprieve.
-        let has_mark = volume["metadata"]["annotations"][gc_loss::Reprieve::ANNOTATION].is_string();
-        for field in ["/spec/nodeAffinity", "/status"]
-            .into_iter()
-            .chain((!has_mark).then_some("/metadata/managedFields"))
-        {
+        // These fields are most of a volume, and say nothing about its data.
+        for field in ["/spec/nodeAffinity", "/status", "/metadata/managedFields"] {
             volume.pointer_mut(field).map(Value::take);
         }
         volumes.push(volume);

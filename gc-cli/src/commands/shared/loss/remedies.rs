@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
 use gc_graph::Uid;
-use gc_loss::{Loss, Pruning, RETAIN_PATCH, Remedy};
+use gc_loss::volume::Volume;
+use gc_loss::{Loss, Pruning, Remedy};
 use gc_why::shell_word;
 
 use crate::cluster::Cluster;
@@ -100,7 +101,7 @@ pub(super) fn commands(cluster: &Cluster, style: &Style, objects: &[(&Uid, Remed
 
 fn patch_of(remedy: Remedy) -> Option<&'static str> {
     match remedy {
-        Remedy::Retain => Some(RETAIN_PATCH),
+        Remedy::Retain => Some(Volume::RETAIN_PATCH),
         Remedy::Patch(patch) => Some(patch),
         _ => None,
     }

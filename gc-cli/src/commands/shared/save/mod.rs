@@ -67,13 +67,13 @@ impl Saved {
             1 => format!("{objects}, and 1 that only loses an owner,"),
             count => format!("{objects}, and {count} that only lose an owner,"),
         };
-        let fenced = if 0 < self.precautions { ", with the kept volumes and their claims" } else { "" };
+        let kept = if 0 < self.precautions { ", with the kept volumes and their claims" } else { "" };
         let secrets = match self.secrets {
             0 => "no Secrets".into(),
             1 => "1 Secret, not encrypted,".into(),
             count => format!("{count} Secrets, not encrypted,"),
         };
-        format!("Saved {objects} in {path}{fenced}. The file has {secrets} and no data of volumes.")
+        format!("Saved {objects} in {path}{kept}. The file has {secrets} and no data of volumes.")
     }
 
     /// What the user of `delete` has to know about the file, in lines that are safe for a terminal.

@@ -1,27 +1,76 @@
-//! What happens to a PersistentVolume when its claim goes.
+//! Released items that [`Volume`] has replaced. They describe the earlier trash, which set volumes to Retain for a while.
+#![allow(deprecated, reason = "these items refer to each other")]
 
-use gc_graph::Uid;
+use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use crate::reprieve::Reprieve;
+use crate::facts::text;
+use crate::volume::{Countdown, Reclaim, Volume, keys, legacy_period_s};
+
+/// A volume that has the policy Retain in place of Delete, until some time after its claim has gone.
+#[deprecated(note = "use `Volume::fate`")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Reprieve {
+    /// How long it is kept at most.
+    pub period_s: i64,
+    /// `None` until gc-daemon has seen it released.
+    pub countdown: Option<Countdown>,
+}
+
+impl Reprieve {
+    /// Its value is `SECONDS,VOLUME-UID`, or [`Reprieve::NEVER`].
+    pub const ANNOTATION: &str = keys::LEGACY_PERIOD;
+    /// Its value is `TIME,SECONDS,CLAIM-UID`.
+    pub const COUNTDOWN_ANNOTATION: &str = keys::LEGACY_COUNTDOWN;
+    /// gc-daemon leaves such a volume alone.
+    pub const NEVER: &str = "never";
+    /// A volume is kept no longer than it has lived, but at least for this time, if the period allows.
+    pub const PERIOD_MIN_S: i64 = 600;
+
+    /// `None` unless gc-daemon has retained this very volume, and nobody else is known to want that. `volume` is whole.
+    pub fn of(volume: &Value) -> Option<Reprieve> {
+        Reprieve::without_protection(volume).filter(|_| !Volume::new(volume).is_protected())
+    }
+
+    /// Like [`Reprieve::of`], but ignores the protection label, which can be removed later.
+    pub(crate) fn without_protection(volume: &Value) -> Option<Reprieve> {
+        Some(Reprieve { period_s: legacy_period_s(volume)?, countdown: countdown(volume) })
+    }
+
+    /// The countdown that the volume has, or would get if its claim went at `now_s`.
+    pub fn countdown_at(&self, volume: &Value, now_s: i64) -> Countdown {
+        let created_s = text(&volume["metadata"]["creationTimestamp"]).parse().map(Timestamp::as_second);
+        let lived_s = created_s.ok().map(|created_s| now_s - created_s).filter(|lived_s| 0 <= *lived_s);
+        let left_s = lived_s.unwrap_or(i64::MAX).max(Reprieve::PERIOD_MIN_S).min(self.period_s);
+        self.countdown.unwrap_or(Countdown { until_s: now_s.saturating_add(left_s), left_s })
+    }
+}
+
+impl Countdown {
+    /// The value of the annotation for a whole volume.
+    #[deprecated(note = "use `Volume::patch`")]
+    pub fn to_annotation(&self, volume: &Value) -> String {
+        format!("{},{},{}", self.until(), self.left_s, text(&volume["spec"]["claimRef"]["uid"]))
+    }
+}
+
+/// A countdown for an earlier claim is void.
+fn countdown(volume: &Value) -> Option<Countdown> {
+    let annotation = text(&volume["metadata"]["annotations"][Reprieve::COUNTDOWN_ANNOTATION]);
+    let [until, left, claim] = Vec::from_iter(annotation.split(','))[..] else { return None };
+    let countdown =
+        Countdown { until_s: until.parse().ok().map(Timestamp::as_second)?, left_s: left.parse().ok()? };
+    (volume["spec"]["claimRef"]["uid"] == claim).then_some(countdown)
+}
 
 /// The merge patch that keeps a volume and its data when its claim is deleted. It also ends a [`Reprieve`], where the
 /// policy alone would change nothing.
+#[deprecated(note = "use `Volume::RETAIN_PATCH`")]
 pub const RETAIN_PATCH: &str = r#"{"spec":{"persistentVolumeReclaimPolicy":"Retain"},"metadata":{"annotations":{"gc-daemon/keep-for":null}}}"#;
-
-/// The reclaim policy of a volume.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reclaim {
-    /// The volume and its data stay.
-    Retain,
-    /// The volume and its disk are deleted.
-    Delete,
-    /// The volume stays, and its data is erased.
-    Recycle,
-}
 
 impl Reclaim {
     /// The policy of a whole PersistentVolume. An unknown policy counts as `Delete`, and so does a [`Reprieve`].
+    #[deprecated(note = "use the field `policy` of `Volume`")]
     pub fn of(volume: &Value) -> Reclaim {
         match volume["spec"]["persistentVolumeReclaimPolicy"].as_str() {
             Some("Retain") if Reprieve::of(volume).is_none() => Reclaim::Retain,
@@ -29,38 +78,22 @@ impl Reclaim {
             _ => Reclaim::Delete,
         }
     }
-
-    /// Whether the data goes with the claim.
-    pub fn destroys_data(self) -> bool {
-        self != Reclaim::Retain
-    }
-}
-
-/// The UID of the claim to which a whole PersistentVolume is, or was, bound.
-pub fn bound_claim(volume: &Value) -> Option<Uid> {
-    volume["spec"]["claimRef"]["uid"].as_str().filter(|uid| !uid.is_empty()).map(Uid::new)
-}
-
-/// Why the reclaim policy of a whole PersistentVolume has no effect, if it only stands for a volume in another cluster.
-pub fn placeholder_reason(volume: &Value) -> Option<&'static str> {
-    (volume["metadata"]["labels"]["vcluster.loft.sh/fake-pv"] == "true").then_some(
-        "the volume is a placeholder of vcluster; only the policy of the volume in the host cluster counts",
-    )
 }
 
 /// The record that a volume was set to Retain only for the time in which its claim is gone.
+#[deprecated(note = "use `Volume`, `Change` and `keys`")]
 #[derive(Clone, Copy, Debug)]
 pub struct KeptVolume;
 
 impl KeptVolume {
     /// The annotation of the volume. Its value is `POLICY,CLAIM-UID`.
-    pub const ANNOTATION: &str = "kubectl-gc/reclaim-policy";
+    pub const ANNOTATION: &str = keys::EARLIER_POLICY;
 
     /// The annotation that lists the commands for which the volume is retained. gc-fence defines its value.
-    pub const FENCE_ANNOTATION: &str = "kubectl-gc/fence";
+    pub const FENCE_ANNOTATION: &str = keys::COMMANDS;
 
     /// An annotation in saved files only. The claim or volume was saved as a precaution, and was not expected to go.
-    pub const PRECAUTION_ANNOTATION: &str = "kubectl-gc/saved-as-precaution";
+    pub const PRECAUTION_ANNOTATION: &str = keys::PRECAUTION;
 
     /// Whether a whole volume needs [`KeptVolume::retain`] to be kept for good. The protection label is not enough,
     /// because it only suspends a [`Reprieve`].

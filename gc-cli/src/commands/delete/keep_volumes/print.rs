@@ -1,11 +1,11 @@
-//! Describes the fence before and after the deletion.
+//! Describes the volumes before and after the deletion.
 
 use std::collections::BTreeMap;
 use std::io;
 
-use gc_fence::{Fence, Outcome, Pair, Reach, Storage};
+use gc_fence::{KeepVolumes, Outcome, Pair, Reach, Storage};
 use gc_graph::Uid;
-use gc_loss::{KeptVolume, Reclaim};
+use gc_loss::volume::{Advice, Reclaim, Volume};
 use gc_why::shell_word;
 use serde_json::{Value, json};
 
@@ -35,14 +35,14 @@ pub(super) enum State {
 }
 
 impl State {
-    pub(super) fn planned(fence: &Fence, Pair { volume, claim }: Pair<'_>) -> State {
-        if fence.expects_loss(volume)
+    pub(super) fn planned(rules: &KeepVolumes, Pair { volume, claim }: Pair<'_>) -> State {
+        if rules.expects_loss(volume)
             || claim.is_some_and(|claim| !claim["metadata"]["deletionTimestamp"].is_null())
         {
             State::Kept
-        } else if !KeptVolume::needs_retain(volume) {
+        } else if !Volume::new(volume).policy.destroys_data() {
             State::Unchanged
-        } else if fence.reach.has_operator {
+        } else if rules.reach.has_operator {
             State::StillRetained
         } else {
             State::PolicyRestored
@@ -64,8 +64,8 @@ pub(super) struct Row {
     pub(super) state: State,
     /// The `claimRef` of the volume.
     claim: Value,
-    /// The policy that the volume had before a fence, if it is retained by one.
-    policy: Option<String>,
+    /// The policy that the volume had before the plugin retained it, if it has.
+    policy: Option<Reclaim>,
     uid: Uid,
     is_terminating: bool,
 }
@@ -73,24 +73,31 @@ pub(super) struct Row {
 impl Row {
     /// The name of a whole volume, and its row.
     pub(super) fn entry(volume: &Value, state: State) -> (String, Row) {
-        let claim = volume["spec"]["claimRef"].clone();
-        let policy = KeptVolume::earlier_policy(volume, text(&claim["uid"])).map(String::from);
+        let claim = Volume::new(volume)
+            .claim
+            .map(|it| json!({"namespace": it.namespace, "name": it.name, "uid": it.uid}));
+        let claim = claim.unwrap_or_default();
+        let policy = Volume::new(volume).earlier_policy();
         let (uid, is_terminating) =
             (Uid::new(text(&volume["metadata"]["uid"])), !volume["metadata"]["deletionTimestamp"].is_null());
         (text(&volume["metadata"]["name"]).into(), Row { state, claim, policy, uid, is_terminating })
     }
 
-    /// Replaces the planned state with what can be seen of the volume `name` without the marks of the fence.
+    /// Replaces the planned state with what can be seen of the volume `name` without the marks of this command.
     pub(super) fn observe(&mut self, name: &str, storage: &Storage, reach: &Reach) {
         let has_claim = storage.claims.iter().any(|claim| claim["metadata"]["uid"] == self.claim["uid"]);
-        self.state =
-            match storage.volumes.iter().find(|volume| volume["metadata"]["name"] == name).map(Reclaim::of) {
-                None if self.is_terminating || reach.deleted.contains(&self.uid) => State::Gone,
-                Some(Reclaim::Retain) if self.state == State::Kept => State::Kept,
-                Some(Reclaim::Retain) if !has_claim => State::Caught,
-                Some(_) if has_claim => State::Unchanged,
-                _ => State::Lost,
-            };
+        self.state = match storage
+            .volumes
+            .iter()
+            .find(|volume| volume["metadata"]["name"] == name)
+            .map(|it| Volume::new(it).policy)
+        {
+            None if self.is_terminating || reach.deleted.contains(&self.uid) => State::Gone,
+            Some(Reclaim::Retain) if self.state == State::Kept => State::Kept,
+            Some(Reclaim::Retain) if !has_claim => State::Caught,
+            Some(_) if has_claim => State::Unchanged,
+            _ => State::Lost,
+        };
     }
 }
 
@@ -140,18 +147,9 @@ pub(super) fn plan(
     Ok(())
 }
 
-pub(super) fn result(
-    cluster: &Cluster,
-    rows: &BTreeMap<String, Row>,
-    has_finished: bool,
-    out: &mut Report<'_>,
-) -> io::Result<()> {
-    let style @ Style { program, cluster_flags: flags, .. } = out.style;
+/// Warns about what has gone unexpectedly.
+pub(super) fn warnings(cluster: &Cluster, rows: &BTreeMap<String, Row>, out: &mut Report<'_>) {
     let names = |state| Some(claims(cluster, rows, state)).filter(|names| !names.is_empty());
-    let volumes = |is_meant: &dyn Fn(&Row) -> bool| {
-        Vec::from_iter(rows.iter().filter(|(_, row)| is_meant(row)).map(|(name, _)| shell_word(name)))
-            .join(" ")
-    };
     if let Some(names) = names(State::Caught) {
         out.warn(format!(
             "these claims were deleted too, although the plan did not have them; their volumes are kept: {}",
@@ -170,6 +168,21 @@ pub(super) fn result(
         let failure = failure.because("somebody has removed the volume, or its policy Retain");
         out.fail(failure.hint("look for the disk in the storage system"));
     }
+}
+
+pub(super) fn result(
+    cluster: &Cluster,
+    rows: &BTreeMap<String, Row>,
+    has_finished: bool,
+    out: &mut Report<'_>,
+) -> io::Result<()> {
+    let style @ Style { program, cluster_flags: flags, .. } = out.style;
+    let names = |state| Some(claims(cluster, rows, state)).filter(|names| !names.is_empty());
+    let volumes = |is_meant: &dyn Fn(&Row) -> bool| {
+        Vec::from_iter(rows.iter().filter(|(_, row)| is_meant(row)).map(|(name, _)| shell_word(name)))
+            .join(" ")
+    };
+    warnings(cluster, rows, out);
     if !has_finished {
         if rows.values().any(|row| row.policy.is_some()) {
             let text = "volumes stay set to Retain, because the deletion has not finished; to end that, run this \
@@ -181,8 +194,8 @@ pub(super) fn result(
     if let Some(names) = names(State::PolicyRestored).filter(|_| out.format == Format::Text) {
         out.paragraph(&format!("Put the reclaim policy back for {}.", style.list(&names)))?;
     }
-    for policy in ["Delete", "Recycle"] {
-        let is_freed = |row: &Row| row.state == State::Kept && row.policy.as_deref() == Some(policy);
+    for policy in [Reclaim::Delete, Reclaim::Recycle] {
+        let is_freed = |row: &Row| row.state == State::Kept && row.policy == Some(policy);
         let freed =
             rows.iter().filter(|(_, row)| is_freed(row)).map(|(name, row)| (name.clone(), row.clone()));
         let names = claims(cluster, &freed.collect(), State::Kept).join(", ");
@@ -190,8 +203,9 @@ pub(super) fn result(
             let text = format!(
                 "A restore brings back the data of {names}. To free the storage instead, which destroys that data:"
             );
-            let patch = format!(r#"'{{"spec":{{"persistentVolumeReclaimPolicy":"{policy}"}}}}'"#);
-            out.advise(&text, &format!("kubectl patch pv {} -p {patch}{flags}", volumes(&is_freed)));
+            let freed: Vec<&str> =
+                rows.iter().filter(|(_, row)| is_freed(row)).map(|(name, _)| name.as_str()).collect();
+            out.advise(&text, &(Advice::FreeReleased(policy).command(&freed) + flags));
         }
     }
     if let Some(names) = names(State::StillRetained) {

@@ -1,9 +1,9 @@
-//! Reads the claims and volumes of a fence.
+//! Reads the claims and volumes that `--keep-volumes` concerns.
 
 use std::collections::BTreeSet;
 
 use gc_client::Error;
-use gc_fence::{Fence, Storage};
+use gc_fence::{KeepVolumes, Storage};
 use gc_loss::bound_claim;
 use serde_json::Value;
 
@@ -19,8 +19,8 @@ pub(crate) fn cannot_keep(names: &str, reason: &str) -> Failure {
 }
 
 /// Also adds the claims to the inventory.
-pub(super) fn storage(cluster: &mut Cluster, fence: &Fence) -> Result<Storage, Failure> {
-    let (volumes, is_forbidden) = match cluster.list_volumes(|volume| fence.concerns(volume)) {
+pub(super) fn storage(cluster: &mut Cluster, rules: &KeepVolumes) -> Result<Storage, Failure> {
+    let (volumes, is_forbidden) = match cluster.list_volumes(|volume| rules.concerns(volume)) {
         Err(error) if is_denied(&error) => (Vec::new(), true),
         listed => (listed?, false),
     };
@@ -29,7 +29,7 @@ pub(super) fn storage(cluster: &mut Cluster, fence: &Fence) -> Result<Storage, F
     let of_volumes =
         storage.volumes.iter().filter_map(|volume| volume["spec"]["claimRef"]["namespace"].as_str());
     let of_volumes: BTreeSet<String> = of_volumes.map(String::from).collect();
-    for namespace in fence.reach.namespaces.union(&of_volumes) {
+    for namespace in rules.reach.namespaces.union(&of_volumes) {
         match cluster.client.list_objects(&claims, namespace, &mut |claim| storage.claims.push(claim)) {
             Err(error) if is_denied(&error) => {
                 return Err(cannot_keep(
@@ -46,11 +46,37 @@ pub(super) fn storage(cluster: &mut Cluster, fence: &Fence) -> Result<Storage, F
         return Err(cannot_keep(&name_of(claim, &cluster.namespace), "you may not read persistentvolumes"));
     }
     add_new_volumes(cluster, &mut storage);
-    let is_terminating = |name: &String| {
-        !cluster.read_built_in("", "namespaces", "", name)["metadata"]["deletionTimestamp"].is_null()
-    };
-    storage.terminating_namespaces = of_volumes.into_iter().filter(is_terminating).collect();
     Ok(storage)
+}
+
+/// What was read about the namespaces of some volumes' claims.
+#[derive(Default)]
+pub(super) struct Namespaces {
+    pub(super) terminating: BTreeSet<String>,
+    /// Why one of them cannot be read.
+    pub(super) failure: Option<Failure>,
+}
+
+/// Reads the namespaces of the claims in `storage`.
+pub(super) fn terminating_namespaces(cluster: &Cluster, storage: &Storage) -> Namespaces {
+    let mut namespaces = Namespaces::default();
+    let Some(resource) = cluster.built_in("", "namespaces") else { return namespaces };
+    let names: BTreeSet<&str> =
+        storage.claims.iter().filter_map(|claim| claim["metadata"]["namespace"].as_str()).collect();
+    for name in names {
+        match cluster.client.read(resource, "", name) {
+            Ok(namespace) if !namespace.being_deleted => {}
+            Ok(_) => _ = namespaces.terminating.insert(name.into()),
+            Err(Error::Status(status)) if status.proves_absent(resource, name) => {
+                namespaces.terminating.insert(name.into());
+            }
+            Err(error) => {
+                namespaces.failure =
+                    Some(Failure::new(format!("cannot read the namespace {name}")).because(error));
+            }
+        }
+    }
+    namespaces
 }
 
 /// Adds the volumes that were bound after their list.

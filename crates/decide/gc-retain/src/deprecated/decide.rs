@@ -6,23 +6,17 @@ use std::time::Duration;
 use gc_loss::{Countdown, Reprieve, bound_claim, has_manifest, placeholder_reason};
 use serde_json::{Value, json};
 
-use crate::claim::{Claim, text};
+use super::Claim;
+use crate::claim::text;
+use crate::step::Settings;
 
 /// How often the time that was waited is written to the volume. A restart loses at most this much.
 const CHECKPOINT_S: i64 = 900;
 /// How soon a volume is looked at again if its claim prevents a change. No watch shows the claim.
 const CLAIM_RECHECK_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The values of the flags.
-#[derive(Clone, Debug)]
-pub struct Settings {
-    /// How long a volume outlives its claim at most. With zero, bound volumes get their policy back.
-    pub period: Duration,
-    /// The storage classes whose volumes are kept. Empty for all.
-    pub classes: Vec<String>,
-}
-
 /// What was just read.
+#[deprecated(note = "use `Reading`")]
 pub struct Look<'a> {
     /// The whole volume.
     pub volume: &'a Value,
@@ -35,6 +29,7 @@ pub struct Look<'a> {
 }
 
 /// What to do with a volume.
+#[deprecated(note = "use `Step`")]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Decision {
     /// Nothing, until it changes.
@@ -46,6 +41,7 @@ pub enum Decision {
 }
 
 /// What a patch does.
+#[deprecated(note = "use `gc_loss::volume::Change`")]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Change {
     /// Sets a bound volume to Retain.
@@ -63,6 +59,7 @@ pub enum Change {
 }
 
 /// Whether the decision about a whole volume can depend on its claim.
+#[deprecated(note = "`next_step` asks for the claim")]
 pub fn needs_claim(settings: &Settings, volume: &Value) -> bool {
     match Reprieve::of(volume) {
         Some(_) => settings.period.is_zero() || volume["status"]["phase"] != "Bound",
@@ -71,6 +68,7 @@ pub fn needs_claim(settings: &Settings, volume: &Value) -> bool {
 }
 
 /// Decides from one read of a volume and its claim.
+#[deprecated(note = "use `next_step`; this can destroy a disk that a person has tried to retain")]
 pub fn decide(settings: &Settings, look: &Look<'_>) -> Decision {
     let volume = look.volume;
     let is_terminating = !volume["metadata"]["deletionTimestamp"].is_null();

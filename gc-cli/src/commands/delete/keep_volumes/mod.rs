@@ -7,10 +7,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use gc_client::Error;
 use gc_core::Target;
-use gc_fence::{Fence, Obstacle, Pair, Reach, Review, Storage, is_custom};
-use gc_loss::{KeptVolume, Reclaim};
+use gc_fence::{KeepVolumes, Obstacle, Pair, Reach, Review, Storage, is_custom};
+use gc_loss::volume::{Reclaim, Volume};
 use gc_threads::lock;
 use serde_json::{Value, json};
 
@@ -21,6 +20,7 @@ use crate::cluster::{Cluster, send_in_parallel};
 use crate::commands::preview::Survey;
 use crate::commands::shared::driver::Sender;
 use crate::commands::shared::save::read_objects;
+use crate::commands::shared::volumes::{PatchError, patch_volume};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::text::digest;
@@ -30,8 +30,8 @@ const ATTEMPTS_MAX: usize = 5;
 /// How long controllers get to react to the last deletion, before a policy is put back.
 const SETTLE: Duration = Duration::from_secs(2);
 
-pub(super) struct Keeper {
-    fence: Fence,
+pub(super) struct KeptVolumes {
+    rules: KeepVolumes,
     is_saved: bool,
     /// Whether an earlier run of this command line has left volumes retained.
     resumes: bool,
@@ -41,25 +41,25 @@ pub(super) struct Keeper {
     obstacle: Option<Failure>,
 }
 
-impl Keeper {
-    pub(super) fn new(cluster: &Cluster, flags: &Flags) -> Keeper {
+impl KeptVolumes {
+    pub(super) fn new(cluster: &Cluster, flags: &Flags) -> KeptVolumes {
         let id = digest(&format!("{} {:?} {:?}", cluster.shown_namespace(), flags.objects, flags.helm));
-        let fence = Fence { id, reach: Reach::default() };
+        let rules = KeepVolumes { id, reach: Reach::default() };
         let resumes =
-            cluster.list_volumes(|volume| fence.has_marked(volume)).is_ok_and(|found| !found.is_empty());
-        Keeper { fence, is_saved: !flags.no_save, resumes, rows: BTreeMap::new(), obstacle: None }
+            cluster.list_volumes(|volume| rules.has_marked(volume)).is_ok_and(|found| !found.is_empty());
+        KeptVolumes { rules, is_saved: !flags.no_save, resumes, rows: BTreeMap::new(), obstacle: None }
     }
 
     pub(super) fn resumes(&self) -> bool {
         self.resumes
     }
 
-    /// A failure is kept for [`Keeper::check`], so that the user sees the plan first.
+    /// A failure is kept for [`KeptVolumes::check`], so that the user sees the plan first.
     pub(super) fn plan(&mut self, cluster: &mut Cluster, survey: &Survey, has_hooks: bool) {
-        self.fence.reach.has_operator = has_hooks;
+        self.rules.reach.has_operator = has_hooks;
         let rows = self.extend(cluster, survey).and_then(|()| {
-            let storage = read::storage(cluster, &self.fence)?;
-            let row = |pair: Pair<'_>| Row::entry(pair.volume, State::planned(&self.fence, pair));
+            let storage = read::storage(cluster, &self.rules)?;
+            let row = |pair: Pair<'_>| Row::entry(pair.volume, State::planned(&self.rules, pair));
             Ok(self.pairs(cluster, &storage)?.into_iter().map(row).collect())
         });
         match rows {
@@ -72,9 +72,9 @@ impl Keeper {
         self.obstacle.take().map_or(Ok(()), Err)
     }
 
-    /// Adds what the plan of `survey` deletes to the reach of the fence.
+    /// Adds what the plan of `survey` deletes to the reach of the command.
     pub(super) fn extend(&mut self, cluster: &Cluster, survey: &Survey) -> Result<(), Failure> {
-        let (reach, plan) = (&mut self.fence.reach, &survey.plan);
+        let (reach, plan) = (&mut self.rules.reach, &survey.plan);
         let mut custom = Vec::new();
         for uid in plan.preview.deleted.iter().chain(&plan.preview.unknown).chain(&plan.leaving) {
             if let Some(node) = cluster.inventory.graph().get(uid).filter(|_| !reach.deleted.contains(uid)) {
@@ -94,7 +94,7 @@ impl Keeper {
 
     fn pairs<'a>(&self, cluster: &Cluster, storage: &'a Storage) -> Result<Vec<Pair<'a>>, Failure> {
         let refuse = |Obstacle { object, reason }| cannot_keep(&name_of(object, &cluster.namespace), &reason);
-        let pairs = self.fence.plan(storage, cluster.inventory.graph()).map_err(refuse)?;
+        let pairs = self.rules.plan(storage, cluster.inventory.graph()).map_err(refuse)?;
         match pairs
             .iter()
             .find(|pair| !self.is_saved && !pair.volume["metadata"]["deletionTimestamp"].is_null())
@@ -112,34 +112,32 @@ impl Keeper {
 
     /// The claims and volumes to save.
     pub(super) fn copies(&self, cluster: &mut Cluster) -> Result<Vec<Value>, Failure> {
-        let storage = read::storage(cluster, &self.fence)?;
+        let storage = read::storage(cluster, &self.rules)?;
         Ok(self
             .pairs(cluster, &storage)?
             .into_iter()
-            .flat_map(|pair| self.fence.saved_copies(pair))
+            .flat_map(|pair| self.rules.saved_copies(pair))
             .collect())
     }
 
-    /// Retains all volumes of the fence, or fails. Returns how many it has changed.
-    pub(super) fn raise(&self, cluster: &mut Cluster, sender: &Sender) -> Result<usize, Failure> {
+    /// Retains all volumes within reach, or fails. Returns how many it has changed.
+    pub(super) fn retain_all(&self, cluster: &mut Cluster, sender: &Sender) -> Result<usize, Failure> {
         let mut changed = 0;
         for _ in 0..ATTEMPTS_MAX {
-            let (storage, mut has_conflict) = (read::storage(cluster, &self.fence)?, false);
+            let mut storage = read::storage(cluster, &self.rules)?;
+            // Retain is right for the claims of a namespace that cannot be read, too.
+            storage.terminating_namespaces = read::terminating_namespaces(cluster, &storage).terminating;
+            let mut has_conflict = false;
             let pairs = self.pairs(cluster, &storage)?.into_iter();
-            let patches = pairs.filter_map(|pair| Some((pair.volume, self.fence.raise(&storage, pair)?)));
+            let patches =
+                pairs.filter_map(|pair| Some((pair.volume, self.rules.retain_patch(&storage, pair)?)));
             for (volume, reply) in send(cluster, sender, patches.collect()) {
                 let failure = Failure::new(format!("cannot set {} to Retain", name_of(volume, "")));
                 match reply {
-                    Ok(stored) if Reclaim::of(&stored) == Reclaim::Retain => {
-                        changed += usize::from(KeptVolume::needs_retain(volume));
-                    }
-                    Ok(_) => {
-                        return Err(failure
-                            .because("the server has stored another policy")
-                            .hint("look for a webhook that changes volumes"));
-                    }
-                    Err(error) if is_stale(&error) => has_conflict = true,
-                    Err(error) => return Err(failure.because(error)),
+                    Ok(_) => changed += usize::from(Volume::new(volume).policy.destroys_data()),
+                    Err(PatchError::Stale(_)) => has_conflict = true,
+                    Err(PatchError::Failed(error)) => return Err(failure.because(error)),
+                    Err(error @ PatchError::NotStored) => return Err(failure.because(error.to_string())),
                 }
             }
             if !has_conflict {
@@ -161,29 +159,44 @@ impl Keeper {
         {
             std::thread::sleep(SETTLE);
         }
-        let lifted = self.lift(cluster, sender, has_finished);
-        lifted.map_err(|failure| {
-            Failure::new("volumes may still be set to Retain").because(failure).hint("run the command again")
-        })?;
+        if let Err(failure) = self.put_policies_back(cluster, sender, has_finished) {
+            // What was seen of lost claims is still worth saying.
+            print::warnings(cluster, &self.rows, out);
+            return Err(Failure::new("volumes may still be set to Retain")
+                .because(failure)
+                .hint("run the command again"));
+        }
         Ok(print::result(cluster, &self.rows, has_finished, out)?)
     }
 
-    fn lift(&mut self, cluster: &mut Cluster, sender: &Sender, has_finished: bool) -> Result<(), Failure> {
+    fn put_policies_back(
+        &mut self,
+        cluster: &mut Cluster,
+        sender: &Sender,
+        has_finished: bool,
+    ) -> Result<(), Failure> {
         for attempt in 0..ATTEMPTS_MAX {
-            let (storage, mut patches) = (read::storage(cluster, &self.fence)?, Vec::new());
+            let mut storage = read::storage(cluster, &self.rules)?;
+            let namespaces = read::terminating_namespaces(cluster, &storage);
+            storage.terminating_namespaces = namespaces.terminating;
+            let mut patches = Vec::new();
             if attempt == 0 {
-                self.rows.iter_mut().for_each(|(name, row)| row.observe(name, &storage, &self.fence.reach));
+                self.rows.iter_mut().for_each(|(name, row)| row.observe(name, &storage, &self.rules.reach));
             }
-            for Review { volume, outcome, patch } in self.fence.review(&storage, has_finished) {
+            for Review { volume, outcome, patch } in self.rules.review(&storage, has_finished) {
                 self.rows.extend([Row::entry(volume, State::of(outcome))]);
                 patches.extend(patch.map(|patch| (volume, patch)));
+            }
+            // A namespace that cannot be read may be terminating, and then takes its claims along.
+            if let Some(failure) = namespaces.failure.filter(|_| !patches.is_empty()) {
+                return Err(failure);
             }
             // A mark that shows an unexpected deletion goes last, or the next attempt would put policies back.
             let has_claim = |(volume, _): &(&Value, Value)| {
                 storage
                     .claims
                     .iter()
-                    .any(|claim| claim["metadata"]["uid"] == volume["spec"]["claimRef"]["uid"])
+                    .any(|claim| claim["metadata"]["uid"].as_str() == Volume::new(volume).claim_uid())
             };
             let count = patches.len();
             if patches.iter().any(has_claim) {
@@ -192,10 +205,12 @@ impl Keeper {
             let mut has_more = patches.len() < count;
             for (volume, reply) in send(cluster, sender, patches) {
                 match reply {
-                    Ok(stored) if Reclaim::of(&stored) == Reclaim::Retain => {}
+                    Ok(stored) if Volume::new(&stored).policy == Reclaim::Retain => {}
+                    // A webhook insists on Retain, and the row says that the volume keeps it.
+                    Err(PatchError::NotStored) => {}
                     Ok(_) => self.rows.extend([Row::entry(volume, State::PolicyRestored)]),
-                    Err(error) if is_stale(&error) => has_more = true,
-                    Err(error) => return Err(error.into()),
+                    Err(PatchError::Stale(_)) => has_more = true,
+                    Err(PatchError::Failed(error)) => return Err(error.into()),
                 }
             }
             if !has_more {
@@ -206,25 +221,20 @@ impl Keeper {
     }
 
     pub(super) fn show(&self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
-        if self.fence.reach.deleted.is_empty() {
+        if self.rules.reach.deleted.is_empty() {
             if self.resumes {
                 let text = "The objects are gone, but an earlier run of this command has left volumes set to Retain.";
                 out.lines("", text)?;
             }
         } else if self.obstacle.is_none() {
-            print::plan(cluster, &self.fence.reach, &self.rows, out)?;
+            print::plan(cluster, &self.rules.reach, &self.rows, out)?;
         }
         Ok(())
     }
 
     pub(super) fn to_json(&self) -> Value {
-        json!({"namespaces": self.fence.reach.namespaces, "volumes": print::json(&self.rows)})
+        json!({"namespaces": self.rules.reach.namespaces, "volumes": print::json(&self.rows)})
     }
-}
-
-/// Whether the volume has changed or gone since it was read.
-fn is_stale(error: &Error) -> bool {
-    matches!(error, Error::Status(status) if matches!(status.code, 404 | 409))
 }
 
 /// Sends the patch of each whole volume, and returns the volumes with the replies.
@@ -232,7 +242,7 @@ fn send<'a>(
     cluster: &Cluster,
     sender: &Sender,
     patches: Vec<(&'a Value, Value)>,
-) -> Vec<(&'a Value, Result<Value, Error>)> {
+) -> Vec<(&'a Value, Result<Value, PatchError>)> {
     // Volumes are listed only if they are served.
     let Some(resource) = cluster.built_in("", "persistentvolumes").cloned().map(Arc::new) else {
         return Vec::new();
@@ -241,7 +251,7 @@ fn send<'a>(
     send_in_parallel(patches, |(volume, patch)| {
         let name = volume["metadata"]["name"].as_str().unwrap_or_default();
         let target = Target { resource: Arc::clone(&resource), namespace: String::new(), name: name.into() };
-        let reply = sender.patch(&target, &patch);
+        let reply = patch_volume(sender, &target, &patch);
         lock(&replies).insert(name, (volume, reply));
     });
     std::mem::take(&mut *lock(&replies)).into_values().collect()

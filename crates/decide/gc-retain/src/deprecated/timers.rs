@@ -10,6 +10,7 @@ use serde_json::Value;
 use crate::claim::text;
 
 /// The kept volumes that have no claim, by name.
+#[deprecated(note = "use `Tracker`")]
 #[derive(Debug, Default)]
 pub struct Timers(BTreeMap<String, Timer>);
 

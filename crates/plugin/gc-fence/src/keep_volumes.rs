@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use gc_graph::{Graph, Node};
-use gc_loss::{KeptVolume, Reclaim, bound_claim, is_ephemeral_claim, managed_reason, placeholder_reason};
+use gc_loss::volume::{Change, Phase, Volume, keys};
+use gc_loss::{bound_claim, is_ephemeral_claim, managed_reason, placeholder_reason};
 use serde_json::Value;
 
 use crate::marks::{Mark, Marks};
@@ -12,7 +13,7 @@ use crate::storage::{Pair, Storage, text, uid_of};
 
 /// Keeps the volumes that one delete command can affect at the reclaim policy Retain.
 #[derive(Clone, Debug)]
-pub struct Fence {
+pub struct KeepVolumes {
     /// The same in each run of one command line. It has no comma or colon.
     pub id: String,
     /// What the deletion can affect.
@@ -28,7 +29,7 @@ pub struct Obstacle<'a> {
     pub reason: String,
 }
 
-/// The state of a fenced volume after the deletion.
+/// The state of a retained volume after the deletion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
     /// Its claim is gone or going, as the plan said.
@@ -50,8 +51,8 @@ pub struct Review<'a> {
     pub patch: Option<Value>,
 }
 
-impl Fence {
-    /// Whether a whole volume can matter to this fence.
+impl KeepVolumes {
+    /// Whether a whole volume can matter to this command.
     pub fn concerns(&self, volume: &Value) -> bool {
         self.covers(volume) || self.has_marked(volume)
     }
@@ -76,13 +77,14 @@ impl Fence {
         {
             return Err(Obstacle { object, reason: "its volume is not listed".into() });
         }
-        let is_fenced = |pair: &Pair<'_>| {
+        let is_covered = |pair: &Pair<'_>| {
             self.covers(pair.volume) && pair.claim.map_or(self.expects_to_go(pair.volume), has_data)
         };
-        let pairs: Vec<Pair<'_>> = storage.pairs().filter(is_fenced).collect();
+        let pairs: Vec<Pair<'_>> = storage.pairs().filter(is_covered).collect();
         let deleted: Vec<Node<'_>> = self.reach.deleted.iter().filter_map(|uid| graph.get(uid)).collect();
         for Pair { volume, claim } in &pairs {
-            let managed = || managed_reason(volume, &deleted).filter(|_| Reclaim::of(volume).destroys_data());
+            let managed =
+                || managed_reason(volume, &deleted).filter(|_| Volume::new(volume).policy.destroys_data());
             if let Some(reason) = placeholder_reason(volume).map(String::from).or_else(managed) {
                 return Err(Obstacle { object: claim.unwrap_or(volume), reason });
             }
@@ -91,7 +93,7 @@ impl Fence {
     }
 
     /// The patch that this version of a volume needs before the first DELETE, if any.
-    pub fn raise(&self, storage: &Storage, Pair { volume, claim }: Pair<'_>) -> Option<Value> {
+    pub fn retain_patch(&self, storage: &Storage, Pair { volume, claim }: Pair<'_>) -> Option<Value> {
         let earlier = self.mark_of(volume);
         let mark = if self.expects_loss(volume) || (earlier.is_none() && !storage.is_live(claim)) {
             Mark::Deleted
@@ -101,35 +103,46 @@ impl Fence {
             Mark::Temporary
         };
         let own = self.own(earlier.map_or(mark, |earlier| earlier.max(mark)));
-        if KeptVolume::needs_retain(volume) {
-            let mut patch = KeptVolume::retain(volume);
-            patch["metadata"]["annotations"][KeptVolume::FENCE_ANNOTATION] = own.to_value();
+        let parsed = Volume::new(volume);
+        if parsed.policy.destroys_data() {
+            let mut patch = parsed.patch(Change::Retain);
+            patch["metadata"]["annotations"][keys::COMMANDS] = own.to_value();
             return Some(patch);
+        }
+        // Without its annotation, a legacy volume is retained for good.
+        if parsed.needs_retain() {
+            return Some(parsed.patch(Change::Retain));
         }
         // The volume is retained already. It needs a mark only if an annotation records an earlier policy to put back.
         // If it has no marks, an earlier deletion has retained it, and only a restore may put that policy back.
         let (marks, is_recorded) =
-            (Marks::of(volume), volume["metadata"]["annotations"][KeptVolume::ANNOTATION].is_string());
+            (Marks::of(volume), volume["metadata"]["annotations"][keys::EARLIER_POLICY].is_string());
         let marks = if marks.is_empty() { self.own(mark.max(Mark::Kept)) } else { marks.with(own) };
         marks.patch(volume).filter(|_| is_recorded)
     }
 
-    /// The volume and its claim as they are to be saved: as they will be once the fence is raised.
+    /// The earlier name of [`KeepVolumes::retain_patch`].
+    #[deprecated(note = "use `retain_patch`")]
+    pub fn raise(&self, storage: &Storage, pair: Pair<'_>) -> Option<Value> {
+        self.retain_patch(storage, pair)
+    }
+
+    /// The volume and its claim as they are to be saved: as they will be once the volume is retained.
     pub fn saved_copies(&self, pair: Pair<'_>) -> Vec<Value> {
         let mut volume = pair.volume.clone();
-        if KeptVolume::needs_retain(&volume) {
-            let record =
-                KeptVolume::retain(&volume)["metadata"]["annotations"][KeptVolume::ANNOTATION].take();
-            volume["metadata"]["annotations"][KeptVolume::ANNOTATION] = record;
+        let parsed = Volume::new(pair.volume);
+        if parsed.policy.destroys_data() {
+            let record = parsed.patch(Change::Retain)["metadata"]["annotations"][keys::EARLIER_POLICY].take();
+            volume["metadata"]["annotations"][keys::EARLIER_POLICY] = record;
             volume["spec"]["persistentVolumeReclaimPolicy"] = "Retain".into();
         }
-        if volume["metadata"]["annotations"][KeptVolume::ANNOTATION].is_string() {
+        if volume["metadata"]["annotations"][keys::EARLIER_POLICY].is_string() {
             // A restore removes the marks that its files have, so the copy has none of another command.
-            volume["metadata"]["annotations"][KeptVolume::FENCE_ANNOTATION] = self.own(Mark::Kept).to_value();
+            volume["metadata"]["annotations"][keys::COMMANDS] = self.own(Mark::Kept).to_value();
         }
         let mut copies: Vec<Value> = [volume].into_iter().chain(pair.claim.cloned()).collect();
         for copy in copies.iter_mut().filter(|copy| !self.expects_to_go(copy)) {
-            copy["metadata"]["annotations"][KeptVolume::PRECAUTION_ANNOTATION] = "true".into();
+            copy["metadata"]["annotations"][keys::PRECAUTION] = "true".into();
         }
         copies
     }
@@ -154,9 +167,9 @@ impl Fence {
                 others.patch(volume)
             } else if (outcome, mark) == (Outcome::Standing, Mark::Temporary)
                 && no_unexpected_loss
-                && volume["status"]["phase"] == "Bound"
+                && Volume::new(volume).phase == Phase::Bound
             {
-                earlier_policy(volume).and_then(|policy| others.lift(volume, policy))
+                Volume::new(volume).earlier_policy().and_then(|policy| others.leave_on(volume, policy))
             } else {
                 others.with(self.own(mark.max(Mark::Kept))).patch(volume)
             };
@@ -176,7 +189,7 @@ impl Fence {
     }
 
     fn mark_of(&self, volume: &Value) -> Option<Mark> {
-        earlier_policy(volume).and_then(|_| Marks::of(volume).0.remove(&*self.id))
+        Volume::new(volume).earlier_policy().and_then(|_| Marks::of(volume).0.remove(&*self.id))
     }
 
     fn own(&self, mark: Mark) -> Marks<'_> {
@@ -190,9 +203,4 @@ impl Fence {
     fn has_namespace(&self, reference: &Value) -> bool {
         self.reach.namespaces.contains(text(&reference["namespace"]))
     }
-}
-
-/// The policy that a volume had before it was retained for the claim that it still names.
-fn earlier_policy(volume: &Value) -> Option<&str> {
-    KeptVolume::earlier_policy(volume, text(&volume["spec"]["claimRef"]["uid"]))
 }

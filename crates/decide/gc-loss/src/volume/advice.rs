@@ -1,0 +1,118 @@
+//! The commands with which a person changes a volume. None needs gc-daemon.
+//!
+//! A command can be run long after it was printed. So each that can lead to a loss is a JSON patch, which first tests
+//! that the volume is still in the state for which it was meant.
+
+use gc_graph::shell_word;
+use serde_json::{Value, json};
+
+use super::{Reclaim, Volume, keys};
+
+/// Something that a person can do with a volume.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Advice {
+    /// Set the policy Retain.
+    Retain,
+    /// Free a volume that is in the trash.
+    Free,
+    /// The same, if somebody has removed its label.
+    FreeUnmarked,
+    /// Free a volume that is released and retained, by giving it this policy.
+    FreeReleased(Reclaim),
+    /// Free a marked volume whose claim is gone, and which gc-daemon has not put into the trash.
+    Unmark,
+    /// Take a volume out of the trash, for this claim.
+    Bind {
+        /// The namespace of the claim.
+        namespace: String,
+        /// The name of the claim.
+        name: String,
+    },
+    /// Give a bound legacy volume the policy Delete back, so that the trash marks it.
+    Convert,
+    /// Let a legacy volume keep the policy Retain, and end the reports about it.
+    AcceptRetain,
+}
+
+impl Advice {
+    /// How to free this volume, which is in the trash.
+    pub fn free(volume: &Volume<'_>) -> Advice {
+        if volume.mark().stops_release() { Advice::Free } else { Advice::FreeUnmarked }
+    }
+
+    /// What the command is for, as a clause that precedes it.
+    pub fn purpose(&self) -> &'static str {
+        match self {
+            Advice::Retain => "to keep the disk for good",
+            Advice::Free | Advice::FreeUnmarked | Advice::FreeReleased(_) | Advice::Unmark => {
+                "to destroy the disk and its data now"
+            }
+            Advice::Bind { .. } => "to give the claim this volume, with its data",
+            Advice::Convert => {
+                "if nobody relies on Retain, give it the policy Delete back, with which the trash keeps it"
+            }
+            Advice::AcceptRetain => "to keep Retain",
+        }
+    }
+
+    /// Whether the command destroys the disk.
+    pub fn destroys_data(&self) -> bool {
+        matches!(self, Advice::Free | Advice::FreeUnmarked | Advice::FreeReleased(_) | Advice::Unmark)
+    }
+
+    /// The arguments of `kubectl patch pv NAME`.
+    pub fn arguments(&self) -> Vec<String> {
+        let phase = |phase: &str| operation("test", "/status/phase", phase);
+        let policy =
+            |policy: Reclaim| operation("add", "/spec/persistentVolumeReclaimPolicy", policy.as_str());
+        let label = pointer("labels", keys::LABEL);
+        // Only a volume in the trash has the record.
+        let leave_trash = removal(&pointer("annotations", keys::RECORD));
+        // With a UID that no claim has, Kubernetes releases the volume.
+        let release = operation("add", "/spec/claimRef/uid", "freed");
+        let operations = match self {
+            Advice::Retain => return vec!["-p".into(), Volume::RETAIN_PATCH.into()],
+            Advice::Free => vec![phase("Available"), leave_trash, removal(&label), release],
+            Advice::FreeUnmarked => vec![phase("Available"), leave_trash, release],
+            Advice::FreeReleased(earlier) => vec![phase("Released"), policy(*earlier)],
+            // If it has a claim again by then, this changes nothing that lasts.
+            Advice::Unmark => vec![operation("test", &label, "true"), removal(&label)],
+            Advice::Bind { namespace, name } => vec![
+                phase("Available"),
+                leave_trash,
+                operation("add", "/spec/claimRef", json!({"namespace": namespace, "name": name})),
+            ],
+            Advice::Convert => {
+                vec![
+                    phase("Bound"),
+                    removal(&pointer("annotations", keys::LEGACY_PERIOD)),
+                    policy(Reclaim::Delete),
+                ]
+            }
+            Advice::AcceptRetain => vec![removal(&pointer("annotations", keys::LEGACY_PERIOD))],
+        };
+        vec!["--type=json".into(), "-p".into(), Value::from(operations).to_string()]
+    }
+
+    /// The command for a shell, without the flags that select the cluster.
+    pub fn command(&self, volumes: &[&str]) -> String {
+        let arguments = self.arguments();
+        let words = volumes.iter().copied().chain(arguments.iter().map(String::as_str));
+        let words: Vec<String> = words.map(shell_word).collect();
+        format!("kubectl patch pv {}", words.join(" "))
+    }
+}
+
+fn operation(verb: &str, path: &str, value: impl Into<Value>) -> Value {
+    json!({"op": verb, "path": path, "value": value.into()})
+}
+
+/// It fails if the field is missing.
+fn removal(path: &str) -> Value {
+    json!({"op": "remove", "path": path})
+}
+
+fn pointer(map: &str, key: &str) -> String {
+    format!("/metadata/{map}/{}", key.replace('/', "~1"))
+}

@@ -1,0 +1,72 @@
+//! Finds out whether two volumes name the same disk.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::Volume;
+
+/// The fields of a volume's source that name its disk. The first one that a source has counts.
+const NAME_FIELDS: [&str; 12] = [
+    "volumeHandle",
+    "volumeID",
+    "pdName",
+    "diskURI",
+    "shareName",
+    "volumePath",
+    "volumeName",
+    "pdID",
+    "volume",
+    "image",
+    "iqn",
+    "path",
+];
+/// The fields of a volume's spec that are objects, but not its source.
+const OTHER_OBJECTS: [&str; 3] = ["capacity", "claimRef", "nodeAffinity"];
+
+/// The storage behind a volume.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+pub struct Disk {
+    /// Its name in the storage system, or its path.
+    name: String,
+    /// The nodes of a local path, if the volume names any.
+    nodes: Option<Value>,
+}
+
+impl Volume<'_> {
+    /// `None` if the volume has no source.
+    pub fn disk(&self) -> Option<Disk> {
+        let spec = &self.object["spec"];
+        let mut fields = spec.as_object()?.iter();
+        let (kind, source) =
+            fields.find(|(key, value)| value.is_object() && !OTHER_OBJECTS.contains(&key.as_str()))?;
+        let name = match NAME_FIELDS.iter().find_map(|field| source[field].as_str()) {
+            Some(name) => name.trim_end_matches('/').to_owned(),
+            None => source.to_string(),
+        };
+        let is_local = kind == "local" || kind == "hostPath";
+        let nodes = spec.get("nodeAffinity").filter(|nodes| is_local && nodes.is_object()).cloned();
+        Some(Disk { name, nodes })
+    }
+}
+
+impl Disk {
+    /// Whether both may be the same storage. The driver is ignored, because a disk is also moved to change its driver.
+    pub fn may_be(&self, other: &Disk) -> bool {
+        let are_on_other_nodes = self.nodes.is_some() && other.nodes.is_some() && self.nodes != other.nodes;
+        !are_on_other_nodes && (self.has_name_of(other) || other.has_name_of(self))
+    }
+
+    /// One driver writes `vol-1` where another writes `aws://ZONE/vol-1`.
+    fn has_name_of(&self, other: &Disk) -> bool {
+        let prefix = self.name.strip_suffix(&other.name);
+        prefix.is_some_and(|prefix| prefix.is_empty() || prefix.ends_with('/') && !other.name.is_empty())
+    }
+}
+
+impl fmt::Display for Disk {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.name)
+    }
+}

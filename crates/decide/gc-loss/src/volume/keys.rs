@@ -1,0 +1,22 @@
+//! The labels and annotations that our programs put on a volume. docs/volumes.md has their formats.
+
+/// The label by which the admission policy selects a volume; see [`Mark`](super::Mark).
+pub const LABEL: &str = "gc-daemon/trash";
+/// The annotation with the longest time, in seconds, for which a marked volume is kept.
+pub const PERIOD: &str = "gc-daemon/trash-period";
+/// The annotation of a volume in the trash; see [`Record`](super::Record).
+pub const RECORD: &str = "gc-daemon/trash-record";
+/// The start of the claim's name in a volume that is in the trash. No claim can have a colon in its name.
+pub const RESERVATION_PREFIX: &str = "deleted:";
+
+/// The annotation of a volume that the plugin has retained. Its value is `POLICY,CLAIM-UID`.
+pub const EARLIER_POLICY: &str = "kubectl-gc/reclaim-policy";
+/// The annotation that lists the commands for which a volume is retained. gc-fence defines its value.
+pub const COMMANDS: &str = "kubectl-gc/fence";
+/// An annotation in saved files only. The claim or volume was saved as a precaution, and was not expected to go.
+pub const PRECAUTION: &str = "kubectl-gc/saved-as-precaution";
+
+/// The annotation of a volume that the earlier trash has set to Retain. Its value is `SECONDS,VOLUME-UID`, or `never`.
+pub const LEGACY_PERIOD: &str = "gc-daemon/keep-for";
+/// The annotation in which the earlier trash has counted the time of a released volume.
+pub const LEGACY_COUNTDOWN: &str = "gc-daemon/kept-until";

@@ -1,0 +1,226 @@
+//! One model of a PersistentVolume, for gc-daemon and the plugin.
+//!
+//! [`Volume`] parses the object once. [`Fate`] says what happens to its data, [`Change`] has every patch that our
+//! programs send, and [`Problem`] and [`Advice`] have what they tell a person.
+//!
+//! ```
+//! use gc_loss::volume::{Fate, Volume};
+//! use serde_json::json;
+//!
+//! let claim = json!({"namespace": "shop", "name": "data", "uid": "1"});
+//! let object = json!({"spec": {"persistentVolumeReclaimPolicy": "Delete", "claimRef": claim}});
+//! assert_eq!(Volume::new(&object).fate(0), Fate::DestroyedWithClaim);
+//! ```
+
+mod advice;
+mod change;
+mod disk;
+mod fate;
+pub mod keys;
+mod legacy;
+mod probe;
+mod problem;
+mod trash;
+
+use gc_graph::Uid;
+use jiff::Timestamp;
+use serde_json::Value;
+
+pub use self::advice::Advice;
+pub use self::change::{Change, is_stored};
+pub use self::disk::Disk;
+pub use self::fate::Fate;
+pub(crate) use self::legacy::legacy_period_s;
+pub use self::probe::is_denied_by_trash;
+pub use self::problem::Problem;
+pub use self::trash::{Countdown, Mark, Record};
+use crate::facts::text;
+
+/// The finalizers that keep a deleted volume until its provisioner has destroyed the disk.
+pub const PROVISIONER_FINALIZERS: [&str; 2] =
+    ["external-provisioner.volume.kubernetes.io/finalizer", "kubernetes.io/pv-controller"];
+
+/// A view of a whole PersistentVolume.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Volume<'a> {
+    /// The object as it was read.
+    pub object: &'a Value,
+    /// Its name.
+    pub name: &'a str,
+    /// Its UID.
+    pub uid: &'a str,
+    /// Its reclaim policy. An unknown one counts as `Delete`.
+    pub policy: Reclaim,
+    /// Its phase, which follows a change of the claim with a delay.
+    pub phase: Phase,
+    /// The claim that it has, had or waits for. In the trash, this is the deleted claim.
+    pub claim: Option<ClaimRef<'a>>,
+    /// Whether it is reserved for a name that no claim can have, so that it is neither bound nor released.
+    pub is_in_trash: bool,
+    /// What gc-daemon has recorded when it put this volume into the trash. A copy of the volume has none.
+    pub record: Option<Record<'a>>,
+}
+
+/// The claim that a volume names. It may be gone.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ClaimRef<'a> {
+    /// Its namespace.
+    pub namespace: &'a str,
+    /// Its name.
+    pub name: &'a str,
+    /// `None` if the volume waits for any claim of this name.
+    pub uid: Option<&'a str>,
+}
+
+/// The reclaim policy of a volume.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reclaim {
+    /// The volume and its data stay.
+    Retain,
+    /// The volume and its disk are deleted.
+    Delete,
+    /// The volume stays, and its data is erased.
+    Recycle,
+}
+
+/// The phase of a volume.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Phase {
+    /// `Available`, or still `Pending`.
+    Unbound,
+    /// `Bound`.
+    Bound,
+    /// `Released` or `Failed`. With the policy Delete, its provisioner may be destroying the disk.
+    Released,
+}
+
+impl Reclaim {
+    /// Whether the data goes with the claim.
+    pub fn destroys_data(self) -> bool {
+        self != Reclaim::Retain
+    }
+
+    /// Its name in the API.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Reclaim::Retain => "Retain",
+            Reclaim::Delete => "Delete",
+            Reclaim::Recycle => "Recycle",
+        }
+    }
+
+    /// The policy of this name.
+    pub fn parse(name: &str) -> Option<Reclaim> {
+        [Reclaim::Retain, Reclaim::Delete, Reclaim::Recycle].into_iter().find(|it| it.as_str() == name)
+    }
+}
+
+impl<'a> Volume<'a> {
+    /// The merge patch that keeps a volume and its data for good.
+    pub const RETAIN_PATCH: &'static str = r#"{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}"#;
+
+    /// Parses a whole PersistentVolume.
+    pub fn new(object: &'a Value) -> Volume<'a> {
+        let reference = &object["spec"]["claimRef"];
+        let referenced_name = text(&reference["name"]);
+        let referenced_uid = reference["uid"].as_str().filter(|uid| !uid.is_empty());
+        let deleted_name = referenced_name.strip_prefix(keys::RESERVATION_PREFIX);
+        let is_in_trash = deleted_name.is_some() && referenced_uid.is_none();
+        let record = Record::of(object).filter(|_| is_in_trash);
+        let claim = reference.is_object().then(|| ClaimRef {
+            namespace: text(&reference["namespace"]),
+            name: deleted_name.unwrap_or(referenced_name),
+            uid: referenced_uid.or(record.map(|record| record.claim_uid)),
+        });
+        let phase = match text(&object["status"]["phase"]) {
+            "Bound" => Phase::Bound,
+            "Released" | "Failed" => Phase::Released,
+            _ => Phase::Unbound,
+        };
+        let policy = Reclaim::parse(text(&object["spec"]["persistentVolumeReclaimPolicy"]));
+        Volume {
+            object,
+            name: text(&object["metadata"]["name"]),
+            uid: text(&object["metadata"]["uid"]),
+            policy: policy.unwrap_or(Reclaim::Delete),
+            phase,
+            claim,
+            is_in_trash,
+            record,
+        }
+    }
+
+    /// The UID of the claim to which it is, or was, bound.
+    pub fn claim_uid(&self) -> Option<&'a str> {
+        self.claim?.uid
+    }
+
+    /// Its resourceVersion.
+    pub fn version(&self) -> &'a str {
+        text(&self.object["metadata"]["resourceVersion"])
+    }
+
+    /// Whether somebody has deleted the object.
+    pub fn is_terminating(&self) -> bool {
+        !self.object["metadata"]["deletionTimestamp"].is_null()
+    }
+
+    /// Whether it has the protection label.
+    pub fn is_protected(&self) -> bool {
+        text(&self.object["metadata"]["labels"]["gc-daemon/protected"]).eq_ignore_ascii_case("true")
+    }
+
+    /// Whether its provisioner destroys the disk even if the object is deleted first. Others ignore a deleted volume.
+    pub fn has_provisioner_finalizer(&self) -> bool {
+        let mut finalizers = self.object["metadata"]["finalizers"].as_array().into_iter().flatten();
+        finalizers.any(|name| PROVISIONER_FINALIZERS.contains(&text(name)))
+    }
+
+    /// The policy that it had before the plugin retained it for the claim with this UID, if it is still retained.
+    pub fn policy_before_retain(&self, claim_uid: &str) -> Option<Reclaim> {
+        let (policy, retained_for) = self.annotation(keys::EARLIER_POLICY)?.split_once(',')?;
+        let is_valid = self.policy == Reclaim::Retain && !claim_uid.is_empty() && retained_for == claim_uid;
+        Reclaim::parse(policy).filter(|policy| is_valid && policy.destroys_data())
+    }
+
+    /// Like [`Volume::policy_before_retain`], for the claim that it still names.
+    pub fn earlier_policy(&self) -> Option<Reclaim> {
+        self.policy_before_retain(self.claim_uid()?)
+    }
+
+    fn annotation(&self, key: &str) -> Option<&'a str> {
+        self.object["metadata"]["annotations"][key].as_str()
+    }
+
+    /// A time in `metadata`, in seconds since the Unix epoch.
+    fn time_s(&self, field: &str) -> Option<i64> {
+        parse_time(text(&self.object["metadata"][field]))
+    }
+}
+
+impl std::fmt::Display for ClaimRef<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}/{}", self.namespace, self.name)
+    }
+}
+
+/// The UID of the claim to which a whole PersistentVolume is, or was, bound.
+pub fn bound_claim(volume: &Value) -> Option<Uid> {
+    Volume::new(volume).claim_uid().map(Uid::new)
+}
+
+/// Why the reclaim policy of a whole PersistentVolume has no effect, if it only stands for a volume in another cluster.
+pub fn placeholder_reason(volume: &Value) -> Option<&'static str> {
+    (volume["metadata"]["labels"]["vcluster.loft.sh/fake-pv"] == "true").then_some(
+        "the volume is a placeholder of vcluster; only the policy of the volume in the host cluster counts",
+    )
+}
+
+fn parse_time(text: &str) -> Option<i64> {
+    text.parse().ok().map(Timestamp::as_second)
+}
+
+fn format_time(time_s: i64) -> String {
+    Timestamp::from_second(time_s).unwrap_or(Timestamp::MAX).to_string()
+}

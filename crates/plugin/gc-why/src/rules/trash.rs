@@ -1,0 +1,189 @@
+//! Volumes that the trash keeps, and claims that wait for one.
+
+use gc_core::explain::{Outlook, VOLUME_FINALIZER};
+use gc_loss::volume::{Advice, Disk, Fate, PROVISIONER_FINALIZERS, Phase, Problem, Reclaim, Volume};
+use serde::Deserialize;
+use serde_json::Value;
+
+use crate::case::{Case, Living};
+use crate::facts::{CLAIMS, DISK_FIELD, Facts, Missing};
+use crate::finding::{Cause, Evidence, Finding, Step, TrashState};
+use crate::json::Json;
+use crate::object::ObjectId;
+
+const VOLUMES: &str = "persistentvolumes";
+/// A volume that is still there this long after its time waits in vain. A restart of gc-daemon can add 15 minutes.
+const OVERDUE_S: i64 = 1_800;
+
+/// Whether another volume names the same disk.
+enum Sharing {
+    Alone,
+    With(String),
+    Unknown,
+}
+
+/// For a volume, or a claim that names one.
+pub(super) fn living(Living { facts, object, .. }: &Living<'_>) -> Vec<Finding> {
+    if is_pending_claim(object) {
+        return Vec::from_iter(of_pending_claim(facts, object));
+    }
+    Vec::from_iter(explain(facts, object))
+}
+
+/// A deleted volume keeps its finalizers while the trash keeps it, and their controllers are not at fault.
+pub(super) fn terminating(case: &Case<'_>, finding: &mut Finding) -> Option<Outlook> {
+    if case.finalizer != VOLUME_FINALIZER && !PROVISIONER_FINALIZERS.contains(&case.finalizer) {
+        return None;
+    }
+    let is_kept =
+        |own: &Finding| !matches!(own.cause, Cause::Trash(TrashState::Legacy | TrashState::Reserved));
+    let sample = &case.end.sample;
+    let own: Vec<Finding> = sample.iter().filter_map(|it| explain(case.facts, it)).filter(is_kept).collect();
+    let explains_all = !own.is_empty() && own.len() == sample.len();
+    if explains_all {
+        finding.evidence.retain(|it| matches!(it, Evidence::Sampled(_)));
+    }
+    for own in &own {
+        own.evidence.iter().for_each(|evidence| finding.note(evidence.clone()));
+        finding.advise_all(&own.steps);
+    }
+    let is_stuck = own.iter().any(|own| own.outlook == Outlook::Stuck);
+    explains_all.then_some(if is_stuck { Outlook::Stuck } else { Outlook::Waiting })
+}
+
+fn explain(facts: &Facts, object: &Value) -> Option<Finding> {
+    if !ObjectId::of(object).is("", "PersistentVolume") {
+        return None;
+    }
+    let volume = Volume::new(object);
+    if volume.is_legacy() {
+        return Some(legacy(facts, &volume));
+    }
+    if volume.policy != Reclaim::Delete {
+        return None;
+    }
+    if volume.is_in_trash {
+        return Some(in_trash(facts, &volume, waiting_claim(facts, &volume)));
+    }
+    if !volume.mark().stops_release() || volume.phase == Phase::Released {
+        return None;
+    }
+    let claim = volume.claim?;
+    let Some(uid) = claim.uid else {
+        let mut finding = new_finding(TrashState::Reserved, &volume);
+        add_problem(&mut finding, &volume, &Problem::NeverRestored);
+        return Some(finding);
+    };
+    let id = ObjectId::new("v1", "PersistentVolumeClaim", claim.namespace, claim.name, uid);
+    (facts.read(&id) == Err(Missing::Absent)).then(|| unreleased(facts, &volume))
+}
+
+fn of_pending_claim(facts: &Facts, claim: &Value) -> Option<Finding> {
+    let volume = Volume::new(facts.get(VOLUMES, "", claim.text("spec.volumeName")).ok()?);
+    let is_kept = volume.is_in_trash && volume.policy == Reclaim::Delete;
+    is_kept.then(|| in_trash(facts, &volume, Some(claim)))
+}
+
+fn in_trash(facts: &Facts, volume: &Volume<'_>, waiting_claim: Option<&Value>) -> Finding {
+    let sharing = sharing(facts, volume);
+    // These keep the volume from being freed by anybody who has not looked closer.
+    let obstacle = match &sharing {
+        _ if volume.record.is_none() => Some(Problem::Unrecorded),
+        _ if volume.is_protected() => Some(Problem::Protected),
+        Sharing::With(other) => Some(Problem::SharedDisk(other.clone())),
+        Sharing::Alone | Sharing::Unknown => None,
+    };
+    let waiting = waiting_claim.map(ObjectId::of);
+    let waiting = waiting.map(|claim| Problem::WaitingClaim { namespace: claim.namespace, name: claim.name });
+    let is_blocked = obstacle.is_some() || waiting.is_some();
+    let fate = volume.fate(facts.now_s());
+    let mut finding =
+        new_finding(if is_blocked { TrashState::Blocked } else { TrashState::Kept(fate) }, volume);
+    for problem in waiting.iter().chain(&obstacle) {
+        add_problem(&mut finding, volume, problem);
+    }
+    if obstacle.is_none() {
+        if waiting.is_none() {
+            finding.note(Evidence::InTrash(id_of(volume), fate));
+        }
+        finding.advise(Step::ChangeVolume(id_of(volume), Advice::Retain));
+        advise_freeing(&mut finding, volume, &sharing, Advice::free(volume));
+    }
+    let is_overdue = matches!(fate, Fate::KeptUntil(until_s) if OVERDUE_S < facts.since(until_s));
+    finding.outlook = if is_blocked || is_overdue { Outlook::Stuck } else { Outlook::Waiting };
+    finding
+}
+
+fn unreleased(facts: &Facts, volume: &Volume<'_>) -> Finding {
+    let mut finding = new_finding(TrashState::Unreleased, volume);
+    finding.note(Evidence::ReleaseStopped(id_of(volume)));
+    finding.advise(Step::Hint("start the gc-daemon that has --keep-volumes-for, if it does not run"));
+    finding.advise(Step::ChangeVolume(id_of(volume), Advice::Retain));
+    advise_freeing(&mut finding, volume, &sharing(facts, volume), Advice::Unmark);
+    finding
+}
+
+fn legacy(facts: &Facts, volume: &Volume<'_>) -> Finding {
+    let mut finding = new_finding(TrashState::Legacy, volume);
+    let sharing = sharing(facts, volume);
+    let shares_disk_with = if let Sharing::With(other) = &sharing { Some(other.clone()) } else { None };
+    add_problem(&mut finding, volume, &Problem::Legacy { shares_disk_with });
+    if matches!(sharing, Sharing::Unknown) {
+        finding.steps.retain(|step| matches!(step, Step::ChangeVolume(_, Advice::AcceptRetain)));
+    }
+    finding
+}
+
+/// Gives a command that destroys the disk only if no other volume is seen to name it.
+fn advise_freeing(finding: &mut Finding, volume: &Volume<'_>, sharing: &Sharing, advice: Advice) {
+    match sharing {
+        Sharing::Alone => finding.advise(Step::ChangeVolume(id_of(volume), advice)),
+        Sharing::With(other) => add_problem(finding, volume, &Problem::SharedDisk(other.clone())),
+        Sharing::Unknown => {
+            finding
+                .advise(Step::Hint("for the command that frees it, ask somebody who may list all volumes"));
+        }
+    }
+}
+
+fn add_problem(finding: &mut Finding, volume: &Volume<'_>, problem: &Problem) {
+    finding.note(Evidence::VolumeProblem(id_of(volume), problem.describe(volume)));
+    for advice in problem.advice(volume) {
+        finding.advise(Step::ChangeVolume(id_of(volume), advice));
+    }
+}
+
+fn new_finding(state: TrashState, volume: &Volume<'_>) -> Finding {
+    let mut finding = Finding::new(Cause::Trash(state), vec![id_of(volume)]);
+    if let Some(claim) = volume.claim.filter(|_| !matches!(state, TrashState::Reserved)) {
+        finding.note(Evidence::DataOf(id_of(volume), claim.to_string()));
+    }
+    finding
+}
+
+fn sharing(facts: &Facts, volume: &Volume<'_>) -> Sharing {
+    let Ok(all) = facts.list(VOLUMES, "") else { return Sharing::Unknown };
+    let disk_of = |object: &Value| Disk::deserialize(&object[DISK_FIELD]).ok();
+    let Some(disk) = disk_of(volume.object) else { return Sharing::Alone };
+    let mut others = all.iter().filter(|other| other.text("metadata.name") != volume.name);
+    match others.find(|other| disk_of(other).is_some_and(|other| other.may_be(&disk))) {
+        Some(other) => Sharing::With(other.text("metadata.name").into()),
+        None => Sharing::Alone,
+    }
+}
+
+/// A restore from a backup can create the claim in another namespace, so all are searched.
+fn waiting_claim<'a>(facts: &'a Facts, volume: &Volume<'_>) -> Option<&'a Value> {
+    let claims = facts.list(CLAIMS, "").ok()?;
+    claims.iter().find(|claim| is_pending_claim(claim) && claim.text("spec.volumeName") == volume.name)
+}
+
+fn is_pending_claim(object: &Value) -> bool {
+    ObjectId::of(object).is("", "PersistentVolumeClaim")
+        && object.text("status.phase") == "Pending"
+        && !object.is_terminating()
+}
+
+fn id_of(volume: &Volume<'_>) -> ObjectId {
+    ObjectId::of(volume.object)
+}

@@ -1,0 +1,26 @@
+//! One command for the volumes of several answers.
+
+use gc_loss::volume::Advice;
+
+use super::command::{Command, Style};
+use crate::diagnosis::Diagnosis;
+use crate::finding::Step;
+use crate::object::ObjectId;
+
+/// The command that frees each volume in the trash for which these answers give such a command, and which no claim
+/// waits for. `None` unless there are several.
+pub fn free_all(diagnoses: &[Diagnosis], style: Style<'_>) -> Option<String> {
+    let mut volumes: Vec<&ObjectId> = Vec::new();
+    for finding in diagnoses.iter().flat_map(|diagnosis| diagnosis.causes.iter().chain(&diagnosis.notes)) {
+        let is_awaited =
+            finding.steps.iter().any(|step| matches!(step, Step::ChangeVolume(_, Advice::Bind { .. })));
+        for step in finding.steps.iter().filter(|_| !is_awaited) {
+            if let Step::ChangeVolume(volume, Advice::Free) = step {
+                volumes.push(volume);
+            }
+        }
+    }
+    volumes.sort_unstable();
+    volumes.dedup();
+    (1 < volumes.len()).then(|| Command::on_volumes(&volumes, &Advice::Free).line(style.cluster_flags))
+}

@@ -1,0 +1,88 @@
+//! Tells people what has happened to a volume: in the log, in Events and in `/status`.
+
+use gc_graph::{Coordinate, Uid};
+use gc_loss::volume::{Change, Problem, Volume};
+use log::{debug, info, warn};
+
+use super::RetentionController;
+
+/// The source of the Events.
+const COMPONENT: &str = "gc-daemon-trash";
+
+impl RetentionController {
+    /// Reports a problem that lasts. Only the Event is repeated, because Events expire.
+    pub(super) fn report(&self, volume: &Volume<'_>, problem: &Problem) {
+        let message = message(volume, problem);
+        if self.context.metrics.volume_reports().report(volume.name, &message) {
+            warn!("{}: {message}", subject(volume));
+        }
+        self.post_events(volume, problem, &message);
+    }
+
+    /// Reports the problem of a volume that is gone.
+    pub(super) fn report_once(&self, volume: &Volume<'_>, problem: &Problem) {
+        let message = message(volume, problem);
+        warn!("{}: {message}", subject(volume));
+        self.post_events(volume, problem, &message);
+    }
+
+    fn post_events(&self, volume: &Volume<'_>, problem: &Problem, message: &str) {
+        let recorder = &self.context.recorder;
+        let object = coordinate("PersistentVolume", "", volume.name, volume.uid);
+        recorder.warning(COMPONENT, object, problem.reason(), message);
+        // The owner of the claim may not be allowed to look at volumes. `kubectl describe` needs the UID.
+        if let Problem::WaitingClaim { namespace, name } = problem
+            && let Ok(claim) = self.context.client.read(&self.claims, namespace, name)
+        {
+            let object = coordinate("PersistentVolumeClaim", namespace, name, &claim.uid);
+            let message = format!(
+                "persistentvolume/{} is in the trash, so this claim stays pending; for the ways on, run: kubectl gc \
+                 why pvc/{name} -n {namespace}",
+                volume.name
+            );
+            recorder.warning(COMPONENT, object, problem.reason(), &message);
+        }
+    }
+}
+
+/// Logs a patch. `verb` says whether it was sent.
+pub(super) fn log_change(verb: &str, volume: &Volume<'_>, change: Change<'_>) {
+    let subject = format!("{verb} {}", subject(volume));
+    match change {
+        Change::Mark { .. } => info!("{subject}: it is marked, so that it outlives the claim"),
+        Change::Unmark => info!("{subject}: it is no longer marked"),
+        Change::Keep(record) => {
+            let until = record.countdown.map(|countdown| countdown.until()).unwrap_or_default();
+            info!("{subject}: the claim is gone; kept until {until}");
+        }
+        Change::Release if !volume.policy.destroys_data() => {
+            info!("{subject}: it leaves the trash, because somebody has set the policy Retain");
+        }
+        Change::Release => info!("{subject}: it leaves the trash, and Kubernetes destroys its data"),
+        Change::PutBack(_) => info!("{subject} back to the policy Delete: --keep-volumes-for is 0"),
+        _ => debug!("{subject}: only annotations"),
+    }
+}
+
+fn message(volume: &Volume<'_>, problem: &Problem) -> String {
+    let mut parts = vec![problem.describe(volume)];
+    for advice in problem.advice(volume) {
+        parts.push(format!("{}: {}", advice.purpose(), advice.command(&[volume.name])));
+    }
+    parts.join("; ")
+}
+
+fn subject(volume: &Volume<'_>) -> String {
+    let claim = volume.claim.map(|claim| format!(" of the claim {claim}")).unwrap_or_default();
+    format!("persistentvolume {}{claim}", volume.name)
+}
+
+fn coordinate(kind: &str, namespace: &str, name: &str, uid: &str) -> Coordinate {
+    Coordinate {
+        api_version: "v1".into(),
+        kind: kind.into(),
+        namespace: namespace.into(),
+        name: name.into(),
+        uid: Uid::new(uid),
+    }
+}

@@ -1,0 +1,188 @@
+//! Offers to retain the volumes of deleted claims while they still exist.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use gc_client::ApiResource;
+use gc_core::Target;
+use gc_loss::volume::{self, Advice, Fate, Phase, Reclaim, Volume};
+use gc_undo::disks::Storage;
+use gc_undo::{Record, uid_of};
+use serde_json::Value;
+
+use super::{PatchError, patch_volume};
+use crate::args::Confirmation;
+use crate::cluster::Cluster;
+use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
+use crate::output::failure::{Failure, Kind};
+use crate::output::report::Report;
+
+/// The volume controller changes a volume when its claim goes, so a patch can meet a conflict.
+const ATTEMPTS_MAX: usize = 5;
+
+/// The offers of one command.
+pub(crate) struct RetainOffers<'a> {
+    pub(crate) confirmation: &'a Confirmation,
+    /// The UIDs of the volumes that the user has declined to retain. The same question is not asked twice.
+    declined: BTreeSet<String>,
+    /// The volumes that this command has retained, by UID.
+    retained: BTreeMap<String, Value>,
+}
+
+impl<'a> RetainOffers<'a> {
+    pub(crate) fn new(confirmation: &'a Confirmation) -> RetainOffers<'a> {
+        RetainOffers { confirmation, declined: BTreeSet::new(), retained: BTreeMap::new() }
+    }
+
+    /// Offers to retain those volumes of `members` that are in danger, and returns all of them as they are afterwards.
+    /// `None` if volumes cannot be listed.
+    pub(crate) fn offer_for(
+        &mut self,
+        cluster: &mut Cluster,
+        members: &[&Record],
+        is_in_danger: fn(&Volume<'_>, i64) -> bool,
+        driver: Driver<'_>,
+        out: &mut Report<'_>,
+    ) -> Result<Option<Vec<Value>>, Failure> {
+        let Some((storage, resource)) =
+            Storage::among(members).zip(cluster.built_in("", "persistentvolumes"))
+        else {
+            return Ok(Some(Vec::new()));
+        };
+        let Some(volumes) = cluster.noting(resource, cluster.list_volumes(|volume| storage.has(volume)))
+        else {
+            return Ok(None);
+        };
+        self.offer(cluster, volumes, is_in_danger, driver, out).map(Some)
+    }
+
+    /// Like [`RetainOffers::offer_for`], for whole volumes.
+    pub(crate) fn offer(
+        &mut self,
+        cluster: &mut Cluster,
+        volumes: Vec<Value>,
+        is_in_danger: fn(&Volume<'_>, i64) -> bool,
+        driver: Driver<'_>,
+        out: &mut Report<'_>,
+    ) -> Result<Vec<Value>, Failure> {
+        let Some(resource) = cluster.built_in("", "persistentvolumes") else { return Ok(volumes) };
+        let needs_offer = |object: &Value| {
+            is_in_danger(&Volume::new(object), cluster.now_s()) && !self.declined.contains(uid_of(object))
+        };
+        let (volumes, others): (Vec<_>, Vec<_>) = volumes.into_iter().partition(needs_offer);
+        if volumes.is_empty() {
+            return Ok(others);
+        }
+        let mut retain = Retain { resource: Arc::new(resource.clone()), volumes };
+        match driver.run(&mut retain, self.confirmation, cluster, out) {
+            // A volume whose patch has failed is in neither set, and so is offered again.
+            Ok(Some(())) => {
+                let retained = retain.volumes.iter().filter(|it| !Volume::new(it).policy.destroys_data());
+                self.retained.extend(retained.map(|it| (uid_of(it).to_owned(), it.clone())));
+            }
+            Ok(None) | Err(Failure { kind: Kind::Refused, .. }) => {
+                self.declined.extend(retain.volumes.iter().map(|it| uid_of(it).to_owned()));
+            }
+            Err(failure) => return Err(failure),
+        }
+        Ok([others, retain.volumes].concat())
+    }
+
+    /// Names the volumes that were retained before the user chose, and that `members` do not need. Nothing frees them.
+    pub(crate) fn name_unneeded(&self, members: &[&Record], out: &mut Report<'_>) {
+        let needed = Storage::among(members);
+        let is_unneeded = |object: &&Value| !needed.as_ref().is_some_and(|storage| storage.has(object));
+        let names: Vec<&str> =
+            self.retained.values().filter(is_unneeded).map(|it| Volume::new(it).name).collect();
+        if !names.is_empty() {
+            let text = "This command has retained volumes that it does not restore. They stay, and cost money. Once \
+                        their claims are gone, this destroys them with their data:";
+            out.advise(
+                text,
+                &(Advice::FreeReleased(Reclaim::Delete).command(&names) + &out.style.cluster_flags),
+            );
+        }
+    }
+}
+
+struct Retain {
+    resource: Arc<ApiResource>,
+    volumes: Vec<Value>,
+}
+
+impl Change for Retain {
+    const DONE: &'static str = "retained";
+    type Result = ();
+
+    fn show(&self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
+        out.paragraph("These volumes still exist, but their data goes with their claims, or soon after:")?;
+        let rows: Vec<Vec<String>> =
+            self.volumes.iter().map(|it| row(&Volume::new(it), cluster.now_s())).collect();
+        out.table("  ", &rows)?;
+        Ok(out.lines(
+            "",
+            "A volume that this command retains stays. It gets its policy back when the saved claim is restored.",
+        )?)
+    }
+
+    fn digest(&self) -> String {
+        String::new()
+    }
+
+    fn question(&self) -> Option<String> {
+        Some("retain them now".into())
+    }
+
+    /// A patch that fails makes nothing worse, and there is no time to lose.
+    fn rehearse(
+        &mut self,
+        _: &mut Cluster,
+        _: &Sender,
+        _: Rehearsal,
+        _: &mut Report<'_>,
+    ) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    fn apply(&mut self, cluster: &mut Cluster, sender: &Sender, out: &mut Report<'_>) -> Result<(), Failure> {
+        for object in &mut self.volumes {
+            let name = Volume::new(object).name.to_owned();
+            let shown = format!("persistentvolume/{name}");
+            let target = Target { resource: Arc::clone(&self.resource), namespace: String::new(), name };
+            match retain(cluster, sender, &target, object) {
+                Ok(()) if Volume::new(object).phase == Phase::Released => out.tell(&format!(
+                    "Retained {shown}. Its claim was gone already, so the deletion of its disk may have begun."
+                )),
+                Ok(()) => out.tell(&format!("Retained {shown}.")),
+                Err(error) => out.warn(format!("cannot retain {shown}: {error}")),
+            }
+        }
+        Ok(out.print(cluster)?)
+    }
+}
+
+fn row(volume: &Volume<'_>, now_s: i64) -> Vec<String> {
+    let claim = volume.claim.map(|claim| format!("of the claim {} -n {}", claim.name, claim.namespace));
+    let fate = Some(volume.fate(now_s)).filter(|fate| *fate != Fate::DestroyedWithClaim);
+    vec![
+        format!("persistentvolume/{}", volume.name),
+        claim.unwrap_or_else(|| "of no claim".into()),
+        fate.map(|fate| fate.describe(now_s)).unwrap_or_default(),
+    ]
+}
+
+/// Replaces `object` with the newest version that the server has shown.
+fn retain(cluster: &Cluster, sender: &Sender, target: &Target, object: &mut Value) -> Result<(), PatchError> {
+    let mut attempts = 1;
+    while Volume::new(object).policy.destroys_data() {
+        let patch = Volume::new(object).patch(volume::Change::Retain);
+        *object = match patch_volume(sender, target, &patch) {
+            Err(PatchError::Stale(_)) if attempts < ATTEMPTS_MAX => {
+                cluster.client.read_object(&target.resource, "", &target.name).map_err(PatchError::Failed)?
+            }
+            patched => patched?,
+        };
+        attempts += 1;
+    }
+    Ok(())
+}

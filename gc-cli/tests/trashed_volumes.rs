@@ -1,0 +1,162 @@
+//! What the plugin says about volumes in the trash, and how it brings them back.
+
+use expect_test::expect;
+use gc_loss::volume::{Change, Record, Volume};
+use gc_tests::sim::{ApiServer, Method, Timestamp};
+use serde_json::{Value, json};
+
+use crate::storage::{CLAIMS, Site, VOLUMES, delete, finalize, patch, path};
+
+/// The year 2100.
+const LATE_S: i64 = 4_102_444_800;
+
+fn add_claim(site: &Site, volume: &str) {
+    let claim = json!({"metadata": {"name": "data"}, "spec": {"volumeName": volume}});
+    site.apply(&format!(
+        "post /api/v1/namespaces/shop/{CLAIMS} {claim}\nvolume pv/{volume} shop/data Delete"
+    ));
+    site.apply(&format!("patch pv/{volume} {}", json!({"spec": {"csi": {"volumeHandle": volume}}})));
+}
+
+/// Creates the claim `data` with this volume, deletes it, and does what gc-daemon does. Returns the claim's UID.
+fn trash(site: &Site, volume: &str, until_s: i64) -> String {
+    add_claim(site, volume);
+    site.front.with(|server| {
+        let claim = server.object(CLAIMS, "shop", "data").unwrap();
+        delete(server, &path(CLAIMS, &claim));
+        finalize(server, &path(CLAIMS, &claim));
+        let object = server.object(VOLUMES, "", volume).unwrap();
+        let parsed = Volume::new(&object);
+        let mut countdown = parsed.new_countdown(600, 0);
+        countdown.until_s = until_s;
+        let claim_uid = parsed.claim_uid().unwrap();
+        let record = Record { claim_uid, since_s: Timestamp::now().as_second(), countdown: Some(countdown) };
+        patch(server, &path(VOLUMES, &object), &parsed.patch(Change::Keep(record)));
+        site.reconcile(server);
+        claim_uid.to_owned()
+    })
+}
+
+fn has_patched(server: &mut ApiServer, volume: &str) -> bool {
+    server
+        .requests()
+        .any(|it| it.method == Method::Patch && it.target.contains(&format!("{VOLUMES}/{volume}")))
+}
+
+#[test]
+fn x10_undo_leaves_other_deletions_in_the_trash() {
+    let site = Site::new("");
+    let soon_s = Timestamp::now().as_second() + 600;
+    let claims = ["first", "second", "third"].map(|volume| trash(&site, volume, soon_s));
+    let output = site.run(&format!("undo {} --yes --save DIR", claims[1]));
+    assert_eq!(
+        site.volumes(),
+        "first Delete Available, second Delete Bound, third Delete Available",
+        "{output}"
+    );
+    assert!(!site.front.with(|server| has_patched(server, "first") || has_patched(server, "third")));
+}
+
+#[test]
+fn x10_undo_says_that_old_data_expires() {
+    let site = Site::new("");
+    trash(&site, "old", LATE_S);
+    add_claim(&site, "new");
+    let output = site.run("undo pvc/data --yes --save DIR");
+    assert!(
+        output.contains("persistentvolume/old, which is kept until 2100-01-01T00:00:00Z, and then"),
+        "{output}"
+    );
+    let output = site.run("undo pvc/data --yes --save DIR --replace");
+    assert_eq!(site.volumes(), "new Retain Released, old Delete Bound", "{output}");
+}
+
+#[test]
+fn x10_manifest_gets_its_volume_from_the_trash() {
+    let site = Site::new("");
+    trash(&site, "old", LATE_S);
+    site.write(
+        "claim.json",
+        &json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data"}}),
+    );
+    let output = site.run("restore -f DIR --yes");
+    assert_eq!(site.volumes(), "old Delete Bound", "{output}");
+    let volume = site.front.with(|server| server.object(VOLUMES, "", "old")).unwrap();
+    assert_eq!(volume["metadata"]["labels"]["gc-daemon/trash"], "true");
+    assert_eq!(volume["metadata"]["annotations"]["gc-daemon/trash-record"], Value::Null);
+}
+
+#[test]
+fn x1_why_frees_only_disks_that_nothing_needs() {
+    let site = Site::new("");
+    for volume in ["awaited", "first", "moved", "second"] {
+        trash(&site, volume, LATE_S);
+    }
+    let claim = json!({"metadata": {"name": "restored"}, "spec": {"volumeName": "awaited"}});
+    site.apply(&format!(
+        r#"post /api/v1/namespaces/shop/{CLAIMS} {claim}
+        disk shop/other Retain
+        patch pv/disk-other {{"spec": {{"csi": {{"volumeHandle": "moved"}}}}}}"#
+    ));
+    let status = format!("/api/v1/namespaces/shop/{CLAIMS}/restored/status");
+    site.front.with(|server| patch(server, &status, &json!({"status": {"phase": "Pending"}})));
+    expect![[r#"
+        persistentvolume/awaited is in the trash, and is not freed. It needs manual action.
+
+        In the trash: persistentvolume/awaited
+          Reason     it has the data of the claim shop/data
+                     the claim shop/restored names it, and stays pending; the volume is not freed while that claim waits
+          Destroys   if you free it: the disk and its data
+          Fix        to give the claim this volume, with its data:
+                       kubectl patch pv awaited --type=json -p '[{"op":"test","path":"/status/phase","value":"Available"},{"op":"remove","path":"/metadata/annotations/gc-daemon~1trash-record"},{"op":"add","path":"/spec/claimRef","value":{"name":"restored","namespace":"shop"}}]' --kubeconfig=KUBECONFIG
+                     to keep the disk for good:
+                       kubectl patch pv awaited -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
+                     to destroy the disk and its data now:
+                       kubectl patch pv awaited --type=json -p '[{"op":"test","path":"/status/phase","value":"Available"},{"op":"remove","path":"/metadata/annotations/gc-daemon~1trash-record"},{"op":"remove","path":"/metadata/labels/gc-daemon~1trash"},{"op":"add","path":"/spec/claimRef/uid","value":"freed"}]' --kubeconfig=KUBECONFIG
+
+        persistentvolume/first is in the trash. Its data is kept until 2100-01-01T00:00:00Z, and then destroyed.
+
+        In the trash: persistentvolume/first
+          Reason     it has the data of the claim shop/data
+                     the data is kept until 2100-01-01T00:00:00Z, and then destroyed; gc-daemon frees it, and counts only the time in which it runs
+          Destroys   if you free it: the disk and its data
+          Fix        to keep the disk for good:
+                       kubectl patch pv first -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
+                     to destroy the disk and its data now:
+                       kubectl patch pv first --type=json -p '[{"op":"test","path":"/status/phase","value":"Available"},{"op":"remove","path":"/metadata/annotations/gc-daemon~1trash-record"},{"op":"remove","path":"/metadata/labels/gc-daemon~1trash"},{"op":"add","path":"/spec/claimRef/uid","value":"freed"}]' --kubeconfig=KUBECONFIG
+
+        persistentvolume/moved is in the trash, and is not freed. It needs manual action.
+
+        In the trash: persistentvolume/moved
+          Reason   it has the data of the claim shop/data
+                   it is not freed while persistentvolume/disk-other names the same disk
+          Fix      to keep the disk for good:
+                     kubectl patch pv moved -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
+
+        persistentvolume/second is in the trash. Its data is kept until 2100-01-01T00:00:00Z, and then destroyed.
+
+        In the trash: persistentvolume/second
+          Reason     it has the data of the claim shop/data
+                     the data is kept until 2100-01-01T00:00:00Z, and then destroyed; gc-daemon frees it, and counts only the time in which it runs
+          Destroys   if you free it: the disk and its data
+          Fix        to keep the disk for good:
+                       kubectl patch pv second -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
+                     to destroy the disk and its data now:
+                       kubectl patch pv second --type=json -p '[{"op":"test","path":"/status/phase","value":"Available"},{"op":"remove","path":"/metadata/annotations/gc-daemon~1trash-record"},{"op":"remove","path":"/metadata/labels/gc-daemon~1trash"},{"op":"add","path":"/spec/claimRef/uid","value":"freed"}]' --kubeconfig=KUBECONFIG
+
+        To destroy the data of all volumes above that nothing needs, now and without gc-daemon:
+          kubectl patch pv first second --type=json -p '[{"op":"test","path":"/status/phase","value":"Available"},{"op":"remove","path":"/metadata/annotations/gc-daemon~1trash-record"},{"op":"remove","path":"/metadata/labels/gc-daemon~1trash"},{"op":"add","path":"/spec/claimRef/uid","value":"freed"}]' --kubeconfig=KUBECONFIG
+        exit status 2
+    "#]].assert_eq(&site.run("why pv -l gc-daemon/trash=kept"));
+    assert!(site.run("why pvc/restored").contains("stays pending, because its volume is in the trash"));
+}
+
+#[test]
+fn x4_label_alone_promises_nothing() {
+    let site = Site::new("disk shop/data Delete");
+    let marks =
+        json!({"labels": {"gc-daemon/trash": "true"}, "annotations": {"gc-daemon/trash-period": "600"}});
+    site.apply(&format!("patch pv/disk-data {}", json!({ "metadata": marks })));
+    let output = site.run("preview delete pvc/data");
+    assert!(output.contains("DESTROYED FOR GOOD") && !output.contains("kept until"), "{output}");
+}
