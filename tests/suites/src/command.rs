@@ -52,6 +52,8 @@ pub enum Command {
     BenchWhy(flags::BenchWhy),
     /// Measure `kubectl gc delete -f` and `kubectl delete -f` on the same real API server
     BenchDelete(bench::delete::Flags),
+    /// Measure how fast a new claim is bound beside many volumes in the trash
+    BenchVolumes(bench::volumes::Flags),
     /// Send damaged input to every parser of external data
     Fuzz(flags::Fuzz),
     /// Test the Helm chart, the Kustomize base and the image on a real API server, and test the alert rules

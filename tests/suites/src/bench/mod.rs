@@ -28,6 +28,7 @@ mod stuck;
 mod testbed;
 mod ttl;
 mod undo;
+pub mod volumes;
 pub mod why;
 
 use std::collections::BTreeMap;

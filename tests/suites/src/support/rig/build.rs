@@ -23,8 +23,10 @@ const RELEASES: [&str; 6] = ["v1.29.4", "v1.32.3", "v1.34.4", "v1.35.4", DEFAULT
 pub const DEFAULT_RELEASE: &str = "v1.36.3";
 const KUBERNETES: &str = "k8s.io/kubernetes";
 const KINE_VERSION: &str = "v0.17.6";
+const PROVISIONER_LIBRARY: &str = "sigs.k8s.io/sig-storage-lib-external-provisioner/v13@v13.0.0";
 
 const QUEUE_GO: &str = include_str!("../../../go/queue/main.go");
+const PROVISIONER_GO: &str = include_str!("../../../go/provisioner/main.go");
 const E2E_GO: &str = include_str!("../../../go/e2e/main_test.go");
 
 /// The build timeout. A build from scratch takes about ten minutes on two cores.
@@ -72,6 +74,8 @@ pub enum Program {
     Kubectl,
     /// Kubernetes' own end-to-end tests of API machinery.
     E2eTest,
+    /// A provisioner whose disks are directories.
+    Provisioner,
 }
 
 impl Program {
@@ -83,6 +87,7 @@ impl Program {
             Program::KubeControllerManager => "kube-controller-manager",
             Program::Kubectl => "kubectl",
             Program::E2eTest => "e2e.test",
+            Program::Provisioner => "provisioner",
         }
     }
 
@@ -94,6 +99,7 @@ impl Program {
             Program::KubeControllerManager => "k8s.io/kubernetes/cmd/kube-controller-manager",
             Program::Kubectl => "k8s.io/kubernetes/cmd/kubectl",
             Program::E2eTest => "./e2e",
+            Program::Provisioner => "./provisioner",
         }
     }
 }
@@ -137,6 +143,10 @@ impl Binaries {
         // Embed the release that this program is built from, because the embedded version selects the feature gates.
         let release = if module.path == KUBERNETES { module.version } else { DEFAULT_RELEASE };
         let flags = format!("-s -w {}", version_stamp(release)?);
+        if program == Program::Provisioner {
+            write(&source.join("provisioner/main.go"), PROVISIONER_GO)?;
+            output("go mod edit", go(&source, &["mod", "edit", "-require", PROVISIONER_LIBRARY]))?;
+        }
         let verb: &[&str] = if program == Program::E2eTest {
             write(&source.join("e2e/main_test.go"), E2E_GO)?;
             &["test", "-c", "-vet=off"]
@@ -155,9 +165,11 @@ impl Binaries {
             Program::Kine => return Module { path: program.package(), version: KINE_VERSION },
             Program::KubeApiserver => &self.version,
             // These programs work with every API server release, so only their default release is built.
-            Program::Etcd | Program::KubeControllerManager | Program::Kubectl | Program::E2eTest => {
-                DEFAULT_RELEASE
-            }
+            Program::Etcd
+            | Program::KubeControllerManager
+            | Program::Kubectl
+            | Program::E2eTest
+            | Program::Provisioner => DEFAULT_RELEASE,
         };
         Module { path: KUBERNETES, version }
     }

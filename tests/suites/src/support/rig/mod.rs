@@ -7,6 +7,7 @@
 mod audit;
 mod build;
 mod controllers;
+mod provisioner;
 
 use std::fs;
 use std::net::SocketAddr;
@@ -27,6 +28,7 @@ pub use build::{
     Binaries, DEFAULT_RELEASE, Program, Servers, Storage, binaries, binaries_of, minor_version, queue,
 };
 pub use controllers::start_controllers;
+pub use provisioner::start_provisioner;
 
 /// The permissions of gc-daemon.
 pub const RBAC: &str = include_str!("../../../../../deploy/rbac.yaml");

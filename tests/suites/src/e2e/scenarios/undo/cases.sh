@@ -105,8 +105,8 @@ undo_mounted() {
     "${@:2}"
     k delete pod db --force --grace-period 0 --wait=false
     wait $!
-    is pvc/data .spec.volumeName "$ns-old"; is pvc/data .metadata.deletionTimestamp ''
-    is "pv/$ns-old" .spec.persistentVolumeReclaimPolicy Delete; is "pv/$ns-old" .metadata.deletionTimestamp ''
+    is pvc/data .spec.volumeName "$(volume old)"; is pvc/data .metadata.deletionTimestamp ''
+    is "$(pv old)" .spec.persistentVolumeReclaimPolicy Delete; is "$(pv old)" .metadata.deletionTimestamp ''
     is pod/db .metadata.deletionTimestamp ''
     kept_disk old
 }
@@ -119,8 +119,8 @@ terminating_claim() {
 
 terminating_volume() {
     begin; claim old; mount_claim
-    k delete "pv/$ns-old" --wait=false
-    undo_mounted "pv/$ns-old" k delete pvc data --wait=false
+    k delete "$(pv old)" --wait=false
+    undo_mounted "$(pv old)" k delete pvc data --wait=false
 }
 
 terminating_namespace() {
@@ -132,31 +132,31 @@ terminating_namespace() {
 destroyed_disk() {
     begin; claim old
     k delete pvc data
-    soon gone "pv/$ns-old"
+    soon gone "$(pv old)"
     gc 2 undo pvc/data --yes; said "without the old data"
     gc 2 undo pvc/data --yes; said "does not have the old data"
 }
 
 deleted_volume() {
     begin; claim old
-    k patch "pv/$ns-old" -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'
-    k delete "pv/$ns-old" pvc/data
+    k patch "$(pv old)" -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'
+    k delete "$(pv old)" pvc/data
     gc 0 undo pvc/data --yes
-    is pvc/data .spec.volumeName "$ns-old"; kept_disk old
+    is pvc/data .spec.volumeName "$(volume old)"; kept_disk old
 }
 
 made_again() {
     begin; claim old; secret key
-    k patch "pv/$ns-old" -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'
+    k patch "$(pv old)" -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'
     k delete pvc/data secret/key
     claim new; k create secret generic key --from-literal=other=new
     gc 2 undo pvc/data secret/key --yes; said --replace
-    is pvc/data .spec.volumeName "$ns-new"
+    is pvc/data .spec.volumeName "$(volume new)"
     gc 0 undo pvc/data secret/key --yes --replace --save saved.yaml
-    has_password key; is secret/key .data.other ''; is pvc/data .spec.volumeName "$ns-old"
+    has_password key; is secret/key .data.other ''; is pvc/data .spec.volumeName "$(volume old)"
     soon has pvc/data .status.phase Bound
     gc 0 restore -f saved-2.yaml --replace --yes
-    is secret/key .data.other bmV3; is pvc/data .spec.volumeName "$ns-new"
+    is secret/key .data.other bmV3; is pvc/data .spec.volumeName "$(volume new)"
     kept_disk old; kept_disk new
 }
 

@@ -47,27 +47,35 @@ owns() {
 
 is_owner() { is "$2" '.metadata.ownerReferences[0].uid' "$(field "$1" .metadata.uid)"; }
 
-# Creates the claim `data`, with the volume $ns-$1. kube-controller-manager deletes the directory of such a volume.
+# Creates the claim `data`. The other functions call its volume and its disk $1.
 claim() {
-    local disk
-    disk=$(mktemp -d /tmp/gc-disk.XXXXXX) && ln -s "$disk" "$1.disk"
+    k apply -f - << END
+apiVersion: storage.k8s.io/v1
+kind: StorageClass
+metadata: {name: $ns}
+provisioner: ${PROVISIONER:-disks.example}
+END
     k create -f - << END
-apiVersion: v1
-kind: PersistentVolume
-metadata: {name: $ns-$1, annotations: {pv.kubernetes.io/provisioned-by: kubernetes.io/host-path}}
-spec: {capacity: {storage: 1Gi}, accessModes: [ReadWriteOnce], hostPath: {path: $disk}, storageClassName: $ns,
-  persistentVolumeReclaimPolicy: Delete}
----
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata: {name: data}
-spec: {accessModes: [ReadWriteOnce], storageClassName: $ns, volumeName: $ns-$1, resources: {requests: {storage: 1Gi}}}
+spec: {accessModes: [ReadWriteOnce], storageClassName: $ns, resources: {requests: {storage: 1Gi}}}
 END
     soon has pvc/data .status.phase Bound
+    field pvc/data .spec.volumeName > "$1.volume"
 }
 
-# Removes the directory of a volume, and fails if it is gone.
-kept_disk() { rmdir "$(readlink "$1.disk")" || fail "DATA LOST: the disk $1 is gone"; }
+volume() { cat "$1.volume"; }
+pv() { echo "pv/$(volume "$1")"; }
+has_policy() { has "$(pv "$1")" .spec.persistentVolumeReclaimPolicy "$2"; }
+kept_disk() { [[ -d ../disks/$(volume "$1") ]] || fail "DATA LOST: the disk $1 is gone"; }
+destroyed() { soon gone "$(pv "$1")"; [[ ! -e ../disks/$(volume "$1") ]] || fail "the disk $1 is left behind"; }
+
+# These need a gc-daemon with a trash, whose log is first.log.
+address() { echo "http://$(grep -o '"metricsBindAddress":"[^"]*' ../first.log | tail -n 1 | cut -d '"' -f 4)"; }
+is_marked() { has "$(pv "$1")" .metadata.labels.gc-daemon/trash true; }
+kept_claim() { claim "$1"; soon is_marked "$1"; }
+in_trash() { soon has "$(pv "$1")" .status.phase Available; is "$(pv "$1")" .spec.claimRef.name deleted:data; }
 
 # Creates a pod that holds the claim until it is deleted by force.
 mount_claim() {

@@ -8,17 +8,18 @@ use crate::e2e::scenarios::kubectl::Programs;
 use crate::e2e::world::DEADLINE;
 use crate::support::chart::find_helm;
 use crate::support::compaction::compact;
-use crate::support::dirs::RunDir;
+use crate::support::dirs::{RunDir, workspace};
 use crate::support::failure::{Doing, Result, ensure};
 use crate::support::flags::E2e;
 use crate::support::kinds;
 use crate::support::poll::{Poll, eventually};
 use crate::support::process::{Process, tied};
-use crate::support::rig::{self, Extras, Program, Rig, start_controllers};
+use crate::support::rig::{self, Extras, Program, Rig, start_controllers, start_provisioner};
 use crate::support::threads::in_parallel;
 
 pub struct Lab {
     controllers: Process,
+    provisioner: Process,
     pub rig: Rig,
     programs: Programs,
     pub dir: RunDir,
@@ -28,7 +29,8 @@ pub struct Lab {
 impl Lab {
     pub fn start(flags: &E2e, script: &'static str) -> Result<Lab> {
         let (programs, dir) = (Programs::find(flags)?, RunDir::new("gc-undo")?);
-        let binaries = rig::binaries_of(&flags.suite.servers, &[Program::KubeControllerManager])?;
+        let binaries =
+            rig::binaries_of(&flags.suite.servers, &[Program::KubeControllerManager, Program::Provisioner])?;
         // Only the test compacts. A snapshot in the cache would hide that, because the server does not learn of it.
         let mut apiserver_flags = vec!["--etcd-compaction-interval=0".into()];
         if rig::minor_version(&binaries.version) >= 34 {
@@ -38,7 +40,9 @@ impl Lab {
             binaries,
             Extras { apiserver_flags, requires_service_accounts: true, ..Extras::default() },
         )?;
-        Ok(Lab { controllers: start_controllers(&rig, "*", dir.path())?, rig, programs, dir, script })
+        let controllers = start_controllers(&rig, "*", dir.path())?;
+        let provisioner = start_provisioner(&rig, dir.path())?;
+        Ok(Lab { controllers, provisioner, rig, programs, dir, script })
     }
 
     /// Runs these functions of the script at the same time.
@@ -57,6 +61,7 @@ impl Lab {
                 .arg(["exec 2>&1", include_str!("common.sh"), script, case].join("\n"))
                 .current_dir(&dir);
             bash.env("CASE", case).env("PATH", &path).env("KUBECONFIG", &kubeconfig).env("HOME", &dir);
+            bash.env("DEPLOY", workspace().join("deploy"));
             let output = bash.output().doing(|| "cannot run bash".into())?;
             ensure(output.status.success(), || {
                 format!("{case}:\n{}", String::from_utf8_lossy(&output.stdout))
@@ -68,9 +73,11 @@ impl Lab {
     /// Empties the watch caches. The controllers start again too, which is faster than their back-off.
     pub fn restart(&mut self) -> Result<()> {
         self.controllers.kill();
+        self.provisioner.kill();
         self.rig.restart_apiserver()?;
         self.rig.wait_until_ready(DEADLINE)?;
         self.controllers = start_controllers(&self.rig, "*", self.dir.path())?;
+        self.provisioner = start_provisioner(&self.rig, self.dir.path())?;
         Ok(())
     }
 

@@ -3,6 +3,7 @@
 
 mod lab;
 mod trash;
+mod volumes;
 
 use self::lab::Lab;
 use crate::e2e::scenario::{Scenario, own};
@@ -14,6 +15,7 @@ use crate::support::skip::skip;
 pub const SCENARIOS: &[Scenario] = &[
     own("undo", undo).only_on_rig("it starts its own API server").not_for_reference(),
     own("trash", trash::trash).only_on_rig("it starts its own API server").not_for_reference(),
+    own("trash_volumes", volumes::volumes).only_on_rig("it starts its own API server").not_for_reference(),
 ];
 
 fn undo(world: &mut World<'_>) -> Result<()> {

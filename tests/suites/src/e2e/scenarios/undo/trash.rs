@@ -18,7 +18,7 @@ pub fn trash(world: &mut World<'_>) -> Result<()> {
     let mut leader = start(&lab, &daemon, "first", "1h")?;
     lab.run(&["key"])?;
     let standby = start(&lab, &daemon, "second", "1h")?;
-    lab.run(&["later--before", "many--before", "killed--before", "downtime--prepare", "uninstall--before"])?;
+    lab.run(&["later--before", "many--before", "killed--before", "downtime--prepare"])?;
 
     let maps = kinds::config_map();
     lab.rig.api().delete(&maps.path("killed", "owner"), Propagation::Background)?;
@@ -34,15 +34,12 @@ pub fn trash(world: &mut World<'_>) -> Result<()> {
     lab.run(&["downtime--before"])?;
     lab.restart()?;
     lab.compact()?;
-    let instance = start(&lab, &daemon, "first", "8s")?;
-    lab.run(&["later--after", "many--after", "killed--after", "downtime--after", "expiry", "for_good"])?;
-    drop(instance);
-    let _instance = start(&lab, &daemon, "first", "0")?;
-    lab.run(&["uninstall--after"])
+    let _instance = start(&lab, &daemon, "first", "1h")?;
+    lab.run(&["later--after", "many--after", "killed--after", "downtime--after"])
 }
 
 /// Its first line of output, which has its address, goes to `NAME.log`.
-fn start(lab: &Lab, daemon: &Path, name: &str, period: &str) -> Result<Process> {
+pub(super) fn start(lab: &Lab, daemon: &Path, name: &str, period: &str) -> Result<Process> {
     let mut command = tied(daemon);
     command.arg("--kubeconfig").arg(lab.rig.daemon_kubeconfig()).arg("--trash-dir").arg(lab.dir.file(name));
     command.arg("--journal-file").arg(lab.dir.file(&format!("{name}.jsonl")));

@@ -1,34 +1,30 @@
 # shellcheck shell=bash disable=SC2154
 # The cases of trash.rs. Between `before` and `after`, everything is restarted, and the server's past is compacted.
 
-address() { echo "http://$(grep -o '"metricsBindAddress":"[^"]*' ../first.log | tail -n 1 | cut -d '"' -f 4)"; }
-has_policy() { has "pv/$ns-old" .spec.persistentVolumeReclaimPolicy "$1"; }
 has_count() { [[ $(k get "$1" -o name | grep -c /n) == "$2" ]]; }
 records() { grep -qs "\"$2\":{\"version\":[1-9]" "../$1/state.json"; }
 has_finished() { ! records "$@"; }
-kept_claim() { begin; claim old; soon has_policy Retain; }
 
 key() {
+    kubectl apply -f "$DEPLOY/trash.yaml"
     kubectl -n kube-system create secret generic gc-daemon-trash
     soon records first secrets
     kubectl -n kube-system get secret gc-daemon-trash -o 'jsonpath={.data.key}' > key
 }
 
 later--before() {
-    kept_claim; secret key; secret old
-    gc '[02]' preview delete "namespace/$ns"; said "kept until"
+    begin; kept_claim old; secret key; secret old
     k delete secret old
     k delete namespace "$ns"
-    soon has "pv/$ns-old" .status.phase Released
-    gc '[02]' why "pv/$ns-old"; said "kept only until"
+    in_trash old
 }
 
 later--after() {
     gc 1 undo "namespace/$ns" --yes
     soon grep -q 'may lack' ../first.log
     gc '[02]' undo "namespace/$ns" --yes --trash "$(address)"
-    has_password key; absent secret/old; is pvc/data .spec.volumeName "$ns-old"
-    soon has pvc/data .status.phase Bound; soon has_policy Retain
+    has_password key; absent secret/old; is pvc/data .spec.volumeName "$(volume old)"
+    soon has pvc/data .status.phase Bound; soon has_policy old Delete
     kept_disk old
     ! grep -r aHVudGVyMg ../first ../first.log || fail "a Secret is stored in the clear"
 }
@@ -77,23 +73,3 @@ downtime--after() {
     soon grep -q 'downtime","resources":[^]]*"secrets"' ../first/state.json
     gc 1 undo secret/key --yes --trash ../first; said "The trash may lack deletions"
 }
-
-expiry() {
-    kept_claim
-    SECONDS=0
-    k delete pvc data
-    soon gone "pv/$ns-old"
-    ((8 <= SECONDS)) || fail "WRONG DELETE: the volume went after $SECONDS s"
-    [[ ! -e old.disk ]] || fail "the disk is still there"
-    soon grep -q "\"$ns-old\".*\"expired\"" ../first.jsonl
-}
-
-for_good() {
-    kept_claim
-    gc 0 delete pvc/data --keep-volumes --yes
-    sleep 12
-    has_policy Retain; kept_disk old
-}
-
-uninstall--before() { kept_claim; }
-uninstall--after() { soon has_policy Delete; is "pv/$ns-old" '.metadata.annotations.gc-daemon/keep-for' ''; kept_disk old; }

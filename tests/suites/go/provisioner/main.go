@@ -1,0 +1,68 @@
+// A provisioner whose disks are directories. It is built on the library of the real provisioners, which decides when a
+// disk is destroyed.
+//
+// It serves two names. disks.example behaves like a CSI driver: its volumes have a finalizer, so that their disks are
+// destroyed even if the object is deleted first. paths.example has none, like many simple provisioners.
+package main
+
+import (
+	"context"
+	"flag"
+	"log"
+	"os"
+	"path/filepath"
+
+	core "k8s.io/api/core/v1"
+	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/tools/clientcmd"
+	"sigs.k8s.io/sig-storage-lib-external-provisioner/v13/controller"
+)
+
+type directories struct {
+	root   string
+	driver string
+}
+
+func (d directories) Provision(_ context.Context, options controller.ProvisionOptions) (*core.PersistentVolume, controller.ProvisioningState, error) {
+	if err := os.MkdirAll(filepath.Join(d.root, options.PVName), 0o700); err != nil {
+		return nil, controller.ProvisioningFinished, err
+	}
+	spec := core.PersistentVolumeSpec{
+		AccessModes:                   options.PVC.Spec.AccessModes,
+		Capacity:                      options.PVC.Spec.Resources.Requests,
+		PersistentVolumeReclaimPolicy: *options.StorageClass.ReclaimPolicy,
+	}
+	spec.CSI = &core.CSIPersistentVolumeSource{Driver: d.driver, VolumeHandle: options.PVName}
+	return &core.PersistentVolume{ObjectMeta: meta.ObjectMeta{Name: options.PVName}, Spec: spec}, controller.ProvisioningFinished, nil
+}
+
+func (d directories) Delete(_ context.Context, volume *core.PersistentVolume) error {
+	if volume.Spec.CSI == nil || !filepath.IsLocal(volume.Spec.CSI.VolumeHandle) {
+		return &controller.IgnoredError{Reason: "not a disk of this provisioner"}
+	}
+	return os.RemoveAll(filepath.Join(d.root, volume.Spec.CSI.VolumeHandle))
+}
+
+func main() {
+	kubeconfig := flag.String("kubeconfig", "", "the kubeconfig file")
+	root := flag.String("disks", "", "the directory for the disks")
+	flag.Parse()
+	if *kubeconfig == "" || *root == "" {
+		log.Fatal("--kubeconfig and --disks are required")
+	}
+	config, err := clientcmd.BuildConfigFromFlags("", *kubeconfig)
+	if err != nil {
+		log.Fatal(err)
+	}
+	config.QPS = 500
+	config.Burst = 1000
+	client := kubernetes.NewForConfigOrDie(config)
+	ctx := context.Background()
+	for driver, hasFinalizer := range map[string]bool{"disks.example": true, "paths.example": false} {
+		provisioner := directories{root: *root, driver: driver}
+		go controller.NewProvisionController(ctx, client, driver, provisioner,
+			controller.AddFinalizer(hasFinalizer), controller.LeaderElection(false)).Run(ctx)
+	}
+	select {}
+}
