@@ -196,7 +196,7 @@ impl Effect {
             Step::ConfirmHeld(_, price) | Step::ConfirmClaims(_, price) => {
                 Destroys(Vec::new(), price.clone())
             }
-            Step::InstallOrDelete(object) => {
+            Step::InstallOrDelete(object) | Step::DeleteChanging(object, _) => {
                 Destroys(delete(object), Price::deleting(When::ObjectDeleted, vec![object.clone()]))
             }
             Step::CorrectReference { object, .. } => {

@@ -1,5 +1,6 @@
 //! The kinds of steps that an answer advises.
 
+use gc_core::Propagation;
 use serde_json::Value;
 
 use super::price::Price;
@@ -127,6 +128,8 @@ pub(crate) enum Step {
     Obey,
     /// gc-daemon repeats a refused DELETE.
     AwaitRetry,
+    /// Deletes garbage without the precondition that gc-daemon's DELETE fails.
+    DeleteChanging(ObjectId, Propagation),
     /// `is_own` is false if the controller's request for another object is refused.
     Exempt {
         configuration: ObjectId,
