@@ -91,7 +91,14 @@ fn d11_garbage_that_keeps_changing_gets_a_command() {
     let cluster = Cluster { is_garbage: true, ..Cluster::default() }
         .put("Widget shop/a", json!({"metadata": {"finalizers": ["orphan"]}}))
         .put("Event shop/conflicts", event);
-    expect![[r#""#]].assert_eq(&cluster.why("Widget shop/a"));
+    expect![[r#"
+        widget.acme.io/a is not being deleted. It has no owners, so it stays until it is deleted.
+
+        Changing too often for gc-daemon to delete: widget.acme.io/a
+          Event   DeleteConflicts: it changes (60s ago)
+          Fix     delete it yourself; kubectl does not mind the changes:
+                    kubectl delete --cascade=orphan widget.acme.io/a -n shop
+    "#]].assert_eq(&cluster.why("Widget shop/a"));
     let adopted = Cluster { is_garbage: false, ..cluster };
     assert!(!adopted.why("Widget shop/a").contains("delete it yourself"));
 }
