@@ -98,7 +98,8 @@ fn d11_garbage_that_keeps_changing_gets_a_command() {
           Event   DeleteConflicts: it changes (60s ago)
           Fix     delete it yourself; kubectl does not mind the changes:
                     kubectl delete --cascade=orphan widget.acme.io/a -n shop
-    "#]].assert_eq(&cluster.why("Widget shop/a"));
+    "#]]
+    .assert_eq(&cluster.why("Widget shop/a"));
     let adopted = Cluster { is_garbage: false, ..cluster };
     assert!(!adopted.why("Widget shop/a").contains("delete it yourself"));
 }

@@ -96,7 +96,12 @@ fn stale_reads_allow_a_deletion(api: &Api, unchanged: &Value) -> Result<()> {
 fn newer_lease_is_refused(api: &Api, path: &str, renewed: &Value) -> Result<()> {
     let mut claim = renewed.clone();
     claim["spec"]["holderIdentity"] = json!("b");
-    ensure_refused(&ask::put(api, path, &claim), &[409], "an update of a Lease that the restore has undone")
+    // A server that reads from its old cache answers 500, because it cannot get the version that etcd has.
+    ensure_refused(
+        &ask::put(api, path, &claim),
+        &[409, 500],
+        "an update of a Lease that the restore has undone",
+    )
 }
 
 /// Waits until lists return the restored state. With kine, the API server detects the lower resourceVersion after a few
