@@ -99,7 +99,7 @@ fn x1_why_frees_only_disks_that_nothing_needs() {
         patch pv/disk-other {{"spec": {{"csi": {{"volumeHandle": "moved"}}}}}}"#
     ));
     let status = format!("/api/v1/namespaces/shop/{CLAIMS}/restored/status");
-    site.front.with(|server| patch(server, &status, &json!({"status": {"phase": "Pending"}})));
+    site.front.with(|server| patch(server, &status, &json!({"status": {"phase": "Lost"}})));
     expect![[r#"
         persistentvolume/awaited is in the trash, and is not freed. It needs manual action.
 
@@ -148,7 +148,7 @@ fn x1_why_frees_only_disks_that_nothing_needs() {
           kubectl patch pv first second --type=json -p '[{"op":"test","path":"/status/phase","value":"Available"},{"op":"remove","path":"/metadata/annotations/gc-daemon~1trash-record"},{"op":"remove","path":"/metadata/labels/gc-daemon~1trash"},{"op":"add","path":"/spec/claimRef/uid","value":"freed"}]' --kubeconfig=KUBECONFIG
         exit status 2
     "#]].assert_eq(&site.run("why pv -l gc-daemon/trash=kept"));
-    assert!(site.run("why pvc/restored").contains("stays pending, because its volume is in the trash"));
+    assert!(site.run("why pvc/restored").contains("cannot be bound, because its volume is in the trash"));
 }
 
 #[test]

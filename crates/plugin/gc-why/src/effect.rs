@@ -151,7 +151,8 @@ impl Effect {
                     Some(Destruction::ByRule { destroys: "the disk and its data", is_certain: true });
                 Destroys(patch(volume), Price { when: When::VolumeFreed, scope: Scope::Known, otherwise })
             }
-            Step::ChangeVolume(volume, _) => Harmless(patch(volume)),
+            Step::ChangeVolume(object, _) | Step::BindAgain(object) => Harmless(patch(object)),
+            Step::Undo(_) => Harmless(Vec::new()),
             Step::DeleteWebhooks { configurations, .. } => {
                 Destroys(each("delete", configurations, ""), Price::unblocking(When::WebhookPasses))
             }

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use gc_restore::{Action, Entry, Options};
 use gc_undo::disks::needs_retain_for_restore;
+use gc_undo::uid_of;
 use serde_json::Value;
 
 pub(crate) use self::choose::pairs;
@@ -101,7 +102,11 @@ pub(crate) fn run(
     options.selected = choose::choose(cluster, &manifests, &words, &flags.selector)?;
     let objects: Vec<Value> = manifests.into_iter().map(|manifest| manifest.object).collect();
     let plan = |cluster: &Cluster| Plan::new(cluster, objects.clone(), options.clone(), &flags.settings);
-    carry_out(cluster, plan, RetainOffers::new(&flags.confirmation), driver, out)
+    let mut offers = RetainOffers::new(&flags.confirmation);
+    let has_warning = carry_out(cluster, plan, &mut offers, driver, out)?;
+    let saved_uids = objects.iter().map(|object| uid_of(object).to_owned()).collect();
+    offers.name_still_retained(&saved_uids, out);
+    Ok(has_warning)
 }
 
 /// Like [`run`], for the objects that `undo` has just saved.
@@ -110,7 +115,7 @@ pub(crate) fn run_saved(
     mut objects: Vec<Value>,
     saved: &Saved,
     settings: &Settings,
-    offers: RetainOffers<'_>,
+    mut offers: RetainOffers<'_>,
     driver: Driver<'_>,
     out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
@@ -118,13 +123,13 @@ pub(crate) fn run_saved(
     let options = settings.options(cluster, out.style);
     let plan =
         |cluster: &Cluster| Plan::new(cluster, objects.clone(), options.clone(), settings).of_undo(saved);
-    carry_out(cluster, plan, offers, driver, out)
+    carry_out(cluster, plan, &mut offers, driver, out)
 }
 
 fn carry_out<'a>(
     cluster: &mut Cluster,
     make_plan: impl Fn(&Cluster) -> Plan<'a>,
-    mut offers: RetainOffers<'_>,
+    offers: &mut RetainOffers<'_>,
     mut driver: Driver<'_>,
     out: &mut Report<'_>,
 ) -> Result<bool, Failure> {

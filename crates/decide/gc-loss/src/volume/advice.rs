@@ -14,10 +14,14 @@ use super::{Reclaim, Volume, keys};
 pub enum Advice {
     /// Set the policy Retain.
     Retain,
+    /// The same for a terminating volume. The object then goes, so the command prints it.
+    RetainAndPrint,
     /// Free a volume that is in the trash.
     Free,
     /// The same, if somebody has removed its label.
     FreeUnmarked,
+    /// The same, if the plugin has retained it for a restore.
+    FreeRetained,
     /// Free a volume that is released and retained, by giving it this policy.
     FreeReleased(Reclaim),
     /// Free a marked volume whose claim is gone, and which gc-daemon has not put into the trash.
@@ -36,18 +40,33 @@ pub enum Advice {
 }
 
 impl Advice {
-    /// How to free this volume, which is in the trash.
+    /// How to keep this volume for good.
+    pub fn retain(volume: &Volume<'_>) -> Advice {
+        if volume.is_terminating() { Advice::RetainAndPrint } else { Advice::Retain }
+    }
+
+    /// How to free this volume, which is in the trash or kept for a restore.
     pub fn free(volume: &Volume<'_>) -> Advice {
-        if volume.mark().stops_release() { Advice::Free } else { Advice::FreeUnmarked }
+        match volume.earlier_policy() {
+            Some(_) if volume.is_in_trash => Advice::FreeRetained,
+            Some(policy) => Advice::FreeReleased(policy),
+            None if volume.mark().stops_release() => Advice::Free,
+            None => Advice::FreeUnmarked,
+        }
     }
 
     /// What the command is for, as a clause that precedes it.
     pub fn purpose(&self) -> &'static str {
         match self {
             Advice::Retain => "to keep the disk for good",
-            Advice::Free | Advice::FreeUnmarked | Advice::FreeReleased(_) | Advice::Unmark => {
-                "to destroy the disk and its data now"
+            Advice::RetainAndPrint => {
+                "to keep the disk for good; the object then goes, and undo cannot bring it back, so save the output"
             }
+            Advice::Free
+            | Advice::FreeUnmarked
+            | Advice::FreeRetained
+            | Advice::FreeReleased(_)
+            | Advice::Unmark => "to destroy the disk and its data now",
             Advice::Bind { .. } => "to give the claim this volume, with its data",
             Advice::Convert => {
                 "if nobody relies on Retain, give it the policy Delete back, with which the trash keeps it"
@@ -58,7 +77,14 @@ impl Advice {
 
     /// Whether the command destroys the disk.
     pub fn destroys_data(&self) -> bool {
-        matches!(self, Advice::Free | Advice::FreeUnmarked | Advice::FreeReleased(_) | Advice::Unmark)
+        matches!(
+            self,
+            Advice::Free
+                | Advice::FreeUnmarked
+                | Advice::FreeRetained
+                | Advice::FreeReleased(_)
+                | Advice::Unmark
+        )
     }
 
     /// The arguments of `kubectl patch pv NAME`.
@@ -73,6 +99,12 @@ impl Advice {
         let release = operation("add", "/spec/claimRef/uid", "freed");
         let operations = match self {
             Advice::Retain => return vec!["-p".into(), Volume::RETAIN_PATCH.into()],
+            Advice::RetainAndPrint => {
+                return ["-p", Volume::RETAIN_PATCH, "-o", "yaml"].map(String::from).into();
+            }
+            Advice::FreeRetained => {
+                vec![phase("Available"), leave_trash, removal(&label), release, policy(Reclaim::Delete)]
+            }
             Advice::Free => vec![phase("Available"), leave_trash, removal(&label), release],
             Advice::FreeUnmarked => vec![phase("Available"), leave_trash, release],
             Advice::FreeReleased(earlier) => vec![phase("Released"), policy(*earlier)],

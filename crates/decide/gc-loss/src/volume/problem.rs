@@ -47,13 +47,13 @@ impl Problem {
     pub fn describe(&self, volume: &Volume<'_>) -> String {
         match self {
             Problem::SharedDisk(other) => {
-                format!("it is not freed while persistentvolume/{other} names the same disk")
+                format!("it is not freed while persistentvolume/{other} names the same disk; to be rid of only this object, retain it and then delete it")
             }
             Problem::WaitingClaim { namespace, name } if volume.is_terminating() => format!(
-                "the claim {namespace}/{name} names it, and stays pending; a deleted volume cannot be bound again"
+                "the claim {namespace}/{name} names it, and cannot get it; a deleted volume cannot be bound again"
             ),
             Problem::WaitingClaim { namespace, name } => format!(
-                "the claim {namespace}/{name} names it, and stays pending; the volume is not freed while that claim waits"
+                "the claim {namespace}/{name} names it, and cannot get it; the volume is not freed while that claim waits"
             ),
             Problem::Protected => "it is not freed while it has the label gc-daemon/protected".into(),
             Problem::Unrecorded => "it is never freed, because gc-daemon has not put this object into the trash; if it \
@@ -77,7 +77,7 @@ impl Problem {
     /// What a person can do, the safest first.
     pub fn advice(&self, volume: &Volume<'_>) -> Vec<Advice> {
         match self {
-            Problem::SharedDisk(_) | Problem::Unrecorded => vec![Advice::Retain],
+            Problem::SharedDisk(_) | Problem::Unrecorded => vec![Advice::retain(volume)],
             Problem::WaitingClaim { .. } if volume.is_terminating() => Vec::new(),
             Problem::WaitingClaim { namespace, name } => {
                 vec![Advice::Bind { namespace: namespace.clone(), name: name.clone() }]

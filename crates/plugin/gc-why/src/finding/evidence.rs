@@ -25,6 +25,8 @@ pub(crate) enum Evidence {
     /// This volume has the data of the claim `NAMESPACE/NAME`.
     DataOf(ObjectId, String),
     InTrash(ObjectId, Fate),
+    /// The plugin has retained this volume, and no claim has it.
+    RetainedForRestore(ObjectId),
     /// The claim of this marked volume is gone.
     ReleaseStopped(ObjectId),
     /// The words of gc-loss for a problem of this volume.

@@ -103,6 +103,10 @@ pub(crate) enum Step {
 
     // Deciding about a volume that the trash concerns.
     ChangeVolume(ObjectId, Advice),
+    /// Take back the deletion of the claim with this UID.
+    Undo(String),
+    /// Let the volume controller bind this claim, which is Lost.
+    BindAgain(ObjectId),
 
     // Removing the cause of an error.
     CorrectError {

@@ -24,8 +24,8 @@ enum Sharing {
 
 /// For a volume, or a claim that names one.
 pub(super) fn living(Living { facts, object, .. }: &Living<'_>) -> Vec<Finding> {
-    if is_pending_claim(object) {
-        return Vec::from_iter(of_pending_claim(facts, object));
+    if lacks_its_volume(object) {
+        return Vec::from_iter(of_waiting_claim(facts, object));
     }
     Vec::from_iter(explain(facts, object))
 }
@@ -59,6 +59,9 @@ fn explain(facts: &Facts, object: &Value) -> Option<Finding> {
     if volume.is_legacy() {
         return Some(legacy(facts, &volume));
     }
+    if volume.earlier_policy().is_some() && volume.phase != Phase::Bound {
+        return Some(retained_for_restore(facts, &volume));
+    }
     if volume.policy != Reclaim::Delete {
         return None;
     }
@@ -78,7 +81,7 @@ fn explain(facts: &Facts, object: &Value) -> Option<Finding> {
     (facts.read(&id) == Err(Missing::Absent)).then(|| unreleased(facts, &volume))
 }
 
-fn of_pending_claim(facts: &Facts, claim: &Value) -> Option<Finding> {
+fn of_waiting_claim(facts: &Facts, claim: &Value) -> Option<Finding> {
     let volume = Volume::new(facts.get(VOLUMES, "", claim.text("spec.volumeName")).ok()?);
     let is_kept = volume.is_in_trash && volume.policy == Reclaim::Delete;
     is_kept.then(|| in_trash(facts, &volume, Some(claim)))
@@ -102,11 +105,17 @@ fn in_trash(facts: &Facts, volume: &Volume<'_>, waiting_claim: Option<&Value>) -
     for problem in waiting.iter().chain(&obstacle) {
         add_problem(&mut finding, volume, problem);
     }
+    let lost_claim =
+        waiting_claim.filter(|claim| claim.text("status.phase") == "Lost" && !volume.is_terminating());
+    if let Some(claim) = lost_claim {
+        finding.advise(Step::BindAgain(ObjectId::of(claim)));
+    }
     if obstacle.is_none() {
         if waiting.is_none() {
             finding.note(Evidence::InTrash(id_of(volume), fate));
+            finding.steps.extend(volume.claim_uid().map(|uid| Step::Undo(uid.into())));
         }
-        finding.advise(Step::ChangeVolume(id_of(volume), Advice::Retain));
+        finding.advise(Step::ChangeVolume(id_of(volume), Advice::retain(volume)));
         advise_freeing(&mut finding, volume, &sharing, Advice::free(volume));
     }
     let is_overdue = matches!(fate, Fate::KeptUntil(until_s) if OVERDUE_S < facts.since(until_s));
@@ -114,11 +123,20 @@ fn in_trash(facts: &Facts, volume: &Volume<'_>, waiting_claim: Option<&Value>) -
     finding
 }
 
+fn retained_for_restore(facts: &Facts, volume: &Volume<'_>) -> Finding {
+    let mut finding = new_finding(TrashState::Reserved, volume);
+    finding.note(Evidence::RetainedForRestore(id_of(volume)));
+    if waiting_claim(facts, volume).is_none() {
+        advise_freeing(&mut finding, volume, &sharing(facts, volume), Advice::free(volume));
+    }
+    finding
+}
+
 fn unreleased(facts: &Facts, volume: &Volume<'_>) -> Finding {
     let mut finding = new_finding(TrashState::Unreleased, volume);
     finding.note(Evidence::ReleaseStopped(id_of(volume)));
     finding.advise(Step::Hint("start the gc-daemon that has --keep-volumes-for, if it does not run"));
-    finding.advise(Step::ChangeVolume(id_of(volume), Advice::Retain));
+    finding.advise(Step::ChangeVolume(id_of(volume), Advice::retain(volume)));
     advise_freeing(&mut finding, volume, &sharing(facts, volume), Advice::Unmark);
     finding
 }
@@ -155,7 +173,7 @@ fn add_problem(finding: &mut Finding, volume: &Volume<'_>, problem: &Problem) {
 
 fn new_finding(state: TrashState, volume: &Volume<'_>) -> Finding {
     let mut finding = Finding::new(Cause::Trash(state), vec![id_of(volume)]);
-    if let Some(claim) = volume.claim.filter(|_| !matches!(state, TrashState::Reserved)) {
+    if let Some(claim) = volume.claim {
         finding.note(Evidence::DataOf(id_of(volume), claim.to_string()));
     }
     finding
@@ -175,12 +193,13 @@ fn sharing(facts: &Facts, volume: &Volume<'_>) -> Sharing {
 /// A restore from a backup can create the claim in another namespace, so all are searched.
 fn waiting_claim<'a>(facts: &'a Facts, volume: &Volume<'_>) -> Option<&'a Value> {
     let claims = facts.list(CLAIMS, "").ok()?;
-    claims.iter().find(|claim| is_pending_claim(claim) && claim.text("spec.volumeName") == volume.name)
+    claims.iter().find(|claim| lacks_its_volume(claim) && claim.text("spec.volumeName") == volume.name)
 }
 
-fn is_pending_claim(object: &Value) -> bool {
+/// A claim that is created from the output of `kubectl get` counts as bound already, and so becomes Lost.
+fn lacks_its_volume(object: &Value) -> bool {
     ObjectId::of(object).is("", "PersistentVolumeClaim")
-        && object.text("status.phase") == "Pending"
+        && ["Pending", "Lost"].contains(&object.text("status.phase"))
         && !object.is_terminating()
 }
 

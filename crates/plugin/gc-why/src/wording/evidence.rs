@@ -28,7 +28,11 @@ pub(super) fn rows(view: &View, finding: &Finding, evidence: &Evidence) -> Vec<R
         Evidence::DataOf(volume, claim) => Reason.says(about(volume, format!("it has the data of the claim {claim}"))),
         Evidence::InTrash(volume, fate) => Reason.says(about(
             volume,
-            format!("the data is {}; gc-daemon frees it, and counts only the time in which it runs", fate.describe(view.now_s)),
+            format!("the data is {}; that needs gc-daemon, so it stays while that is down or uninstalled", fate.describe(view.now_s)),
+        )),
+        Evidence::RetainedForRestore(volume) => Reason.says(about(
+            volume,
+            "kubectl gc has set it to Retain; it stays, and costs money, until that claim is restored or you free it".into(),
         )),
         Evidence::ReleaseStopped(volume) => Reason.says(about(
             volume,

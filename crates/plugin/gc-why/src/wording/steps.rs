@@ -38,6 +38,12 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
 
         Step::ChangeVolume(volume, advice) => Fix.runs(advice.purpose(), Command::on_volumes(&[volume], advice)),
 
+        Step::Undo(uid) => Fix.runs("to bring the claim back, with its data", Command::new("gc undo -A").word(uid)),
+        Step::BindAgain(claim) => Fix.runs(
+            "and then, because the claim is Lost",
+            Command::on("annotate", claim).word("pv.kubernetes.io/bind-completed-"),
+        ),
+
         Step::Hint(text) => Fix.says(*text),
         Step::FindProgram => Fix.says("find the program that uses this finalizer, and look at its log"),
         Step::FindCopy => Fix.says("find out which copy serves this object; if it is the one that is down, repair it"),

@@ -66,7 +66,9 @@ impl RetentionController {
     fn observe_claim(&self, claim: &MetaRef<'_>, exists: bool) {
         let Some(volume) = field(claim, 0).as_str().filter(|name| !name.is_empty()) else { return };
         let key = (claim.namespace.to_owned(), claim.name.to_owned());
-        if exists && !claim.being_deleted && field(claim, 1) == "Pending" {
+        // A claim that is created from the output of `kubectl get` counts as bound already, and so becomes Lost.
+        let is_waiting = matches!(field(claim, 1).as_str(), Some("Pending" | "Lost"));
+        if exists && !claim.being_deleted && is_waiting {
             lock(&self.pending_claims).insert(key, volume.into());
         } else {
             lock(&self.pending_claims).remove(&key);

@@ -81,7 +81,9 @@ impl<'a> Assessor<'a> {
     fn kept_until(&self, cluster: &Cluster, assessment: &Assessment) -> BTreeMap<Uid, String> {
         let lost: BTreeSet<&Uid> = assessment.losses.iter().map(|loss| &loss.object).collect();
         let mut kept_until = BTreeMap::new();
-        for object in self.facts.get(&Question::Volumes).into_iter().flatten().flatten() {
+        // A selected volume is read alone, and the volumes of claims come from a list.
+        let objects = self.facts.values().flatten().flatten();
+        for object in objects.filter(|object| object["kind"] == "PersistentVolume") {
             let volume = Volume::new(object);
             let uid = Uid::new(volume.uid);
             // Without the finalizer, a deleted volume goes with its claim, and undo cannot find its disk.

@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use gc_client::ApiResource;
 use gc_core::Target;
-use gc_loss::volume::{self, Advice, Fate, Phase, Reclaim, Volume};
+use gc_loss::volume::{self, Advice, Fate, Phase, Volume};
 use gc_undo::disks::Storage;
 use gc_undo::{Record, uid_of};
+use gc_why::shell_word;
 use serde_json::Value;
 
 use super::{PatchError, patch_volume};
@@ -16,6 +17,7 @@ use crate::cluster::Cluster;
 use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
 use crate::output::failure::{Failure, Kind};
 use crate::output::report::Report;
+use crate::output::style::Style;
 
 /// The volume controller changes a volume when its claim goes, so a patch can meet a conflict.
 const ATTEMPTS_MAX: usize = 5;
@@ -92,15 +94,30 @@ impl<'a> RetainOffers<'a> {
     pub(crate) fn name_unneeded(&self, members: &[&Record], out: &mut Report<'_>) {
         let needed = Storage::among(members);
         let is_unneeded = |object: &&Value| !needed.as_ref().is_some_and(|storage| storage.has(object));
-        let names: Vec<&str> =
-            self.retained.values().filter(is_unneeded).map(|it| Volume::new(it).name).collect();
-        if !names.is_empty() {
+        let unneeded: Vec<Volume<'_>> = self.retained.values().filter(is_unneeded).map(Volume::new).collect();
+        for is_in_trash in [false, true] {
+            let volumes: Vec<&Volume<'_>> =
+                unneeded.iter().filter(|it| it.is_in_trash == is_in_trash).collect();
+            let Some(first) = volumes.first() else { continue };
+            let names: Vec<&str> = volumes.iter().map(|volume| volume.name).collect();
             let text = "This command has retained volumes that it does not restore. They stay, and cost money. Once \
                         their claims are gone, this destroys them with their data:";
-            out.advise(
-                text,
-                &(Advice::FreeReleased(Reclaim::Delete).command(&names) + &out.style.cluster_flags),
-            );
+            out.advise(text, &(Advice::free(first).command(&names) + &out.style.cluster_flags));
+        }
+    }
+
+    /// Names the volumes that this command has retained for other claims than those of the files. A restore puts a
+    /// policy back only for the very claim that was deleted, which a manifest does not identify.
+    pub(crate) fn name_still_retained(&self, saved_uids: &BTreeSet<String>, out: &mut Report<'_>) {
+        let is_saved = |volume: &Volume<'_>| volume.claim_uid().is_some_and(|uid| saved_uids.contains(uid));
+        let volumes = self.retained.values().map(Volume::new).filter(|volume| !is_saved(volume));
+        let names: Vec<String> = volumes.map(|volume| shell_word(volume.name)).collect();
+        if !names.is_empty() {
+            let Style { program, cluster_flags: flags, .. } = out.style;
+            let text = "The retained volumes keep the policy Retain. Once they are bound, this puts their policy back:";
+            let command =
+                format!("kubectl get pv {} -o yaml{flags} | {program} restore -f -{flags}", names.join(" "));
+            out.advise(text, &command);
         }
     }
 }

@@ -9,7 +9,7 @@ trashed_claim() { kept_claim "$@"; k delete pvc data; in_trash "$1"; }
 is_back() { soon has pvc/data .status.phase Bound; is pvc/data .spec.volumeName "$(volume "$1")"; kept_disk "$1"; }
 
 # Runs the command that the last output has in the line after these words.
-follow() { eval "$(grep -A 2 -F -- "$1" output | grep -o 'kubectl patch .*' | head -n 1)"; }
+follow() { eval "$(grep -A 2 -F -- "$1" output | grep -o 'kubectl .*' | head -n 1)"; }
 
 # Creates a second volume for the disk $1, with a claim, as one does to move a disk.
 second_volume() {
@@ -87,7 +87,7 @@ deleted_first() {
     in_trash old
     gc 2 why "$(pv old)"; said "kept until"
     ! grep -F 'gc release' output || fail "the advice would leave the disk behind"
-    gc '[02]' undo pvc/data --yes
+    eval "gc '[02]' $(grep -o 'kubectl gc undo .*' output | head -n 1 | cut -d ' ' -f 3-) --yes"
     is_back old; is "$(pv old)" .metadata.deletionTimestamp ''; soon has_policy old Delete
 }
 
@@ -112,6 +112,38 @@ backup() {
     gc 2 why pvc/data; said "its volume is in the trash"
     follow "to give the claim this volume"
     is_back old
+}
+
+lost_claim() {
+    begin; kept_claim old
+    gc '[02]' preview delete "$(pv old)"; said "kept until"
+    k get pvc/data -o yaml > claim.yaml
+    k delete pvc data; in_trash old
+    k create -f claim.yaml
+    soon has pvc/data .status.phase Lost; soon has_event "$(volume old)" VolumeInTrash
+    gc 2 why pvc/data
+    follow "to give the claim this volume"; follow "because the claim is Lost"
+    is_back old
+}
+
+manifest() {
+    begin; trashed_claim old
+    jq -n '{apiVersion: "v1", kind: "PersistentVolumeClaim", metadata: {name: "data"},
+        spec: {accessModes: ["ReadWriteOnce"], resources: {requests: {storage: "1Gi"}}}}' > claim.json
+    gc 0 restore -f claim.json --yes; said "this puts their policy back"
+    is_back old
+    k get "$(pv old)" -o yaml > volume.yaml
+    gc 0 restore -f volume.yaml --yes
+    has_policy old Delete
+}
+
+not_restored() {
+    begin; trashed_claim old
+    k patch "$(pv old)" -p "spec: {persistentVolumeReclaimPolicy: Retain}
+metadata: {annotations: {kubectl-gc/reclaim-policy: 'Delete,$(volume old | cut -c 5-)'}}"
+    gc 0 why "$(pv old)"; said "Kept for a restore"
+    follow "to destroy the disk"
+    destroyed old
 }
 
 made_again() {
