@@ -105,10 +105,12 @@ fn x1_why_frees_only_disks_that_nothing_needs() {
 
         In the trash: persistentvolume/awaited
           Reason     it has the data of the claim shop/data
-                     the claim shop/restored names it, and stays pending; the volume is not freed while that claim waits
+                     the claim shop/restored names it, and cannot get it; the volume is not freed while that claim waits
           Destroys   if you free it: the disk and its data
           Fix        to give the claim this volume, with its data:
                        kubectl patch pv awaited --type=json -p '[{"op":"test","path":"/status/phase","value":"Available"},{"op":"remove","path":"/metadata/annotations/gc-daemon~1trash-record"},{"op":"add","path":"/spec/claimRef","value":{"name":"restored","namespace":"shop"}}]' --kubeconfig=KUBECONFIG
+                     and then, because the claim is Lost:
+                       kubectl annotate persistentvolumeclaim/restored -n shop pv.kubernetes.io/bind-completed- --kubeconfig=KUBECONFIG
                      to keep the disk for good:
                        kubectl patch pv awaited -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
                      to destroy the disk and its data now:
@@ -118,9 +120,11 @@ fn x1_why_frees_only_disks_that_nothing_needs() {
 
         In the trash: persistentvolume/first
           Reason     it has the data of the claim shop/data
-                     the data is kept until 2100-01-01T00:00:00Z, and then destroyed; gc-daemon frees it, and counts only the time in which it runs
+                     the data is kept until 2100-01-01T00:00:00Z, and then destroyed; that needs gc-daemon, so it stays while that is down or uninstalled
           Destroys   if you free it: the disk and its data
-          Fix        to keep the disk for good:
+          Fix        to bring the claim back, with its data:
+                       kubectl gc undo 6f9b6dae-6f4c-47a8-aac2-ce17a5794a3b -n shop --kubeconfig=KUBECONFIG
+                     to keep the disk for good:
                        kubectl patch pv first -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
                      to destroy the disk and its data now:
                        kubectl patch pv first --type=json -p '[{"op":"test","path":"/status/phase","value":"Available"},{"op":"remove","path":"/metadata/annotations/gc-daemon~1trash-record"},{"op":"remove","path":"/metadata/labels/gc-daemon~1trash"},{"op":"add","path":"/spec/claimRef/uid","value":"freed"}]' --kubeconfig=KUBECONFIG
@@ -129,7 +133,7 @@ fn x1_why_frees_only_disks_that_nothing_needs() {
 
         In the trash: persistentvolume/moved
           Reason   it has the data of the claim shop/data
-                   it is not freed while persistentvolume/disk-other names the same disk
+                   it is not freed while persistentvolume/disk-other names the same disk; to be rid of only this object, retain it and then delete it
           Fix      to keep the disk for good:
                      kubectl patch pv moved -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
 
@@ -137,9 +141,11 @@ fn x1_why_frees_only_disks_that_nothing_needs() {
 
         In the trash: persistentvolume/second
           Reason     it has the data of the claim shop/data
-                     the data is kept until 2100-01-01T00:00:00Z, and then destroyed; gc-daemon frees it, and counts only the time in which it runs
+                     the data is kept until 2100-01-01T00:00:00Z, and then destroyed; that needs gc-daemon, so it stays while that is down or uninstalled
           Destroys   if you free it: the disk and its data
-          Fix        to keep the disk for good:
+          Fix        to bring the claim back, with its data:
+                       kubectl gc undo 7ef1fd0e-d154-4fcd-9f84-10633ef306ac -n shop --kubeconfig=KUBECONFIG
+                     to keep the disk for good:
                        kubectl patch pv second -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
                      to destroy the disk and its data now:
                        kubectl patch pv second --type=json -p '[{"op":"test","path":"/status/phase","value":"Available"},{"op":"remove","path":"/metadata/annotations/gc-daemon~1trash-record"},{"op":"remove","path":"/metadata/labels/gc-daemon~1trash"},{"op":"add","path":"/spec/claimRef/uid","value":"freed"}]' --kubeconfig=KUBECONFIG

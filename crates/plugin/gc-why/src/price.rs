@@ -3,12 +3,13 @@
 //! The price of a step comes from its [`Effect`], and the rules note what the work of a controller costs. When they are
 //! done, [`add`] turns both into evidence.
 
+use gc_loss::volume::Volume;
 use serde_json::Value;
 
 use crate::diagnosis::{Diagnosis, Verdict, View};
 use crate::effect::Effect;
 use crate::facts::{Answer, CLAIMS, Deletion, Facts, Loss, Losses, Question};
-use crate::finding::{Cause, Destruction, Evidence, Finding, Price, Scope, with_waiting};
+use crate::finding::{Cause, Destruction, Evidence, Finding, Price, Scope, When, with_waiting};
 use crate::object::ObjectId;
 use crate::rights;
 
@@ -21,7 +22,16 @@ pub(crate) fn add(facts: &Facts, mut diagnosis: Diagnosis, object: Option<&Value
             finding.steps.iter().filter_map(|it| Effect::of(facts, finding, it).price()).collect();
         finding.prices.extend(prices);
     }
+    // The answer about a volume in the trash names its data. The usual command that keeps data would remove the object.
+    let is_in_trash = object.is_some_and(|object| Volume::new(object).is_in_trash);
+    if is_in_trash {
+        diagnosis
+            .causes
+            .iter_mut()
+            .for_each(|cause| cause.prices.retain(|price| price.when == When::VolumeFreed));
+    }
     let pending = match (&diagnosis.verdict, object) {
+        _ if is_in_trash => None,
         (Verdict::Everything { count: 1.. }, _) => Some(Deletion::Terminating),
         (Verdict::Terminating { .. } | Verdict::Living { should_be_deleted: true, .. }, Some(object)) => {
             let prices = diagnosis.causes.iter().flat_map(|cause| &cause.prices);

@@ -103,8 +103,8 @@ pub(crate) enum Step {
 
     // Deciding about a volume that the trash concerns.
     ChangeVolume(ObjectId, Advice),
-    /// Take back the deletion of the claim with this UID.
-    Undo(String),
+    /// Take back the deletion of this claim.
+    Undo(ObjectId),
     /// Let the volume controller bind this claim, which is Lost.
     BindAgain(ObjectId),
 

@@ -68,17 +68,15 @@ fn explain(facts: &Facts, object: &Value) -> Option<Finding> {
     if volume.is_in_trash {
         return Some(in_trash(facts, &volume, waiting_claim(facts, &volume)));
     }
-    if !volume.mark().stops_release() || volume.phase == Phase::Released {
+    if !volume.mark().stops_release() || volume.phase == Phase::Released || volume.claim.is_none() {
         return None;
     }
-    let claim = volume.claim?;
-    let Some(uid) = claim.uid else {
+    let Some(claim) = claim_of(&volume) else {
         let mut finding = new_finding(TrashState::Reserved, &volume);
         add_problem(&mut finding, &volume, &Problem::NeverRestored);
         return Some(finding);
     };
-    let id = ObjectId::new("v1", "PersistentVolumeClaim", claim.namespace, claim.name, uid);
-    (facts.read(&id) == Err(Missing::Absent)).then(|| unreleased(facts, &volume))
+    (facts.read(&claim) == Err(Missing::Absent)).then(|| unreleased(facts, &volume))
 }
 
 fn of_waiting_claim(facts: &Facts, claim: &Value) -> Option<Finding> {
@@ -113,7 +111,7 @@ fn in_trash(facts: &Facts, volume: &Volume<'_>, waiting_claim: Option<&Value>) -
     if obstacle.is_none() {
         if waiting.is_none() {
             finding.note(Evidence::InTrash(id_of(volume), fate));
-            finding.steps.extend(volume.claim_uid().map(|uid| Step::Undo(uid.into())));
+            finding.steps.extend(claim_of(volume).map(Step::Undo));
         }
         finding.advise(Step::ChangeVolume(id_of(volume), Advice::retain(volume)));
         advise_freeing(&mut finding, volume, &sharing, Advice::free(volume));
@@ -201,6 +199,12 @@ fn lacks_its_volume(object: &Value) -> bool {
     ObjectId::of(object).is("", "PersistentVolumeClaim")
         && ["Pending", "Lost"].contains(&object.text("status.phase"))
         && !object.is_terminating()
+}
+
+/// The claim to which the volume is, or was, bound.
+fn claim_of(volume: &Volume<'_>) -> Option<ObjectId> {
+    let claim = volume.claim?;
+    Some(ObjectId::new("v1", "PersistentVolumeClaim", claim.namespace, claim.name, claim.uid?))
 }
 
 fn id_of(volume: &Volume<'_>) -> ObjectId {

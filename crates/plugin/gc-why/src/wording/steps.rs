@@ -38,7 +38,7 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
 
         Step::ChangeVolume(volume, advice) => Fix.runs(advice.purpose(), Command::on_volumes(&[volume], advice)),
 
-        Step::Undo(uid) => Fix.runs("to bring the claim back, with its data", Command::new("gc undo -A").word(uid)),
+        Step::Undo(claim) => Fix.runs("to bring the claim back, with its data", Command::new("gc undo").word(&claim.uid).namespace(&claim.namespace)),
         Step::BindAgain(claim) => Fix.runs(
             "and then, because the claim is Lost",
             Command::on("annotate", claim).word("pv.kubernetes.io/bind-completed-"),
