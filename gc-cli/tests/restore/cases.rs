@@ -417,6 +417,9 @@ fn claims_take_only_their_own_retained_volumes() {
         >   Warning: persistentvolume/destroyed: the reclaim policy destroys the data when the claim is deleted
         >
         > Created 5 objects.
+        >
+        > The retained volumes keep the policy Retain. Once they are bound, this puts their policy back:
+        >   kubectl get pv doomed -o yaml --kubeconfig=KUBECONFIG | kubectl gc restore -f - --kubeconfig=KUBECONFIG
         > exit status 2
         get persistentvolumes taken /spec/claimRef
         > {"name":"b","namespace":"other","uid":"other"}
