@@ -357,7 +357,7 @@ fn o3_dependents_are_searched_before_the_finalizer_is_removed() {
         later 100
         orphan o
         > read ns/o -> o v5; search ->  widgets.example.com: 500
-        > = will be tried again in 12500 ms: ConfigMap.v1 ns/o (o) stays: it may have dependents in widgets.example.com, which cannot be listed: 500
+        > = will be tried again in 1000 ms: ConfigMap.v1 ns/o (o) stays: it may have dependents in widgets.example.com, which cannot be listed: 500
         listed w
         orphan o
         > read ns/o -> o v5; search -> Widget.example.com/v1 ns/late (l); read widgets.example.com ns/late -> l v1

@@ -5,7 +5,6 @@
 //! earlier events of the same kind.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)] // A test fails by panicking.
 
-mod operators;
 mod process;
 mod world;
 

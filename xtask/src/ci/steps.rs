@@ -176,14 +176,6 @@ fn with_servers() -> Vec<Step> {
 /// Slow checks that a release must pass, but not every change.
 fn extra() -> Vec<Step> {
     let steps = [
-        // This compares times, so nothing may run beside it.
-        Step::new("operators", &[&format!("cargo xtask differential --operators {OPTIMIZED}")])
-            .needs(&["optimized"]),
-        // The gate plays the same seeds each time. A failure prints its seed.
-        Step::new(
-            "new-seeds",
-            &["cargo xtask simulate --from $((10000 + RANDOM * 32768 + RANDOM)) --seeds 50000"],
-        ),
         Step::new("assumptions", &["cargo xtask assumptions"]),
         Step::new("providers", &[&format!("{PROGRAMS} .ci/test-providers")]).needs(&["programs"]),
         // With the oldest client-go and Go language that gctest supports.

@@ -203,7 +203,7 @@ impl Effect {
             Step::ConfirmHeld(_, price) | Step::ConfirmClaims(_, price) => {
                 Destroys(Vec::new(), price.clone())
             }
-            Step::InstallOrDelete(object) | Step::DeleteChanging(object, _) => {
+            Step::InstallOrDelete(object) => {
                 Destroys(delete(object), Price::deleting(When::ObjectDeleted, vec![object.clone()]))
             }
             Step::CorrectReference { object, .. } => {

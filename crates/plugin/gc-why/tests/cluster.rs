@@ -40,8 +40,6 @@ pub struct Cluster {
     pub log: Vec<String>,
     /// The resources for which every request fails with 403.
     pub forbidden: Vec<&'static str>,
-    /// Whether the garbage collector should delete the object that is asked about.
-    pub is_garbage: bool,
 }
 
 impl Cluster {
@@ -170,11 +168,7 @@ impl Cluster {
                 holders.groups = vec![Group::new(reason, vec![id.clone()], Vec::new())];
                 Answer::Holders(holders)
             }
-            Question::Owners(_) => {
-                let mut owners = Owners::default();
-                owners.is_garbage = self.is_garbage;
-                Answer::Owners(owners)
-            }
+            Question::Owners(_) => Answer::Owners(Owners::default()),
             _ => Answer::Dependents(Vec::new()),
         }
     }

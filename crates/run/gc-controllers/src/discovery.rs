@@ -14,6 +14,10 @@ use serde_json::Value;
 
 use crate::context::Context;
 
+/// The minimum pause before a discovery that the event loop requests, as a multiple of the previous discovery's
+/// duration. This limits the load on the server when hundreds of CustomResourceDefinitions change at once.
+const PAUSE_PER_DISCOVERY: u32 = 4;
+
 /// A request from the event loop to the discovery thread.
 #[derive(Debug)]
 pub(crate) enum Question {
@@ -34,7 +38,7 @@ pub(crate) fn run(context: &Context, questions: &Receiver<Question>, answers: &S
     loop {
         let began = Instant::now();
         let answer = discover(client);
-        let next_allowed_at = Instant::now() + Schedule::pause_after(began.elapsed());
+        let next_allowed_at = Instant::now() + began.elapsed().saturating_mul(PAUSE_PER_DISCOVERY);
         let outcome = DiscoveryResult::of(answer.as_ref());
         let was_failing = std::mem::replace(&mut is_failing, answer.is_err());
         match answer {

@@ -27,9 +27,6 @@ const ROUNDS_BEFORE_SEARCH_MAX: u32 = 5;
 /// The maximum number of rounds that release dependents after a complete search. Without a limit, anybody who keeps
 /// adding references could block the deletion of a cluster-scoped owner.
 const LATE_ROUNDS_MAX: u32 = 3;
-/// How many complete searches may find dependents. The first has shown all that are older than the deletion. If a
-/// later one finds more, an operator puts references back, and would do so after each further release.
-const FINDING_SEARCHES_MAX: u32 = 1;
 
 /// The next step of an [`OrphanAttempt`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -63,8 +60,6 @@ pub struct OrphanAttempt {
     /// The value of `rounds` at the first complete search. A search is complete if every list succeeded, all dependents
     /// fit into the result, and none of them is malformed.
     complete_round: Option<u32>,
-    /// The number of complete searches that have found dependents.
-    finding_searches: u32,
     /// Dependents of this round that wait for their release.
     to_release: std::vec::IntoIter<Uid>,
     /// Dependents that are being released or were released, with their resourceVersion in the graph before the release.
@@ -245,9 +240,8 @@ impl OrphanAttempt {
             return Some(forget(Why::BeingDeleted).into());
         }
         let is_complete = malformed.is_none() && failed.is_none() && !has_more;
-        dependents.retain(|dependent| !state.is_impossible(dependent));
-        self.finding_searches += u32::from(is_complete && !dependents.is_empty());
         if !self.ignores_new_dependents() {
+            dependents.retain(|dependent| !state.is_impossible(dependent));
             if is_complete {
                 self.complete_round.get_or_insert(self.rounds);
             }
@@ -274,11 +268,10 @@ impl OrphanAttempt {
         wait.map(|wait| stays(owner, wait))
     }
 
-    /// Whether the owner no longer waits for new dependents, because they keep appearing after the first complete
-    /// search.
+    /// Whether the owner no longer waits for new dependents, because `LATE_ROUNDS_MAX` rounds have passed since the
+    /// first complete search.
     fn ignores_new_dependents(&self) -> bool {
-        FINDING_SEARCHES_MAX < self.finding_searches
-            || self.complete_round.is_some_and(|round| round + LATE_ROUNDS_MAX <= self.rounds)
+        self.complete_round.is_some_and(|round| round + LATE_ROUNDS_MAX <= self.rounds)
     }
 
     /// Starts another round of releases. Returns a retry if `ROUNDS_MAX` is exceeded.

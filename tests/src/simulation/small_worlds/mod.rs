@@ -55,7 +55,7 @@
 //! `bounds.rs` has the expected counts of worlds, states and steps. These commands fail if a count changes:
 //!
 //! - `cargo test` tries 24,942 states.
-//! - `cargo xtask simulate --small-worlds` tries 2,883,070 more, in less than a minute.
+//! - `cargo xtask simulate --small-worlds` tries 1,716,886 more, in less than a minute.
 //! - `cargo xtask simulate --small-worlds all` tries 73,722,972 more and takes about a quarter of an hour.
 //!
 //! The real graph, the real attempts and the simulated API server compute what each component does in a given state.

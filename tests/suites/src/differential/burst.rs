@@ -77,8 +77,8 @@ impl Burst {
 
     /// Whether a step can follow without making the result depend on timing.
     pub fn allows(&self, step: &Step) -> bool {
-        // Reject references to an owner that is in foreground deletion. Whether such a dependent is deleted depends
-        // on whether another one goes after it has appeared. The cases in `operators` cover it.
+        // Reject references to an owner that is in foreground deletion. gc-daemon and kube-controller-manager differ
+        // here on purpose, see the script "level" in `intended`.
         if let Step::Create { owners, .. } | Step::Own { owners, .. } = step
             && owners.iter().filter_map(|reference| self.owner(reference)).any(Object::is_waiting)
         {

@@ -26,8 +26,6 @@
 //!
 //! A run with [`MANY`] or more histories fails if one of the situations in [`Feature`] has not occurred.
 //!
-//! The objects of these histories are passive. [`operators`] has the cases in which an operator reacts.
-//!
 //! # What is left out
 //!
 //! Some results depend on timing, with either collector. Histories avoid these situations. [`burst`] explains each rule
@@ -56,7 +54,6 @@ mod evidence;
 mod generate;
 mod intended;
 mod model;
-mod operators;
 mod pair;
 mod parse;
 mod previews;
@@ -97,17 +94,6 @@ const SETTLE_TIMES: SettleTimes = SettleTimes {
 /// objects that wait for the kind have built up a long back-off by then.
 const SETTLE_TIMES_WITH_DEFINITIONS: SettleTimes =
     SettleTimes { stale: Duration::from_secs(100), deadline: Duration::from_secs(150), ..SETTLE_TIMES };
-/// Like the rig's default policy, but it also records the other writes.
-const AUDIT_POLICY: &str = r#"{
-    "apiVersion": "audit.k8s.io/v1",
-    "kind": "Policy",
-    "omitStages": ["RequestReceived"],
-    "rules": [
-        { "level": "Request", "verbs": ["delete", "deletecollection"] },
-        { "level": "Metadata", "verbs": ["create", "update", "patch"], "users": ["system:serviceaccount:kube-system:gc-daemon"] },
-        { "level": "None" }
-    ]
-}"#;
 
 /// Runs the scripts and the histories. Returns whether all passed.
 pub fn run(flags: &flags::Differential) -> Result<bool> {
@@ -121,9 +107,7 @@ pub fn run(flags: &flags::Differential) -> Result<bool> {
         println!("{}", pair.logs());
     }
     outcome?;
-    if !flags.operators {
-        println!("{}", counts.features());
-    }
+    println!("{}", counts.features());
     if let Some(dry_run) = checks.dry_run {
         println!("dry runs: {} deletions compared", dry_run.compared);
     }
@@ -145,8 +129,7 @@ fn start(flags: &flags::Differential, run_dir: &RunDir) -> Result<(Pair, Option<
     let mut start_side = |name, collector| {
         // No controller would remove the protection finalizer of claims.
         let apiserver_flags = vec!["--disable-admission-plugins=StorageObjectInUseProtection".into()];
-        let extras = Extras { apiserver_flags, audit_policy: Some(AUDIT_POLICY), ..Extras::default() };
-        let rig = Rig::start_with(binaries()?, extras)?;
+        let rig = Rig::start_with(binaries()?, Extras { apiserver_flags, ..Extras::default() })?;
         let dir = run_dir.subdirectory(name)?;
         let mut kubeconfig = rig.daemon_kubeconfig();
         if flags.dry_runs && dry_run.is_none() {
@@ -190,9 +173,6 @@ fn compare(
     checks: &mut Checks,
     counts: &mut Counts,
 ) -> Result<()> {
-    if flags.operators {
-        return operators::run(pair, &mut counts.tally);
-    }
     let start = Instant::now();
     if flags.collector == CollectorKind::Daemon {
         counts.tally.failed += intended::run(pair)?;

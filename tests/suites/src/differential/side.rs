@@ -19,10 +19,8 @@ use crate::support::collector::{Collector, Launcher, Supervisor};
 use crate::support::failure::{Doing, Failure, Result};
 use crate::support::json::ValueExt;
 use crate::support::kinds;
-use crate::support::kubeconfig;
 use crate::support::poll::{Poll, eventually};
-use crate::support::proxy::Proxy;
-use crate::support::rig::{Audit, Rig};
+use crate::support::rig::Rig;
 
 /// How long a collector may take to notice that a CRD was created or deleted. kube-controller-manager runs discovery
 /// every 30 s, and then lists the new resources.
@@ -75,22 +73,6 @@ impl Side {
     /// A client with the permissions of an administrator.
     pub fn api(&self) -> &Api {
         self.rig.api()
-    }
-
-    /// Replaces the collector by one that reaches the server through the returned proxy.
-    pub fn restart_behind_proxy(&mut self) -> Result<Proxy> {
-        let proxy = Proxy::start(self.rig.address(), 0)?;
-        let kubeconfig = self.rig.dir().join("proxied.kubeconfig");
-        kubeconfig::redirect(&self.rig.daemon_kubeconfig(), &kubeconfig, proxy.address)?;
-        self.supervisor.kill();
-        self.supervisor.launcher.kubeconfig = kubeconfig;
-        self.supervisor.start()?;
-        Ok(proxy)
-    }
-
-    /// The collector's writes so far.
-    pub fn audit(&self) -> Result<Audit> {
-        Audit::read(&self.rig.audit_log(), 0)
     }
 
     /// The location of the server's logs, followed by the last lines of the collector's log.

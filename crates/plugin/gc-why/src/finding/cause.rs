@@ -46,8 +46,6 @@ pub(crate) enum Cause {
     UpdateRefused,
     /// The API server has refused gc-daemon's DELETE.
     DeleteRefused,
-    /// They change before each DELETE of gc-daemon arrives.
-    DeleteConflicts,
     /// The rules of a webhook whose Service is down match them.
     WebhookDown {
         operation: Operation,

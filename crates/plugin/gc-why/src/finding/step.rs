@@ -1,6 +1,5 @@
 //! The kinds of steps that an answer advises.
 
-use gc_core::Propagation;
 use gc_loss::volume::Advice;
 use serde_json::Value;
 
@@ -136,8 +135,6 @@ pub(crate) enum Step {
     Obey,
     /// gc-daemon repeats a refused DELETE.
     AwaitRetry,
-    /// Deletes garbage without the precondition that gc-daemon's DELETE fails.
-    DeleteChanging(ObjectId, Propagation),
     /// `is_own` is false if the controller's request for another object is refused.
     Exempt {
         configuration: ObjectId,

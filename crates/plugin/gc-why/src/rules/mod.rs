@@ -104,7 +104,6 @@ pub(crate) static RULES: &[Rule] = &[
     Rule::Obstacle(protection::by_volume),
     Rule::Obstacle(admission::refused_delete),
     Rule::Obstacle(refused::for_daemon),
-    Rule::Obstacle(refused::after_conflicts),
     Rule::Living(hold::of_lost_owners),
     Rule::Living(reclaim::undeleted_disk),
     Rule::Living(trash::living),

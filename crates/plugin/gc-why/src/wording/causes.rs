@@ -52,7 +52,6 @@ pub(super) fn title(view: &View, cause: &Cause, objects: &str) -> String {
             )
         }
         Cause::DeleteRefused => format!("The API server has refused to let gc-daemon delete {objects}"),
-        Cause::DeleteConflicts => format!("Changing too often for gc-daemon to delete: {objects}"),
         Cause::UpdateRefused => {
             format!("No finalizer can be removed from {objects}, because every change is refused")
         }
@@ -121,7 +120,6 @@ pub(super) fn name(cause: &Cause) -> &'static str {
         | Cause::UpdateRefused
         | Cause::WebhookDown { operation: Operation::Update, .. } => "UpdateRefused",
         Cause::DeleteRefused | Cause::WebhookDown { operation: Operation::Delete, .. } => "DeleteRefused",
-        Cause::DeleteConflicts => "DeleteConflicts",
         Cause::Budget(_) => "DisruptionBudget",
         Cause::NotEvicted(_) => "NotEvicted",
         Cause::Task(..) => "Hook",

@@ -1,6 +1,5 @@
 //! The sentence and the command for each step.
 
-use gc_core::Propagation;
 use serde_json::json;
 
 use super::command::{Command, shell_word};
@@ -175,7 +174,6 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
         Step::RemoveRefusal => Fix.says("remove the refusal above, and ask again if the object stays"),
         Step::Obey => Fix.says("do what the refusal asks for"),
         Step::AwaitRetry => Fix.says("once the deletion is allowed, wait: gc-daemon tries again, usually within 17 minutes"),
-        Step::DeleteChanging(object, policy) => on("delete it yourself; kubectl does not mind the changes", delete_with(*policy), object),
         Step::Exempt { configuration, is_own: true } => on(
             "keep the webhook from checking this object, for example with an objectSelector, until the object is gone",
             "edit",
@@ -397,14 +395,6 @@ fn decide(words: &'static str, HoldName { key, lease: (namespace, name) }: &Hold
     flags.fold(Command::new(words).word(key), |command, (flag, it)| {
         command.word(&format!("--daemon-{flag}={it}"))
     })
-}
-
-fn delete_with(policy: Propagation) -> &'static str {
-    match policy {
-        Propagation::Background => "delete",
-        Propagation::Foreground => "delete --cascade=foreground",
-        Propagation::Orphan => "delete --cascade=orphan",
-    }
 }
 
 fn resort(resort: Resort) -> &'static str {

@@ -5,7 +5,6 @@
 //!                 └▶ orphan ─▶ release ─────┘
 //! ```
 
-mod advice;
 mod delete;
 mod orphan;
 mod owner_reads;
