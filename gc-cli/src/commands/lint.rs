@@ -112,7 +112,7 @@ fn object_words(cluster: &Cluster, words: &[OsString], flags: &SelectorFlags) ->
 /// has failed, and "no mistakes" would hide that.
 fn read_manifests(flags: &SelectorFlags, out: &mut Report<'_>) -> Result<Vec<Manifest>, Failure> {
     let labels = selector::manifest_filter(flags, out)?;
-    let mut manifests = manifests::read(flags)?;
+    let mut manifests = manifests::read(flags, out)?;
     if manifests.is_empty() {
         return Err(Failure::new("the input has no objects, so nothing was checked"));
     }

@@ -16,11 +16,14 @@ use serde_json::Value;
 
 use crate::args::SelectorFlags;
 use crate::output::failure::Failure;
+use crate::output::report::Report;
 
 /// The size limit for one file, for the standard input, and for the output of `kubectl kustomize`.
 const BYTES_MAX: u64 = 128 << 20;
 /// The same for saved objects. It is far above the size of a cluster's storage, so every saved file can be restored.
 const SAVED_BYTES_MAX: u64 = 32 << 30;
+/// This much of a file is read to see what it is.
+const START_BYTES_MAX: u64 = 16 << 10;
 /// The files of a directory that are manifests.
 const EXTENSIONS: [&str; 3] = ["json", "yaml", "yml"];
 
@@ -72,7 +75,7 @@ enum InputError {
 }
 
 /// Reads all objects of `-f` or `-k`, in the order in which kubectl reads them. Lists are replaced with their items.
-pub(crate) fn read(flags: &SelectorFlags) -> Result<Vec<Manifest>, Failure> {
+pub(crate) fn read(flags: &SelectorFlags, out: &mut Report<'_>) -> Result<Vec<Manifest>, Failure> {
     let arguments: Vec<&OsStr> = flags.filename.iter().flat_map(|it| split_at_commas(it)).collect();
     if let Some(directory) = flags.kustomize.as_ref().filter(|it| !it.is_empty()) {
         if !arguments.is_empty() || flags.recursive {
@@ -81,13 +84,25 @@ pub(crate) fn read(flags: &SelectorFlags) -> Result<Vec<Manifest>, Failure> {
         let source = directory.display().to_string();
         return manifests_in(&source, kustomize(directory));
     }
-    read_files(&arguments, flags.recursive, BYTES_MAX)
+    let mut files = find_files(&arguments, flags.recursive)?;
+    // A saved file also has bystanders, such as the other claims of a namespace.
+    let is_skipped = |file: &mut PathBuf| !arguments.contains(&file.as_os_str()) && is_saved_file(file);
+    let skipped: Vec<String> =
+        files.extract_if(.., is_skipped).map(|file| file.display().to_string()).collect();
+    if !skipped.is_empty() {
+        out.warn(format!(
+            "skipped what {} has saved: {}; move such files away from your manifests, because kubectl reads them",
+            out.style.program,
+            out.style.list(&skipped)
+        ));
+    }
+    read_files(&files, BYTES_MAX)
 }
 
 /// Like [`read`], for the files of `kubectl gc restore`.
 pub(crate) fn read_saved(files: &[OsString], is_recursive: bool) -> Result<Vec<Manifest>, Failure> {
     let arguments: Vec<&OsStr> = files.iter().flat_map(|it| split_at_commas(it)).collect();
-    read_files(&arguments, is_recursive, SAVED_BYTES_MAX)
+    read_files(&find_files(&arguments, is_recursive)?, SAVED_BYTES_MAX)
 }
 
 /// The objects in a text that comes from `source`. `prepare` changes each document before a list is taken apart.
@@ -97,30 +112,62 @@ pub(crate) fn read_text(source: &str, text: &str, prepare: fn(&mut Value)) -> Re
     Ok(objects.into_iter().map(|object| Manifest { source: source.to_owned(), object }).collect())
 }
 
-fn read_files(arguments: &[&OsStr], is_recursive: bool, bytes_max: u64) -> Result<Vec<Manifest>, Failure> {
+/// The files that the arguments of `-f` stand for. The standard input stays `-`.
+fn find_files(arguments: &[&OsStr], is_recursive: bool) -> Result<Vec<PathBuf>, Failure> {
     if 1 < arguments.iter().filter(|it| **it == "-").count() {
         return Err(Failure::new("the standard input (-) can be read only once"));
     }
-    let (mut manifests, mut has_input) = (Vec::new(), false);
+    let mut files = Vec::new();
     for argument in arguments {
         if *argument == "-" {
-            manifests.extend(manifests_in("-", read_limited(io::stdin().lock(), Path::new("-"), bytes_max))?);
-            has_input = true;
-            continue;
-        }
-        for file in files_of(argument, is_recursive)? {
-            manifests.extend(manifests_in(&file.display().to_string(), read_file(&file, bytes_max))?);
-            has_input = true;
+            files.push(argument.into());
+        } else {
+            files.extend(files_of(argument, is_recursive)?);
         }
     }
-    if let Some(directory) = arguments.first().filter(|_| !has_input) {
+    if let Some(directory) = arguments.first().filter(|_| files.is_empty()) {
         let advice = if is_recursive { "" } else { "; to read its subdirectories, add -R" };
         return Err(error(
             &directory.display().to_string(),
             &format!("it has no .json, .yaml or .yml file{advice}"),
         ));
     }
+    Ok(files)
+}
+
+fn read_files(files: &[PathBuf], bytes_max: u64) -> Result<Vec<Manifest>, Failure> {
+    let mut manifests = Vec::new();
+    for file in files {
+        let bytes = if file.as_os_str() == "-" {
+            read_limited(io::stdin().lock(), file, bytes_max)
+        } else {
+            read_file(file, bytes_max)
+        };
+        manifests.extend(manifests_in(&file.display().to_string(), bytes)?);
+    }
     Ok(manifests)
+}
+
+/// Whether a file looks like a manifest, and is not one that the plugin has saved.
+pub(crate) fn is_users_manifest(path: &Path) -> bool {
+    has_extension(path)
+        && read_start(path)
+            .is_some_and(|start| start.contains("apiVersion") && file::version(&start).is_none())
+}
+
+fn is_saved_file(path: &Path) -> bool {
+    read_start(path).is_some_and(|start| file::version(&start).is_some())
+}
+
+fn read_start(path: &Path) -> Option<String> {
+    // A pipe can be read only once.
+    if !path.is_file() {
+        return None;
+    }
+    let mut bytes = Vec::new();
+    File::open(path).ok()?.take(START_BYTES_MAX).read_to_end(&mut bytes).ok()?;
+    let (text, _, _) = encoding_rs::UTF_8.decode(&bytes);
+    Some(text.into_owned())
 }
 
 /// Whether the name of a file says that it is a manifest.

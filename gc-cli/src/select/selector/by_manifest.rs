@@ -27,7 +27,7 @@ pub(super) fn targets_in_manifests(
 ) -> Result<(Vec<Target>, BTreeSet<String>), Failure> {
     let labels = manifest_filter(flags, out)?;
     let (mut targets, mut kept) = (Vec::new(), BTreeSet::new());
-    for manifest in manifests::read(flags)?.iter().filter(|it| labels.matches(&it.object)) {
+    for manifest in manifests::read(flags, out)?.iter().filter(|it| labels.matches(&it.object)) {
         match target_of(cluster, manifest, |resource| namespace_of(cluster, manifest, resource)) {
             Ok(target) => {
                 kept.extend(is_kept(manifest).then(|| path_of(&target)));

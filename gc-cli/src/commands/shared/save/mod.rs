@@ -1,5 +1,6 @@
 //! Saves objects to a file that `restore` reads.
 
+mod place;
 mod read;
 mod write;
 
@@ -110,7 +111,7 @@ impl Saved {
 /// if they can be read, so that a restore can give them their owners back.
 /// `copies` are saved as they are, in place of the objects with their UIDs.
 ///
-/// `path` is a file or a directory; the default is the current directory. No file is overwritten.
+/// `path` is a file or a directory; [`place`] has the default. No file is overwritten.
 pub(crate) fn save(
     cluster: &mut Cluster,
     objects: &[Uid],
@@ -173,7 +174,8 @@ fn write_file(
     let name = format!("kubectl-gc-{}.yaml", time.replace(':', ""));
     let wanted = match path {
         Some(path) if !path.is_dir() => path.to_owned(),
-        directory => directory.unwrap_or(Path::new("")).join(name),
+        Some(directory) => directory.join(name),
+        None => place::default_directory().join(name),
     };
     let header = file::header(&format!("{time}, {}", cluster.server));
     let parts = [&header].into_iter().chain(documents).map(String::as_str);
