@@ -66,8 +66,6 @@ fn x10_terminating_claim_goes_with_its_pod() {
           persistentvolumeclaim/data-db-0: saved while being deleted
 
         Already in the cluster: 3 objects
-          PersistentVolume                  disk-data-db-0, disk-logs
-          PersistentVolumeClaim   -n shop   logs
 
         Skip 1 object
           pod/db-0: a controller makes new ones
@@ -116,10 +114,10 @@ fn x10_fence_outlasts_the_command_for_an_operator() {
           persistentvolume/disk-logs: persistentvolume/disk-logs gets its reclaim policy Delete back
 
         Already in the cluster: 1 object
-          PersistentVolume      disk-data
           Warning: persistentvolume/disk-data: keeps the policy Retain, because persistentvolumeclaim/data is gone, or is not known to stay
 
         Created 0 objects, and updated 1.
+          Warning: persistentvolume/disk-data: keeps the policy Retain, because persistentvolumeclaim/data is gone, or is not known to stay
         exit status 2
     "#]].assert_eq(&site.run("restore -f DIR/volumes.json --yes"));
     assert_eq!(site.volumes(), "disk-data Retain Released, disk-logs Delete Bound");

@@ -6,6 +6,7 @@ mod differences;
 mod files;
 mod holds;
 mod leftovers;
+mod operators;
 mod random;
 mod selecting;
 mod undo;

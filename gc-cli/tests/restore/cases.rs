@@ -59,11 +59,6 @@ fn owners_come_first_and_references_get_new_uids() {
         > null
         $ restore -f DIR/dump.yaml
         > Already in the cluster: 5 objects
-        >   CustomResourceDefinition             widgets.example.com
-        >   ConfigMap                  -n shop   config
-        >   Deployment                 -n shop   web
-        >   Secret                     -n shop   password
-        >   Widget                     -n shop   a
         >
         > Skip 3 objects
         >   configmap/lock: owned by a Pod that is skipped
@@ -150,6 +145,10 @@ fn no_object_gets_a_dangling_reference() {
         >   Warning: configmap/c: without the owner reference to secret/hidden, which you may not read
         >
         > Created 4 objects.
+        >   Warning: clusterrole.rbac.authorization.k8s.io/e: without the owner reference to ConfigMap "a", which cannot own this object
+        >   Warning: configmap/b: without the owner reference to app.a.io/app, which is neither saved nor in the cluster
+        >   Warning: configmap/a: without the owner reference to configmap/gone, which is neither saved nor in the cluster
+        >   Warning: configmap/c: without the owner reference to secret/hidden, which you may not read
         >
         > Not restored: 1 object
         >   configmap/d: timed out: waits for the deletion of its owner configmap/doomed
@@ -248,10 +247,10 @@ fn live_objects_are_not_overwritten() {
         >   ConfigMap   -n shop   b
         >
         > Already in the cluster: 1 object
-        >   ConfigMap   -n shop   a
         >   Warning: configmap/a: differs from the saved object in data.key, and is not overwritten
         >
         > Created 1 object.
+        >   Warning: configmap/a: differs from the saved object in data.key, and is not overwritten
         >
         > Created again with other data: configmap/a. To save that, and bring the old data back, add --replace.
         > exit status 2
@@ -343,6 +342,7 @@ fn fields_of_the_earlier_life_are_dropped() {
         >   Warning: secret/lost: Kubernetes would delete the token, because serviceaccount/gone is gone
         >
         > Created 3 objects, and updated 1.
+        >   Warning: secret/lost: Kubernetes would delete the token, because serviceaccount/gone is gone
         > exit status 2
         get jobs.batch running /metadata/labels /spec/selector /spec/template
         > {"app":"a"}
@@ -410,13 +410,14 @@ fn claims_take_only_their_own_retained_volumes() {
         >   Warning: persistentvolumeclaim/b: gets a new volume without the old data: persistentvolume/taken belongs to the claim other/b
         >
         > Already in the cluster: 2 objects
-        >   PersistentVolumeClaim   -n shop   data-db-0
-        >   StatefulSet             -n shop   db
         >
         > Skip 1 object
         >   Warning: persistentvolume/destroyed: the reclaim policy destroys the data when the claim is deleted
         >
         > Created 5 objects.
+        >   Warning: persistentvolumeclaim/d: gets a new volume without the old data: persistentvolume/destroyed is gone
+        >   Warning: persistentvolumeclaim/b: gets a new volume without the old data: persistentvolume/taken belongs to the claim other/b
+        >   Warning: persistentvolume/destroyed: the reclaim policy destroys the data when the claim is deleted
         >
         > The retained volumes keep the policy Retain. Once they are bound, this puts their policy back:
         >   kubectl get pv doomed -o yaml --kubeconfig=KUBECONFIG | kubectl gc restore -f - --kubeconfig=KUBECONFIG
@@ -435,11 +436,11 @@ fn claims_take_only_their_own_retained_volumes() {
 }
 
 #[test]
-fn status_is_restored_on_request() {
+fn flag_turns_the_status_off_and_on() {
     check(&expect![[r#"
         define Widget widgets.example.com
         saved {apiVersion: example.com/v1, kind: Widget, metadata: {name: a}, status: {id: 1}}
-        $ restore -f DIR/dump.yaml --yes -o name
+        $ restore -f DIR/dump.yaml --yes -o name --include-status=false
         > widget.example.com/a
         > exit status 0
         saved {apiVersion: example.com/v1, kind: Widget, metadata: {name: b}, status: {id: 2}}

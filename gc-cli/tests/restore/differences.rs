@@ -20,6 +20,8 @@ fn references_in_templates_get_new_uids_and_other_uids_are_named() {
         >   Warning: statefulset.apps/db: without the owner reference to secret/gone, which is neither saved nor in the cluster (spec.volumeClaimTemplates[0].metadata.ownerReferences)
         >
         > Created 3 objects.
+        >   Warning: widget.example.com/b: has the old UID of widget.example.com/a in metadata.labels.parent, spec.args[0]
+        >   Warning: statefulset.apps/db: without the owner reference to secret/gone, which is neither saved nor in the cluster (spec.volumeClaimTemplates[0].metadata.ownerReferences)
         > exit status 2
         get widgets.example.com a /metadata/uid
         > "7476cf8a-4baa-4dc0-87b3-41d690d7a28a"
@@ -42,10 +44,10 @@ fn template_of_a_survivor_is_named() {
         >   ConfigMap: saved without field managers; if you use Helm 4 or server-side apply, apply once without changes, or the next apply cannot remove or rename anything
         >
         > Already in the cluster: 1 object
-        >   StatefulSet   -n shop   db
         >   Warning: statefulset.apps/db: has the old UID of configmap/a in spec.volumeClaimTemplates[0].metadata.ownerReferences[0].uid; its new claims can be collected at once, so delete it with kubectl delete --cascade=orphan, and run this command again
         >
         > Created 1 object.
+        >   Warning: statefulset.apps/db: has the old UID of configmap/a in spec.volumeClaimTemplates[0].metadata.ownerReferences[0].uid; its new claims can be collected at once, so delete it with kubectl delete --cascade=orphan, and run this command again
         > exit status 2
     "#]]);
 }
@@ -62,6 +64,7 @@ fn template_that_names_its_own_object_does_not_wait_for_ever() {
         >
         > Created 1 object.
         >   deployment.apps/web: the cluster has added or updated spec.replicas
+        >   Warning: deployment.apps/web: without the owner reference to deployment.apps/web, which cannot be restored before this object (spec.template.metadata.ownerReferences)
         > exit status 2
         get deployments.apps web /spec/template/metadata/ownerReferences
         > []
@@ -77,7 +80,7 @@ fn records_of_an_operator_are_treated_like_the_status() {
         > Create 1 object
         >   Widget   -n shop   a
         >   widget.example.com/a: the operator's record of its work is left out, so it sets the object up again; --include-status prevents that
-        >   Widget: the status is left out; if the operator keeps IDs there, add --include-status
+        >   Widget: the status is restored
         >
         > Created 1 object.
         > exit status 0
@@ -111,9 +114,6 @@ fn differences_name_their_fields_but_no_secret_value() {
         saved {apiVersion: v1, kind: Pod, metadata: {name: plain}, spec: {hostNetwork: false, containers: [{name: a, resources: {limits: {cpu: 0.5, memory: 1024Mi}}}]}}
         $ restore -f DIR
         > Already in the cluster: 3 objects
-        >   Pod       -n shop   plain
-        >   Secret    -n shop   login
-        >   Service   -n shop   web
         >   service/web: the cluster has added metadata.labels.extra
         >   Warning: secret/login: differs from the saved object in data.password, and is not overwritten
         >   Warning: service/web: differs from the saved object in metadata.labels[app.kubernetes.io/name], spec.clusterIP (was 10.0.0.1, is 10.0.0.9), spec.ports[0].nodePort (was 30001, is 30009), and is not overwritten
@@ -164,11 +164,14 @@ fn what_a_workload_needs_and_the_cluster_lacks_is_named() {
         >   Service       -n shop   web
         >   StatefulSet   -n shop   db
         >   service/web: gets a new load balancer, whose address may not be 192.0.2.7
-        >   Warning: statefulset.apps/db: starts with new claims, because these are neither saved nor in the cluster: persistentvolumeclaim/data-db-0
         >   Warning: cronjob.batch/backup: needs what is neither saved nor in the cluster: configmap/settings
         >   Warning: deployment.apps/web: needs what is neither saved nor in the cluster: persistentvolumeclaim/files, secret/password, serviceaccount/web
+        >   Warning: statefulset.apps/db: starts with new claims, because these are neither saved nor in the cluster: persistentvolumeclaim/data-db-0
         >
         > Created 4 objects.
+        >   Warning: cronjob.batch/backup: needs what is neither saved nor in the cluster: configmap/settings
+        >   Warning: deployment.apps/web: needs what is neither saved nor in the cluster: persistentvolumeclaim/files, secret/password, serviceaccount/web
+        >   Warning: statefulset.apps/db: starts with new claims, because these are neither saved nor in the cluster: persistentvolumeclaim/data-db-0
         > exit status 2
     "#]]);
 }
@@ -183,7 +186,6 @@ fn empty_false_and_added_values_count() {
         saved {apiVersion: example.com/v1, kind: Widget, metadata: {name: dumped, uid: old, annotations: {allow: some}}, spec: {from: [{namespaceSelector: {}}]}, status: {id: 7}}
         $ restore -f DIR --include-status
         > Already in the cluster: 2 objects
-        >   Widget   -n shop   dumped, written
         >   Warning: widget.example.com/written: differs from the saved object in spec.backup, spec.ingress, and is not overwritten
         >   Warning: widget.example.com/dumped: differs from the saved object in spec.from[0].namespaceSelector, metadata.annotations.allow, spec.open, status.id, and is not overwritten
         >
@@ -199,7 +201,6 @@ fn what_the_server_adds_to_a_pod_is_no_difference() {
         saved {apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {imagePullSecrets: [{name: login}], containers: [{name: a, volumeMounts: [{name: data}]}]}}
         $ restore -f DIR
         > Already in the cluster: 1 object
-        >   Pod   -n shop   a
         >   pod/a: pulls its images without secret/login, which the cluster lacks
         >
         > Nothing to do.
@@ -216,7 +217,7 @@ fn record_of_an_operator_in_the_status_is_named_too() {
         > Create 1 object
         >   Widget   -n shop   a
         >   widget.example.com/a: the operator's record of its work is left out, so it sets the object up again; --include-status prevents that
-        >   Widget: the status is left out; if the operator keeps IDs there, add --include-status
+        >   Widget: the status is restored
         >
         > Created 1 object.
         > exit status 0

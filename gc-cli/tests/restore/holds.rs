@@ -55,7 +55,7 @@ fn controller_returns_after_the_finalizer_is_removed() {
 fn named_controller_starts_with_a_warning() {
     let lab = accident("*");
     let output = lab.says("undo deploy/operator --yes", 1, FINALIZER);
-    let output = lab.follow(&output, "start the controller by naming it");
+    let output = lab.follow(&output, "by naming it");
     assert!(output.contains("Warning: widget.example.com/app -n apps is terminating"), "{output}");
     assert!(lab.has("deployments.apps", "operator"), "{output}");
 }

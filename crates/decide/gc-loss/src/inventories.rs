@@ -1,12 +1,12 @@
 //! The finalizers that delete a list of other objects. A vendor is one row.
 
-use gc_graph::group_of;
 use serde_json::Value;
 
 use crate::assessment::Route;
 use crate::condition::Condition;
 use crate::entries::Entries;
 use crate::facts::{Question, Reference, text};
+use crate::object::Object;
 use crate::pattern::matches;
 
 /// An object whose finalizer deletes the objects that it lists. That object is the *holder*.
@@ -207,13 +207,28 @@ impl Inventory {
 
 /// What the finalizer of a whole object may delete in this cluster: the objects that it lists, and a Helm release.
 pub fn pruned_by(holder: &Value) -> (Vec<Reference>, Option<Question>) {
-    let (kind, group) = (text(&holder["kind"]), group_of(text(&holder["apiVersion"])));
-    let mut finalizers = holder["metadata"]["finalizers"].as_array().into_iter().flatten();
-    finalizers
-        .find_map(|finalizer| Inventory::find(text(finalizer), kind, group))
-        .filter(|row| !row.unless.holds(holder) && !row.elsewhere.holds(holder))
+    active_inventory(holder)
+        .filter(|row| !row.elsewhere.holds(holder))
         .map(|row| (row.entries.references(holder), row.entries.release(holder)))
         .unwrap_or_default()
+}
+
+/// Whether the finalizer of a whole object deletes objects in another cluster.
+pub fn prunes_elsewhere(holder: &Value) -> bool {
+    active_inventory(holder).is_some_and(|row| row.elsewhere.holds(holder))
+}
+
+/// The finalizer with which a whole object deletes what it has deployed, in any cluster.
+pub fn pruning_finalizer(holder: &Value) -> Option<&str> {
+    let row = active_inventory(holder)?;
+    let has_list = row.route == Route::Inventory && !matches!(row.entries, Entries::Dependents);
+    Object::new(holder).finalizers().find(|name| has_list && matches(row.finalizer, name))
+}
+
+fn active_inventory(holder: &Value) -> Option<&'static Inventory> {
+    let object = Object::new(holder);
+    let row = object.finalizers().find_map(|name| Inventory::find(name, object.kind(), object.group()));
+    row.filter(|row| !row.unless.holds(holder))
 }
 
 /// Whether `mark` is the `NAME` or the `NAMESPACE_NAME` of `holder`.

@@ -4,6 +4,7 @@
 mod appliers;
 mod assessment;
 mod condition;
+mod deployer;
 mod deprecated;
 mod derived;
 mod entries;
@@ -20,11 +21,12 @@ mod walk;
 pub use appliers::{has_manifest, managed_reason};
 pub use assessment::{Assessment, Claim, Effect, Loss, Pruning, Remedy, Route, Unseen};
 pub use condition::Condition;
+pub use deployer::Deployer;
 #[expect(deprecated, reason = "released names")]
 pub use deprecated::{KeptVolume, RETAIN_PATCH, Reprieve};
 pub use derived::Derived;
 pub use facts::{Answer, Cluster, Facts, Question, Reference};
-pub use inventories::pruned_by;
+pub use inventories::{pruned_by, prunes_elsewhere, pruning_finalizer};
 pub use metadata::{
     RUNS, Stake, belongs_to_runs, claim_uid_of_volume, is_ephemeral_claim, is_named_after_pod,
 };

@@ -2,6 +2,7 @@
 //! object, so its roles show which objects it can serve, whoever has written it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use gc_loss::Object;
 use serde_json::Value;
@@ -21,6 +22,8 @@ pub struct Grant {
     namespace: String,
     /// A rule of a role. `None` if the role is unknown, and so may allow anything.
     rule: Option<Value>,
+    /// The rules of the service accounts outside the controller's namespace.
+    other_rules: Arc<[Value]>,
 }
 
 impl Grant {
@@ -33,6 +36,14 @@ impl Grant {
     pub fn covers(&self, group: &str, resource: &str) -> bool {
         let Some(rule) = &self.rule else { return true };
         has(&rule["apiGroups"], group) && has(&rule["resources"], resource)
+    }
+
+    /// Whether the controller's role names this API group, and no role of an account in another namespace does.
+    pub(crate) fn is_only_one_for(&self, group: &str, resource: &str) -> bool {
+        let is_for = |rule: &Value| {
+            elements(&rule["apiGroups"]).iter().any(|it| it == group) && has(&rule["resources"], resource)
+        };
+        self.rule.as_ref().is_some_and(is_for) && !self.other_rules.iter().any(is_for)
     }
 
     pub(crate) fn covers_object(&self, resource: &str, object: Object<'_>) -> bool {
@@ -91,6 +102,7 @@ impl<'a> Access<'a> {
                     controller: item.key.clone(),
                     namespace: account.namespace.clone(),
                     rule: None,
+                    other_rules: Arc::default(),
                 });
             }
             accounts.insert(account);
@@ -104,11 +116,34 @@ impl<'a> Access<'a> {
                 grants.extend(self.of_binding(key, key, object));
             }
         }
+        let mut by_namespace: BTreeMap<String, Arc<[Value]>> = BTreeMap::new();
+        for grant in &mut grants {
+            let entry = by_namespace.entry(grant.controller.namespace.clone());
+            grant.other_rules =
+                Arc::clone(entry.or_insert_with_key(|namespace| self.rules_outside(namespace)));
+        }
         grants
     }
 
+    /// The rules with which the service accounts of other namespaces may change objects in `namespace`.
+    fn rules_outside(&self, namespace: &str) -> Arc<[Value]> {
+        let mut rules = Vec::new();
+        for (key, binding) in self.objects.iter().filter(|(key, _)| is_binding(key)) {
+            let applies = ["", namespace].contains(&&*key.namespace);
+            if applies && subjects(key, binding).any(|account| account.namespace != namespace) {
+                rules.extend(self.of_binding(key, key, binding).into_iter().filter_map(|grant| grant.rule));
+            }
+        }
+        rules.into()
+    }
+
     fn of_binding(&self, controller: &Key, key: &Key, binding: &Value) -> Vec<Grant> {
-        let grant = |rule| Grant { controller: controller.clone(), namespace: key.namespace.clone(), rule };
+        let grant = |rule| Grant {
+            controller: controller.clone(),
+            namespace: key.namespace.clone(),
+            rule,
+            other_rules: Arc::default(),
+        };
         let kind = text(&binding["roleRef"]["kind"]);
         let namespace = if kind == "Role" { &key.namespace } else { "" };
         let Some(role) =

@@ -18,6 +18,8 @@ pub(crate) struct Item {
     /// The owner that each owner reference names. `None` if the reference cannot name one.
     pub(crate) owners: Vec<Option<Key>>,
     pub(crate) embedded: Vec<Embedded>,
+    /// The object that has deployed this one, such as an Application of Argo CD. It is saved, or in the cluster.
+    pub(crate) deployer: Option<Key>,
     /// Whether this is a namespace that saved objects are in, but that was not saved itself, or the claim of a
     /// StatefulSet that needs no restore.
     pub(crate) is_implied: bool,
@@ -114,7 +116,7 @@ impl Archive {
             let (is_implied, bare) = (copies.is_empty(), || json!({"apiVersion": "v1", "kind": "Namespace"}));
             let object = merge(copies, &archive.uids).unwrap_or_else(bare);
             let owners = references(&object).iter().map(|it| archive.owner_key(&key, it)).collect();
-            archive.push(Item { key, object, owners, embedded: Vec::new(), is_implied });
+            archive.push(Item { key, object, owners, embedded: Vec::new(), deployer: None, is_implied });
         }
         archive.find_embedded();
         archive
@@ -160,6 +162,10 @@ impl Archive {
 
     pub(crate) fn find(&self, key: &Key) -> Option<usize> {
         self.items.binary_search_by(|item| item.key.cmp(key)).ok()
+    }
+
+    pub(crate) fn item(&self, key: &Key) -> Option<&Item> {
+        self.items.get(self.find(key)?)
     }
 
     /// The object that an owner reference of `dependent` names. A cluster-scoped object has no namespaced owner.

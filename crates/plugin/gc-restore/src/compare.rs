@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 use crate::body::{self, LAST_APPLIED};
 use crate::key::{ACCOUNT, CLAIM, Key, NAMESPACE, POD, SECRET, SERVICE, VOLUME, is_custom};
 use crate::object::{elements, is_empty, remove, set, text};
-use crate::{embedded, path, status};
+use crate::{bookkeeping, embedded, path};
 
 /// The fields in which two objects differ.
 #[derive(Default)]
@@ -44,7 +44,7 @@ pub(crate) fn compare(key: &Key, saved: &Value, live: &Value, is_from_server: bo
 /// Removes what the server or Kubernetes' controllers always write.
 fn comparable(key: &Key, object: &Value) -> Value {
     let mut object = body::fresh(key, object);
-    status::remove_bookkeeping(&mut object);
+    bookkeeping::remove_bookkeeping(&mut object);
     remove(&mut object, "", &["apiVersion", "status"]);
     remove(&mut object, "/metadata", &["generateName"]);
     let counters = ["deployment.kubernetes.io/revision", "deprecated.daemonset.template.generation"];
@@ -103,6 +103,19 @@ pub(crate) fn absent_fields(path: &str, saved: &Value, live: &Value) -> Vec<Stri
         live => absent_fields(&path::field(path, key), saved, live),
     });
     absent.collect()
+}
+
+/// The fields such as `clusterId` that have another text in `live`. The rest of a status changes all the time.
+pub(crate) fn changed_ids(path: &str, saved: &Value, live: &Value) -> Vec<String> {
+    let mut changed = Vec::new();
+    for (key, value) in saved.as_object().into_iter().flatten() {
+        let is_id = key == "id" || key.ends_with("Id") || key.ends_with("ID");
+        if is_id && !text(value).is_empty() && !text(&live[key]).is_empty() && *value != live[key] {
+            changed.push(path::field(path, key));
+        }
+        changed.extend(changed_ids(&path::field(path, key), value, &live[key]));
+    }
+    changed
 }
 
 struct Walk<'a> {

@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::archive::{Archive, Item};
 use crate::body::{self, Allocation, UNFINISHED, account_settings, is_plain_default_account};
 use crate::embedded::{self, Embedded, Replacements};
-use crate::key::{ENDPOINTS, JOB, Key, NAMESPACE, SERVICE};
+use crate::key::{ENDPOINTS, JOB, Key, NAMESPACE, SERVICE, is_custom};
 use crate::live::Seen;
 use crate::object::{
     annotation, conflict, elements, is_empty, is_same, is_terminating, references, remove, set, text,
@@ -18,10 +18,11 @@ use crate::plan::{Action, Options, Remark};
 use crate::policy::{self, Return, STILL_RETAINED};
 use crate::risk::is_stale;
 use crate::skip::is_finished;
+use crate::status::Status;
 use crate::view::{Owner, View};
 use crate::volumes::{Binding, LastStep, UNBOUND, binding, last_step, rebinds, volume_of};
 use crate::write::{Method, Write, managers, patch_for, unowned_fields};
-use crate::{kept, needs, status};
+use crate::{bookkeeping, deployers, handover, kept, needs, status};
 
 /// What this run has done with an item.
 #[derive(Clone, Default)]
@@ -44,7 +45,8 @@ pub(crate) struct History {
     pub(crate) managers_refusal: Option<Remark>,
     /// The warning from the search for a released volume.
     pub(crate) volume_warning: Option<Remark>,
-    pub(crate) is_status_written: bool,
+    /// Whether the schema forbids an `observedGeneration` of 0.
+    pub(crate) is_zero_refused: bool,
     /// How many patches have succeeded or met a conflict since the last pause.
     pub(crate) patches: u32,
 }
@@ -150,6 +152,14 @@ pub(crate) fn decide<'a>(view: &View<'a>, index: usize, history: &History) -> De
 /// Decides for an object that does not exist, is about to be deleted, or cannot be read at the moment.
 fn missing<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history: &History) -> Decision<'a> {
     let item = &view.archive.items[index];
+    if let Some(skip) = handover::pod_skip(view, item) {
+        return Decision::new(Action::Skip, [skip]);
+    }
+    if let Some(objection) =
+        handover::objection(view, item).or_else(|| deployers::remote_objection(view.archive, item))
+    {
+        return Decision::failed(objection);
+    }
     let mut decision = Decision::new(Action::Create, remarks_about_creation(item));
     let is_served = view.live.resource(item.key.kind(), item.api_version()).is_some();
     decision.wait = match seen {
@@ -171,10 +181,12 @@ fn missing<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history: &History)
             view.is_settled(provider).then(|| Remark::note(NOT_SERVED, message))
         }
     };
+    decision.wait = decision.wait.or_else(|| wait_for_finalizer(view, item));
     decision.needs.extend(view.order.needs[index].iter().filter(|it| !view.is_settled(**it)));
-    let mut creation = Creation { is_unfinished: status::is_wanted(view, item), ..Creation::default() };
+    let mut creation =
+        Creation { is_unfinished: status::of(view, item) == Status::Due, ..Creation::default() };
     for (reference, key) in item.references() {
-        match view.owner(reference, key) {
+        match handover::owner(view, item, reference, key) {
             Owner::Ready(reference) => add_reference(&mut creation.references, reference),
             Owner::Saved(_) if view.order.is_early[index] => creation.is_unfinished = true,
             Owner::Saved(owner) => decision.needs.push(owner),
@@ -199,6 +211,17 @@ fn missing<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history: &History)
     let next = bind_volume(view, item, &mut decision, &mut creation).unwrap_or(Next::Create);
     decision.next = (is_served && decision.is_pending() && decision.needs.is_empty()).then_some(next);
     Decision { creation: Some(creation), ..decision }
+}
+
+/// The finalizer of a deployer or of an operator can find the new object by its labels, and delete it too.
+fn wait_for_finalizer(view: &View<'_>, item: &Item) -> Option<Remark> {
+    let owners =
+        item.owners.iter().flatten().filter(|owner| is_custom(owner) && view.restored(owner).is_some());
+    let mut leaders = owners.chain(view.holders_of(&item.key).map(|holder| &holder.key));
+    let leader = deployers::pruner_of(view.archive, view.live, item)
+        .or_else(|| leaders.find(|key| view.live.object(key).is_some_and(is_terminating)))?;
+    let message = format!("waits until {} is gone, which could delete it again", leader.with_namespace());
+    Some(Remark::note("DeletionUnderWay", message))
 }
 
 /// A finalizer can keep the old object for ever, so the remark says where to look.
@@ -343,8 +366,8 @@ fn existing<'a>(view: &View<'a>, item: &Item, live: &Value, history: &History) -
         decision
             .remarks
             .push(Remark::note(CONTINUED, "an earlier restore was interrupted before it was complete"));
-        if status::is_wanted(view, item) && !history.is_status_written {
-            set(&mut patch, &["status"], item.object["status"].clone());
+        if status::of(view, item) == Status::Due {
+            set(&mut patch, &["status"], status::to_write(view, item, history.is_zero_refused));
             return Decision { next: Some(Next::Patch(Method::PatchStatus, patch)), ..decision };
         }
     } else if is_bare && !account_settings(&item.object).is_empty() {
@@ -390,7 +413,7 @@ fn complete_volume<'a>(view: &View<'a>, item: &Item, live: &Value, decision: &mu
             decision.next = Some(Next::Reserve(key, volume));
         }
         Some(LastStep::Revert(earlier)) => {
-            let step = policy::of_bound(view, &key, volume, earlier);
+            let step = policy::of_bound(view, Some(item), &key, volume, earlier);
             *decision = Decision::for_policy(key, step);
         }
         Some(LastStep::Wait(remark)) => decision.wait = Some(remark),
@@ -445,7 +468,7 @@ fn add_lost_references(
         if !is_lost || view.restored(key).is_none() || wanted.iter().any(|it| conflict(it, reference)) {
             continue;
         }
-        match view.owner(reference, Some(key)) {
+        match handover::owner(view, item, reference, Some(key)) {
             Owner::Ready(reference) => add_reference(wanted, reference),
             Owner::Saved(owner) => decision.needs.push(owner),
             Owner::Undecided(_) | Owner::Dropped(_) => continue,
@@ -456,7 +479,7 @@ fn add_lost_references(
 
 fn add_saved_references(view: &View<'_>, item: &Item, wanted: &mut Vec<Value>, decision: &mut Decision<'_>) {
     for (reference, key) in item.references() {
-        match view.owner(reference, key) {
+        match handover::owner(view, item, reference, key) {
             Owner::Ready(reference) => add_reference(wanted, reference),
             Owner::Saved(owner) => decision.needs.push(owner),
             Owner::Undecided(remark) => decision.wait = Some(remark),
@@ -478,9 +501,13 @@ pub(crate) fn create(view: &View<'_>, index: usize, creation: &Creation, history
     view.live.resource(item.key.kind(), item.api_version())?;
     let mut body = body::fresh(&item.key, &item.object);
     embedded::replace(&mut body, &creation.replacements);
-    if !view.options.include_status {
-        status::remove_bookkeeping(&mut body);
+    if !status::keeps_bookkeeping(view, item) {
+        bookkeeping::remove_bookkeeping(&mut body);
     }
+    if status::has_status(item) {
+        set(&mut body, &["status"], status::to_write(view, item, history.is_zero_refused));
+    }
+    let status = (status::of(view, item) == Status::Due).then(|| body["status"].clone());
     history.refused.iter().for_each(|allocation| allocation.remove_from(&mut body));
     if !creation.references.is_empty() {
         set(&mut body, &["metadata", "ownerReferences"], creation.references.clone());
@@ -496,6 +523,7 @@ pub(crate) fn create(view: &View<'_>, index: usize, creation: &Creation, history
         target: view.live.target(&item.key, item.api_version())?,
         body,
         item: index,
+        status,
     })
 }
 
@@ -519,5 +547,5 @@ pub(crate) fn request(
             Volume::new(volume).patch(Change::ReserveForRestore),
         ),
     };
-    Some(Write { method, target, body, item: index })
+    Some(Write { method, target, body, item: index, status: None })
 }

@@ -1,5 +1,5 @@
-//! Keeps a restore from finishing the accident. An object can be terminating only because its controller was deleted
-//! with it. If that controller returned, it would run the finalizer, and delete what the object stands for.
+//! Keeps a restore from finishing the accident. An object can be terminating only because its controller, or an object
+//! that it names, was deleted with it. If that returned, the finalizer would delete what the object stands for.
 
 use std::collections::BTreeSet;
 
@@ -10,9 +10,11 @@ use serde_json::Value;
 
 use crate::access::{Grant, pod_of};
 use crate::archive::{Archive, Item};
-use crate::key::{Key, NAMESPACE};
+use crate::deployers::{is_pruning, pruner_of};
+use crate::key::{Key, NAMESPACE, is_custom};
 use crate::live::Live;
-use crate::object::{contains, is_terminating};
+use crate::mentions::mentions;
+use crate::object::{contains, elements, is_terminating, text};
 use crate::order::webhook_services;
 use crate::plan::Remark;
 
@@ -26,7 +28,7 @@ const BUILT_IN: [&str; 6] = [
     "batch.kubernetes.io/job-tracking",
 ];
 
-/// A terminating object whose deletion a returning controller may finish.
+/// A terminating object whose deletion the restore could finish, or would wait for in vain.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Hold {
@@ -38,10 +40,12 @@ pub struct Hold {
     pub finalizers: Vec<String>,
     /// What these destroy, as far as that is known.
     pub stake: Option<String>,
-    /// The workloads and bindings that are not restored because of it.
+    /// The workloads, bindings and needed objects that are not restored because of it.
     pub held: BTreeSet<Key>,
     /// Those that are restored all the same, because the user has named them.
     pub started: BTreeSet<Key>,
+    /// A clause that says why the deletion cannot finish, whatever is restored.
+    pub obstacle: Option<String>,
 }
 
 /// Whether only a workload removes this finalizer.
@@ -52,6 +56,7 @@ pub fn waits_for_controller(finalizer: &str) -> bool {
 pub(crate) fn holds(
     archive: &Archive,
     live: &Live,
+    created: &BTreeSet<usize>,
     grants: &[Grant],
     terminating: &[(String, Value)],
 ) -> Vec<Hold> {
@@ -60,20 +65,67 @@ pub(crate) fn holds(
         let object = Object::new(json);
         let finalizers: Vec<String> =
             object.finalizers().filter(|it| waits_for_controller(it)).map(String::from).collect();
-        // Nothing can be created in a terminating namespace, and that stays until this object is gone.
-        let is_closed = live.object(&Key::new(NAMESPACE, "", object.namespace())).is_some_and(is_terminating);
-        let able = grants.iter().filter(|grant| grant.covers_object(resource, object));
-        let able = able.filter(|grant| !(is_closed && grant.controller.namespace == object.namespace()));
-        let controllers: BTreeSet<Key> = able.map(|grant| grant.controller.clone()).collect();
-        if !object.is_terminating() || finalizers.is_empty() || controllers.is_empty() {
+        if !object.is_terminating() || finalizers.is_empty() {
             continue;
         }
-        let (started, held) = controllers.into_iter().partition(|key| archive.named.contains(key));
         let key = Key::of(object);
+        // Nothing can be created in a terminating namespace, and that stays until this object is gone.
+        let is_closed = live.object(&Key::new(NAMESPACE, "", object.namespace())).is_some_and(is_terminating);
+        let is_shut_out = |other: &Key| is_closed && other.namespace == key.namespace;
+
+        let able: Vec<&Grant> = grants.iter().filter(|grant| grant.covers_object(resource, object)).collect();
+        let absent =
+            created.iter().map(|index| &archive.items[*index]).filter(|it| live.object(&it.key).is_none());
+        let needed = absent.filter(|item| is_needed(item, &key, json)).map(|item| &item.key);
+        let enablers = able.iter().map(|grant| &grant.controller).chain(needed);
+        let enablers: BTreeSet<Key> = enablers.filter(|it| !is_shut_out(it)).cloned().collect();
+
+        let has_lost_controller = is_custom(&key)
+            && able.iter().any(|it| is_shut_out(&it.controller) && it.is_only_one_for(&key.group, resource));
+        let obstacle = if has_lost_controller {
+            Some(
+                "its controller was in the same namespace, and cannot return while that is terminating"
+                    .into(),
+            )
+        } else {
+            deletion_error(json).filter(|_| enablers.is_empty() && is_awaited(archive, live, &key))
+        };
+        if enablers.is_empty() && obstacle.is_none() {
+            continue;
+        }
+        let (started, held) = enablers.into_iter().partition(|key| archive.named.contains(key));
         let is_saved = archive.find(&key).is_some() || archive.unselected.contains(&key);
-        holds.push(Hold { object: key, is_saved, finalizers, stake: stake(json), held, started });
+        holds.push(Hold { object: key, is_saved, finalizers, stake: stake(json), held, started, obstacle });
     }
     holds
+}
+
+/// Whether the finalizer of a terminating object may need `item`. What the object has made itself goes with it anyway.
+fn is_needed(item: &Item, key: &Key, terminating: &Value) -> bool {
+    let is_own = item.owners.iter().flatten().any(|owner| owner == key);
+    // The project of an Application is in the namespace of Argo CD, wherever the Application is.
+    let is_setting = is_pruning(terminating) && item.key.group == key.group;
+    let namespace = if is_setting { &item.key.namespace } else { &key.namespace };
+    is_custom(key)
+        && can_be_needed(&item.key)
+        && !is_own
+        && mentions(&terminating["spec"], namespace, &item.key)
+}
+
+/// Whether an object of this kind can have the settings or the credentials for a finalizer.
+pub(crate) fn can_be_needed(key: &Key) -> bool {
+    is_custom(key) || matches!(key.kind(), ("", "Secret" | "ConfigMap" | "ServiceAccount"))
+}
+
+fn is_awaited(archive: &Archive, live: &Live, key: &Key) -> bool {
+    archive.find(key).is_some()
+        || archive.items.iter().any(|item| pruner_of(archive, live, item) == Some(key))
+}
+
+fn deletion_error(json: &Value) -> Option<String> {
+    let mut conditions = elements(&json["status"]["conditions"]).iter();
+    let error = conditions.find(|it| it["type"] == "DeletionError" && it["status"] != "False")?;
+    Some(format!("its controller reports {:?}", text(&error["message"])))
 }
 
 /// What the object's finalizers destroy, according to the table of known finalizers. Only the message depends on this:
@@ -91,7 +143,7 @@ fn stake(json: &Value) -> Option<String> {
 
 /// The items that cannot be created because of the holds, with the reason. This does not concern an item that exists
 /// and stays.
-pub(crate) fn failures(archive: &Archive, holds: &[Hold]) -> Vec<(usize, Remark)> {
+pub(crate) fn failures(archive: &Archive, live: &Live, holds: &[Hold]) -> Vec<(usize, Remark)> {
     let held: BTreeSet<usize> =
         holds.iter().flat_map(|hold| &hold.held).filter_map(|it| archive.find(it)).collect();
     let mut failures = Vec::new();
@@ -104,6 +156,15 @@ pub(crate) fn failures(archive: &Archive, holds: &[Hold]) -> Vec<(usize, Remark)
             format!("the old object is still terminating, with the finalizer {}", hold.finalizers.join(", "));
         let index = archive.find(&hold.object);
         failures.extend(index.map(|index| (index, Remark::warning("StillTerminating", message))));
+        for (index, item) in archive.items.iter().enumerate() {
+            let is_owned = item.owners.iter().flatten().any(|owner| *owner == hold.object);
+            let is_pruned = pruner_of(archive, live, item) == Some(&hold.object);
+            if (is_owned || is_pruned) && !held.contains(&index) {
+                let message =
+                    format!("{} is terminating, and could delete it again", hold.object.with_namespace());
+                failures.push((index, Remark::warning("DeletionUnderWay", message)));
+            }
+        }
         for container in archive.containers(&hold.object) {
             let message = "the old object stays until the terminating objects in it are gone";
             failures.push((container, Remark::warning("StillTerminating", message)));

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use gc_graph::{group_of, quoted};
-use gc_loss::{Derived, Object};
+use gc_loss::{Derived, Object, Reference};
 
 /// An API group and a kind.
 pub(crate) type Kind<'a> = (&'a str, &'a str);
@@ -45,6 +45,21 @@ impl Key {
 
     pub(crate) fn of(object: Object<'_>) -> Key {
         Key::new((object.group(), object.kind()), object.namespace(), object.name())
+    }
+
+    pub(crate) fn of_reference(reference: &Reference) -> Key {
+        Key::new((&reference.group, &reference.kind), &reference.namespace, &reference.name)
+    }
+
+    /// The same name, as gc-loss has it.
+    pub fn reference(&self) -> Reference {
+        let Key { namespace, group, kind, name } = self.clone();
+        Reference { group, kind, namespace, name }
+    }
+
+    /// Like `Display`, but with `-n NAMESPACE` if it has one.
+    pub fn with_namespace(&self) -> String {
+        if self.namespace.is_empty() { self.to_string() } else { format!("{self} -n {}", self.namespace) }
     }
 
     pub(crate) fn kind(&self) -> Kind<'_> {

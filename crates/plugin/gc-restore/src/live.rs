@@ -50,7 +50,21 @@ pub(crate) enum Seen<'a> {
     Unknown(&'a RequestError),
 }
 
+/// What has become of the request that gives a custom resource its saved status.
+pub(crate) enum StatusWrite {
+    /// This run has created the object, and the request is next.
+    Due,
+    Done,
+    /// The user lacks the permission. `has_live_claims` says whether claims in the cluster have the object's label.
+    Forbidden {
+        has_live_claims: bool,
+    },
+    /// With the server's message.
+    Refused(String),
+}
+
 pub(crate) struct Live {
+    pub(crate) status_writes: BTreeMap<Key, StatusWrite>,
     /// The resources of each kind, the preferred version first.
     resources: ByKind<Vec<Arc<ApiResource>>>,
     /// The API groups whose discovery has failed.
@@ -60,7 +74,12 @@ pub(crate) struct Live {
 
 impl Live {
     pub(crate) fn new() -> Live {
-        Live { resources: ByKind::new(), unavailable: BTreeMap::new(), reads: BTreeMap::new() }
+        Live {
+            status_writes: BTreeMap::new(),
+            resources: ByKind::new(),
+            unavailable: BTreeMap::new(),
+            reads: BTreeMap::new(),
+        }
     }
 
     pub(crate) fn set_resources(&mut self, resources: &[ApiResource], failed: &[(String, String)]) {

@@ -1,9 +1,12 @@
 //! The order in which objects are created.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+
+use gc_loss::pruning_finalizer;
 
 use crate::archive::{Archive, Item};
 use crate::body::token_account;
+use crate::disks::{self, claims_of};
 use crate::key::{
     ACCOUNT, API_SERVICE, CLAIM, DEFINITION, DEPLOYMENT, JOB, Key, Kind, NAMESPACE, POD, REPLICA_SET, SECRET,
     SERVICE, STATEFUL_SET, VOLUME, is_custom,
@@ -87,6 +90,8 @@ pub(crate) struct Order {
     /// Pairs of an item and an owner that its template names, where the owner waits for the item. The item must not wait
     /// for that owner in turn.
     pub(crate) circles: BTreeSet<(usize, usize)>,
+    /// The claims of each custom resource that has some.
+    pub(crate) disks: BTreeMap<Key, BTreeSet<Key>>,
 }
 
 impl Order {
@@ -107,7 +112,8 @@ impl Order {
                 }
             }
         }
-        let mut order = Order { is_early, needs, circles: BTreeSet::new() };
+        let mut order =
+            Order { is_early, needs, circles: BTreeSet::new(), disks: disks::of_custom_resources(archive) };
         for (index, item) in archive.items.iter().enumerate() {
             for owner in item.embedded.iter().filter_map(|it| archive.find(&it.owner)) {
                 if order.waits_for(archive, owner, index) {
@@ -115,13 +121,48 @@ impl Order {
                 }
             }
         }
+        order.put_state_first(archive);
         order
+    }
+
+    /// A running operator or deployer makes at once what it finds missing: an empty claim, a new password, or a custom
+    /// resource without its status.
+    fn put_state_first(&mut self, archive: &Archive) {
+        for (index, item) in archive.items.iter().enumerate() {
+            let claims = self.disks.get(&item.key).into_iter().flatten();
+            for claim in Vec::from_iter(claims.filter_map(|claim| archive.find(claim))) {
+                self.put_before(archive, claim, index);
+            }
+            let has_state = matches!(item.key.kind(), CLAIM | SECRET | STATEFUL_SET) || is_custom(&item.key);
+            let deployer = item.deployer.as_ref().and_then(|deployer| archive.find(deployer));
+            if let Some(deployer) = deployer.filter(|_| has_state) {
+                self.put_before(archive, index, deployer);
+            }
+            // An ApplicationSet would make its Applications, and these would deploy.
+            let controller = item.controller().and_then(|controller| archive.find(controller));
+            if let Some(controller) = controller.filter(|_| pruning_finalizer(&item.object).is_some()) {
+                self.is_early[index] = true;
+                self.put_before(archive, index, controller);
+            }
+        }
+    }
+
+    /// Does nothing if the two would then wait for each other.
+    fn put_before(&mut self, archive: &Archive, first: usize, second: usize) {
+        if !self.reaches(archive, first, false, second) {
+            self.needs[second].push(first);
+        }
     }
 
     /// Whether no reference to `owner` can be written before `item` is created.
     fn waits_for(&self, archive: &Archive, owner: usize, item: usize) -> bool {
+        self.reaches(archive, owner, true, item)
+    }
+
+    /// Whether `start` cannot be created before `item`, or with `as_owner`, cannot be named in a reference.
+    fn reaches(&self, archive: &Archive, start: usize, as_owner: bool, item: usize) -> bool {
         // Each item that must be created, and whether it must also be safe from a garbage collector.
-        let (mut open, mut seen) = (vec![(owner, true)], BTreeSet::new());
+        let (mut open, mut seen) = (vec![(start, as_owner)], BTreeSet::new());
         while let Some((index, is_owner)) = open.pop() {
             if index == item {
                 return true;
@@ -138,22 +179,6 @@ impl Order {
         }
         false
     }
-}
-
-/// The saved claims from the templates of a StatefulSet. They are called `TEMPLATE-SET-NUMBER`.
-pub(crate) fn claims_of(archive: &Archive, set: &Item) -> Vec<usize> {
-    let mut claims = Vec::new();
-    for template in elements(&set.object["spec"]["volumeClaimTemplates"]) {
-        let prefix = format!("{}-{}-", text(&template["metadata"]["name"]), set.key.name);
-        let first = Key::new(CLAIM, &set.key.namespace, &prefix);
-        let items = archive.items.iter().enumerate().skip(archive.items.partition_point(|it| it.key < first));
-        let suffixes = items.map_while(|(index, Item { key, .. })| {
-            let is_near = key.kind() == CLAIM && key.namespace == first.namespace;
-            Some((index, key.name.strip_prefix(&prefix).filter(|_| is_near)?))
-        });
-        claims.extend(suffixes.filter(|(_, suffix)| suffix.parse::<u32>().is_ok()).map(|(index, _)| index));
-    }
-    claims
 }
 
 /// Marks the items that would wait for ever if each waited for its owners.

@@ -17,6 +17,8 @@ pub struct Options {
     pub include_finished: bool,
     /// Also write the status of custom resources, and keep the annotations in which operators record their work.
     pub include_status: bool,
+    /// Without `include_status`, decide for each custom resource whether it gets its status.
+    pub choose_status: bool,
     /// Restore only the objects at these positions, with their dependents, volumes, namespaces and definitions.
     pub selected: Option<BTreeSet<usize>>,
     /// How long to wait while nothing can be written.
@@ -39,6 +41,7 @@ impl Default for Options {
             include_controlled: false,
             include_finished: false,
             include_status: false,
+            choose_status: false,
             selected: None,
             named: BTreeSet::new(),
             program: "kubectl gc".into(),
@@ -52,8 +55,7 @@ impl Default for Options {
 impl Options {
     /// The arguments that name an object in a command.
     pub(crate) fn arguments(&self, key: &Key) -> String {
-        let flag = if key.namespace.is_empty() { "" } else { " -n " };
-        format!("{key}{flag}{}{}", key.namespace, self.cluster_flags)
+        key.with_namespace() + &self.cluster_flags
     }
 }
 

@@ -9,7 +9,8 @@ use crate::archive::Item;
 use crate::kept::bound_claim;
 use crate::key::{Key, NAMESPACE, VOLUME};
 use crate::object::{annotation, is_same, references, uid};
-use crate::plan::Remark;
+use crate::plan::{Options, Remark};
+use crate::threat;
 use crate::view::View;
 use crate::volumes::claim_of;
 
@@ -29,31 +30,53 @@ fn other_marks<'a>(view: &View<'_>, key: &Key, volume: &'a Value) -> Marks<'a> {
     Marks::of(volume).without(&saved.unwrap_or_default())
 }
 
-fn remark(view: &View<'_>, key: &Key, volume: &Value, policy: Reclaim) -> Remark {
-    if other_marks(view, key, volume).is_empty() {
-        return Remark::note(
-            POLICY_RESTORED,
-            format!("{key} gets its reclaim policy {} back", policy.as_str()),
-        );
-    }
-    let flags = &view.options.cluster_flags;
+/// `threat` says who may delete the claim again.
+fn remark(view: &View<'_>, key: &Key, volume: &Value, policy: Reclaim, threat: Option<&str>) -> Remark {
+    let cause = match threat {
+        Some(threat) => format!(", because {threat}; when that can no longer happen"),
+        None if other_marks(view, key, volume).is_empty() => {
+            return Remark::note(
+                POLICY_RESTORED,
+                format!("{key} gets its reclaim policy {} back", policy.as_str()),
+            );
+        }
+        None => " for another deletion; when that and its operator have finished".into(),
+    };
+    let Options { program, cluster_flags: flags, .. } = view.options;
     let message = format!(
-        "{key} keeps the policy Retain for another deletion; when that and its operator have finished, run: kubectl \
-         get {key} -o yaml{flags} | kubectl gc restore -f -{flags}"
+        "{key} keeps the policy Retain{cause}, run: kubectl get {key} -o yaml{flags} | {program} restore -f -{flags}"
     );
     Remark::warning(STILL_RETAINED, message)
 }
 
 /// Says what becomes of the policy, if the volume was retained for this saved claim.
 pub(crate) fn announce(view: &View<'_>, claim: &Item, key: &Key, volume: &Value) -> Option<Remark> {
-    Some(remark(view, key, volume, Volume::new(volume).policy_before_retain(uid(&claim.object))?))
+    let policy = Volume::new(volume).policy_before_retain(uid(&claim.object))?;
+    Some(remark(view, key, volume, policy, threat::to_claim(view, claim).as_deref()))
 }
 
-/// Decides for a volume that had `policy`, and is bound to a claim that is not being deleted.
-pub(crate) fn of_bound(view: &View<'_>, key: &Key, volume: &Value, policy: Reclaim) -> Return {
-    let remark = remark(view, key, volume, policy);
+/// Decides for a volume that had `policy`, and is bound to a claim that is not being deleted. `claim` is the saved one.
+pub(crate) fn of_bound(
+    view: &View<'_>,
+    claim: Option<&Item>,
+    key: &Key,
+    volume: &Value,
+    policy: Reclaim,
+) -> Return {
+    let threat = claim.and_then(|claim| threat::to_claim(view, claim));
+    let remark = remark(view, key, volume, policy, threat.as_deref());
+    if threat.is_some() {
+        return Return::Leave(Some(remark));
+    }
     // The restore waits for this volume to go, which it does only after its claim.
     let awaited = (view.is_going(key) && view.restored(key).is_some()).then_some(key);
+    // A deployer shows only once it is back whether it still lists the claim.
+    let deployer = claim.and_then(|claim| view.restored(claim.deployer.as_ref()?));
+    if let Some(deployer) = deployer.filter(|index| !view.is_settled(*index)) {
+        let message =
+            format!("{key} keeps the policy Retain until {} is back", view.archive.items[deployer].key);
+        return Return::Wait(Remark::warning(STILL_RETAINED, message));
+    }
     match (other_marks(view, key, volume).leave_on(volume, policy), view.unfinished.or(awaited)) {
         (None, _) => Return::Leave(Some(remark)),
         (Some(_), Some(going)) => {
@@ -81,7 +104,7 @@ pub(crate) fn of_lone_volume(view: &View<'_>, item: &Item) -> Option<Return> {
             && needed.all(|key| view.live.object(&key).is_some() && !view.is_at_risk(&key))
     };
     if Volume::new(volume).phase == Phase::Bound && bound_claim(view.live, volume).is_some_and(stays) {
-        return Some(of_bound(view, &item.key, volume, policy));
+        return Some(of_bound(view, None, &item.key, volume, policy));
     }
     let message = format!("keeps the policy Retain, because {key} is gone, or is not known to stay");
     Some(Return::Leave(Some(Remark::warning(STILL_RETAINED, message))))

@@ -6,13 +6,13 @@ use serde_json::{Value, json};
 
 use crate::archive::Item;
 use crate::body::{FROM_TEMPLATE, fresh};
+use crate::disks::claims_of;
 use crate::key::{CLAIM, Key, STATEFUL_SET, kind_of};
 use crate::live::{RequestError, Seen};
 use crate::object::{annotation, elements, set, text, uid};
-use crate::order::claims_of;
 use crate::plan::Remark;
 use crate::view::View;
-use crate::volumes::{claim_of, detached, volume_of};
+use crate::volumes::{claim_of, detached, volume_of, wiped};
 
 /// The result of the search for one claim.
 pub(crate) enum Found {
@@ -86,8 +86,12 @@ pub(crate) fn search(
             .map(unlisted);
     }
     let is_gone = |key: Key| matches!(view.live.get(&key), Seen::Absent) && view.restored(&key).is_none();
-    if item.key.kind() != CLAIM || view.restored(&item.key).is_none() || !volume_of(item).is_none_or(is_gone)
-    {
+    let named = volume_of(item).and_then(|key| wiped(item, view.archive.item(&key), view.live.object(&key)?));
+    if let Some(warning) = named {
+        return Some(Found::Warning(warning));
+    }
+    let is_wanted = view.restored(&item.key).is_some() || view.is_lost(&item.key);
+    if item.key.kind() != CLAIM || !is_wanted || !volume_of(item).is_none_or(is_gone) {
         return None;
     }
     let live = view.live.object(&item.key).filter(|_| !view.is_going(&item.key));

@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use crate::archive::Item;
 use crate::body::{REPLACED, token_account};
+use crate::handover;
 use crate::key::{CLAIM, Key, SECRET, VOLUME};
 use crate::object::{annotation, elements, is_same, label, set, text, uid};
 use crate::view::View;
@@ -101,6 +102,9 @@ fn of_claim(
     let old_key = volume_of(item)?;
     let old = view.live.object(&old_key)?;
     let LastStep::Detached(_) = last_step(item, live, &old_key, old, view.options)? else { return None };
+    if let Some(objection) = handover::objection(view, item) {
+        return Some(Err(objection.message));
+    }
     let new_key = Key::new(VOLUME, "", text(&live["spec"]["volumeName"]));
     let is_new = |it: &&Value| {
         it["metadata"]["name"] == new_key.name && Volume::new(it).claim_uid() == Some(uid(live))

@@ -5,15 +5,16 @@ use serde_json::Value;
 
 use crate::archive::Item;
 use crate::body;
-use crate::compare::{Differences, absent_fields, compare};
+use crate::compare::{Differences, absent_fields, changed_ids, compare};
 use crate::decide::{Decision, History};
 use crate::embedded;
 use crate::live::Seen;
 use crate::object::{contains, is_same, references, remove, text, uid};
 use crate::plan::{Action, Remark};
+use crate::status::Status;
 use crate::view::{Owner, View};
 use crate::volumes::volume_of;
-use crate::{kept, needs, old_uids, path, status};
+use crate::{bookkeeping, handover, kept, needs, old_uids, path, status, threat};
 
 /// Names the differences, old UIDs and missing configuration of one object, or of the one that is about to be created.
 pub(crate) fn review(
@@ -23,13 +24,17 @@ pub(crate) fn review(
     history: &History,
 ) -> Vec<Remark> {
     let mut remarks = Vec::from_iter(history.volume_warning.clone());
+    if !matches!(decision.action, Action::Skip | Action::Fail) {
+        remarks.extend(status::refusal(view, item));
+        remarks.extend(threat::remark(view, item));
+    }
     match (decision.action, view.live.object(&item.key)) {
         (Action::Create, _) => {
             let mut body = body::fresh(&item.key, &item.object);
             let replaced = item.embedded.iter().map(|it| (text(&it.reference["uid"]).to_owned(), None));
             embedded::replace(&mut body, &replaced.collect());
-            status::remove_bookkeeping(&mut body);
-            if !status::is_wanted(view, item) {
+            bookkeeping::remove_bookkeeping(&mut body);
+            if !view.options.include_status {
                 remove(&mut body, "", &["status"]);
             }
             remarks.extend(old_uids::remarks(view, item, &body));
@@ -88,13 +93,19 @@ fn differences(
         if lacks_owner(view, item, live) {
             lost.push("metadata.ownerReferences".into());
         }
-        status::remove_bookkeeping(&mut saved);
-        let absent = absent_fields("status", &saved["status"], &live["status"]);
-        let is_unnamed = status::has_status(item) && !is_named(status::DROPPED);
-        if status::is_wanted(view, item) && !absent.is_empty() {
-            lost.extend(absent);
-        } else if is_unnamed && !contains(&live["status"], &saved["status"]) {
-            remarks.push(Remark::note("OtherStatus", "does not have the saved status"));
+        bookkeeping::remove_bookkeeping(&mut saved);
+        if let Some(status) = saved.get_mut("status").filter(|_| status::has_status(item)) {
+            bookkeeping::reset_generations(status, true);
+            let is_expected = matches!(status::of(view, item), Status::Intact | Status::Superseded);
+            let mut fields = changed_ids("status", status, &live["status"]);
+            if view.options.include_status {
+                fields.extend(absent_fields("status", status, &live["status"]));
+            }
+            if is_expected && !fields.is_empty() {
+                lost.extend(fields);
+            } else if !is_created && !contains(&live["status"], status) {
+                remarks.push(Remark::note("OtherStatus", "does not have the saved status"));
+            }
         }
     }
     if let Some(volume) = volume_of(item)
@@ -126,7 +137,7 @@ fn differences(
 
 /// Whether a saved owner exists, and `live` does not name it.
 fn lacks_owner(view: &View<'_>, item: &Item, live: &Value) -> bool {
-    item.references().any(|(reference, key)| match view.owner(reference, key) {
+    item.references().any(|(reference, key)| match handover::owner(view, item, reference, key) {
         Owner::Ready(wanted) => !references(live).iter().any(|it| it["uid"] == wanted["uid"]),
         Owner::Saved(_) | Owner::Undecided(_) | Owner::Dropped(_) => false,
     })

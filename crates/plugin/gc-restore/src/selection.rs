@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use crate::archive::Archive;
 use crate::body::token_account;
+use crate::disks::claims_of;
 use crate::key::{ENDPOINTS, Key, SERVICE, STATEFUL_SET};
-use crate::order::claims_of;
 use crate::volumes::volume_of;
 
 /// The chosen items, those that a deletion takes with them, those that hold their data, and those without which they

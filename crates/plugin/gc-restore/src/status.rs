@@ -1,17 +1,109 @@
-//! What becomes of the saved status, and of the annotations in which an operator records what it has done.
+//! Decides whether a custom resource gets its saved status. Operators keep state there, such as which disk has the
+//! latest data.
 
+use gc_loss::{Class, Object, Rule};
 use serde_json::Value;
 
 use crate::archive::Item;
+use crate::body::UNFINISHED;
+use crate::bookkeeping::{has_bookkeeping, reset_generations};
 use crate::key::{DEFINITION, Key, SERVICE, is_custom};
-use crate::live::Live;
-use crate::object::{elements, is_empty, remove, text};
+use crate::live::{Live, StatusWrite};
+use crate::object::{annotation, contains, elements, is_empty, is_same, remove, text};
 use crate::plan::Remark;
 use crate::view::View;
+use crate::write::PATCH_MANAGER;
 
-/// Whether the status is written with a request of its own.
-pub(crate) fn is_wanted(view: &View<'_>, item: &Item) -> bool {
-    view.options.include_status && has_status(item)
+/// Where a custom resource stands with its saved status.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Status<'a> {
+    /// It has none, has never lost it, or has it back.
+    Intact,
+    /// A request of its own is still to write it.
+    Due,
+    /// It is left out, with the clause that says why.
+    Unwanted(&'static str),
+    /// It cannot be written, with the cause.
+    Refused(&'a str),
+    /// The object exists again, and its operator has gone on without the saved status.
+    Superseded,
+}
+
+pub(crate) fn of<'a>(view: &View<'a>, item: &Item) -> Status<'a> {
+    let live = view.live.object(&item.key).filter(|_| !view.is_going(&item.key));
+    if !has_status(item) || live.is_some_and(|live| is_same(&item.object, live)) {
+        return Status::Intact;
+    }
+    let write = view.live.status_writes.get(&item.key);
+    match (write, live) {
+        (Some(StatusWrite::Done), _) => return Status::Intact,
+        (Some(_), _) | (_, None) => {}
+        (_, Some(live)) if was_written(view, item, live) => return Status::Intact,
+        // After an interrupted restore, the operator's status can be hours newer than the saved one.
+        (_, Some(live)) => {
+            let may_overwrite = is_empty(&live["status"]) || view.options.include_status;
+            if !may_overwrite || annotation(live, UNFINISHED).is_none() {
+                return Status::Superseded;
+            }
+        }
+    }
+    if is_subresource(view, item) == Some(false) {
+        return Status::Intact;
+    }
+    match (objection(view, item), write) {
+        (Some(clause), _) => Status::Unwanted(clause),
+        (None, Some(StatusWrite::Forbidden { .. })) => Status::Refused("you may not write it"),
+        (None, Some(StatusWrite::Refused(message))) => Status::Refused(message),
+        (None, _) => Status::Due,
+    }
+}
+
+/// Whether an earlier run has given `live` the saved status.
+fn was_written(view: &View<'_>, item: &Item, live: &Value) -> bool {
+    let mut managers = Object::new(live).managers().iter();
+    managers.any(|it| it["manager"] == PATCH_MANAGER && it["subresource"] == "status")
+        || contains(&live["status"], &to_write(view, item, true))
+}
+
+/// Why the status is left out.
+fn objection(view: &View<'_>, item: &Item) -> Option<&'static str> {
+    let object = Object::new(&item.object);
+    let mut rules = Rule::of_object(object.kind(), object.group(), object.finalizers());
+    let destroys = |rule: Rule| {
+        let is_loss = rule.class.is_data() || rule.class == Class::Objects;
+        is_loss && !rule.finalizer.is_empty() && !rule.unless.holds(&item.object)
+    };
+    let has_delete_handler = has_bookkeeping(&item.object) && object.finalizers().next().is_some();
+    if view.options.include_status {
+        None
+    } else if !view.options.choose_status {
+        Some("as you have asked")
+    } else if view.has_data(&item.key) {
+        None
+    } else if view.order.disks.contains_key(&item.key) {
+        Some("because its disks are gone")
+    } else if has_delete_handler || rules.any(destroys) {
+        Some(
+            "because its finalizer deletes what that describes; if the finalizer did not run, add --include-status",
+        )
+    } else {
+        None
+    }
+}
+
+/// Whether the operator is to take the object for set up. Setting it up again could format its disks.
+pub(crate) fn keeps_bookkeeping(view: &View<'_>, item: &Item) -> bool {
+    view.options.include_status || view.options.choose_status && view.has_data(&item.key)
+}
+
+/// The status for the new object. See [`reset_generations`] for `is_zero_refused`.
+pub(crate) fn to_write(view: &View<'_>, item: &Item, is_zero_refused: bool) -> Value {
+    let mut status = item.object["status"].clone();
+    reset_generations(&mut status, is_zero_refused);
+    if !keeps_bookkeeping(view, item) {
+        remove(&mut status, "", &["kopf"]);
+    }
+    status
 }
 
 /// Kubernetes makes the status of its own kinds anew.
@@ -36,22 +128,34 @@ fn is_subresource(view: &View<'_>, item: &Item) -> Option<bool> {
 }
 
 /// The reason of an object that is created without its saved status.
-pub(crate) const DROPPED: &str = "StatusDropped";
+const DROPPED: &str = "StatusDropped";
+/// The reason of one that gets it.
+pub(crate) const RESTORED: &str = "StatusRestored";
+/// The reason of one that cannot get it.
+pub(crate) const REFUSED: &str = "StatusRefused";
+
+/// The warning for an object whose status cannot be written.
+pub(crate) fn refusal(view: &View<'_>, item: &Item) -> Option<Remark> {
+    let Status::Refused(cause) = of(view, item) else { return None };
+    let message = format!("lacks its saved status, in which its operator may keep state: {cause}");
+    Some(Remark::warning(REFUSED, message))
+}
 
 /// The remarks about an object that is created.
 pub(crate) fn remarks(view: &View<'_>, item: &Item) -> Vec<Remark> {
-    const ADVICE: &str = "if the operator keeps IDs there, add --include-status";
     let mut remarks = Vec::new();
-    if has_status(item) {
-        remarks.push(match is_subresource(view, item) {
-            _ if view.options.include_status => Remark::note("StatusRestored", "the status is restored"),
-            Some(false) => Remark::note("StatusRestored", "the status is restored"),
-            Some(true) => Remark::note(DROPPED, format!("the status is left out; {ADVICE}")),
-            None => Remark::note(DROPPED, format!("the status is left out if it is a subresource; {ADVICE}")),
-        });
+    match of(view, item) {
+        Status::Intact | Status::Due if has_status(item) => {
+            remarks.push(Remark::note(RESTORED, "the status is restored"));
+        }
+        Status::Unwanted(clause) => {
+            let condition = if is_subresource(view, item).is_none() { " if it is a subresource" } else { "" };
+            remarks.push(Remark::note(DROPPED, format!("the status is left out{condition}, {clause}")));
+        }
+        _ => {}
     }
-    if !bookkeeping(&item.object).is_empty() || !is_empty(&item.object["status"]["kopf"]) {
-        remarks.push(if view.options.include_status {
+    if has_bookkeeping(&item.object) {
+        remarks.push(if keeps_bookkeeping(view, item) {
             let message = "the operator takes it for set up, and does not make again what it has deleted";
             Remark::note("BookkeepingRestored", message)
         } else {
@@ -67,26 +171,4 @@ pub(crate) fn remarks(view: &View<'_>, item: &Item) -> Vec<Remark> {
         remarks.push(Remark::note("NewLoadBalancer", message));
     }
     remarks
-}
-
-/// Removes what makes an operator take the object for one that it has handled.
-pub(crate) fn remove_bookkeeping(object: &mut Value) {
-    let keys = bookkeeping(object);
-    remove(object, "/metadata/annotations", &keys.iter().map(String::as_str).collect::<Vec<_>>());
-    remove(object, "/status", &["kopf"]);
-}
-
-/// The annotations of the operator framework Kopf. An operator can choose their prefix, and users can have annotations
-/// with the same one.
-fn bookkeeping(object: &Value) -> Vec<String> {
-    let annotations = &object["metadata"]["annotations"];
-    let is_record = |(key, value): &(&String, &Value)| {
-        let Some((prefix, name)) = key.split_once('/') else { return false };
-        let is_kopf = prefix.split('.').any(|it| it == "kopf")
-            || !annotations[format!("{prefix}/kopf-managed")].is_null();
-        let is_progress =
-            || serde_json::from_str::<Value>(text(value)).is_ok_and(|it| it["started"].is_string());
-        name.starts_with("last-handled-configuration") || is_kopf && (name == "touch-dummy" || is_progress())
-    };
-    annotations.as_object().into_iter().flatten().filter(is_record).map(|(key, _)| key.clone()).collect()
 }

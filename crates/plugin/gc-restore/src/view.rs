@@ -6,13 +6,14 @@ use serde_json::Value;
 
 use crate::archive::{Archive, Item};
 use crate::kept::still_terminating;
-use crate::key::{Key, VOLUME};
+use crate::key::{Key, VOLUME, is_custom};
 use crate::live::{Live, Seen};
-use crate::object::{is_terminating, set, text, uid};
+use crate::object::{is_empty, is_terminating, set, text, uid};
 use crate::order::Order;
 use crate::plan::{Options, Remark};
 use crate::risk::endangered;
 use crate::skip::skips;
+use crate::volumes::{is_volume_gone, volume_of};
 
 pub(crate) struct View<'a> {
     pub(crate) archive: &'a Archive,
@@ -56,7 +57,40 @@ impl<'a> View<'a> {
             going.contains(&item.key) && item.key.kind() != VOLUME && still_terminating(live, item).is_none()
         };
         let unfinished = archive.items.iter().find(is_unfinished).map(|item| &item.key);
-        View { archive, order, live, options, skips, unfinished, going, at_risk }
+        let mut view = View { archive, order, live, options, skips, unfinished, going, at_risk };
+        for (index, item) in archive.items.iter().enumerate() {
+            if let Some(skip) = view.left_to_operator(item) {
+                view.skips[index].get_or_insert(skip);
+            }
+        }
+        view
+    }
+
+    /// An operator would take its saved claim for one that it has initialized, although the new disk is empty.
+    fn left_to_operator(&self, claim: &Item) -> Option<Remark> {
+        let volume =
+            volume_of(claim).filter(|_| self.is_lost(&claim.key) && !self.options.include_controlled)?;
+        let controller = self.archive.item(claim.controller().filter(|key| is_custom(key))?)?;
+        let message = format!("its data is lost with {volume}; a new claim is left to its operator");
+        (!is_empty(&controller.object["status"])).then(|| Remark::warning("VolumeLost", message))
+    }
+
+    /// Whether this is a saved claim whose data is gone.
+    pub(crate) fn is_lost(&self, claim: &Key) -> bool {
+        let Some(item) = self.archive.item(claim) else { return false };
+        volume_of(item)
+            .is_some_and(|key| self.restored(&key).is_none() && is_volume_gone(item, self.live.get(&key)))
+    }
+
+    /// Whether a custom resource has a disk that may have survived.
+    pub(crate) fn has_data(&self, key: &Key) -> bool {
+        self.order.disks.get(key).into_iter().flatten().any(|claim| !self.is_lost(claim))
+    }
+
+    /// The saved custom resources that keep data in a claim.
+    pub(crate) fn holders_of(&self, claim: &Key) -> impl Iterator<Item = &'a Item> {
+        let holders = self.order.disks.iter().filter(move |(_, claims)| claims.contains(claim));
+        holders.filter_map(|(holder, _)| self.archive.item(holder))
     }
 
     pub(crate) fn is_going(&self, key: &Key) -> bool {

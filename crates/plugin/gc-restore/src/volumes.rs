@@ -109,8 +109,11 @@ pub(crate) fn binding<'a>(claim: &Item, key: &Key, seen: Seen<'a>, options: &Opt
     }
 }
 
+pub(crate) const REBOUND: &str = "VolumeRebound";
+pub(crate) const WIPED: &str = "VolumeWiped";
+
 pub(crate) fn rebinds(volume: &Key) -> Remark {
-    Remark::note("VolumeRebound", format!("bound to {volume} again"))
+    Remark::note(REBOUND, format!("bound to {volume} again"))
 }
 
 /// The reason of a claim whose kept volume has to be bound before it gets its policy back.
@@ -157,6 +160,32 @@ pub(crate) fn last_step(
         let message = format!("{key} keeps the policy Retain until it is bound; then run this command again");
         LastStep::Wait(Remark::warning(UNBOUND, message))
     })
+}
+
+/// Whether the volume of a saved claim is gone, and so cannot be bound again.
+pub(crate) fn is_volume_gone(claim: &Item, seen: Seen<'_>) -> bool {
+    match seen {
+        Seen::Absent | Seen::Unserved => was_bound(&claim.object),
+        Seen::Present(volume) => claim_of(volume).is_some_and(|other| other != claim.key),
+        Seen::Unknown(_) => false,
+    }
+}
+
+/// The warning for a claim whose volume has only the old name. A provisioner of local disks wipes a released disk, and
+/// offers it under the same name. `saved` is the volume in the files.
+pub(crate) fn wiped(claim: &Item, saved: Option<&Item>, live: &Value) -> Option<Remark> {
+    let volume = Volume::new(live);
+    if !was_bound(&claim.object) || volume.claim_uid() == Some(uid(&claim.object)) {
+        return None;
+    }
+    let saved = saved.map(|item| Volume::new(&item.object));
+    let is_new = saved.is_some_and(|saved| saved.uid != volume.uid && saved.policy.destroys_data());
+    let is_offered_again = volume.claim.is_none() && volume.policy.destroys_data();
+    let message = format!(
+        "probably lacks the old data: persistentvolume/{} has the old name, but was reclaimed and offered again",
+        volume.name
+    );
+    (is_new || is_offered_again).then(|| Remark::warning(WIPED, message))
 }
 
 fn was_bound(claim: &Value) -> bool {

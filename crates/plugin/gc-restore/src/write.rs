@@ -41,6 +41,24 @@ pub struct Write {
     pub body: Value,
     /// The item for which it is sent. For a claim, the target can be its volume.
     pub(crate) item: usize,
+    /// The status that the created object gets.
+    pub(crate) status: Option<Value>,
+}
+
+impl Write {
+    /// The request that can follow this one at once, to get ahead of an operator. `stored` is the server's reply. If the
+    /// caller does not send it, the next step does.
+    pub fn follow_up(&self, stored: &Value) -> Option<Write> {
+        let mut body = patch_for(stored);
+        body["status"] = self.status.clone()?;
+        Some(Write {
+            method: Method::PatchStatus,
+            target: self.target.clone(),
+            body,
+            item: self.item,
+            status: None,
+        })
+    }
 }
 
 /// A patch that changes nothing yet, and applies only to this version of `live`.

@@ -130,10 +130,19 @@ impl Contents {
     pub(crate) fn add_retained_volumes(&mut self, claims: &BTreeSet<String>, history: &History) -> bool {
         let deleted = history.found.records.values().filter(|record| record.is_core("PersistentVolume"));
         let mut is_any = false;
-        for record in self.trashed_volumes.values().chain(deleted).filter(|record| !record.is_recreated) {
+        for record in self.trashed_volumes.values().chain(deleted) {
             let Some(object) = record.object() else { continue };
             let volume = Volume::new(&object);
-            if volume.policy != Reclaim::Retain || !volume.claim_uid().is_some_and(|uid| claims.contains(uid))
+            if !volume.claim_uid().is_some_and(|uid| claims.contains(uid)) {
+                continue;
+            }
+            if record.is_recreated && volume.policy.destroys_data() {
+                // Only its UID shows a restore that the live volume of this name is another one.
+                keep_whole(&mut self.companions, [record]);
+                is_any = true;
+            }
+            if volume.policy != Reclaim::Retain
+                || record.is_recreated && !self.members.contains_key(&record.uid)
             {
                 continue;
             }

@@ -1,7 +1,11 @@
 //! Finds what was deleted at about the same time as the chosen objects. Nothing links the files of one
 //! `kubectl delete -f`, and nothing links an operator to what it deletes.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
+
+use gc_loss::{Deployer, Reference};
+use serde_json::Value;
 
 use crate::clock::Period;
 use crate::contents::Contents;
@@ -9,7 +13,7 @@ use crate::deletion::are_close;
 use crate::history::History;
 use crate::links::Links;
 use crate::record::Record;
-use crate::source::Scope;
+use crate::source::{Scope, Wanted};
 
 /// How long before the first chosen object, and after the last, a neighbor can have been deleted.
 const MARGIN_S: i64 = 60;
@@ -27,8 +31,39 @@ pub struct Neighbors {
     pub members: Vec<Record>,
     /// The namespaces that were deleted together with a chosen one. Each is an accident of its own, or none.
     pub namespaces: Vec<Record>,
+    /// The roots that had deployed a chosen object, such as an Application of Argo CD.
+    pub deployers: Vec<Record>,
+    /// Whether a cluster-scoped root names a namespace of the chosen objects, as the binding of an operator does.
+    pub serves_chosen: bool,
     /// The roots again, by the command that can have deleted them.
     pub(crate) commands: Vec<Vec<Record>>,
+}
+
+/// The deployers that the members name, and that are no members. The namespace is empty if it is unknown.
+fn named_deployers(contents: &Contents) -> BTreeSet<Reference> {
+    let objects =
+        contents.members.values().filter(|member| member.owners.is_empty()).filter_map(Record::object);
+    let mut named: BTreeSet<Reference> =
+        objects.filter_map(|it| Some(Deployer::suspected(&it)?.reference())).collect();
+    named.retain(|deployer| !contents.members.values().any(|member| is_deployer(deployer, member)));
+    named
+}
+
+fn is_deployer(named: &Reference, record: &Record) -> bool {
+    wanted(named).matches(record) && ["", &record.id.namespace].contains(&&*named.namespace)
+}
+
+fn wanted(deployer: &Reference) -> Wanted {
+    let Reference { group, kind, name, .. } = deployer.clone();
+    Wanted { group, kind, name, is_namespaced: true }
+}
+
+/// Where the deployers of the members can have been deleted. They are usually in another namespace.
+pub(crate) fn deployer_scope(contents: &Contents) -> Option<Scope> {
+    let mut scope = Scope::of_namespace("");
+    scope.kinds = named_deployers(contents).iter().map(wanted).collect();
+    scope.words = scope.kinds.iter().map(|kind| kind.name.clone()).collect();
+    (!scope.kinds.is_empty()).then_some(scope)
 }
 
 /// Where and when neighbors can have been deleted.
@@ -89,9 +124,47 @@ pub(crate) fn find(contents: &Contents, history: &History, declined: &BTreeSet<S
             neighbors.commands.push(roots);
         }
     }
+    // These belong to the chosen objects by their contents, so they need not be of the same command.
+    let mut deleted = Vec::from_iter(history.found.records.values().filter(|it| it.deleted_by.is_some()));
+    deleted.retain(|it| is_missing(it) && !declined.contains(&it.uid));
+    deleted.sort_by_key(|record| Reverse(record.deleted_by));
+    let named = named_deployers(contents);
+    let deployers =
+        named.iter().filter_map(|named| deleted.iter().copied().find(|it| is_deployer(named, it)));
+    let deployers: Vec<&Record> = deployers.collect();
+    deleted
+        .retain(|it| it.home().is_empty() && is_offered(it) && scope.from_s <= history.period(it).latest_s);
+    let parts = cluster_scoped_parts(&deleted, &homes);
+    neighbors.deployers = deployers.iter().copied().cloned().collect();
+    neighbors.serves_chosen = !parts.is_empty();
+    for root in deployers.into_iter().chain(parts) {
+        if names.insert(&root.id) {
+            neighbors.roots.push(root.clone());
+            neighbors.commands.push(vec![root.clone()]);
+        }
+    }
     let members = Links::new(&history.found.records).members(neighbors.roots.iter().map(|root| &*root.uid));
     neighbors.members = members.into_iter().filter(|member| is_missing(member)).cloned().collect();
     neighbors
+}
+
+/// Those of the `deleted` objects that refer to one of the `homes`, such as bindings and webhooks, and their roles.
+fn cluster_scoped_parts<'a>(deleted: &[&'a Record], homes: &BTreeSet<&str>) -> Vec<&'a Record> {
+    let mut parts = Vec::new();
+    for &record in deleted.iter().filter(|record| !record.is_routine) {
+        let Some(object) = record.object().filter(|object| refers_to(object, homes)) else { continue };
+        let role = &object["roleRef"];
+        parts.push(record);
+        parts.extend(deleted.iter().find(|it| role["kind"] == it.id.kind && role["name"] == it.id.name));
+    }
+    parts
+}
+
+fn refers_to(value: &Value, namespaces: &BTreeSet<&str>) -> bool {
+    let fields = value.as_object().into_iter().flat_map(|fields| fields.values());
+    let mut children = fields.chain(value.as_array().into_iter().flatten());
+    value["namespace"].as_str().is_some_and(|name| !name.is_empty() && namespaces.contains(name))
+        || children.any(|child| refers_to(child, namespaces))
 }
 
 /// Only a chosen namespace or cluster-scoped object makes it likely that a whole installation was deleted.

@@ -301,6 +301,9 @@ impl Undo {
         } else {
             self.history.search(scope);
         }
+        if let Some(scope) = neighbors::deployer_scope(&self.contents) {
+            self.history.search(scope);
+        }
         self.then(Phase::OfferNeighbors, None)
     }
 
@@ -413,11 +416,18 @@ impl Undo {
         self.phase = Phase::ReadContents;
     }
 
+    /// Removes the neighbors that are not worth an offer.
+    pub fn drop_neighbors(&mut self, is_needless: impl Fn(&Record) -> bool) {
+        let Some(neighbors) = &mut self.neighbors else { return };
+        neighbors.roots.retain(|root| !is_needless(root));
+    }
+
     /// Takes back the neighbors too.
     pub fn accept_neighbors(&mut self) {
         let Some(neighbors) = &mut self.neighbors else { return };
         neighbors.members.clear();
         neighbors.roots.clear();
+        neighbors.deployers.clear();
         self.chosen.append(&mut neighbors.commands);
         self.read_again();
     }

@@ -2,26 +2,30 @@
 
 mod choose;
 mod definitions;
+mod deployers;
 mod leftovers;
 mod plan;
 mod print;
 mod replace;
 mod safeguards;
 mod send;
+mod status;
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use gc_loss::Reference;
 use gc_loss::volume::Volume;
-use gc_restore::{Action, Entry, Options};
+use gc_restore::{Action, Entry, Options, Restore};
 use gc_undo::disks::needs_retain_for_restore;
 use gc_undo::uid_of;
 use gc_why::shell_word;
 use serde_json::Value;
 
 pub(crate) use self::choose::pairs;
+pub(crate) use self::deployers::advise_stopping;
 use self::plan::Plan;
 use crate::args::values::{OptionalValue, parse_boolean, parse_timeout};
 use crate::args::{Confirmation, DryRun, Format};
@@ -73,9 +77,11 @@ pub(crate) struct Settings {
     /// Also create finished Jobs and Pods. They run again.
     #[arg(long)]
     include_finished: bool,
-    /// Also write the saved status of custom resources, and keep the annotations in which operators record their work.
-    #[arg(long)]
-    include_status: bool,
+    /// Whether custom resources get their saved status, and the annotations in which operators record their work. By
+    /// default they get the status, unless what it describes is known to be destroyed.
+    #[arg(long, value_name = "BOOL", value_parser = parse_boolean, num_args = 0..=1, require_equals = true)]
+    #[arg(default_missing_value = "true")]
+    include_status: Option<bool>,
     /// Give up if no object can be restored for this long, for example because an old one is still terminating. 0
     /// does not wait.
     #[arg(long, value_name = "TIME", default_value = "2m", value_parser = parse_timeout, allow_hyphen_values = true)]
@@ -90,7 +96,8 @@ impl Settings {
         options.program.clone_from(&style.program);
         options.include_controlled = self.include_controlled;
         options.include_finished = self.include_finished;
-        options.include_status = self.include_status;
+        options.include_status = self.include_status == Some(true);
+        options.choose_status = self.include_status.is_none();
         options.timeout = self.timeout;
         options.now_s = cluster.now_s();
         options
@@ -145,6 +152,19 @@ pub(crate) fn run_saved(
     carry_out(cluster, plan, offers, driver, out)
 }
 
+/// The objects that a restore would leave out without a loss, because Kubernetes makes them again.
+pub(crate) fn needless(
+    cluster: &Cluster,
+    objects: Vec<Value>,
+    settings: &Settings,
+    style: &Style,
+) -> BTreeSet<Reference> {
+    let discovery = (&cluster.discovery.resources[..], &cluster.discovery.failed[..]);
+    let mut entries = Restore::new(objects, discovery, settings.options(cluster, style)).plan();
+    entries.retain(|entry| entry.action == Action::Skip && entry.remarks.iter().all(|it| !it.is_warning));
+    entries.iter().map(|entry| entry.key.reference()).collect()
+}
+
 fn carry_out<'a>(
     cluster: &mut Cluster,
     make_plan: impl Fn(&Cluster) -> Plan<'a>,
@@ -180,9 +200,11 @@ fn carry_out<'a>(
     plan.checked_namespaces = missing_namespaces;
     let (warnings_are_errors, is_empty) = (driver.warnings_are_errors, plan.question().is_none());
     let result = driver.run(&mut plan, confirmation, cluster, out)?;
+    deployers::advise_remote(&plan.entries, plan.files, out);
     let can_replace = plan.offer_replacing(cluster, out);
     let can_delete = plan.offer_deleting(out);
-    if is_empty && !can_replace && !can_delete && out.format == Format::Text {
+    let has_failure = plan.entries.iter().any(|entry| entry.action == Action::Fail);
+    if is_empty && !has_failure && !can_replace && !can_delete && out.format == Format::Text {
         out.paragraph("Nothing to do.")?;
     }
     if show_warnings(cluster, out) && warnings_are_errors {

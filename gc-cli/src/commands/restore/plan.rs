@@ -12,7 +12,7 @@ use gc_restore::{Action, Entry, Key, Newcomer, Options, RequestError, Restore, S
 use serde_json::Value;
 
 use super::safeguards::{Holds, match_releases};
-use super::{Settings, leftovers, print, replace, send};
+use super::{Settings, deployers, leftovers, print, replace, send, status};
 use crate::args::Format;
 use crate::cluster::Cluster;
 use crate::commands::shared::driver::{Change, Rehearsal, Sender};
@@ -29,7 +29,7 @@ const LONG_PAUSE: Duration = Duration::from_secs(1);
 pub(super) struct Plan<'a> {
     settings: &'a Settings,
     /// The arguments that name the files, for the commands in advice.
-    files: &'a str,
+    pub(super) files: &'a str,
     restore: Restore,
     holds: Holds,
     pub(super) entries: Vec<Entry>,
@@ -66,6 +66,7 @@ impl<'a> Plan<'a> {
             own.map(|own| if own.is_empty() { &options.namespace } else { own }.to_owned()).collect();
         let started = Instant::now();
         let mut restore = Restore::new(objects, discovery, options);
+        deployers::find(cluster, &mut restore);
         read_all(cluster, &mut restore);
         restore.match_volumes(volumes.as_deref());
         read_all(cluster, &mut restore);
@@ -76,12 +77,14 @@ impl<'a> Plan<'a> {
         }
         read_all(cluster, &mut restore);
         match_releases(cluster, &mut restore);
+        status::check_permissions(cluster, &mut restore);
         let holds = Holds::find(cluster, &mut restore, &namespaces);
         let replaced = newcomers.iter().map(|it| format!("\n{} {:?}", it.object, it.replacement));
         let digest = digest(&(restore.fingerprint() + &String::from_iter(replaced)));
         let entries = entries(&restore, &newcomers);
         // Earlier claims of the same name can have left other volumes, which this restore does not need.
-        let created = entries.iter().filter(|entry| entry.action == Action::Create);
+        // A claim that is held back still needs its volume for the next run.
+        let created = entries.iter().filter(|entry| entry.action == Action::Create || is_held_back(entry));
         let needed: BTreeSet<String> = created.filter_map(|entry| restore.volume_of(&entry.key)).collect();
         released.retain(|object| {
             let volume = Volume::new(object);
@@ -171,6 +174,11 @@ impl<'a> Plan<'a> {
     }
 }
 
+fn is_held_back(entry: &Entry) -> bool {
+    entry.remarks.iter().any(|it| matches!(it.reason, "OwnerRecreated" | "DeletionUnderWay" | "NeedsOther"))
+        && entry.uid.is_empty()
+}
+
 fn entries(restore: &Restore, newcomers: &[Newcomer]) -> Vec<Entry> {
     let mut entries = restore.plan();
     entries.retain(|entry| newcomers.iter().all(|newcomer| newcomer.key != entry.key));
@@ -188,6 +196,15 @@ impl Change for Plan<'_> {
     }
 
     fn check(&mut self, _: &mut Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
+        for deployer in self.restore.pruning() {
+            let reference = Object::new(deployer).reference();
+            let is_saved = self.restore.is_saved(&reference);
+            // `undo` has said it as soon as the object was saved.
+            let is_told = is_saved && self.source.is_some() || self.holds.has(&reference);
+            if !is_told {
+                deployers::advise_stopping(deployer, is_saved, out);
+            }
+        }
         self.holds.explain(self.files, out);
         Ok(())
     }

@@ -28,7 +28,7 @@ pub(super) fn plan(cluster: &Cluster, entries: &[Entry], out: &mut Report<'_>) -
             continue;
         }
         writeln!(out, "{title} {}", count(chosen.len()))?;
-        if matches!(action, Action::Create | Action::Keep) {
+        if action == Action::Create || action == Action::Keep && out.style.is_wide {
             write_kinds(&chosen, out)?;
         }
         write_remarks(cluster, chosen.iter().flat_map(|entry| remarks(entry)), out)?;
@@ -38,7 +38,8 @@ pub(super) fn plan(cluster: &Cluster, entries: &[Entry], out: &mut Report<'_>) -
     Ok(())
 }
 
-/// Prints what has happened, without the remarks that the plan had already.
+/// Prints what has happened, without the notes that the plan had already. The warnings come again, because the last
+/// lines have to say what is not back.
 pub(super) fn result(
     cluster: &Cluster,
     plan: &[Entry],
@@ -55,9 +56,10 @@ pub(super) fn result(
         plan.iter().flat_map(remarks).map(|(entry, remark)| (&entry.key, remark)).collect();
     let (failed, others): (Vec<&Entry>, Vec<&Entry>) =
         result.iter().partition(|it| it.action == Action::Fail);
-    let new =
-        others.into_iter().flat_map(remarks).filter(|(entry, remark)| !known.contains(&(&entry.key, remark)));
-    write_remarks(cluster, new, out)?;
+    let (warnings, mut notes): (Vec<_>, Vec<_>) =
+        others.into_iter().flat_map(remarks).partition(|(_, it)| it.is_warning);
+    notes.retain(|(entry, remark)| !known.contains(&(&entry.key, *remark)));
+    write_remarks(cluster, notes.into_iter().chain(warnings), out)?;
     if !failed.is_empty() {
         writeln!(out, "\nNot restored: {}", count(failed.len()))?;
         write_remarks(cluster, failed.into_iter().flat_map(remarks), out)?;
@@ -90,28 +92,46 @@ fn write_kinds(entries: &[&Entry], out: &mut Report<'_>) -> io::Result<()> {
     text::write_table(out, "  ", &rows)
 }
 
+/// In the order in which remarks are printed.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Severity {
+    Note,
+    Warning,
+    DataLoss,
+}
+
+impl Severity {
+    fn of(remark: &Remark, action: Action) -> Severity {
+        match remark.reason {
+            // The heading says that these objects have failed.
+            _ if !remark.is_warning || action == Action::Fail => Severity::Note,
+            "VolumeLost" | "VolumeWiped" | "ClaimsMissing" => Severity::DataLoss,
+            _ => Severity::Warning,
+        }
+    }
+}
+
 /// One line for each message, with the objects that it is about. Warnings come last.
 fn write_remarks<'a>(
     cluster: &Cluster,
     remarks: impl Iterator<Item = (&'a Entry, &'a Remark)>,
     out: &mut Report<'_>,
 ) -> io::Result<()> {
-    let mut reasons: BTreeMap<(bool, &str), BTreeMap<&str, Vec<String>>> = BTreeMap::new();
+    let mut reasons: BTreeMap<(Severity, &str), BTreeMap<&str, Vec<String>>> = BTreeMap::new();
     for (Entry { key, api_version, action, .. }, remark) in remarks {
         let name = match is_about_kind(remark.reason) {
             true => key.kind.clone(),
             false => text::name(&key.kind, api_version, &key.namespace, &key.name, &cluster.namespace),
         };
-        let messages =
-            reasons.entry((remark.is_warning && *action != Action::Fail, remark.reason)).or_default();
+        let messages = reasons.entry((Severity::of(remark, *action), remark.reason)).or_default();
         let names = messages.entry(&remark.message).or_default();
         if !(is_about_kind(remark.reason) && names.contains(&name)) {
             names.push(name);
         }
     }
-    for ((is_warning, reason), messages) in reasons {
+    for ((severity, reason), messages) in reasons {
         let names_max = if is_about_kind(reason) { usize::MAX } else { out.style.shown_max() };
-        let prefix = if is_warning { "Warning: " } else { "" };
+        let prefix = if severity == Severity::Note { "" } else { "Warning: " };
         for (message, names) in messages.iter().take(out.style.shown_max()) {
             let names = shorten(names.iter().map(String::as_str).collect(), names_max);
             writeln!(out, "  {prefix}{}: {}", printable(&names), printable(message))?;

@@ -1,10 +1,10 @@
 //! Reads what gc-restore needs to see whether a restore would do harm, and explains the result.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
 use gc_client::{ApiResource, Error};
-use gc_loss::Object;
+use gc_loss::{Object, Reference};
 use gc_restore::{Grant, Hold, Key, Restore, waits_for_controller};
 use gc_threads::lock;
 use gc_why::shell_word;
@@ -31,23 +31,22 @@ pub(super) fn match_releases(cluster: &Cluster, restore: &mut Restore) {
     }
 }
 
-/// The deletions that a returning controller may finish.
+/// The deletions that a returning object may finish.
 #[derive(Default)]
 pub(super) struct Holds {
     holds: Vec<Hold>,
-    /// The resources that such a controller may change, and that could not be listed.
+    /// The resources that can have such a deletion, and that could not be listed.
     unchecked: BTreeSet<String>,
 }
 
 impl Holds {
     /// Holds back the controllers in `restore`. `namespaces` are those of its objects.
     pub(super) fn find(cluster: &Cluster, restore: &mut Restore, namespaces: &BTreeSet<String>) -> Holds {
-        if !restore.may_start_controller() {
-            return Holds::default();
-        }
+        let may_start_controller = restore.may_start_controller();
         let mut rbac = Vec::new();
-        let mut is_complete = true;
-        for name in ["roles", "rolebindings", "clusterroles", "clusterrolebindings"] {
+        let mut is_complete = may_start_controller;
+        let names = ["roles", "rolebindings", "clusterroles", "clusterrolebindings"];
+        for name in names.into_iter().filter(|_| may_start_controller) {
             let Some(resource) = cluster.built_in("rbac.authorization.k8s.io", name) else { continue };
             if cluster.client.list_objects(resource, "", &mut |object| rbac.push(object)).is_ok() {
                 continue;
@@ -59,21 +58,29 @@ impl Holds {
         }
         let grants = restore.grants(&rbac, is_complete);
 
-        let terminating = Mutex::new(Vec::new());
+        let terminating = Mutex::new(BTreeMap::new());
         let unchecked = Mutex::new(BTreeSet::new());
-        send_in_parallel(places(cluster, &grants), |(resource, namespace)| {
-            match list_terminating(cluster, resource, namespace) {
+        send_in_parallel(places(cluster, restore, &grants), |(resource, namespace)| {
+            match list_terminating(cluster, resource, &namespace) {
                 Ok(objects) => {
-                    lock(&terminating).extend(objects.into_iter().map(|it| (resource.resource.clone(), it)));
+                    for object in objects {
+                        lock(&terminating)
+                            .insert(Object::new(&object).reference(), (resource.resource.clone(), object));
+                    }
                 }
                 // Without the roles, each resource is tried, and a tenant may list few of them.
                 Err(Error::Status(status)) if status.code == 404 || status.code == 403 && !is_complete => {}
                 Err(_) => _ = lock(&unchecked).insert(resource.to_string()),
             }
         });
-        let mut holds = restore.hold_back(&grants, &lock(&terminating));
+        let terminating = Vec::from_iter(std::mem::take(&mut *lock(&terminating)).into_values());
+        let mut holds = restore.hold_back(&grants, &terminating);
         holds.sort_by(|a, b| a.object.cmp(&b.object));
         Holds { holds, unchecked: std::mem::take(&mut lock(&unchecked)) }
+    }
+
+    pub(super) fn has(&self, object: &Reference) -> bool {
+        self.holds.iter().any(|hold| hold.object.reference() == *object)
     }
 
     /// `files` are the arguments that name the files of this restore.
@@ -81,8 +88,7 @@ impl Holds {
         let style = out.style;
         if !self.unchecked.is_empty() {
             out.tell(&format!(
-                "A workload that returns may change these, and they could not be checked for deletions that it would \
-                 finish: {}.",
+                "These could not be checked for deletions that a returning object would finish: {}.",
                 style.list(&self.unchecked)
             ));
         }
@@ -93,15 +99,18 @@ impl Holds {
                 names(&hold.started)
             ));
         }
-        let held: Vec<&Hold> = self.holds.iter().filter(|hold| !hold.held.is_empty()).collect();
+        let held: Vec<&Hold> =
+            self.holds.iter().filter(|hold| !hold.held.is_empty() || hold.obstacle.is_some()).collect();
         let controllers: BTreeSet<Key> = held.iter().flat_map(|hold| &hold.held).cloned().collect();
-        if controllers.is_empty() {
+        if held.is_empty() {
             return;
         }
-        out.tell(&format!(
-            "Held back: {}. Its roles let it remove finalizers, so it may finish a deletion that is under way.",
-            names(&controllers)
-        ));
+        if !controllers.is_empty() {
+            out.tell(&format!(
+                "Held back: {}. A deletion that is under way may only be waiting for it, and can still be stopped.",
+                names(&controllers)
+            ));
+        }
         let shown = held.len().min(style.shown_max().max(HOLDS_MAX));
         for hold in &held[..shown] {
             explain_hold(hold, out);
@@ -111,9 +120,12 @@ impl Holds {
         }
         let restore = format!("{} restore {files}", style.program);
         out.advise("Then restore the rest:", &format!("{restore}{}", style.cluster_flags));
+        if held.iter().all(|hold| hold.obstacle.is_some()) {
+            return;
+        }
         let words = Vec::from_iter(controllers.iter().map(ToString::to_string));
         out.advise(
-            "Or, if these deletions are meant to finish, start the controller by naming it:",
+            "Or, if these deletions are meant to finish, restore what is held back by naming it:",
             &format!("{restore} {}{}", words.join(" "), style.cluster_flags),
         );
     }
@@ -121,13 +133,17 @@ impl Holds {
 
 fn explain_hold(hold: &Hold, out: &mut Report<'_>) {
     let style = out.style;
-    let object = format!("{}{}", name(&hold.object), style.cluster_flags);
+    let object = format!("{}{}", hold.object.with_namespace(), style.cluster_flags);
     out.tell(&danger(hold));
+    if let Some(obstacle) = &hold.obstacle {
+        out.tell(&format!("The restore does not wait for it, because {obstacle}."));
+    }
     if !hold.is_saved {
-        let file = shell_word(&format!("{}-{}.yaml", hold.object.kind.to_lowercase(), hold.object.name));
+        // With the extension `.yaml`, `kubectl delete -f .` would read the file.
+        let file = format!("{}-{}.saved", hold.object.kind.to_lowercase(), hold.object.name);
         out.advise(
             "It is not in the files, and goes without its finalizers. To save it:",
-            &format!("kubectl get {object} -o yaml > {file}"),
+            &format!("kubectl get {object} -o yaml > {}", shell_word(&file)),
         );
     }
     for finalizer in &hold.finalizers {
@@ -143,34 +159,31 @@ fn danger(hold: &Hold) -> String {
     };
     format!(
         "{} is terminating, with the finalizer {}. {stake}",
-        name(&hold.object),
+        hold.object.with_namespace(),
         hold.finalizers.join(", ")
     )
 }
 
-fn name(key: &Key) -> String {
-    if key.namespace.is_empty() { key.to_string() } else { format!("{key} -n {}", key.namespace) }
-}
-
 fn names(keys: &BTreeSet<Key>) -> String {
-    Vec::from_iter(keys.iter().map(name)).join(", ")
+    Vec::from_iter(keys.iter().map(Key::with_namespace)).join(", ")
 }
 
-/// Each resource with a namespace in which a grant covers it. The namespace is empty for all.
-fn places<'a>(cluster: &'a Cluster, grants: &'a [Grant]) -> Vec<(&'a ApiResource, &'a str)> {
-    let mut places = Vec::new();
-    let resources = cluster.discovery.resources.iter();
-    for resource in
-        resources.filter(|it| it.preferred && it.can_list && it.can_delete && it.resource != "events")
-    {
+/// Each resource with a namespace in which a deletion can wait for this restore. The namespace is empty for all.
+fn places<'a>(cluster: &'a Cluster, restore: &Restore, grants: &[Grant]) -> Vec<(&'a ApiResource, String)> {
+    let mut resources = Vec::from_iter(&cluster.discovery.resources);
+    resources.retain(|it| it.preferred && it.can_list && it.can_delete && it.resource != "events");
+    let mut places = restore.places_of_users(&resources);
+    for resource in resources {
         let covering = grants.iter().filter(|grant| grant.covers(&resource.group, &resource.resource));
         let namespaces: BTreeSet<&str> = covering.map(Grant::namespace).collect();
         if namespaces.contains("") {
-            places.push((resource, ""));
+            places.push((resource, String::new()));
         } else if resource.namespaced {
-            places.extend(namespaces.into_iter().map(|namespace| (resource, namespace)));
+            places.extend(namespaces.into_iter().map(|namespace| (resource, namespace.into())));
         }
     }
+    places.sort_by_cached_key(|(resource, namespace)| resource.path(namespace, ""));
+    places.dedup_by_key(|(resource, namespace)| resource.path(namespace, ""));
     places
 }
 

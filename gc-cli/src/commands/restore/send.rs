@@ -1,6 +1,7 @@
 //! Sends the writes of a restore. They create objects, or patch one version of an object. None deletes.
 
 use std::sync::Mutex;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use gc_client::Error;
 use gc_restore::{Method, Write};
@@ -24,12 +25,18 @@ pub(super) fn send_all(
     let progress = cluster.progress.filter(|_| PROGRESS_EVERY < total);
     let show = |text: &str| progress.iter().for_each(|it| (it.write)(&format!("\r{text:40}\r")));
     let replies = Mutex::new(Vec::new());
+    let sent = AtomicUsize::new(0);
     send_in_parallel(writes, |write| {
         let reply = send(sender, &write);
+        let follow_up =
+            reply.as_ref().ok().filter(|_| !sender.is_dry_run()).and_then(|it| write.follow_up(it));
+        let second_reply = follow_up.as_ref().map(|follow_up| send(sender, follow_up));
         let mut replies = lock(&replies);
         replies.push((write, reply));
-        if replies.len().is_multiple_of(PROGRESS_EVERY) {
-            show(&format!("Sent {} of {total} requests", replies.len()));
+        replies.extend(follow_up.zip(second_reply));
+        let sent = sent.fetch_add(1, Ordering::Relaxed) + 1;
+        if sent.is_multiple_of(PROGRESS_EVERY) {
+            show(&format!("Sent {sent} of {total} requests"));
         }
     });
     show("");

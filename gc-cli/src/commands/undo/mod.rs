@@ -9,6 +9,7 @@ mod not_found;
 mod storage;
 mod terminating;
 
+use std::collections::BTreeSet;
 use std::io::Write;
 
 use gc_undo::{Read, Record, Step, Undo};
@@ -58,6 +59,7 @@ pub(crate) fn run(
         saved_neighbors: None,
         superseded: None,
         save_failure: None,
+        advised: BTreeSet::new(),
     };
     command.run(cluster, out)
 }
@@ -79,6 +81,8 @@ struct Command<'a, 'd> {
     superseded: Option<Saved>,
     /// Ends the command, but only after the volumes were offered. The disks cannot wait for another run.
     save_failure: Option<Failure>,
+    /// The UIDs of the terminating members that [`Command::advise_stopping`] has looked at.
+    advised: BTreeSet<String>,
 }
 
 impl Command<'_, '_> {
@@ -159,6 +163,7 @@ impl Command<'_, '_> {
             let text = format!("{} To continue from it at any time:", saved.summary());
             out.advise(&text, &saved.undo_command(out.style));
             self.saved = Some(saved);
+            self.advise_stopping(out);
             return Ok(out.print(cluster)?);
         };
         let earlier_count = saved.count;
@@ -169,7 +174,18 @@ impl Command<'_, '_> {
         if saved.count != earlier_count {
             out.tell(&saved.summary());
         }
+        self.advise_stopping(out);
         Ok(())
+    }
+
+    /// Each second counts, but the advised command removes the deployer, so that has to be saved first.
+    fn advise_stopping(&mut self, out: &mut Report<'_>) {
+        for member in self.undo.contents().members().into_iter().filter(|member| member.is_terminating()) {
+            let is_new = self.advised.insert(member.uid.clone());
+            if let Some(object) = member.object().filter(|_| is_new) {
+                restore::advise_stopping(&object, true, out);
+            }
+        }
     }
 
     fn create_definitions(
@@ -199,7 +215,7 @@ impl Command<'_, '_> {
 
     fn restore(mut self, cluster: &mut Cluster, out: &mut Report<'_>) -> Result<Outcome, Failure> {
         self.name_left_volumes(out);
-        let has_caveats = caveats::tell(cluster, &self.undo, self.sources.as_ref(), out);
+        let losses = caveats::tell(&self.undo, self.sources.as_ref(), out);
         if out.format == Format::Text {
             writeln!(out)?;
         }
@@ -208,10 +224,20 @@ impl Command<'_, '_> {
         let driver = self.driver.reborrow();
         let restored =
             restore::run_saved(cluster, objects, saved, &self.flags.settings, &mut self.offers, driver, out);
-        // This comes last, where a long plan cannot hide it.
+        // These come last, where a long plan cannot hide them.
+        if restored.is_ok() && out.format == Format::Text {
+            for sentence in &losses {
+                out.tell(sentence);
+            }
+        }
+        self.forget_returned_neighbors(cluster);
         let lacks_neighbors = self.name_left_neighbors(out);
         // The first warning could not wait for the restore, but has scrolled away by now.
         storage::name_endangered(&storage::still_endangered(cluster, self.undo.endangered()), out);
-        Ok(if restored? || has_caveats || lacks_neighbors { Outcome::Incomplete } else { Outcome::Complete })
+        Ok(if restored? || !losses.is_empty() || lacks_neighbors {
+            Outcome::Incomplete
+        } else {
+            Outcome::Complete
+        })
     }
 }

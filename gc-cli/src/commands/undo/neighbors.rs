@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use gc_undo::Record;
+use gc_undo::{Record, uid_of};
 use gc_why::shell_word;
 use serde_json::Value;
 
 use super::Command;
 use crate::cluster::Cluster;
+use crate::commands::restore;
 use crate::commands::shared::past::print;
 use crate::commands::shared::save::save_copies;
 use crate::output::failure::Failure;
@@ -26,7 +27,10 @@ impl Command<'_, '_> {
         objects: Vec<Value>,
         out: &mut Report<'_>,
     ) -> Result<(), Failure> {
-        let Some((neighbors, saved)) = self.undo.neighbors().zip(self.saved.as_ref()) else { return Ok(()) };
+        let needless = restore::needless(cluster, objects.clone(), &self.flags.settings, out.style);
+        self.undo.drop_neighbors(|root| needless.contains(&root.id));
+        let neighbors = self.undo.neighbors().filter(|neighbors| !neighbors.roots.is_empty());
+        let Some((neighbors, saved)) = neighbors.zip(self.saved.as_ref()) else { return Ok(()) };
         // In the file of the chosen objects, `restore -f` would create them against the user's answer.
         let file = save_copies(cluster, objects.into_iter(), Some(&saved.sibling("nearby", "yaml")))?;
         if self.can_ask {
@@ -43,7 +47,14 @@ impl Command<'_, '_> {
         Ok(())
     }
 
-    /// Returns whether objects of the same namespaces stay deleted, although the user has not said so.
+    /// An operator often makes its own objects again as soon as the chosen ones are back.
+    pub(super) fn forget_returned_neighbors(&mut self, cluster: &Cluster) {
+        if self.undo.neighbors().is_some_and(|neighbors| neighbors.roots.len() <= NAMES_MAX) {
+            self.undo.drop_neighbors(|root| has_returned(cluster, root));
+        }
+    }
+
+    /// Returns whether objects that belong to the chosen ones stay deleted, although the user has not said so.
     pub(super) fn name_left_neighbors(&self, out: &mut Report<'_>) -> bool {
         let Some(neighbors) = self.undo.neighbors() else { return false };
         let style = out.style;
@@ -61,6 +72,9 @@ impl Command<'_, '_> {
         };
 
         let mut roots = Vec::from_iter(&neighbors.roots);
+        if roots.is_empty() {
+            return false;
+        }
         roots.sort_by_key(|root| (root.importance(), &root.id));
         // The objects of a definition expire, and the file does not, so this advice comes first.
         let definitions = roots.iter().filter(|root| root.is_definition());
@@ -72,6 +86,14 @@ impl Command<'_, '_> {
                 &format!("{} undo crd {}{}", style.program, definitions.join(" "), style.cluster_flags),
             );
         }
+        for deployer in &neighbors.deployers {
+            let text = format!(
+                "{} had deployed these objects, and was deleted too. It may have deleted more. To bring it back with \
+                 all of that, run at once:",
+                print::name(deployer)
+            );
+            out.advise(&text, &print::undo_command(deployer, style));
+        }
         let names = Vec::from_iter(roots.iter().map(|root| print::subject(root)));
         let names = shorten(names.iter().map(String::as_str).collect(), style.shown_max().max(NAMES_MAX));
         let [first, second] = [saved, file].map(|saved| shell_word(&saved.path.display().to_string()));
@@ -79,8 +101,18 @@ impl Command<'_, '_> {
             &format!("{TITLE}: {names}. Some may have been deleted on purpose. {} To bring these back too, or with TYPE/NAME at the end only some:", file.summary()),
             &format!("{} restore -f {first} -f {second}{}", style.program, style.cluster_flags),
         );
-        !self.can_ask && roots.iter().any(|root| !root.home().is_empty())
+        !self.can_ask && (neighbors.serves_chosen || roots.iter().any(|root| !root.home().is_empty()))
     }
+}
+
+/// Whether the cluster has an object of this name again, with the same contents.
+fn has_returned(cluster: &Cluster, record: &Record) -> bool {
+    let resource = cluster.kinds.resolve(&record.api_version, &record.id.kind);
+    let live =
+        resource.and_then(|it| cluster.client.read_object(it, &record.id.namespace, &record.id.name).ok());
+    let Some((live, saved)) = live.zip(record.object()) else { return false };
+    let mut fields = saved.as_object().into_iter().flatten();
+    uid_of(&live) != record.uid && fields.all(|(field, value)| field == "metadata" || live[field] == *value)
 }
 
 /// One row for each kind in each namespace.

@@ -27,7 +27,7 @@ pub(super) fn explain(
     let pods = members.iter().copied().filter(|member| member.is_core("Pod") && member.gone_by.is_none());
     let pods = Some(print::names(pods, out.style)).filter(|names| !names.is_empty());
     out.tell(&format!(
-        "Still terminating: {}. Kubernetes cannot cancel a deletion, so the restore waits until it has finished, and \
+        "Still terminating: {}. An object can be created again only when the old one is gone, and the restore \
          removes no finalizer.{}",
         print::names(terminating.iter().copied(), out.style),
         pods.map(|names| format!(" These pods stop: {names}.")).unwrap_or_default()

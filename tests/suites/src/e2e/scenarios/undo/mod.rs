@@ -19,8 +19,22 @@ pub const SCENARIOS: &[Scenario] = &[
     own("trash_volumes", volumes::volumes).only_on_rig("it starts its own API server").not_for_reference(),
 ];
 
+const BESIDE_OPERATORS: [&str; 8] = [
+    "database_undo",
+    "database_restore",
+    "database_of_tenant",
+    "pruned_claim",
+    "generated_application",
+    "project_first",
+    "controller_namespace",
+    "own_files",
+];
+
 fn undo(world: &mut World<'_>) -> Result<()> {
-    let mut lab = Lab::start(world.flags(), include_str!("cases.sh"))?;
+    let mut lab = Lab::start(
+        world.flags(),
+        concat!(include_str!("cases.sh"), include_str!("operators.sh"), include_str!("gitops.sh")),
+    )?;
     let mut cases = vec![
         "namespace",
         "policies",
@@ -45,7 +59,10 @@ fn undo(world: &mut World<'_>) -> Result<()> {
         }
         None => skip("helm", "the undo of a release")?,
     }
+    // A definition that appears during an undo can leave a gap in its search.
+    lab.run(&["define_operators"])?;
     lab.run(&cases)?;
+    lab.run(&BESIDE_OPERATORS)?;
     lab.run(&later_cases)?;
     lab.restart()?;
     lab.run(&["restart--after", "compaction--before"])?;

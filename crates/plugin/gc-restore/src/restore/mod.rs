@@ -1,33 +1,31 @@
 //! The state machine of a restore: it says what to read and to write, and the caller sends the requests.
 
+mod prepare;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use gc_core::{ApiResource, Target};
 use serde_json::Value;
 
-use crate::access::{Access, Grant};
 use crate::archive::Archive;
 use crate::body::{self, Allocation, token_account};
+use crate::bookkeeping::OBSERVED_GENERATION;
 use crate::decide::{CONTINUED, Decision, History, NOT_SERVED, create, decide, request, webhook_endpoints};
 use crate::embedded::Replacements;
-use crate::hold::{self, Hold};
 use crate::key::{ENDPOINTS, Key, NAMESPACE, SERVICE};
-use crate::live::{Live, RequestError, Seen};
+use crate::live::{Live, RequestError, Seen, StatusWrite};
 use crate::object::{references, uid};
 use crate::order::{Order, stage};
 use crate::plan::{Action, Entry, Options, Remark};
-use crate::policy::POLICY_RESTORED;
-use crate::released::{self, Found};
-use crate::releases::{self, Release};
-use crate::replace::{Newcomer, newcomer};
+use crate::policy::{POLICY_RESTORED, STILL_RETAINED};
 use crate::review::review;
 use crate::selection::with_dependents;
 use crate::skip::is_record;
 use crate::view::View;
-use crate::volumes::volume_of;
+use crate::volumes::{REBOUND, WIPED, volume_of};
 use crate::write::{Method, Write, expects_apply};
-use crate::{kept, needs, status};
+use crate::{deployers, kept, needs, status};
 
 /// Owners are read again before a write if the last read is older. The user may have thought long about the plan.
 const OWNER_AGE_MAX: Duration = Duration::from_secs(5);
@@ -42,6 +40,9 @@ const PAUSE_MIN: Duration = Duration::from_millis(100);
 const PAUSE_MAX: Duration = Duration::from_secs(2);
 /// After this number of patches of one object, the next waits for a pause. Somebody else may be undoing them.
 const PATCHES_MAX: u32 = 8;
+
+/// The reason of a warning, and that of a note which it makes untrue.
+const CONTRADICTIONS: [(&str, &str); 2] = [(WIPED, REBOUND), (status::REFUSED, status::RESTORED)];
 
 /// What the caller does next.
 #[derive(Debug)]
@@ -65,6 +66,8 @@ pub struct Restore {
     histories: Vec<History>,
     /// The action, the remarks and the changes in templates of each write in flight.
     sent: BTreeMap<usize, (Action, Vec<Remark>, Replacements)>,
+    /// The live objects that were deleting what they have deployed, when they were last read.
+    pruning: BTreeSet<Key>,
     /// When the owners were read. `None` while they are being read again.
     owners_read_at: Option<Duration>,
     /// When a write last succeeded. `None` if that was since the last step.
@@ -86,6 +89,7 @@ impl Restore {
         if options.selected.is_some() {
             archive.keep(&with_dependents(&archive));
         }
+        deployers::assign(&mut archive, &[]);
         let mut live = Live::new();
         live.set_resources(resources, failed);
         Restore {
@@ -95,6 +99,7 @@ impl Restore {
             live,
             options,
             sent: BTreeMap::new(),
+            pruning: BTreeSet::new(),
             owners_read_at: Some(Duration::ZERO),
             progress_at: None,
             is_verified: true,
@@ -127,7 +132,7 @@ impl Restore {
     fn related(&self) -> BTreeSet<Key> {
         let mut keys = BTreeSet::new();
         for item in &self.archive.items {
-            keys.extend(item.owners.iter().flatten().cloned());
+            keys.extend(item.owners.iter().flatten().chain(&item.deployer).cloned());
             keys.extend(item.embedded.iter().map(|it| it.owner.clone()));
             keys.extend(volume_of(item).into_iter().chain(token_account(item)).chain(kept::to_read(item)));
             keys.extend(webhook_endpoints(&self.archive, item));
@@ -147,97 +152,16 @@ impl Restore {
     pub fn observe(&mut self, target: &Target, read: Result<Option<Value>, RequestError>) {
         // Any 404 will do, also that for a deleted definition: a restore deletes and overwrites nothing because of it.
         let read = read.or_else(|error| if error.code == 404 { Ok(None) } else { Err(error) });
-        self.live.reads.insert(key_of(target), read);
-    }
-
-    /// Gives each claim that lacks a volume the one among `volumes` that belonged to a claim of its name. Call it once
-    /// with all PersistentVolumes, when nothing is [unread](Restore::unread). Afterwards there can be more to read.
-    pub fn match_volumes(&mut self, volumes: Result<&[Value], &RequestError>) {
-        let view = self.view();
-        let found: Vec<_> =
-            self.archive.items.iter().map(|item| released::search(&view, item, volumes)).collect();
-        for ((item, history), found) in self.archive.items.iter_mut().zip(&mut self.histories).zip(found) {
-            match found {
-                Some(Found::Claim(claim)) => item.object = claim,
-                Some(Found::Needless) => item.is_implied = true,
-                Some(Found::Warning(remark)) => history.volume_warning = Some(remark),
-                Some(Found::Failure(remark)) => history.failure = Some(remark),
-                None => {}
+        let key = key_of(target);
+        if let Ok(object) = &read {
+            if object.as_ref().is_some_and(deployers::is_pruning) {
+                self.pruning.insert(key.clone());
+            } else if self.pruning.remove(&key) {
+                // It has deleted objects since they were read.
+                self.live.reads.clear();
             }
         }
-    }
-
-    /// The Helm releases of which records are about to be created. Ask when nothing is [unread](Restore::unread).
-    pub fn releases(&self) -> BTreeSet<Release> {
-        self.created().into_iter().filter_map(|index| Release::of(&self.archive.items[index])).collect()
-    }
-
-    /// Leaves out the saved records of a release if its `live` records show that it was installed or changed since.
-    pub fn match_release(&mut self, release: &Release, live: &[Value]) {
-        if !releases::has_moved_on(&self.archive, release, live) {
-            return;
-        }
-        for index in self.created() {
-            if Release::of(&self.archive.items[index]).as_ref() == Some(release) {
-                self.histories[index].skip = Some(releases::remark(release));
-            }
-        }
-    }
-
-    /// Whether this restore creates a workload or a binding, and so may let a controller work again.
-    pub fn may_start_controller(&self) -> bool {
-        self.created().into_iter().any(|index| Access::can_start(&self.archive.items[index]))
-    }
-
-    /// What the controllers that return may change. `rbac` has the live roles and bindings. Unless `is_complete`, the
-    /// user may not read all of them.
-    pub fn grants(&self, rbac: &[Value], is_complete: bool) -> Vec<Grant> {
-        Access::new(&self.archive, &self.created(), rbac, is_complete).grants()
-    }
-
-    /// Holds back the controllers that could finish the deletion of one of the `terminating` objects. Each of these is
-    /// whole, and comes with the plural name of its resource.
-    pub fn hold_back(&mut self, grants: &[Grant], terminating: &[(String, Value)]) -> Vec<Hold> {
-        let holds = hold::holds(&self.archive, &self.live, grants, terminating);
-        let created = self.created();
-        for (index, remark) in hold::failures(&self.archive, &holds) {
-            if created.contains(&index) {
-                self.histories[index].failure = Some(remark);
-            }
-        }
-        holds
-    }
-
-    /// The items that are about to be created.
-    fn created(&self) -> BTreeSet<usize> {
-        let view = self.view();
-        let decisions = self.decisions(&view).into_iter().enumerate();
-        decisions.filter(|(_, decision)| decision.action == Action::Create).map(|(index, _)| index).collect()
-    }
-
-    /// The name of the volume that a claim of the files is to get, after [`Restore::match_volumes`].
-    pub fn volume_of(&self, claim: &Key) -> Option<String> {
-        let item = self.archive.items.get(self.archive.find(claim)?)?;
-        Some(volume_of(item)?.name)
-    }
-
-    /// The Secrets, ConfigMaps and claims that have taken the place of saved ones. `volumes` are as for
-    /// [`Restore::match_volumes`]. The restore itself leaves them alone.
-    pub fn newcomers(&self, volumes: &[Value]) -> Vec<Newcomer> {
-        let view = self.view();
-        self.archive.items.iter().filter_map(|item| newcomer(&view, item, volumes)).collect()
-    }
-
-    /// Records that the caller has sent the writes for a newcomer, or why it could not. Everything is read again.
-    pub fn replaced(&mut self, key: &Key, result: Result<(), String>) {
-        self.live.reads.clear();
-        let Some(history) = self.archive.find(key).map(|index| &mut self.histories[index]) else { return };
-        match result {
-            Ok(()) => history.done = Some(Action::Update),
-            Err(cause) => {
-                history.failure = Some(Remark::warning("NotReplaced", format!("not replaced: {cause}")));
-            }
-        }
+        self.live.reads.insert(key, read);
     }
 
     fn view(&self) -> View<'_> {
@@ -257,7 +181,11 @@ impl Restore {
         while let Some(needed) = failed.pop() {
             for index in std::mem::take(&mut needed_by[needed]) {
                 if decisions[index].is_pending() && decisions[index].next.is_none() {
-                    decisions[index] = Decision::failed(self.needs(needed));
+                    let mut remark = self.needs(needed);
+                    if self.histories[index].done == Some(Action::Create) {
+                        remark.message.insert_str(0, "created, but ");
+                    }
+                    decisions[index] = Decision::failed(remark);
                     failed.push(index);
                 }
             }
@@ -281,7 +209,12 @@ impl Restore {
         )
     }
 
-    fn entry(&self, index: usize, action: Action, remarks: Vec<Remark>) -> Option<Entry> {
+    fn entry(&self, index: usize, action: Action, mut remarks: Vec<Remark>) -> Option<Entry> {
+        for (warning, outdated) in CONTRADICTIONS {
+            if remarks.iter().any(|remark| remark.reason == warning) {
+                remarks.retain(|remark| remark.reason != outdated);
+            }
+        }
         let item = &self.archive.items[index];
         let uid = self.live.object(&item.key).map(uid).unwrap_or_default().to_owned();
         let entry =
@@ -425,14 +358,17 @@ impl Restore {
             let review = review(view, &self.archive.items[index], &decision, history);
             let (action, mut remarks): (Action, Vec<Remark>) = match (decision.action, history.done) {
                 (_, done) if decision.waits_for_binding() => {
-                    let done_so_far =
-                        history.remarks.iter().filter(|it| it.reason != POLICY_RESTORED).cloned();
+                    let done_so_far = history.remarks.iter().filter(|it| !is_about_policy(it)).cloned();
                     (done.unwrap_or(Action::Keep), done_so_far.chain(decision.wait).collect())
                 }
                 (Action::Create | Action::Update, _) => {
                     let timed_out =
                         |it: Remark| Remark::warning(it.reason, format!("timed out: {}", it.message));
                     (Action::Fail, decision.wait.map(timed_out).or(needed).into_iter().collect())
+                }
+                (Action::Keep, Some(done)) if decision.remarks.iter().any(is_about_policy) => {
+                    let done_so_far = history.remarks.iter().filter(|it| !is_about_policy(it)).cloned();
+                    (done, done_so_far.chain(decision.remarks).collect())
                 }
                 // Somebody has bound the claim to another volume during the restore.
                 (Action::Keep, Some(done)) if decision.remarks.iter().any(|it| it.is_warning) => {
@@ -470,7 +406,13 @@ impl Restore {
                 if is_first && key == item.key {
                     (self.progress_at, self.pause) = (None, PAUSE_MIN);
                 }
-                history.is_status_written |= write.method == Method::PatchStatus;
+                match write.method {
+                    Method::Create => {
+                        _ = self.live.status_writes.entry(key.clone()).or_insert(StatusWrite::Due)
+                    }
+                    Method::PatchStatus => _ = self.live.status_writes.insert(key.clone(), StatusWrite::Done),
+                    Method::Patch => {}
+                }
                 count_patch(history, "somebody else keeps undoing the change");
                 self.live.reads.insert(key, Ok(Some(object)));
                 return;
@@ -484,9 +426,15 @@ impl Restore {
         match (error.code, write.method) {
             _ if !refused.is_empty() => history.refused.extend(refused),
             // The kind has no such subresource, so the status was stored with the object.
-            (404, Method::PatchStatus) => history.is_status_written = true,
+            (404, Method::PatchStatus) => _ = self.live.status_writes.insert(key, StatusWrite::Done),
+            (422, _) if error.message.contains(OBSERVED_GENERATION) && !history.is_zero_refused => {
+                history.is_zero_refused = true;
+            }
             (409, _) | (404, Method::Patch) => count_patch(history, &error.message),
             _ if error.is_temporary() => history.setback = Some(Remark::note("Refused", error.message)),
+            (_, Method::PatchStatus) => {
+                _ = self.live.status_writes.insert(key, StatusWrite::Refused(error.message))
+            }
             // Only the patch of the field managers is refused, so the object counts as restored.
             (_, Method::Patch) if write.body["metadata"]["managedFields"].is_array() => {
                 let message = format!("a server-side apply will need --force-conflicts: {}", error.message);
@@ -498,9 +446,16 @@ impl Restore {
     }
 }
 
+fn is_about_policy(remark: &Remark) -> bool {
+    [POLICY_RESTORED, STILL_RETAINED].contains(&remark.reason)
+}
+
 fn record(history: &mut History, action: Action, mut remarks: Vec<Remark>) {
     if action == Action::Create {
         history.remarks.clear();
+    }
+    if remarks.iter().any(|it| is_about_policy(it) && !history.remarks.contains(it)) {
+        history.remarks.retain(|it| !is_about_policy(it));
     }
     let done = history.done.map_or(action, |done| done.min(action));
     remarks.retain(|it| !(history.remarks.contains(it) || done == Action::Create && it.reason == CONTINUED));

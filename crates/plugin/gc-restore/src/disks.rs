@@ -1,0 +1,89 @@
+//! Finds the claims in which a saved object keeps its data.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use gc_loss::Object;
+use gc_uninstall::references::required_by_pods;
+use serde_json::Value;
+
+use crate::archive::{Archive, Item};
+use crate::key::{CLAIM, Key, STATEFUL_SET, is_custom};
+use crate::object::{elements, text};
+
+/// The claims of each custom resource that has some: those that it or its dependents own or mount, and those with its
+/// operator's label. They need not be saved.
+pub(crate) fn of_custom_resources(archive: &Archive) -> BTreeMap<Key, BTreeSet<Key>> {
+    let mut by_name: BTreeMap<&str, Vec<&Key>> = BTreeMap::new();
+    for item in archive.items.iter().filter(|item| is_custom(&item.key)) {
+        by_name.entry(&item.key.name).or_default().push(&item.key);
+    }
+    let mut disks: BTreeMap<Key, BTreeSet<Key>> = BTreeMap::new();
+    for item in &archive.items {
+        let claims = own_claims(archive, item);
+        if claims.is_empty() {
+            continue;
+        }
+        let mut holders = with_owners(archive, item);
+        if item.key.kind() == CLAIM {
+            let values = labels(&item.object).map(|(_, value)| text(value));
+            let named = values.filter_map(|name| by_name.get(name)).flatten();
+            holders.extend(named.filter(|holder| is_labelled_for(&item.object, holder)));
+        }
+        for holder in holders.into_iter().filter(|key| is_custom(key)) {
+            disks.entry(holder.clone()).or_default().extend(claims.iter().cloned());
+        }
+    }
+    disks
+}
+
+/// Whether a claim names `holder` in a label of its operator's domain, such as `strimzi.io/cluster`.
+pub(crate) fn is_labelled_for(claim: &Value, holder: &Key) -> bool {
+    let naming = labels(claim).filter(|(_, value)| **value == holder.name);
+    let mut domains = naming.filter_map(|(key, _)| Some(key.split_once('/')?.0));
+    Object::new(claim).namespace() == holder.namespace && domains.any(|domain| holder.group.ends_with(domain))
+}
+
+fn labels(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
+    object["metadata"]["labels"].as_object().into_iter().flatten()
+}
+
+/// The item itself if it is a claim, or else the claims that its pods mount.
+pub(crate) fn own_claims(archive: &Archive, item: &Item) -> Vec<Key> {
+    if item.key.kind() == CLAIM {
+        return vec![item.key.clone()];
+    }
+    let mounted = required_by_pods(&item.object).into_iter().filter(|(kind, _)| *kind == CLAIM.1);
+    let mut claims: Vec<Key> = mounted.map(|(_, name)| Key::new(CLAIM, &item.key.namespace, &name)).collect();
+    if item.key.kind() == STATEFUL_SET {
+        claims.extend(claims_of(archive, item).into_iter().map(|index| archive.items[index].key.clone()));
+    }
+    claims
+}
+
+/// The item, its saved owners, their owners, and so on.
+fn with_owners<'a>(archive: &'a Archive, item: &'a Item) -> BTreeSet<&'a Key> {
+    let mut found = BTreeSet::new();
+    let mut open = vec![item];
+    while let Some(item) = open.pop() {
+        if found.insert(&item.key) {
+            open.extend(item.owners.iter().flatten().filter_map(|owner| archive.item(owner)));
+        }
+    }
+    found
+}
+
+/// The saved claims from the templates of a StatefulSet. They are called `TEMPLATE-SET-NUMBER`.
+pub(crate) fn claims_of(archive: &Archive, set: &Item) -> Vec<usize> {
+    let mut claims = Vec::new();
+    for template in elements(&set.object["spec"]["volumeClaimTemplates"]) {
+        let prefix = format!("{}-{}-", text(&template["metadata"]["name"]), set.key.name);
+        let first = Key::new(CLAIM, &set.key.namespace, &prefix);
+        let items = archive.items.iter().enumerate().skip(archive.items.partition_point(|it| it.key < first));
+        let suffixes = items.map_while(|(index, Item { key, .. })| {
+            let is_near = key.kind() == CLAIM && key.namespace == first.namespace;
+            Some((index, key.name.strip_prefix(&prefix).filter(|_| is_near)?))
+        });
+        claims.extend(suffixes.filter(|(_, suffix)| suffix.parse::<u32>().is_ok()).map(|(index, _)| index));
+    }
+    claims
+}

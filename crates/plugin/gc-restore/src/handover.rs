@@ -1,0 +1,79 @@
+//! Decides when an operator gets the disks of a custom resource. Without the status, CloudNativePG takes claims that
+//! have an owner for replicas, and can erase the commits of the primary. From claims without an owner, it recovers.
+
+use serde_json::Value;
+
+use crate::archive::Item;
+use crate::disks::own_claims;
+use crate::key::{CLAIM, Key, POD};
+use crate::live::StatusWrite;
+use crate::plan::Remark;
+use crate::status::{self, Status};
+use crate::view::{Owner, View};
+
+/// Like [`View::owner`], but a dependent waits until its owner has the saved status.
+pub(crate) fn owner(view: &View<'_>, dependent: &Item, reference: &Value, key: Option<&Key>) -> Owner {
+    let owner = view.owner(reference, key);
+    let Some(index) = key.and_then(|key| view.restored(key)) else { return owner };
+    let saved = &view.archive.items[index];
+    let is_withheld = match status::of(view, saved) {
+        Status::Due => return Owner::Saved(index),
+        Status::Intact => false,
+        // An object that is not created yet gives its claims to nobody, and a later run has to complete them.
+        Status::Refused(_) if lacks_permission(view, saved).is_some() => false,
+        Status::Unwanted(_) | Status::Refused(_) => true,
+        Status::Superseded => !view.options.include_status,
+    };
+    if !is_withheld || !is_old_disk(view, dependent) {
+        return owner;
+    }
+    let message = format!(
+        "without the owner reference to {}, which lacks its saved status; follow its operator's steps for a recovery",
+        saved.key
+    );
+    Owner::Dropped(Remark::warning("OwnerWithheld", message))
+}
+
+fn is_old_disk(view: &View<'_>, item: &Item) -> bool {
+    item.key.kind() == CLAIM && !view.is_lost(&item.key)
+}
+
+/// Why an item is not created: that would give old disks to an operator that lacks the status.
+pub(crate) fn objection(view: &View<'_>, item: &Item) -> Option<Remark> {
+    lacks_permission(view, item).or_else(|| has_new_owner(view, item))
+}
+
+fn lacks_permission(view: &View<'_>, item: &Item) -> Option<Remark> {
+    let StatusWrite::Forbidden { has_live_claims } = view.live.status_writes.get(&item.key)? else {
+        return None;
+    };
+    let message = "you may not write its status, without which its operator can destroy the data on its disks; ask an \
+                   administrator to restore it, or take that risk with --include-status=false";
+    (*has_live_claims || view.has_data(&item.key)).then(|| Remark::warning("StatusForbidden", message))
+}
+
+fn has_new_owner(view: &View<'_>, item: &Item) -> Option<Remark> {
+    if !view.options.choose_status || view.options.include_status || !is_old_disk(view, item) {
+        return None;
+    }
+    let mut holders = view.holders_of(&item.key);
+    let holder = holders.find(|holder| status::of(view, holder) == Status::Superseded)?;
+    let message = format!(
+        "{} was made again without its status, so its operator could destroy the old data; take that risk with \
+         --include-status=false, or pause whatever makes it, and first run: {} delete --keep-volumes {}",
+        holder.key,
+        view.options.program,
+        view.options.arguments(&holder.key)
+    );
+    Some(Remark::warning("OwnerRecreated", message))
+}
+
+/// Why a pod is not created: it would start on a disk before its operator has decided what that disk is.
+pub(crate) fn pod_skip(view: &View<'_>, item: &Item) -> Option<Remark> {
+    let controller = view.archive.item(item.controller().filter(|_| item.key.kind() == POD)?)?;
+    let claims = own_claims(view.archive, item);
+    let lacks_status = !matches!(status::of(view, controller), Status::Intact | Status::Due);
+    let lacks_disk = status::has_status(controller) && claims.iter().any(|claim| view.is_lost(claim));
+    (lacks_disk || lacks_status && !claims.is_empty())
+        .then(|| Remark::note("Recreated", "left to its operator"))
+}

@@ -1,0 +1,181 @@
+//! What the caller finds out once, before the plan: volumes, deployers, permissions and deletions under way.
+
+use std::collections::BTreeSet;
+
+use gc_core::{ApiResource, Target};
+use gc_loss::{Object, Reference};
+use serde_json::Value;
+
+use super::{Restore, key_of};
+use crate::access::{Access, Grant};
+use crate::hold::{self, Hold};
+use crate::key::{Key, is_custom};
+use crate::live::{RequestError, StatusWrite};
+use crate::plan::{Action, Remark};
+use crate::released::{self, Found};
+use crate::releases::{self, Release};
+use crate::replace::{Newcomer, newcomer};
+use crate::status::{self, Status};
+use crate::volumes::volume_of;
+use crate::{deployers, disks};
+
+/// With more namespaces than this, one list of the whole cluster is faster.
+const NAMESPACES_MAX: usize = 3;
+
+impl Restore {
+    /// The resources, such as `applications.argoproj.io`, that have to be listed to find the deployers of saved objects.
+    pub fn deployer_resources(&self) -> BTreeSet<&'static str> {
+        let unmatched = self.archive.items.iter().filter(|item| item.deployer.is_none());
+        unmatched.filter_map(deployers::mark).map(|mark| mark.resource).collect()
+    }
+
+    /// Records the objects of [`Restore::deployer_resources`]. Afterwards there can be more to read.
+    pub fn match_deployers(&mut self, live: &[Reference]) {
+        deployers::assign(&mut self.archive, live);
+    }
+
+    /// The live objects that are deleting what they have deployed, and that concern this restore.
+    pub fn pruning(&self) -> Vec<&Value> {
+        self.pruning.iter().filter_map(|key| self.live.object(key)).collect()
+    }
+
+    /// Whether the files have an object of this name.
+    pub fn is_saved(&self, object: &Reference) -> bool {
+        let key = Key::of_reference(object);
+        self.archive.find(&key).is_some() || self.archive.unselected.contains(&key)
+    }
+
+    /// The objects whose status is about to be written.
+    pub fn status_targets(&self) -> Vec<Target> {
+        let view = self.view();
+        let due = self.archive.items.iter().filter(|item| status::of(&view, item) == Status::Due);
+        due.filter_map(|item| self.live.target(&item.key, item.api_version())).collect()
+    }
+
+    /// Records that the kind has no subresource `status`, so that the status is stored with the object.
+    pub fn store_status_inline(&mut self, target: &Target) {
+        self.live.status_writes.insert(key_of(target), StatusWrite::Done);
+    }
+
+    /// Records that the user may not write this status. `claims` are the live ones in the object's namespace.
+    pub fn forbid_status(&mut self, target: &Target, claims: &[Value]) {
+        let key = key_of(target);
+        let is_unsaved = |claim: &&Value| self.archive.find(&Key::of(Object::new(claim))).is_none();
+        let has_live_claims =
+            claims.iter().filter(is_unsaved).any(|claim| disks::is_labelled_for(claim, &key));
+        self.live.status_writes.insert(key, StatusWrite::Forbidden { has_live_claims });
+    }
+
+    /// Gives each claim that lacks a volume the one among `volumes` that belonged to a claim of its name. Call it once
+    /// with all PersistentVolumes, when nothing is [unread](Restore::unread). Afterwards there can be more to read.
+    pub fn match_volumes(&mut self, volumes: Result<&[Value], &RequestError>) {
+        let view = self.view();
+        let found: Vec<_> =
+            self.archive.items.iter().map(|item| released::search(&view, item, volumes)).collect();
+        for ((item, history), found) in self.archive.items.iter_mut().zip(&mut self.histories).zip(found) {
+            match found {
+                Some(Found::Claim(claim)) => item.object = claim,
+                Some(Found::Needless) => item.is_implied = true,
+                Some(Found::Warning(remark)) => history.volume_warning = Some(remark),
+                Some(Found::Failure(remark)) => history.failure = Some(remark),
+                None => {}
+            }
+        }
+    }
+
+    /// The Helm releases of which records are about to be created. Ask when nothing is [unread](Restore::unread).
+    pub fn releases(&self) -> BTreeSet<Release> {
+        self.created().into_iter().filter_map(|index| Release::of(&self.archive.items[index])).collect()
+    }
+
+    /// Leaves out the saved records of a release if its `live` records show that it was installed or changed since.
+    pub fn match_release(&mut self, release: &Release, live: &[Value]) {
+        if !releases::has_moved_on(&self.archive, release, live) {
+            return;
+        }
+        for index in self.created() {
+            if Release::of(&self.archive.items[index]).as_ref() == Some(release) {
+                self.histories[index].skip = Some(releases::remark(release));
+            }
+        }
+    }
+
+    /// Whether this restore creates a workload or a binding, and so may let a controller work again.
+    pub fn may_start_controller(&self) -> bool {
+        self.created().into_iter().any(|index| Access::can_start(&self.archive.items[index]))
+    }
+
+    /// What the controllers that return may change. `rbac` has the live roles and bindings. Unless `is_complete`, the
+    /// user may not read all of them.
+    pub fn grants(&self, rbac: &[Value], is_complete: bool) -> Vec<Grant> {
+        Access::new(&self.archive, &self.created(), rbac, is_complete).grants()
+    }
+
+    /// Where a terminating object can be that needs one of the created objects: each of these `resources` with a
+    /// namespace, which is empty for all.
+    pub fn places_of_users<'r>(&self, resources: &[&'r ApiResource]) -> Vec<(&'r ApiResource, String)> {
+        let created = self.created().into_iter().map(|index| &self.archive.items[index].key);
+        let needed: Vec<&Key> = created.filter(|key| hold::can_be_needed(key)).collect();
+        let groups: BTreeSet<&str> =
+            needed.iter().copied().chain(&self.pruning).map(|key| &*key.group).collect();
+        let namespaces: BTreeSet<&String> =
+            needed.iter().map(|key| &key.namespace).filter(|it| !it.is_empty()).collect();
+        let mut places = Vec::new();
+        for &resource in resources.iter().filter(|it| is_custom(&Key::new((&it.group, &it.kind), "", ""))) {
+            let is_one_list = NAMESPACES_MAX < namespaces.len() || !resource.namespaced;
+            if groups.contains(&*resource.group) || is_one_list && !needed.is_empty() {
+                places.push((resource, String::new()));
+            }
+            // A tenant may list only these.
+            if !is_one_list {
+                places.extend(namespaces.iter().map(|&namespace| (resource, namespace.clone())));
+            }
+        }
+        places
+    }
+
+    /// Holds back the objects that could finish the deletion of one of the `terminating` objects. Each of these is
+    /// whole, and comes with the plural name of its resource.
+    pub fn hold_back(&mut self, grants: &[Grant], terminating: &[(String, Value)]) -> Vec<Hold> {
+        let created = self.created();
+        let holds = hold::holds(&self.archive, &self.live, &created, grants, terminating);
+        for (index, remark) in hold::failures(&self.archive, &self.live, &holds) {
+            if created.contains(&index) {
+                self.histories[index].failure = Some(remark);
+            }
+        }
+        holds
+    }
+
+    /// The items that are about to be created.
+    fn created(&self) -> BTreeSet<usize> {
+        let view = self.view();
+        let decisions = self.decisions(&view).into_iter().enumerate();
+        decisions.filter(|(_, decision)| decision.action == Action::Create).map(|(index, _)| index).collect()
+    }
+
+    /// The name of the volume that a claim of the files is to get, after [`Restore::match_volumes`].
+    pub fn volume_of(&self, claim: &Key) -> Option<String> {
+        let item = self.archive.items.get(self.archive.find(claim)?)?;
+        Some(volume_of(item)?.name)
+    }
+
+    /// The Secrets, ConfigMaps and claims that have taken the place of saved ones. `volumes` are as for
+    /// [`Restore::match_volumes`]. The restore itself leaves them alone.
+    pub fn newcomers(&self, volumes: &[Value]) -> Vec<Newcomer> {
+        let view = self.view();
+        self.archive.items.iter().filter_map(|item| newcomer(&view, item, volumes)).collect()
+    }
+
+    /// Records that the caller has sent the writes for a newcomer, or why it could not. Everything is read again.
+    pub fn replaced(&mut self, key: &Key, result: Result<(), String>) {
+        self.live.reads.clear();
+        let Some(history) = self.archive.find(key).map(|index| &mut self.histories[index]) else { return };
+        match result {
+            Ok(()) => history.done = Some(Action::Update),
+            Err(cause) => {
+                history.failure = Some(Remark::warning("NotReplaced", format!("not replaced: {cause}")));
+            }
+        }
+    }
+}

@@ -1,0 +1,110 @@
+//! Finds out whether the cause of a deletion may still be at work. A rescued volume then keeps the policy Retain.
+
+use std::collections::BTreeSet;
+
+use gc_loss::{Deployer, Object, pruning_finalizer};
+
+use crate::archive::Item;
+use crate::deployers::{mark, pruner_of};
+use crate::key::{Key, is_custom};
+use crate::live::Seen;
+use crate::object::{is_same, text, uid};
+use crate::plan::Remark;
+use crate::view::View;
+
+const REASON: &str = "MayBeDeletedAgain";
+
+/// Says who may delete a claim again, or an object that takes the claim along.
+pub(crate) fn to_claim(view: &View<'_>, claim: &Item) -> Option<String> {
+    let mut open: Vec<&Item> = view.holders_of(&claim.key).chain([claim]).collect();
+    let mut seen = BTreeSet::new();
+    while let Some(item) = open.pop() {
+        if !seen.insert(&item.key) {
+            continue;
+        }
+        let pruner = pruner_of(view.archive, view.live, item).map(Key::with_namespace);
+        if let Some(suspect) = pruner.or_else(|| suspect(view, item)) {
+            return Some(format!("{suspect} may delete {} again", item.key));
+        }
+        let leaders = item.owners.iter().flatten().chain(&item.deployer);
+        open.extend(leaders.filter_map(|key| view.archive.item(key)));
+        open.extend(view.archive.containers(&item.key).map(|index| &view.archive.items[index]));
+    }
+    None
+}
+
+/// Says whether a restored object is deleted again. It is a warning only if the cluster shows a reason.
+pub(crate) fn remark(view: &View<'_>, item: &Item) -> Option<Remark> {
+    if !was_deleted(view, item) || pruner_of(view.archive, view.live, item).is_some() {
+        return None;
+    }
+    // Most controllers merely make a deleted dependent again. A deployer takes a whole application with it.
+    if let Some(controller) =
+        surviving_controller(view, item).filter(|_| pruning_finalizer(&item.object).is_some())
+    {
+        let message = format!(
+            "its controller {controller} deletes it again, with all that it deploys, unless it still generates it; \
+             pausing the sync does not prevent that"
+        );
+        return Some(Remark::warning(REASON, message));
+    }
+    let mark = mark(item)?;
+    match item.deployer.as_ref().map(|key| view.live.get(key)) {
+        Some(Seen::Present(deployer)) => {
+            let verdict = mark.verdict(&item.object, std::slice::from_ref(deployer));
+            let is_pruned = mark.may_prune(&item.object, deployer);
+            Some(if is_pruned { Remark::warning(REASON, verdict) } else { Remark::note("Deployed", verdict) })
+        }
+        Some(Seen::Absent | Seen::Unserved) => None,
+        Some(Seen::Unknown(_)) | None => {
+            Some(Remark::note(REASON, Deployer::of(&item.object)?.verdict(&item.object, &[])))
+        }
+    }
+}
+
+/// A manifest does not show that.
+fn was_deleted(view: &View<'_>, item: &Item) -> bool {
+    let stays = view.live.object(&item.key).is_some_and(|live| is_same(&item.object, live))
+        && !view.is_going(&item.key);
+    !stays && !uid(&item.object).is_empty()
+}
+
+/// The program that may have deleted this very object. The API server does not record who has.
+fn suspect(view: &View<'_>, item: &Item) -> Option<String> {
+    if !was_deleted(view, item) {
+        return None;
+    }
+    if item.controller().is_some() {
+        return surviving_controller(view, item);
+    }
+    let Some(key) = &item.deployer else { return unknown_deployer(item) };
+    let may_prune = match view.live.get(key) {
+        Seen::Present(deployer) => mark(item).is_some_and(|mark| mark.may_prune(&item.object, deployer)),
+        Seen::Unknown(_) => true,
+        Seen::Absent | Seen::Unserved => false,
+    };
+    may_prune.then(|| key.with_namespace())
+}
+
+/// The custom resource that controls the item, and has not gone with it.
+fn surviving_controller(view: &View<'_>, item: &Item) -> Option<String> {
+    let key = item.controller().filter(|key| is_custom(key))?;
+    let has_survived = match view.live.get(key) {
+        Seen::Present(_) => view.archive.item(key).is_none_or(|saved| !was_deleted(view, saved)),
+        Seen::Unknown(_) => true,
+        Seen::Absent | Seen::Unserved => false,
+    };
+    has_survived.then(|| key.with_namespace())
+}
+
+/// A deployer that was not found can be in another cluster, or of a vendor that no table has.
+fn unknown_deployer(item: &Item) -> Option<String> {
+    if let Some(named) = Deployer::of(&item.object).map(|mark| mark.reference()) {
+        return Some(format!("the {} {}", named.kind, named.name));
+    }
+    let entries = Object::new(&item.object).managers().iter();
+    let applied = entries.filter(|entry| entry["operation"] == "Apply" && entry["subresource"].is_null());
+    let mut managers = applied.map(|entry| text(&entry["manager"]));
+    let program = managers.find(|name| !name.starts_with("kubectl") && *name != "helm")?;
+    Some(format!("the program {program}"))
+}

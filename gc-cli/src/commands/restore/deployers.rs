@@ -1,0 +1,59 @@
+//! Reads the objects of Argo CD and Flux that have deployed the saved ones, and gives the advice about them.
+
+use gc_loss::{Object, Reference, pruning_finalizer};
+use gc_restore::{Entry, Restore};
+use gc_why::shell_word;
+use serde_json::Value;
+
+use crate::cluster::Cluster;
+use crate::output::report::Report;
+use crate::output::style::Style;
+use crate::output::text;
+
+pub(super) fn find(cluster: &Cluster, restore: &mut Restore) {
+    let mut live = Vec::new();
+    for resource in restore.deployer_resources().into_iter().filter_map(|name| cluster.resource_named(name)) {
+        // The plan says of a deployer that was not found that it is unknown, and keeps its volumes retained.
+        let _ = cluster.client.list(resource, "", &mut |meta| {
+            live.push(Reference {
+                group: resource.group.clone(),
+                kind: resource.kind.clone(),
+                namespace: meta.namespace.into(),
+                name: meta.name.into(),
+            });
+        });
+    }
+    restore.match_deployers(&live);
+}
+
+/// Says how to stop a terminating object from deleting what it has deployed. Does nothing for any other kind of object.
+pub(crate) fn advise_stopping(json: &Value, is_saved: bool, out: &mut Report<'_>) {
+    let Some(finalizer) = pruning_finalizer(json) else { return };
+    let Style { program, cluster_flags, .. } = out.style;
+    let object = Object::new(json);
+    let name = text::name(object.kind(), object.api_version(), object.namespace(), object.name(), "");
+    let start =
+        format!("{name} is terminating, and deletes what it has deployed. That can still be stopped.");
+    let release = format!("{program} release --finalizer {} {name}{cluster_flags}", shell_word(finalizer));
+    if is_saved {
+        out.advise(&format!("{start} To keep what it has not deleted yet, run at once:"), &release);
+    } else {
+        let text = format!("{start} To save it with all that it has deployed, run at once:");
+        out.advise(&text, &format!("{program} undo {name}{cluster_flags}"));
+        out.advise("Once it is saved, this keeps what it has not deleted yet:", &release);
+    }
+}
+
+/// Says how to go on with the deployers of other clusters. `files` are the arguments that name the files.
+pub(super) fn advise_remote(entries: &[Entry], files: &str, out: &mut Report<'_>) {
+    let remote = entries.iter().filter(|entry| entry.remarks.iter().any(|it| it.reason == "OtherCluster"));
+    let names: Vec<String> = remote.map(|entry| entry.key.to_string()).collect();
+    if names.is_empty() {
+        return;
+    }
+    let Style { program, cluster_flags, .. } = out.style;
+    out.advise(
+        &format!("Run {program} undo at once in the other cluster, with its --context. When nothing is missing there:"),
+        &format!("{program} restore {files} {}{cluster_flags}", names.join(" ")),
+    );
+}

@@ -1,0 +1,54 @@
+//! Finds out before the question whether the user may write the status of custom resources.
+
+use std::collections::BTreeMap;
+
+use gc_client::Request;
+use gc_core::Target;
+use gc_restore::Restore;
+use serde_json::{Value, json};
+
+use crate::cluster::Cluster;
+
+pub(super) fn check_permissions(cluster: &Cluster, restore: &mut Restore) {
+    let mut by_place: BTreeMap<String, Vec<Target>> = BTreeMap::new();
+    for target in restore.status_targets() {
+        by_place.entry(target.resource.path(&target.namespace, "")).or_default().push(target);
+    }
+    for targets in by_place.values() {
+        let Some(first) = targets.first().filter(|first| is_forbidden(cluster, first)) else { continue };
+        if has_subresource(cluster, first) == Some(false) {
+            for target in targets {
+                restore.store_status_inline(target);
+            }
+            continue;
+        }
+        let mut claims = Vec::new();
+        if let Some(resource) = cluster.built_in("", "persistentvolumeclaims") {
+            // Without this list, the user still gets the warning that the status is missing.
+            let _ = cluster.client.list_objects(resource, &first.namespace, &mut |claim| claims.push(claim));
+        }
+        for target in targets {
+            restore.forbid_status(target, &claims);
+        }
+    }
+}
+
+/// If the review fails, the write itself shows the answer, still before a claim gets its owner.
+fn is_forbidden(cluster: &Cluster, target: &Target) -> bool {
+    let Target { resource, namespace, name } = target;
+    let attributes = json!({
+        "verb": "patch", "group": resource.group, "resource": resource.resource, "subresource": "status",
+        "namespace": namespace, "name": name,
+    });
+    cluster.built_in("authorization.k8s.io", "selfsubjectaccessreviews").is_some()
+        && cluster.client.is_allowed(&attributes).is_ok_and(|is_allowed| !is_allowed)
+}
+
+/// A tenant may not read the definition, but discovery has the subresources too.
+fn has_subresource(cluster: &Cluster, Target { resource, .. }: &Target) -> Option<bool> {
+    let path = format!("/apis/{}", resource.api_version());
+    let response = cluster.client.send_ok(&Request::get(&path, "application/json")).ok()?;
+    let list: Value = serde_json::from_slice(&response.body).ok()?;
+    let name = format!("{}/status", resource.resource);
+    Some(list["resources"].as_array()?.iter().any(|entry| entry["name"] == name))
+}

@@ -1,0 +1,191 @@
+//! Restores beside operators and deployers. The end-to-end scenario `undo` has the usual cases, with data on the disks.
+
+use gc_tests::sim::{Request, Timestamp};
+use serde_json::{Value, json};
+
+use super::Lab;
+
+const WIDGETS: &str = "/apis/example.com/v1/namespaces/shop/widgets";
+const RESTORE: &str = "restore -f DIR --yes --timeout 1ms";
+const RETAINED: &str = r#"post /api/v1/persistentvolumes {"metadata": {"name": "disk"}, "spec": {"persistentVolumeReclaimPolicy": "Retain", "claimRef": {"namespace": "shop", "name": "data", "uid": "c"}}}"#;
+const ARGO: &str = "ns/argocd\ndefine Application applications.argoproj.io";
+
+fn widget() -> Value {
+    let metadata = json!({"name": "db", "namespace": "shop", "uid": "w"});
+    let status = json!({"clusterId": "old", "observedGeneration": 7});
+    json!({"apiVersion": "example.com/v1", "kind": "Widget", "metadata": metadata, "status": status})
+}
+
+fn claim() -> Value {
+    let owner = json!({"apiVersion": "example.com/v1", "kind": "Widget", "name": "db", "uid": "w", "controller": true});
+    json!({
+        "apiVersion": "v1", "kind": "PersistentVolumeClaim", "spec": {"volumeName": "disk"}, "status": {"phase": "Bound"},
+        "metadata": {"name": "data", "namespace": "shop", "uid": "c", "ownerReferences": [owner]},
+    })
+}
+
+fn application(cluster: &str) -> Value {
+    json!({
+        "apiVersion": "argoproj.io/v1", "kind": "Application", "spec": {"destination": {"name": cluster}},
+        "metadata": {"name": "app", "namespace": "argocd", "finalizers": ["resources-finalizer.argocd.argoproj.io"]},
+    })
+}
+
+fn lab(world: &str, saved: &[Value]) -> Lab {
+    let lab = Lab::new(&format!("ns/shop\ndefine Widget widgets.example.com\n{world}"));
+    lab.write("saved.json", json!({"apiVersion": "v1", "kind": "List", "items": saved}).to_string());
+    lab
+}
+
+fn status(lab: &Lab) -> Value {
+    lab.object("widgets.example.com", "shop", "db")["status"].clone()
+}
+
+fn is_claim_owned(lab: &Lab) -> bool {
+    let claim = lab.object("persistentvolumeclaims", "shop", "data");
+    claim["metadata"].as_object().unwrap().contains_key("ownerReferences")
+}
+
+#[test]
+fn claim_waits_while_the_operator_is_faster() {
+    let lab = lab(&format!("{RETAINED}\nfailing 409 */db/status*"), &[widget(), claim()]);
+    lab.says(RESTORE, 1, "timed out");
+    assert!(!is_claim_owned(&lab));
+    lab.front.with(|server| server.faults.clear());
+    lab.says(RESTORE, 0, "updated 2");
+    assert!(is_claim_owned(&lab));
+    assert_eq!(status(&lab), json!({"clusterId": "old", "observedGeneration": 0}));
+}
+
+#[test]
+fn later_run_keeps_the_status_of_the_operator() {
+    let lab = lab(&format!("{RETAINED}\nfailing 409 */db/status*"), &[widget(), claim()]);
+    lab.says(RESTORE, 1, "timed out");
+    lab.front.with(|server| server.faults.clear());
+    lab.then("condition widgets.example.com/db @shop Ready recovering");
+    lab.says(RESTORE, 2, "lacks its saved status");
+    assert!(!is_claim_owned(&lab) && status(&lab)["clusterId"].is_null());
+}
+
+#[test]
+fn claim_gets_no_owner_that_lacks_its_status() {
+    for (fault, flag) in [("failing 403 */db/status*", ""), ("", "--include-status=false")] {
+        let lab = lab(&format!("{RETAINED}\n{fault}"), &[widget(), claim()]);
+        lab.says(&format!("{RESTORE} {flag}"), 2, "lacks its saved status");
+        assert!(!is_claim_owned(&lab));
+    }
+}
+
+#[test]
+fn owner_that_was_made_again_gets_no_disk() {
+    let newer = json!({"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": "db"}});
+    let lab = lab(&format!("{RETAINED}\npost {WIDGETS} {newer}"), &[widget(), claim()]);
+    lab.says(RESTORE, 1, "delete --keep-volumes widget.example.com/db");
+    assert!(!lab.has("persistentvolumeclaims", "data"));
+}
+
+#[test]
+fn without_disks_the_operator_starts_afresh() {
+    let lab = lab("", &[widget(), claim()]);
+    let output = lab.says(RESTORE, 2, "because its disks are gone");
+    assert!(output.lines().nth_back(1).unwrap().contains("its data is lost"), "{output}");
+    assert!(status(&lab).is_null() && !lab.has("persistentvolumeclaims", "data"));
+}
+
+#[test]
+fn finalizer_outdates_the_status_unless_a_disk_survives() {
+    let mut widget = widget();
+    widget["metadata"]["finalizers"] = json!(["kopf.zalando.org/KopfFinalizerMarker"]);
+    widget["metadata"]["annotations"] = json!({"kopf.zalando.org/last-handled-configuration": "{}"});
+    let diskless = lab("", &[widget.clone()]);
+    diskless.says(RESTORE, 0, "its finalizer deletes");
+    assert!(status(&diskless).is_null());
+    let with_disk = lab(RETAINED, &[widget, claim()]);
+    with_disk.says(RESTORE, 0, "takes it for set up");
+    assert_eq!(status(&with_disk)["clusterId"], "old");
+}
+
+#[test]
+fn volume_of_the_old_name_may_be_wiped() {
+    let volume = json!({"metadata": {"name": "disk"}, "spec": {"persistentVolumeReclaimPolicy": "Delete"}});
+    let lab = lab(&format!("post /api/v1/persistentvolumes {volume}"), &[widget(), claim()]);
+    let output = lab.says(RESTORE, 2, "probably lacks the old data");
+    assert!(!output.contains("bound to"), "{output}");
+}
+
+#[test]
+fn wiped_volume_is_noticed_under_a_new_claim() {
+    let claim = json!({
+        "metadata": {"name": "data", "annotations": {"pv.kubernetes.io/bind-completed": "yes"}},
+        "spec": {"volumeName": "disk"},
+    });
+    let bound =
+        format!("post /api/v1/namespaces/shop/persistentvolumeclaims {claim}\nvolume pv/disk shop/data");
+    let lab = lab(&bound, &[]);
+    for path in ["/api/v1/namespaces/shop/persistentvolumeclaims/data", "/api/v1/persistentvolumes/disk"] {
+        let unprotect = Request::merge_patch(path, &json!({"metadata": {"finalizers": null}}));
+        lab.front.with(|server| server.handle(Timestamp::now(), &unprotect));
+    }
+    lab.then(&format!("delete persistentvolumeclaim/data @shop\ndelete pv/disk\n{bound}"));
+    lab.says("undo pvc/data --yes", 2, "probably lacks the old data");
+}
+
+#[test]
+fn deployer_of_another_cluster_waits_to_be_named() {
+    let mut application = application("production");
+    application["metadata"]["uid"] = "a".into();
+    let lab = lab(ARGO, &[application]);
+    let output = lab.says(RESTORE, 1, "undo there first");
+    assert!(lab.writes().is_empty());
+    lab.follow(&output, "When nothing is missing there");
+    assert!(lab.object("applications.argoproj.io", "argocd", "app").is_object());
+}
+
+#[test]
+fn deleted_deployer_is_found_in_its_own_namespace() {
+    let mut application = application("in-cluster");
+    application["metadata"]["finalizers"] = json!([]);
+    let mark =
+        json!({"metadata": {"annotations": {"argocd.argoproj.io/tracking-id": "app:/Namespace:/shop"}}});
+    let path = "/apis/argoproj.io/v1/namespaces/argocd/applications";
+    let lab = lab(&format!("{ARGO}\npost {path} {application}\npatch ns/shop {mark}"), &[]);
+    lab.then("delete applications.argoproj.io/app @argocd\ndelete ns/shop");
+    lab.says("undo ns/shop --yes", 2, "undo application.argoproj.io/app -n argocd");
+}
+
+#[test]
+fn only_the_secret_that_a_finalizer_needs_is_held() {
+    let widget = json!({
+        "apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": "db", "finalizers": ["example.com/drop"]},
+        "spec": {"credentialsSecretRef": {"name": "key"}, "region": "other"},
+    });
+    let lab = lab(&format!("secret/key @shop\nsecret/other @shop\npost {WIDGETS} {widget}"), &[]);
+    lab.then("delete secret/key @shop\ndelete secret/other @shop\ndelete widgets.example.com/db @shop");
+    lab.says("undo secret key other --yes", 1, "Held back: secret/key");
+    assert!(lab.has("secrets", "other") && !lab.has("secrets", "key"));
+}
+
+#[test]
+fn binding_that_went_later_is_named() {
+    let binding = json!({
+        "metadata": {"name": "operator"}, "roleRef": {"kind": "ClusterRole", "name": "view"},
+        "subjects": [{"kind": "ServiceAccount", "namespace": "shop", "name": "operator"}],
+    });
+    let lab = lab(
+        &format!("cm/a @shop\npost /apis/rbac.authorization.k8s.io/v1/clusterrolebindings {binding}"),
+        &[],
+    );
+    lab.then("delete ns/shop");
+    let later = Timestamp::now() + jiff::SignedDuration::from_secs(6);
+    for line in ["cm/clock @default", "delete clusterrolebindings.rbac.authorization.k8s.io/operator"] {
+        lab.front.with(|server| crate::world::apply(server, later, line));
+    }
+    lab.says("undo ns/shop --yes", 2, "not selected: clusterrolebinding");
+}
+
+#[test]
+fn neighbor_that_would_be_skipped_is_not_offered() {
+    let lab = lab("cm/a @shop\nserviceaccount/default @shop", &[]);
+    lab.then("delete cm/a @shop\ndelete serviceaccount/default @shop");
+    lab.says("undo cm/a --yes", 0, "Created 1 object");
+}

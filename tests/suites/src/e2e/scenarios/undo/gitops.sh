@@ -1,0 +1,103 @@
+# shellcheck shell=bash disable=SC2154
+# Undo beside a stand-in for Argo CD 3.5.1, and among manifests. The cases check the rows on the disks.
+
+argo_object() { k create -f - <<< "{\"apiVersion\": \"argoproj.io/v1\", \"kind\": \"$1\", \"metadata\": {\"name\": \"$ns\"}}"; }
+let_go() { k patch "$1" --type merge -p 'metadata: {finalizers: null}'; }
+
+# An Application that has deployed the claim `data`. It and its project have the name of the namespace.
+application() {
+    begin; claim old; write_rows
+    argo_object AppProject; argo_object Application
+    k patch "application/$ns" --type merge -p "
+        metadata: {finalizers: [resources-finalizer.argocd.argoproj.io]}
+        spec: {project: $ns, destination: {name: in-cluster}, syncPolicy: {automated: {prune: true}}}
+        status: {resources: [{kind: PersistentVolumeClaim, namespace: $ns, name: data}]}"
+    k annotate pvc/data "argocd.argoproj.io/tracking-id=$ns:/PersistentVolumeClaim:$ns/data"
+}
+
+# One round of the controller. Without the project, it deletes nothing.
+sync_application() {
+    ! gone "appproject/$ns" || return 0
+    if ! has "application/$ns" .metadata.deletionTimestamp ''; then
+        k delete pvc/data; let_go "application/$ns"
+    elif has "application/$ns" .status.resources ''; then
+        k delete pvc/data
+    fi
+}
+
+outlives_claim() { soon has "$(pv old)" .status.phase Released; is "$(pv old)" .spec.persistentVolumeReclaimPolicy Retain; kept_rows; }
+
+# Runs the plugin while a pod holds the terminating claim, and lets the accident finish meanwhile.
+undo_pruning() {
+    gc 2 undo "$1" --yes --save saved.yaml &
+    soon grep -qs "Waiting to restore" output
+    k delete pod db --force --grace-period 0
+    soon grep -qs "$2" output
+    "${@:3}"
+    wait $!
+    has_rows
+    k delete pod db --force --grace-period 0 --ignore-not-found
+}
+
+pruned_claim() {
+    application; mount_claim
+    k patch "application/$ns" --type merge -p 'status: {resources: null}'
+    k delete pvc/data --wait=false
+    undo_pruning pvc/data "expect it to be deleted again" true
+    sync_application; outlives_claim
+    gc 2 restore -f saved.yaml --yes; has_rows
+    grep -o 'kubectl get persistentvolume.*' output | tail -n 1 > advice
+    bash -c "$(< advice) --yes"
+    is "$(pv old)" .spec.persistentVolumeReclaimPolicy Delete
+}
+
+# A terminating Application also deletes what is created meanwhile.
+finish_application() { soon gone pvc/data; sleep 3; absent pvc/data; let_go "application/$ns"; }
+
+generated_application() {
+    application; mount_claim
+    argo_object ApplicationSet; controls "applicationset/$ns" "application/$ns"
+    k delete "application/$ns" pvc/data --wait=false
+    undo_pruning "application/$ns" "can still be stopped" finish_application
+    said "because applicationset.argoproj.io/$ns"
+    k delete "application/$ns" --wait=false
+    sync_application; outlives_claim
+}
+
+project_first() {
+    application
+    k delete "appproject/$ns" "application/$ns" --wait=false
+    gc 1 undo "appproject/$ns" "application/$ns" --yes --save saved.yaml; said "Held back: appproject"
+    sync_application; has_rows
+    gc 0 release --finalizer resources-finalizer.argocd.argoproj.io "application/$ns" --yes
+    gc 0 restore -f saved.yaml --yes
+    sync_application; has_rows; is "application/$ns" .spec.project "$ns"
+}
+
+controller_namespace() {
+    begin; argo_object Application
+    k patch "application/$ns" --type merge -p 'metadata: {finalizers: [example.com/prune]}'
+    k create deployment controller --image controller
+    k create role controller --resource applications --verb patch
+    k create rolebinding controller --role controller --serviceaccount "$ns:default"
+    k delete namespace "$ns" --wait=false
+    soon gone deployment/controller; soon has "application/$ns" .metadata.deletionGracePeriodSeconds 0
+    gc 1 undo "namespace/$ns" --yes --save saved.yaml; said "The restore does not wait"
+    ! grep "Waiting to restore" output || fail "it has waited in vain"
+    gc 0 release --finalizer example.com/prune "application/$ns" --yes
+    gc 0 restore -f saved.yaml --yes; is deployment/controller .spec.replicas 1
+}
+
+own_files() {
+    begin; claim old; write_rows; secret key
+    mkdir -p manifests clone/.git clone/docs empty
+    k create configmap settings -o yaml > manifests/settings.yaml
+    for place in manifests clone/docs empty; do
+        (cd "$place"; gc 0 delete secret/key --yes); secret key
+    done
+    [[ $(find . -name 'kubectl-gc-*' -printf '%h\n' | LC_ALL=C sort | xargs) == "./.kube/gc ./.kube/gc ./empty" ]] ||
+        fail "the files are in other places"
+    gc 0 delete secret/key --keep-volumes --yes --save manifests
+    gc 0 delete -f manifests --keep-volumes --yes; said "skipped what kubectl gc has saved"
+    absent cm/settings; has_rows
+}
