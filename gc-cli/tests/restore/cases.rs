@@ -398,7 +398,7 @@ fn claims_take_only_their_own_retained_volumes() {
         >
         > These volumes still exist, but their data goes with their claims, or soon after:
         >   persistentvolume/doomed   of the claim c -n shop
-        > A volume that this command retains stays. It gets its policy back when the saved claim is restored.
+        > A volume that this command retains stays. It gets its policy back once the saved claim is restored and safe.
         >
         > Retained persistentvolume/doomed.
         > Create 5 objects

@@ -370,6 +370,9 @@ fn existing<'a>(view: &View<'a>, item: &Item, live: &Value, history: &History) -
             set(&mut patch, &["status"], status::to_write(view, item, history.is_zero_refused));
             return Decision { next: Some(Next::Patch(Method::PatchStatus, patch)), ..decision };
         }
+        if status::of(view, item) == Status::Settling {
+            decision.wait = Some(Remark::note(status::SETTLING, "its operator gets time to read the status"));
+        }
     } else if is_bare && !account_settings(&item.object).is_empty() {
         account_settings(&item.object)
             .into_iter()

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use crate::archive::Item;
 use crate::disks::own_claims;
-use crate::key::{CLAIM, Key, POD};
+use crate::key::{CLAIM, Key, POD, SERVICE};
 use crate::live::StatusWrite;
 use crate::plan::Remark;
 use crate::status::{self, Status};
@@ -17,8 +17,10 @@ pub(crate) fn owner(view: &View<'_>, dependent: &Item, reference: &Value, key: O
     let Some(index) = key.and_then(|key| view.restored(key)) else { return owner };
     let saved = &view.archive.items[index];
     let is_withheld = match status::of(view, saved) {
-        Status::Due => return Owner::Saved(index),
-        Status::Intact => false,
+        // An operator that finds a Service without an owner may replace it, and its address with it.
+        Status::Due if dependent.key.kind() != SERVICE => return Owner::Saved(index),
+        Status::Settling if !own_claims(view.archive, dependent).is_empty() => return Owner::Saved(index),
+        Status::Intact | Status::Due | Status::Settling => false,
         // An object that is not created yet gives its claims to nobody, and a later run has to complete them.
         Status::Refused(_) if lacks_permission(view, saved).is_some() => false,
         Status::Unwanted(_) | Status::Refused(_) => true,
@@ -72,7 +74,8 @@ fn has_new_owner(view: &View<'_>, item: &Item) -> Option<Remark> {
 pub(crate) fn pod_skip(view: &View<'_>, item: &Item) -> Option<Remark> {
     let controller = view.archive.item(item.controller().filter(|_| item.key.kind() == POD)?)?;
     let claims = own_claims(view.archive, item);
-    let lacks_status = !matches!(status::of(view, controller), Status::Intact | Status::Due);
+    let lacks_status =
+        !matches!(status::of(view, controller), Status::Intact | Status::Due | Status::Settling);
     let lacks_disk = status::has_status(controller) && claims.iter().any(|claim| view.is_lost(claim));
     (lacks_disk || lacks_status && !claims.is_empty())
         .then(|| Remark::note("Recreated", "left to its operator"))

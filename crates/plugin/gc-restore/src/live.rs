@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use gc_core::{ApiResource, Target};
 use gc_graph::group_of;
@@ -54,6 +55,8 @@ pub(crate) enum Seen<'a> {
 pub(crate) enum StatusWrite {
     /// This run has created the object, and the request is next.
     Due,
+    /// It has just succeeded, and the object has disks. The next step fills in the time.
+    Recent(Option<Duration>),
     Done,
     /// The user lacks the permission. `has_live_claims` says whether claims in the cluster have the object's label.
     Forbidden {

@@ -21,6 +21,8 @@ pub(crate) enum Status<'a> {
     Intact,
     /// A request of its own is still to write it.
     Due,
+    /// It was just written, and its operator may still be working on the object as it was before.
+    Settling,
     /// It is left out, with the clause that says why.
     Unwanted(&'static str),
     /// It cannot be written, with the cause.
@@ -37,6 +39,7 @@ pub(crate) fn of<'a>(view: &View<'a>, item: &Item) -> Status<'a> {
     let write = view.live.status_writes.get(&item.key);
     match (write, live) {
         (Some(StatusWrite::Done), _) => return Status::Intact,
+        (Some(StatusWrite::Recent(_)), _) => return Status::Settling,
         (Some(_), _) | (_, None) => {}
         (_, Some(live)) if was_written(view, item, live) => return Status::Intact,
         // After an interrupted restore, the operator's status can be hours newer than the saved one.
@@ -133,6 +136,8 @@ const DROPPED: &str = "StatusDropped";
 pub(crate) const RESTORED: &str = "StatusRestored";
 /// The reason of one that cannot get it.
 pub(crate) const REFUSED: &str = "StatusRefused";
+/// The reason of the wait in [`Status::Settling`].
+pub(crate) const SETTLING: &str = "StatusSettling";
 
 /// The warning for an object whose status cannot be written.
 pub(crate) fn refusal(view: &View<'_>, item: &Item) -> Option<Remark> {

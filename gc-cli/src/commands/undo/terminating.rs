@@ -30,7 +30,7 @@ pub(super) fn explain(
         "Still terminating: {}. An object can be created again only when the old one is gone, and the restore \
          removes no finalizer.{}",
         print::names(terminating.iter().copied(), out.style),
-        pods.map(|names| format!(" These pods stop: {names}.")).unwrap_or_default()
+        pods.map(|names| format!(" If the deletion goes on, these pods stop: {names}.")).unwrap_or_default()
     ));
     let mut companions = Vec::new();
     for record in terminating {

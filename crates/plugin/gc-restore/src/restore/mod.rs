@@ -36,6 +36,9 @@ const DEFINITION_WAIT_MAX: Duration = Duration::from_secs(15);
 const WEBHOOK_WAIT_MAX: Duration = Duration::from_secs(30);
 /// How long a kept volume waits to be bound. The volume controller looks at every volume each 15 s.
 const BINDING_WAIT_MAX: Duration = Duration::from_secs(35);
+/// How long claims wait for their owner after that has got its status. An operator that began without the status must
+/// not find only some of them owned: CloudNativePG then chooses its primary among the others.
+const STATUS_WAIT: Duration = Duration::from_secs(5);
 const PAUSE_MIN: Duration = Duration::from_millis(100);
 const PAUSE_MAX: Duration = Duration::from_secs(2);
 /// After this number of patches of one object, the next waits for a pause. Somebody else may be undoing them.
@@ -271,6 +274,7 @@ impl Restore {
             self.live.reads.retain(|key, _| !related.contains(key) && key.kind() != NAMESPACE);
             self.owners_read_at = None;
         }
+        self.end_status_waits(now);
         let unread = self.unread();
         if !unread.is_empty() {
             return Step::Read(unread);
@@ -291,7 +295,8 @@ impl Restore {
         }
         let is_awaited =
             |it: &Decision<'_>| it.is_pending() && !(it.waits_for_binding() && BINDING_WAIT_MAX <= idle);
-        if decisions.iter().any(is_awaited) && idle < self.options.timeout {
+        let is_settling = self.live.status_writes.values().any(|it| matches!(it, StatusWrite::Recent(_)));
+        if is_settling || decisions.iter().any(is_awaited) && idle < self.options.timeout {
             let waits = decisions.iter().enumerate().filter_map(|(index, it)| {
                 let remark = it.wait.as_ref().or(it.delay.as_ref()).filter(|_| it.is_pending())?;
                 self.entry(index, it.action, vec![remark.clone()])
@@ -308,13 +313,27 @@ impl Restore {
         Step::Read(self.unread())
     }
 
+    fn end_status_waits(&mut self, now: Duration) {
+        for write in self.live.status_writes.values_mut() {
+            let StatusWrite::Recent(written_at) = write else { continue };
+            let written_at = *written_at.get_or_insert(now);
+            if STATUS_WAIT <= now.saturating_sub(written_at) {
+                *write = StatusWrite::Done;
+                // The operator has made and changed dependents meanwhile.
+                self.live.reads.clear();
+                self.progress_at = None;
+            }
+        }
+    }
+
     /// The writes of the first stage that has any. `idle` is the time since a write last succeeded.
     fn next_writes(&self, view: &View<'_>, decisions: &[Decision<'_>], idle: Duration) -> Vec<Write> {
         let is_patient = |limit: Duration| idle < limit.min(self.options.timeout);
         let is_ready =
             |it: &Decision<'_>| it.next.is_some() && !(it.delay.is_some() && is_patient(WEBHOOK_WAIT_MAX));
         let holds_back = |it: &Decision<'_>| {
-            it.wait.as_ref().is_some_and(|wait| wait.reason == NOT_SERVED) && is_patient(DEFINITION_WAIT_MAX)
+            let reason = it.wait.as_ref().map(|wait| wait.reason);
+            reason == Some(status::SETTLING) || reason == Some(NOT_SERVED) && is_patient(DEFINITION_WAIT_MAX)
         };
         let stages = || self.archive.items.iter().map(stage).zip(decisions).enumerate();
         let first =
@@ -409,6 +428,9 @@ impl Restore {
                 match write.method {
                     Method::Create => {
                         _ = self.live.status_writes.entry(key.clone()).or_insert(StatusWrite::Due)
+                    }
+                    Method::PatchStatus if self.order.disks.contains_key(&key) => {
+                        self.live.status_writes.insert(key.clone(), StatusWrite::Recent(None));
                     }
                     Method::PatchStatus => _ = self.live.status_writes.insert(key.clone(), StatusWrite::Done),
                     Method::Patch => {}

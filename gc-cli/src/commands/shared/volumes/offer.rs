@@ -117,7 +117,7 @@ impl Change for Retain {
         out.table("  ", &rows)?;
         Ok(out.lines(
             "",
-            "A volume that this command retains stays. It gets its policy back when the saved claim is restored.",
+            "A volume that this command retains stays. It gets its policy back once the saved claim is restored and safe.",
         )?)
     }
 
