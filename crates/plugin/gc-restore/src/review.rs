@@ -8,6 +8,7 @@ use crate::body;
 use crate::compare::{Differences, absent_fields, changed_ids, compare};
 use crate::decide::{Decision, History};
 use crate::embedded;
+use crate::key::{POD, is_custom};
 use crate::live::Seen;
 use crate::object::{contains, is_same, references, remove, text, uid};
 use crate::plan::{Action, Remark};
@@ -41,7 +42,10 @@ pub(crate) fn review(
             remarks.extend(needs::missing(view, item));
         }
         (Action::Keep | Action::Update, Some(live)) if !item.is_implied => {
-            if decision.action == Action::Keep || decision.waits_for_binding() {
+            // An operator makes and relabels its pods as it sees fit.
+            let is_operators_pod = item.key.kind() == POD && item.controller().is_some_and(is_custom);
+            let is_complete = decision.action == Action::Keep || decision.waits_for_binding();
+            if is_complete && !is_operators_pod {
                 remarks.extend(differences(view, item, live, decision, history));
             }
             remarks.extend(old_uids::remarks(view, item, live));

@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 
 use gc_loss::{Deployer, Object, pruning_finalizer};
+use serde_json::Value;
 
 use crate::archive::Item;
 use crate::deployers::{mark, pruner_of};
 use crate::key::{Key, is_custom};
 use crate::live::Seen;
-use crate::object::{is_same, text, uid};
+use crate::object::{is_same, is_terminating, text, uid};
 use crate::plan::Remark;
 use crate::view::View;
 
@@ -17,12 +18,14 @@ const REASON: &str = "MayBeDeletedAgain";
 /// Says who may delete a claim again, or an object that takes the claim along.
 pub(crate) fn to_claim(view: &View<'_>, claim: &Item) -> Option<String> {
     let mut open: Vec<&Item> = view.holders_of(&claim.key).chain([claim]).collect();
+    let is_there = view.live.object(&claim.key).is_some() && !view.is_going(&claim.key);
     let mut seen = BTreeSet::new();
     while let Some(item) = open.pop() {
         if !seen.insert(&item.key) {
             continue;
         }
-        let pruner = pruner_of(view.archive, view.live, item).map(Key::with_namespace);
+        // A deleted claim returns only after a terminating deployer is gone.
+        let pruner = pruner_of(view.archive, view.live, item).filter(|_| is_there).map(Key::with_namespace);
         if let Some(suspect) = pruner.or_else(|| suspect(view, item)) {
             return Some(format!("{suspect} may delete {} again", item.key));
         }
@@ -78,12 +81,13 @@ fn suspect(view: &View<'_>, item: &Item) -> Option<String> {
         return surviving_controller(view, item);
     }
     let Some(key) = &item.deployer else { return unknown_deployer(item) };
-    let may_prune = match view.live.get(key) {
-        Seen::Present(deployer) => mark(item).is_some_and(|mark| mark.may_prune(&item.object, deployer)),
-        Seen::Unknown(_) => true,
-        Seen::Absent | Seen::Unserved => false,
+    let deployer = match view.live.get(key) {
+        Seen::Present(deployer) if !is_terminating(deployer) => deployer,
+        Seen::Unknown(_) => return Some(key.with_namespace()),
+        // Unless it is saved, it can return with any list.
+        _ => view.archive.item(key).map_or(&Value::Null, |saved| &saved.object),
     };
-    may_prune.then(|| key.with_namespace())
+    mark(item)?.may_prune(&item.object, deployer).then(|| key.with_namespace())
 }
 
 /// The custom resource that controls the item, and has not gone with it.

@@ -1,6 +1,7 @@
 //! Steps a restore with a clock that the test sets. gc-cli tests the rest, against the simulated API server.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
+mod status;
 mod volumes;
 
 use std::collections::BTreeMap;
@@ -28,6 +29,7 @@ fn resources() -> Vec<ApiResource> {
         ("", "PersistentVolume", false),
         ("apps", "StatefulSet", true),
         ("", "Endpoints", true),
+        ("example.com", "Database", true),
         ("admissionregistration.k8s.io", "ValidatingWebhookConfiguration", false),
     ];
     let resource = |(group, kind, namespaced)| ApiResource {
