@@ -102,7 +102,8 @@ fn inventory_comes_back_with_its_holder() {
     let path = "/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/shop/kustomizations";
     let lab = Lab::new(&format!(
         "ns/shop\nns/other\ndefine Kustomization kustomizations.kustomize.toolkit.fluxcd.io\npost {path} {holder}
-         cm/listed @other\ncm/bystander @shop"
+         cm/listed @other\ncm/bystander @shop
+         label cm/listed @other kustomize.toolkit.fluxcd.io/name=app"
     ));
     let send = |request: Request| {
         assert!(lab.front.with(|server| server.handle(Timestamp::now(), &request).code) < 300);
@@ -112,7 +113,8 @@ fn inventory_comes_back_with_its_holder() {
     send(Request::new(Method::Delete, &format!("{path}/app")));
     lab.then("delete cm/listed @other\ndelete cm/bystander @shop");
     send(Request::merge_patch(&format!("{path}/app"), &json!({"metadata": {"finalizers": null}})));
-    lab.says("undo kustomization/app --yes", 2, "but not selected: configmap/bystander");
+    let output = lab.says("undo kustomization/app --yes", 2, "but not selected: configmap/bystander");
+    assert!(!output.contains("no longer lists"), "{output}");
     assert!(lab.object("configmaps", "other", "listed").is_object() && !lab.has("configmaps", "bystander"));
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gc_loss::Object;
+use gc_loss::{Class, Object, Rule};
 use gc_uninstall::references::required_by_pods;
 use serde_json::Value;
 
@@ -13,9 +13,9 @@ use crate::object::{elements, text};
 /// The claims of each custom resource that has some: those that it or its dependents own or mount, and those with its
 /// operator's label. They need not be saved.
 pub(crate) fn of_custom_resources(archive: &Archive) -> BTreeMap<Key, BTreeSet<Key>> {
-    let mut by_name: BTreeMap<&str, Vec<&Key>> = BTreeMap::new();
+    let mut by_name: BTreeMap<&str, Vec<&Item>> = BTreeMap::new();
     for item in archive.items.iter().filter(|item| is_custom(&item.key)) {
-        by_name.entry(&item.key.name).or_default().push(&item.key);
+        by_name.entry(&item.key.name).or_default().push(item);
     }
     let mut disks: BTreeMap<Key, BTreeSet<Key>> = BTreeMap::new();
     for item in &archive.items {
@@ -27,7 +27,9 @@ pub(crate) fn of_custom_resources(archive: &Archive) -> BTreeMap<Key, BTreeSet<K
         if item.key.kind() == CLAIM {
             let values = labels(&item.object).map(|(_, value)| text(value));
             let named = values.filter_map(|name| by_name.get(name)).flatten();
-            holders.extend(named.filter(|holder| is_labelled_for(&item.object, holder)));
+            holders.extend(
+                named.filter(|holder| is_labelled_for(&item.object, holder)).map(|holder| &holder.key),
+            );
         }
         for holder in holders.into_iter().filter(|key| is_custom(key)) {
             disks.entry(holder.clone()).or_default().extend(claims.iter().cloned());
@@ -37,10 +39,15 @@ pub(crate) fn of_custom_resources(archive: &Archive) -> BTreeMap<Key, BTreeSet<K
 }
 
 /// Whether a claim names `holder` in a label of its operator's domain, such as `strimzi.io/cluster`.
-pub(crate) fn is_labelled_for(claim: &Value, holder: &Key) -> bool {
-    let naming = labels(claim).filter(|(_, value)| **value == holder.name);
+pub(crate) fn is_labelled_for(claim: &Value, holder: &Item) -> bool {
+    let Key { namespace, group, kind, name } = &holder.key;
+    let naming = labels(claim).filter(|(_, value)| *value == name);
     let mut domains = naming.filter_map(|(key, _)| Some(key.split_once('/')?.0));
-    Object::new(claim).namespace() == holder.namespace && domains.any(|domain| holder.group.ends_with(domain))
+    // Flux labels what it deploys in the same way, but keeps no data there.
+    let mut rules = Rule::of_object(kind, group, Object::new(&holder.object).finalizers());
+    Object::new(claim).namespace() == namespace
+        && domains.any(|domain| group.ends_with(domain))
+        && rules.all(|rule| rule.class != Class::Objects)
 }
 
 fn labels(object: &Value) -> impl Iterator<Item = (&String, &Value)> {

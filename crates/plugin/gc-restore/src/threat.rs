@@ -55,8 +55,12 @@ pub(crate) fn remark(view: &View<'_>, item: &Item) -> Option<Remark> {
     match item.deployer.as_ref().map(|key| view.live.get(key)) {
         Some(Seen::Present(deployer)) => {
             let verdict = mark.verdict(&item.object, std::slice::from_ref(deployer));
-            let is_pruned = mark.may_prune(&item.object, deployer);
-            Some(if is_pruned { Remark::warning(REASON, verdict) } else { Remark::note("Deployed", verdict) })
+            if mark.may_prune(&item.object, deployer) {
+                return Some(Remark::warning(REASON, verdict));
+            }
+            // A restored deployer may not have made its list yet.
+            let saved = view.archive.item(item.deployer.as_ref()?);
+            saved.is_none().then(|| Remark::note("Deployed", verdict))
         }
         Some(Seen::Absent | Seen::Unserved) => None,
         Some(Seen::Unknown(_)) | None => {

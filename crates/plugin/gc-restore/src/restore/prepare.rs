@@ -60,9 +60,10 @@ impl Restore {
     /// Records that the user may not write this status. `claims` are the live ones in the object's namespace.
     pub fn forbid_status(&mut self, target: &Target, claims: &[Value]) {
         let key = key_of(target);
+        let Some(item) = self.archive.item(&key) else { return };
         let is_unsaved = |claim: &&Value| self.archive.find(&Key::of(Object::new(claim))).is_none();
         let has_live_claims =
-            claims.iter().filter(is_unsaved).any(|claim| disks::is_labelled_for(claim, &key));
+            claims.iter().filter(is_unsaved).any(|claim| disks::is_labelled_for(claim, item));
         self.live.status_writes.insert(key, StatusWrite::Forbidden { has_live_claims });
     }
 
