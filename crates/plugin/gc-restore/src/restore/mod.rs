@@ -427,7 +427,7 @@ impl Restore {
                 }
                 match write.method {
                     Method::Create => {
-                        _ = self.live.status_writes.entry(key.clone()).or_insert(StatusWrite::Due)
+                        self.live.status_writes.entry(key.clone()).or_insert(StatusWrite::Due);
                     }
                     Method::PatchStatus if self.order.disks.contains_key(&key) => {
                         self.live.status_writes.insert(key.clone(), StatusWrite::Recent(None));
@@ -455,7 +455,7 @@ impl Restore {
             (409, _) | (404, Method::Patch) => count_patch(history, &error.message),
             _ if error.is_temporary() => history.setback = Some(Remark::note("Refused", error.message)),
             (_, Method::PatchStatus) => {
-                _ = self.live.status_writes.insert(key, StatusWrite::Refused(error.message))
+                self.live.status_writes.insert(key, StatusWrite::Refused(error.message));
             }
             // Only the patch of the field managers is refused, so the object counts as restored.
             (_, Method::Patch) if write.body["metadata"]["managedFields"].is_array() => {

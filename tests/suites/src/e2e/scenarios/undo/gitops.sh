@@ -93,7 +93,7 @@ own_files() {
     mkdir -p manifests clone/.git clone/docs empty
     k create configmap settings -o yaml > manifests/settings.yaml
     for place in manifests clone/docs empty; do
-        (cd "$place"; gc 0 delete secret/key --yes); secret key
+        (cd "$place" || exit; gc 0 delete secret/key --yes); secret key
     done
     [[ $(find . -name 'kubectl-gc-*' -printf '%h\n' | LC_ALL=C sort | xargs) == "./.kube/gc ./.kube/gc ./empty" ]] ||
         fail "the files are in other places"
