@@ -67,7 +67,7 @@ fn x10_volume_of_a_terminating_claim_can_be_saved() {
 
         These volumes still exist, but their data goes with their claims, or soon after:
           persistentvolume/disk-data   of the claim data -n shop
-        A volume that this command retains stays. It gets its policy back when the saved claim is restored.
+        A volume that this command retains stays. It gets its policy back once the saved claim is restored and safe.
         Create 1 object
           PersistentVolumeClaim   -n shop   data
           persistentvolumeclaim/data: waits until the old object of this name is deleted, which has the finalizer kubernetes.io/pvc-protection; if that does not end, run: kubectl gc why persistentvolumeclaim/data -n shop --kubeconfig=KUBECONFIG

@@ -98,7 +98,7 @@ fn finalizer_outdates_the_status_unless_a_disk_survives() {
     widget["metadata"]["finalizers"] = json!(["kopf.zalando.org/KopfFinalizerMarker"]);
     widget["metadata"]["annotations"] = json!({"kopf.zalando.org/last-handled-configuration": "{}"});
     let diskless = lab("", &[widget.clone()]);
-    diskless.says(RESTORE, 0, "its finalizer deletes");
+    diskless.says(RESTORE, 2, "what its finalizer has deleted does not come back");
     assert!(status(&diskless).is_null());
     let with_disk = lab(RETAINED, &[widget, claim()]);
     with_disk.says(RESTORE, 0, "takes it for set up");
@@ -188,4 +188,32 @@ fn neighbor_that_would_be_skipped_is_not_offered() {
     let lab = lab("cm/a @shop\nserviceaccount/default @shop", &[]);
     lab.then("delete cm/a @shop\ndelete serviceaccount/default @shop");
     lab.says("undo cm/a --yes", 0, "Created 1 object");
+}
+
+/// A widget with two disks. The last claim of the second had this UID.
+fn replicated(header: &str, last_uid: &str) -> Lab {
+    let rename = |text: &str| text.replace("\"data\"", "\"replica\"").replace("disk", "second");
+    let volume = rename(RETAINED).replace("\"c\"", &format!("{last_uid:?}"));
+    let replica = rename(&claim().to_string()).replace("\"c\"", "\"r\"");
+    let lab = lab(&format!("{RETAINED}\n{volume}"), &[]);
+    lab.write("db.yaml", format!("{header}\n---\n{}\n---\n{}\n---\n{replica}\n", widget(), claim()));
+    lab
+}
+
+#[test]
+fn status_older_than_the_disks_needs_the_flag() {
+    let header = "# Objects saved by kubectl gc, format 1";
+    replicated(header, "r").says("restore -f DIR --dry-run=client", 0, "Create 3 objects");
+    for lab in [replicated("# From kubectl get", "r"), replicated(header, "later")] {
+        lab.says(RESTORE, 1, "may be older than its disks");
+        assert!(lab.writes().is_empty());
+        lab.says("restore -f DIR --dry-run=client --include-status", 0, "Create 3 objects");
+    }
+}
+
+#[test]
+fn export_without_its_claims_names_their_volumes() {
+    let mut widget = widget();
+    widget["status"]["claims"] = json!(["data"]);
+    lab(RETAINED, &[widget]).says(RESTORE, 2, "persistentvolumeclaim/data (persistentvolume/disk)");
 }

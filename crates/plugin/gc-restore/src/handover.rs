@@ -42,7 +42,7 @@ fn is_old_disk(view: &View<'_>, item: &Item) -> bool {
 
 /// Why an item is not created: that would give old disks to an operator that lacks the status.
 pub(crate) fn objection(view: &View<'_>, item: &Item) -> Option<Remark> {
-    lacks_permission(view, item).or_else(|| has_new_owner(view, item))
+    lacks_permission(view, item).or_else(|| has_new_owner(view, item).filter(|_| is_old_disk(view, item)))
 }
 
 fn lacks_permission(view: &View<'_>, item: &Item) -> Option<Remark> {
@@ -54,18 +54,19 @@ fn lacks_permission(view: &View<'_>, item: &Item) -> Option<Remark> {
     (*has_live_claims || view.has_data(&item.key)).then(|| Remark::warning("StatusForbidden", message))
 }
 
-fn has_new_owner(view: &View<'_>, item: &Item) -> Option<Remark> {
-    if !view.options.choose_status || view.options.include_status || !is_old_disk(view, item) {
-        return None;
-    }
-    let mut holders = view.holders_of(&item.key);
-    let holder = holders.find(|holder| status::of(view, holder) == Status::Superseded)?;
+/// Whether a custom resource with old disks exists again without its status, and the user has not accepted that.
+pub(crate) fn is_recreated(view: &View<'_>, holder: &Item) -> bool {
+    let is_default = view.options.choose_status && !view.options.include_status;
+    is_default && view.has_data(&holder.key) && status::of(view, holder) == Status::Superseded
+}
+
+/// Why a claim is not created, or a dependent is not replaced.
+pub(crate) fn has_new_owner(view: &View<'_>, item: &Item) -> Option<Remark> {
+    let owners = item.owners.iter().flatten().filter_map(|owner| view.archive.item(owner));
+    let holder = view.holders_of(&item.key).chain(owners).find(|holder| is_recreated(view, holder))?;
     let message = format!(
-        "{} was made again without its status, so its operator could destroy the old data; take that risk with \
-         --include-status=false, or pause whatever makes it, and first run: {} delete --keep-volumes {}",
-        holder.key,
-        view.options.program,
-        view.options.arguments(&holder.key)
+        "{} was made again without its status, so its operator could destroy the old data",
+        holder.key
     );
     Some(Remark::warning("OwnerRecreated", message))
 }

@@ -32,6 +32,7 @@ mod review;
 mod risk;
 mod selection;
 mod skip;
+mod stale;
 mod status;
 mod threat;
 mod view;

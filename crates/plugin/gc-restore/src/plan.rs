@@ -19,6 +19,8 @@ pub struct Options {
     pub include_status: bool,
     /// Without `include_status`, decide for each custom resource whether it gets its status.
     pub choose_status: bool,
+    /// The UIDs of the objects that were not saved at their deletion, such as the output of `kubectl get`.
+    pub exported: BTreeSet<String>,
     /// Restore only the objects at these positions, with their dependents, volumes, namespaces and definitions.
     pub selected: Option<BTreeSet<usize>>,
     /// How long to wait while nothing can be written.
@@ -42,6 +44,7 @@ impl Default for Options {
             include_finished: false,
             include_status: false,
             choose_status: false,
+            exported: BTreeSet::new(),
             selected: None,
             named: BTreeSet::new(),
             program: "kubectl gc".into(),

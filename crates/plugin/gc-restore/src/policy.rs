@@ -33,7 +33,9 @@ fn other_marks<'a>(view: &View<'_>, key: &Key, volume: &'a Value) -> Marks<'a> {
 /// `threat` says who may delete the claim again.
 fn remark(view: &View<'_>, key: &Key, volume: &Value, policy: Reclaim, threat: Option<&str>) -> Remark {
     let cause = match threat {
-        Some(threat) => format!(", because {threat}; when that can no longer happen"),
+        Some(threat) => {
+            format!(", because {threat}; when the cause is repaired, and a later sync has kept the claim")
+        }
         None if other_marks(view, key, volume).is_empty() => {
             return Remark::note(
                 POLICY_RESTORED,
@@ -52,7 +54,7 @@ fn remark(view: &View<'_>, key: &Key, volume: &Value, policy: Reclaim, threat: O
 /// Says what becomes of the policy, if the volume was retained for this saved claim.
 pub(crate) fn announce(view: &View<'_>, claim: &Item, key: &Key, volume: &Value) -> Option<Remark> {
     let policy = Volume::new(volume).policy_before_retain(uid(&claim.object))?;
-    Some(remark(view, key, volume, policy, threat::to_claim(view, claim).as_deref()))
+    Some(remark(view, key, volume, policy, threat::to_claim(view, claim, volume).as_deref()))
 }
 
 /// Decides for a volume that had `policy`, and is bound to a claim that is not being deleted. `claim` is the saved one.
@@ -63,20 +65,13 @@ pub(crate) fn of_bound(
     volume: &Value,
     policy: Reclaim,
 ) -> Return {
-    let threat = claim.and_then(|claim| threat::to_claim(view, claim));
+    let threat = claim.and_then(|claim| threat::to_claim(view, claim, volume));
     let remark = remark(view, key, volume, policy, threat.as_deref());
     if threat.is_some() {
         return Return::Leave(Some(remark));
     }
     // The restore waits for this volume to go, which it does only after its claim.
     let awaited = (view.is_going(key) && view.restored(key).is_some()).then_some(key);
-    // A deployer shows only once it is back whether it still lists the claim.
-    let deployer = claim.and_then(|claim| view.restored(claim.deployer.as_ref()?));
-    if let Some(deployer) = deployer.filter(|index| !view.is_settled(*index)) {
-        let message =
-            format!("{key} keeps the policy Retain until {} is back", view.archive.items[deployer].key);
-        return Return::Wait(Remark::warning(STILL_RETAINED, message));
-    }
     match (other_marks(view, key, volume).leave_on(volume, policy), view.unfinished.or(awaited)) {
         (None, _) => Return::Leave(Some(remark)),
         (Some(_), Some(going)) => {

@@ -11,6 +11,7 @@ use crate::key::{CLAIM, Key, STATEFUL_SET, kind_of};
 use crate::live::{RequestError, Seen};
 use crate::object::{annotation, elements, set, text, uid};
 use crate::plan::Remark;
+use crate::stale;
 use crate::view::View;
 use crate::volumes::{claim_of, detached, volume_of, wiped};
 
@@ -75,6 +76,12 @@ pub(crate) fn search(
     item: &Item,
     volumes: Result<&[Value], &RequestError>,
 ) -> Option<Found> {
+    if let Some(objection) = stale::objection(view, item) {
+        return Some(Found::Failure(objection));
+    }
+    if let Some(warning) = stale::unsaved_claims(view, item, volumes.unwrap_or_default()) {
+        return Some(Found::Warning(warning));
+    }
     if item.key.kind() == STATEFUL_SET {
         let lacks_claims = !elements(&item.object["spec"]["volumeClaimTemplates"]).is_empty()
             && claims_of(view.archive, item).is_empty();

@@ -56,6 +56,8 @@ pub(crate) fn newcomer(view: &View<'_>, item: &Item, volumes: &[Value]) -> Optio
         SECRET | ("", "ConfigMap") if !uid(&item.object).is_empty() => Ok(of_data(item, live, &target)?),
         _ => return None,
     };
+    let replacement =
+        handover::has_new_owner(view, item).map_or(replacement, |objection| Err(objection.message));
     let finalizer =
         elements(&live["metadata"]["finalizers"]).iter().map(text).find(|name| *name != CLAIM_PROTECTION);
     let replacement = replacement.and_then(|replacement| match finalizer.filter(|_| replacement.deletes) {
@@ -102,9 +104,6 @@ fn of_claim(
     let old_key = volume_of(item)?;
     let old = view.live.object(&old_key)?;
     let LastStep::Detached(_) = last_step(item, live, &old_key, old, view.options)? else { return None };
-    if let Some(objection) = handover::objection(view, item) {
-        return Some(Err(objection.message));
-    }
     let new_key = Key::new(VOLUME, "", text(&live["spec"]["volumeName"]));
     let is_new = |it: &&Value| {
         it["metadata"]["name"] == new_key.name && Volume::new(it).claim_uid() == Some(uid(live))

@@ -99,7 +99,7 @@ fn differences(
         }
         bookkeeping::remove_bookkeeping(&mut saved);
         if let Some(status) = saved.get_mut("status").filter(|_| status::has_status(item)) {
-            bookkeeping::reset_generations(status, true);
+            *status = status::to_write(view, item, true);
             let is_expected = matches!(status::of(view, item), Status::Intact | Status::Superseded);
             let mut fields = changed_ids("status", status, &live["status"]);
             if view.options.include_status {

@@ -70,13 +70,6 @@ fn was_written(view: &View<'_>, item: &Item, live: &Value) -> bool {
 
 /// Why the status is left out.
 fn objection(view: &View<'_>, item: &Item) -> Option<&'static str> {
-    let object = Object::new(&item.object);
-    let mut rules = Rule::of_object(object.kind(), object.group(), object.finalizers());
-    let destroys = |rule: Rule| {
-        let is_loss = rule.class.is_data() || rule.class == Class::Objects;
-        is_loss && !rule.finalizer.is_empty() && !rule.unless.holds(&item.object)
-    };
-    let has_delete_handler = has_bookkeeping(&item.object) && object.finalizers().next().is_some();
     if view.options.include_status {
         None
     } else if !view.options.choose_status {
@@ -85,7 +78,7 @@ fn objection(view: &View<'_>, item: &Item) -> Option<&'static str> {
         None
     } else if view.order.disks.contains_key(&item.key) {
         Some("because its disks are gone")
-    } else if has_delete_handler || rules.any(destroys) {
+    } else if has_lost_data(item) || destroyed(item).any(|class| class == Class::Objects) {
         Some(
             "because its finalizer deletes what that describes; if the finalizer did not run, add --include-status",
         )
@@ -94,15 +87,35 @@ fn objection(view: &View<'_>, item: &Item) -> Option<&'static str> {
     }
 }
 
+/// What the finalizers of an item are known to destroy.
+fn destroyed(item: &Item) -> impl Iterator<Item = Class> {
+    let object = Object::new(&item.object);
+    let rules = Rule::of_object(object.kind(), object.group(), object.finalizers());
+    rules.filter(|rule| !rule.finalizer.is_empty() && !rule.unless.holds(&item.object)).map(|rule| rule.class)
+}
+
+fn has_finalizer(item: &Item) -> bool {
+    Object::new(&item.object).finalizers().next().is_some()
+}
+
+/// Kopf adds its finalizer for an operator that has something to clean up.
+fn has_lost_data(item: &Item) -> bool {
+    destroyed(item).any(Class::is_data) || has_bookkeeping(&item.object) && has_finalizer(item)
+}
+
 /// Whether the operator is to take the object for set up. Setting it up again could format its disks.
 pub(crate) fn keeps_bookkeeping(view: &View<'_>, item: &Item) -> bool {
-    view.options.include_status || view.options.choose_status && view.has_data(&item.key)
+    let is_all_saved =
+        !has_finalizer(item) && !view.is_exported(item) && !view.order.disks.contains_key(&item.key);
+    view.options.include_status || view.options.choose_status && (is_all_saved || view.has_data(&item.key))
 }
 
 /// The status for the new object. See [`reset_generations`] for `is_zero_refused`.
 pub(crate) fn to_write(view: &View<'_>, item: &Item, is_zero_refused: bool) -> Value {
     let mut status = item.object["status"].clone();
     reset_generations(&mut status, is_zero_refused);
+    // With this time, Argo CD would show the saved health for minutes.
+    remove(&mut status, "", &["reconciledAt"]);
     if !keeps_bookkeeping(view, item) {
         remove(&mut status, "", &["kopf"]);
     }
@@ -159,7 +172,11 @@ pub(crate) fn remarks(view: &View<'_>, item: &Item) -> Vec<Remark> {
         }
         _ => {}
     }
-    if has_bookkeeping(&item.object) {
+    if is_custom(&item.key) && has_lost_data(item) && !keeps_bookkeeping(view, item) {
+        let message = "what its finalizer has deleted does not come back, and its operator sets it up anew; if the \
+                       finalizer did not run, that can overwrite the old data, which --include-status prevents";
+        remarks.push(Remark::warning("SetUpAgain", message));
+    } else if has_bookkeeping(&item.object) {
         remarks.push(if keeps_bookkeeping(view, item) {
             let message = "the operator takes it for set up, and does not make again what it has deleted";
             Remark::note("BookkeepingRestored", message)

@@ -1,7 +1,8 @@
 //! Finds out whether the cause of a deletion may still be at work. A rescued volume then keeps the policy Retain.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use gc_fence::Marks;
 use gc_loss::{Deployer, Object, pruning_finalizer};
 use serde_json::Value;
 
@@ -16,9 +17,12 @@ use crate::view::View;
 const REASON: &str = "MayBeDeletedAgain";
 
 /// Says who may delete a claim again, or an object that takes the claim along.
-pub(crate) fn to_claim(view: &View<'_>, claim: &Item) -> Option<String> {
+pub(crate) fn to_claim(view: &View<'_>, claim: &Item, volume: &Value) -> Option<String> {
+    // `delete --keep-volumes` leaves a mark.
+    let is_cause_known = !Marks::of(volume).is_empty();
     let mut open: Vec<&Item> = view.holders_of(&claim.key).chain([claim]).collect();
     let is_there = view.live.object(&claim.key).is_some() && !view.is_going(&claim.key);
+    let mut threats = BTreeMap::new();
     let mut seen = BTreeSet::new();
     while let Some(item) = open.pop() {
         if !seen.insert(&item.key) {
@@ -26,14 +30,16 @@ pub(crate) fn to_claim(view: &View<'_>, claim: &Item) -> Option<String> {
         }
         // A deleted claim returns only after a terminating deployer is gone.
         let pruner = pruner_of(view.archive, view.live, item).filter(|_| is_there).map(Key::with_namespace);
-        if let Some(suspect) = pruner.or_else(|| suspect(view, item)) {
-            return Some(format!("{suspect} may delete {} again", item.key));
+        if let Some(suspect) = pruner.or_else(|| suspect(view, item, is_cause_known)) {
+            threats.entry(suspect).or_insert(&item.key);
         }
         let leaders = item.owners.iter().flatten().chain(&item.deployer);
         open.extend(leaders.filter_map(|key| view.archive.item(key)));
         open.extend(view.archive.containers(&item.key).map(|index| &view.archive.items[index]));
     }
-    None
+    let clauses: Vec<String> =
+        threats.iter().map(|(suspect, key)| format!("{suspect} may delete {key}")).collect();
+    (!clauses.is_empty()).then(|| clauses.join(", and "))
 }
 
 /// Says whether a restored object is deleted again. It is a warning only if the cluster shows a reason.
@@ -76,22 +82,32 @@ fn was_deleted(view: &View<'_>, item: &Item) -> bool {
     !stays && !uid(&item.object).is_empty()
 }
 
-/// The program that may have deleted this very object. The API server does not record who has.
-fn suspect(view: &View<'_>, item: &Item) -> Option<String> {
-    if !was_deleted(view, item) {
+/// The program that may delete this very object. The API server does not record who has deleted it.
+fn suspect(view: &View<'_>, item: &Item, is_cause_known: bool) -> Option<String> {
+    if let Some(key) = item.deployer.as_ref().filter(|_| item.controller().is_none()) {
+        return may_prune(view, item, key).then(|| key.with_namespace());
+    }
+    if is_cause_known || !was_deleted(view, item) {
         return None;
     }
-    if item.controller().is_some() {
-        return surviving_controller(view, item);
+    if item.controller().is_some() { surviving_controller(view, item) } else { unknown_deployer(item) }
+}
+
+/// Only the list of a deployer that has outlived the accident counts. A restored one has its saved list, although Git
+/// may have moved on, and whatever has deleted it may do so again.
+fn may_prune(view: &View<'_>, item: &Item, key: &Key) -> bool {
+    let Some(mark) = mark(item) else { return false };
+    let is_restored = view.archive.item(key).is_some_and(|saved| was_deleted(view, saved));
+    let created_s = Object::new(&item.object).created_s();
+    match view.live.get(key) {
+        Seen::Unknown(_) => was_deleted(view, item),
+        Seen::Present(live)
+            if !is_restored && !is_terminating(live) && Object::new(live).created_s() <= created_s =>
+        {
+            was_deleted(view, item) && mark.may_prune(&item.object, live)
+        }
+        _ => mark.may_prune(&item.object, &Value::Null),
     }
-    let Some(key) = &item.deployer else { return unknown_deployer(item) };
-    let deployer = match view.live.get(key) {
-        Seen::Present(deployer) if !is_terminating(deployer) => deployer,
-        Seen::Unknown(_) => return Some(key.with_namespace()),
-        // Unless it is saved, it can return with any list.
-        _ => view.archive.item(key).map_or(&Value::Null, |saved| &saved.object),
-    };
-    mark(item)?.may_prune(&item.object, deployer).then(|| key.with_namespace())
 }
 
 /// The custom resource that controls the item, and has not gone with it.

@@ -71,8 +71,16 @@ impl<'a> View<'a> {
         let volume =
             volume_of(claim).filter(|_| self.is_lost(&claim.key) && !self.options.include_controlled)?;
         let controller = self.archive.item(claim.controller().filter(|key| is_custom(key))?)?;
-        let message = format!("its data is lost with {volume}; a new claim is left to its operator");
+        let mut message = format!("its data is lost with {volume}; a new claim is left to its operator");
+        if self.live.object(&claim.key).is_some_and(|live| live["spec"]["volumeName"] == volume.name) {
+            message += ", once you have deleted the present one, which waits for that volume, and its pods";
+        }
         (!is_empty(&controller.object["status"])).then(|| Remark::warning("VolumeLost", message))
+    }
+
+    /// Whether the saved copy can be older than the deletion, and the files can lack its dependents.
+    pub(crate) fn is_exported(&self, item: &Item) -> bool {
+        self.options.exported.contains(uid(&item.object))
     }
 
     /// Whether this is a saved claim whose data is gone.

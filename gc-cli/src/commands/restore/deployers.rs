@@ -1,6 +1,6 @@
 //! Reads the objects of Argo CD and Flux that have deployed the saved ones, and gives the advice about them.
 
-use gc_loss::{Object, Reference, pruning_finalizer};
+use gc_loss::{Object, Reference, pruned_by, pruning_finalizer};
 use gc_restore::{Entry, Restore};
 use gc_why::shell_word;
 use serde_json::Value;
@@ -29,6 +29,10 @@ pub(super) fn find(cluster: &Cluster, restore: &mut Restore) {
 /// Says how to stop a terminating object from deleting what it has deployed. Does nothing for any other kind of object.
 pub(crate) fn advise_stopping(json: &Value, is_saved: bool, out: &mut Report<'_>) {
     let Some(finalizer) = pruning_finalizer(json) else { return };
+    // Once Helm has begun to uninstall, it goes on without the finalizer.
+    if let (_, Some(_release)) = pruned_by(json) {
+        return;
+    }
     let Style { program, cluster_flags, .. } = out.style;
     let object = Object::new(json);
     let name = text::name(object.kind(), object.api_version(), object.namespace(), object.name(), "");

@@ -31,7 +31,7 @@ use crate::args::values::{OptionalValue, parse_boolean, parse_timeout};
 use crate::args::{Confirmation, DryRun, Format};
 use crate::cluster::Cluster;
 use crate::commands::shared::driver::{Change, Driver, show_warnings};
-use crate::commands::shared::save::Saved;
+use crate::commands::shared::save::{Saved, sibling};
 use crate::commands::shared::volumes::RetainOffers;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
@@ -114,6 +114,7 @@ pub(crate) fn run(
     let (files, words) = choose::separate(&flags.filename, &flags.words);
     let manifests = read_files(&files, flags.recursive, out)?;
     let mut options = flags.settings.options(cluster, out.style);
+    options.exported = exported(&manifests);
     options.selected = choose::choose(cluster, &manifests, &words, &flags.selector)?;
     if !words.is_empty() && pairs(&words)?.iter().all(|(_, name)| name.is_some()) {
         options.named = options.selected.clone().unwrap_or_default();
@@ -127,6 +128,7 @@ pub(crate) fn run(
     let mut offers = RetainOffers::new(&flags.confirmation);
     let empty_definitions = definitions::without_objects(cluster, &objects);
     let has_warning = carry_out(cluster, plan, &mut offers, driver, out)?;
+    name_nearby_files(&files, out);
     definitions::advise_undo(&empty_definitions, out);
     let saved_uids = objects.iter().map(|object| uid_of(object).to_owned()).collect();
     offers.name_still_retained(&saved_uids, out);
@@ -201,8 +203,9 @@ fn carry_out<'a>(
     let (warnings_are_errors, is_empty) = (driver.warnings_are_errors, plan.question().is_none());
     let result = driver.run(&mut plan, confirmation, cluster, out)?;
     deployers::advise_remote(&plan.entries, plan.files, out);
-    let can_replace = plan.offer_replacing(cluster, out);
-    let can_delete = plan.offer_deleting(out);
+    let has_new_owner = plan.offer_deleting_owners(out);
+    let can_replace = !has_new_owner && plan.offer_replacing(cluster, out);
+    let can_delete = has_new_owner || plan.offer_deleting(out);
     let has_failure = plan.entries.iter().any(|entry| entry.action == Action::Fail);
     if is_empty && !has_failure && !can_replace && !can_delete && out.format == Format::Text {
         out.paragraph("Nothing to do.")?;
@@ -211,6 +214,26 @@ fn carry_out<'a>(
         out.fail(Failure::new("the server has sent warnings, and --warnings-as-errors is set"));
     }
     Ok(conclude(result.as_ref().unwrap_or(&plan.entries), &plan, out))
+}
+
+/// The UIDs of the objects that are in no file of the plugin.
+fn exported(manifests: &[Manifest]) -> BTreeSet<String> {
+    let mut uids: BTreeSet<String> = manifests.iter().map(|it| uid_of(&it.object).to_owned()).collect();
+    for manifest in manifests.iter().filter(|manifest| manifest.is_saved) {
+        uids.remove(uid_of(&manifest.object));
+    }
+    uids
+}
+
+/// The objects may need what `undo` has saved in its second file.
+fn name_nearby_files(files: &[OsString], out: &mut Report<'_>) {
+    for file in files {
+        let nearby = sibling(Path::new(file), "nearby", "yaml");
+        if nearby.is_file() && !files.iter().any(|other| nearby == *other) {
+            let name = shell_word(&nearby.to_string_lossy());
+            out.tell(&format!("To also restore what was deleted at about the same time, add -f {name}."));
+        }
+    }
 }
 
 fn read_files(

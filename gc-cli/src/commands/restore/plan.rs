@@ -113,6 +113,26 @@ impl<'a> Plan<'a> {
         Plan { source: Some(source), digest: String::new(), ..self }
     }
 
+    /// Returns whether a custom resource was made again, and has to go before its old disks can return.
+    pub(super) fn offer_deleting_owners(&self, out: &mut Report<'_>) -> bool {
+        let Style { program, cluster_flags, .. } = out.style;
+        let owners = self.restore.recreated_owners();
+        for owner in &owners {
+            let text = format!(
+                "{owner} was made again, and lacks the old data. Pause whatever makes it, such as the sync from Git, \
+                 and delete the newer one. This keeps its volumes, saves it, and asks:"
+            );
+            out.advise(
+                &text,
+                &format!("{program} delete --keep-volumes {}{cluster_flags}", owner.with_namespace()),
+            );
+        }
+        if !owners.is_empty() {
+            out.advise("Then:", &format!("{program} restore {}{cluster_flags}", self.files));
+        }
+        !owners.is_empty()
+    }
+
     /// Returns whether there is something to replace.
     pub(super) fn offer_replacing(&self, cluster: &Cluster, out: &mut Report<'_>) -> bool {
         let mut left = self.restore.newcomers(&[]);
@@ -175,8 +195,7 @@ impl<'a> Plan<'a> {
 }
 
 fn is_held_back(entry: &Entry) -> bool {
-    entry.remarks.iter().any(|it| matches!(it.reason, "OwnerRecreated" | "DeletionUnderWay" | "NeedsOther"))
-        && entry.uid.is_empty()
+    entry.remarks.iter().any(|it| matches!(it.reason, "OwnerRecreated" | "DeletionUnderWay" | "StatusStale"))
 }
 
 fn entries(restore: &Restore, newcomers: &[Newcomer]) -> Vec<Entry> {
@@ -288,8 +307,7 @@ impl Change for Plan<'_> {
 
 /// The volumes that name a claim in one of the namespaces where `objects` have claims.
 fn list_volumes(cluster: &Cluster, objects: &[Value]) -> Result<Vec<Value>, Error> {
-    let users =
-        objects.iter().filter(|it| it["kind"] == "PersistentVolumeClaim" || it["kind"] == "StatefulSet");
+    let users = objects.iter().filter(|object| may_have_claims(object));
     let own = users.map(|it| it["metadata"]["namespace"].as_str().filter(|own| !own.is_empty()));
     let namespaces: BTreeSet<&str> = own.map(|own| own.unwrap_or(&cluster.namespace)).collect();
     if namespaces.is_empty() {
@@ -298,6 +316,13 @@ fn list_volumes(cluster: &Cluster, objects: &[Value]) -> Result<Vec<Value>, Erro
     cluster.list_volumes(|volume| {
         volume["spec"]["claimRef"]["namespace"].as_str().is_some_and(|it| namespaces.contains(it))
     })
+}
+
+fn may_have_claims(json: &Value) -> bool {
+    let object = Object::new(json);
+    let may_be_operated =
+        object.group().contains('.') && !object.namespace().is_empty() && json["status"].is_object();
+    may_be_operated || matches!(object.kind(), "PersistentVolumeClaim" | "StatefulSet")
 }
 
 fn read_all(cluster: &Cluster, restore: &mut Restore) {

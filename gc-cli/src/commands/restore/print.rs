@@ -51,7 +51,8 @@ pub(super) fn result(
         0 => String::new(),
         updated => format!(", and updated {updated}"),
     };
-    writeln!(out, "Created {}{updated}.", count(number(Action::Create)))?;
+    let unfinished = result.iter().flat_map(remarks).filter(|(_, it)| it.reason == "Unfinished").count();
+    writeln!(out, "Created {}{updated}.", count(number(Action::Create) + unfinished))?;
     let known: BTreeSet<_> =
         plan.iter().flat_map(remarks).map(|(entry, remark)| (&entry.key, remark)).collect();
     let (failed, others): (Vec<&Entry>, Vec<&Entry>) =

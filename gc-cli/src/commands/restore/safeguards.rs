@@ -120,6 +120,14 @@ impl Holds {
         }
         let restore = format!("{} restore {files}", style.program);
         out.advise("Then restore the rest:", &format!("{restore}{}", style.cluster_flags));
+        let unsaved = held[..shown].iter().filter(|hold| !hold.is_saved);
+        let more_files = Vec::from_iter(unsaved.map(|hold| format!("-f {}", file_for(hold)))).join(" ");
+        if !more_files.is_empty() {
+            out.advise(
+                "Or, with what you have let go:",
+                &format!("{restore} {more_files}{}", style.cluster_flags),
+            );
+        }
         if held.iter().all(|hold| hold.obstacle.is_some()) {
             return;
         }
@@ -139,17 +147,20 @@ fn explain_hold(hold: &Hold, out: &mut Report<'_>) {
         out.tell(&format!("The restore does not wait for it, because {obstacle}."));
     }
     if !hold.is_saved {
-        // With the extension `.yaml`, `kubectl delete -f .` would read the file.
-        let file = format!("{}-{}.saved", hold.object.kind.to_lowercase(), hold.object.name);
         out.advise(
-            "It is not in the files, and goes without its finalizers. To save it:",
-            &format!("kubectl get {object} -o yaml > {}", shell_word(&file)),
+            "It is no part of this restore, and goes without its finalizers. To save it:",
+            &format!("kubectl get {object} -o yaml > {}", file_for(hold)),
         );
     }
     for finalizer in &hold.finalizers {
         let command = format!("{} release --finalizer {} {object}", style.program, shell_word(finalizer));
         out.advise("To let it go without that clean-up, after seeing which dependents go with it:", &command);
     }
+}
+
+/// Where the user saves an object that the files lack. `kubectl delete -f .` would read a file that ends in `.yaml`.
+fn file_for(Hold { object, .. }: &Hold) -> String {
+    shell_word(&format!("{}-{}-{}.saved", object.kind.to_lowercase(), object.namespace, object.name))
 }
 
 fn danger(hold: &Hold) -> String {

@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 
 use gc_undo::caveats::{destroyed, uninstalled_revision};
-use gc_undo::{Record, Undo};
+use gc_undo::{Record, Undo, is_being_deleted};
 use gc_why::shell_word;
+use serde_json::Value;
 
+use crate::cluster::Cluster;
 use crate::commands::shared::past::{Sources, print};
 use crate::output::report::Report;
 use crate::output::style::Style;
@@ -56,7 +58,7 @@ pub(super) fn tell(undo: &Undo, sources: Option<&Sources>, out: &mut Report<'_>)
 fn losses_of_members(undo: &Undo, style: &Style) -> Vec<String> {
     let mut clauses: BTreeMap<String, Vec<&Record>> = BTreeMap::new();
     for member in undo.contents().members() {
-        for clause in clauses_of(member) {
+        if let Some(clause) = clause_of(member) {
             clauses.entry(clause).or_default().push(member);
         }
     }
@@ -66,13 +68,36 @@ fn losses_of_members(undo: &Undo, style: &Style) -> Vec<String> {
         .collect()
 }
 
-fn clauses_of(member: &Record) -> Vec<String> {
+fn clause_of(member: &Record) -> Option<String> {
     let Some(object) = member.object() else {
-        return vec!["could not be read, and does not come back".into()];
+        return Some("could not be read, and does not come back".into());
     };
-    let rollback = member.release.as_ref().zip(uninstalled_revision(member, &object)).map(|(release, revision)| {
-        let command = format!("helm rollback {} {} -n {}", shell_word(release), shell_word(revision), member.id.namespace);
-        format!("Helm still takes the release for uninstalled; afterwards, run `{command}` against this cluster")
-    });
-    destroyed(member, &object).into_iter().chain(rollback).collect()
+    destroyed(member, &object)
+}
+
+/// A sentence for each release that Helm takes for uninstalled. Ask after the restore: an uninstallation that was under
+/// way can have finished meanwhile, and its record is then restored as it was before.
+pub(super) fn uninstalled_releases(cluster: &Cluster, undo: &Undo) -> Vec<String> {
+    let mut sentences = Vec::new();
+    for member in undo.contents().members() {
+        let Some(release) = &member.release else { continue };
+        let object = member.object().unwrap_or_default();
+        let Some(revision) = uninstalled_revision(member, &object) else { continue };
+        if read_live(cluster, member).is_none_or(|live| is_being_deleted(&live)) {
+            sentences.push(format!(
+                "{}: Helm still takes the release for uninstalled; after the restore, run `helm rollback {} {} -n {}` \
+                 against this cluster.",
+                print::name(member),
+                shell_word(release),
+                shell_word(revision),
+                member.id.namespace
+            ));
+        }
+    }
+    sentences
+}
+
+/// The object that has the name of a record now, if it can be read.
+pub(super) fn read_live(cluster: &Cluster, Record { id, api_version, .. }: &Record) -> Option<Value> {
+    cluster.client.read_object(cluster.kinds.resolve(api_version, &id.kind)?, &id.namespace, &id.name).ok()
 }

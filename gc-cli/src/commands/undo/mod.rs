@@ -225,19 +225,16 @@ impl Command<'_, '_> {
         let restored =
             restore::run_saved(cluster, objects, saved, &self.flags.settings, &mut self.offers, driver, out);
         // These come last, where a long plan cannot hide them.
-        if restored.is_ok() && out.format == Format::Text {
-            for sentence in &losses {
-                out.tell(sentence);
-            }
+        let uninstalled = caveats::uninstalled_releases(cluster, &self.undo);
+        let repeated = losses.iter().filter(|_| restored.is_ok() && out.format == Format::Text);
+        for sentence in Vec::from_iter(repeated.chain(&uninstalled)) {
+            out.tell(sentence);
         }
+        let has_caveats = !losses.is_empty() || !uninstalled.is_empty();
         self.forget_returned_neighbors(cluster);
         let lacks_neighbors = self.name_left_neighbors(out);
         // The first warning could not wait for the restore, but has scrolled away by now.
         storage::name_endangered(&storage::still_endangered(cluster, self.undo.endangered()), out);
-        Ok(if restored? || !losses.is_empty() || lacks_neighbors {
-            Outcome::Incomplete
-        } else {
-            Outcome::Complete
-        })
+        Ok(if restored? || has_caveats || lacks_neighbors { Outcome::Incomplete } else { Outcome::Complete })
     }
 }

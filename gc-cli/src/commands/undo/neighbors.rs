@@ -8,6 +8,7 @@ use gc_why::shell_word;
 use serde_json::Value;
 
 use super::Command;
+use super::caveats::read_live;
 use crate::cluster::Cluster;
 use crate::commands::restore;
 use crate::commands::shared::past::print;
@@ -107,10 +108,7 @@ impl Command<'_, '_> {
 
 /// Whether the cluster has an object of this name again, with the same contents.
 fn has_returned(cluster: &Cluster, record: &Record) -> bool {
-    let resource = cluster.kinds.resolve(&record.api_version, &record.id.kind);
-    let live =
-        resource.and_then(|it| cluster.client.read_object(it, &record.id.namespace, &record.id.name).ok());
-    let Some((live, saved)) = live.zip(record.object()) else { return false };
+    let Some((live, saved)) = read_live(cluster, record).zip(record.object()) else { return false };
     let mut fields = saved.as_object().into_iter().flatten();
     uid_of(&live) != record.uid && fields.all(|(field, value)| field == "metadata" || live[field] == *value)
 }

@@ -52,8 +52,11 @@ pub(crate) fn select(
 ) -> Result<ReleaseObjects, Failure> {
     let release = read_release(cluster, name)?;
     cluster.selects_many = true;
-    let record =
-        |object: &serde_json::Value| Manifest { source: format!("release {name}"), object: object.clone() };
+    let record = |object: &serde_json::Value| Manifest {
+        source: format!("release {name}"),
+        object: object.clone(),
+        is_saved: false,
+    };
     let records: Vec<Manifest> = release.records.iter().map(record).collect();
     let (with_policy, others): (Vec<_>, Vec<_>) =
         release.manifests.iter().partition(|manifest| has_resource_policy(manifest));

@@ -32,6 +32,8 @@ pub(crate) struct Manifest {
     /// The path of the file, `-` for the standard input, or the directory of `-k`.
     pub(crate) source: String,
     pub(crate) object: Value,
+    /// Whether the plugin has written the file.
+    pub(crate) is_saved: bool,
 }
 
 impl Manifest {
@@ -109,7 +111,10 @@ pub(crate) fn read_saved(files: &[OsString], is_recursive: bool) -> Result<Vec<M
 pub(crate) fn read_text(source: &str, text: &str, prepare: fn(&mut Value)) -> Result<Vec<Manifest>, Failure> {
     let objects =
         parse::objects(text.as_bytes(), prepare).map_err(|cause| error(source, &cause.to_string()))?;
-    Ok(objects.into_iter().map(|object| Manifest { source: source.to_owned(), object }).collect())
+    Ok(objects
+        .into_iter()
+        .map(|object| Manifest { source: source.to_owned(), object, is_saved: false })
+        .collect())
 }
 
 /// The files that the arguments of `-f` stand for. The standard input stays `-`.
@@ -190,7 +195,10 @@ fn manifests_in(source: &str, bytes: Result<Vec<u8>, InputError>) -> Result<Vec<
     let mut objects = parse::objects(&bytes, |_| ()).map_err(|cause| error(source, &cause.to_string()))?;
     drop(bytes);
     objects.iter_mut().filter(|_| version.is_some()).for_each(file::fill_in_managed_fields);
-    Ok(objects.into_iter().map(|object| Manifest { source: source.to_owned(), object }).collect())
+    Ok(objects
+        .into_iter()
+        .map(|object| Manifest { source: source.to_owned(), object, is_saved: version.is_some() })
+        .collect())
 }
 
 /// `-f a.yaml,b.yaml` names two files, unless a file has this name.

@@ -186,7 +186,7 @@ impl Restore {
                 if decisions[index].is_pending() && decisions[index].next.is_none() {
                     let mut remark = self.needs(needed);
                     if self.histories[index].done == Some(Action::Create) {
-                        remark.message.insert_str(0, "created, but ");
+                        remark = Remark::warning("Unfinished", format!("created, but {}", remark.message));
                     }
                     decisions[index] = Decision::failed(remark);
                     failed.push(index);

@@ -17,7 +17,7 @@ use crate::releases::{self, Release};
 use crate::replace::{Newcomer, newcomer};
 use crate::status::{self, Status};
 use crate::volumes::volume_of;
-use crate::{deployers, disks};
+use crate::{deployers, disks, handover};
 
 /// With more namespaces than this, one list of the whole cluster is faster.
 const NAMESPACES_MAX: usize = 3;
@@ -43,6 +43,20 @@ impl Restore {
     pub fn is_saved(&self, object: &Reference) -> bool {
         let key = Key::of_reference(object);
         self.archive.find(&key).is_some() || self.archive.unselected.contains(&key)
+    }
+
+    /// The custom resources that do not get their old disks, because somebody has made them again without their status.
+    pub fn recreated_owners(&self) -> Vec<&Key> {
+        let view = self.view();
+        let lacks_disk = |key: &Key| {
+            let saved = self.archive.item(key).and_then(volume_of).filter(|_| !view.is_lost(key));
+            saved.is_some_and(|volume| {
+                self.live.object(key).is_none_or(|it| it["spec"]["volumeName"] != volume.name)
+            })
+        };
+        let holders = self.order.disks.iter().filter(|(_, claims)| claims.iter().any(lacks_disk));
+        let holders = holders.filter_map(|(key, _)| self.archive.item(key));
+        holders.filter(|holder| handover::is_recreated(&view, holder)).map(|holder| &holder.key).collect()
     }
 
     /// The objects whose status is about to be written.

@@ -45,9 +45,7 @@ impl Saved {
 
     /// The path of a file that belongs to this one, such as `saved-nearby.yaml` for `saved.yaml`.
     pub(crate) fn sibling(&self, suffix: &str, extension: &str) -> PathBuf {
-        let stem = self.path.file_stem().unwrap_or_default().to_string_lossy();
-        let dot = if extension.is_empty() { "" } else { "." };
-        self.path.with_file_name(format!("{stem}-{suffix}{dot}{extension}"))
+        sibling(&self.path, suffix, extension)
     }
 
     pub(crate) fn has_secrets(&self) -> bool {
@@ -105,6 +103,13 @@ impl Saved {
         ];
         lines.join("\n")
     }
+}
+
+/// See [`Saved::sibling`].
+pub(crate) fn sibling(path: &Path, suffix: &str, extension: &str) -> PathBuf {
+    let stem = path.file_stem().unwrap_or_default().to_string_lossy();
+    let dot = if extension.is_empty() { "" } else { "." };
+    path.with_file_name(format!("{stem}-{suffix}{dot}{extension}"))
 }
 
 /// Saves those of `objects` that still exist. They must be in the inventory. Dependents that outlive them are saved too,

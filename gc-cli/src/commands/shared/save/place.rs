@@ -1,10 +1,14 @@
 //! Chooses the directory of a saved file. Among manifests, `kubectl delete -f .` would delete the objects in the file,
 //! and in a Git work tree, `git add -A` would stage its Secrets.
 
+use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
 use crate::select::manifests::is_users_manifest;
+
+/// The search must not delay the saving, even in a large home directory.
+const DEEPER_ENTRIES_MAX: usize = 2_000;
 
 /// The directory to use without `--save`. Empty for the current one.
 pub(super) fn default_directory() -> PathBuf {
@@ -19,11 +23,17 @@ fn is_in_work_tree(directory: &Path) -> bool {
     directory.ancestors().any(|ancestor| ancestor.join(".git").exists())
 }
 
-/// The direct subdirectories count too, because of `kubectl -R`.
+/// Subdirectories count too, because of `kubectl -R`.
 fn has_manifests(directory: &Path) -> bool {
-    visible_entries(directory).any(|entry| {
-        is_users_manifest(&entry) || visible_entries(&entry).any(|file| is_users_manifest(&file))
-    })
+    let mut open: VecDeque<PathBuf> = visible_entries(directory).collect();
+    for _ in 0..open.len() + DEEPER_ENTRIES_MAX {
+        let Some(path) = open.pop_front() else { break };
+        if is_users_manifest(&path) {
+            return true;
+        }
+        open.extend(visible_entries(&path).take(DEEPER_ENTRIES_MAX.saturating_sub(open.len())));
+    }
+    false
 }
 
 fn visible_entries(directory: &Path) -> impl Iterator<Item = PathBuf> + use<> {

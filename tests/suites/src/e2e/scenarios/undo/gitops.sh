@@ -6,8 +6,8 @@ let_go() { k patch "$1" --type merge -p 'metadata: {finalizers: null}'; }
 
 # An Application that has deployed the claim `data`. It and its project have the name of the namespace.
 application() {
-    begin; claim old; write_rows
-    argo_object AppProject; argo_object Application
+    begin; argo_object AppProject; argo_object Application
+    claim old; write_rows
     k patch "application/$ns" --type merge -p "
         metadata: {finalizers: [resources-finalizer.argocd.argoproj.io]}
         spec: {project: $ns, destination: {name: in-cluster}, syncPolicy: {automated: {prune: true}}}
@@ -59,19 +59,24 @@ generated_application() {
     argo_object ApplicationSet; controls "applicationset/$ns" "application/$ns"
     k delete "application/$ns" pvc/data --wait=false
     undo_pruning "application/$ns" "can still be stopped" finish_application
-    said "because applicationset.argoproj.io/$ns"
+    said "applicationset.argoproj.io/$ns -n $ns may delete"
     k delete "application/$ns" --wait=false
     sync_application; outlives_claim
 }
 
 project_first() {
-    application
+    # Times of creation are in whole seconds.
+    application; sleep 1
     k delete "appproject/$ns" "application/$ns" --wait=false
     gc 1 undo "appproject/$ns" "application/$ns" --yes --save saved.yaml; said "Held back: appproject"
     sync_application; has_rows
     gc 0 release --finalizer resources-finalizer.argocd.argoproj.io "application/$ns" --yes
-    gc 0 restore -f saved.yaml --yes
+    gc 2 restore -f saved.yaml --yes
     sync_application; has_rows; is "application/$ns" .spec.project "$ns"
+    # A restore without the Application does not trust its saved list either, and Git has moved on.
+    gc 2 restore -f saved.yaml pvc/data --yes
+    k patch "application/$ns" --type merge -p 'status: {resources: null}'
+    sync_application; outlives_claim
 }
 
 controller_namespace() {

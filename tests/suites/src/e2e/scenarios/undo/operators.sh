@@ -69,6 +69,7 @@ database_undo() {
 database_restore() {
     database
     gc 0 delete database/db --keep-volumes --yes --save saved.yaml
+    soon gone pvc/data
     gc 0 restore -f saved.yaml --yes
     run_operator; has_rows; is_owner database/db pvc/data
 }
