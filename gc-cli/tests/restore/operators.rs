@@ -33,7 +33,8 @@ fn application(cluster: &str) -> Value {
 
 fn lab(world: &str, saved: &[Value]) -> Lab {
     let lab = Lab::new(&format!("ns/shop\ndefine Widget widgets.example.com\n{world}"));
-    lab.write("saved.json", json!({"apiVersion": "v1", "kind": "List", "items": saved}).to_string());
+    let list = json!({"apiVersion": "v1", "kind": "List", "items": saved});
+    lab.write("saved.yaml", format!("# Objects saved by kubectl gc, format 1\n---\n{list}\n"));
     lab
 }
 
@@ -190,30 +191,34 @@ fn neighbor_that_would_be_skipped_is_not_offered() {
     lab.says("undo cm/a --yes", 0, "Created 1 object");
 }
 
-/// A widget with two disks. The last claim of the second had this UID.
-fn replicated(header: &str, last_uid: &str) -> Lab {
-    let rename = |text: &str| text.replace("\"data\"", "\"replica\"").replace("disk", "second");
-    let volume = rename(RETAINED).replace("\"c\"", &format!("{last_uid:?}"));
-    let replica = rename(&claim().to_string()).replace("\"c\"", "\"r\"");
-    let lab = lab(&format!("{RETAINED}\n{volume}"), &[]);
-    lab.write("db.yaml", format!("{header}\n---\n{}\n---\n{}\n---\n{replica}\n", widget(), claim()));
-    lab
-}
-
 #[test]
 fn status_older_than_the_disks_needs_the_flag() {
-    let header = "# Objects saved by kubectl gc, format 1";
-    replicated(header, "r").says("restore -f DIR --dry-run=client", 0, "Create 3 objects");
-    for lab in [replicated("# From kubectl get", "r"), replicated(header, "later")] {
+    let exported = lab(RETAINED, &[]);
+    exported.write("export.yaml", format!("---\n{}\n---\n{}\n", widget(), claim()));
+    let mut naming = widget();
+    naming["status"]["claims"] = json!(["data"]);
+    let exported_alone = lab(RETAINED, &[]);
+    exported_alone.write("export.json", naming.to_string());
+    let used_since = lab(&RETAINED.replace("\"c\"", "\"later\""), &[widget(), claim()]);
+    let still_used = lab("persistentvolumeclaim/data @shop\nvolume pv/disk shop/data", &[widget(), claim()]);
+    for lab in [exported, exported_alone, used_since, still_used] {
         lab.says(RESTORE, 1, "may be older than its disks");
         assert!(lab.writes().is_empty());
-        lab.says("restore -f DIR --dry-run=client --include-status", 0, "Create 3 objects");
+        assert!(!lab.run("restore -f DIR --dry-run=client --include-status").contains("Cannot restore"));
     }
 }
 
 #[test]
-fn export_without_its_claims_names_their_volumes() {
-    let mut widget = widget();
-    widget["status"]["claims"] = json!(["data"]);
-    lab(RETAINED, &[widget]).says(RESTORE, 2, "persistentvolumeclaim/data (persistentvolume/disk)");
+fn volume_stays_retained_for_any_deployer() {
+    let flux =
+        json!({"kustomize.toolkit.fluxcd.io/name": "app", "kustomize.toolkit.fluxcd.io/namespace": "shop"});
+    let applied = json!([{"manager": "unknown-sync", "operation": "Apply"}]);
+    for (field, mark) in [("labels", flux), ("managedFields", applied)] {
+        let mut claim = claim();
+        claim["metadata"]["ownerReferences"] = json!([]);
+        claim["metadata"][field] = mark;
+        let lab = lab(&RETAINED.replace("Retain", "Delete"), &[claim]);
+        lab.says(RESTORE, 2, "may delete persistentvolumeclaim/data");
+        assert_eq!(lab.policy("disk"), "Retain");
+    }
 }

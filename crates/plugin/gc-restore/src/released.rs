@@ -76,11 +76,8 @@ pub(crate) fn search(
     item: &Item,
     volumes: Result<&[Value], &RequestError>,
 ) -> Option<Found> {
-    if let Some(objection) = stale::objection(view, item) {
+    if let Some(objection) = stale::objection(view, item, volumes.unwrap_or_default()) {
         return Some(Found::Failure(objection));
-    }
-    if let Some(warning) = stale::unsaved_claims(view, item, volumes.unwrap_or_default()) {
-        return Some(Found::Warning(warning));
     }
     if item.key.kind() == STATEFUL_SET {
         let lacks_claims = !elements(&item.object["spec"]["volumeClaimTemplates"]).is_empty()

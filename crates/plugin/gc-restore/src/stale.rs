@@ -1,23 +1,25 @@
 //! Finds custom resources whose saved copy may not fit their disks. A status that names an earlier primary makes the
 //! operator erase the commits of the later one.
 
-use gc_loss::volume::{Phase, Volume};
+use gc_loss::volume::Volume;
 use serde_json::Value;
 
 use crate::archive::Item;
-use crate::object::uid;
-use crate::path;
+use crate::body::UNFINISHED;
+use crate::object::{annotation, uid};
 use crate::plan::Remark;
 use crate::status::has_status;
 use crate::view::View;
 use crate::volumes::{claim_of, volume_of};
 
-/// Why a custom resource, or one of its claims, is not created. It is valid only before the first write.
-pub(crate) fn objection(view: &View<'_>, item: &Item) -> Option<Remark> {
+/// Why a custom resource, or one of its claims or dependents, is not created. It is valid only before the first write.
+pub(crate) fn objection(view: &View<'_>, item: &Item, volumes: &[Value]) -> Option<Remark> {
     if !view.options.choose_status || view.options.include_status || !is_missing(view, item) {
         return None;
     }
-    let holder = view.holders_of(&item.key).chain([item]).find(|holder| is_stale(view, holder))?;
+    let owners = item.owners.iter().flatten().filter_map(|owner| view.archive.item(owner));
+    let mut holders = view.holders_of(&item.key).chain(owners).chain([item]);
+    let holder = holders.find(|holder| is_stale(view, holder, volumes))?;
     let message = format!(
         "the saved status of {} may be older than its disks, and after a failover, its operator would erase the newer \
          data; if you know that there was none, add --include-status, or else run at once: {} undo {}",
@@ -32,43 +34,34 @@ fn is_missing(view: &View<'_>, item: &Item) -> bool {
     view.restored(&item.key).is_some_and(|index| !view.is_settled(index))
 }
 
-fn is_stale(view: &View<'_>, holder: &Item) -> bool {
+/// One saved disk is enough, because others can have been added since.
+fn is_stale(view: &View<'_>, holder: &Item, volumes: &[Value]) -> bool {
+    if !has_status(holder) || !is_missing(view, holder) {
+        return false;
+    }
+    if view.is_exported(holder) {
+        return view.has_data(&holder.key) || names_claim_of(holder, volumes);
+    }
     let claims = view.order.disks.get(&holder.key).into_iter().flatten();
-    let claims: Vec<_> = claims.filter(|claim| !view.is_lost(claim)).collect();
-    let mut saved = claims.iter().filter_map(|claim| view.archive.item(claim));
-    // With one disk, the operator has no choice to get wrong.
-    1 < claims.len()
-        && has_status(holder)
-        && is_missing(view, holder)
-        && (view.is_exported(holder) || saved.any(|claim| was_used_since(view, claim)))
+    claims.filter_map(|claim| view.archive.item(claim)).any(|claim| was_used_since(view, claim))
 }
 
 /// Whether a later claim has had the volume, as after an earlier restore from the same file.
 fn was_used_since(view: &View<'_>, claim: &Item) -> bool {
     let volume = volume_of(claim).and_then(|key| view.live.object(&key));
     let last_claim = volume.and_then(|volume| Volume::new(volume).claim_uid());
-    is_missing(view, claim) && last_claim.is_some_and(|last| last != uid(&claim.object))
+    // An interrupted restore has made that claim, and has given it to nobody.
+    let is_unused = view.live.object(&claim.key).is_some_and(|live| annotation(live, UNFINISHED).is_some());
+    !is_unused && !view.is_lost(&claim.key) && last_claim.is_some_and(|last| last != uid(&claim.object))
 }
 
-/// The warning for an exported custom resource whose status names claims that only their released volumes remember.
-pub(crate) fn unsaved_claims(view: &View<'_>, item: &Item, volumes: &[Value]) -> Option<Remark> {
-    if !has_status(item) || !view.is_exported(item) || !is_missing(view, item) {
-        return None;
-    }
-    let status = item.object["status"].to_string();
-    let mut names = Vec::new();
-    for volume in volumes.iter().map(Volume::new).filter(|volume| volume.phase != Phase::Bound) {
-        let Some(claim) = claim_of(volume.object) else { continue };
-        let is_named =
-            claim.namespace == item.key.namespace && status.contains(&format!("\"{}\"", claim.name));
-        if is_named && view.archive.find(&claim).is_none() {
-            names.push(format!("{claim} (persistentvolume/{})", volume.name));
-        }
-    }
-    let message = format!(
-        "its status names claims that the files lack, so it may not start: {}; {} undo brings them back",
-        path::list(&names),
-        view.options.program
-    );
-    (!names.is_empty()).then(|| Remark::warning("ClaimsMissing", message))
+/// Whether the status names the claim of one of the `volumes`. An export often lacks the claims.
+fn names_claim_of(holder: &Item, volumes: &[Value]) -> bool {
+    let status = holder.object["status"].to_string();
+    let mut claims =
+        volumes.iter().filter_map(claim_of).filter(|claim| claim.namespace == holder.key.namespace);
+    // The inventory of a deployer names claims too, and so does a mere echo of the object's own name.
+    holder.object["status"]["resources"].is_null()
+        && claims
+            .any(|claim| claim.name != holder.key.name && status.contains(&format!("\"{}\"", claim.name)))
 }

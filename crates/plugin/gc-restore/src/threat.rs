@@ -10,7 +10,7 @@ use crate::archive::Item;
 use crate::deployers::{mark, pruner_of};
 use crate::key::{Key, is_custom};
 use crate::live::Seen;
-use crate::object::{is_same, is_terminating, text, uid};
+use crate::object::{is_same, text, uid};
 use crate::plan::Remark;
 use crate::view::View;
 
@@ -93,21 +93,15 @@ fn suspect(view: &View<'_>, item: &Item, is_cause_known: bool) -> Option<String>
     if item.controller().is_some() { surviving_controller(view, item) } else { unknown_deployer(item) }
 }
 
-/// Only the list of a deployer that has outlived the accident counts. A restored one has its saved list, although Git
-/// may have moved on, and whatever has deleted it may do so again.
-fn may_prune(view: &View<'_>, item: &Item, key: &Key) -> bool {
-    let Some(mark) = mark(item) else { return false };
-    let is_restored = view.archive.item(key).is_some_and(|saved| was_deleted(view, saved));
-    let created_s = Object::new(&item.object).created_s();
-    match view.live.get(key) {
-        Seen::Unknown(_) => was_deleted(view, item),
-        Seen::Present(live)
-            if !is_restored && !is_terminating(live) && Object::new(live).created_s() <= created_s =>
-        {
-            was_deleted(view, item) && mark.may_prune(&item.object, live)
-        }
-        _ => mark.may_prune(&item.object, &Value::Null),
-    }
+/// Git can be ahead of a deployer's list, so that list proves nothing. An item is safe only if neither it nor its deployer
+/// was deleted.
+fn may_prune(view: &View<'_>, item: &Item, deployer: &Key) -> bool {
+    let is_replaced = match view.live.get(deployer) {
+        Seen::Present(live) => Object::new(&item.object).created_s() < Object::new(live).created_s(),
+        Seen::Absent | Seen::Unserved => true,
+        Seen::Unknown(_) => false,
+    };
+    is_replaced || was_deleted(view, item)
 }
 
 /// The custom resource that controls the item, and has not gone with it.
@@ -125,6 +119,9 @@ fn surviving_controller(view: &View<'_>, item: &Item) -> Option<String> {
 fn unknown_deployer(item: &Item) -> Option<String> {
     if let Some(named) = Deployer::of(&item.object).map(|mark| mark.reference()) {
         return Some(format!("the {} {}", named.kind, named.name));
+    }
+    if let Some(name) = Object::new(&item.object).label("helm.toolkit.fluxcd.io/name") {
+        return Some(format!("the HelmRelease {name}"));
     }
     let entries = Object::new(&item.object).managers().iter();
     let applied = entries.filter(|entry| entry["operation"] == "Apply" && entry["subresource"].is_null());

@@ -184,11 +184,7 @@ impl Restore {
         while let Some(needed) = failed.pop() {
             for index in std::mem::take(&mut needed_by[needed]) {
                 if decisions[index].is_pending() && decisions[index].next.is_none() {
-                    let mut remark = self.needs(needed);
-                    if self.histories[index].done == Some(Action::Create) {
-                        remark = Remark::warning("Unfinished", format!("created, but {}", remark.message));
-                    }
-                    decisions[index] = Decision::failed(remark);
+                    decisions[index] = Decision::failed(self.needs(index, needed));
                     failed.push(index);
                 }
             }
@@ -205,11 +201,12 @@ impl Restore {
         decisions
     }
 
-    fn needs(&self, needed: usize) -> Remark {
-        Remark::warning(
-            "NeedsOther",
-            format!("needs {}, which is not restored", self.archive.items[needed].key),
-        )
+    fn needs(&self, index: usize, needed: usize) -> Remark {
+        let message = format!("needs {}, which is not restored", self.archive.items[needed].key);
+        match self.histories[index].done {
+            Some(Action::Create) => Remark::warning("Unfinished", format!("created, but {message}")),
+            _ => Remark::warning("NeedsOther", message),
+        }
     }
 
     fn entry(&self, index: usize, action: Action, mut remarks: Vec<Remark>) -> Option<Entry> {
@@ -373,7 +370,7 @@ impl Restore {
 
     fn result(&self, view: &View<'_>, decisions: Vec<Decision<'_>>) -> Vec<Entry> {
         let entry = |(index, (decision, history)): (usize, (Decision<'_>, &History))| {
-            let needed = decision.needs.first().map(|needed| self.needs(*needed));
+            let needed = decision.needs.first().map(|needed| self.needs(index, *needed));
             let review = review(view, &self.archive.items[index], &decision, history);
             let (action, mut remarks): (Action, Vec<Remark>) = match (decision.action, history.done) {
                 (_, done) if decision.waits_for_binding() => {
