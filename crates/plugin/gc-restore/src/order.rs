@@ -162,7 +162,8 @@ impl Order {
     /// Whether `start` cannot be created before `item`, or with `as_owner`, cannot be named in a reference.
     fn reaches(&self, archive: &Archive, start: usize, as_owner: bool, item: usize) -> bool {
         // Each item that must be created, and whether it must also be safe from a garbage collector.
-        let (mut open, mut seen) = (vec![(start, as_owner)], BTreeSet::new());
+        let mut open = vec![(start, as_owner)];
+        let mut seen = BTreeSet::new();
         while let Some((index, is_owner)) = open.pop() {
             if index == item {
                 return true;
