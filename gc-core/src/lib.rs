@@ -13,6 +13,7 @@ pub mod api;
 pub mod cascades;
 mod cluster;
 pub mod collect;
+pub mod orphan_record;
 pub mod owner;
 mod pairs;
 mod report;

@@ -5,6 +5,7 @@
 mod attempts;
 mod deletions;
 mod live_page;
+mod orphan_record;
 mod owner;
 mod preview;
 mod recording;

@@ -94,6 +94,8 @@ fn run_daemon(
     if flags.dry_run {
         // The observer's role lacks the verb `get`, which for `*` would include pods/exec and nodes/proxy.
         client = client.listing_if_get_is_forbidden();
+    } else {
+        client = client.checking_cached_reads();
     }
     let (state, sources) = ControllerState::new(&settings);
     on_start(sources.health.clone());

@@ -11,6 +11,7 @@ use crate::node::Node;
 use crate::slab::NONE;
 use crate::store::{ABSENT, IN_FOREGROUND_DELETION, MALFORMED, NEVER_OBSERVED, ORPHANING, VIRTUAL};
 use crate::uid::Uid;
+use crate::uid::UidRef;
 
 /// The maximum number of steps in a [`BlockingChain`]. This bounds the cost of the search, and a longer chain would be
 /// too long for a user to read.
@@ -72,6 +73,11 @@ impl Graph {
     /// The observed or virtual node with this UID.
     pub fn get(&self, uid: &Uid) -> Option<Node<'_>> {
         self.find_present(uid.as_ref()).map(|index| Node::new(&self.store, index))
+    }
+
+    /// Like [`Graph::get`], for the text of a UID. It never allocates.
+    pub fn get_by_text(&self, uid: &str) -> Option<Node<'_>> {
+        self.find_present(UidRef::new(uid)).map(|index| Node::new(&self.store, index))
     }
 
     /// Number of malformed nodes.

@@ -23,9 +23,7 @@ impl Client {
     ) -> Result<Option<u64>, Error> {
         let path = resource.path(query.namespace, "");
         let name = query.name_parameter();
-        let exact =
-            query.version.map(|version| format!("&resourceVersion={version}&resourceVersionMatch=Exact"));
-        let parameters = name.clone() + &exact.unwrap_or_default();
+        let parameters = name.clone() + &query.version_parameters();
         let unpaged = path.clone() + &parameters.replacen('&', "?", 1);
         let invalid = |cause| Error::Decode { request: format!("GET {path}"), cause };
         let silence_max = self.command_timeout().unwrap_or(SILENCE_MAX);

@@ -43,6 +43,13 @@ pub struct ListQuery<'a> {
 }
 
 impl ListQuery<'_> {
+    /// The parameters that select the version, with a leading `&`, or nothing.
+    pub(super) fn version_parameters(&self) -> String {
+        self.version
+            .map(|version| format!("&resourceVersion={version}&resourceVersionMatch=Exact"))
+            .unwrap_or_default()
+    }
+
     /// The parameter that selects the name, with a leading `&`, or nothing.
     pub fn name_parameter(&self) -> String {
         let mut parameter = String::new();
@@ -85,9 +92,7 @@ impl Client {
         let (path, name) = (resource.path(query.namespace, ""), query.name_parameter());
         let accept = if query.is_metadata_enough { ACCEPT_METADATA_JSON } else { ACCEPT_JSON };
         // Servers before 1.19 ignore `resourceVersionMatch`, but a limit has the same effect.
-        let exact =
-            query.version.map(|version| format!("&resourceVersion={version}&resourceVersionMatch=Exact"));
-        let parameters = name.clone() + &exact.unwrap_or_default();
+        let parameters = name.clone() + &query.version_parameters();
         let unpaged = path.clone() + &parameters.replacen('&', "?", 1);
         let invalid = |cause| Error::Decode { request: format!("GET {path}"), cause };
         let mut page_request = page_path(&path, FULL_PAGE_SIZE, "") + &parameters;

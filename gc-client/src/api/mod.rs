@@ -9,6 +9,7 @@ mod list_metadata;
 pub(crate) mod list_objects;
 pub(crate) mod read;
 mod read_by_list;
+mod read_stored;
 pub(crate) mod review;
 pub(crate) mod similar;
 pub(crate) mod watch_error;

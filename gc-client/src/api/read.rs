@@ -41,7 +41,10 @@ impl Client {
     ) -> Result<ObjectMeta, Error> {
         let path = object_path(&Method::GET, resource, namespace, name)?;
         let request = Request::get(&path, ACCEPT_METADATA);
-        let response = self.read_response(resource, namespace, name, ACCEPT_METADATA)?;
+        let response = match parts {
+            Parts::WithoutOwners => self.read_response(resource, namespace, name, ACCEPT_METADATA)?,
+            _ => self.read_before_write(resource, namespace, name, ACCEPT_METADATA)?,
+        };
         Ok(decode(&request, &response, namespace, name, parts)?.0)
     }
 
@@ -59,7 +62,7 @@ impl Client {
     ) -> Result<ObjectFields, Error> {
         let path = object_path(&Method::GET, resource, namespace, name)?;
         let request = Request::get(&path, ACCEPT_JSON);
-        let response = self.read_response(resource, namespace, name, ACCEPT_JSON)?;
+        let response = self.read_before_write(resource, namespace, name, ACCEPT_JSON)?;
         let (meta, values) = decode(&request, &response, namespace, name, Parts::Fields(fields))?;
         Ok(ObjectFields { meta, values, server_time_ms: response.server_time_ms() })
     }
@@ -86,6 +89,29 @@ impl Client {
     ///
     /// As [`Client::read_object`].
     pub fn read_response(
+        &self,
+        resource: &ApiResource,
+        namespace: &str,
+        name: &str,
+        accept: &str,
+    ) -> Result<Response, Error> {
+        let answer = self.read_unchecked(resource, namespace, name, accept);
+        self.check_read(resource, namespace, name, accept, answer)
+    }
+
+    /// Checks only a 404; see [`Client::checking_cached_reads`].
+    fn read_before_write(
+        &self,
+        resource: &ApiResource,
+        namespace: &str,
+        name: &str,
+        accept: &str,
+    ) -> Result<Response, Error> {
+        let answer = self.read_unchecked(resource, namespace, name, accept);
+        answer.or_else(|error| self.check_read(resource, namespace, name, accept, Err(error)))
+    }
+
+    fn read_unchecked(
         &self,
         resource: &ApiResource,
         namespace: &str,

@@ -55,8 +55,13 @@ impl Client {
         listed
     }
 
-    fn read_by_list(&self, resource: &ApiResource, query: ListQuery<'_>) -> Result<Response, Error> {
-        let path = resource.path(query.namespace, "") + &query.name_parameter().replacen('&', "?", 1);
+    pub(super) fn read_by_list(
+        &self,
+        resource: &ApiResource,
+        query: ListQuery<'_>,
+    ) -> Result<Response, Error> {
+        let parameters = query.name_parameter() + &query.version_parameters();
+        let path = resource.path(query.namespace, "") + &parameters.replacen('&', "?", 1);
         let request =
             Request::get(&path, if query.is_metadata_enough { ACCEPT_METADATA_JSON } else { ACCEPT_JSON });
         let mut response = self.send_without_waiting(&request)?;

@@ -13,9 +13,9 @@ pub(crate) mod timeout_reader;
 mod warnings;
 
 use std::fmt;
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::time::Duration;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
 
 pub use ureq::http::{Method, StatusCode};
 
@@ -44,6 +44,22 @@ pub struct Client {
     response_timeout: Duration,
     /// `None` unless [`Client::listing_if_get_is_forbidden`] was called. True once a list has stood in for a GET.
     pub(crate) reads_by_lists: Option<Arc<AtomicBool>>,
+    /// `None` unless [`Client::checking_cached_reads`] was called.
+    pub(crate) read_source: Option<Arc<Mutex<ReadSource>>>,
+    /// Whether the requests check an earlier read. A wait for the rate limit would look like a slow answer to that.
+    pub(crate) continues_read: bool,
+}
+
+/// What the server's version says about its answers to a GET.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) enum ReadSource {
+    #[default]
+    Unknown,
+    Storage {
+        asked_at: Instant,
+    },
+    /// This stays, because during an upgrade, each request can reach another version.
+    Cache,
 }
 
 struct Inner {
@@ -79,7 +95,13 @@ impl Client {
             outages: Outages::default(),
             response_timeout_max: response_timeout,
         };
-        Ok(Client { inner: Arc::new(inner), response_timeout, reads_by_lists: None })
+        Ok(Client {
+            inner: Arc::new(inner),
+            response_timeout,
+            reads_by_lists: None,
+            read_source: None,
+            continues_read: false,
+        })
     }
 
     /// Returns a handle to the same client with a different [`Options::response_timeout`]. `timeout` is capped at the
@@ -138,7 +160,8 @@ impl Client {
         mut retry: Retry,
         permission: Permission<'_>,
     ) -> Result<Response, Error> {
-        let _permit = self.inner.gate.acquire()?;
+        let _permit =
+            if self.continues_read { self.gate().acquire_in_advance()? } else { self.gate().acquire()? };
         loop {
             let current = self.inner.session.current(&self.inner.gate)?;
             if request.method != Method::GET {

@@ -58,6 +58,14 @@ impl Gate {
         Ok(permit)
     }
 
+    /// Like [`Gate::acquire`], but later requests wait for the rate limit in place of this one.
+    pub(crate) fn acquire_in_advance(&self) -> Result<Permit<'_>, Error> {
+        if let Some(rate) = &self.rate {
+            rate.spend();
+        }
+        self.wait(&self.requests, &never())
+    }
+
     /// Blocks until a list may start.
     pub(crate) fn acquire_list(&self) -> Result<Permit<'_>, Error> {
         let _next = self.next_list.lock().unwrap_or_else(PoisonError::into_inner);

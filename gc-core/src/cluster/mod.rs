@@ -1,5 +1,6 @@
 //! Which kinds the API server serves, and how current their watches are.
 
+mod failing_kinds;
 mod missing_kinds;
 mod watch_progress;
 

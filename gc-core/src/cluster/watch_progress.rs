@@ -5,7 +5,7 @@
 //! kind must not stop the others.
 //!
 //! An owner that was deleted with the Orphan policy does not rely on watches: if a watch missed a dependent, that
-//! dependent would be garbage collected. The owner waits until a search of all expected kinds finds no dependent
+//! dependent would be garbage collected. Unless it is recorded, the owner waits for a search of all expected kinds
 //! ([`DependentSearch`](crate::DependentSearch)).
 //!
 //! A watch is *caught up* to the time T if the graph has every change that the server made before T:
@@ -30,6 +30,7 @@ use gc_graph::{Graph, SourceId, Uid, group_of};
 use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
 
+use super::failing_kinds::FailingKinds;
 use super::missing_kinds::MissingKinds;
 use crate::ApiResource;
 
@@ -49,6 +50,8 @@ const FOREGROUND_WAIT_MAX: Duration = Duration::from_secs(45);
 const LIST_BY_NAMESPACE_MAX: Duration = Duration::from_secs(5);
 /// An owner that was deleted with the Orphan policy gets a warning after it has waited this long.
 const LONG_WAIT: Duration = Duration::from_secs(10);
+/// The number of objects that one request of a list returns.
+const PAGE_OBJECTS: usize = 500;
 /// The maximum number of kinds that a warning names.
 const NAMED_KINDS_MAX: usize = 5;
 
@@ -60,6 +63,8 @@ pub struct WatchProgress {
     missing_kinds: MissingKinds,
     /// The resource that most recently could not be listed in a search for dependents.
     failed_kind: Option<String>,
+    #[serde(default)]
+    failing: FailingKinds,
     /// The waiting owners. Their number is bounded only by the size of the graph. With a fixed limit, one tenant could
     /// fill the map, and an owner that did not fit would never time out.
     owners: HashMap<Uid, Waiting>,
@@ -137,10 +142,10 @@ impl WatchProgress {
         self.watches.get(&source).map(|watch| &watch.resource)
     }
 
-    /// All watched resources, in the order in which a search for dependents lists them. The resource whose list failed
-    /// most recently comes first: if it fails again, the others need not be listed.
+    /// All watched resources, in the order in which a search for dependents lists them. The resources that have
+    /// failed come first: if one fails again, the others need not be listed.
     pub(crate) fn resources(&self) -> Vec<Arc<ApiResource>> {
-        let has_failed = |resource: &ApiResource| self.failed_kind == Some(resource.to_string());
+        let has_failed = |resource: &ApiResource| self.failing.has_failed(resource);
         let mut resources: Vec<_> =
             self.watches.iter().map(|(source, watch)| (source.0, &watch.resource)).collect();
         resources.sort_by_cached_key(|(source, resource)| (!has_failed(resource), *source));
@@ -151,6 +156,34 @@ impl WatchProgress {
     pub(crate) fn larger_than(&self, objects: usize, graph: &Graph) -> Vec<Arc<ApiResource>> {
         let large = self.watches.iter().filter(|(source, _)| objects < graph.source_len(**source));
         large.map(|(_, watch)| Arc::clone(&watch.resource)).collect()
+    }
+
+    /// The resources for which separate lists of this many namespaces are better than one list: that would take more
+    /// requests, or has failed before (S11).
+    pub(crate) fn best_listed_by_namespace(&self, namespaces: usize, graph: &Graph) -> Vec<Arc<ApiResource>> {
+        let mut resources = self.larger_than(PAGE_OBJECTS * namespaces, graph);
+        let unlistable = self.watches.values().filter(|watch| watch.is_listed_by_namespace());
+        resources.extend(unlistable.map(|watch| Arc::clone(&watch.resource)));
+        resources
+    }
+
+    /// Records that the server has refused a list or the watch of `source`.
+    pub(crate) fn failed(&mut self, source: SourceId, now: Duration) {
+        if let Some(watch) = self.watches.get(&source) {
+            self.failing.failed(watch.resource.to_string(), now);
+        }
+    }
+
+    /// Records that a search has listed these resources.
+    pub(crate) fn listed(&mut self, resources: &[Arc<ApiResource>]) {
+        for resource in resources {
+            self.failing.recovered(resource);
+        }
+    }
+
+    /// Records that the API server responds again after an outage.
+    pub(crate) fn server_is_back(&mut self, now: Duration) {
+        self.failing.restart(now);
     }
 
     /// The names of the resources whose watches are caught up.
@@ -192,6 +225,13 @@ impl WatchProgress {
         self.watches.values().any(|it| it.resource.kind == kind && it.resource.group == group_of(api_version))
     }
 
+    /// Whether the last list of `source` has ended, and has covered all namespaces.
+    pub(crate) fn has_complete_list(&self, source: SourceId) -> bool {
+        self.watches.get(&source).is_some_and(|watch| {
+            watch.caught_up_to.is_some() && watch.list_began_at.is_none() && !watch.is_listed_by_namespace()
+        })
+    }
+
     /// Whether each expected kind has been listed.
     pub(crate) fn has_listed_all(&self) -> bool {
         self.missing_kinds.is_empty() && self.watches.values().all(|watch| watch.caught_up_to.is_some())
@@ -222,7 +262,7 @@ impl WatchProgress {
     /// Whether any resource is listed by namespace instead of being watched (S11). New objects of such a resource reach
     /// the graph several seconds late.
     pub(crate) fn is_any_listed_by_namespace(&self) -> bool {
-        self.watches.values().any(|it| it.caught_up_to < it.by_namespace.as_ref().map(|list| list.began_at))
+        self.watches.values().any(Watch::is_listed_by_namespace)
     }
 
     /// Ends a complete list. The watch is now caught up to the start of the list.
@@ -231,6 +271,7 @@ impl WatchProgress {
             && let Some(began_at) = watch.list_began_at.take()
         {
             watch.catch_up(began_at);
+            self.failing.recovered(&watch.resource);
         }
     }
 
@@ -239,6 +280,9 @@ impl WatchProgress {
         if let Some(watch) = self.watches.get_mut(&source).filter(|watch| watch.open.is_none()) {
             let continues = watch.ended_at.take().is_some_and(|at| now < at + REPLAYED_WITHIN);
             watch.open = Some(Open { since: now, continues });
+            if !continues {
+                self.failing.recovered(&watch.resource);
+            }
         }
     }
 
@@ -261,13 +305,16 @@ impl WatchProgress {
 
     /// Removes the watch of `source`, so that owners stop waiting for it.
     pub(crate) fn end(&mut self, source: SourceId) {
-        self.watches.remove(&source);
+        if let Some(watch) = self.watches.remove(&source) {
+            self.failing.recovered(&watch.resource);
+        }
     }
 
     /// Records the kinds that a CRD or an APIService defines, but that discovery did not return.
-    pub(crate) fn set_missing_kinds(&mut self, kinds: &MissingKinds) {
+    pub(crate) fn set_missing_kinds(&mut self, kinds: &MissingKinds, now: Duration) {
         if self.missing_kinds != *kinds {
             self.missing_kinds.clone_from(kinds);
+            self.failing.set_missing(kinds, now);
         }
     }
 
@@ -309,8 +356,8 @@ impl WatchProgress {
     }
 
     /// Returns a `Wait` if `owner` must keep its `orphan` finalizer for now: an expected kind is not served, or a
-    /// search for dependents has just failed (`failed` has the resource and the error). The wait times out after
-    /// `limit`.
+    /// search for dependents has just failed (`failed` has the resource and the error). The wait for a kind ends
+    /// when that kind has been failing for `limit`, or the owner has waited as long.
     pub(crate) fn check_orphaning(
         &mut self,
         owner: &Uid,
@@ -328,9 +375,13 @@ impl WatchProgress {
             waiting.check_again_at = now;
         }
         let waiting = self.waiting(owner, now, true);
-        let missing = self.missing_kinds.iter().map(|kind| (kind.clone(), CHECK_AGAIN));
-        let mut wait = waiting.wait_for(&missing.collect::<Vec<_>>());
-        if let Some((resource, error)) = failed {
+        if let Some((resource, _)) = &failed {
+            self.failing.failed(resource.to_string(), now);
+        }
+        let is_awaited = |kind: &str| limit.is_none_or(|limit| self.failing.duration(kind, now) < limit);
+        let missing = self.missing_kinds.iter().filter(|kind| is_awaited(kind));
+        let mut wait = waiting.wait_for(&missing.map(|kind| (kind.clone(), CHECK_AGAIN)).collect::<Vec<_>>());
+        if let Some((resource, error)) = failed.filter(|(resource, _)| is_awaited(&resource.to_string())) {
             let reason = format!("it may have dependents in {resource}, which cannot be listed: {error}");
             wait = Some(Wait { delay: waiting.delay(CHECK_AGAIN), reason });
             self.failed_kind = Some(resource.to_string());
@@ -448,6 +499,10 @@ impl Waiting {
 }
 
 impl Watch {
+    fn is_listed_by_namespace(&self) -> bool {
+        self.caught_up_to < self.by_namespace.as_ref().map(|list| list.began_at)
+    }
+
     fn catch_up(&mut self, to: Duration) {
         self.caught_up_to = self.caught_up_to.max(Some(to));
         self.is_given_up = false;
@@ -523,12 +578,13 @@ mod tests {
         let mut progress = open();
         progress.set_missing_kinds(
             &vec!["all kinds of tap.linkerd.io/v1".into(), "widgets.example.com".into()].into(),
+            s(100),
         );
         let is_undefined =
             ["linkerd.io", "tap.linkerd.io", "example.com"].map(|group| progress.is_undefined(group, s(100)));
         assert_eq!(is_undefined, [true, false, false]);
         assert_eq!(progress.missing_kinds_len(), 2);
-        progress.set_missing_kinds(&vec!["all kinds of aggregated APIs".into()].into());
+        progress.set_missing_kinds(&vec!["all kinds of aggregated APIs".into()].into(), s(100));
         assert!(!progress.is_undefined("linkerd.io", s(100)), "any group may be aggregated");
     }
 
@@ -572,6 +628,17 @@ mod tests {
     }
 
     #[test]
+    fn o3_limit_counts_from_the_first_failure() {
+        let mut progress = open();
+        let limit = Some(s(30));
+        progress.failed(WIDGETS, s(50));
+        progress.set_missing_kinds(&vec!["gadgets.example.com".into()].into(), s(50));
+        assert_eq!(search_fails(&mut progress, s(100), limit), None);
+        progress.listed(&progress.resources());
+        assert!(search_fails(&mut progress, s(101), limit).is_some(), "this is a new outage");
+    }
+
+    #[test]
     fn o3_slow_searches_count_towards_the_limit() {
         let mut progress = open();
         assert!(search_fails(&mut progress, s(100), Some(s(30))).is_some());
@@ -594,11 +661,11 @@ mod tests {
     #[test]
     fn o3_s8_an_orphaned_owner_waits_for_missing_kinds() {
         let mut progress = open();
-        progress.set_missing_kinds(&vec!["gadgets.example.com".into()].into());
+        progress.set_missing_kinds(&vec!["gadgets.example.com".into()].into(), s(100));
         let wait = progress.check_orphaning(&Uid::new("o"), s(100), None, None);
         assert!(wait.is_some_and(|wait| wait.reason.ends_with(": gadgets.example.com")));
         assert_eq!(foreground(&mut progress, "f", s(100)), None, "collection has waited for it");
-        progress.set_missing_kinds(&vec![].into());
+        progress.set_missing_kinds(&vec![].into(), s(100));
         assert_eq!(progress.check_orphaning(&Uid::new("o"), s(101), None, None), None);
     }
 
@@ -710,7 +777,7 @@ mod tests {
     #[test]
     fn o3_long_waits_are_reported_once_with_their_kinds() {
         let mut progress = open();
-        progress.set_missing_kinds(&vec!["gadgets.example.com".into()].into());
+        progress.set_missing_kinds(&vec!["gadgets.example.com".into()].into(), s(100));
         assert!(search_fails(&mut progress, s(100), None).is_some());
         assert!(progress.take_long_waits(9).is_empty());
         for second in 101..=110 {
@@ -791,7 +858,10 @@ mod tests {
     #[test]
     fn o3_messages_count_the_kinds_that_they_omit() {
         let mut progress = open();
-        progress.set_missing_kinds(&["a", "b", "c", "d", "e", "f", "g"].map(String::from).to_vec().into());
+        progress.set_missing_kinds(
+            &["a", "b", "c", "d", "e", "f", "g"].map(String::from).to_vec().into(),
+            s(100),
+        );
         let wait = progress.check_orphaning(&Uid::new("o"), s(100), None, None).unwrap();
         assert!(wait.reason.ends_with(": a and 6 more"), "{}", wait.reason);
         assert_eq!(progress.waited_for(), ["a", "b", "c", "d", "e", "2 more"]);

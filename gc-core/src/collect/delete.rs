@@ -1,6 +1,7 @@
 //! Deletes an object (the *item*) if the check of its owners finds that it is garbage (D1 to D17).
 
 mod hints;
+mod recurrence;
 
 use std::ops::ControlFlow;
 use std::time::Duration;
@@ -42,6 +43,9 @@ pub struct DeleteAttempt {
     /// The resourceVersion in the last DELETE request. If the server refused that request, this attempt does not send
     /// another one with the same version.
     deleted_version: String,
+    /// Set if the removal of the item's references counts towards a back-off (D19).
+    release_key: Option<u64>,
+    begins_back_off: bool,
 }
 
 /// The state of the attempt. Each stage except the first and the last waits for a reply.
@@ -117,6 +121,11 @@ impl DeleteAttempt {
             }
             (_, None) => retry(Reply::describe(None)),
         };
+        if let Step::Done(Outcome::Forget(Why::ReferencesRemoved(_))) = step
+            && let Some(key) = self.release_key
+        {
+            recurrence::count_release(state, key);
+        }
         match &step {
             Step::Done(outcome) => self.stage = Stage::Done(outcome.clone()),
             Step::Call(_) => self.check.request_evidence = state.evidence(),
@@ -164,6 +173,11 @@ impl DeleteAttempt {
                 &coordinate.kind,
             ));
         };
+        self.release_key = recurrence::release_key(state, &self.check.uid);
+        if let Some(delay) = self.release_key.and_then(|key| state.back_off.delay(key, state.clock.now())) {
+            let reason = format!("the reference of {target} to an orphaned owner keeps being put back");
+            return Step::Done(Outcome::RetryAfter(delay.time, reason));
+        }
         let item = Item { coordinate, target, is_virtual };
         let progress = match from_graph {
             Some(live) => self.check.classify_anew(state, Decision::new(state, item, live, Source::Graph)),
@@ -248,6 +262,11 @@ impl DeleteAttempt {
                 "{target} was read without a UID or a resourceVersion, so it is not deleted"
             ));
         }
+        let deletion = recurrence::Deletion::of(state, &decision);
+        if let Some(delay) = deletion.as_ref().and_then(|deletion| deletion.delay(state)) {
+            self.begins_back_off = delay.is_first;
+            return Step::Done(Outcome::RetryAfter(delay.time, format!("{target} keeps coming back")));
+        }
         if let Some(held) = state.hold(&self.check.uid, &target.namespace, live) {
             return Step::Done(held);
         }
@@ -256,6 +275,9 @@ impl DeleteAttempt {
             return retry(format!(
                 "{target} not deleted: the server refuses it, although it has not changed"
             ));
+        }
+        if let Some(deletion) = deletion {
+            deletion.count(state, &decision);
         }
         self.deleted_version.clone_from(&resource_version);
         let request = Request::Delete { target, uid: self.check.uid.clone(), resource_version, policy };

@@ -26,6 +26,8 @@ const DECISIONS_MAX: u32 = 10;
 /// is interrupted, or that another kind of the same API group is missing from discovery. The delay is fixed, without
 /// back-off, because thousands of dependents can wait for the same kind.
 const KIND_RECHECK_DELAY: Duration = Duration::from_secs(10);
+/// The retry delay while the orphan record is being read (O4).
+const RECORD_RECHECK_DELAY: Duration = Duration::from_millis(500);
 
 /// How far a check has come, and how its caller continues.
 pub(super) enum Progress {
@@ -219,6 +221,10 @@ impl OwnerCheck {
                 }
                 Known::Unresolvable => return forget(Why::UnresolvableOwner),
             }
+        }
+        if state.orphan_record.is_unread() && decision.classes.contains(&Class::Dangling) {
+            let reason = "its owner may be in the orphan record, which has not been read yet";
+            return Progress::Done(Outcome::RetryAfter(RECORD_RECHECK_DELAY, reason.into()));
         }
         decision.conclude(state);
         Progress::Decided(decision)

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use gc_graph::{Effect, Graph, Observation, SourceId, Uid};
 
-use super::lookup::is_orphaning_in;
 use super::{State, to_proof_time};
 use crate::{ApiResource, Kinds};
 
@@ -13,37 +12,10 @@ impl State {
     /// Applies an object from a list or a watch event.
     pub fn observe(&mut self, seen: &Observation<'_>, effects: &mut Vec<Effect>) {
         self.owners.observe(seen, &self.graph);
+        self.orphan_record.observe(seen, &self.graph);
+        self.observe_late(seen, effects);
         self.cascades.groups.definitions.observe(seen, seen.being_deleted, &self.graph, self.clock.now());
         self.change(self.clock.received_at(), effects, |graph, effects| graph.observe(seen, effects));
-        self.release_late_dependent(seen, effects);
-    }
-
-    /// If `seen` refers to an owner that was deleted with the Orphan policy, queues the removal of that reference (O3).
-    /// A lagging watch can deliver such a dependent after the owner has lost its finalizer. The removal is urgent:
-    /// after a restart, the owner's policy would be unknown and the dependent would be deleted.
-    ///
-    /// If the watch is caught up, the reference was written after the orphaning, by an operator that still works on
-    /// the owner and would write it again. Such a reference stays until the owner is gone.
-    fn release_late_dependent(&self, seen: &Observation<'_>, effects: &mut Vec<Effect>) {
-        if !self.owners.has_orphaned() {
-            return;
-        }
-        for reference in seen.owner_references {
-            let owner = Uid::new(reference.uid);
-            match self.graph.get(&owner) {
-                // The graph still shows the finalizer `orphan`, but the owner's attempt may have finished already.
-                // Requeue the owner, so that a new attempt releases this dependent.
-                Some(node) if is_orphaning_in(node, seen.namespace) => {
-                    effects.push(Effect::AttemptToOrphan(owner));
-                }
-                Some(node)
-                    if self.was_orphaned(&node) && !self.watches.is_caught_up(seen.source, self.now()) =>
-                {
-                    effects.push(Effect::AttemptToDelete(Uid::new(seen.uid)));
-                }
-                _ => {}
-            }
-        }
     }
 
     /// Applies a `DELETED` watch event.
@@ -51,6 +23,7 @@ impl State {
         let uid = Uid::new(seen.uid);
         self.owners.forget_unconfirmed(&uid);
         self.watches.forget(&uid);
+        self.late.forget(&uid);
         self.terminating.forget(&uid);
         self.scratch.delete(&uid, &self.graph, self.clock.now());
         self.cascades.data_index.delete(seen, &self.options.cascade_limits);
@@ -214,6 +187,7 @@ impl State {
         self.cascades.groups.definitions.begin_epoch();
         if group.is_none() {
             self.watches.begin_epoch();
+            self.orphan_record.begin_epoch(self.clock.now());
         }
         // If only `group` was restored, keep the proofs of absence for other groups. A proof cannot be renewed if the
         // owner's kind is no longer served.

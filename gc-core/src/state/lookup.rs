@@ -56,7 +56,7 @@ impl State {
     pub(crate) fn is_orphaned(&self, reference: &OwnerReference, item_namespace: &str) -> bool {
         let uid = Uid::new(&reference.uid);
         // Check the graph first: the cache may have evicted an owner that still has the finalizer `orphan`.
-        if self.is_orphaning(&uid, item_namespace) {
+        if self.is_orphaning(&uid, item_namespace) || self.is_recorded_as_orphaned(&uid, item_namespace) {
             return true;
         }
         if !self.owners.is_uid_orphaned(&uid) {
@@ -69,10 +69,25 @@ impl State {
         [item_namespace, ""].iter().any(|it| self.owners.is_orphaned(&reference.coordinate_in(it)))
     }
 
+    /// Whether the orphan record has this owner of a dependent in `namespace`, and the graph shows no other policy. If it
+    /// does, either of them can be out of date, so the record counts only once the owner is absent.
+    pub(crate) fn is_recorded_as_orphaned(&self, owner: &Uid, namespace: &str) -> bool {
+        let has_other_policy =
+            |it: Node<'_>| !it.is_virtual() && (!it.is_being_deleted() || it.is_in_foreground_deletion());
+        self.orphan_record.has(owner, namespace) && !self.graph.get(owner).is_some_and(has_other_policy)
+    }
+
+    /// Whether the cache or the record says that this owner of a dependent in `namespace` was deleted with Orphan.
+    pub(crate) fn is_uid_orphaned(&self, owner: &Uid, namespace: &str) -> bool {
+        self.owners.is_uid_orphaned(owner) || self.is_recorded_as_orphaned(owner, namespace)
+    }
+
     /// Whether this owner was deleted with the Orphan policy and has lost the finalizer `orphan`, but is still
     /// terminating.
-    pub(super) fn was_orphaned(&self, owner: &Node<'_>) -> bool {
-        owner.is_being_deleted() && !owner.is_orphaning() && self.owners.is_uid_orphaned(&owner.uid())
+    pub(crate) fn was_orphaned(&self, owner: &Node<'_>) -> bool {
+        owner.is_being_deleted()
+            && !owner.is_orphaning()
+            && self.is_uid_orphaned(&owner.uid(), owner.namespace())
     }
 
     /// Whether the graph alone shows that an item needs no work (D17): all of its references name existing owners, and

@@ -1,11 +1,14 @@
 //! Everything that the garbage collector's decisions depend on.
 
+mod back_off;
 mod cascades;
 mod changes;
 mod coordinate_cache;
 mod kind_queue;
+mod late_dependents;
 mod lookup;
 mod options;
+mod orphan_record;
 mod owner_cache;
 mod replies;
 mod terminating;
@@ -20,9 +23,13 @@ use gc_graph::{Coordinate, Graph, Node};
 use hashbrown::HashSet;
 use serde::{Deserialize, Serialize};
 
+use crate::orphan_record::OrphanRecord;
 use crate::scratch::{Exemptions, ScratchIndex};
 use crate::{ApiResource, Cascades, Kinds, WatchProgress};
+use back_off::BackOff;
+pub(crate) use back_off::{Delay, Round};
 use kind_queue::KindQueue;
+use late_dependents::LateDependents;
 pub(crate) use lookup::is_orphaning_in;
 pub use options::Options;
 pub(crate) use owner_cache::CONFIRM_DELAY;
@@ -45,6 +52,12 @@ pub struct State {
     pub(crate) cascades: Cascades,
     #[serde(default)]
     pub(crate) scratch: ScratchIndex,
+    #[serde(default)]
+    pub(crate) orphan_record: OrphanRecord,
+    #[serde(default)]
+    pub(crate) late: LateDependents,
+    #[serde(default)]
+    pub(crate) back_off: BackOff,
     /// Resources that do not support strategic merge patches, such as custom resources. They get JSON patches.
     json_patch_only: HashSet<Arc<ApiResource>>,
     /// Not serialized, because no decision depends on it.
@@ -68,6 +81,9 @@ impl State {
             kind_queue: KindQueue::default(),
             cascades: Cascades::default(),
             scratch,
+            orphan_record: OrphanRecord::default(),
+            late: LateDependents::default(),
+            back_off: BackOff::default(),
             json_patch_only: HashSet::new(),
             terminating: Terminating::default(),
             absence_unconfirmed_total: 0,
@@ -176,6 +192,7 @@ impl State {
         let terminating = ("terminating_objects", self.terminating.len());
         entries.extend([("objects_waiting_for_kind", items), ("awaited_kinds", kinds), terminating]);
         entries.push(("cascade_objects", self.cascades.tracked_len() + self.scratch.len()));
+        entries.push(("recorded_owners", self.orphan_record.len()));
         entries
     }
 
@@ -185,7 +202,8 @@ impl State {
         let (owners, items) = (self.owners.print(), self.kind_queue.print());
         let mut json_only: Vec<String> = self.json_patch_only.iter().map(|it| it.to_string()).collect();
         json_only.sort();
-        format!("{owners}{items}JSON patch only {json_only:?}\n{:?}\n", self.clock.epoch())
+        let late = self.late.print();
+        format!("{owners}{items}{late}JSON patch only {json_only:?}\n{:?}\n", self.clock.epoch())
     }
 
     /// Whether this owner is cached as being in foreground deletion, regardless of the entry's age.

@@ -138,10 +138,6 @@ impl OwnerCache {
         self.orphaned.insert(owner, Orphaned { version, is_replaced: false });
     }
 
-    pub(crate) fn has_orphaned(&self) -> bool {
-        !self.orphaned.is_empty()
-    }
-
     pub(crate) fn is_orphaned(&self, owner: &Coordinate) -> bool {
         self.orphaned.get_in_any_version(owner).is_some_and(|orphaned| !orphaned.is_replaced)
     }

@@ -93,7 +93,7 @@ impl GraphBuilder {
     /// Restarts the [`FIRST_LISTS_WITHIN`] timeout if `event` is the server's first response during [`Phase::Lost`], so
     /// that the other watches have time to reconnect. An error status counts as a response; the end of a watch does
     /// not.
-    fn record_server(&mut self, state: &State, event: &WatchEvent<MetaBatch>) {
+    fn record_server(&mut self, state: &mut State, event: &WatchEvent<MetaBatch>) {
         let is_answer = match event {
             WatchEvent::Failed(Error::Status(status)) => status.is_status,
             WatchEvent::Failed(_)
@@ -105,12 +105,17 @@ impl GraphBuilder {
         };
         if is_answer && self.silent_since.is_some_and(|since| since < state.clock.received_at()) {
             self.silent_since = None;
+            state.watches.server_is_back(state.clock.now());
+            state.orphan_record.outdate(state.clock.now());
             self.first_lists_due = Some(state.now() + FIRST_LISTS_WITHIN);
         }
     }
 
     fn apply(&mut self, state: &mut State, id: MonitorId, event: &WatchEvent<MetaBatch>, out: &mut Output) {
         self.update_expected_kinds(state, id, event, out);
+        if matches!(event, WatchEvent::ListStarted) && self.may_follow_restore(state, id) {
+            state.orphan_record.outdate(state.clock.now());
+        }
         let Some(monitor) = self.monitors.get_mut(id) else { return };
         let (now, received_at) = (state.now(), state.clock.received_at());
         match event {
@@ -171,11 +176,20 @@ impl GraphBuilder {
         }
     }
 
+    /// Whether a list that begins now replaces a watch of kube-apiserver. That is the only sign of a restore from a backup
+    /// after which the resourceVersions do not go back.
+    fn may_follow_restore(&self, state: &State, id: MonitorId) -> bool {
+        let Some(Monitor { resource, .. }) = self.monitors.get(id) else { return false };
+        state.watches.has_complete_list(id.source)
+            && !self.monitors.expected.is_aggregated(&resource.group, &resource.version)
+    }
+
     fn failed(&mut self, state: &mut State, id: MonitorId, error: &Error, out: &mut Output) {
         let Some(monitor) = self.monitors.get_mut(id) else { return };
         let (is_other, is_newly_lost) = monitor.failed(error);
         out.notices.push(Notice::Failed(id, error.clone(), is_other));
         state.watches.close(id.source, false, state.clock.received_at());
+        state.watches.failed(id.source, state.clock.now());
         if self.monitors.record_stored_version(id, error, state.now()) {
             out.notices.push(Notice::Discover(DiscoveryTrigger::Changed));
         }
@@ -204,7 +218,7 @@ impl GraphBuilder {
                 let has_changed = monitors.expected.observe(defines, meta.name, meta.resource_version);
                 if has_changed && defines == Defines::Resources {
                     monitors.add_missing(meta.name);
-                    state.watches.set_missing_kinds(&monitors.missing);
+                    state.watches.set_missing_kinds(&monitors.missing, state.clock.now());
                 }
             }),
             WatchEvent::Deleted(objects) => {
@@ -224,7 +238,7 @@ impl GraphBuilder {
     /// Recomputes which expected kinds are missing from discovery (S8).
     fn update_missing_kinds(&mut self, state: &mut State) {
         self.monitors.find_missing();
-        state.watches.set_missing_kinds(&self.monitors.missing);
+        state.watches.set_missing_kinds(&self.monitors.missing, state.clock.now());
     }
 
     /// Asks the caller to read CRDs and APIServices in full, because the watches return only their metadata (S8).
@@ -355,7 +369,7 @@ impl GraphBuilder {
             Some(kinds) => state.set_kinds(kinds, &mut out.effects),
             None => state.requeue_served(None, &mut out.effects),
         }
-        state.watches.set_missing_kinds(&self.monitors.missing);
+        state.watches.set_missing_kinds(&self.monitors.missing, state.clock.now());
         self.look_up_definitions(out);
         if !self.is_discovered {
             self.is_discovered = true;

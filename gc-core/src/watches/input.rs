@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::{GraphBuilder, MonitorId, Output};
 use crate::api::{Discovery, MetaBatch, WatchEvent};
+use crate::orphan_record::RecordEvent;
 use crate::{Finding, HeldCascade, Options, State};
 
 /// An input of the garbage collector. Each variant has the parameters of the method that it links to.
@@ -33,6 +34,8 @@ pub enum Input {
     Inherited(Vec<HeldCascade>),
     /// [`State::set_options`]
     Options(Options),
+    /// [`State::apply_record_event`]
+    OrphanRecord(RecordEvent),
 }
 
 impl State {
@@ -55,6 +58,7 @@ impl State {
             Input::Finding(finding) => self.apply(finding, &mut out.effects),
             Input::Releases(releases) => self.recheck_cascades(releases, &mut out.effects),
             Input::Inherited(cascades) => self.inherit_cascades(cascades),
+            Input::OrphanRecord(event) => self.apply_record_event(event, &mut out.effects),
             Input::Options(options) => {
                 let labels = self.exemptions().labels.clone();
                 self.set_options(options.clone());

@@ -55,7 +55,7 @@ fn o1_dependent_patch_has_limited_retries() {
     }
 }
 
-/// New dependents delay the removal of the `orphan` finalizer for only a few rounds. Otherwise, anybody could block the
+/// New dependents delay the removal of the `orphan` finalizer for only one search. Otherwise, anybody could block the
 /// deletion of a cluster-scoped owner for ever by creating dependents.
 #[test]
 fn o1_f2_new_dependents_delay_the_owner_only_briefly() {
@@ -67,9 +67,9 @@ fn o1_f2_new_dependents_delay_the_owner_only_briefly() {
     let mut world = World::new(&script);
     assert_eq!(world.orphan("o").to_string(), "finalizer orphan removed");
     let transcript = world.transcript();
-    assert!(6 <= transcript.matches("owner references removed").count());
+    assert_eq!(transcript.matches("owner references removed").count(), 3);
     let (before_search, _) = transcript.split_once("search ->").unwrap();
-    assert_eq!(before_search.matches("patch ").count(), 5);
+    assert_eq!(before_search.matches("patch ").count(), 1);
 }
 
 /// Each search returns only one of the 30 dependents. The owner must keep its finalizer, because a truncated search may
@@ -83,7 +83,7 @@ fn o3_incomplete_searches_keep_the_owner() {
     let mut world = World::new(&script);
     world.search_shows_one = true;
     let end = world.orphan("o");
-    assert!(matches!(&end, Outcome::Retry(reason) if reason.starts_with("new dependents")), "{end}");
+    assert!(matches!(&end, Outcome::Retry(reason) if reason.contains("not shown all")), "{end}");
     assert_eq!(patches(world, &end), 10);
 }
 
@@ -890,12 +890,14 @@ fn o1_release_checks_at_most_sixteen_owners() {
 }
 
 /// An owner that changes during every search must still lose its finalizer. The transcript omits searches that succeed
-/// and find nothing, so the test makes each search fail (`unlisted w`) and sets `orphan_wait_limit` to zero.
+/// and find nothing, so the test adds a dependent before each search.
 #[test]
 fn o3_search_is_repeated_for_five_conflicts() {
-    let owner = "both cm/o @ns uid=o finalizers=[orphan] deleting\nunlisted w";
-    let mut world = answering(owner, "conflict", (2..=14).step_by(2));
-    world.state.set_options(Options { orphan_wait_limit: Some(Duration::ZERO), ..Options::default() });
+    let owner = "both cm/o @ns uid=o finalizers=[orphan] deleting";
+    let mut world = answering(owner, "conflict", (4..=20).step_by(4));
+    for read in (1..=21).step_by(4) {
+        world.line(&format!("after #{read} live cm/{read} @ns uid={read} owners=[cm/o#o]"));
+    }
     assert_eq!(world.orphan("o"), Outcome::Forget(Why::FinalizerRemoved("orphan")));
     assert_eq!(world.transcript().matches("search ->").count(), 5);
 }
@@ -975,4 +977,14 @@ fn check_coordinates(world: &mut World, max: usize) -> Outcome {
         }
     }
     world.attempt("o")
+}
+
+#[test]
+fn o3_other_kinds_are_searched_after_the_limit() {
+    let mut world = World::new(
+        "both cm/o @ns uid=o finalizers=[orphan] deleting\nlive w/d @ns uid=d owners=[cm/o#o]\nunlisted cm",
+    );
+    world.state.set_options(Options { orphan_wait_limit: Some(Duration::ZERO), ..Options::default() });
+    assert_eq!(world.orphan("o"), Outcome::Forget(Why::FinalizerRemoved("orphan")));
+    assert!(world.transcript().contains("- d: stays; 1 owner references removed"));
 }

@@ -10,6 +10,7 @@ mod guards;
 mod journal;
 mod limits;
 mod malformed;
+mod operators;
 mod orphan;
 mod state;
 mod world;

@@ -35,7 +35,6 @@ fn o3_new_version_of_owner_gets_its_dependents_released() {
         read ns/1 -> 1 v1
         patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"1"}} -> 1 v1'
         - 1: stays; 1 owner references removed
-        search -> ConfigMap.v1 ns/2 (2)
         patch ns/o o v5 remove finalizers/0 -> 409
         read ns/o -> o v6
         search -> ConfigMap.v1 ns/2 (2)
@@ -229,12 +228,13 @@ fn o1_dependent_added_during_release_is_released_too() {
         both cm/o @ns uid=o rv=5 finalizers=[orphan] deleting
         both cm/1 @ns uid=1 owners=[cm/o#o]
         after #1 both cm/2 @ns uid=2 owners=[cm/o#o]
-        after #3 both cm/3 @ns uid=3 owners=[cm/o#o]
+        after #2 both cm/3 @ns uid=3 owners=[cm/o#o]
         orphan o
         > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"1"}} -> 1 v1'
-        > - 1: stays; 1 owner references removed
+        > - 1: stays; 1 owner references removed; read ns/o -> o v5
+        > search -> ConfigMap.v1 ns/2 (2), ConfigMap.v1 ns/3 (3)
         > patch ns/2 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"2"}} -> 2 v1'
-        > - 2: stays; 1 owner references removed; read ns/o -> o v5; search -> ConfigMap.v1 ns/3 (3)
+        > - 2: stays; 1 owner references removed
         > patch ns/3 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"3"}} -> 3 v1'
         > - 3: stays; 1 owner references removed; patch ns/o o v5 remove finalizers/0 -> o v5'
         > = finalizer orphan removed
@@ -321,9 +321,9 @@ fn o2_dependent_that_regains_the_reference_is_released_again() {
         after #1 both cm/1 @ns uid=1 rv=5 owners=[cm/o#o!]
         orphan o
         > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"1"}} -> 1 v1'
-        > - 1: stays; 1 owner references removed
+        > - 1: stays; 1 owner references removed; read ns/o -> o v1; search -> ConfigMap.v1 ns/1 (1)
         > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"5","uid":"1"}} -> 1 v5'
-        > - 1: stays; 1 owner references removed; read ns/o -> o v1; patch ns/o o v1 remove finalizers/0 -> o v1'
+        > - 1: stays; 1 owner references removed; patch ns/o o v1 remove finalizers/0 -> o v1'
         > = finalizer orphan removed
     "#]]);
 }

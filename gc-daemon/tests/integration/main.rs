@@ -5,7 +5,9 @@
 //! earlier events of the same kind.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)] // A test fails by panicking.
 
+mod cached_reads;
 mod operators;
+mod orphan_record;
 mod process;
 mod world;
 

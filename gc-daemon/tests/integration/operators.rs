@@ -99,3 +99,38 @@ fn r7_refused_orphaning_names_the_account() {
     world.until("there is an event", |world| event_messages(world).contains("useBuiltInServiceAccount"));
     assert_eq!(world.events()[0], "Warning OrphaningFails on ConfigMap owner");
 }
+
+#[test]
+fn d19_garbage_that_keeps_coming_back_is_reported_once() {
+    let world = World::new("cm/owner @other");
+    let uid = world.uid("cm/owner @other");
+    for round in 0..12 {
+        world.load(&format!("cm/child-{round} @ns owners=[cm/owner#{uid}]"));
+        world.becomes(&["cm/owner @other"]);
+    }
+    world.until("the event is there", |world| event_messages(world).contains("created again"));
+    assert_eq!(world.events().iter().filter(|it| it.contains("GarbageReturns")).count(), 1);
+}
+
+/// No request for Things succeeds from now on.
+fn break_things(world: &World) {
+    world.fence("thing");
+    world.fault(FaultRule::new("/apis/example.com/v1/*", status(503, "ServiceUnavailable", "down")));
+}
+
+#[test]
+fn o3_replaced_dependents_stay_owned_during_the_wait() {
+    let world = World::with("cm/owner @ns\npo/pod-0 @ns owners=[cm/owner]", &[], define_things);
+    break_things(&world);
+    world.delete("cm/owner @ns", "Orphan");
+    world.until("the pod is released", |world| world.show().contains("po/pod-0 @ns\n"));
+    world.load("po/pod-1 @ns owners=[cm/owner]");
+    let lists = |world: &World| world.count(Method::Get, "/apis/example.com/v1/namespaces/ns/things");
+    let before = lists(&world);
+    world.patch("cm/owner @ns", &json!({"metadata": {"labels": {"replicas": "1"}}}));
+    world.until("the owner was tried again", |world| before + 4 < lists(world));
+    assert_eq!(world.count(Method::Patch, &path("po/pod-1 @ns")), 0);
+
+    world.no_more_faults();
+    world.becomes(&["po/pod-0 @ns", "po/pod-1 @ns", "crd/things.example.com"]);
+}

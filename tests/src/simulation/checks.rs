@@ -13,6 +13,8 @@ pub enum Check {
     OrphanedTooEarly,
     /// Like `OrphanedTooEarly`, but the collector had not observed the reference yet.
     OrphanedBeforeShown,
+    /// An owner has left the orphan record although it had lost its finalizer, and still had a dependent.
+    RecordClearedTooEarly,
     /// An owner's `foregroundDeletion` finalizer was removed although the collector knew of a blocking dependent, or
     /// before the initial lists were complete.
     ForegroundTooEarly,

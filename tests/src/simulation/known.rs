@@ -150,6 +150,9 @@ const DELETE: &str = "gc-core/src/collect/delete.rs";
 const FOREGROUND: &str = "gc-core/src/collect/foreground.rs";
 const PATCH: &str = "gc-core/src/collect/patch.rs";
 const ORPHAN: &str = "gc-core/src/collect/orphan/owner.rs";
+const RECORD: &str = "gc-core/src/orphan_record/mod.rs";
+const SWEEP: &str = "gc-core/src/orphan_record/sweep.rs";
+const LATE: &str = "gc-core/src/state/late_dependents.rs";
 const OWNER_CACHE: &str = "gc-core/src/state/owner_cache.rs";
 const CHANGES: &str = "gc-core/src/state/changes.rs";
 const REPLIES: &str = "gc-core/src/state/replies.rs";
@@ -260,9 +263,38 @@ pub const KNOWN: &[Known] = &[
             Edit::Insert {
                 file: ORPHAN,
                 before: "let Some(FoundDependents { mut dependents,",
-                new: "return None;",
+                new: "self.is_searched = true; return None;",
             },
         ],
+    ),
+    // A new leader ignores the owners that the previous one has recorded (O4).
+    core(
+        "RecordNotInherited",
+        0..5_000,
+        &[Check::OrphanDeleted, Check::RecordClearedTooEarly],
+        &[Edit::Replace { file: RECORD, old: "self.inherit(owners, view.now);", new: "" }],
+    ),
+    // An owner leaves the record although a list has failed.
+    core(
+        "FailedSweepClears",
+        0..5_000,
+        &[Check::RecordClearedTooEarly],
+        &[Edit::Replace {
+            file: SWEEP,
+            old: "knew_all_kinds && sweep.has_listed_all_for(entry)",
+            new: "true",
+        }],
+    ),
+    // A late dependent stays for as long as its owner waits for another one (G7).
+    core(
+        "LateDependentsStay",
+        0..5_000,
+        &[Check::NotCollected, Check::ReferenceLeft],
+        &[Edit::Insert {
+            file: LATE,
+            before: "let waiting = self.late.of_waiting.entry(uid).or_default();",
+            new: "continue;",
+        }],
     ),
     // gc-daemon really had the next three bugs (S8, O3, S9). See "The simulation" in tests/suites/README.md.
     client(
@@ -294,20 +326,11 @@ pub const KNOWN: &[Known] = &[
         "DependentsNotAskedAgain",
         47..2_000,
         &[Check::ForegroundTooEarly],
-        &[
-            Edit::Insert {
-                file: FOREGROUND,
-                before: "if state.graph().get(owner).is_some_and(Node::is_blocked) {",
-                new: "return None;",
-            },
-            Edit::Insert {
-                file: ORPHAN,
-                before: "if !self.ignores_new_dependents() && self.unreleased_dependents(state).next().is_some() {",
-                new: "
-                    let Wait { delay, reason } = check_orphaning(state, &self.uid, None)?;
-                    return Some(Outcome::RetryAfter(delay, reason));",
-            },
-        ],
+        &[Edit::Insert {
+            file: FOREGROUND,
+            before: "if state.graph().get(owner).is_some_and(Node::is_blocked) {",
+            new: "return None;",
+        }],
     ),
     // A single 404 is accepted as proof that an object in the graph no longer exists (kubernetes/kubernetes#98471).
     core(

@@ -8,12 +8,10 @@ use gc_graph::{Graph, Node, Uid};
 
 use super::truth::{Object, Owner, Truth};
 
-/// Each set has pairs of the UIDs of a dependent and its owner.
 #[derive(Debug, Default)]
 pub(super) struct LeftAlone {
-    /// The reference was first shown when its owner was already known to be in foreground deletion (G7).
-    late: BTreeSet<(String, String)>,
-    /// The reference was correct, and was then shown with another name or kind (G4).
+    /// The UIDs of a dependent and its owner, if the reference was correct, and was then shown with another name or kind
+    /// (G4).
     rewritten: BTreeSet<(String, String)>,
 }
 
@@ -28,30 +26,16 @@ impl LeftAlone {
             };
             let pair = (meta.uid.to_owned(), reference.uid.to_owned());
             let earlier: Vec<&OwnerReference> = before.iter().filter(|it| it.uid == reference.uid).collect();
-            if earlier.is_empty() && owner.is_in_foreground_deletion() {
-                self.late.insert(pair);
-            } else if !is_correct(&reference.to_owned(), owner)
-                && earlier.iter().any(|it| is_correct(it, owner))
-            {
+            if !is_correct(&reference.to_owned(), owner) && earlier.iter().any(|it| is_correct(it, owner)) {
                 self.rewritten.insert(pair);
             }
         }
     }
 
-    /// The state of an owner, or [`Owner::Solid`] if the collector need not act on that state yet. `held` has the UIDs
-    /// of the objects that may be stuck.
-    pub(super) fn owner(
-        &self,
-        truth: &Truth,
-        object: &Object,
-        reference: &OwnerReference,
-        held: &BTreeSet<&str>,
-    ) -> Owner {
+    /// The state of an owner, or [`Owner::Solid`] if the collector need not act on that state yet.
+    pub(super) fn owner(&self, truth: &Truth, object: &Object, reference: &OwnerReference) -> Owner {
         let pair = (object.meta.uid.clone(), reference.uid.clone());
         match truth.owner(&object.meta.namespace, reference) {
-            Owner::Waiting if self.late.contains(&pair) && held.contains(reference.uid.as_str()) => {
-                Owner::Solid
-            }
             Owner::Absent if self.rewritten.contains(&pair) && truth.objects.contains_key(&reference.uid) => {
                 Owner::Solid
             }

@@ -16,6 +16,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
 use super::Mistake;
+use super::stored_record::Stored;
 use super::truth::{COLLECTOR, Cause, EXPIRER, Truth, USER, Violation, server_ms};
 use crate::random::Random;
 use crate::sim::{self, ApiServer, Effect, FaultRule, Method, Response, WatchId, WatchPoll};
@@ -68,6 +69,8 @@ pub(super) struct Link {
     pub requests: u64,
     /// In-flight requests that may still arrive although their sender has timed out or was killed.
     pub late: Vec<(Request, Cause)>,
+    /// Like [`Link::late`], but for writes of the orphan record.
+    pub late_records: Vec<Stored>,
     pub is_traced: bool,
     /// How often the server was restored from a backup.
     pub restores: u32,
@@ -125,6 +128,7 @@ impl Link {
             mistake: None,
             requests: 0,
             late: Vec::new(),
+            late_records: Vec::new(),
             is_traced: false,
             restores: 0,
             restored_to: 0,
@@ -395,9 +399,7 @@ impl Link {
     pub(super) fn search(&mut self, search: &DependentSearch) -> Result<FoundDependents, Violation> {
         let mut found = FoundDependents::default();
         for resource in &search.resources {
-            let path = resource.path(&search.namespace, "");
-            let response = self.list(&path, ACCEPT_LIST)?;
-            let read = wire::read_list(format_of(&response), response.body_bytes(), None, &mut |meta| {
+            let listed = self.list_whole(resource, &search.namespace, |meta| {
                 if meta.owner_references.iter().any(|owner| Uid::new(owner.uid) == search.owner) {
                     let dependent = Coordinate {
                         kind: resource.kind.clone(),
@@ -408,15 +410,32 @@ impl Link {
                     };
                     found.add(dependent, meta.malformed.is_some());
                 }
-                ControlFlow::Continue(())
-            });
-            let error = to_error(&response, &path).map(|error| error.to_string());
-            if let Some(reason) = error.or_else(|| read.err().map(|error| error.to_string())) {
+            })?;
+            if let Err(reason) = listed {
                 found.failed = Some((Arc::clone(resource), reason));
                 break;
             }
         }
         Ok(found)
+    }
+
+    /// Lists a resource in one request. The inner error says why the list has failed.
+    pub(super) fn list_whole(
+        &mut self,
+        resource: &gc_core::ApiResource,
+        namespace: &str,
+        mut sink: impl FnMut(&gc_client::MetaRef<'_>),
+    ) -> Result<Result<(), String>, Violation> {
+        let path = resource.path(namespace, "");
+        let response = self.list(&path, ACCEPT_LIST)?;
+        if let Some(error) = to_error(&response, &path) {
+            return Ok(Err(error.to_string()));
+        }
+        let read = wire::read_list(format_of(&response), response.body_bytes(), None, &mut |meta| {
+            sink(&meta);
+            ControlFlow::Continue(())
+        });
+        Ok(read.map(drop).map_err(|error| error.to_string()))
     }
 
     pub(super) fn poll(&mut self, id: WatchId) -> Result<WatchPoll, Violation> {

@@ -36,7 +36,7 @@ pub(super) fn check(collector: &Collector, link: &Link) -> Result<(), Violation>
 /// - It has an owner reference that can never be resolved (D6) or whose kind is not served (D7).
 /// - It is in foreground deletion, and one of its blocking dependents stays for one of these reasons. Objects that only
 ///   block each other in a cycle must be deleted.
-/// - It is a late dependent of such an owner, or its reference to an existing owner was rewritten; see [`LeftAlone`].
+/// - Its reference to an existing owner was rewritten; see [`LeftAlone`].
 fn check_object(
     truth: &Truth,
     object: &Object,
@@ -50,7 +50,7 @@ fn check_object(
         return check_deleting(truth, object, held);
     }
     let owners: Vec<(Owner, String)> = (object.meta.owner_references.iter())
-        .map(|r| (left_alone.owner(truth, object, r, held), show_reference(r)))
+        .map(|r| (left_alone.owner(truth, object, r), show_reference(r)))
         .collect();
     let is_kept = |owner: &OwnerReference| malformed::blocks_orphaning(truth, &owner.uid);
     let has_kept_owner = owners.iter().any(|&(owner, _)| owner == Owner::Orphaning)

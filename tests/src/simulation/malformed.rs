@@ -22,3 +22,9 @@ pub(super) fn all_orphaning_is_blocked(truth: &Truth) -> bool {
     let mut orphaning = truth.objects.values().filter(|object| object.is_orphaning());
     orphaning.all(|owner| blocks_orphaning(truth, &owner.meta.uid))
 }
+
+/// Whether a malformed dependent keeps an owner in the orphan record, so that sweeps go on.
+pub(super) fn blocks_record(truth: &Truth) -> bool {
+    let malformed = truth.objects.values().filter(|object| object.is_malformed);
+    malformed.flat_map(|object| &object.meta.owner_references).any(|it| truth.record.has(&it.uid))
+}

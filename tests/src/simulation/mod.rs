@@ -27,11 +27,12 @@
 //!   For 30 s after the collector starts, unobserved dependents count too if they blocked the owner before the start.
 //! - It removes `orphan` from an owner only if no dependent references the owner. Unobserved dependents count too, if
 //!   the collector can know that their kind exists. References that were written after the deletion of the owner began
-//!   do not count, because no collector can reliably see them in time.
+//!   do not count, because no collector can reliably see them in time. An owner in the orphan record may go
+//!   earlier, and leaves the record only if none of these dependents could still be deleted.
 //! - It never deletes a dependent of an owner whose Orphan deletion it has completed. After a restart, this applies
 //!   only to references that were written before that deletion began.
 //! - It never writes to a malformed object.
-//! - At rest, no garbage is left, except what kube-controller-manager leaves alone too (`left_alone.rs`).
+//! - At rest, no garbage is left, except objects whose reference was rewritten (`left_alone.rs`).
 //!
 //! # Servers
 //!
@@ -40,6 +41,13 @@
 //! may be stale. A watch that times out may drop its last events; the next watch sends them. Some runs have short watch
 //! timeouts, so this happens often. In one run in ten, users create malformed objects
 //! ([`sim::INVALID_TEXT`](crate::sim::INVALID_TEXT) in an owner's name, or 64,000 finalizers).
+//!
+//! # Leaders
+//!
+//! Two runs in three have an orphan record, which in half of them holds only one or three owners. The leader is killed,
+//! stops in order, or is suspended and leads again later. Its requests, including writes of the record, can arrive
+//! while the next one leads; but only one instance takes steps at a time. Some leaders are an older build, which
+//! ignores the record. It may delete the missed dependents of recorded owners, and no others.
 //!
 //! # Jobs
 //!
@@ -105,8 +113,10 @@ mod link;
 mod liveness;
 mod malformed;
 mod reader;
+mod record;
 mod shrink;
 pub mod small_worlds;
+mod stored_record;
 mod traffic;
 mod truth;
 mod ttl;

@@ -12,6 +12,7 @@ use serde_json::Value;
 pub(super) use super::checks::{Check, Violation};
 use super::job_truth::{self, Jobs};
 use super::kinds::{DEFINITIONS, JOB, KINDS, Kind, all_kinds};
+use super::stored_record::Stored;
 use crate::sim::{ApiServer, INVALID_TEXT, Write, object_meta};
 
 /// The user agent of the collector.
@@ -141,6 +142,9 @@ pub(super) struct Truth {
     definitions: BTreeSet<String>,
     served_once: BTreeSet<String>,
     pub jobs: Jobs,
+    pub record: Stored,
+    /// The collector processes that ignore the record.
+    pub older_builds: BTreeSet<u32>,
     writes_seen: usize,
     pub step: u64,
     /// The virtual time at which each step began.
@@ -182,6 +186,7 @@ impl Truth {
         (self.writes_seen, self.step, self.deleted, self.life) =
             (now.writes_seen, now.step, now.deleted, now.life);
         self.ignored = now.ignored;
+        self.older_builds = now.older_builds;
         self.jobs.go_back_from(now.jobs);
         self.restored_at = now.step;
         self.life_began = now.life_began;
@@ -199,6 +204,12 @@ impl Truth {
         self.life_began = (self.step, now);
         self.shown.clear();
         self.announced.clear();
+    }
+
+    /// Records that a suspended collector leads again. It does not wait for new lists.
+    pub(super) fn resume_life(&mut self) {
+        self.begin_life(Duration::ZERO);
+        self.life_began = (0, Duration::ZERO);
     }
 
     /// Records that discovery has returned these group versions to the collector.
@@ -375,7 +386,8 @@ impl Truth {
             return Check::LiveOwner.fail(format!("{object} was deleted without having an owner"));
         }
         for reference in &before.meta.owner_references {
-            if let Some(orphaned) = self.orphaned_by(before, reference) {
+            let ignores_record = self.older_builds.contains(&cause.life) && self.record.has(&reference.uid);
+            if let Some(orphaned) = self.orphaned_by(before, reference).filter(|_| !ignores_record) {
                 let what = format!("{object} was deleted; its owner {orphaned} was deleted with Orphan");
                 return Check::OrphanDeleted.fail(what);
             }
@@ -448,11 +460,14 @@ impl Truth {
 
     /// If the collector has completed the Orphan deletion of the owner in `reference`, returns a description of that
     /// owner. After a restart of the collector, only references that were written before that deletion began count. The
-    /// new process cannot know the deletion policy, because the server keeps no record of it.
+    /// new process cannot know the deletion policy, unless the owner is still in the orphan record.
     fn orphaned_by(&self, dependent: &Object, reference: &OwnerReference) -> Option<String> {
         let key = (dependent.meta.uid.clone(), reference.uid.clone());
         let is_older = |o: &&Orphaned| self.references.get(&key).is_some_and(|r| r.since.0 < o.since);
-        let orphaned = self.orphaned.get(&reference.uid).filter(|o| o.life == self.life || is_older(o))?;
+        let orphaned = self
+            .orphaned
+            .get(&reference.uid)
+            .filter(|o| o.life == self.life || is_older(o) || self.record.has(&reference.uid))?;
         let kind = Kind::named(&reference.api_version, &reference.kind)?;
         let at_home = orphaned.namespace.is_empty() || orphaned.namespace == dependent.meta.namespace;
         (kind == orphaned.kind && reference.name == orphaned.name && at_home)
@@ -572,6 +587,9 @@ impl Truth {
         dependent: &Object,
         reference: &Reference,
     ) -> Option<(Check, &'static str)> {
+        if self.record.has(&owner.meta.uid) {
+            return None;
+        }
         let (step, version) = reference.since;
         // Ignore references written after the owner's Orphan deletion began: no collector can reliably see them in
         // time.
@@ -587,6 +605,25 @@ impl Truth {
         }
         let is_expected = self.can_be_expected(dependent.kind);
         is_expected.then_some((Check::OrphanedBeforeShown, "names it, which no watch has shown"))
+    }
+
+    /// Checks that `next` keeps each recorded owner whose dependents only the record protects.
+    pub(super) fn judge_record(&self, next: &Stored) -> Result<(), Violation> {
+        for ((dependent, owner), reference) in &self.references {
+            let (Some(dependent), Some(orphaned)) = (self.objects.get(dependent), self.orphaned.get(owner))
+            else {
+                continue;
+            };
+            let needs_record = reference.since.0 < orphaned.since
+                && !dependent.meta.being_deleted
+                && self.can_be_expected(dependent.kind)
+                && ["", &dependent.meta.namespace].contains(&&*orphaned.namespace);
+            if needs_record && self.record.has(owner) && !next.has(owner) {
+                let what = format!("{} leaves it while {} names it", short_uid(owner), dependent.show());
+                return Check::RecordClearedTooEarly.fail(what);
+            }
+        }
+        Ok(())
     }
 
     /// Whether the collector has completed the Orphan deletion of the owner `uid`.

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Condvar, Mutex, OnceLock, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
@@ -34,6 +35,7 @@ pub struct Leadership {
     /// Wakes the threads in [`Leadership::wait`] after each Lease request and at shutdown.
     changed: Condvar,
     stopping_since: OnceLock<Instant>,
+    term: AtomicU64,
 }
 
 #[derive(Debug, Default)]
@@ -77,6 +79,11 @@ impl Leadership {
     /// Whether this instance is the leader.
     pub(crate) fn is_leader(&self) -> bool {
         lock(&self.state).leads(current_time())
+    }
+
+    /// How often this instance was elected. Another one may have led between two terms.
+    pub(crate) fn term(&self) -> u64 {
+        self.term.load(Ordering::SeqCst)
     }
 
     /// A message for the health checks that identifies the leader, or `Err` if there is no leader. `None` if leader
@@ -155,6 +162,10 @@ impl Leadership {
     fn update(&self, elector: &LeaderElector, client: &LeaseClient) {
         let holder = elector.holder().unwrap_or_default();
         let mut state = lock(&self.state);
+        let now = current_time();
+        if elector.is_leader(now) && !state.leads(now) {
+            self.term.fetch_add(1, Ordering::SeqCst);
+        }
         state.leader_until = elector.leader_until();
         state.known_until = elector.known_until();
         client.annotation(RELEASE_ANNOTATION).clone_into(&mut state.releases);

@@ -21,6 +21,7 @@ mod leader_election;
 mod namespaces;
 mod not_sent;
 pub mod open_files;
+mod orphan_record;
 mod pause;
 mod permits;
 mod protection;

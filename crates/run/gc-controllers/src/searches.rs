@@ -18,7 +18,8 @@ use log::warn;
 
 use crate::context::Context;
 use crate::open_files;
-use lists::{Found, LISTS_IN_PARALLEL, RoundResult, SHARED_OBJECTS_MAX};
+pub(crate) use lists::LISTS_IN_PARALLEL;
+use lists::{Found, RoundResult, SHARED_OBJECTS_MAX};
 
 /// The retry delay for the owners of a search whose thread could not be started or panicked.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -75,9 +76,9 @@ impl Searches {
     /// Starts the searches and the round that the limits allow. Call this every second, because some limits depend on
     /// the time.
     pub(crate) fn start_next(&self) {
-        // The round needs as many connections as a search.
+        // The round and the sweep of the orphan record each need as many connections as a search.
         let running_max = open_files::for_searches(open_files::limit()) as usize / LISTS_IN_PARALLEL;
-        let running_max = running_max.saturating_sub(1).max(1);
+        let running_max = running_max.saturating_sub(2).max(1);
         let next_search = || lock(&self.waiting.0).start(running_max, self.start.elapsed());
         while let Some(search) = next_search() {
             let running = RunningSearch { searches: self.clone(), search, found: Found::new() };

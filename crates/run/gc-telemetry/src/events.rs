@@ -134,6 +134,11 @@ impl Recorder {
         self.warning(COMPONENT, object, "DeleteRefused", error);
     }
 
+    /// Records the warning `GarbageReturns` on garbage that is created again after each deletion.
+    pub fn garbage_returns(&self, object: Coordinate, message: &str) {
+        self.warning(COMPONENT, object, "GarbageReturns", message);
+    }
+
     /// Records the warning `OrphaningFails` on an owner whose dependents cannot be released, or whose finalizer cannot
     /// be removed.
     pub fn orphaning_fails(&self, owner: Coordinate, error: &str) {

@@ -25,6 +25,11 @@ impl DeleteAttempt {
         self.check.polls_owner
     }
 
+    /// Whether the attempt has put off the deletion of garbage that keeps coming back, and is the first to do so (D19).
+    pub fn begins_back_off(&self) -> bool {
+        self.begins_back_off
+    }
+
     /// Whether the attempt needs the owner references in the next reply. If not, the caller may skip them to save
     /// memory.
     pub fn needs_owner_references(&self) -> bool {

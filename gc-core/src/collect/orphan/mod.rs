@@ -1,11 +1,13 @@
 //! Orphans the dependents of an owner: first *releases* each dependent by removing its owner reference, then removes
 //! the owner's finalizer (O1, O2).
 //!
-//! Once the owner is gone, nothing on the server says that its dependents were meant to stay, and a stale watch may
-//! have missed some of them. So the finalizer stays until a *search*, which lists all kinds on the server, finds no
-//! dependents (O3). `LATE_ROUNDS_MAX` and `Options::orphan_wait_limit` can end this wait earlier. The owner is read
-//! before the search, and the patch that removes the finalizer has the resourceVersion of that read as a precondition.
-//! The patch therefore fails if the user has changed the policy since the search began.
+//! Once the owner is gone, nothing in its dependents says that they were meant to stay, and a stale watch may have
+//! missed some of them. So the owner is first entered in the [orphan record](crate::orphan_record) (O4).
+//!
+//! If that is not possible, the finalizer stays until a *search* has listed all kinds on the server, and the dependents
+//! that it has found are released (O3). The owner is read before the search, and the patch that removes the finalizer
+//! has the resourceVersion of that read as a precondition. The patch therefore fails if the user has changed the policy
+//! since the search began.
 
 mod other_owners;
 mod owner;

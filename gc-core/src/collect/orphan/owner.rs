@@ -1,11 +1,11 @@
-//! The attempt for an owner that is deleted with the Orphan policy: releases its dependents in rounds, searches the
-//! server for more, and removes the finalizer (O2, O3).
+//! The attempt for an owner that is deleted with the Orphan policy: releases its dependents, searches the server for
+//! more unless the owner is recorded, and removes the finalizer (O2 to O4).
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use gc_graph::{Coordinate, Node, Uid};
-use hashbrown::HashMap;
+use hashbrown::HashSet;
 
 use super::RELEASES_MAX;
 use super::release::{MALFORMED_RETRY, ReleaseAttempt, is_owned, keeps_owner};
@@ -13,23 +13,15 @@ use super::search::{DependentSearch, FoundDependents};
 use crate::cluster::Wait;
 use crate::collect::patch_attempt::{Change, PatchAttempt};
 use crate::collect::step::{EVIDENCE_VOID, forget, retry, unprocessed};
+use crate::orphan_record::Entered;
 use crate::{ApiResource, Evidence, ORPHAN_FINALIZER, Outcome, Reply, Request, State, Step, Why};
 
 /// The maximum total length of the dependents' names in one batch of releases from the graph. `RELEASES_MAX` alone does
 /// not bound memory well, because the name of a single Role can take thousands of bytes (F3).
 const RELEASED_NAME_BYTES_MAX: usize = 256 << 10;
-/// The maximum number of rounds in one attempt. A round releases the dependents that were found since the previous
-/// round. After the last round, the owner returns to the queue with back-off.
-const ROUNDS_MAX: u32 = 10;
-/// After this many rounds of releases, the attempt searches the server for dependents, even if new dependents still
-/// appear in the graph.
-const ROUNDS_BEFORE_SEARCH_MAX: u32 = 5;
-/// The maximum number of rounds that release dependents after a complete search. Without a limit, anybody who keeps
-/// adding references could block the deletion of a cluster-scoped owner.
-const LATE_ROUNDS_MAX: u32 = 3;
-/// How many complete searches for one version of the owner may find dependents. The first has shown all that are older
-/// than that version. If a later one finds more, an operator puts references back, and would do so after each release.
-const FINDING_SEARCHES_MAX: u32 = 1;
+/// How many searches of one attempt may find more dependents than fit into a result. After that, the owner returns to
+/// the queue with back-off, because the releases may have no effect.
+const FULL_RESULTS_MAX: u32 = 10;
 
 /// The next step of an [`OrphanAttempt`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -59,18 +51,17 @@ impl From<Step> for OrphanStep {
 #[derive(Clone, Debug, Default)]
 pub struct OrphanAttempt {
     uid: Uid,
-    rounds: u32,
-    /// The value of `rounds` at the first complete search. A search is complete if every list succeeded, all dependents
-    /// fit into the result, and none of them is malformed.
-    complete_round: Option<u32>,
-    /// The number of complete searches that have found dependents since the owner has `searched_version`.
-    finding_searches: u32,
-    /// The owner's resourceVersion in the read before the last search.
-    searched_version: String,
-    /// Dependents of this round that wait for their release.
+    /// Whether the attempt has begun to release the dependents in the graph.
+    has_begun: bool,
+    /// Dependents in the graph that wait for their release.
     to_release: std::vec::IntoIter<Uid>,
-    /// Dependents that are being released or were released, with their resourceVersion in the graph before the release.
-    released: HashMap<Uid, u64>,
+    /// The dependents that a sweep has found, and that are being released.
+    missed: HashSet<Uid>,
+    /// Whether a complete search has begun after the last read of the owner.
+    is_searched: bool,
+    full_results: u32,
+    /// The resources that cannot be listed, and for which `Options::orphan_wait_limit` is over.
+    given_up: Vec<Arc<ApiResource>>,
     /// The outcome of a failed release, which determines when the owner is retried. If several releases fail,
     /// [`OrphanAttempt::released`] chooses one outcome.
     failure: Option<Outcome>,
@@ -101,8 +92,7 @@ impl OrphanAttempt {
             _ => &[],
         };
         let finalizers = finalizers.iter().map(|finalizer| size_of::<String>() + finalizer.len());
-        let released = self.released.capacity() * size_of::<(Uid, u64)>();
-        size_of::<OrphanAttempt>() + finalizers.sum::<usize>() + released
+        size_of::<OrphanAttempt>() + finalizers.sum::<usize>()
     }
 
     /// Records the outcome of the release of one dependent.
@@ -110,7 +100,7 @@ impl OrphanAttempt {
         if matches!(outcome, Outcome::Forget(_)) {
             return;
         }
-        self.released.remove(dependent);
+        self.missed.remove(dependent);
         // Retries outrank `WaitForKind`, so that one unserved kind does not delay the other dependents.
         let rank = |outcome: &Outcome| match outcome {
             Outcome::WaitForKind { .. } => (0, Duration::ZERO),
@@ -138,6 +128,9 @@ impl OrphanAttempt {
         let releases = self.next_releases(state);
         if !releases.is_empty() {
             return OrphanStep::Release(releases);
+        }
+        if !self.missed.is_empty() {
+            state.orphan_record.released(&self.uid, &std::mem::take(&mut self.missed));
         }
         if let Some(failure) = self.failure.take() {
             // O2: the finalizer stays until every dependent has been released.
@@ -176,19 +169,30 @@ impl OrphanAttempt {
         }
     }
 
-    /// Releases the dependents that are in the graph. If there are none, begins to remove the owner's finalizer.
+    /// Records the owner, releases its known dependents, and then begins to remove its finalizer.
     fn start(&mut self, state: &mut State) -> OrphanStep {
+        if let Some(step) = self.release_missed(state) {
+            return step;
+        }
         let owner = match state.graph().get(&self.uid) {
             None => return forget(Why::LeftGraph).into(),
             Some(owner) if !owner.is_orphaning() => return forget(Why::BeingDeleted).into(),
             Some(owner) => owner.coordinate(),
         };
-        if self.rounds < ROUNDS_BEFORE_SEARCH_MAX
-            && let Some(step) = self.release_known(state, &owner)
-        {
-            return step;
+        if let Entered::Soon(delay) = state.orphan_record.enter(&owner, state.clock.now()) {
+            return stays(&owner, Wait { delay, reason: "it is not in the orphan record yet".into() });
         }
-        if let Some(wait) = check_orphaning(state, &self.uid, None) {
+        if !self.has_begun {
+            self.has_begun = true;
+            state.late.begin_releases(&self.uid);
+            self.to_release = self.to_release_first(state).into_iter();
+            if 0 < self.to_release.len() {
+                return OrphanStep::Release(self.next_releases(state));
+            }
+        }
+        if !state.orphan_record.may_rely_on(&self.uid)
+            && let Some(wait) = check_orphaning(state, &self.uid, None)
+        {
             return stays(&owner, wait);
         }
         match PatchAttempt::new(state, owner.clone(), Change::RemoveFinalizer(ORPHAN_FINALIZER)) {
@@ -197,59 +201,63 @@ impl OrphanAttempt {
         }
     }
 
-    /// Begins a round that releases the dependents in the graph. Returns `None` if there are none.
-    fn release_known(&mut self, state: &State, owner: &Coordinate) -> Option<OrphanStep> {
-        // Include only one malformed dependent in the round, since one is enough to block the owner. Otherwise a tenant
-        // could create many of them, and each retry would hold the state lock for a long time (F2).
-        let is_blocker = |it: &Node<'_>| it.is_malformed() && !state.is_impossible(&it.coordinate());
-        let blocker = self.unreleased_dependents(state).find(is_blocker);
-        let is_needed = |it: &Node<'_>| !it.is_malformed() || blocker.is_none_or(|blocker| blocker == *it);
-        let unreleased: Vec<_> = self.unreleased_dependents(state).filter(is_needed).map(Node::uid).collect();
-        if unreleased.is_empty() {
-            return None;
-        }
-        self.begin_round(owner).or_else(|| {
-            self.to_release = unreleased.into_iter();
-            Some(OrphanStep::Release(self.next_releases(state)))
-        })
+    /// Releases the dependents that a sweep has found (O4). The owner is usually gone by now.
+    fn release_missed(&mut self, state: &State) -> Option<OrphanStep> {
+        let missed = state.orphan_record.missed(&self.uid).iter().take(RELEASES_MAX);
+        let missed = missed.filter(|it| state.is_recorded_as_orphaned(&self.uid, &it.namespace));
+        let releases: Vec<_> =
+            missed.map(|it| ReleaseAttempt::new(state, it.clone(), self.uid.clone(), false)).collect();
+        self.missed = releases.iter().map(|release| release.uid().clone()).collect();
+        (!releases.is_empty()).then_some(OrphanStep::Release(releases))
     }
 
-    /// Advances the removal of the owner's finalizer (O2). Between the read and the patch, the server is searched for
-    /// remaining dependents (O3).
+    /// The dependents in the graph, without the late ones: an operator would replace these after each retry.
+    fn to_release_first(&self, state: &State) -> Vec<Uid> {
+        // Include only one malformed dependent, since one is enough to block the owner. Otherwise a tenant could create
+        // many of them, and each retry would hold the state lock for a long time (F2).
+        let is_blocker = |it: &Node<'_>| it.is_malformed() && !state.is_impossible(&it.coordinate());
+        let blocker = self.dependents(state).find(is_blocker);
+        let needed = self.dependents(state).filter(|it| match it.is_malformed() {
+            true => blocker.is_none_or(|blocker| blocker == *it),
+            false => !state.late.is_late(&self.uid, *it),
+        });
+        needed.map(Node::uid).collect()
+    }
+
+    /// Advances the removal of the owner's finalizer (O2). Unless the owner is recorded, the server is searched for
+    /// remaining dependents between the read and the patch (O3).
     fn remove_finalizer(
         &mut self,
         state: &mut State,
         mut removal: PatchAttempt,
         reply: Option<Reply>,
     ) -> OrphanStep {
-        let reply = reply.or_else(|| self.owner_read.take());
+        // A new version of the owner can be that of a second deletion with Orphan, with dependents that are older than
+        // it.
         if removal.needs_search(reply.as_ref()) {
-            self.note_version(reply.as_ref());
-            if let Some(step) = self.search(state, &removal.object) {
-                (self.owner_read, self.removal) = (reply.map(without_references), Some(removal));
-                return step;
-            }
+            self.is_searched = false;
         }
+        let reply = reply.or_else(|| self.owner_read.take());
+        if removal.needs_search(reply.as_ref())
+            && !self.is_searched
+            && !state.orphan_record.may_rely_on(&self.uid)
+            && let Some(step) = self.search(state, &removal.object)
+        {
+            (self.owner_read, self.removal) = (reply.map(without_references), Some(removal));
+            return step;
+        }
+        // The owner may have been recorded during the search. The result must not count for a later read.
+        self.found = None;
         let step = removal.step(state, self.request_evidence, |state| self.keeps_finalizer(state), reply);
         self.removal = Some(removal);
         step.into()
-    }
-
-    /// A new version of the owner can be that of a second deletion with Orphan, with dependents that are older than it.
-    fn note_version(&mut self, owner_read: Option<&Reply>) {
-        if let Some(Reply::Object(owner)) = owner_read
-            && owner.resource_version != self.searched_version
-        {
-            self.searched_version.clone_from(&owner.resource_version);
-            self.finding_searches = 0;
-        }
     }
 
     /// O3: searches the server for dependents that are missing from the graph, and releases them. `None` if the owner
     /// need not wait any longer.
     fn search(&mut self, state: &mut State, owner: &Coordinate) -> Option<OrphanStep> {
         let Some(FoundDependents { mut dependents, malformed, failed, has_more }) = self.found.take() else {
-            return Some(OrphanStep::Search(state.dependent_search(owner)));
+            return Some(OrphanStep::Search(self.next_search(state, owner)));
         };
         if !dependents.is_empty()
             && state.graph().get(&self.uid).is_some_and(|it| !it.is_virtual() && !it.is_orphaning())
@@ -257,51 +265,70 @@ impl OrphanAttempt {
             // The user has changed the policy during the search.
             return Some(forget(Why::BeingDeleted).into());
         }
-        let is_complete = malformed.is_none() && failed.is_none() && !has_more;
-        dependents.retain(|dependent| !state.is_impossible(dependent));
-        self.finding_searches += u32::from(is_complete && !dependents.is_empty());
-        if !self.ignores_new_dependents() {
-            if is_complete {
-                self.complete_round.get_or_insert(self.rounds);
-            }
-            if !dependents.is_empty() {
-                return self.begin_round(owner).or_else(|| {
-                    let releases = dependents.into_iter().map(|dependent| {
-                        let was_owned = is_owned(state, &dependent.uid, &self.uid) == Some(true);
-                        self.release_one(state, dependent, was_owned)
-                    });
-                    Some(OrphanStep::Release(releases.collect()))
-                });
-            }
-            if has_more {
-                return Some(retry(format!("the search has not shown all dependents of {owner}")).into());
-            }
-            if is_complete && let Some(step) = self.release_known(state, owner) {
+        // Nothing is released while the owner has to wait anyway. Its finalizer protects the dependents.
+        if let Some(dependent) = malformed {
+            return Some(stays(owner, Wait { delay: MALFORMED_RETRY, reason: keeps_owner(&dependent) }));
+        }
+        if let Some(failed) = failed {
+            if let Some(step) = self.after_failed_list(state, owner, failed) {
                 return Some(step);
             }
+        } else {
+            state.watches.listed(&self.next_search(state, owner).resources);
         }
-        let wait = match malformed {
-            Some(dependent) => Some(Wait { delay: MALFORMED_RETRY, reason: keeps_owner(&dependent) }),
-            None => failed.and_then(|failed| check_orphaning(state, &self.uid, Some(failed))),
-        };
-        wait.map(|wait| stays(owner, wait))
+
+        dependents.retain(|dependent| !state.is_impossible(dependent));
+        self.full_results += u32::from(has_more);
+        if has_more && (dependents.is_empty() || FULL_RESULTS_MAX < self.full_results) {
+            return Some(retry(format!("the search has not shown all dependents of {owner}")).into());
+        }
+        self.is_searched = !has_more;
+        let releases = self.release_found(state, dependents);
+        (!releases.is_empty()).then_some(OrphanStep::Release(releases))
     }
 
-    /// Whether the owner no longer waits for new dependents, because they keep appearing after the first complete
-    /// search.
-    fn ignores_new_dependents(&self) -> bool {
-        FINDING_SEARCHES_MAX < self.finding_searches
-            || self.complete_round.is_some_and(|round| round + LATE_ROUNDS_MAX <= self.rounds)
+    fn next_search(&self, state: &State, owner: &Coordinate) -> DependentSearch {
+        let mut search = state.dependent_search(owner);
+        search.resources.retain(|resource| !self.given_up.contains(resource));
+        search
     }
 
-    /// Starts another round of releases. Returns a retry if `ROUNDS_MAX` is exceeded.
-    fn begin_round(&mut self, owner: &Coordinate) -> Option<OrphanStep> {
-        self.rounds += 1;
-        let reason = || format!("new dependents of {owner} keep appearing while they are orphaned");
-        (ROUNDS_MAX < self.rounds).then(|| retry(reason()).into())
+    /// Waits for a resource that cannot be listed. If the limit is over, searches again without it, because a search ends
+    /// at its first failure. `None` if the caller has listed the resource nevertheless.
+    fn after_failed_list(
+        &mut self,
+        state: &mut State,
+        owner: &Coordinate,
+        failed: (Arc<ApiResource>, String),
+    ) -> Option<OrphanStep> {
+        let resource = Arc::clone(&failed.0);
+        if let Some(wait) = check_orphaning(state, &self.uid, Some(failed)) {
+            return Some(stays(owner, wait));
+        }
+        if self.given_up.contains(&resource) {
+            return None;
+        }
+        self.given_up.push(resource);
+        Some(OrphanStep::Search(self.next_search(state, owner)))
     }
 
-    /// The next batch of releases in this round. Skips dependents that have left the graph.
+    /// The releases after a search. They include the late dependents that have appeared since their kind was listed.
+    fn release_found(&mut self, state: &State, found: Vec<Coordinate>) -> Vec<ReleaseAttempt> {
+        let uids: HashSet<Uid> = found.iter().map(|dependent| dependent.uid.clone()).collect();
+        let late = self.dependents(state).filter(|it| self.is_searched && state.late.is_late(&self.uid, *it));
+        let late: Vec<Uid> = late.map(Node::uid).filter(|uid| !uids.contains(uid)).collect();
+        self.to_release = late.into_iter();
+        if found.is_empty() {
+            return self.next_releases(state);
+        }
+        let releases = found.into_iter().map(|dependent| {
+            let was_owned = is_owned(state, &dependent.uid, &self.uid) == Some(true);
+            ReleaseAttempt::new(state, dependent, self.uid.clone(), was_owned)
+        });
+        releases.collect()
+    }
+
+    /// The next batch of releases from the graph. Skips dependents that have left the graph.
     fn next_releases(&mut self, state: &State) -> Vec<ReleaseAttempt> {
         let (mut releases, mut name_bytes) = (Vec::new(), 0);
         while releases.len() < RELEASES_MAX
@@ -310,7 +337,7 @@ impl OrphanAttempt {
         {
             let Some(dependent) = state.graph().get(&uid).map(Node::coordinate) else { continue };
             name_bytes += dependent.name.len();
-            releases.push(self.release_one(state, dependent, true));
+            releases.push(ReleaseAttempt::new(state, dependent, self.uid.clone(), true));
         }
         if self.to_release.len() == 0 {
             // Free the buffer, since the attempt may wait for a search.
@@ -319,43 +346,38 @@ impl OrphanAttempt {
         releases
     }
 
-    fn release_one(&mut self, state: &State, dependent: Coordinate, was_owned: bool) -> ReleaseAttempt {
-        if let Some(node) = state.graph().get(&dependent.uid) {
-            self.released.insert(dependent.uid.clone(), node.version());
-        }
-        ReleaseAttempt::new(state, dependent, self.uid.clone(), was_owned)
-    }
-
-    /// Returns an outcome if the finalizer must stay. This is checked just before the patch, because the patch's
-    /// resourceVersion precondition cannot detect new dependents.
+    /// Returns an outcome if the finalizer must stay. This is checked just before the patch, because the record and the
+    /// expected kinds can change during the attempt.
     fn keeps_finalizer(&self, state: &mut State) -> Option<Outcome> {
         if state.graph().get(&self.uid).is_none() {
             return Some(Outcome::Forget(Why::LeftGraph));
         }
-        if !self.ignores_new_dependents() && self.unreleased_dependents(state).next().is_some() {
-            return Some(Outcome::Retry("a new dependent appeared".into()));
+        if state.orphan_record.may_rely_on(&self.uid) {
+            state.orphan_record.rely_on(&self.uid, state.clock.now());
+            return None;
+        }
+        if !self.is_searched {
+            return Some(Outcome::Retry("it is no longer in the orphan record".into()));
         }
         let Wait { delay, reason } = check_orphaning(state, &self.uid, None)?;
         Some(Outcome::RetryAfter(delay, reason))
     }
 
-    /// Whether `kind` is not served and one of the owner's unreleased dependents has that kind. The owner may wait for
+    /// Whether `kind` is not served and one of the owner's dependents has that kind. The owner may wait for
     /// the kind only in this case. In any other case, no event would requeue the owner.
     fn waits_for(&self, state: &State, api_version: &str, kind: &str) -> bool {
         let is_of_kind = |d: Node<'_>| d.api_version() == api_version && d.kind() == kind;
-        state.kinds.resolve(api_version, kind).is_none() && self.unreleased_dependents(state).any(is_of_kind)
+        state.kinds.resolve(api_version, kind).is_none() && self.dependents(state).any(is_of_kind)
     }
 
-    /// The dependents in the graph that this attempt still has to release. This includes a released dependent that has
-    /// a new resourceVersion but still has the owner reference. If the owner is namespaced, objects in other namespaces
-    /// are skipped, so that they cannot block its deletion.
-    fn unreleased_dependents<'s>(&self, state: &'s State) -> impl Iterator<Item = Node<'s>> {
-        let is_released = |d: &Node<'_>| self.released.get(&d.uid()).is_some_and(|at| *at == d.version());
+    /// The dependents in the graph. If the owner is namespaced, objects in other namespaces are skipped, so that they
+    /// cannot block its deletion.
+    fn dependents<'s>(&self, state: &'s State) -> impl Iterator<Item = Node<'s>> {
         let owner = state.graph().get(&self.uid);
         let namespace = owner.map_or("", Node::namespace);
         let is_in_reach = move |d: &Node<'_>| namespace.is_empty() || d.namespace() == namespace;
         let dependents = owner.into_iter().flat_map(Node::dependents);
-        dependents.filter(move |d| is_in_reach(d) && !is_released(d))
+        dependents.filter(is_in_reach)
     }
 }
 

@@ -81,7 +81,7 @@ impl ReleaseAttempt {
         }
         // Stop if the owner's policy has changed. Otherwise `CheckOwners` could count this owner as one that keeps the
         // dependent alive.
-        if !self.is_owner_orphaning(state) && !state.owners.is_uid_orphaned(&self.owner) {
+        if !self.is_owner_orphaning(state) && !state.is_uid_orphaned(&self.owner, &self.dependent.namespace) {
             return retry(POLICY_CHANGED);
         }
         if let Some(outcome) = unprocessed(reply.as_ref()) {
@@ -152,7 +152,7 @@ impl ReleaseAttempt {
                 Step::Call(request)
             }
             step @ Step::Done(Outcome::Forget(Why::ReferencesRemoved(_)))
-                if state.owners.is_uid_orphaned(&self.owner) =>
+                if state.is_uid_orphaned(&self.owner, &self.dependent.namespace) =>
             {
                 step
             }

@@ -42,6 +42,9 @@ pub use controllers::ControllerInput;
 
 /// The maximum number of owners that a replay prints for an object, which can have thousands.
 const NAMED_OWNERS_MAX: usize = 10;
+/// Marks an [`Entry::Releases`] whose text is an event of the orphan record, as JSON. A variant of its own would break
+/// the programs that match all variants.
+const ORPHAN_RECORD_PREFIX: &str = "orphanRecord=";
 
 /// A line of a recording.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -80,7 +83,7 @@ pub enum Entry {
     CouldNotStart(MonitorId),
     /// [`State::apply`]
     Finding(Finding),
-    /// [`State::recheck_cascades`]
+    /// [`State::recheck_cascades`], or [`State::apply_record_event`] if the text begins with `orphanRecord=`
     Releases(String),
     /// [`State::inherit_cascades`]
     Inherited(Vec<HeldCascade>),
@@ -174,7 +177,12 @@ impl Entry {
             Entry::CouldNotCollect => Input::CouldNotCollect,
             Entry::CouldNotStart(monitor) => Input::CouldNotStart(monitor),
             Entry::Finding(finding) => Input::Finding(finding),
-            Entry::Releases(releases) => Input::Releases(releases),
+            Entry::Releases(text) => {
+                match text.strip_prefix(ORPHAN_RECORD_PREFIX).map(serde_json::from_str) {
+                    Some(Ok(event)) => Input::OrphanRecord(event),
+                    _ => Input::Releases(text),
+                }
+            }
             Entry::Inherited(cascades) => Input::Inherited(cascades),
             Entry::Options(options) => Input::Options(options),
         };
@@ -198,6 +206,10 @@ impl From<Input> for Entry {
             Input::Releases(releases) => Entry::Releases(releases),
             Input::Inherited(cascades) => Entry::Inherited(cascades),
             Input::Options(options) => Entry::Options(options),
+            Input::OrphanRecord(event) => {
+                let json = serde_json::to_string(&event).unwrap_or_default();
+                Entry::Releases(format!("{ORPHAN_RECORD_PREFIX}{json}"))
+            }
         }
     }
 }

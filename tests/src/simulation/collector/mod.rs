@@ -24,8 +24,10 @@ use super::kinds::JOB;
 use super::left_alone::LeftAlone;
 use super::link::{Link, text};
 use super::reader::{Reader, Received};
-use super::truth::{Violation, short_uid};
+use super::record::Keeper;
+use super::truth::{Cause, Violation, short_uid};
 use super::ttl::TtlController;
+use gc_core::orphan_record::RecordEvent;
 
 /// Runs whose seed is a multiple of this number also test recording (R5d). Before each discovery result is applied,
 /// they serialize the collector's state and continue with the deserialized copy.
@@ -42,6 +44,8 @@ pub(super) struct Setup {
     pub ignored: HashSet<(String, String)>,
     pub core: gc_core::Options,
     pub has_jobs: bool,
+    /// 0 if the collector has no orphan record.
+    pub record_capacity: usize,
 }
 
 pub(super) struct Collector {
@@ -54,6 +58,9 @@ pub(super) struct Collector {
     pub findings: VecDeque<Finding>,
     pub workers: Vec<Worker>,
     pub left_alone: LeftAlone,
+    pub keeper: Keeper,
+    /// Whether an orderly stop has begun.
+    pub is_closing: bool,
     /// `None` in runs without Jobs.
     pub expirer: Option<TtlController>,
     pub next_discovery: Duration,
@@ -79,6 +86,8 @@ impl Collector {
             findings: VecDeque::new(),
             workers: deleters.chain(orphaners).collect(),
             left_alone: LeftAlone::default(),
+            keeper: Keeper::default(),
+            is_closing: false,
             expirer: if setup.has_jobs { TtlController::new(now) } else { None },
             next_discovery: now,
             last_discovery: now,
@@ -87,6 +96,38 @@ impl Collector {
             runs: 0,
             setup: setup.clone(),
             out: Output::default(),
+        }
+    }
+
+    /// Makes this instance the leader.
+    pub(super) fn elect(&mut self, link: &mut Link) {
+        self.state.unfinished(&mut self.out.effects);
+        self.apply_record_event(&RecordEvent::Elected { capacity: self.setup.record_capacity }, link);
+        if self.setup.record_capacity == 0 {
+            link.truth.older_builds.insert(link.truth.life);
+        }
+    }
+
+    pub(super) fn apply_record_event(&mut self, event: &RecordEvent, link: &mut Link) -> String {
+        self.state.set_now(link.now);
+        self.state.apply_record_event(event, &mut self.out.effects);
+        let text = match event {
+            RecordEvent::Swept(sweep) => text!(link, "swept, {} lists have failed", sweep.unfinished().len()),
+            event => text!(link, "{event:?}"),
+        };
+        text + &self.carry_out(link)
+    }
+
+    /// Ends the connections of the requests that are on their way. The requests may still arrive.
+    pub(super) fn cut_requests(&mut self, link: &mut Link) {
+        link.late_records.extend(self.keeper.cut());
+        for job in self.workers.iter_mut().filter_map(|worker| worker.job.as_mut()) {
+            let (since, life) = (job.since, link.truth.life);
+            for traffic in job.all_traffic() {
+                link.late
+                    .extend(traffic.sent().map(|request| (request.clone(), Cause::of(request, since, life))));
+                traffic.fail_in_flight(false);
+            }
         }
     }
 
@@ -239,8 +280,11 @@ impl Collector {
         text!(link, "{} watches{text}", self.readers.len())
     }
 
-    /// Starts garbage collection if the wait for the initial lists has timed out (S4).
+    /// Starts garbage collection if the wait for the initial lists has timed out (S4), and queues the late dependents
+    /// whose time is over (G7).
     pub(super) fn wake(&mut self, link: &mut Link) -> String {
+        self.state.set_now(link.now);
+        self.state.queue_overdue(&mut self.out.effects);
         self.builder.first_lists_due(link.now, &mut self.out);
         self.carry_out(link)
     }

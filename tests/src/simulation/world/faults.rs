@@ -185,6 +185,7 @@ fn go_away(world: &mut World<'_>, for_so_long: Duration, chance: &mut Random) {
     // drawing another random number would change the runs of existing seeds.
     link.keeps_reads = for_so_long.as_millis().is_multiple_of(3);
     link.late.clear();
+    link.late_records.clear();
     link.late_expiries.clear();
     for replica in &mut link.replicas {
         let starting_until = link.down_until + starts_for(chance);
@@ -194,6 +195,7 @@ fn go_away(world: &mut World<'_>, for_so_long: Duration, chance: &mut Random) {
         for job in collector.workers.iter_mut().filter_map(|worker| worker.job.as_mut()) {
             job.all_traffic().for_each(|traffic| traffic.fail_in_flight(link.keeps_reads));
         }
+        collector.keeper.cut();
         collector.expirer.iter_mut().for_each(TtlController::fail_requests);
     }
 }
@@ -299,13 +301,16 @@ fn restore(world: &mut World<'_>, chance: &mut Random) -> String {
     // collector could trust a response from before the restore, or miss the restore (SAFETY.md, "Known gaps").
     let is_stopped = world.link.now < world.paused_until;
     let is_between = |collector: &Collector| {
-        let asks_nothing = collector.workers.iter().all(|worker| worker.job.is_none());
+        let asks_nothing =
+            collector.workers.iter().all(|worker| worker.job.is_none()) && collector.keeper.is_idle();
         is_stopped && !(asks_nothing && collector.readers.iter().all(Reader::is_watching))
     };
     if !world.collector.as_ref().is_none_or(is_noticed) || world.collector.as_ref().is_some_and(is_between) {
         return "no restore: it would undo what no watch has shown".into();
     }
     let (server, truth) = (server.clone(), truth.clone());
+    // A suspended instance could miss the restore.
+    world.former_leader = None;
     let away = AWAY_MIN + chance.millis(0, 40_000);
     go_away(world, away, chance);
     let link = &mut world.link;

@@ -1,6 +1,7 @@
 //! The simulation's main loop. Each step runs one randomly chosen action from those that are currently possible.
 
 mod faults;
+mod leaders;
 
 use std::time::Duration;
 
@@ -12,9 +13,9 @@ use super::jobs::{self, has_jobs};
 use super::link::{Link, Replica, text};
 use super::malformed::{self, has_malformed};
 use super::traffic::{show_reply, show_request};
-use super::truth::{Cause, Check, Truth, Violation};
+use super::truth::{Check, Truth, Violation};
 use super::ttl::TtlController;
-use super::{Failure, Mistake, Options, Report, Trace, liveness, users};
+use super::{Failure, Mistake, Options, Report, Trace, liveness, record, users};
 use crate::random::Random;
 use crate::sim::{ApiServer, Snapshot};
 
@@ -44,6 +45,10 @@ pub(super) struct World<'t> {
     pub link: Link,
     /// `None` after the collector was killed, until it is restarted.
     pub collector: Option<Collector>,
+    /// A suspended instance, which can lead again.
+    former_leader: Option<Collector>,
+    /// The random generator that decides about changes of the leader. `None` in runs without an orphan record.
+    leaders: Option<Random>,
     pub seed: u64,
     setup: Setup,
     pub(super) chance: Random,
@@ -88,6 +93,10 @@ enum Move {
     Work(usize),
     Late(usize),
     LateExpiry(usize),
+    LateRecord(usize),
+    Record,
+    Sweep,
+    Stop,
     Expire(usize),
     Wake,
     Start,
@@ -104,6 +113,7 @@ impl<'t> World<'t> {
             reflector: reflector_options(&mut chance),
             ignored: liveness::ignored(has_jobs(seed), options.mistake != Some(Mistake::DefinitionsIgnored)),
             has_jobs: has_jobs(seed),
+            record_capacity: record::capacity(seed),
             core: core_options(seed, options.mistake),
         };
         let truth = Truth::new(options.ignored.clone());
@@ -117,6 +127,8 @@ impl<'t> World<'t> {
         let mut world = World {
             link,
             collector: None,
+            former_leader: None,
+            leaders: (0 < setup.record_capacity).then(|| Random::apart(seed, 21)),
             seed,
             setup,
             options: options.clone(),
@@ -212,7 +224,8 @@ impl<'t> World<'t> {
         // Make user actions and faults likely while the collector is paused, so that its state becomes stale.
         let permille = if self.link.now < self.paused_until { 700 } else { self.disturbance_permille };
         let is_of_jobs = self.jobs.as_mut().is_some_and(|jobs| jobs.permille(jobs::STEPS_PERMILLE));
-        if !is_of_jobs && !self.chance.permille(permille) {
+        let is_of_leaders = self.leaders.as_mut().is_some_and(|it| it.permille(leaders::STEPS_PERMILLE));
+        if !is_of_jobs && !is_of_leaders && !self.chance.permille(permille) {
             return self.any_move().map(drop);
         }
         // The collector detects a restore by a decrease in resourceVersion, which new writes could hide. So after a
@@ -228,6 +241,8 @@ impl<'t> World<'t> {
         }
         if is_of_jobs {
             self.disturb(|world, chance| jobs::act(&mut world.link, chance))
+        } else if is_of_leaders {
+            self.disturb(leaders::act)
         } else if is_fault {
             self.disturb(faults::cause_fault)
         } else {
@@ -290,6 +305,7 @@ impl<'t> World<'t> {
         let mut wakes: Vec<Duration> = Vec::new();
         moves.extend((0..self.link.late.len()).map(Move::Late));
         moves.extend((0..self.link.late_expiries.len()).map(Move::LateExpiry));
+        moves.extend((0..self.link.late_records.len()).map(Move::LateRecord));
         let Some(collector) = &mut self.collector else {
             if now < self.start_at {
                 return (moves, Some(self.start_at));
@@ -329,9 +345,12 @@ impl<'t> World<'t> {
         } else {
             wakes.push(collector.next_discovery);
         }
-        match collector.builder.due() {
-            Some(due) if due <= now => moves.push(Move::Wake),
-            due => wakes.extend(due),
+        collector.state.set_now(now);
+        for (timed, due) in timed_moves(collector) {
+            match due {
+                Some(due) if due <= now => moves.push(timed),
+                due => wakes.extend(due),
+            }
         }
         let (to_delete, to_orphan) =
             (collector.to_delete.next_ready(now), collector.to_orphan.next_ready(now));
@@ -374,6 +393,11 @@ impl<'t> World<'t> {
             }
             return Ok(());
         }
+        if let Move::LateRecord(at) = chosen {
+            let is_accepted = link.late_records.swap_remove(at).arrive(link)?;
+            self.trace_step("late", &format!("a write of the record is accepted: {is_accepted}"));
+            return Ok(());
+        }
         let Some(collector) = &mut self.collector else {
             self.start_if_dead();
             return Ok(());
@@ -399,7 +423,18 @@ impl<'t> World<'t> {
                 let Some(expirer) = &mut collector.expirer else { return Ok(()) };
                 (text!(link, "ttl {number}"), expirer.step(number, link)?)
             }
-            Move::Late(_) | Move::LateExpiry(_) | Move::Start => (String::new(), String::new()),
+            Move::Record => {
+                let event = collector.keeper.request_step(&collector.state, link)?;
+                ("record".into(), event.map(|it| collector.apply_record_event(&it, link)).unwrap_or_default())
+            }
+            Move::Sweep => {
+                let event = collector.keeper.sweep_step(&collector.state, link)?;
+                ("sweep".into(), event.map(|it| collector.apply_record_event(&it, link)).unwrap_or_default())
+            }
+            Move::Stop => ("orderly stop".into(), self.kill()),
+            Move::Late(_) | Move::LateRecord(_) | Move::LateExpiry(_) | Move::Start => {
+                (String::new(), String::new())
+            }
         };
         self.trace_step(&who, &text);
         Ok(())
@@ -414,11 +449,7 @@ impl<'t> World<'t> {
         }
         let expiries = collector.expirer.iter().flat_map(TtlController::sent);
         self.link.late_expiries.extend(expiries.map(|(_, request)| request.clone()));
-        for mut job in collector.workers.into_iter().filter_map(|worker| worker.job) {
-            let (since, life) = (job.since, self.link.truth.life);
-            let sent = job.all_traffic().filter_map(|traffic| traffic.sent());
-            self.link.late.extend(sent.map(|request| (request.clone(), Cause::of(request, since, life))));
-        }
+        collector.cut_requests(&mut self.link);
         self.start_at = self.link.now + self.chance.millis(0, 10_000);
         self.paused_until = Duration::ZERO;
         "the collector is killed".into()
@@ -427,8 +458,12 @@ impl<'t> World<'t> {
     pub(super) fn start_if_dead(&mut self) {
         if self.collector.is_none() {
             self.link.truth.begin_life(self.link.now);
-            self.collector = Some(Collector::start(&self.setup, self.link.now));
-            self.trace_step("collector", "starts");
+            let mut setup = self.setup.clone();
+            if self.leaders.as_mut().is_some_and(|it| it.permille(leaders::OLDER_BUILD_PERMILLE)) {
+                setup.record_capacity = 0;
+            }
+            self.collector.insert(Collector::start(&setup, self.link.now)).elect(&mut self.link);
+            self.trace_step("collector", &format!("starts, and may record {} owners", setup.record_capacity));
         }
     }
 
@@ -457,7 +492,14 @@ impl<'t> World<'t> {
             |at| now < at && self.link.has_malformed && malformed::all_orphaning_is_blocked(&self.link.truth);
         let nothing_queued = collector.to_delete.next_ready(now).is_none()
             && collector.to_orphan.next_ready(now).is_none_or(waits_for_repair);
+        let is_swept = collector.state.next_sweep().is_none() || malformed::blocks_record(&self.link.truth);
         nothing_queued
+            && is_swept
+            && collector.state.is_record_settled()
+            && collector.state.next_overdue().is_none()
+            && collector.keeper.is_idle()
+            && !collector.is_closing
+            && self.link.late_records.is_empty()
             && self.link.late.is_empty()
             && self.link.late_expiries.is_empty()
             && collector.expirer.as_ref().is_none_or(TtlController::is_settled)
@@ -535,6 +577,19 @@ impl<'t> World<'t> {
             trace(&format!("{:>5} {:>9} ms  {who}: {text}", self.link.truth.step, self.link.now.as_millis()));
         }
     }
+}
+
+/// The moves of the event loop and of the orphan record, and when each is possible.
+fn timed_moves(collector: &Collector) -> [(Move, Option<Duration>); 5] {
+    let Collector { state, builder, keeper, .. } = collector;
+    let may_stop = collector.is_closing && keeper.is_idle() && state.is_record_settled();
+    [
+        (Move::Wake, builder.due()),
+        (Move::Wake, state.next_overdue()),
+        (Move::Record, keeper.next_request(state)),
+        (Move::Sweep, keeper.next_sweep(state, builder.is_collecting())),
+        (Move::Stop, may_stop.then_some(Duration::ZERO)),
+    ]
 }
 
 /// Picks the reflector options of a run. One run in four has short watch timeouts, so that watches often time out.

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use gc_client::Propagation;
+use gc_client::{Error, Propagation};
 use serde_json::{Value, json};
 
 use crate::assumptions::ask::{self, Reply, delete, get, version_of};
@@ -67,6 +67,7 @@ pub fn restored_etcd(rig: &mut Rig, api: &Api) -> Result<String> {
         let list = get(api, &collection).expect("a list after the restore")?;
         let is_old = shows(&list, "after", "before") && version_of(&list) >= version_before;
         ensure(is_old, || format!("the list shows the restored state: version {}", version_of(&list)))?;
+        exact_list_reaches_etcd(api)?;
         "the server started again"
     };
 
@@ -79,7 +80,7 @@ pub fn restored_etcd(rig: &mut Rig, api: &Api) -> Result<String> {
     Ok(format!("version {version_before} until {until}, then {version}"))
 }
 
-/// Shows the wrong deletion that a collector without a Lease would make: a read denies the restored owner `before`, and
+/// Shows the wrong deletion that a collector would make if it trusted a GET: a read denies the restored owner `before`, and
 /// the preconditions of its dependent, for which `unchanged` stands, still hold.
 fn stale_reads_allow_a_deletion(api: &Api, unchanged: &Value) -> Result<()> {
     let resource = kinds::config_map();
@@ -89,6 +90,20 @@ fn stale_reads_allow_a_deletion(api: &Api, unchanged: &Value) -> Result<()> {
     let preconditions =
         json!({ "uid": unchanged.meta("uid"), "resourceVersion": unchanged.meta("resourceVersion") });
     delete(api, &path, Propagation::Background, &preconditions).expect(&path).map(drop)
+}
+
+/// Checks that a list of one name at an exact version never comes from the old cache, and that gc-daemon's client
+/// therefore does not take the restored object `before` for absent.
+fn exact_list_reaches_etcd(api: &Api) -> Result<()> {
+    let resource = kinds::config_map();
+    let by_name = resource.path(NAMESPACE, "") + "?fieldSelector=metadata.name%3Dbefore";
+    let version = version_of(&get(api, &by_name).expect(&by_name)?);
+    let exact = format!("{by_name}&resourceVersion={version}&resourceVersionMatch=Exact");
+    // Older servers pass etcd's error on as 500.
+    ensure_refused(&get(api, &exact), &[500, 504], "a list at a version that the restore has undone")?;
+    let read = api.client().checking_cached_reads().read(&resource, NAMESPACE, "before");
+    let is_denied = matches!(&read, Err(Error::Status(status)) if status.code == 404);
+    ensure(!is_denied, || format!("a checked read of a restored object: {read:?}"))
 }
 
 /// Checks that the leader cannot renew the Lease that it has written after the snapshot. If reads come from the old

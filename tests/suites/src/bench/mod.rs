@@ -13,6 +13,7 @@
 mod cascade;
 pub mod delete;
 mod instances;
+mod job_stream;
 mod load;
 mod namespace;
 mod preview;

@@ -222,7 +222,7 @@ pub const ROWS: &[Row] = &[
         Unit::Seconds,
         Goal::AtMost(0.15),
         "Time until a Job with one Pod is gone, which is deleted with the policy Orphan. The cluster has 300 custom \
-         resources, and a third of them have five objects.",
+         resources, and a third of them have five objects. Both programs have leader election.",
     ),
     less("search-many", Unit::Seconds, Goal::None, "The same for 100 Jobs in 20 namespaces that are deleted at once."),
     less("search-lists", Unit::Count, Goal::None, "The lists that the API server serves during search-many."),
@@ -232,6 +232,18 @@ pub const ROWS: &[Row] = &[
         Unit::Seconds,
         Goal::Times(0.334),
         "CPU time of the API server if these Jobs are deleted one by one, five each second.",
+    ),
+    less(
+        "search-stream",
+        Unit::Milliseconds,
+        Goal::Times(0.5),
+        "Median time until a Job is gone, if one is deleted each second without a policy, for a minute.",
+    ),
+    less(
+        "search-stream-requests",
+        Unit::RequestsEach,
+        Goal::AtMost(12.0),
+        "All requests of the collector during search-stream, for each Job. They include one sweep.",
     ),
     less(
         "definition",

@@ -1,5 +1,5 @@
-//! Measures ordinary Orphan deletions in a cluster with many kinds. Before an owner goes, gc-daemon searches all kinds
-//! for its dependents, which costs the API server lists.
+//! Measures ordinary Orphan deletions in a cluster with many kinds. gc-daemon searches all kinds for missed dependents,
+//! which costs the API server lists.
 
 use std::time::{Duration, Instant};
 
@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::bench::load;
 use crate::bench::request_counts::RequestCounts;
 use crate::bench::testbed::{Contender, Running, Testbed};
-use crate::bench::{Plan, Results, median, scale};
+use crate::bench::{Plan, Results, job_stream, median, scale};
 use crate::support::failure::{Result, ensure};
 use crate::support::json::ValueExt;
 use crate::support::kinds;
@@ -56,7 +56,17 @@ pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) ->
     }
     for (round, who) in plan.turns() {
         plan.print_progress(&format!("{who}: Orphan deletions, round {round}"));
-        let mut running = testbed.start_quiet(who)?;
+        // A new Lease for each process, which would otherwise wait until the last one's has expired.
+        let lease = format!("--leader-elect-resource-name={}", testbed.fresh_name());
+        let mut running = testbed.start_with(who, &["--leader-elect", &lease])?;
+        running.wait_until_quiet()?;
+        if plan.selects(&["search-stream", "search-stream-requests"]) {
+            let jobs = create_jobs(testbed, job_stream::JOBS)?;
+            let cost = job_stream::delete(testbed.api(), &mut running, &jobs)?;
+            remove_orphans(testbed, jobs.len())?;
+            results.add("search-stream", who, cost.median_seconds);
+            results.add("search-stream-requests", who, cost.requests_each);
+        }
         if plan.selects(&["search-one"]) {
             let one = |_| Ok(orphan(testbed, &mut running, 1, Duration::ZERO)?.seconds);
             let times = (0..SINGLE_JOBS).map(one).collect::<Result<Vec<f64>>>()?;
@@ -88,14 +98,12 @@ fn orphan(
     count: usize,
     interval: Duration,
 ) -> Result<Cost> {
-    let prefix = testbed.fresh_name();
-    let name = |n: usize| format!("{prefix}-{n}");
-    (0..count).try_for_each(|n| create_job(testbed, &namespace(n), &name(n)))?;
+    let jobs = create_jobs(testbed, count)?;
     let requests = RequestCounts::now(testbed.api())?;
     running.rest(PAUSE)?;
 
     let (api, server) = (testbed.api(), &testbed.rig.apiserver);
-    let job = |n: usize| kinds::job().path(&namespace(n), &name(n));
+    let job = |n: usize| jobs[n].clone();
     let (cpu, began) = (server.cpu()?, Instant::now());
     if interval.is_zero() {
         testbed.loader.delete_at(count, Propagation::Orphan, job)?;
@@ -114,16 +122,33 @@ fn orphan(
     }
     let (took, cpu) = (began.elapsed(), server.cpu()?.saturating_sub(cpu));
     let lists = RequestCounts::now(api)?.since(&requests).lists();
+    remove_orphans(testbed, count)?;
+    Ok(Cost { seconds: took.as_secs_f64(), lists, server_cpu_seconds: cpu.as_secs_f64() })
+}
 
+/// Checks that `count` Pods have lost their owner, and deletes them.
+fn remove_orphans(testbed: &Testbed<'_>, count: usize) -> Result<()> {
     let mut orphans = Vec::new();
-    load::for_each_object(api, &kinds::pod(), "", |pod| {
+    load::for_each_object(testbed.api(), &kinds::pod(), "", |pod| {
         if pod["metadata"]["ownerReferences"].is_null() {
             orphans.push(kinds::pod().path(pod.meta("namespace"), pod.meta("name")));
         }
     })?;
     ensure(orphans.len() == count, || format!("{} of {count} Pods were orphaned", orphans.len()))?;
     testbed.loader.delete_at(count, Propagation::Background, |n| orphans[n].clone())?;
-    Ok(Cost { seconds: took.as_secs_f64(), lists, server_cpu_seconds: cpu.as_secs_f64() })
+    Ok(())
+}
+
+/// Returns the paths of the Jobs.
+fn create_jobs(testbed: &mut Testbed<'_>, count: usize) -> Result<Vec<String>> {
+    let prefix = testbed.fresh_name();
+    let mut paths = Vec::new();
+    for n in 0..count {
+        let name = format!("{prefix}-{n}");
+        create_job(testbed, &namespace(n), &name)?;
+        paths.push(kinds::job().path(&namespace(n), &name));
+    }
+    Ok(paths)
 }
 
 fn create_job(testbed: &Testbed<'_>, namespace: &str, name: &str) -> Result<()> {

@@ -84,6 +84,8 @@ impl Side {
         kubeconfig::redirect(&self.rig.daemon_kubeconfig(), &kubeconfig, proxy.address)?;
         self.supervisor.kill();
         self.supervisor.launcher.kubeconfig = kubeconfig;
+        // As in an installation. Deletions with Orphan then use the orphan record.
+        self.supervisor.launcher.settings.add_flags(&["--leader-elect"]);
         self.supervisor.start()?;
         Ok(proxy)
     }

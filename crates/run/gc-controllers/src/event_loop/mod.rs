@@ -26,7 +26,7 @@ use crossbeam_channel::{Receiver, Sender, bounded, never, select, tick};
 use gc_client::Discovery;
 use gc_core::watches::{GraphBuilder, Input, MonitorId, Output};
 use gc_core::{Finding, State};
-use gc_telemetry::health::Health;
+use gc_telemetry::health::{Failure, Health};
 use gc_threads::ThreadError;
 use log::{debug, info, warn};
 
@@ -35,6 +35,7 @@ use crate::controllers::Controllers;
 use crate::discovery::{self, Question};
 use crate::error::Error;
 use crate::leader_election::{Election, Requests};
+use crate::orphan_record::RecordKeeper;
 use crate::settings::Reloadable;
 use crate::state::ControllerState;
 use crate::workers::{Shared, Workers, drop_stale_items};
@@ -54,6 +55,8 @@ const QUESTIONS_MAX: usize = 16;
 const FINDINGS_MAX: usize = 1_024;
 /// The interval of the heartbeat and of periodic checks.
 const TICK: Duration = Duration::from_secs(1);
+/// How often an orderly stop checks whether the last sweep of the orphan record has ended.
+const CLOSING_TICK: Duration = Duration::from_millis(10);
 
 /// Everything that can wake the event loop.
 #[derive(Debug)]
@@ -100,6 +103,7 @@ pub fn run_event_loop(
     let discovery =
         gc_threads::spawn("discovery", move || discovery::run(&context, &received_questions, &answers_in))?;
     let (context, health) = (&*shared.context, &*shared.health);
+    let record_lease = election.filter(|_| context.settings.collects_garbage).map(|election| &election.lease);
     let mut daemon = Loop {
         shared,
         context,
@@ -115,6 +119,7 @@ pub fn run_event_loop(
         unserved_owners: UnservedOwners::default(),
         controllers,
         election,
+        orphan_record: record_lease.map(|lease| RecordKeeper::start(shared, lease)).transpose()?,
         lease_monitor: None,
         is_leader: election.is_none(),
         output: Output::default(),
@@ -124,10 +129,13 @@ pub fn run_event_loop(
     daemon.continue_recording();
     daemon.report_role();
     let ticks = tick(TICK);
+    let mut stop = stop.clone();
+    let mut closing_ticks = never();
     let outcome = loop {
         let ended = |thread: &str| Event::ThreadEnded(thread.to_owned());
         let event = select! {
             recv(stop) -> _ => Event::Stop,
+            recv(closing_ticks) -> _ => Event::Stop,
             recv(ticks) -> _ => daemon.ended_thread().map_or(Event::Tick, Event::ThreadEnded),
             recv(leadership_changes) -> change => change.map_or_else(|_| ended("election"), |()| Event::LeadershipChanged),
             recv(reloads) -> settings => settings.map_or_else(|_| ended("config"), Event::Reloaded),
@@ -144,7 +152,11 @@ pub fn run_event_loop(
             Event::Reloaded(settings) => daemon.reload(*settings),
             Event::Tick => daemon.tick(),
             Event::ThreadEnded(thread) => break Err(ThreadError::ended(&thread).into()),
-            Event::Stop => break Ok(()),
+            Event::Stop if daemon.close_record() => break Ok(()),
+            Event::Stop => {
+                stop = never();
+                closing_ticks = tick(CLOSING_TICK);
+            }
         }
     };
     // Dropping the receivers unblocks the threads that are sending to the loop.
@@ -167,6 +179,8 @@ struct Loop<'a> {
     unserved_owners: UnservedOwners,
     controllers: Controllers,
     election: Option<&'a Election>,
+    /// `None` without leader election.
+    orphan_record: Option<RecordKeeper>,
     /// The watch on Leases. Through this watch, a standby notices at once that the leader has released the Lease.
     lease_monitor: Option<MonitorId>,
     /// Only the leader adds effects to the queues. A standby discards them.
@@ -241,7 +255,11 @@ impl Loop<'_> {
 
     fn report_leader(&self) {
         let Some(election) = self.election else { return };
-        self.health.state().leader = self.context.leadership.describe();
+        let record = self.orphan_record.as_ref().filter(|_| self.is_leader);
+        self.health.state().leader = match record.and_then(RecordKeeper::read_failure) {
+            Some(failure) => Some(Err(Failure(failure))),
+            None => self.context.leadership.describe(),
+        };
         self.context.metrics.set_leader(&election.lease.name, self.is_leader);
     }
 
@@ -262,7 +280,19 @@ impl Loop<'_> {
 
     /// The name of a required thread that has ended, if any.
     fn ended_thread(&self) -> Option<String> {
-        gc_threads::first_ended(&self.workers.threads).or_else(|| self.controllers.ended_thread())
+        gc_threads::first_ended(&self.workers.threads)
+            .or_else(|| self.controllers.ended_thread())
+            .or_else(|| self.orphan_record.as_ref()?.ended_thread())
+    }
+
+    /// The orphan record, if this instance may sweep it now.
+    fn active_record(&mut self) -> Option<&mut RecordKeeper> {
+        self.orphan_record.as_mut().filter(|_| self.is_leader && self.builder.is_collecting())
+    }
+
+    /// Returns whether the program may stop. Until then it goes on collecting, while the orphan record is swept.
+    fn close_record(&mut self) -> bool {
+        self.active_record().is_none_or(RecordKeeper::close)
     }
 
     /// Applies the settings of a changed configuration file (R1b).
@@ -300,7 +330,11 @@ impl Loop<'_> {
         if self.builder.due().is_some_and(|due| due <= self.shared.now()) {
             self.change(&mut self.shared.state(), Input::FirstListsDue);
         }
+        self.shared.state().queue_overdue(&mut self.output.effects);
         self.apply_output();
+        if let Some(record) = self.active_record() {
+            record.tick();
+        }
         self.continue_recording();
         self.watch_report.shortage(self.builder.monitors(), &self.readers);
         self.watch_report.unwatched_kinds(self.builder.monitors());
@@ -335,6 +369,7 @@ impl Loop<'_> {
         let workers = self.workers.threads.into_iter().chain(other_workers).collect();
         drop(self.questions);
         others.push(discovery);
+        others.extend(self.orphan_record.map(RecordKeeper::stop).unwrap_or_default());
         others.extend(self.readers.stop());
         self.context.end_stop(workers, others);
         let leadership = &self.context.leadership;

@@ -31,6 +31,11 @@ impl Loop<'_> {
             if Some(monitor) == self.lease_monitor && !self.is_leader {
                 self.election.iter().for_each(|election| election.handle_event(&event));
             }
+            if Some(monitor) == self.lease_monitor
+                && let Some(record) = &self.orphan_record
+            {
+                record.handle_event(&event);
+            }
             // Keep the events of a stopped watch out of the journal: another resource may have reused its source ID.
             if self.builder.monitors().get(monitor).is_some() {
                 self.context.metrics.observed.observe(&self.context.journal, &state, monitor.source, &event);

@@ -16,7 +16,7 @@ use log::debug;
 use crate::context::Context;
 
 /// The number of kinds that a round or a search lists in parallel. Each list needs a thread and a connection.
-pub(super) const LISTS_IN_PARALLEL: usize = 4;
+pub(crate) const LISTS_IN_PARALLEL: usize = 4;
 /// The maximum number of objects in a shared list. A larger kind is cheaper to list in each owner's namespace.
 pub(super) const SHARED_OBJECTS_MAX: usize = 500;
 /// The response timeout of a list in a round. It is short, because the owners of all namespaces wait for the round (F2).

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use gc_client::RateToken;
 use gc_core::recording::{AttemptId, AttemptStep};
-use gc_core::{DeleteAttempt, Outcome, Reply, Request, State, Step};
+use gc_core::{DeleteAttempt, Outcome, Reply, Request, Step};
 use gc_fair::Class;
 use gc_graph::{Node, Uid};
 use gc_telemetry::failures::FAILURES_MIN;
+use log::warn;
 
 use super::advice;
 use super::owner_reads::{Next, OwnerReads};
@@ -27,13 +28,18 @@ pub(super) fn attempt_to_delete(shared: &Shared, uid: &Uid, polls_owner: &mut bo
     if !shared.context.leadership.inherited_cascades().is_empty() {
         return Some(Outcome::RetryAfter(INHERIT_DELAY, "the held cascades are not known yet".into()));
     }
+    shared.wait_for_record();
     let mut turn = None;
     // With a rate limit, the first request can wait for many seconds. A trial step shows whether there is a request.
     // The real attempt begins after the wait, so that its decision is fresh (S7).
     if shared.context.settings.is_rate_limited {
-        let trial = |state: &mut State, now, reply| DeleteAttempt::new(uid.clone()).step(state, now, reply);
-        match shared.step(AttemptStep::first(AttemptId::Delete(uid.clone())), None, trial) {
-            Step::Done(outcome) => return Some(outcome),
+        let mut trial = DeleteAttempt::new(uid.clone());
+        let recorded = AttemptStep::first(AttemptId::Delete(uid.clone()));
+        match shared.step(recorded, None, |state, now, reply| trial.step(state, now, reply)) {
+            Step::Done(outcome) => {
+                report_back_off(shared, &trial);
+                return Some(outcome);
+            }
             Step::Call(request) if !shared.context.reaches_server(&request) => {}
             Step::Call(_) => turn = Some(shared.context.client.wait_for_turn().ok()?),
         }
@@ -61,7 +67,10 @@ fn run_delete(
             Step::Done(Outcome::Retry(reason)) => {
                 return Some(Outcome::Retry(report_conflicts(shared, &rejected_deletes).unwrap_or(reason)));
             }
-            Step::Done(outcome) => return Some(outcome),
+            Step::Done(outcome) => {
+                report_back_off(shared, &attempt);
+                return Some(outcome);
+            }
             Step::Call(_) if shared.context.is_stopping() => return None,
             Step::Call(request) => request,
         };
@@ -108,6 +117,16 @@ fn report_conflicts(shared: &Shared, rejected_deletes: &[Request]) -> Option<Str
         shared.context.recorder.delete_conflicts(object, &message);
     }
     Some(format!("{target} not deleted: {message}"))
+}
+
+/// Says once that garbage keeps coming back (D19).
+fn report_back_off(shared: &Shared, attempt: &DeleteAttempt) {
+    if !attempt.begins_back_off() {
+        return;
+    }
+    let Some(object) = shared.state().graph().get(attempt.uid()).map(Node::coordinate) else { return };
+    warn!("{object}: {}", advice::KEEPS_COMING_BACK);
+    shared.context.recorder.garbage_returns(object, advice::KEEPS_COMING_BACK);
 }
 
 /// Posts an event if a DELETE is refused in a retry. Retries are rate-limited, and so are these events.

@@ -11,6 +11,7 @@ mod orphan;
 mod owner_reads;
 mod pool;
 mod queues;
+mod record_signals;
 mod release;
 mod shared;
 mod shared_reads;

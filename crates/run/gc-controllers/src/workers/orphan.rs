@@ -29,6 +29,10 @@ const SEARCH_TIME_MAX: Duration = Duration::from_secs(60);
 /// Runs or resumes one attempt. Returns `None` if the program stops first.
 pub(super) fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
     let outcome = run_orphan(shared, uid)?;
+    if let Outcome::RetryAfter(..) = outcome {
+        // The owner may wait until it is in the orphan record.
+        shared.record_signals.wake();
+    }
     // Retries are rate-limited, and so are these events.
     if let Outcome::Retry(reason) = &outcome
         && FAILURES_MIN <= shared.to_orphan.num_requeues(uid) + 1

@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 use std::hash::{BuildHasher, RandomState};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
@@ -9,7 +10,9 @@ use crossbeam_channel::Sender;
 use gc_client::Writer;
 use gc_client::wire::Parts;
 use gc_core::journal::Reason;
+use gc_core::orphan_record::RecordEvent;
 use gc_core::recording::{AttemptStep, Entry};
+use gc_core::watches::Input;
 use gc_core::{Finding, HUGE_OBJECT_THRESHOLD, Reply, Request, State, Target};
 use gc_fair::Class;
 use gc_graph::Uid;
@@ -20,6 +23,7 @@ use gc_telemetry::sources::GraphChanges;
 use gc_threads::lock;
 use hashbrown::HashMap;
 
+use super::record_signals::RecordSignals;
 use super::shared_reads::Reads;
 use crate::context::Context;
 use crate::not_sent::NotSent;
@@ -34,6 +38,10 @@ use crate::state::{ControllerState, Reports};
 /// delete attempts, and to orphan attempts that must yield their worker. The first retry is cheap, because it uses the
 /// cached proofs of absence.
 pub(super) const LONG_CONFLICTS_MAX: usize = 1;
+/// The maximum number of owners in the orphan record. They take 40 to 140 KB, and an object's annotations may have 256.
+const RECORDED_OWNERS_MAX: usize = 1_000;
+/// How long a worker waits for the orphan record before it begins an attempt that may have to be repeated.
+const RECORD_WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// What the event loop and the workers share.
 #[derive(Debug)]
@@ -53,6 +61,9 @@ pub(crate) struct Shared {
     pub context: Arc<Context>,
     pub searches: Searches,
     pub pause: Pause,
+    pub record_signals: RecordSignals,
+    /// The last term of this instance as the leader that the state knows of.
+    term: AtomicU64,
     /// Sends findings to the event loop, which applies them to the graph.
     pub(super) findings: Sender<Finding>,
     pub(super) owner_reads: Reads,
@@ -87,6 +98,8 @@ impl Shared {
             scheduling,
             context,
             pause: Pause::default(),
+            record_signals: RecordSignals::new(),
+            term: AtomicU64::new(0),
             findings,
             owner_reads: Reads::default(),
             polls: Mutex::default(),
@@ -103,7 +116,28 @@ impl Shared {
     pub(crate) fn state(&self) -> MutexGuard<'_, State> {
         let mut state = lock(&self.state);
         state.set_now(self.now());
+        // A worker can notice an election before the event loop does, and must not decide with the old orphan record.
+        let term = self.context.leadership.term();
+        if self.term.swap(term, Ordering::SeqCst) != term {
+            let event = RecordEvent::Elected { capacity: RECORDED_OWNERS_MAX };
+            state.apply_record_event(&event, &mut Vec::new());
+            self.record(&state, || Input::OrphanRecord(event).into());
+            self.record_signals.wake();
+        }
         state
+    }
+
+    /// Blocks for a moment if the orphan record has to be read. This only saves requests: attempts check it too.
+    pub(super) fn wait_for_record(&self) {
+        let state = self.state();
+        if state.is_record_unread() {
+            self.record_signals.wake();
+            drop(
+                self.record_signals
+                    .changed
+                    .wait_timeout_while(state, RECORD_WAIT_MAX, |it| it.is_record_unread()),
+            );
+        }
     }
 
     /// Adds a state change to the recording, if `--record` is set. The caller must still hold the state lock.

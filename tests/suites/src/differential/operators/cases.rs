@@ -26,7 +26,7 @@ pub struct Case {
     /// How a user deletes `owner`, if at all.
     pub policy: Option<Propagation>,
     pub habits: &'static [Habit],
-    /// The objects that must be left at the end. Only after a deletion with Orphan may others be left too.
+    /// The objects that must be left at the end. See also [`Case::late_survivors_max`].
     pub remaining: &'static [&'static str],
 }
 
@@ -38,10 +38,21 @@ impl Case {
     /// Whether gc-daemon may leave the objects with these names.
     pub fn accepts(&self, left: &BTreeSet<String>) -> bool {
         let has_expected = self.remaining.iter().all(|name| left.contains(*name));
-        match self.policy {
-            Some(Orphan) => has_expected && !left.contains("owner"),
-            _ => has_expected && left.len() == self.remaining.len(),
-        }
+        has_expected
+            && !(self.is_orphaning() && left.contains("owner"))
+            && left.len() <= self.remaining.len() + self.late_survivors_max()
+    }
+
+    /// How many objects may survive that the operator has created during a deletion with Orphan. The reference deletes
+    /// them when the owner is gone.
+    fn late_survivors_max(&self) -> usize {
+        let survivors = self.habits.iter().map(|habit| match habit {
+            RunsCleanupJob { .. } => 1,
+            // One replaces `child`, and one the object that the sweep has released.
+            Replaces => 2,
+            _ => 0,
+        });
+        if self.is_orphaning() { survivors.sum() } else { 0 }
     }
 }
 

@@ -36,6 +36,10 @@ impl Runs {
         self.0.iter().map(|it| it.writes).sum()
     }
 
+    fn most_left(&self) -> usize {
+        self.0.iter().map(|it| it.left.len()).max().unwrap_or_default()
+    }
+
     fn mean_time(&self) -> Duration {
         let total: Duration = self.0.iter().map(|it| it.busy).sum();
         total / u32::try_from(self.0.len()).unwrap_or(1).max(1)
@@ -62,14 +66,16 @@ pub fn run(pair: &mut Pair, tally: &mut Tally) -> Result<()> {
             let problem = problem(case, reference, ours);
             tally.add(problem.is_none());
             println!(
-                "{} {} at {} ms: {} writes in {:.1} s, with the reference {} in {:.1} s{}",
+                "{} {} at {} ms: {} writes in {:.1} s and {} left, with the reference {} in {:.1} s and {}{}",
                 if problem.is_some() { "FAILED" } else { "ok" },
                 case.name,
                 latency.as_millis(),
                 ours.writes(),
                 ours.mean_time().as_secs_f64(),
+                ours.most_left(),
                 reference.writes(),
                 reference.mean_time().as_secs_f64(),
+                reference.most_left(),
                 problem.map(|it| format!(": {it}")).unwrap_or_default()
             );
         }
@@ -84,7 +90,6 @@ fn problem(case: &Case, reference: &Runs, ours: &Runs) -> Option<String> {
     if WRITES_RATIO_MAX * reference.writes() < ours.writes() {
         return Some("too many writes".into());
     }
-    // gc-daemon lists all kinds before an orphaning owner goes (O3), which takes longer on purpose.
-    let is_slow = !case.is_orphaning() && reference.mean_time() + DELAY_MAX < ours.mean_time();
+    let is_slow = reference.mean_time() + DELAY_MAX < ours.mean_time();
     is_slow.then(|| "too slow".into())
 }

@@ -46,11 +46,12 @@ impl Default for Release {
 impl FromStr for Release {
     type Err = String;
 
-    /// Accepts a full version such as `1.36.1`, or a minor version such as `1.36`. For a minor version, looks up the
-    /// patch release in [`RELEASES`].
+    /// Accepts a full version such as `1.36.1` or `1.38.0-rc.0`, or a minor version such as `1.36`. For a minor
+    /// version, looks up the patch release in [`RELEASES`].
     fn from_str(text: &str) -> Result<Release, String> {
         let version = format!("v{}", text.trim_start_matches('v'));
-        let numbers: Vec<&str> = version[1..].split('.').collect();
+        let without_suffix = version[1..].split('-').next().unwrap_or_default();
+        let numbers: Vec<&str> = without_suffix.split('.').collect();
         let is_version = numbers.iter().all(|number| number.parse::<u32>().is_ok());
         let listed = RELEASES.iter().find(|release| release.rsplit_once('.').is_some_and(|r| r.0 == version));
         match (listed, numbers.as_slice()) {

@@ -1,0 +1,163 @@
+//! Runs the requests and the sweeps that [`gc_core::orphan_record`] asks for (O4).
+
+mod lease;
+mod store;
+
+use std::ops::ControlFlow;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
+
+use crossbeam_channel::{Sender, bounded};
+use gc_client::{MetaRef, WatchEvent};
+use gc_core::api::MetaBatch;
+use gc_core::orphan_record::{RecordEvent, Sweep};
+use gc_core::watches::Input;
+use gc_graph::Coordinate;
+use gc_threads::{ThreadError, in_parallel, lock};
+use log::{debug, info, warn};
+
+use crate::searches::LISTS_IN_PARALLEL;
+use crate::workers::{Shared, apply_effects};
+use lease::RecordLease;
+use store::{News, Store};
+
+/// How long an orderly stop waits for the last sweep. A pod has 30 s by default.
+const CLOSES_WITHIN: Duration = Duration::from_secs(10);
+/// The response timeout of a list. The owners stay recorded if it fails, so it can be short.
+const LIST_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// The threads of the orphan record.
+pub(crate) struct RecordKeeper {
+    shared: Arc<Shared>,
+    namespace: String,
+    name: String,
+    news: Arc<News>,
+    /// Dropping this sender ends `store`.
+    stop: Sender<()>,
+    store: JoinHandle<()>,
+    sweep: Option<JoinHandle<()>>,
+    closes_by: Option<Instant>,
+}
+
+impl RecordKeeper {
+    pub(crate) fn start(shared: &Arc<Shared>, election: &Coordinate) -> Result<RecordKeeper, ThreadError> {
+        let news = Arc::default();
+        let lease = RecordLease::new(&shared.context, election);
+        let store = Store::new(Arc::clone(shared), lease, Arc::clone(&news));
+        let (stop, stopped) = bounded(0);
+        Ok(RecordKeeper {
+            shared: Arc::clone(shared),
+            namespace: election.namespace.clone(),
+            name: lease::name_beside(election),
+            news,
+            stop,
+            store: gc_threads::spawn("orphan-record", move || store.run(&stopped))?,
+            sweep: None,
+            closes_by: None,
+        })
+    }
+
+    /// Notices from a watch event of Leases that somebody else has changed or deleted the record.
+    pub(crate) fn handle_event(&self, event: &WatchEvent<MetaBatch>) {
+        let (WatchEvent::Applied(leases) | WatchEvent::Deleted(leases)) = event else { return };
+        leases.for_each(|lease| {
+            if lease.name == self.name && lease.namespace == self.namespace {
+                self.news
+                    .watched_version
+                    .store(lease.resource_version.parse().unwrap_or(0), Ordering::SeqCst);
+                self.shared.record_signals.wake();
+            }
+        });
+    }
+
+    /// Starts what is due. Call this at least once a second, while this instance leads and collects.
+    pub(crate) fn tick(&mut self) {
+        if self.shared.state().record_request().is_some() {
+            self.shared.record_signals.wake();
+        }
+        if self.is_sweeping() {
+            return;
+        }
+        let Some(sweep) = self.shared.state().due_sweep() else { return };
+        let shared = Arc::clone(&self.shared);
+        let spawned = gc_threads::spawn("sweep", move || run_sweep(&shared, sweep));
+        self.sweep = spawned.inspect_err(|reason| warn!("{reason}")).ok();
+    }
+
+    /// Why deletions wait for the record, if its last read has failed.
+    pub(crate) fn read_failure(&self) -> Option<String> {
+        lock(&self.news.read_failure).clone()
+    }
+
+    fn is_sweeping(&self) -> bool {
+        self.sweep.as_ref().is_some_and(|thread| !thread.is_finished())
+    }
+
+    /// Begins or continues an orderly stop. Returns true when the last sweep has ended, or its time is over.
+    pub(crate) fn close(&mut self) -> bool {
+        if self.closes_by.is_none() {
+            apply(&self.shared, RecordEvent::Closing);
+            if self.shared.state().next_sweep().is_some() {
+                info!("searching for missed dependents of orphaned owners before the stop");
+            }
+        }
+        let deadline = *self.closes_by.get_or_insert_with(|| Instant::now() + CLOSES_WITHIN);
+        self.tick();
+        let state = self.shared.state();
+        let has_nothing = state.recorded_len() == 0 && state.is_record_unread();
+        has_nothing || !self.is_sweeping() && state.is_record_settled() || deadline <= Instant::now()
+    }
+
+    pub(crate) fn ended_thread(&self) -> Option<String> {
+        gc_threads::first_ended(std::slice::from_ref(&self.store))
+    }
+
+    /// Tells the threads to end, and returns them.
+    pub(crate) fn stop(self) -> Vec<JoinHandle<()>> {
+        let owners = self.shared.state().recorded_len();
+        if 0 < owners && self.shared.context.leadership.is_leader() {
+            warn!(
+                "the Lease {}/{} still has orphaned owners ({owners}), because they are terminating or a search was not \
+                 completed; only a gc-daemon that reads this Lease keeps their remaining dependents",
+                self.namespace, self.name
+            );
+        }
+        drop(self.stop);
+        self.sweep.into_iter().chain([self.store]).collect()
+    }
+}
+
+fn run_sweep(shared: &Shared, sweep: Sweep) {
+    let context = &shared.context;
+    let lists = sweep.unfinished().to_vec();
+    let sweep = Mutex::new(sweep);
+    in_parallel(&lists, LISTS_IN_PARALLEL, "sweep", |list| {
+        let mut add = |object: MetaRef<'_>| {
+            lock(&sweep).add(list, &object);
+            ControlFlow::Continue(())
+        };
+        let send =
+            || context.client.list_within(&list.resource, &list.namespace, None, LIST_TIMEOUT, &mut add);
+        match context.metrics.measure("LIST", send) {
+            Ok(()) => lock(&sweep).finish(list),
+            Err(error) => {
+                debug!("orphaned owners stay recorded, because {} was not listed: {error}", list.resource)
+            }
+        }
+    });
+    let sweep = sweep.into_inner().unwrap_or_else(PoisonError::into_inner);
+    apply(shared, RecordEvent::Swept(Box::new(sweep)));
+    shared.record_signals.wake();
+}
+
+fn apply(shared: &Shared, event: RecordEvent) {
+    let mut effects = Vec::new();
+    let mut state = shared.state();
+    state.apply_record_event(&event, &mut effects);
+    shared.record(&state, || Input::OrphanRecord(event).into());
+    drop(state);
+    shared.record_signals.changed.notify_all();
+    apply_effects(shared, &mut effects);
+}

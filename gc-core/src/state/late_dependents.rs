@@ -1,0 +1,160 @@
+//! *Late* dependents: those that a watch shows while their owner is already being deleted (G7, O1).
+//!
+//! Most come from an operator that still works on the owner, and that would replace each one that is deleted or
+//! released. So they are left alone for some time.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use gc_graph::{Effect, Node, Observation, Uid};
+use hashbrown::HashSet;
+use serde::{Deserialize, Serialize};
+
+use super::State;
+use super::lookup::is_orphaning_in;
+
+/// How long a late dependent of an owner in foreground deletion stays at most. It may be what the other dependents wait
+/// for, like a pod that uses a terminating claim.
+const FOREGROUND_GRACE: Duration = Duration::from_secs(60);
+
+/// The late dependents by their owner. The size is bounded by that of the graph.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct LateDependents {
+    of_waiting: BTreeMap<Uid, WaitingOwner>,
+    /// Has each orphaning owner whose releases have begun.
+    of_orphaning: BTreeMap<Uid, BTreeMap<Uid, Arrival>>,
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+struct WaitingOwner {
+    deadlines: BTreeMap<Uid, Duration>,
+    /// How often deadlines have passed. Each time doubles the grace, so that a long cleanup Job finishes in the end.
+    expiries: u32,
+    /// Dependents whose deadline is not later than this had the same grace as one that has expired.
+    counted_until: Duration,
+}
+
+/// How a dependent has got its reference to an owner that is deleted with Orphan.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+enum Arrival {
+    Created,
+    /// The object has existed without the reference.
+    PutBack,
+    /// Its watch was behind, so the reference may be older than the deletion.
+    Unknown,
+}
+
+impl LateDependents {
+    /// From now on, new dependents of this orphaning owner are late.
+    pub(crate) fn begin_releases(&mut self, owner: &Uid) {
+        self.of_orphaning.entry(owner.clone()).or_default();
+    }
+
+    pub(crate) fn is_late(&self, owner: &Uid, dependent: Node<'_>) -> bool {
+        self.of_orphaning.get(owner).is_some_and(|late| late.contains_key(&dependent.uid()))
+    }
+
+    /// The part on which attempts depend.
+    #[cfg(any(test, feature = "fixture"))]
+    pub(super) fn print(&self) -> String {
+        format!("late {:?}\n", self.of_orphaning)
+    }
+
+    pub(super) fn forget(&mut self, owner: &Uid) {
+        self.of_waiting.remove(owner);
+        self.of_orphaning.remove(owner);
+    }
+}
+
+impl State {
+    /// Notes whether `seen` is a late dependent, or an owner that has lost the finalizer `orphan`. Call this before the
+    /// graph gets the observation.
+    pub(super) fn observe_late(&mut self, seen: &Observation<'_>, effects: &mut Vec<Effect>) {
+        if !(self.late.of_orphaning.is_empty() || seen.being_deleted && seen.has_orphan_finalizer) {
+            let owner = Uid::new(seen.uid);
+            for (dependent, arrival) in self.late.of_orphaning.remove(&owner).unwrap_or_default() {
+                if self.needs_release(&owner, arrival) {
+                    effects.push(Effect::AttemptToDelete(dependent));
+                }
+            }
+        }
+        let owners = seen.owner_references.iter().filter_map(|it| self.graph.get_by_text(it.uid));
+        // A terminating dependent matters only to an owner that has to release it.
+        let terminating: Vec<Node<'_>> =
+            owners.filter(|it| it.is_orphaning() || it.is_being_deleted() && !seen.being_deleted).collect();
+        if terminating.is_empty() {
+            return;
+        }
+        let dependent = Uid::new(seen.uid);
+        let before = self.graph.get(&dependent).filter(|node| !node.is_virtual());
+        let owners_before: HashSet<Uid> = before.into_iter().flat_map(Node::owners).map(Node::uid).collect();
+        let arrival = match before {
+            _ if !self.watches.is_caught_up(seen.source, self.now()) => Arrival::Unknown,
+            Some(_) => Arrival::PutBack,
+            None => Arrival::Created,
+        };
+        for owner in terminating {
+            let uid = owner.uid();
+            if owners_before.contains(&uid) {
+                // The change may have repaired a dependent whose release has failed.
+                if is_orphaning_in(owner, seen.namespace) {
+                    effects.push(Effect::AttemptToOrphan(uid));
+                }
+            } else if owner.is_in_foreground_deletion() {
+                let waiting = self.late.of_waiting.entry(uid).or_default();
+                let grace = FOREGROUND_GRACE * 2_u32.saturating_pow(waiting.expiries);
+                waiting.deadlines.entry(dependent.clone()).or_insert(self.clock.now() + grace);
+            } else if is_orphaning_in(owner, seen.namespace) {
+                match self.late.of_orphaning.get_mut(&uid) {
+                    Some(late) => _ = late.insert(dependent.clone(), arrival),
+                    None => effects.push(Effect::AttemptToOrphan(uid)),
+                }
+            } else if self.was_orphaned(&owner) && self.needs_release(&uid, arrival) {
+                effects.push(Effect::AttemptToDelete(dependent.clone()));
+            }
+        }
+    }
+
+    /// Whether a late dependent loses its reference while another finalizer keeps the orphaned owner. Otherwise it loses
+    /// it when the owner is gone.
+    fn needs_release(&self, owner: &Uid, arrival: Arrival) -> bool {
+        match arrival {
+            Arrival::Created => false,
+            // Without a record, the owner's policy would be unknown after a restart.
+            Arrival::PutBack => !self.orphan_record.is_stored(owner),
+            Arrival::Unknown => true,
+        }
+    }
+
+    /// When [`State::queue_overdue`] next has something to do.
+    #[cfg(any(test, feature = "fixture"))]
+    pub fn next_overdue(&self) -> Option<Duration> {
+        self.late.of_waiting.values().flat_map(|owner| owner.deadlines.values()).min().copied()
+    }
+
+    /// Queues the late dependents of owners in foreground deletion whose time is over (G7). Call this about once a
+    /// second.
+    pub fn queue_overdue(&mut self, effects: &mut Vec<Effect>) {
+        let now = self.now();
+        let graph = &self.graph;
+        self.late.of_orphaning.retain(|owner, _| graph.get(owner).is_some_and(Node::is_orphaning));
+        for late in self.late.of_orphaning.values_mut() {
+            late.retain(|dependent, _| graph.get(dependent).is_some());
+        }
+        self.late.of_waiting.retain(|owner, _| graph.get(owner).is_some_and(Node::is_in_foreground_deletion));
+        for owner in self.late.of_waiting.values_mut() {
+            owner
+                .deadlines
+                .retain(|dependent, _| graph.get(dependent).is_some_and(|it| !it.is_being_deleted()));
+            let last_deadline = owner.deadlines.values().max().copied().unwrap_or_default();
+            for (dependent, deadline) in owner.deadlines.iter().filter(|(_, deadline)| **deadline <= now) {
+                effects.push(Effect::AttemptToDelete(dependent.clone()));
+                if owner.counted_until < *deadline {
+                    owner.counted_until = last_deadline;
+                    owner.expiries += 1;
+                }
+            }
+            owner.deadlines.retain(|_, deadline| now < *deadline);
+        }
+    }
+}

@@ -1,0 +1,165 @@
+//! With leader election, an owner that is deleted with Orphan is recorded and goes at once (O4).
+
+use gc_tests::sim::{FaultRule, Method, Request};
+use serde_json::{Value, json};
+
+use crate::process::{Daemon, command};
+use crate::world::{World, blocking_reference, define_things, for_daemon, path, status};
+
+const ELECTION: [&str; 4] = [
+    "--leader-elect",
+    "--leader-elect-lease-duration=4s",
+    "--leader-elect-renew-deadline=3s",
+    "--leader-elect-retry-period=500ms",
+];
+const LEASES: &str = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases";
+const RECORD: &str = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/gc-daemon-orphans";
+const ANNOTATION: &str = "gc-daemon/orphaned-owners";
+const WATCHES: &str = "/apis/example.com/v1/things?*watch=*";
+const ALL_REQUESTS: &str = "/apis/example.com/v1/*";
+
+fn record(world: &World) -> String {
+    world.get(RECORD).value()["metadata"]["annotations"][ANNOTATION].as_str().unwrap_or_default().into()
+}
+
+fn lease_with(record: &str) -> Request {
+    let metadata = json!({ "name": "gc-daemon-orphans", "annotations": { ANNOTATION: record } });
+    Request::post(
+        LEASES,
+        &json!({ "apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": metadata }),
+    )
+}
+
+/// The owner has a dependent that no watch shows, because the requests that match `refused` fail.
+fn with_unseen_dependent(refused: &str, flags: &[&str]) -> World {
+    let flags = [&ELECTION[..], &["-v", "4"], flags].concat();
+    let world = World::with("cm/first @ns\ncm/owner @ns", &flags, define_things);
+    world.fence("thing");
+    world.fault(FaultRule::new(refused, status(503, "ServiceUnavailable", "try again")));
+    world.server(|server| server.close_all_watches());
+    world.daemon.wait_for_log("things.example.com failed");
+    world.load("thing/unseen @ns owners=[cm/owner]");
+    world
+}
+
+fn orphan(world: &World, owner: &str) {
+    world.delete(owner, "Orphan");
+    world.until("the owner is gone", |world| world.get(&path(owner)).code == 404);
+}
+
+fn has_no_owner(world: &World, object: &str) -> bool {
+    let read = world.get(&path(object));
+    assert_eq!(read.code, 200, "{object} is lost");
+    read.value()["metadata"]["ownerReferences"].as_array().is_none_or(Vec::is_empty)
+}
+
+#[test]
+fn o4_next_leader_keeps_what_a_crash_hid() {
+    let mut world = with_unseen_dependent(ALL_REQUESTS, &[]);
+    let uid = world.uid("cm/owner @ns");
+    orphan(&world, "cm/owner @ns");
+    assert_eq!(record(&world), format!(r#"{{"ns":["{uid}"]}}"#));
+
+    world.daemon.kill();
+    world.no_more_faults();
+    world.restart();
+    world.until("it is released", |world| has_no_owner(world, "thing/unseen @ns"));
+    world.daemon.terminate();
+    assert_eq!(record(&world), "{}");
+}
+
+#[test]
+fn o4_orderly_stop_releases_missed_dependents() {
+    let directory = tempfile::tempdir().unwrap();
+    let recording = directory.path().to_str().unwrap();
+    let mut world = with_unseen_dependent(WATCHES, &["--record", recording]);
+    // After this sweep, the next one is a minute away.
+    orphan(&world, "cm/first @ns");
+    world.until("the record is cleared", |world| record(world) == "{}");
+    orphan(&world, "cm/owner @ns");
+    assert!(!has_no_owner(&world, "thing/unseen @ns"));
+
+    world.daemon.terminate();
+    assert!(has_no_owner(&world, "thing/unseen @ns"));
+    assert_eq!(record(&world), "{}");
+    let replay = String::from_utf8(command().args(["replay", recording]).output().unwrap().stdout).unwrap();
+    assert!(replay.contains(": 0 differ, 0 cannot be compared"), "{replay}");
+}
+
+#[test]
+fn o4_stop_names_a_record_that_stays() {
+    let mut world = with_unseen_dependent(ALL_REQUESTS, &[]);
+    orphan(&world, "cm/owner @ns");
+    world.daemon.terminate();
+    world.daemon.wait_for_log("kube-system/gc-daemon-orphans still has orphaned owners (1)");
+}
+
+#[test]
+fn o4_deleted_record_is_written_again() {
+    let world = with_unseen_dependent(ALL_REQUESTS, &[]);
+    orphan(&world, "cm/owner @ns");
+    let before = record(&world);
+    world.write(&Request::delete(RECORD));
+    world.until("the record is back", |world| record(world) == before);
+}
+
+#[test]
+fn o4_refused_record_means_searching_first() {
+    let world = with_unseen_dependent(WATCHES, &[]);
+    world.fault(FaultRule::new(LEASES, status(403, "Forbidden", "no")).for_method(Method::Post));
+    orphan(&world, "cm/owner @ns");
+    assert!(has_no_owner(&world, "thing/unseen @ns"));
+    world.daemon.wait_for_log("cannot write the orphan record");
+}
+
+#[test]
+fn o4_invalid_record_is_reported_and_left_alone() {
+    let world = with_unseen_dependent(WATCHES, &[]);
+    world.write(&lease_with("[oops"));
+    world.daemon.wait_for_log("gc-daemon/orphaned-owners is invalid");
+    orphan(&world, "cm/owner @ns");
+    assert!(has_no_owner(&world, "thing/unseen @ns"));
+    assert_eq!(record(&world), "[oops");
+}
+
+#[test]
+fn o4_nothing_is_deleted_before_reading_the_record() {
+    let objects = "cm/garbage @ns owners=[cm/a#u1]\ncm/orphan @ns owners=[cm/b#u2]";
+    let world = World::starting(objects, &ELECTION, |server| {
+        crate::world::write(server, &lease_with(r#"{"ns":["u2"]}"#));
+        server.faults.push(for_daemon(FaultRule::new(RECORD, status(500, "InternalError", "down"))));
+    });
+    world.until("the owner was read", |world| 0 < world.count(Method::Get, &path("cm/b @ns")));
+    world.until("it says why", |world| world.daemon.page("/readyz?verbose").1.contains("gc-daemon-orphans"));
+    assert!(world.show().contains("cm/garbage"));
+
+    world.no_more_faults();
+    world.until("the garbage is gone", |world| !world.show().contains("cm/garbage"));
+    world.until("the orphan is released", |world| has_no_owner(world, "cm/orphan @ns"));
+}
+
+#[test]
+fn o1_claim_that_was_put_back_survives_restarts() {
+    for flags in [&ELECTION[..], &[]] {
+        let objects = "cm/owner @ns finalizers=[example.com/hold]\npvc/data @ns owners=[cm/owner]";
+        let mut world = World::with(objects, flags, |_| {});
+        // A watch counts as caught up when it has been open for a second.
+        std::thread::sleep(std::time::Duration::from_millis(1_500));
+        world.delete("cm/owner @ns", "Orphan");
+        world
+            .until("it is orphaned", |world| world.show().contains("finalizers=[example.com/hold] deleting"));
+        world.fence("cm");
+        let reference: Value = world.server(|server| blocking_reference(server, "cm/owner @ns"));
+        world.patch("pvc/data @ns", &json!({ "metadata": { "ownerReferences": [reference] } }));
+        if flags.is_empty() {
+            world.until("it is released again", |world| has_no_owner(world, "pvc/data @ns"));
+        }
+
+        world.daemon.kill();
+        world.release("cm/owner @ns");
+        world.daemon = Daemon::start(&world.front.url(), flags);
+        world.fence("cm");
+        world.until("it has no owner", |world| has_no_owner(world, "pvc/data @ns"));
+        assert_eq!(world.count(Method::Delete, &path("pvc/data @ns")), 0);
+    }
+}
