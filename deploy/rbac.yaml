@@ -44,7 +44,7 @@ rules:
 - nonResourceURLs: ["/metrics"]
   verbs: ["get"]
 ---
-# The Lease of the leader election. The ClusterRole allows everything but its creation.
+# The Leases of the leader election and of the orphan record. The ClusterRole allows everything but their creation.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

@@ -103,10 +103,10 @@ pub struct Flags {
 
     /// How long an owner deleted with Orphan waits for resources that cannot be listed; 0 means no limit.
     ///
-    /// Such an owner keeps its finalizer until all resources have been listed, because any of them may contain
-    /// dependents that must stay. A warning event on the owner names the resources that cannot be listed. With a limit,
-    /// the owner is deleted after this time anyway. The risk: if gc-daemon restarts before it can list those resources,
-    /// it later deletes the dependents in them.
+    /// With leader election, such an owner is normally recorded in a Lease, and does not wait. Otherwise it keeps its
+    /// finalizer until all resources have been listed, because any of them may contain dependents that must stay. The
+    /// limit counts from when a resource began to fail. After it, owners also leave a record that is more than half
+    /// full. The risk: if gc-daemon restarts before it can list that resource, it later deletes the dependents in it.
     #[arg(long, value_name = "DURATION", help_heading = "Garbage collection", default_value = "0", allow_negative_numbers = true, value_parser = values::duration)]
     pub(crate) orphan_wait_limit: Duration,
 

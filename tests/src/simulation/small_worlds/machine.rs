@@ -334,6 +334,10 @@ impl CollectorTable {
         }
     }
 
+    pub(super) fn is_releasing(&self, attempt: u32) -> bool {
+        matches!(self.attempts[attempt as usize], Doing::Release(..))
+    }
+
     /// Checks that the graph has the same objects as the server. A virtual node may exist only if all its dependents
     /// are being deleted.
     pub(super) fn check_graph(&self, number: u32, contents: Contents) -> Result<(), Violation> {
@@ -458,10 +462,9 @@ fn releasing(
 
 /// Prints the fields of an attempt that can matter later, so that equivalent attempts give the same text.
 fn print(doing: &Doing) -> String {
-    // Omit the time of the request and the facts that are collected for the journal. Sort the set of dependents that
-    // the attempt is orphaning or has orphaned.
+    // Omit the time of the request and the facts that are collected for the journal.
     let printed = without(&format!("{doing:?}"), "request_evidence: Evidence", '}');
-    in_order(&without(&printed, "facts: [", ']'), "released: {")
+    without(&printed, "facts: [", ']')
 }
 
 /// Removes the text from the first `opening` up to the next `closing`.
@@ -469,13 +472,4 @@ fn without(printed: &str, opening: &str, closing: char) -> String {
     let Some((before, rest)) = printed.split_once(opening) else { return printed.to_owned() };
     let after = rest.find(closing).map_or("", |end| &rest[end..]);
     format!("{before}{after}")
-}
-
-/// Sorts the entries of one set or map in a debug output.
-fn in_order(printed: &str, opening: &str) -> String {
-    let Some((before, rest)) = printed.split_once(opening) else { return printed.to_owned() };
-    let Some((entries, after)) = rest.split_once('}') else { return printed.to_owned() };
-    let mut entries: Vec<&str> = entries.split(", ").collect();
-    entries.sort_unstable();
-    format!("{before}{opening}{}}}{after}", entries.join(", "))
 }

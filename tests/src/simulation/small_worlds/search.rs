@@ -254,9 +254,12 @@ impl<'w> Search<'w> {
     fn worked(&self, next: &mut Node, worker: usize, job: Job, worked: &Worked) -> Result<(), Violation> {
         next.state = worked.state;
         next.add(worked.due);
+        // If a finalizer goes directly after releases, these were the ones after the search. A real search would have
+        // found the dependents that the graph has got in the meantime.
+        let was_releasing = next.workers[worker].is_some_and(|it| self.machine.is_releasing(it.attempt));
         let job = worked.next.map(|attempt| Job { attempt, ..job });
         next.workers[worker] = job;
-        job.map_or(Ok(()), |job| self.judge_finalizer(next, &job))
+        job.filter(|_| !was_releasing).map_or(Ok(()), |job| self.judge_finalizer(next, &job))
     }
 
     /// Updates the server's contents, queues the watch events, and records which objects are in foreground or Orphan

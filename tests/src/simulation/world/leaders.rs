@@ -4,16 +4,25 @@ use gc_core::orphan_record::RecordEvent;
 
 use super::World;
 use crate::random::Random;
-use crate::simulation::truth::Violation;
+use crate::simulation::truth::{Truth, Violation};
 use crate::simulation::users;
 
-/// The share of steps in the storm phase that call [`act`].
-pub(super) const STEPS_PERMILLE: u32 = 30;
 /// The share of starts that are those of an older build, which does not know the record.
 pub(super) const OLDER_BUILD_PERMILLE: u32 = 150;
 
+/// The share of steps in the storm phase that call [`act`].
+pub(super) fn steps_permille(truth: &Truth) -> u32 {
+    if depends_on_record(truth) { 100 } else { 20 }
+}
+
+/// Whether only the record keeps some object from being deleted by a new process.
+fn depends_on_record(truth: &Truth) -> bool {
+    let mut references = truth.objects.values().flat_map(|object| &object.meta.owner_references);
+    references.any(|it| !truth.objects.contains_key(&it.uid) && truth.record.has(&it.uid))
+}
+
 pub(super) fn act(world: &mut World<'_>, chance: &mut Random) -> Result<String, Violation> {
-    match chance.below(8) {
+    match chance.below(if depends_on_record(&world.link.truth) { 4 } else { 24 }) {
         0 => Ok(world.kill()),
         1 => Ok(close(world)),
         2 | 3 => Ok(take_over(world)),

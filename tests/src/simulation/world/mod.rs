@@ -224,7 +224,8 @@ impl<'t> World<'t> {
         // Make user actions and faults likely while the collector is paused, so that its state becomes stale.
         let permille = if self.link.now < self.paused_until { 700 } else { self.disturbance_permille };
         let is_of_jobs = self.jobs.as_mut().is_some_and(|jobs| jobs.permille(jobs::STEPS_PERMILLE));
-        let is_of_leaders = self.leaders.as_mut().is_some_and(|it| it.permille(leaders::STEPS_PERMILLE));
+        let is_of_leaders =
+            self.leaders.as_mut().is_some_and(|it| it.permille(leaders::steps_permille(&self.link.truth)));
         if !is_of_jobs && !is_of_leaders && !self.chance.permille(permille) {
             return self.any_move().map(drop);
         }
