@@ -44,7 +44,12 @@ const _: () = assert!(
         < STOP_WITHIN.as_millis()
 );
 
-/// Runs the controllers until `stop` receives a message or is disconnected, then stops within 5 s.
+/// [`STOP_WITHIN`], plus the time that a leader may need before it for the last sweep of the orphan record.
+pub fn stop_timeout(flags: &Flags) -> Duration {
+    if flags.lease().is_some() { STOP_WITHIN + gc_controllers::LAST_SWEEP_WITHIN } else { STOP_WITHIN }
+}
+
+/// Runs the controllers until `stop` receives a message or is disconnected, then stops within [`stop_timeout`].
 ///
 /// # Errors
 /// A one-line message that says what to do: the configuration or the address is invalid, or a required thread could not

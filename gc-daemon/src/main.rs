@@ -9,7 +9,7 @@ use std::thread::Builder;
 
 use clap::Parser;
 use crossbeam_channel::{Receiver, RecvTimeoutError, bounded, select};
-use gc_daemon::daemon::{STOP_WITHIN, daemon};
+use gc_daemon::daemon::{daemon, stop_timeout};
 use gc_daemon::flags::Flags;
 use gc_daemon::{logging, open_files, replay};
 use gc_threads::ThreadError;
@@ -62,6 +62,7 @@ fn run(flags: Flags) -> Result<(), Box<dyn Error>> {
     if flags.exit_with_stdin {
         end_with_stdin()?;
     }
+    let timeout = stop_timeout(&flags);
     let (ended_in, ended) = bounded(1);
     let body = move || {
         // Sending fails if the main thread has already timed out waiting for this thread.
@@ -77,7 +78,7 @@ fn run(flags: Flags) -> Result<(), Box<dyn Error>> {
         recv(signalled) -> signal => signal.map_err(|_| ThreadError::ended("signals"))?,
     }
     drop(stop);
-    match ended.recv_timeout(STOP_WITHIN) {
+    match ended.recv_timeout(timeout) {
         Ok(outcome) => Ok(outcome?),
         Err(RecvTimeoutError::Disconnected) => has_panicked(),
         Err(RecvTimeoutError::Timeout) => {

@@ -8,6 +8,9 @@ use super::HeldCascade;
 pub const DEFAULT_NAME: &str = "gc-daemon";
 /// The default of `--leader-elect-resource-namespace`.
 pub const DEFAULT_NAMESPACE: &str = "kube-system";
+/// The annotation of a second Lease, which has the [orphan record](crate::orphan_record::Owners) as JSON. Another format
+/// needs another name.
+pub const ORPHAN_RECORD_ANNOTATION: &str = "gc-daemon/orphaned-owners";
 
 /// The leader gives its Lease this label, as the manifests do with the pods.
 const LABEL: (&str, &str) = ("app.kubernetes.io/name", "gc-daemon");

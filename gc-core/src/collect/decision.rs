@@ -196,12 +196,10 @@ impl Decision {
     fn keep_orphaned_dependents(&mut self, state: &State) {
         let namespace = &self.item.target.namespace;
         for (class, reference) in self.classes.iter_mut().zip(&self.live.owner_references) {
-            let is_orphaned = match class {
-                Class::Dangling if state.orphan_record.has(&Uid::new(&reference.uid), namespace) => true,
-                Class::Dangling | Class::Waiting => state.is_orphaned(reference, namespace),
-                Class::Solid | Class::Orphaned => false,
-            };
-            if is_orphaned {
+            if matches!(class, Class::Dangling | Class::Waiting)
+                && (state.is_orphaned(reference, namespace)
+                    || state.orphan_record.has(&Uid::new(&reference.uid), namespace))
+            {
                 *class = Class::Orphaned;
             }
         }

@@ -222,7 +222,7 @@ impl OwnerCheck {
                 Known::Unresolvable => return forget(Why::UnresolvableOwner),
             }
         }
-        if state.orphan_record.is_unread() && decision.classes.contains(&Class::Dangling) {
+        if state.orphan_record.is_unread() && decision.has_expiring_facts() {
             let reason = "its owner may be in the orphan record, which has not been read yet";
             return Progress::Done(Outcome::RetryAfter(RECORD_RECHECK_DELAY, reason.into()));
         }

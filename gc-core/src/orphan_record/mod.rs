@@ -195,7 +195,7 @@ impl OrphanRecord {
         let is_waiting = seen.being_deleted && seen.has_foreground_finalizer && !seen.has_orphan_finalizer;
         let is_restored = !seen.being_deleted
             && graph.get(&uid).is_some_and(|node| node.is_being_deleted() && !node.has_two_kinds());
-        // The event may be older than the removal of the finalizer. In that case, only a sweep can tell the policy.
+        // Once the finalizer is removed, the dependents count as orphaned, whatever policy the owner gets later.
         if is_restored || is_waiting && !entry.is_relied_on {
             self.remove(&uid);
         }
@@ -250,6 +250,8 @@ impl OrphanRecord {
                 self.end_waits(|entry| entry.is_stored, effects);
             }
             RecordEvent::Unusable { .. } => {
+                // Only this process knows the owners now.
+                self.sweeps.hurry();
                 self.access = Access::Unusable;
                 self.compare(&Owners::new());
                 self.give_up_unstored(effects);

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::{Entry, OrphanRecord};
 use crate::api::MetaRef;
 use crate::cluster::is_possible_name;
-use crate::{ApiResource, FOREGROUND_FINALIZER, ORPHAN_FINALIZER, WatchProgress};
+use crate::{ApiResource, WatchProgress};
 
 /// The time between two sweeps, each of which can list hundreds of kinds.
 const INTERVAL: Duration = Duration::from_secs(60);
@@ -95,8 +95,8 @@ struct SweptOwner {
     /// True if the owner is terminating and its dependents were released once. Those that it has now were added by its
     /// operator, which would add more after each release.
     ignores_dependents: bool,
-    /// Whether the owner is no longer being deleted, or now waits for its dependents.
-    has_other_policy: bool,
+    /// Whether the owner is no longer being deleted, as after a restore from a backup.
+    is_restored: bool,
     has_dependents: bool,
     dependents: Vec<Coordinate>,
 }
@@ -115,9 +115,7 @@ impl Sweep {
     /// Examines an object of a list.
     pub fn add(&mut self, list: &SweepList, object: &MetaRef<'_>) {
         if let Some(owner) = self.owners.get_mut(&Uid::new(object.uid)) {
-            let is_waiting = object.finalizers.contains(&FOREGROUND_FINALIZER)
-                && !object.finalizers.contains(&ORPHAN_FINALIZER);
-            owner.has_other_policy = object.malformed.is_none() && (is_waiting || !object.being_deleted);
+            owner.is_restored = object.malformed.is_none() && !object.being_deleted;
             owner.is_terminating = true;
         }
         // No collector sends a DELETE for these.
@@ -250,7 +248,7 @@ impl OrphanRecord {
             };
             let is_complete = knew_all_kinds && sweep.has_listed_all_for(entry);
             let is_needed = swept.is_terminating || swept.has_dependents || view.has_dependents(uid, entry);
-            if swept.has_other_policy || is_complete && !is_needed {
+            if swept.is_restored || is_complete && !is_needed {
                 self.remove(uid);
                 continue;
             }

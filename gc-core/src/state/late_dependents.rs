@@ -54,6 +54,11 @@ impl LateDependents {
         self.of_orphaning.get(owner).is_some_and(|late| late.contains_key(&dependent.uid()))
     }
 
+    /// Whether a caught-up watch has shown the creation of this dependent during the owner's releases.
+    pub(crate) fn is_replacement(&self, owner: &Uid, dependent: &Uid) -> bool {
+        self.of_orphaning.get(owner).and_then(|late| late.get(dependent)) == Some(&Arrival::Created)
+    }
+
     /// The part on which attempts depend.
     #[cfg(any(test, feature = "fixture"))]
     pub(super) fn print(&self) -> String {
@@ -100,6 +105,8 @@ impl State {
                 if is_orphaning_in(owner, seen.namespace) {
                     effects.push(Effect::AttemptToOrphan(uid));
                 }
+            } else if self.was_orphaned(&owner) && self.needs_release(&uid, arrival) {
+                effects.push(Effect::AttemptToDelete(dependent.clone()));
             } else if owner.is_in_foreground_deletion() {
                 let waiting = self.late.of_waiting.entry(uid).or_default();
                 let grace = FOREGROUND_GRACE * 2_u32.saturating_pow(waiting.expiries);
@@ -109,8 +116,6 @@ impl State {
                     Some(late) => _ = late.insert(dependent.clone(), arrival),
                     None => effects.push(Effect::AttemptToOrphan(uid)),
                 }
-            } else if self.was_orphaned(&owner) && self.needs_release(&uid, arrival) {
-                effects.push(Effect::AttemptToDelete(dependent.clone()));
             }
         }
     }

@@ -69,12 +69,11 @@ impl State {
         [item_namespace, ""].iter().any(|it| self.owners.is_orphaned(&reference.coordinate_in(it)))
     }
 
-    /// Whether the orphan record has this owner of a dependent in `namespace`, and the graph shows no other policy. If it
-    /// does, either of them can be out of date, so the record counts only once the owner is absent.
+    /// Whether the orphan record has this owner of a dependent in `namespace`. If the graph shows an owner that is not
+    /// being deleted, either of them can be out of date, so that owner counts as existing until a read shows otherwise.
     pub(crate) fn is_recorded_as_orphaned(&self, owner: &Uid, namespace: &str) -> bool {
-        let has_other_policy =
-            |it: Node<'_>| !it.is_virtual() && (!it.is_being_deleted() || it.is_in_foreground_deletion());
-        self.orphan_record.has(owner, namespace) && !self.graph.get(owner).is_some_and(has_other_policy)
+        self.orphan_record.has(owner, namespace)
+            && self.graph.get(owner).is_none_or(|it| it.is_virtual() || it.is_being_deleted())
     }
 
     /// Whether the cache or the record says that this owner of a dependent in `namespace` was deleted with Orphan.

@@ -1,9 +1,11 @@
 //! With leader election, an owner that is deleted with Orphan is recorded and goes at once (O4).
 
-use gc_tests::sim::{FaultRule, Method, Request};
+use std::time::Duration;
+
+use gc_tests::sim::{Effect, FaultRule, Method, Request};
 use serde_json::{Value, json};
 
-use crate::process::{Daemon, command};
+use crate::process::{DEADLINE, Daemon, command};
 use crate::world::{World, blocking_reference, define_things, for_daemon, path, status};
 
 const ELECTION: [&str; 4] = [
@@ -144,7 +146,7 @@ fn o1_claim_that_was_put_back_survives_restarts() {
         let objects = "cm/owner @ns finalizers=[example.com/hold]\npvc/data @ns owners=[cm/owner]";
         let mut world = World::with(objects, flags, |_| {});
         // A watch counts as caught up when it has been open for a second.
-        std::thread::sleep(std::time::Duration::from_millis(1_500));
+        std::thread::sleep(Duration::from_millis(1_500));
         world.delete("cm/owner @ns", "Orphan");
         world
             .until("it is orphaned", |world| world.show().contains("finalizers=[example.com/hold] deleting"));
@@ -162,4 +164,44 @@ fn o1_claim_that_was_put_back_survives_restarts() {
         world.until("it has no owner", |world| has_no_owner(world, "pvc/data @ns"));
         assert_eq!(world.count(Method::Delete, &path("pvc/data @ns")), 0);
     }
+}
+
+#[test]
+fn o4_later_foreground_deletion_spares_missed_dependents() {
+    let world = with_unseen_dependent(ALL_REQUESTS, &[]);
+    world.patch("cm/owner @ns", &json!({ "metadata": { "finalizers": ["example.com/hold"] } }));
+    world.delete("cm/owner @ns", "Orphan");
+    world.until("it is orphaned", |world| world.show().contains("finalizers=[example.com/hold] deleting"));
+    world.delete("cm/owner @ns", "Foreground");
+    world.fence("cm");
+    world.no_more_faults();
+    world.until("it is released", |world| has_no_owner(world, "thing/unseen @ns"));
+}
+
+#[test]
+fn o4_stop_waits_for_a_slow_sweep() {
+    let mut world = with_unseen_dependent(WATCHES, &[]);
+    orphan(&world, "cm/first @ns");
+    world.until("the record is cleared", |world| record(world) == "{}");
+    orphan(&world, "cm/owner @ns");
+    world.fault(FaultRule::new("/api/v1/namespaces/ns/secrets?*", Effect::Delay(Duration::from_secs(60))));
+
+    world.daemon.signal("TERM");
+    assert!(world.daemon.wait(DEADLINE).success());
+    assert!(has_no_owner(&world, "thing/unseen @ns"));
+    world.daemon.wait_for_log("still has orphaned owners");
+    assert_eq!(world.get(&format!("{LEASES}/gc-daemon")).value()["spec"]["holderIdentity"], "");
+}
+
+#[test]
+fn o4_spoiled_record_is_swept_at_once() {
+    let world = with_unseen_dependent(WATCHES, &[]);
+    orphan(&world, "cm/first @ns");
+    world.until("the record is cleared", |world| record(world) == "{}");
+    orphan(&world, "cm/owner @ns");
+    world.write(&Request::merge_patch(
+        RECORD,
+        &json!({ "metadata": { "annotations": { ANNOTATION: "oops" } } }),
+    ));
+    world.until("it is released", |world| has_no_owner(world, "thing/unseen @ns"));
 }

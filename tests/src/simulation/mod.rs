@@ -44,7 +44,7 @@
 //!
 //! # Leaders
 //!
-//! Two runs in three have an orphan record, which in half of them holds only one or three owners. The leader is killed,
+//! Six runs in ten have an orphan record, which in half of them holds only one or three owners. The leader is killed,
 //! stops in order, or is suspended and leads again later. Its requests, including writes of the record, can arrive
 //! while the next one leads; but only one instance takes steps at a time. Some leaders are an older build, which
 //! ignores the record. It may delete the missed dependents of recorded owners, and no others.

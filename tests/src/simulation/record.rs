@@ -7,6 +7,7 @@ use std::time::Duration;
 use gc_core::State;
 use gc_core::orphan_record::{RecordEvent, RecordRequest, Sweep, SweepList};
 
+use super::jobs::has_jobs;
 use super::link::Link;
 use super::stored_record::Stored;
 use super::truth::Violation;
@@ -17,6 +18,10 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// How many owners the collectors of a run may record. 0 means that there is no leader election.
 pub(super) fn capacity(seed: u64) -> usize {
+    // The TTL controller is simulated with a single leader.
+    if has_jobs(seed) {
+        return 0;
+    }
     Random::apart(seed, 20).one_of(&[0, 0, 1, 3, 1_000, 1_000])
 }
 

@@ -123,6 +123,8 @@ struct Reference {
 /// An owner whose `orphan` finalizer the collector has removed.
 #[derive(Clone, Debug)]
 struct Orphaned {
+    /// Whether the owner was deleted with Foreground afterwards.
+    is_replaced: bool,
     life: u32,
     /// The step in which the owner's Orphan deletion began.
     since: u64,
@@ -464,10 +466,9 @@ impl Truth {
     fn orphaned_by(&self, dependent: &Object, reference: &OwnerReference) -> Option<String> {
         let key = (dependent.meta.uid.clone(), reference.uid.clone());
         let is_older = |o: &&Orphaned| self.references.get(&key).is_some_and(|r| r.since.0 < o.since);
-        let orphaned = self
-            .orphaned
-            .get(&reference.uid)
-            .filter(|o| o.life == self.life || is_older(o) || self.record.has(&reference.uid))?;
+        let orphaned = self.orphaned.get(&reference.uid).filter(|o| {
+            is_older(o) || !o.is_replaced && (o.life == self.life || self.record.has(&reference.uid))
+        })?;
         let kind = Kind::named(&reference.api_version, &reference.kind)?;
         let at_home = orphaned.namespace.is_empty() || orphaned.namespace == dependent.meta.namespace;
         (kind == orphaned.kind && reference.name == orphaned.name && at_home)
@@ -491,8 +492,10 @@ impl Truth {
         }
         if after.is_waiting() {
             // If a user has switched the policy from Orphan to Foreground, the object's dependents may be deleted
-            // again.
-            self.orphaned.remove(&after.meta.uid);
+            // again, except for those that a completed Orphan deletion should have released.
+            if let Some(orphaned) = self.orphaned.get_mut(&after.meta.uid) {
+                orphaned.is_replaced = true;
+            }
         }
         if after.is_orphaning() {
             self.orphaning_since.entry(after.meta.uid.clone()).or_insert(self.step);
@@ -524,7 +527,8 @@ impl Truth {
         if let Some(cause) = cause {
             let (life, kind) = (cause.life, before.kind);
             let (namespace, name) = (before.meta.namespace.clone(), before.meta.name.clone());
-            self.orphaned.insert(uid.clone(), Orphaned { life, since, kind, namespace, name });
+            self.orphaned
+                .insert(uid.clone(), Orphaned { is_replaced: false, life, since, kind, namespace, name });
         }
     }
 

@@ -72,6 +72,24 @@ pub(super) fn create(link: &mut Link, chance: &mut Random) -> Result<String, Vio
     Ok(format!("creates {}/{name} {namespace} owners=[{owners}] {finalizers:?}: {code}", kind.short))
 }
 
+/// Creates an object of a namespaced kind, whose only owner is `owner`.
+pub(super) fn create_dependent(
+    link: &mut Link,
+    chance: &mut Random,
+    kind: &Kind,
+    owner: &Object,
+) -> Result<String, Violation> {
+    let namespace = if owner.kind.namespaced { &owner.meta.namespace } else { chance.one_of(&NAMESPACES) };
+    let name = chance.one_of(&NAMES);
+    let reference = json!({
+        "apiVersion": owner.kind.preferred(), "kind": owner.kind.kind, "name": owner.meta.name, "uid": owner.meta.uid,
+    });
+    let metadata = json!({"name": name, "ownerReferences": [reference]});
+    let body = json!({"apiVersion": kind.preferred(), "kind": kind.kind, "metadata": metadata});
+    let code = link.ask(Request::post(&kind.path(namespace, ""), &body))?;
+    Ok(format!("creates {}/{name} {namespace} for {}: {code}", kind.short, owner.show()))
+}
+
 pub(super) fn change_owners(link: &mut Link, chance: &mut Random) -> Result<String, Violation> {
     let Some(object) = any(link, chance) else { return Ok("finds nothing to re-parent".into()) };
     let owners = references(link, chance, &object.meta.namespace);

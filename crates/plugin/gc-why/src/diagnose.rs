@@ -14,7 +14,7 @@ use crate::facts::{Answer, Facts, Missing, OwnerClass, Owners, Question};
 use crate::finding::{Cause, Evidence, Finding, TrashState};
 use crate::json::Json;
 use crate::object::ObjectId;
-use crate::rules::{api, hold, reclaim, rules};
+use crate::rules::{api, hold, orphan_record, reclaim, rules};
 use crate::signs::events;
 use crate::signs::message::{Message, Source};
 use crate::walk::{Walk, obstacles};
@@ -145,11 +145,13 @@ fn everything(facts: &Facts, namespace: &str) -> (Verdict, Vec<Finding>) {
 
 fn living(facts: &Facts, object: &Value) -> (Verdict, Vec<Finding>) {
     let id = ObjectId::of(object);
-    let owners = match facts.ask(Question::Owners(id.clone())) {
+    let mut owners = match facts.ask(Question::Owners(id.clone())) {
         Some(Answer::Owners(owners)) => owners.clone(),
         _ if object.items("metadata.ownerReferences").is_empty() => Owners::default(),
         _ => return (Verdict::Unread { is_gone: false }, Vec::new()),
     };
+    let is_recorded = owners.is_garbage && orphan_record::has_owner_of(facts, object);
+    owners.is_garbage &= !is_recorded;
     let is_doomed = facts.closed_namespace(&id.namespace).is_some();
     let (objects, is_garbage) = (std::slice::from_ref(&id), owners.is_garbage);
     let mut findings = obstacles(&Undeleted { facts, objects, sample: &[object], is_garbage });
@@ -158,6 +160,9 @@ fn living(facts: &Facts, object: &Value) -> (Verdict, Vec<Finding>) {
     );
     let mut note = Finding::new(Cause::About, vec![id.clone()]);
     note.quote(events::warnings(facts, &id).into_iter().filter(|message| !is_repeated(message, &findings)));
+    if is_garbage {
+        note.quote(events::earlier_back_off(facts, &id));
+    }
     if is_garbage && findings.iter().all(|it| matches!(it.cause, Cause::UnservedOwner(_))) {
         note.note(Evidence::Controller(find_controller(facts, FOREGROUND_FINALIZER, &id).identity().into()));
     }
@@ -174,6 +179,7 @@ fn living(facts: &Facts, object: &Value) -> (Verdict, Vec<Finding>) {
     });
     let fate = match is_doomed {
         true => Fate::Doomed,
+        false if is_recorded => Fate::Recorded,
         false if reclaim.is_some() => Fate::Reclaimed { is_stuck: reclaim == Some(Outlook::Stuck) },
         false if has(|it| matches!(it, Cause::Task(..))) => Fate::AfterHook,
         false

@@ -73,6 +73,8 @@ pub(crate) enum Fate {
     Owned,
     Orphaned,
     PartlyOrphaned,
+    /// An owner is in the orphan record of gc-daemon.
+    Recorded,
     Garbage,
     Unclear,
 }

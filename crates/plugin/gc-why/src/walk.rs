@@ -222,7 +222,7 @@ impl<'a> Walk<'a> {
     pub(crate) fn add(&mut self, findings: impl IntoIterator<Item = Finding>) {
         for finding in findings {
             let is_same_owner =
-                |it: &&mut Finding| matches!(it.cause, Cause::Recreated(_)) && it.cause == finding.cause;
+                |it: &&mut Finding| matches!(it.cause, Cause::Recreated(_) | Cause::Late(_)) && it.cause == finding.cause;
             if let Some(same) = self.findings.iter_mut().find(is_same_owner) {
                 same.objects.retain(|it| !finding.objects.contains(it));
                 same.objects.extend(finding.objects);
@@ -268,7 +268,7 @@ fn not_deleted(end: &End<'_>, finalizer: &str) -> Vec<Finding> {
     if causes.is_empty() {
         return vec![not_deleted::unexplained(end, parent, finalizer, &controller)];
     }
-    for cause in causes.iter_mut().filter(|it| !matches!(it.cause, Cause::Recreated(_))) {
+    for cause in causes.iter_mut().filter(|it| !matches!(it.cause, Cause::Recreated(_) | Cause::Late(_))) {
         (cause.holds, cause.since_s) = (plain.holds.clone(), plain.since_s);
         if matches!(cause.cause, Cause::Protected { .. }) {
             cause.note(Evidence::DeletedAtOnce);

@@ -125,3 +125,29 @@ fn x1_every_failed_dry_run_is_a_cause() {
         assert_eq!(first_cause(code, message), "Finalizer", "{message}");
     }
 }
+
+#[test]
+fn o4_dependent_of_a_recorded_owner_is_no_garbage() {
+    let why = |record: &str| {
+        let owner = json!({"apiVersion": "batch/v1", "kind": "Job", "name": "j", "uid": "u1"});
+        let lease = json!({"metadata": {"annotations": {"gc-daemon/orphaned-owners": record}}});
+        Cluster { is_garbage: true, ..Cluster::default() }
+            .put("Widget shop/a", json!({"metadata": {"ownerReferences": [owner]}}))
+            .put("Lease kube-system/gc-daemon-orphans", lease)
+            .why("Widget shop/a")
+    };
+    assert!(why(r#"{"shop":["u1"]}"#).contains("gc-daemon keeps it"));
+    assert!(!why(r#"{"shop":["u2"],"other":["u1"]}"#).contains("gc-daemon keeps it"));
+}
+
+#[test]
+fn d19_returning_garbage_shows_the_earlier_event() {
+    let event = json!({
+        "type": "Warning", "reason": "GarbageReturns", "lastTimestamp": ago(1), "message": "it waits",
+        "involvedObject": {"kind": "Widget", "name": "a", "uid": "earlier"},
+    });
+    let cluster = Cluster { is_garbage: true, ..Cluster::default() }
+        .put("Widget shop/a", json!({"metadata": {"uid": "later"}}))
+        .put("Event shop/returns", event);
+    assert!(cluster.why("Widget shop/a").contains("GarbageReturns: it waits"));
+}

@@ -48,6 +48,7 @@ pub use gc_protection::Controller as Protection;
 pub use gc_retain::Settings as RetentionSettings;
 pub use leader_election::{Election, Leadership};
 pub use namespaces::REQUESTS_IN_PARALLEL as NAMESPACE_REQUESTS_IN_PARALLEL;
+pub use orphan_record::LAST_SWEEP_WITHIN;
 pub use protection::WORKERS as PROTECTION_WORKERS;
 pub use scheduling::Scheduling;
 pub use send::leader_writer;

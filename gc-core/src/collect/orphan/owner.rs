@@ -59,6 +59,8 @@ pub struct OrphanAttempt {
     missed: HashSet<Uid>,
     /// Whether a complete search has begun after the last read of the owner.
     is_searched: bool,
+    /// Whether the search is repeated because the owner has changed.
+    is_repeated: bool,
     full_results: u32,
     /// The resources that cannot be listed, and for which `Options::orphan_wait_limit` is over.
     given_up: Vec<Arc<ApiResource>>,
@@ -235,6 +237,7 @@ impl OrphanAttempt {
         // A new version of the owner can be that of a second deletion with Orphan, with dependents that are older than
         // it.
         if removal.needs_search(reply.as_ref()) {
+            self.is_repeated |= self.is_searched;
             self.is_searched = false;
         }
         let reply = reply.or_else(|| self.owner_read.take());
@@ -313,10 +316,15 @@ impl OrphanAttempt {
     }
 
     /// The releases after a search. They include the late dependents that have appeared since their kind was listed.
-    fn release_found(&mut self, state: &State, found: Vec<Coordinate>) -> Vec<ReleaseAttempt> {
+    fn release_found(&mut self, state: &State, mut found: Vec<Coordinate>) -> Vec<ReleaseAttempt> {
+        // An operator that keeps changing the owner would also replace its dependents after each repetition.
+        let is_skipped =
+            |uid: &Uid| self.is_repeated && self.is_searched && state.late.is_replacement(&self.uid, uid);
+        found.retain(|dependent| !is_skipped(&dependent.uid));
         let uids: HashSet<Uid> = found.iter().map(|dependent| dependent.uid.clone()).collect();
         let late = self.dependents(state).filter(|it| self.is_searched && state.late.is_late(&self.uid, *it));
-        let late: Vec<Uid> = late.map(Node::uid).filter(|uid| !uids.contains(uid)).collect();
+        let late: Vec<Uid> =
+            late.map(Node::uid).filter(|uid| !uids.contains(uid) && !is_skipped(uid)).collect();
         self.to_release = late.into_iter();
         if found.is_empty() {
             return self.next_releases(state);

@@ -4,7 +4,8 @@ use gc_core::orphan_record::RecordEvent;
 
 use super::World;
 use crate::random::Random;
-use crate::simulation::truth::{Truth, Violation};
+use crate::simulation::kinds::Kind;
+use crate::simulation::truth::{Object, Truth, Violation};
 use crate::simulation::users;
 
 /// The share of starts that are those of an older build, which does not know the record.
@@ -40,9 +41,6 @@ fn close(world: &mut World<'_>) -> String {
 /// Suspends the leader in the middle of its work, while its requests are still on their way. The next leader is the one
 /// that was suspended before, with all that it knew then, or a new process.
 fn take_over(world: &mut World<'_>) -> String {
-    if world.setup.has_jobs {
-        return world.kill();
-    }
     let Some(mut leader) = world.collector.take() else { return "there is no leader".into() };
     leader.cut_requests(&mut world.link);
     let Some(mut next) = world.former_leader.replace(leader) else {
@@ -60,13 +58,16 @@ fn orphan_unseen(world: &mut World<'_>, chance: &mut Random) -> Result<String, V
     if world.link.is_away() {
         return Ok("no server responds".into());
     }
-    let created = users::create(&mut world.link, chance)?;
-    let truth = &world.link.truth;
-    let Some(dependent) = truth.past.last() else { return Ok(created) };
-    let mut owners = dependent.meta.owner_references.iter().filter_map(|it| truth.objects.get(&it.uid));
-    let Some(owner) = owners.find(|owner| owner.kind != dependent.kind).cloned() else { return Ok(created) };
+    let living: Vec<&Object> =
+        world.link.truth.objects.values().filter(|it| !it.meta.being_deleted).collect();
+    let Some(&owner) = chance.pick(&living) else { return users::create(&mut world.link, chance) };
+    let owner = owner.clone();
+    let kinds: Vec<&Kind> =
+        world.link.truth.kinds_served().filter(|it| it.namespaced && *it != owner.kind).collect();
+    let Some(&kind) = chance.pick(&kinds) else { return Ok("no other kind is served".into()) };
+    let created = users::create_dependent(&mut world.link, chance, kind, &owner)?;
     for reader in world.collector.iter_mut().flat_map(|collector| &mut collector.readers) {
-        if reader.resource.kind == dependent.kind.kind {
+        if reader.resource.kind == kind.kind {
             reader.stalled_until = world.link.now + chance.millis(1_000, 120_000);
         }
     }

@@ -21,6 +21,8 @@ pub(crate) enum Cause {
     NotDeleted,
     /// They were created after the foreground deletion of this owner.
     Recreated(ObjectId),
+    /// The same, but nothing shows that any of them was deleted before.
+    Late(ObjectId),
     /// The disk of a released volume with the policy Delete is still there.
     Unreclaimed {
         has_failed: bool,

@@ -16,7 +16,7 @@ use crate::json::Json;
 use crate::object::ObjectId;
 use crate::signs::events;
 
-const LEASES: &str = "leases.coordination.k8s.io";
+pub(super) const LEASES: &str = "leases.coordination.k8s.io";
 /// If the Lease was not renewed for this long, gc-daemon does not run.
 const EXPIRED_S: i64 = 5 * 60;
 

@@ -18,6 +18,7 @@ pub(crate) mod in_use;
 mod namesake;
 pub(crate) mod namespace;
 pub(crate) mod not_deleted;
+pub(crate) mod orphan_record;
 mod pod;
 pub(crate) mod protection;
 pub(crate) mod reclaim;

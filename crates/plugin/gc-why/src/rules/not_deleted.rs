@@ -91,7 +91,8 @@ fn younger(facts: &Facts, owner: &Value, objects: &[&Value]) -> Option<Finding> 
         .iter()
         .map(|it| it.text("manager"))
         .find(|it| !is_tool(it));
-    let mut finding = Finding::new(Cause::Recreated(ObjectId::of(owner)), ids(&younger));
+    let cause = if younger.iter().any(|it| it.is_terminating()) { Cause::Recreated } else { Cause::Late };
+    let mut finding = Finding::new(cause(ObjectId::of(owner)), ids(&younger));
     finding.note(Evidence::Recreates(creator.map(Into::into)));
     finding.advise(Step::LetOwnerGo(ObjectId::of(owner)));
     Some(Finding {

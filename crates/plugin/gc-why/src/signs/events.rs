@@ -52,6 +52,15 @@ pub(crate) fn messages(facts: &Facts, object: &Value) -> Vec<Message> {
     newest(&events).into_iter().map(weigh).collect()
 }
 
+/// gc-daemon says only once that it delays the deletions of garbage that keeps coming back, so that event is usually
+/// about an earlier object of this name.
+pub(crate) fn earlier_back_off(facts: &Facts, id: &ObjectId) -> Option<Message> {
+    let mut namesakes = id.clone();
+    namesakes.uid.clear();
+    let event = about(facts, &namesakes).into_iter().rfind(|event| event["reason"] == "GarbageReturns")?;
+    (event.text("involvedObject.uid") != id.uid).then(|| quote(event))
+}
+
 /// The newest warning for each reason.
 pub(crate) fn warnings(facts: &Facts, id: &ObjectId) -> Vec<Message> {
     let warnings: Vec<&Value> = about(facts, id).into_iter().filter(|it| is_warning(it)).collect();

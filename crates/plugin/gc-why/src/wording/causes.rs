@@ -24,6 +24,7 @@ pub(super) fn title(view: &View, cause: &Cause, objects: &str) -> String {
         Cause::Recreated(owner) => {
             format!("Created again after the deletion of {}: {objects}", view.name(owner))
         }
+        Cause::Late(owner) => format!("Created after the deletion of {}: {objects}", view.name(owner)),
         Cause::Unreclaimed { has_failed: true } => format!("The deletion of the disk of {objects} fails"),
         Cause::Unreclaimed { has_failed: false } => {
             format!("Released, but not deleted by its provisioner: {objects}")
@@ -119,7 +120,7 @@ pub(super) fn name(cause: &Cause) -> &'static str {
         | Cause::NextFinalizer(_)
         | Cause::Hidden { finalizer: Some(_), .. } => "Finalizer",
         Cause::NotDeleted | Cause::Unreclaimed { .. } | Cause::Hidden { finalizer: None, .. } => "NotDeleted",
-        Cause::Recreated(_) => "Recreated",
+        Cause::Recreated(_) | Cause::Late(_) => "Recreated",
         Cause::Trash(_) => "Trash",
         Cause::InUse | Cause::Deadlock(_) => "InUse",
         Cause::Containers { .. } => "Containers",

@@ -86,6 +86,7 @@ impl Diagnosis {
             Fate::Owned => "is not being deleted, because it has an owner that exists.".into(),
             Fate::Orphaned => format!("is not being deleted. Its owners are orphaning it, so it stays until {until}."),
             Fate::PartlyOrphaned => "is not being deleted, but may be deleted later, because only some of its owners are orphaning it.".into(),
+            Fate::Recorded => "is not being deleted. An owner was deleted with Orphan, so gc-daemon keeps it and removes the reference. The built-in garbage collector would delete it.".into(),
             Fate::Garbage => "should be deleted, because all of its owners have been deleted.".into(),
             Fate::Unclear => "is not being deleted. It stays while an owner exists, or the garbage collector cannot look one up.".into(),
         }

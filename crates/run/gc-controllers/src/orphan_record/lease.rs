@@ -5,6 +5,7 @@ use std::fmt;
 use std::time::Duration;
 
 use gc_client::{ApiResource, Client, Error, Method, Request, Writer};
+use gc_core::lease::ORPHAN_RECORD_ANNOTATION as ANNOTATION;
 use gc_core::orphan_record::Owners;
 use gc_graph::Coordinate;
 use jiff::Timestamp;
@@ -13,8 +14,6 @@ use serde_json::{Value, json};
 use crate::context::Context;
 use crate::send::leader_writer;
 
-/// Its value is [`Owners`] as JSON. Another format needs another name.
-const ANNOTATION: &str = "gc-daemon/orphaned-owners";
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The name of the record's Lease, which is in the namespace of the election's.

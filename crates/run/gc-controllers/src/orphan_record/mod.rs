@@ -23,10 +23,12 @@ use crate::workers::{Shared, apply_effects};
 use lease::RecordLease;
 use store::{News, Store};
 
-/// How long an orderly stop waits for the last sweep. A pod has 30 s by default.
-const CLOSES_WITHIN: Duration = Duration::from_secs(10);
-/// The response timeout of a list. The owners stay recorded if it fails, so it can be short.
+/// How long an orderly stop waits for the last sweep of the orphan record. A pod has 30 s by default.
+pub const LAST_SWEEP_WITHIN: Duration = Duration::from_secs(10);
+/// The response timeout of a list.
 const LIST_TIMEOUT: Duration = Duration::from_secs(20);
+/// The same during a stop, which must leave time to release what the other lists have found.
+const LAST_LIST_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The threads of the orphan record.
 pub(crate) struct RecordKeeper {
@@ -82,7 +84,8 @@ impl RecordKeeper {
         }
         let Some(sweep) = self.shared.state().due_sweep() else { return };
         let shared = Arc::clone(&self.shared);
-        let spawned = gc_threads::spawn("sweep", move || run_sweep(&shared, sweep));
+        let timeout = if self.closes_by.is_some() { LAST_LIST_TIMEOUT } else { LIST_TIMEOUT };
+        let spawned = gc_threads::spawn("sweep", move || run_sweep(&shared, sweep, timeout));
         self.sweep = spawned.inspect_err(|reason| warn!("{reason}")).ok();
     }
 
@@ -103,7 +106,7 @@ impl RecordKeeper {
                 info!("searching for missed dependents of orphaned owners before the stop");
             }
         }
-        let deadline = *self.closes_by.get_or_insert_with(|| Instant::now() + CLOSES_WITHIN);
+        let deadline = *self.closes_by.get_or_insert_with(|| Instant::now() + LAST_SWEEP_WITHIN);
         self.tick();
         let state = self.shared.state();
         let has_nothing = state.recorded_len() == 0 && state.is_record_unread();
@@ -129,7 +132,7 @@ impl RecordKeeper {
     }
 }
 
-fn run_sweep(shared: &Shared, sweep: Sweep) {
+fn run_sweep(shared: &Shared, sweep: Sweep, timeout: Duration) {
     let context = &shared.context;
     let lists = sweep.unfinished().to_vec();
     let sweep = Mutex::new(sweep);
@@ -138,8 +141,7 @@ fn run_sweep(shared: &Shared, sweep: Sweep) {
             lock(&sweep).add(list, &object);
             ControlFlow::Continue(())
         };
-        let send =
-            || context.client.list_within(&list.resource, &list.namespace, None, LIST_TIMEOUT, &mut add);
+        let send = || context.client.list_within(&list.resource, &list.namespace, None, timeout, &mut add);
         match context.metrics.measure("LIST", send) {
             Ok(()) => lock(&sweep).finish(list),
             Err(error) => {

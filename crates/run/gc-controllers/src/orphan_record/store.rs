@@ -96,7 +96,7 @@ impl Store {
         };
         if is_unusable {
             self.warn(format!(
-                "{} is ignored, so deletions with Orphan wait for a search: {failure}",
+                "{} is ignored, so it protects no dependent after a restart, and deletions with Orphan wait for a search: {failure}",
                 self.lease
             ));
             apply(&self.shared, RecordEvent::Unusable { generation });
