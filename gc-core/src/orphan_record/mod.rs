@@ -17,6 +17,7 @@ use std::time::Duration;
 use gc_graph::{Coordinate, Effect, Graph, Observation, Uid};
 use serde::{Deserialize, Serialize};
 
+use crate::PROOF_AGE_MAX;
 pub(crate) use sweep::View;
 use sweep::{Searched, Sweeps};
 pub use sweep::{Sweep, SweepList};
@@ -94,6 +95,7 @@ pub(crate) struct OrphanRecord {
     capacity: usize,
     access: Access,
     generation: u64,
+    written_at: Duration,
     needs_write: bool,
     /// Whether the last read or write had any owners.
     has_stored_owners: bool,
@@ -155,7 +157,9 @@ impl OrphanRecord {
 
     /// Adds an owner that has the finalizer `orphan`, if that is possible.
     pub(crate) fn enter(&mut self, owner: &Coordinate, now: Duration) -> Entered {
-        if self.may_rely_on(&owner.uid) {
+        if self.may_rely_on(&owner.uid, now) {
+            // In a long queue, the last write would otherwise expire during the attempt.
+            self.needs_write |= self.written_at + PROOF_AGE_MAX / 2 < now;
             return Entered::Yes;
         }
         let can_write =
@@ -171,8 +175,10 @@ impl OrphanRecord {
         if now < deadline { Entered::Soon(deadline.saturating_sub(now)) } else { Entered::No }
     }
 
-    pub(crate) fn may_rely_on(&self, owner: &Uid) -> bool {
-        self.access == Access::Written && !self.is_closing && self.is_stored(owner)
+    /// A write expires like a proof of absence, because a restore from a backup can undo it (S7).
+    pub(crate) fn may_rely_on(&self, owner: &Uid, now: Duration) -> bool {
+        let is_recent = now < self.written_at + PROOF_AGE_MAX;
+        is_recent && self.access == Access::Written && !self.is_closing && self.is_stored(owner)
     }
 
     /// Notes that the owner's finalizer is about to be removed without a search. This can be a second deletion with
@@ -231,6 +237,10 @@ impl OrphanRecord {
         match event {
             RecordEvent::Elected { capacity } => {
                 self.capacity = *capacity;
+                // Another instance may have led since the last term.
+                for entry in self.entries.values_mut() {
+                    entry.is_relied_on = true;
+                }
                 self.outdate(view.now);
             }
             RecordEvent::Outdated => self.outdate(view.now),
@@ -246,6 +256,7 @@ impl OrphanRecord {
             }
             RecordEvent::Written { owners, .. } => {
                 self.access = Access::Written;
+                self.written_at = view.now;
                 self.compare(owners);
                 self.end_waits(|entry| entry.is_stored, effects);
             }
@@ -290,10 +301,8 @@ impl OrphanRecord {
     fn inherit(&mut self, stored: &Owners, now: Duration) {
         for (namespace, uids) in stored {
             for uid in uids {
-                let entry = self.entries.entry(uid.clone()).or_default();
-                entry.namespace.clone_from(namespace);
-                entry.is_relied_on = true;
-                entry.search_again(now);
+                let new = Entry { namespace: namespace.clone(), is_relied_on: true, ..Entry::default() };
+                self.entries.entry(uid.clone()).or_insert(new).search_again(now);
             }
         }
     }

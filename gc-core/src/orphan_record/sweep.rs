@@ -8,7 +8,7 @@ use gc_graph::{Coordinate, Effect, Graph, Node, Uid};
 use hashbrown::HashSet;
 use serde::{Deserialize, Serialize};
 
-use super::{Entry, OrphanRecord};
+use super::{Access, Entry, OrphanRecord};
 use crate::api::MetaRef;
 use crate::cluster::is_possible_name;
 use crate::{ApiResource, WatchProgress};
@@ -232,9 +232,10 @@ impl OrphanRecord {
     }
 
     pub(super) fn end_sweep(&mut self, sweep: &Sweep, view: &View<'_>, effects: &mut Vec<Effect>) {
-        // A sweep that has begun before the closing can lack the last owners.
+        // The owners that this sweep does not cover cannot wait if the next collector may not get them.
+        let is_urgent = self.is_closing || self.access == Access::Unusable;
         let is_overtaken = self.entries.values().any(|entry| sweep.began_at <= entry.since);
-        self.sweeps.ended_at = if self.is_closing && is_overtaken { None } else { Some(view.now) };
+        self.sweeps.ended_at = if is_urgent && is_overtaken { None } else { Some(view.now) };
         self.sweeps.ruled_out = &sweep.resources - &sweep.with_dependents;
         for list in &sweep.unfinished {
             self.sweeps.ruled_out.remove(&list.resource);

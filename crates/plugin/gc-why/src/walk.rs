@@ -221,8 +221,9 @@ impl<'a> Walk<'a> {
     /// Adds findings, unless another trail has led to them.
     pub(crate) fn add(&mut self, findings: impl IntoIterator<Item = Finding>) {
         for finding in findings {
-            let is_same_owner =
-                |it: &&mut Finding| matches!(it.cause, Cause::Recreated(_) | Cause::Late(_)) && it.cause == finding.cause;
+            let is_same_owner = |it: &&mut Finding| {
+                matches!(it.cause, Cause::Recreated(_) | Cause::Late(_)) && it.cause == finding.cause
+            };
             if let Some(same) = self.findings.iter_mut().find(is_same_owner) {
                 same.objects.retain(|it| !finding.objects.contains(it));
                 same.objects.extend(finding.objects);

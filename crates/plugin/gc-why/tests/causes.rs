@@ -147,7 +147,7 @@ fn d19_returning_garbage_shows_the_earlier_event() {
         "involvedObject": {"kind": "Widget", "name": "a", "uid": "earlier"},
     });
     let cluster = Cluster { is_garbage: true, ..Cluster::default() }
-        .put("Widget shop/a", json!({"metadata": {"uid": "later"}}))
+        .put("Widget shop/a", json!({}))
         .put("Event shop/returns", event);
     assert!(cluster.why("Widget shop/a").contains("GarbageReturns: it waits"));
 }

@@ -181,7 +181,11 @@ impl OrphanAttempt {
             Some(owner) if !owner.is_orphaning() => return forget(Why::BeingDeleted).into(),
             Some(owner) => owner.coordinate(),
         };
-        if let Entered::Soon(delay) = state.orphan_record.enter(&owner, state.clock.now()) {
+        let entered = state.orphan_record.enter(&owner, state.clock.now());
+        // After the releases, a search is better than a new attempt, which could repeat them for ever.
+        if let Entered::Soon(delay) = entered
+            && !self.has_begun
+        {
             return stays(&owner, Wait { delay, reason: "it is not in the orphan record yet".into() });
         }
         if !self.has_begun {
@@ -192,7 +196,7 @@ impl OrphanAttempt {
                 return OrphanStep::Release(self.next_releases(state));
             }
         }
-        if !state.orphan_record.may_rely_on(&self.uid)
+        if !state.orphan_record.may_rely_on(&self.uid, state.now())
             && let Some(wait) = check_orphaning(state, &self.uid, None)
         {
             return stays(&owner, wait);
@@ -243,7 +247,7 @@ impl OrphanAttempt {
         let reply = reply.or_else(|| self.owner_read.take());
         if removal.needs_search(reply.as_ref())
             && !self.is_searched
-            && !state.orphan_record.may_rely_on(&self.uid)
+            && !state.orphan_record.may_rely_on(&self.uid, state.now())
             && let Some(step) = self.search(state, &removal.object)
         {
             (self.owner_read, self.removal) = (reply.map(without_references), Some(removal));
@@ -360,12 +364,12 @@ impl OrphanAttempt {
         if state.graph().get(&self.uid).is_none() {
             return Some(Outcome::Forget(Why::LeftGraph));
         }
-        if state.orphan_record.may_rely_on(&self.uid) {
+        if state.orphan_record.may_rely_on(&self.uid, state.now()) {
             state.orphan_record.rely_on(&self.uid, state.clock.now());
             return None;
         }
         if !self.is_searched {
-            return Some(Outcome::Retry("it is no longer in the orphan record".into()));
+            return Some(Outcome::Retry("its entry in the orphan record must be renewed".into()));
         }
         let Wait { delay, reason } = check_orphaning(state, &self.uid, None)?;
         Some(Outcome::RetryAfter(delay, reason))

@@ -42,10 +42,10 @@ const fn counts(worlds: u64, states: u64, steps: u64, at_rest: u64) -> Counts {
 
 /// The bounds that `cargo test` searches, each with its expected counts.
 pub const BOUNDS: [(Bound, Counts); 4] = [
-    (held(bound(1, 2, 1)), counts(18, 7_764, 17_038, 151)),
-    (reading(held(bound(1, 2, 1))), counts(18, 7_868, 17_276, 151)),
-    (bound(3, 1, 1), counts(7, 4_540, 11_129, 84)),
-    (reading(bound(3, 1, 1)), counts(7, 4_770, 11_758, 82)),
+    (held(bound(1, 2, 1)), counts(18, 7_004, 15_376, 151)),
+    (reading(held(bound(1, 2, 1))), counts(18, 7_108, 15_614, 151)),
+    (bound(3, 1, 1), counts(7, 4_244, 10_353, 84)),
+    (reading(bound(3, 1, 1)), counts(7, 4_474, 10_982, 82)),
 ];
 
 /// The additional bounds that `cargo xtask simulate --small-worlds` searches.

@@ -21,9 +21,7 @@ pub(super) fn title(view: &View, cause: &Cause, objects: &str) -> String {
             }
         }
         Cause::NotDeleted => Reason::NotDeleted(String::new()).title(objects),
-        Cause::Recreated(owner) => {
-            format!("Created again after the deletion of {}: {objects}", view.name(owner))
-        }
+        Cause::Recreated(it) => format!("Created again after the deletion of {}: {objects}", view.name(it)),
         Cause::Late(owner) => format!("Created after the deletion of {}: {objects}", view.name(owner)),
         Cause::Unreclaimed { has_failed: true } => format!("The deletion of the disk of {objects} fails"),
         Cause::Unreclaimed { has_failed: false } => {

@@ -2,33 +2,31 @@
 
 mod lease;
 mod store;
+mod sweep;
 
-use std::ops::ControlFlow;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Sender, bounded};
-use gc_client::{MetaRef, WatchEvent};
+use gc_client::WatchEvent;
 use gc_core::api::MetaBatch;
-use gc_core::orphan_record::{RecordEvent, Sweep};
+use gc_core::orphan_record::RecordEvent;
 use gc_core::watches::Input;
 use gc_graph::Coordinate;
-use gc_threads::{ThreadError, in_parallel, lock};
-use log::{debug, info, warn};
+use gc_threads::{ThreadError, lock};
+use log::{info, warn};
 
-use crate::searches::LISTS_IN_PARALLEL;
 use crate::workers::{Shared, apply_effects};
 use lease::RecordLease;
 use store::{News, Store};
+use sweep::RunningSweep;
 
 /// How long an orderly stop waits for the last sweep of the orphan record. A pod has 30 s by default.
 pub const LAST_SWEEP_WITHIN: Duration = Duration::from_secs(10);
-/// The response timeout of a list.
-const LIST_TIMEOUT: Duration = Duration::from_secs(20);
-/// The same during a stop, which must leave time to release what the other lists have found.
-const LAST_LIST_TIMEOUT: Duration = Duration::from_secs(3);
+/// The last sweep ends this much earlier, so that the dependents that it has found can still be released.
+const RELEASE_TIME: Duration = Duration::from_secs(2);
 
 /// The threads of the orphan record.
 pub(crate) struct RecordKeeper {
@@ -39,7 +37,7 @@ pub(crate) struct RecordKeeper {
     /// Dropping this sender ends `store`.
     stop: Sender<()>,
     store: JoinHandle<()>,
-    sweep: Option<JoinHandle<()>>,
+    sweep: Option<RunningSweep>,
     closes_by: Option<Instant>,
 }
 
@@ -83,10 +81,7 @@ impl RecordKeeper {
             return;
         }
         let Some(sweep) = self.shared.state().due_sweep() else { return };
-        let shared = Arc::clone(&self.shared);
-        let timeout = if self.closes_by.is_some() { LAST_LIST_TIMEOUT } else { LIST_TIMEOUT };
-        let spawned = gc_threads::spawn("sweep", move || run_sweep(&shared, sweep, timeout));
-        self.sweep = spawned.inspect_err(|reason| warn!("{reason}")).ok();
+        self.sweep = RunningSweep::start(&self.shared, sweep).inspect_err(|reason| warn!("{reason}")).ok();
     }
 
     /// Why deletions wait for the record, if its last read has failed.
@@ -95,22 +90,30 @@ impl RecordKeeper {
     }
 
     fn is_sweeping(&self) -> bool {
-        self.sweep.as_ref().is_some_and(|thread| !thread.is_finished())
+        self.sweep.as_ref().is_some_and(RunningSweep::is_running)
     }
 
     /// Begins or continues an orderly stop. Returns true when the last sweep has ended, or its time is over.
     pub(crate) fn close(&mut self) -> bool {
         if self.closes_by.is_none() {
+            // A running sweep lacks the last owners, and one of its lists may hang.
+            drop(self.sweep.take().map(RunningSweep::cancel));
             apply(&self.shared, RecordEvent::Closing);
             if self.shared.state().next_sweep().is_some() {
                 info!("searching for missed dependents of orphaned owners before the stop");
             }
         }
         let deadline = *self.closes_by.get_or_insert_with(|| Instant::now() + LAST_SWEEP_WITHIN);
+        if deadline <= Instant::now() + RELEASE_TIME
+            && let Some(sweep) = &self.sweep
+        {
+            sweep.end_early(&self.shared);
+        }
         self.tick();
+        let is_sweeping = self.is_sweeping();
         let state = self.shared.state();
         let has_nothing = state.recorded_len() == 0 && state.is_record_unread();
-        has_nothing || !self.is_sweeping() && state.is_record_settled() || deadline <= Instant::now()
+        has_nothing || !is_sweeping && state.is_record_settled() || deadline <= Instant::now()
     }
 
     pub(crate) fn ended_thread(&self) -> Option<String> {
@@ -128,30 +131,8 @@ impl RecordKeeper {
             );
         }
         drop(self.stop);
-        self.sweep.into_iter().chain([self.store]).collect()
+        self.sweep.map(RunningSweep::cancel).into_iter().chain([self.store]).collect()
     }
-}
-
-fn run_sweep(shared: &Shared, sweep: Sweep, timeout: Duration) {
-    let context = &shared.context;
-    let lists = sweep.unfinished().to_vec();
-    let sweep = Mutex::new(sweep);
-    in_parallel(&lists, LISTS_IN_PARALLEL, "sweep", |list| {
-        let mut add = |object: MetaRef<'_>| {
-            lock(&sweep).add(list, &object);
-            ControlFlow::Continue(())
-        };
-        let send = || context.client.list_within(&list.resource, &list.namespace, None, timeout, &mut add);
-        match context.metrics.measure("LIST", send) {
-            Ok(()) => lock(&sweep).finish(list),
-            Err(error) => {
-                debug!("orphaned owners stay recorded, because {} was not listed: {error}", list.resource)
-            }
-        }
-    });
-    let sweep = sweep.into_inner().unwrap_or_else(PoisonError::into_inner);
-    apply(shared, RecordEvent::Swept(Box::new(sweep)));
-    shared.record_signals.wake();
 }
 
 fn apply(shared: &Shared, event: RecordEvent) {
