@@ -18,6 +18,15 @@ fn first_seeds_pass_all_checks() {
     }
 }
 
+/// In these seeds, a restore undoes a write of the orphan record, a kind recovers while the owner is still terminating,
+/// and an owner is deleted with Orphan a second time during its attempt.
+#[test]
+fn o4_rare_seeds_pass_all_checks() {
+    for seed in [1_009_600, 2_012_441, 3_002_905, 4_011_145] {
+        run(seed, &Options::default()).unwrap();
+    }
+}
+
 #[test]
 fn same_seed_repeats_the_same_run() {
     for seed in [3, 21, 77, 189] {

@@ -35,6 +35,11 @@ impl View<'_> {
         self.graph.get(owner).is_some_and(Node::is_being_deleted)
     }
 
+    fn shows_reference(&self, dependent: &Uid, owner: &Uid) -> bool {
+        self.is_terminating(owner)
+            && self.graph.get(dependent).into_iter().flat_map(Node::owners).any(|it| it.uid() == *owner)
+    }
+
     fn has_dependents(&self, owner: &Uid, entry: &Entry) -> bool {
         let mut dependents = self.graph.get(owner).into_iter().flat_map(Node::dependents);
         dependents
@@ -92,13 +97,11 @@ pub struct Sweep {
 struct SweptOwner {
     namespace: String,
     is_terminating: bool,
-    /// True if the owner is terminating and its dependents were released once. Those that it has now were added by its
-    /// operator, which would add more after each release.
-    ignores_dependents: bool,
     /// Whether the owner is no longer being deleted, as after a restore from a backup.
     is_restored: bool,
-    has_dependents: bool,
     dependents: Vec<Coordinate>,
+    /// Whether a dependent is malformed, or did not fit into `dependents`.
+    has_more: bool,
 }
 
 impl Sweep {
@@ -124,10 +127,9 @@ impl Sweep {
         }
         for reference in object.owner_references {
             let Some(owner) = self.owners.get_mut(&Uid::new(reference.uid)) else { continue };
-            if owner.ignores_dependents || !["", object.namespace].contains(&owner.namespace.as_str()) {
+            if !["", object.namespace].contains(&owner.namespace.as_str()) {
                 continue;
             }
-            owner.has_dependents = true;
             self.with_dependents.insert(Arc::clone(&list.resource));
             let dependent = Coordinate {
                 kind: list.resource.kind.clone(),
@@ -136,8 +138,9 @@ impl Sweep {
                 name: object.name.into(),
                 uid: Uid::new(object.uid),
             };
-            let is_new = owner.dependents.last() != Some(&dependent);
-            if is_new && object.malformed.is_none() && self.dependents_len < DEPENDENTS_MAX {
+            if object.malformed.is_some() || DEPENDENTS_MAX <= self.dependents_len {
+                owner.has_more = true;
+            } else if owner.dependents.last() != Some(&dependent) {
                 self.dependents_len += 1;
                 owner.dependents.push(dependent);
             }
@@ -202,11 +205,9 @@ impl OrphanRecord {
                 Need::All => _ = unsearched_namespaces.insert(entry.namespace.as_str()),
             }
             all_namespaces.insert(entry.namespace.as_str());
-            let is_terminating = view.is_terminating(uid);
             let owner = SweptOwner {
                 namespace: entry.namespace.clone(),
-                is_terminating,
-                ignores_dependents: is_terminating && entry.has_released,
+                is_terminating: view.is_terminating(uid),
                 ..SweptOwner::default()
             };
             owners.insert(uid.clone(), owner);
@@ -247,18 +248,20 @@ impl OrphanRecord {
             let Some(entry) = self.entries.get_mut(uid).filter(|it| it.since < sweep.began_at) else {
                 continue;
             };
+            entry.missed.clone_from(&swept.dependents);
+            if swept.is_terminating && entry.has_released {
+                // The owner's operator would replace these after each release. They keep the owner in the record.
+                entry.missed.retain(|dependent| !view.shows_reference(&dependent.uid, uid));
+            }
+            let has_dependents = swept.has_more || !entry.missed.is_empty();
             let is_complete = knew_all_kinds && sweep.has_listed_all_for(entry);
-            let is_needed = swept.is_terminating || swept.has_dependents || view.has_dependents(uid, entry);
+            let is_needed = swept.is_terminating || has_dependents || view.has_dependents(uid, entry);
             if swept.is_restored || is_complete && !is_needed {
                 self.remove(uid);
                 continue;
             }
-            entry.searched = Some(Searched {
-                was_terminating: swept.is_terminating,
-                has_dependents: swept.has_dependents,
-                is_complete,
-            });
-            entry.missed.clone_from(&swept.dependents);
+            entry.searched =
+                Some(Searched { was_terminating: swept.is_terminating, has_dependents, is_complete });
             if !entry.missed.is_empty() {
                 effects.push(Effect::AttemptToOrphan(uid.clone()));
             }

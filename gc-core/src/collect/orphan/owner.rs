@@ -59,8 +59,8 @@ pub struct OrphanAttempt {
     missed: HashSet<Uid>,
     /// Whether a complete search has begun after the last read of the owner.
     is_searched: bool,
-    /// Whether the search is repeated because the owner has changed.
-    is_repeated: bool,
+    /// The owner's new resourceVersion, if the search is repeated because the owner has changed.
+    repeated_at: Option<u64>,
     full_results: u32,
     /// The resources that cannot be listed, and for which `Options::orphan_wait_limit` is over.
     given_up: Vec<Arc<ApiResource>>,
@@ -240,8 +240,10 @@ impl OrphanAttempt {
     ) -> OrphanStep {
         // A new version of the owner can be that of a second deletion with Orphan, with dependents that are older than
         // it.
-        if removal.needs_search(reply.as_ref()) {
-            self.is_repeated |= self.is_searched;
+        if let Some(Reply::Object(owner)) = &reply
+            && removal.needs_search(reply.as_ref())
+        {
+            self.repeated_at = owner.resource_version.parse().ok().filter(|_| self.is_searched);
             self.is_searched = false;
         }
         let reply = reply.or_else(|| self.owner_read.take());
@@ -321,9 +323,12 @@ impl OrphanAttempt {
 
     /// The releases after a search. They include the late dependents that have appeared since their kind was listed.
     fn release_found(&mut self, state: &State, mut found: Vec<Coordinate>) -> Vec<ReleaseAttempt> {
-        // An operator that keeps changing the owner would also replace its dependents after each repetition.
+        // An operator that keeps changing the owner would also replace its dependents after each repetition. These
+        // may stay, if the owner's watch has shown that it is still the same deletion.
+        let watched_version = state.graph().get(&self.uid).map_or(0, Node::version);
+        let is_same_deletion = self.repeated_at.is_some_and(|version| version <= watched_version);
         let is_skipped =
-            |uid: &Uid| self.is_repeated && self.is_searched && state.late.is_replacement(&self.uid, uid);
+            |uid: &Uid| is_same_deletion && self.is_searched && state.late.is_replacement(&self.uid, uid);
         found.retain(|dependent| !is_skipped(&dependent.uid));
         let uids: HashSet<Uid> = found.iter().map(|dependent| dependent.uid.clone()).collect();
         let late = self.dependents(state).filter(|it| self.is_searched && state.late.is_late(&self.uid, *it));
