@@ -165,7 +165,7 @@ pub const KNOWN: &[Known] = &[
     // the owner's valid dependents are deleted too (kubernetes/kubernetes#65200).
     core(
         "AbsenceByUid",
-        57..2_000,
+        59..2_000,
         &[Check::LiveOwner],
         &[
             Edit::Replace {
@@ -188,7 +188,7 @@ pub const KNOWN: &[Known] = &[
     // (kubernetes/kubernetes#77081, #89503).
     core(
         "EdgeNotLevel",
-        31..2_000,
+        354..2_000,
         &[Check::ReferenceLeft],
         &[Edit::Replace {
             file: CHANGES,
@@ -212,7 +212,7 @@ pub const KNOWN: &[Known] = &[
     // absent, even for its valid dependents (kubernetes/kubernetes#98040).
     core(
         "ImpossibleIsAbsent",
-        570..30_000,
+        581..30_000,
         &[Check::LiveOwner, Check::ReferenceRemoved],
         &[
             Edit::Insert {
@@ -270,14 +270,14 @@ pub const KNOWN: &[Known] = &[
     // A new leader ignores the owners that the previous one has recorded (O4).
     core(
         "RecordNotInherited",
-        0..5_000,
+        328..5_000,
         &[Check::OrphanDeleted, Check::RecordClearedTooEarly],
         &[Edit::Replace { file: RECORD, old: "self.inherit(owners, view.now);", new: "" }],
     ),
     // An owner leaves the record although a list has failed.
     core(
         "FailedSweepClears",
-        0..5_000,
+        186..5_000,
         &[Check::RecordClearedTooEarly],
         &[Edit::Replace {
             file: SWEEP,
@@ -288,7 +288,7 @@ pub const KNOWN: &[Known] = &[
     // A late dependent stays for as long as its owner waits for another one (G7).
     core(
         "LateDependentsStay",
-        0..5_000,
+        229..5_000,
         &[Check::NotCollected, Check::ReferenceLeft],
         &[Edit::Insert {
             file: LATE,
@@ -303,13 +303,13 @@ pub const KNOWN: &[Known] = &[
         428..2_000,
         &[Check::OrphanedBeforeShown, Check::ForegroundTooEarly],
     ),
-    client("OrphaningWaitsBriefly", Mistake::OrphaningWaitsBriefly, 69..2_000, &[Check::OrphanedBeforeShown]),
+    client("OrphaningWaitsBriefly", Mistake::OrphaningWaitsBriefly, 75..2_000, &[Check::OrphanedBeforeShown]),
     client("MalformedFailsList", Mistake::MalformedFailsList, 25..2_000, &[Check::NoRest]),
     // After a conflict, the DELETE is repeated with the new version, even if the owner references have changed
     // (kubernetes/kubernetes#114603).
     core(
         "ConflictRepeatsDelete",
-        44..2_000,
+        73..2_000,
         &[Check::LiveOwner],
         &[Edit::Insert {
             file: DELETE,
@@ -324,7 +324,7 @@ pub const KNOWN: &[Known] = &[
     // A finalizer is removed although a dependent has appeared since the attempt began.
     core(
         "DependentsNotAskedAgain",
-        47..2_000,
+        162..2_000,
         &[Check::ForegroundTooEarly],
         &[Edit::Insert {
             file: FOREGROUND,
@@ -335,7 +335,7 @@ pub const KNOWN: &[Known] = &[
     // A single 404 is accepted as proof that an object in the graph no longer exists (kubernetes/kubernetes#98471).
     core(
         "DeniedOnce",
-        111..2_000,
+        199..2_000,
         &[Check::FinalizerLeft, Check::OrphanedTooEarly, Check::LiveOwner, Check::ReferenceRemoved],
         &[Edit::Replace { file: REPLIES, old: "self.observed_at(coordinate).is_some()", new: "false" }],
     ),
@@ -358,7 +358,7 @@ pub const KNOWN: &[Known] = &[
     client(
         "Any404IsProof",
         Mistake::Any404IsProof,
-        423..5_000,
+        518..5_000,
         &[Check::LiveOwner, Check::ReferenceLeft, Check::FinalizerLeft],
     ),
     client("ReleaseAfterHalfList", Mistake::ReleaseAfterHalfList, 196..2_000, &[Check::InUseReleased]),
@@ -380,7 +380,7 @@ pub const KNOWN: &[Known] = &[
     // After an empty discovery response, all objects count as deleted (kubernetes/kubernetes#60037).
     core(
         "EmptyDiscoveryIsTruth",
-        119..5_000,
+        128..5_000,
         &[Check::LiveOwner, Check::ForegroundTooEarly, Check::NoRest],
         &[Edit::Insert {
             file: GRAPH_BUILDER,
@@ -398,7 +398,7 @@ pub const KNOWN: &[Known] = &[
     // collector's writes, the collector does not repeat them.
     core(
         "RestoreUnnoticed",
-        1_328..30_000,
+        2_551..30_000,
         &[Check::NotCollected, Check::FinalizerLeft, Check::ReferenceLeft, Check::LiveOwner, Check::Graph],
         &[Edit::Replace { file: MONITORS, old: "self.restores <= RESTORES_MAX", new: "false" }],
     ),
@@ -430,7 +430,7 @@ pub const KNOWN: &[Known] = &[
     client(
         "HalfListIsWhole",
         Mistake::HalfListIsWhole,
-        95..2_000,
+        303..2_000,
         &[Check::FinalizerLeft, Check::NoRest, Check::NotCollected],
     ),
     // Bugs in the TTL controller. Only runs with Jobs, one in ten, can find these bugs.

@@ -50,22 +50,22 @@ pub const BOUNDS: [(Bound, Counts); 4] = [
 
 /// The additional bounds that `cargo xtask simulate --small-worlds` searches.
 pub const MORE_BOUNDS: [(Bound, Counts); 16] = [
-    (custom(held(bound(1, 2, 1))), counts(18, 24_297, 59_038, 169)),
-    (reading(custom(held(bound(1, 2, 1)))), counts(18, 23_525, 57_004, 169)),
-    (relisted(held(bound(1, 2, 2))), counts(18, 232_187, 774_643, 903)),
-    (reading(relisted(held(bound(1, 2, 2)))), counts(18, 233_365, 778_753, 903)),
-    (bound(2, 1, 2), counts(7, 45_558, 120_190, 275)),
-    (reading(bound(2, 1, 2)), counts(7, 46_184, 122_424, 252)),
-    (bound(2, 2, 1), counts(40, 53_727, 130_002, 444)),
-    (reading(bound(2, 2, 1)), counts(40, 54_744, 132_793, 416)),
-    (custom(bound(2, 1, 2)), counts(7, 141_158, 385_906, 309)),
-    (reading(custom(bound(2, 1, 2))), counts(7, 137_519, 377_628, 279)),
-    (relisted(bound(2, 2, 1)), counts(40, 177_223, 558_233, 1_321)),
-    (reading(relisted(bound(2, 2, 1))), counts(40, 181_807, 569_376, 1_264)),
-    (relisted(custom(bound(2, 1, 2))), counts(7, 559_893, 1_936_474, 886)),
-    (reading(relisted(custom(bound(2, 1, 2)))), counts(7, 554_096, 1_919_582, 812)),
-    (bound(3, 2, 1), counts(58, 208_743, 601_210, 872)),
-    (reading(bound(3, 2, 1)), counts(58, 211_984, 610_307, 815)),
+    (custom(held(bound(1, 2, 1))), counts(18, 22_189, 54_424, 169)),
+    (reading(custom(held(bound(1, 2, 1)))), counts(18, 21_529, 52_662, 169)),
+    (relisted(held(bound(1, 2, 2))), counts(18, 204_763, 679_876, 1_083)),
+    (reading(relisted(held(bound(1, 2, 2)))), counts(18, 205_979, 684_038, 1_083)),
+    (bound(2, 1, 2), counts(7, 34_684, 91_427, 275)),
+    (reading(bound(2, 1, 2)), counts(7, 35_561, 94_271, 252)),
+    (bound(2, 2, 1), counts(40, 46_479, 110_916, 444)),
+    (reading(bound(2, 2, 1)), counts(40, 47_304, 113_147, 416)),
+    (custom(bound(2, 1, 2)), counts(7, 118_631, 330_328, 309)),
+    (reading(custom(bound(2, 1, 2))), counts(7, 116_026, 324_542, 279)),
+    (relisted(bound(2, 2, 1)), counts(40, 160_547, 489_039, 1_719)),
+    (reading(relisted(bound(2, 2, 1))), counts(40, 164_961, 498_632, 1_662)),
+    (relisted(custom(bound(2, 1, 2))), counts(7, 552_767, 1_910_627, 1_344)),
+    (reading(relisted(custom(bound(2, 1, 2)))), counts(7, 551_340, 1_906_947, 1_248)),
+    (bound(3, 2, 1), counts(58, 170_302, 479_241, 872)),
+    (reading(bound(3, 2, 1)), counts(58, 173_263, 487_326, 815)),
 ];
 
 /// The additional bounds that `cargo xtask simulate --small-worlds all` searches.
