@@ -10,7 +10,8 @@ use super::world::World;
 fn delays(world: &mut World, rounds: usize, create: impl Fn(usize) -> String) -> Vec<u128> {
     let mut delays = Vec::new();
     for round in 1..=rounds {
-        let (object, uid) = (create(round), format!("u{round}"));
+        let object = create(round);
+        let uid = format!("u{round}");
         world.line(&format!("both {object} uid={uid} rv={round}"));
         world.forget_requests();
         let mut outcome = world.attempt(&uid);

@@ -122,7 +122,8 @@ impl Collector {
     pub(super) fn cut_requests(&mut self, link: &mut Link) {
         link.late_records.extend(self.keeper.cut());
         for job in self.workers.iter_mut().filter_map(|worker| worker.job.as_mut()) {
-            let (since, life) = (job.since, link.truth.life);
+            let since = job.since;
+            let life = link.truth.life;
             for traffic in job.all_traffic() {
                 link.late
                     .extend(traffic.sent().map(|request| (request.clone(), Cause::of(request, since, life))));
