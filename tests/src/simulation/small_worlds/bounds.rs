@@ -72,11 +72,11 @@ pub const MORE_BOUNDS: [(Bound, Counts); 16] = [
 pub const LARGE_BOUNDS: [(Bound, Counts); 9] = [
     (held(bound(2, 2, 2)), counts(113, 20_726_812, 68_808_121, 10_050)),
     (reading(held(bound(2, 2, 2))), counts(113, 20_215_348, 67_459_348, 8_538)),
-    (reading(held(bound(3, 2, 1))), counts(212, 1_432_689, 4_449_055, 3_920)),
-    (reading(custom(held(bound(3, 2, 1)))), counts(212, 10_537_466, 33_281_771, 4_183)),
-    (reading(bound(3, 2, 2)), counts(58, 10_497_411, 36_201_845, 5_404)),
-    (reading(bound(3, 3, 1)), counts(374, 6_872_295, 22_081_950, 6_341)),
-    (reading(relisted(held(bound(2, 2, 1)))), counts(113, 1_137_087, 4_010_554, 5_331)),
-    (reading(relisted(bound(2, 2, 2))), counts(40, 7_198_665, 27_902_181, 6_947)),
-    (reading(relisted(bound(3, 2, 1))), counts(58, 1_117_127, 4_193_674, 4_416)),
+    (reading(held(bound(3, 2, 1))), counts(212, 1_246_545, 3_840_563, 3_877)),
+    (reading(custom(held(bound(3, 2, 1)))), counts(212, 7_607_763, 23_422_540, 4_140)),
+    (reading(bound(3, 2, 2)), counts(58, 6_984_862, 24_011_940, 5_394)),
+    (reading(bound(3, 3, 1)), counts(374, 5_229_934, 16_360_017, 6_341)),
+    (reading(relisted(held(bound(2, 2, 1)))), counts(113, 1_074_499, 3_707_274, 6_697)),
+    (reading(relisted(bound(2, 2, 2))), counts(40, 6_148_415, 23_365_677, 10_976)),
+    (reading(relisted(bound(3, 2, 1))), counts(58, 938_816, 3_366_342, 5_937)),
 ];
