@@ -411,9 +411,14 @@ fn orphan(mut attempt: OrphanAttempt, state: &mut State, now: Duration, reply: O
         OrphanStep::Call(request) => Ended::Goes(Box::new(Doing::Orphan(attempt, request))),
         OrphanStep::Done(outcome) => Ended::Done(outcome),
         OrphanStep::Search(_) => {
-            // Report that the search for dependents found none. Small worlds test only the dependents that are in the
-            // graph.
-            attempt.searched(FoundDependents::default());
+            // Small worlds test only the dependents that are in the graph. The attempt finds these by itself, as long as
+            // the graph shows that their owner is orphaning.
+            let owner =
+                state.graph().get(attempt.uid()).filter(|it| it.is_being_deleted() && !it.is_orphaning());
+            let dependents =
+                owner.into_iter().flat_map(gc_graph::Node::dependents).map(gc_graph::Node::coordinate);
+            attempt
+                .searched(FoundDependents { dependents: dependents.collect(), ..FoundDependents::default() });
             orphan(attempt, state, now, None)
         }
         OrphanStep::Release(all) => {
