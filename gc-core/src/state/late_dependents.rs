@@ -131,6 +131,12 @@ impl State {
         }
     }
 
+    /// Whether new dependents of this orphaning owner count as late.
+    #[cfg(any(test, feature = "fixture"))]
+    pub fn tracks_late_dependents(&self, owner: &Uid) -> bool {
+        self.late.of_orphaning.contains_key(owner)
+    }
+
     /// When [`State::queue_overdue`] next has something to do.
     #[cfg(any(test, feature = "fixture"))]
     pub fn next_overdue(&self) -> Option<Duration> {

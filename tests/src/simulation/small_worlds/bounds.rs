@@ -70,8 +70,8 @@ pub const MORE_BOUNDS: [(Bound, Counts); 16] = [
 
 /// The additional bounds that `cargo xtask simulate --small-worlds all` searches.
 pub const LARGE_BOUNDS: [(Bound, Counts); 9] = [
-    (held(bound(2, 2, 2)), counts(113, 20_726_812, 68_808_121, 10_050)),
-    (reading(held(bound(2, 2, 2))), counts(113, 20_215_348, 67_459_348, 8_538)),
+    (held(bound(2, 2, 2)), counts(113, 13_089_958, 44_274_027, 9_970)),
+    (reading(held(bound(2, 2, 2))), counts(113, 12_834_059, 43_668_919, 8_470)),
     (reading(held(bound(3, 2, 1))), counts(212, 1_246_545, 3_840_563, 3_877)),
     (reading(custom(held(bound(3, 2, 1)))), counts(212, 7_607_763, 23_422_540, 4_140)),
     (reading(bound(3, 2, 2)), counts(58, 6_984_862, 24_011_940, 5_394)),

@@ -412,9 +412,11 @@ fn orphan(mut attempt: OrphanAttempt, state: &mut State, now: Duration, reply: O
         OrphanStep::Done(outcome) => Ended::Done(outcome),
         OrphanStep::Search(_) => {
             // Small worlds test only the dependents that are in the graph. The attempt finds these by itself, as long as
-            // the graph shows that their owner is orphaning.
-            let owner =
-                state.graph().get(attempt.uid()).filter(|it| it.is_being_deleted() && !it.is_orphaning());
+            // the state tracks the late ones.
+            let owner = state
+                .graph()
+                .get(attempt.uid())
+                .filter(|it| it.is_being_deleted() && !state.tracks_late_dependents(&it.uid()));
             let dependents =
                 owner.into_iter().flat_map(gc_graph::Node::dependents).map(gc_graph::Node::coordinate);
             attempt
