@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 use std::io::{self, BufRead, BufReader};
 use std::process::{Child, ChildStdout, Command, Stdio};
 
+use gc_api::ObjectExt;
+use gc_api::json::{Json, text};
 use gc_client::{Error, Review};
 use serde_json::{Value, json};
 
@@ -167,7 +169,7 @@ pub(crate) fn find_labelled(
         };
     }
     // The Lease is usually beside the pods. A Lease elsewhere only chooses among pods that are trusted anyway.
-    let namespaces: BTreeSet<&str> = pods.iter().map(|pod| text(&pod["metadata"]["namespace"])).collect();
+    let namespaces: BTreeSet<&str> = pods.iter().map(|pod| pod.namespace()).collect();
     let leader = namespaces.into_iter().chain([DEFAULT_NAMESPACE, ""]).filter(|_| 1 < pods.len()).find_map(
         |namespace| {
             let mut leases = leases::in_namespace(cluster, connection, namespace).unwrap_or_default();
@@ -177,8 +179,7 @@ pub(crate) fn find_labelled(
     );
     let pod = leader.or(pods.last());
     let pod = pod.ok_or_else(|| ForwardError::NotRunning { namespace: given.map(str::to_owned) })?;
-    let [namespace, name] = ["namespace", "name"].map(|key| text(&pod["metadata"][key]).to_owned());
-    Ok(DaemonPod { namespace, name })
+    Ok(DaemonPod { namespace: pod.namespace().into(), name: pod.name().into() })
 }
 
 /// The running pods with gc-daemon's label. An empty `namespace` means all.
@@ -194,9 +195,7 @@ fn running_pods(cluster: &Cluster, namespace: &str, label: &str) -> Result<Vec<V
 /// Keeps the pods whose service account may list everything, as that of gc-daemon may. Whoever can create such a pod
 /// can already read all Secrets. Fails if there are pods, but none is trusted.
 fn trusted(cluster: &Cluster, mut pods: Vec<Value>) -> Result<Vec<Value>, ForwardError> {
-    let account_of = |pod: &Value| {
-        [&pod["metadata"]["namespace"], &pod["spec"]["serviceAccountName"]].map(|it| text(it).to_owned())
-    };
+    let account_of = |pod: &Value| [pod.namespace(), pod.text("spec.serviceAccountName")].map(String::from);
     let accounts: BTreeSet<[String; 2]> = pods.iter().map(account_of).collect();
     let mut allowed = BTreeSet::new();
     for account @ [namespace, name] in accounts.iter().take(ACCOUNTS_MAX) {
@@ -243,9 +242,5 @@ fn host_of(lease: &Value) -> &str {
 
 fn holds(pod: &Value, lease: &Value) -> bool {
     let host = host_of(lease);
-    !host.is_empty() && (pod["metadata"]["name"] == host || pod["spec"]["nodeName"] == host)
-}
-
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
+    !host.is_empty() && (pod.name() == host || pod["spec"]["nodeName"] == host)
 }

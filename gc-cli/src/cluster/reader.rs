@@ -5,6 +5,7 @@ use std::fmt::{self, Display};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
+use gc_api::ServedBy;
 use gc_client::wire::{self, Format};
 use gc_client::{ApiResource, Client, Discovery, Error, MetaRef, ObjectMeta, Options, Request};
 use gc_core::explain::{Inventory, Remaining, Scope};
@@ -93,6 +94,8 @@ pub(crate) struct Cluster {
     /// The namespaces in which `OWNER_READS_MAX` was reached, so that some owners were not read. The entry "the
     /// cluster" stands for cluster-scoped dependents.
     pub(crate) unread: BTreeSet<String>,
+    /// The answers of [`Cluster::served_by`], by the name of the APIService.
+    pub(super) servers: Mutex<BTreeMap<String, Option<ServedBy>>>,
     /// How far the API server's clock is ahead of the local clock.
     clock_skew_s: i64,
 }
@@ -130,6 +133,7 @@ impl Cluster {
             broken: BTreeMap::new(),
             failed_reads: Mutex::default(),
             unread: BTreeSet::new(),
+            servers: Mutex::default(),
             clock_skew_s: server_time_ms.map_or(0, |time_ms| time_ms / 1_000 - local_time_s()),
         })
     }

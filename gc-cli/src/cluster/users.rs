@@ -7,8 +7,8 @@ use std::ops::ControlFlow;
 use gc_client::{Error, Fields, ObjectMeta};
 use gc_core::explain::{CLAIM_FINALIZER, Cause, FoundCause, VOLUME_FINALIZER};
 use gc_graph::Uid;
+use gc_loss::volume::{ClaimRef, Volume};
 use gc_protection::pod;
-use serde_json::Value;
 
 use crate::cluster::Cluster;
 
@@ -66,13 +66,12 @@ fn find_claim(cluster: &mut Cluster, volume: &Uid, name: &str) -> Option<()> {
     let volumes = cluster.built_in("", "persistentvolumes")?.clone();
     let claims = cluster.built_in("", "persistentvolumeclaims")?.clone();
     let object = cluster.read_if_possible(&volumes, "", name)?;
-    let text = |key: &str| object.pointer(key).and_then(Value::as_str);
-    let (namespace, name) = (text("/spec/claimRef/namespace")?, text("/spec/claimRef/name")?);
+    let ClaimRef { namespace, name, uid } = Volume::new(&object).claim?;
     let (claim, _) = match cluster.read(&claims, namespace, name) {
         Err(Error::Status(status)) if status.proves_absent(&claims, name) => return None,
         read => cluster.noting(&claims, read)?,
     };
-    (text("/spec/claimRef/uid") == Some(&claim.uid)).then(|| {
+    (uid == Some(&claim.uid)).then(|| {
         cluster.inventory.add_user(volume.clone(), Uid::new(&claim.uid));
     })
 }

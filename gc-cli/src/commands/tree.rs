@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::io::Write;
 
+use gc_api::ObjectExt;
 use gc_core::explain::{Inventory, ObjectHistory, age};
 use gc_graph::{Node, Uid};
 use serde_json::{Value, json};
@@ -126,7 +127,7 @@ fn status_and_age(object: &Value, now_s: i64) -> (String, String) {
     let conditions = object.pointer("/status/conditions").and_then(Value::as_array);
     let condition = |name: &str| conditions.into_iter().flatten().find(|it| it["type"] == name);
     let status = match (condition("Ready").or_else(|| condition("Available")), &object["status"]["phase"]) {
-        _ if !object["metadata"]["deletionTimestamp"].is_null() => "Terminating",
+        _ if object.is_terminating() => "Terminating",
         (_, Value::String(phase)) if phase != "Running" => phase,
         (Some(ready), _) if ready["status"] == "True" => "Ready",
         (Some(_), _) => "NotReady",

@@ -4,6 +4,7 @@ use std::io::{self, Write};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use gc_api::is_built_in;
 use gc_client::Error;
 use gc_core::Target;
 use gc_core::explain::age;
@@ -153,11 +154,10 @@ fn is_definition_gone(cluster: &Cluster, target: &Target) -> bool {
     let Some(definitions) = cluster.built_in("apiextensions.k8s.io", "customresourcedefinitions") else {
         return false;
     };
-    // The group of a custom resource has a dot.
-    let (name, can_be_custom) = (target.resource.to_string(), target.resource.group.contains('.'));
+    let name = target.resource.to_string();
     let is_absent =
         |error| matches!(error, Error::Status(status) if status.proves_absent(definitions, &name));
-    can_be_custom && cluster.client.read(definitions, "", &name).is_err_and(is_absent)
+    !is_built_in(&target.resource.group) && cluster.client.read(definitions, "", &name).is_err_and(is_absent)
 }
 
 /// Writes one line about `target`. `start` is when the wait began.

@@ -2,10 +2,11 @@
 
 use std::io::{self, Write};
 
+use gc_api::Reference;
 pub(crate) use gc_api::and_more;
 use gc_core::Target;
 pub(crate) use gc_graph::printable;
-use gc_graph::{Node, group_of, quoted};
+use gc_graph::{Node, group_of};
 
 /// The name of an object as kubectl prints it, for example `deployment.apps/web`. If the object is not in
 /// `shown_namespace`, `-n NAMESPACE` is appended, so that the name can be pasted into a command.
@@ -16,13 +17,7 @@ pub(crate) fn name(
     name: &str,
     shown_namespace: &str,
 ) -> String {
-    let kind = kind.to_lowercase();
-    let group = group_of(api_version);
-    let dot = if group.is_empty() { "" } else { "." };
-    let flag = if namespace.is_empty() || namespace == shown_namespace { "" } else { " -n " };
-    let namespace = if flag.is_empty() { "" } else { namespace };
-    let name = format!("{kind}{dot}{group}/{name}");
-    format!("{}{flag}{namespace}", quoted(&name))
+    Reference::new(group_of(api_version), kind, namespace, name).shown(shown_namespace)
 }
 
 /// Like `name`, for a node of the graph.

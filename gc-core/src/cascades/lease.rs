@@ -1,5 +1,6 @@
 //! Recognizes the Lease in which gc-daemon saves its held cascades. Flags can give it any name and namespace.
 
+use gc_api::ObjectExt;
 use serde_json::Value;
 
 use super::HeldCascade;
@@ -27,22 +28,21 @@ pub fn mark(lease: &mut Value) {
 /// Whether a whole Lease claims to be that of gc-daemon. Earlier versions set no label, but the annotation appears with
 /// the first hold. Anybody who may create a Lease can make this claim.
 pub fn is_of_daemon(lease: &Value) -> bool {
-    let metadata = &lease["metadata"];
-    let name = metadata["name"].as_str().unwrap_or_default();
+    let name = lease.name();
     // The instance that runs only the trash says nothing about the collector.
     let is_of_trash = name.contains(DEFAULT_NAME) && name.ends_with("-trash");
-    let is_marked_by_collector = metadata["labels"][LABEL.0] == LABEL.1 && !is_of_trash;
+    let is_marked_by_collector = lease.label(LABEL.0) == Some(LABEL.1) && !is_of_trash;
     name == DEFAULT_NAME || is_marked_by_collector || has_holds(lease)
 }
 
 /// Whether a whole Lease has the `name` that a user has given, or else whether it [`is_of_daemon`].
 pub fn is_meant(lease: &Value, name: &str) -> bool {
-    if name.is_empty() { is_of_daemon(lease) } else { lease["metadata"]["name"] == name }
+    if name.is_empty() { is_of_daemon(lease) } else { lease.name() == name }
 }
 
 /// Whether a whole Lease names a held cascade.
 pub fn has_holds(lease: &Value) -> bool {
-    lease["metadata"]["annotations"][HeldCascade::ANNOTATION].is_string()
+    lease.annotation(HeldCascade::ANNOTATION).is_some()
 }
 
 #[cfg(test)]

@@ -1,5 +1,7 @@
 //! Applies the rule for scratch data to a whole claim, for a controller that has no graph.
 
+use gc_api::ObjectExt;
+use gc_api::json::text;
 use gc_loss::is_named_after_pod;
 use serde_json::Value;
 
@@ -10,7 +12,7 @@ use super::rule::{Found, Owner, Subject, Traits};
 type ReadOwner<'a> = &'a dyn Fn(&Value) -> Option<Value>;
 
 struct Object<'a> {
-    metadata: Value,
+    whole: Value,
     exemptions: &'a Exemptions,
     read_owner: ReadOwner<'a>,
 }
@@ -19,15 +21,15 @@ impl Exemptions {
     /// Whether a whole claim has scratch data. `namespace` is its whole namespace, or null if that cannot be read.
     /// `read_owner` reads the object that an owner reference names.
     pub fn cover_claim(&self, claim: &Value, namespace: &Value, read_owner: ReadOwner<'_>) -> bool {
-        let object = Object { metadata: claim["metadata"].clone(), exemptions: self, read_owner };
+        let object = Object { whole: claim.clone(), exemptions: self, read_owner };
         let is_ephemeral_claim = match object.references() {
             [pod] if pod["apiVersion"] == "v1" && pod["kind"] == "Pod" => {
-                is_named_after_pod(text(&object.metadata["name"]), text(&pod["name"]))
+                is_named_after_pod(claim.name(), text(&pod["name"]))
             }
             _ => false,
         };
         let traits = Traits {
-            namespace: text(&object.metadata["namespace"]),
+            namespace: claim.namespace(),
             has_exempt_label: self.match_labels(claim) || self.match_labels(namespace),
             is_ephemeral_claim,
             is_claim_or_secret: true,
@@ -36,8 +38,8 @@ impl Exemptions {
     }
 
     fn match_labels(&self, object: &Value) -> bool {
-        let field = |key: &str| match object["metadata"]["labels"].get(key) {
-            Some(value) => gc_api::Field::Value(value.clone()),
+        let field = |key: &str| match object.label(key) {
+            Some(value) => gc_api::Field::Value(value.into()),
             None => gc_api::Field::Absent,
         };
         self.find_label(&Vec::from_iter(self.label_keys().map(field))).is_some()
@@ -46,14 +48,14 @@ impl Exemptions {
 
 impl<'a> Object<'a> {
     fn references(&self) -> &[Value] {
-        self.metadata["ownerReferences"].as_array().map_or(&[], Vec::as_slice)
+        self.whole.owners()
     }
 
     fn look_up(&self, reference: &Value) -> Found<Object<'a>> {
         match (self.read_owner)(reference) {
-            Some(owner) if owner["metadata"]["uid"] != reference["uid"] => Found::Unknown,
+            Some(owner) if owner.uid() != text(&reference["uid"]) => Found::Unknown,
             Some(owner) if self.exemptions.match_labels(&owner) => Found::Exempt,
-            Some(owner) => Found::Object(Object { metadata: owner["metadata"].clone(), ..*self }),
+            Some(owner) => Found::Object(Object { whole: owner, ..*self }),
             None => Found::Unknown,
         }
     }
@@ -70,8 +72,4 @@ impl Subject for Object<'_> {
                 })
             })
     }
-}
-
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
 }

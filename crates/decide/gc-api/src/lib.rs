@@ -8,6 +8,7 @@ mod event;
 mod evidence;
 pub mod expected;
 mod finalizers;
+pub mod json;
 pub mod json_patch;
 mod k8s;
 mod kinds;
@@ -15,6 +16,7 @@ mod label_selector;
 mod limits;
 mod meta;
 mod namespace_filter;
+mod object;
 mod outcome;
 mod quantity;
 mod request;
@@ -38,6 +40,10 @@ pub use label_selector::LabelSelector;
 pub use limits::{HUGE_OBJECT_THRESHOLD, MANY_OWNERS_THRESHOLD};
 pub use meta::{Field, Malformed, MetaRef, ObjectFields, ObjectMeta};
 pub use namespace_filter::NamespaceFilter;
+pub use object::{
+    ClaimUse, Derived, ObjectExt, ObjectId, Reference, ServedBy, claims_in, claims_of, is_built_in,
+    is_reserved, stateful_set,
+};
 pub use outcome::{Finding, Outcome, Why};
 pub use quantity::quantity;
 pub use request::{PatchedField, RETRY_AFTER_MAX, Reply, Request, Target};

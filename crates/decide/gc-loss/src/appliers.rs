@@ -1,10 +1,11 @@
 //! Recognizes the volumes that Git or a chart describes.
 
+use gc_api::ObjectExt;
+use gc_api::json::text;
 use gc_graph::Node;
 use serde_json::Value;
 
 use crate::condition::field;
-use crate::facts::text;
 use crate::pattern::matches;
 
 /// A program that applies manifests again and again.
@@ -53,15 +54,14 @@ pub fn managed_reason(volume: &Value, deleted: &[Node<'_>]) -> Option<String> {
 
 /// The entries of `managedFields` that own the reclaim policy of a whole volume.
 pub(crate) fn policy_managers(volume: &Value) -> impl Iterator<Item = &Value> {
-    let entries = volume["metadata"]["managedFields"].as_array().into_iter().flatten();
+    let entries = volume.managers().iter();
     entries.filter(|entry| entry["fieldsV1"]["f:spec"]["f:persistentVolumeReclaimPolicy"].is_object())
 }
 
 /// Whether a whole volume comes from somebody's manifest, and not only from a provisioner.
 pub fn has_manifest(volume: &Value) -> bool {
-    let annotations = &volume["metadata"]["annotations"];
-    annotations["pv.kubernetes.io/provisioned-by"].is_null()
-        || annotations["kubectl.kubernetes.io/last-applied-configuration"].is_string()
+    volume.annotation("pv.kubernetes.io/provisioned-by").is_none()
+        || volume.annotation("kubectl.kubernetes.io/last-applied-configuration").is_some()
         || policy_managers(volume).any(|entry| entry["operation"] == "Apply")
         || managed_reason(volume, &[]).is_some()
 }

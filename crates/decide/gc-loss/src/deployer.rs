@@ -1,9 +1,7 @@
 //! The object of Argo CD or Flux that has applied another, and may prune it.
 
+use gc_api::{ObjectExt, Reference};
 use serde_json::Value;
-
-use crate::facts::Reference;
-use crate::object::Object;
 
 /// The object of Argo CD or Flux that has applied another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,7 +19,6 @@ const KUSTOMIZATIONS: &str = "kustomizations.kustomize.toolkit.fluxcd.io";
 impl<'a> Deployer<'a> {
     /// The deployer that the labels or annotations of an object name.
     pub fn of(object: &'a Value) -> Option<Deployer<'a>> {
-        let object = Object::new(object);
         if let Some(name) = object.label("kustomize.toolkit.fluxcd.io/name") {
             let namespace = object.label("kustomize.toolkit.fluxcd.io/namespace").unwrap_or_default();
             return Some(Deployer { resource: KUSTOMIZATIONS, namespace, name });
@@ -35,9 +32,8 @@ impl<'a> Deployer<'a> {
     /// Like [`Deployer::of`], but also by the label that Argo CD used before version 3. Many charts set that label too,
     /// so it counts only if such an Application is found.
     pub fn suspected(json: &'a Value) -> Option<Deployer<'a>> {
-        let object = Object::new(json);
-        let is_applied = object.annotation("kubectl.kubernetes.io/last-applied-configuration").is_some();
-        let label = object.label("app.kubernetes.io/instance").filter(|_| is_applied);
+        let is_applied = json.annotation("kubectl.kubernetes.io/last-applied-configuration").is_some();
+        let label = json.label("app.kubernetes.io/instance").filter(|_| is_applied);
         Deployer::of(json).or(label.map(Deployer::application))
     }
 
@@ -79,7 +75,7 @@ impl<'a> Deployer<'a> {
             if is_argo { "Argo CD Application" } else { "Flux Kustomization" },
             self.name
         );
-        let [deployer] = Vec::from_iter(candidates.iter().filter(|it| self.is(Object::new(it))))[..] else {
+        let [deployer] = Vec::from_iter(candidates.iter().filter(|it| self.is(it)))[..] else {
             return format!(
                 "came from {title}, which was not found or could not be read; whether it is pruned again is unknown"
             );
@@ -98,7 +94,7 @@ impl<'a> Deployer<'a> {
         }
     }
 
-    fn is(&self, candidate: Object<'_>) -> bool {
+    fn is(&self, candidate: &Value) -> bool {
         self.has_name(candidate.namespace(), candidate.name())
     }
 
@@ -109,7 +105,7 @@ impl<'a> Deployer<'a> {
 
 /// Whether the inventory of an Application or a Kustomization has the object.
 fn lists(deployer: &Value, object: &Value) -> bool {
-    let Reference { group, kind, namespace, name } = Object::new(object).reference();
+    let Reference { group, kind, namespace, name } = object.reference();
     let flux_id = format!("{namespace}_{}_{group}_{kind}", name.replace(':', "__"));
     let mut flux_entries = deployer["status"]["inventory"]["entries"].as_array().into_iter().flatten();
     if flux_entries.any(|entry| entry["id"] == flux_id) {

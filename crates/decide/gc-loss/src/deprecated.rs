@@ -1,10 +1,11 @@
 //! Released items that [`Volume`] has replaced. They describe the earlier trash, which set volumes to Retain for a while.
 #![allow(deprecated, reason = "these items refer to each other")]
 
+use gc_api::ObjectExt;
+use gc_api::json::text;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use crate::facts::text;
 use crate::volume::{Countdown, Reclaim, Volume, keys, legacy_period_s};
 
 /// A volume that has the policy Retain in place of Delete, until some time after its claim has gone.
@@ -56,7 +57,7 @@ impl Countdown {
 
 /// A countdown for an earlier claim is void.
 fn countdown(volume: &Value) -> Option<Countdown> {
-    let annotation = text(&volume["metadata"]["annotations"][Reprieve::COUNTDOWN_ANNOTATION]);
+    let annotation = volume.annotation(Reprieve::COUNTDOWN_ANNOTATION).unwrap_or_default();
     let [until, left, claim] = Vec::from_iter(annotation.split(','))[..] else { return None };
     let countdown =
         Countdown { until_s: until.parse().ok().map(Timestamp::as_second)?, left_s: left.parse().ok()? };
@@ -107,10 +108,7 @@ impl KeptVolume {
         let claim = volume["spec"]["claimRef"]["uid"].as_str().unwrap_or_default();
         let policy = if Reprieve::without_protection(volume).is_some() { "Delete" } else { policy };
         let mut patch = KeptVolume::patch(volume, "Retain", &format!("{policy},{claim}").into());
-        if volume["metadata"]["annotations"][Reprieve::ANNOTATION]
-            .as_str()
-            .is_some_and(|it| it != Reprieve::NEVER)
-        {
+        if volume.annotation(Reprieve::ANNOTATION).is_some_and(|it| it != Reprieve::NEVER) {
             patch["metadata"]["annotations"][Reprieve::ANNOTATION] = Value::Null;
         }
         patch
@@ -118,7 +116,7 @@ impl KeptVolume {
 
     /// The policy that a volume had, if it was retained for the claim with the UID `claim` and still is.
     pub fn earlier_policy<'a>(volume: &'a Value, claim: &str) -> Option<&'a str> {
-        let record = volume["metadata"]["annotations"][KeptVolume::ANNOTATION].as_str()?;
+        let record = volume.annotation(KeptVolume::ANNOTATION)?;
         let (policy, kept_for) = record.split_once(',')?;
         let is_valid = matches!(policy, "Delete" | "Recycle") && !claim.is_empty() && kept_for == claim;
         (is_valid && Reclaim::of(volume) == Reclaim::Retain).then_some(policy)
@@ -127,7 +125,7 @@ impl KeptVolume {
     /// The merge patch that gives exactly this version of a volume its earlier policy, and removes the record.
     pub fn revert(volume: &Value, policy: &str) -> Value {
         let mut patch = KeptVolume::patch(volume, policy, &Value::Null);
-        if volume["metadata"]["annotations"][KeptVolume::FENCE_ANNOTATION].is_string() {
+        if volume.annotation(KeptVolume::FENCE_ANNOTATION).is_some() {
             patch["metadata"]["annotations"][KeptVolume::FENCE_ANNOTATION] = Value::Null;
         }
         patch

@@ -1,10 +1,12 @@
 //! The formats in which an inventory names its objects.
 
+use gc_api::json::text;
+use gc_api::{ObjectExt, Reference};
 use gc_graph::group_of;
 use serde_json::Value;
 
 use crate::condition::field;
-use crate::facts::{Question, Reference, text};
+use crate::facts::Question;
 
 /// Where an object lists others. Each field is a JSON pointer.
 #[derive(Clone, Copy, Debug)]
@@ -33,12 +35,15 @@ impl Entries {
 
     /// The objects that `holder` itself names.
     pub(crate) fn references(self, holder: &Value) -> Vec<Reference> {
-        let home = text(&holder["metadata"]["namespace"]);
+        let home = holder.namespace();
         let mut references: Vec<Reference> = match self {
-            Entries::Ids(pointer) => items(field(pointer, holder)).iter().filter_map(parse_id).collect(),
-            Entries::References(pointer) => {
-                items(field(pointer, holder)).iter().map(|entry| reference(entry, entry, home)).collect()
+            Entries::Ids(pointer) => {
+                one_or_many(field(pointer, holder)).iter().filter_map(parse_id).collect()
             }
+            Entries::References(pointer) => one_or_many(field(pointer, holder))
+                .iter()
+                .map(|entry| reference(entry, entry, home))
+                .collect(),
             Entries::Name { field: pointer, kind, group } => {
                 let name = text(field(pointer, holder)).into();
                 vec![Reference { group: group.into(), kind: kind.into(), namespace: home.into(), name }]
@@ -73,6 +78,7 @@ fn parse_id(entry: &Value) -> Option<Reference> {
     Some(Reference { group: group.into(), kind: kind.into(), namespace: namespace.into(), name })
 }
 
-fn items(value: &Value) -> &[Value] {
+/// A field can have one entry in place of a list.
+fn one_or_many(value: &Value) -> &[Value] {
     value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice)
 }

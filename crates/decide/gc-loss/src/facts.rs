@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use gc_api::Reference;
 use gc_graph::{Graph, Uid};
 use serde_json::Value;
 
@@ -19,19 +20,6 @@ pub trait Cluster {
     /// the contents of namespaces and definitions. The rules of the garbage collector stay with the caller, so that
     /// there is only one copy of them.
     fn cascade(&self, effects: &[Effect]) -> Vec<Uid>;
-}
-
-/// An object that another one names.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Reference {
-    /// The API group.
-    pub group: String,
-    /// The kind.
-    pub kind: String,
-    /// It has no meaning if the kind is cluster-scoped.
-    pub namespace: String,
-    /// The name.
-    pub name: String,
 }
 
 /// Something that the caller has to read. It adds the objects that it reads to its graph.
@@ -63,13 +51,3 @@ pub type Answer = Result<Vec<Value>, String>;
 
 /// The answers so far.
 pub type Facts = BTreeMap<Question, Answer>;
-
-/// The UID of a whole object.
-pub(crate) fn uid_of(object: &Value) -> Uid {
-    Uid::new(text(&object["metadata"]["uid"]))
-}
-
-/// Empty if the value is not a string.
-pub(crate) fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
-}

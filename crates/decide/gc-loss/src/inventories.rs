@@ -1,12 +1,12 @@
 //! The finalizers that delete a list of other objects. A vendor is one row.
 
+use gc_api::{ObjectExt, Reference};
 use serde_json::Value;
 
 use crate::assessment::Route;
 use crate::condition::Condition;
 use crate::entries::Entries;
-use crate::facts::{Question, Reference, text};
-use crate::object::Object;
+use crate::facts::Question;
 use crate::pattern::matches;
 
 /// An object whose finalizer deletes the objects that it lists. That object is the *holder*.
@@ -181,23 +181,25 @@ impl Inventory {
 
     /// Whether `object` shows that it belongs to `holder` by `label`, and by no mark or label that takes precedence.
     pub(crate) fn tracks_by_label(&self, holder: &Value, object: &Value, label: &str) -> bool {
-        let metadata = &object["metadata"];
-        let first = self.labels.iter().find(|key| names_holder(text(&metadata["labels"][key]), holder));
-        first == Some(&label)
-            && !matches!(self.mark, Mark::Prefix(key) if metadata["annotations"][key].is_string())
+        let first =
+            self.labels.iter().find(|key| names_holder(object.label(key).unwrap_or_default(), holder));
+        first == Some(&label) && !matches!(self.mark, Mark::Prefix(key) if object.annotation(key).is_some())
     }
 
     /// Whether the finalizer of `holder` deletes an object that it lists. Both are whole objects.
     pub(crate) fn deletes(&self, holder: &Value, object: &Value) -> bool {
-        let [name, namespace] = ["name", "namespace"].map(|key| text(&holder["metadata"][key]));
-        let metadata = &object["metadata"];
+        let name = holder.name();
+        let namespace = holder.namespace();
+
         let is_marked = match self.mark {
             Mark::None => true,
             Mark::Labels(domain) => {
-                let label = |key: &str| &metadata["labels"][format!("{domain}/{key}")];
-                label("name") == name && label("namespace") == namespace
+                let label = |key: &str| object.label(&format!("{domain}/{key}"));
+                label("name") == Some(name) && label("namespace") == Some(namespace)
             }
-            Mark::Prefix(key) => text(&metadata["annotations"][key])
+            Mark::Prefix(key) => object
+                .annotation(key)
+                .unwrap_or_default()
                 .split_once(':')
                 .is_none_or(|(owner, _)| names_holder(owner, holder)),
         };
@@ -222,17 +224,17 @@ pub fn prunes_elsewhere(holder: &Value) -> bool {
 pub fn pruning_finalizer(holder: &Value) -> Option<&str> {
     let row = active_inventory(holder)?;
     let has_list = row.route == Route::Inventory && !matches!(row.entries, Entries::Dependents);
-    Object::new(holder).finalizers().find(|name| has_list && matches(row.finalizer, name))
+    holder.finalizers().find(|name| has_list && matches(row.finalizer, name))
 }
 
 fn active_inventory(holder: &Value) -> Option<&'static Inventory> {
-    let object = Object::new(holder);
-    let row = object.finalizers().find_map(|name| Inventory::find(name, object.kind(), object.group()));
+    let row = holder.finalizers().find_map(|name| Inventory::find(name, holder.kind(), holder.group()));
     row.filter(|row| !row.unless.holds(holder))
 }
 
 /// Whether `mark` is the `NAME` or the `NAMESPACE_NAME` of `holder`.
 fn names_holder(mark: &str, holder: &Value) -> bool {
-    let [name, namespace] = ["name", "namespace"].map(|key| text(&holder["metadata"][key]));
+    let name = holder.name();
+    let namespace = holder.namespace();
     mark == name || mark == format!("{namespace}_{name}")
 }

@@ -6,7 +6,6 @@ mod assessment;
 mod condition;
 mod deployer;
 mod deprecated;
-mod derived;
 mod entries;
 mod facts;
 mod inventories;
@@ -24,12 +23,13 @@ pub use condition::Condition;
 pub use deployer::Deployer;
 #[expect(deprecated, reason = "released names")]
 pub use deprecated::{KeptVolume, RETAIN_PATCH, Reprieve};
-pub use derived::Derived;
-pub use facts::{Answer, Cluster, Facts, Question, Reference};
+pub use facts::{Answer, Cluster, Facts, Question};
+pub use gc_api::{Derived, Reference};
 pub use inventories::{pruned_by, prunes_elsewhere, pruning_finalizer};
 pub use metadata::{
     RUNS, Stake, belongs_to_runs, claim_uid_of_volume, is_ephemeral_claim, is_named_after_pod,
 };
+#[expect(deprecated, reason = "a released name")]
 pub use object::Object;
 pub use pattern::matches;
 pub use rule::{Class, FINALIZERS, Rule};

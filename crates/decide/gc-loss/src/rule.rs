@@ -1,5 +1,7 @@
 //! What a finalizer destroys, and which kinds are data themselves.
 
+use gc_api::is_built_in;
+
 use crate::condition::Condition;
 use crate::pattern::matches;
 
@@ -93,7 +95,7 @@ impl Rule {
         finalizers: impl IntoIterator<Item = &'a str>,
     ) -> impl Iterator<Item = Rule> {
         // Only custom resources have a rule for their kind. The shortcut keeps the lookup for a pod cheap.
-        let of_kind = group.contains('.').then_some("");
+        let of_kind = (!is_built_in(group)).then_some("");
         let finalizers = finalizers.into_iter().filter(|finalizer| !finalizer.is_empty());
         of_kind.into_iter().chain(finalizers).filter_map(move |name| Rule::of_finalizer(name, kind, group))
     }

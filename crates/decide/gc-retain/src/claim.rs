@@ -1,5 +1,7 @@
 //! What the claim that a volume names means for the volume.
 
+use gc_api::ObjectExt;
+use gc_api::json::text;
 use gc_core::scratch::Exemptions;
 use gc_loss::volume::Volume;
 use serde_json::Value;
@@ -50,7 +52,7 @@ pub struct Surroundings<'a> {
 impl ClaimState {
     /// Judges a whole claim that has the name of the volume's claim.
     pub fn of(claim: &Value, volume: &Volume<'_>, around: &Surroundings<'_>) -> ClaimState {
-        let is_referenced = !volume.is_in_trash && volume.claim_uid() == claim["metadata"]["uid"].as_str();
+        let is_referenced = !volume.is_in_trash && volume.claim_uid() == Some(claim.uid());
         match claim["spec"]["volumeName"].as_str().filter(|name| !name.is_empty()) {
             Some(used) if used == volume.name && is_referenced => ClaimState::Bound {
                 worth: worth(claim, around),
@@ -64,7 +66,7 @@ impl ClaimState {
 }
 
 fn worth(claim: &Value, around: &Surroundings<'_>) -> Worth {
-    if claim["metadata"]["annotations"][ALWAYS_ANNOTATION] == "true" {
+    if claim.annotation(ALWAYS_ANNOTATION) == Some("true") {
         Worth::Always
     } else if is_temporary_copy(claim) || around.exemptions.cover_claim(claim, around.namespace, around.owner)
     {
@@ -76,12 +78,11 @@ fn worth(claim: &Value, around: &Surroundings<'_>) -> Worth {
 
 /// Whether a backup program has made the claim for its own work. Velero 1.18 waits a minute for each such volume to go.
 fn is_temporary_copy(claim: &Value) -> bool {
-    let metadata = &claim["metadata"];
-    let Some([owner]) = metadata["ownerReferences"].as_array().map(Vec::as_slice) else { return false };
+    let [owner] = claim.owners() else { return false };
     let Some((group, _)) = text(&owner["apiVersion"]).split_once('/') else { return false };
     // VolSync also owns claims with real data: a destination, and the identity of Syncthing.
-    let is_cache = text(&metadata["name"]).ends_with("-cache");
-    let is_cleaned_up = metadata["labels"]["volsync.backube/cleanup"].is_string();
+    let is_cache = claim.name().ends_with("-cache");
+    let is_cleaned_up = claim.label("volsync.backube/cleanup").is_some();
     match (group, text(&owner["kind"])) {
         ("velero.io", "DataUpload" | "DataDownload" | "PodVolumeRestore") => true,
         ("volsync.backube", "ReplicationSource") => is_cache || is_cleaned_up,
@@ -91,9 +92,5 @@ fn is_temporary_copy(claim: &Value) -> bool {
 }
 
 fn stays(object: &Value) -> bool {
-    object.is_object() && object["metadata"]["deletionTimestamp"].is_null()
-}
-
-pub(crate) fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
+    object.is_object() && !object.is_terminating()
 }

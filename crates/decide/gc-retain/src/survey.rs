@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::ObjectExt;
 use gc_loss::volume::{Doubt, Evidence, Reclaim, StorageClass, Volume};
 use serde_json::Value;
 
-use crate::claim::text;
 use crate::settings::Settings;
 
 /// What watches have shown of the storage classes and their volumes.
@@ -56,7 +56,7 @@ enum Verdict<'a> {
 impl Survey {
     /// Records a whole StorageClass.
     pub fn add_class(&mut self, class: Value) {
-        self.classes.insert(text(&class["metadata"]["name"]).into(), class);
+        self.classes.insert(class.name().into(), class);
     }
 
     /// Records a volume, if it has a claim with which a provisioner would destroy it.

@@ -2,23 +2,25 @@
 
 use std::collections::BTreeSet;
 
-use gc_api::ApiResource;
+use gc_api::{ApiResource, Derived};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 /// Whether the trash watches a resource. Controllers derive all objects of the others.
 pub fn is_watched(resource: &ApiResource) -> bool {
-    let is_derived = matches!(
+    let derived = Derived::of(&resource.group, &resource.kind, "");
+    let is_derived = matches!(derived, Some(Derived::Always | Derived::Event | Derived::Lease));
+    // Running programs register these again, and a restored copy would stand for none of them.
+    let is_registered = matches!(
         (&*resource.group, &*resource.resource),
-        ("" | "events.k8s.io", "events")
-            | ("", "nodes")
+        ("", "nodes")
             | ("coordination.k8s.io", _)
-            | ("networking.k8s.io", "ipaddresses")
-            | ("storage.k8s.io", "volumeattachments" | "csinodes" | "csistoragecapacities")
+            | ("storage.k8s.io", "csinodes")
             | ("certificates.k8s.io", "certificatesigningrequests")
     );
-    resource.preferred && resource.can_list && resource.can_watch && resource.can_delete && !is_derived
+    let is_readable = resource.preferred && resource.can_list && resource.can_watch;
+    is_readable && resource.can_delete && !is_derived && !is_registered
 }
 
 /// The share of the trash that an object belongs to: its namespace, or `cluster.RESOURCE`. A Namespace is kept with its
@@ -117,12 +119,14 @@ impl Head {
     fn is_derived(&self, resource: &ApiResource) -> bool {
         let owners = self.owner_references.as_deref().unwrap_or_default();
         let controller = owners.iter().find(|owner| owner.controller == Some(true));
+        match Derived::of(&resource.group, &resource.kind, &self.name) {
+            Some(Derived::Always) => return true,
+            Some(Derived::FromController) => return controller.is_some(),
+            _ => {}
+        }
         match (&*resource.group, &*resource.resource) {
-            ("", "pods") | ("apps", "replicasets" | "controllerrevisions") | ("discovery.k8s.io", _) => {
-                controller.is_some()
-            }
+            ("", "pods") => controller.is_some(),
             ("batch", "jobs") => controller.is_some_and(|owner| owner.kind == "CronJob"),
-            ("", "configmaps") => self.name == "kube-root-ca.crt",
             ("", _) => false,
             _ => matches!(owners, [owner] if owner.api_version == "v1" && owner.kind == "Pod"),
         }

@@ -3,7 +3,7 @@
 //! A profile that treated `Active` namespaces as finished would delete everything in the cluster. Therefore a profile
 //! must describe objects that finish. `--ttl-allowed-resources` exempts individual resources from these checks.
 
-use gc_api::ApiResource;
+use gc_api::{ApiResource, is_reserved};
 
 use crate::spec::ProfileSpec;
 
@@ -23,7 +23,7 @@ const STATES_IN_USE: &str = "\
 pub(crate) fn find_violation(spec: &ProfileSpec) -> Option<(&'static str, String)> {
     let ProfileSpec { group, resource, finished, .. } = spec;
     let is_job = JOBS_OF_KUBERNETES.contains(&(group.as_str(), resource.as_str()));
-    if is_group_of_kubernetes(group) && !is_job {
+    if is_reserved(group) && !is_job {
         let why = "of Kubernetes' own resources only jobs.batch and pods run to an end";
         return Some(("resource", format!("{resource} are not finished jobs: {why}")));
     }
@@ -39,12 +39,6 @@ pub(crate) fn find_violation(spec: &ProfileSpec) -> Option<(&'static str, String
 /// a cluster-scoped resource is eligible only if the user has exempted it from the checks.
 pub fn is_scope_eligible(resource: &ApiResource, is_exempt: bool) -> bool {
     resource.namespaced || is_exempt
-}
-
-/// Whether Kubernetes reserves this API group: it has no dot, or ends with `.k8s.io` or `.kubernetes.io`. `x-k8s.io` is
-/// not reserved.
-fn is_group_of_kubernetes(group: &str) -> bool {
-    !group.contains('.') || group.ends_with(".k8s.io") || group.ends_with(".kubernetes.io")
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use gc_api::ObjectExt;
 use gc_graph::{Graph, Node};
 use gc_loss::volume::{Change, Phase, Volume, keys};
 use gc_loss::{bound_claim, is_ephemeral_claim, managed_reason, placeholder_reason};
@@ -9,7 +10,7 @@ use serde_json::Value;
 
 use crate::marks::{Mark, Marks};
 use crate::reach::Reach;
-use crate::storage::{Pair, Storage, text, uid_of};
+use crate::storage::{Pair, Storage};
 
 /// Keeps the volumes that one delete command can affect at the reclaim policy Retain.
 #[derive(Clone, Debug)]
@@ -68,13 +69,13 @@ impl KeepVolumes {
     ///
     /// If setting the policy would not keep the data of a claim.
     pub fn plan<'a>(&self, storage: &'a Storage, graph: &Graph) -> Result<Vec<Pair<'a>>, Obstacle<'a>> {
-        let has_data = |claim: &Value| !graph.get(&uid_of(claim)).is_some_and(is_ephemeral_claim);
+        let has_data = |claim: &Value| !graph.get(&claim.graph_uid()).is_some_and(is_ephemeral_claim);
         let with_volume: BTreeSet<_> = storage.volumes.iter().filter_map(bound_claim).collect();
         let mut bound =
             storage.claims.iter().filter(|claim| claim["status"]["phase"] == "Bound" && has_data(claim));
-        if let Some(object) = bound
-            .find(|claim| self.has_namespace(&claim["metadata"]) && !with_volume.contains(&uid_of(claim)))
-        {
+        if let Some(object) = bound.find(|claim| {
+            self.reach.namespaces.contains(claim.namespace()) && !with_volume.contains(&claim.graph_uid())
+        }) {
             return Err(Obstacle { object, reason: "its volume is not listed".into() });
         }
         let is_covered = |pair: &Pair<'_>| {
@@ -115,8 +116,7 @@ impl KeepVolumes {
         }
         // The volume is retained already. It needs a mark only if an annotation records an earlier policy to put back.
         // If it has no marks, an earlier deletion has retained it, and only a restore may put that policy back.
-        let (marks, is_recorded) =
-            (Marks::of(volume), volume["metadata"]["annotations"][keys::EARLIER_POLICY].is_string());
+        let (marks, is_recorded) = (Marks::of(volume), volume.annotation(keys::EARLIER_POLICY).is_some());
         let marks = if marks.is_empty() { self.own(mark.max(Mark::Kept)) } else { marks.with(own) };
         marks.patch(volume).filter(|_| is_recorded)
     }
@@ -136,7 +136,7 @@ impl KeepVolumes {
             volume["metadata"]["annotations"][keys::EARLIER_POLICY] = record;
             volume["spec"]["persistentVolumeReclaimPolicy"] = "Retain".into();
         }
-        if volume["metadata"]["annotations"][keys::EARLIER_POLICY].is_string() {
+        if volume.annotation(keys::EARLIER_POLICY).is_some() {
             // A restore removes the marks that its files have, so the copy has none of another command.
             volume["metadata"]["annotations"][keys::COMMANDS] = self.own(Mark::Kept).to_value();
         }
@@ -185,7 +185,7 @@ impl KeepVolumes {
     }
 
     fn expects_to_go(&self, object: &Value) -> bool {
-        self.reach.deleted.contains(&uid_of(object))
+        self.reach.deleted.contains(&object.graph_uid())
     }
 
     fn mark_of(&self, volume: &Value) -> Option<Mark> {
@@ -197,10 +197,8 @@ impl KeepVolumes {
     }
 
     fn covers(&self, volume: &Value) -> bool {
-        self.has_namespace(&volume["spec"]["claimRef"]) || self.expects_to_go(volume)
-    }
-
-    fn has_namespace(&self, reference: &Value) -> bool {
-        self.reach.namespaces.contains(text(&reference["namespace"]))
+        let claim = Volume::new(volume).claim;
+        claim.is_some_and(|claim| self.reach.namespaces.contains(claim.namespace))
+            || self.expects_to_go(volume)
     }
 }

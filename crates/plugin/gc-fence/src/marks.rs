@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use gc_api::ObjectExt;
 use gc_loss::volume::{Change, Reclaim, Volume, keys};
 use serde_json::{Value, json};
-
-use crate::storage::text;
 
 /// Why a command needs a volume retained. A later run no longer sees the deleted objects, so the volume has to say it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -30,7 +29,7 @@ impl<'a> Marks<'a> {
             Some((id, "deleted")) => (id, Mark::Deleted),
             Some((id, _)) => (id, Mark::Kept),
         };
-        let list = text(&volume["metadata"]["annotations"][keys::COMMANDS]);
+        let list = volume.annotation(keys::COMMANDS).unwrap_or_default();
         Marks(list.split_terminator(',').map(parse).collect())
     }
 

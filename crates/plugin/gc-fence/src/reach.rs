@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use gc_api::is_built_in;
 use gc_graph::{Node, Uid, group_of};
-use gc_why::is_built_in;
 use serde_json::Value;
 
 /// What a deletion can affect.

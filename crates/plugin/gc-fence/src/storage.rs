@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::ObjectExt;
 use gc_graph::Uid;
 use gc_loss::bound_claim;
 use serde_json::Value;
@@ -28,7 +29,8 @@ pub struct Pair<'a> {
 
 impl Storage {
     pub(crate) fn pairs(&self) -> impl Iterator<Item = Pair<'_>> {
-        let claims: BTreeMap<Uid, &Value> = self.claims.iter().map(|claim| (uid_of(claim), claim)).collect();
+        let claims: BTreeMap<Uid, &Value> =
+            self.claims.iter().map(|claim| (claim.graph_uid(), claim)).collect();
         self.volumes.iter().map(move |volume| Pair {
             volume,
             claim: bound_claim(volume).and_then(|uid| claims.get(&uid).copied()),
@@ -38,16 +40,7 @@ impl Storage {
     /// Whether a claim exists, and nobody has deleted it or its namespace.
     pub(crate) fn is_live(&self, claim: Option<&Value>) -> bool {
         claim.is_some_and(|claim| {
-            claim["metadata"]["deletionTimestamp"].is_null()
-                && !self.terminating_namespaces.contains(text(&claim["metadata"]["namespace"]))
+            !claim.is_terminating() && !self.terminating_namespaces.contains(claim.namespace())
         })
     }
-}
-
-pub(crate) fn uid_of(object: &Value) -> Uid {
-    Uid::new(text(&object["metadata"]["uid"]))
-}
-
-pub(crate) fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
 }

@@ -4,12 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use gc_loss::Object;
+use gc_api::ObjectExt;
+use gc_api::json::{items, text};
 use serde_json::Value;
 
 use crate::archive::{Archive, Item};
 use crate::key::{ACCOUNT, Key};
-use crate::object::{elements, text};
 
 const RBAC: &str = "rbac.authorization.k8s.io";
 
@@ -41,13 +41,13 @@ impl Grant {
     /// Whether the controller's role names this API group, and no role of an account in another namespace does.
     pub(crate) fn is_only_one_for(&self, group: &str, resource: &str) -> bool {
         let is_for = |rule: &Value| {
-            elements(&rule["apiGroups"]).iter().any(|it| it == group) && has(&rule["resources"], resource)
+            items(&rule["apiGroups"]).iter().any(|it| it == group) && has(&rule["resources"], resource)
         };
         self.rule.as_ref().is_some_and(is_for) && !self.other_rules.iter().any(is_for)
     }
 
-    pub(crate) fn covers_object(&self, resource: &str, object: Object<'_>) -> bool {
-        let names = self.rule.as_ref().map(|rule| elements(&rule["resourceNames"])).unwrap_or_default();
+    pub(crate) fn covers_object(&self, resource: &str, object: &Value) -> bool {
+        let names = self.rule.as_ref().map(|rule| items(&rule["resourceNames"])).unwrap_or_default();
         self.covers(object.group(), resource)
             && ["", object.namespace()].contains(&&*self.namespace)
             && (names.is_empty() || names.iter().any(|name| name == object.name()))
@@ -55,7 +55,7 @@ impl Grant {
 }
 
 fn has(list: &Value, word: &str) -> bool {
-    elements(list).iter().any(|it| it == word || it == "*")
+    items(list).iter().any(|it| it == word || it == "*")
 }
 
 /// The roles and bindings as they will be after the restore.
@@ -78,8 +78,7 @@ impl<'a> Access<'a> {
         is_complete: bool,
     ) -> Access<'a> {
         let created: Vec<&Item> = created.iter().map(|index| &archive.items[*index]).collect();
-        let mut objects: BTreeMap<Key, &Value> =
-            live.iter().map(|it| (Key::of(Object::new(it)), it)).collect();
+        let mut objects: BTreeMap<Key, &Value> = live.iter().map(|it| (Key::of(it), it)).collect();
         for item in created.iter().filter(|item| item.key.group == RBAC) {
             objects.insert(item.key.clone(), &item.object);
         }
@@ -110,8 +109,7 @@ impl<'a> Access<'a> {
         // The workload of such an account may be running, and lack only its permission.
         for Item { key, object, .. } in self.created.iter().filter(|item| is_binding(&item.key)) {
             // The API server makes the bindings of the control plane again by itself when it starts.
-            let is_default =
-                Object::new(object).label("kubernetes.io/bootstrapping") == Some("rbac-defaults");
+            let is_default = object.label("kubernetes.io/bootstrapping") == Some("rbac-defaults");
             if !is_default && subjects(key, object).any(|subject| !accounts.contains(&subject)) {
                 grants.extend(self.of_binding(key, key, object));
             }
@@ -151,7 +149,7 @@ impl<'a> Access<'a> {
         else {
             return if self.is_complete { Vec::new() } else { vec![grant(None)] };
         };
-        let rules = elements(&role["rules"]).iter();
+        let rules = items(&role["rules"]).iter();
         let writing = rules.filter(|rule| has(&rule["verbs"], "update") || has(&rule["verbs"], "patch"));
         writing.map(|rule| grant(Some(rule.clone()))).collect()
     }
@@ -163,8 +161,7 @@ fn is_binding(key: &Key) -> bool {
 
 /// The service accounts that a binding names.
 fn subjects<'a>(key: &'a Key, binding: &'a Value) -> impl Iterator<Item = Key> + 'a {
-    let accounts =
-        elements(&binding["subjects"]).iter().filter(|subject| subject["kind"] == "ServiceAccount");
+    let accounts = items(&binding["subjects"]).iter().filter(|subject| subject["kind"] == "ServiceAccount");
     accounts
         .map(|it| Key::new(ACCOUNT, it["namespace"].as_str().unwrap_or(&key.namespace), text(&it["name"])))
 }

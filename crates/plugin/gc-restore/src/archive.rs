@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::ObjectExt;
+use gc_api::json::text;
 use gc_core::ApiResource;
 use gc_fence::Marks;
 use gc_loss::volume::keys;
@@ -9,7 +11,7 @@ use serde_json::{Value, json};
 
 use crate::embedded::{self, Embedded};
 use crate::key::{API_SERVICE, DEFINITION, Key, Kind, NAMESPACE, is_custom, kind_of};
-use crate::object::{conflict, is_same, is_terminating, references, set, text, uid};
+use crate::object::{conflict, is_same, set};
 use crate::plan::Options;
 
 pub(crate) struct Item {
@@ -31,7 +33,7 @@ impl Item {
     }
 
     pub(crate) fn references(&self) -> impl Iterator<Item = (&Value, Option<&Key>)> {
-        references(&self.object).iter().zip(self.owners.iter().map(Option::as_ref))
+        self.object.owners().iter().zip(self.owners.iter().map(Option::as_ref))
     }
 
     /// The owner that is its controller.
@@ -81,13 +83,13 @@ impl Archive {
         let mut chosen = BTreeSet::new();
         let mut named = BTreeSet::new();
         for (position, object) in objects.into_iter().enumerate() {
-            let (kind, metadata) = (kind_of(&object), &object["metadata"]);
-            let namespace = match text(&metadata["namespace"]) {
+            let kind = kind_of(&object);
+            let namespace = match object.namespace() {
                 _ if scopes.get(kind) != Some(&true) => "",
                 "" => &options.namespace,
                 own => own,
             };
-            let key = Key::new(kind, namespace, text(&metadata["name"]));
+            let key = Key::new(kind, namespace, object.name());
             if options.selected.as_ref().is_some_and(|it| it.contains(&position)) {
                 chosen.insert(key.clone());
             }
@@ -100,8 +102,9 @@ impl Archive {
         for name in namespaces.iter().filter(|it| !it.is_empty()) {
             copies.entry(Key::new(NAMESPACE, "", name)).or_default();
         }
-        let uids =
-            copies.iter().flat_map(|(key, copies)| copies.iter().map(|it| (uid(it).to_owned(), key.clone())));
+        let uids = copies
+            .iter()
+            .flat_map(|(key, copies)| copies.iter().map(|it| (it.uid().to_owned(), key.clone())));
         let uids = uids.collect();
         let mut archive = Archive {
             items: Vec::new(),
@@ -115,7 +118,7 @@ impl Archive {
         for (key, copies) in copies {
             let (is_implied, bare) = (copies.is_empty(), || json!({"apiVersion": "v1", "kind": "Namespace"}));
             let object = merge(copies, &archive.uids).unwrap_or_else(bare);
-            let owners = references(&object).iter().map(|it| archive.owner_key(&key, it)).collect();
+            let owners = object.owners().iter().map(|it| archive.owner_key(&key, it)).collect();
             archive.push(Item { key, object, owners, embedded: Vec::new(), deployer: None, is_implied });
         }
         archive.find_embedded();
@@ -208,7 +211,7 @@ fn scopes(objects: &[Value], resources: &[ApiResource]) -> ByKind<bool> {
         scopes.or_insert(defined_kind(definition), definition["spec"]["scope"] == "Namespaced");
     }
     for object in objects {
-        scopes.or_insert(kind_of(object), !text(&object["metadata"]["namespace"]).is_empty());
+        scopes.or_insert(kind_of(object), !object.namespace().is_empty());
     }
     scopes
 }
@@ -216,16 +219,15 @@ fn scopes(objects: &[Value], resources: &[ApiResource]) -> ByKind<bool> {
 /// Chooses the latest copy that is not being deleted. `saved_uids` are the UIDs of all saved objects.
 fn merge(mut copies: Vec<Value>, saved_uids: &BTreeMap<String, Key>) -> Option<Value> {
     copies.sort_by_cached_key(|copy| {
-        let metadata = &copy["metadata"];
-        let version: u64 = text(&metadata["resourceVersion"]).parse().unwrap_or(0);
-        (text(&metadata["creationTimestamp"]).to_owned(), !is_terminating(copy), version)
+        let version: u64 = copy.resource_version().parse().unwrap_or(0);
+        (copy.created_s(), !copy.is_terminating(), version)
     });
     let mut chosen = copies.pop()?;
     // If a deletion was interrupted, the garbage collector has removed the references to deleted owners from the copy
     // that the second run has saved.
     copies.retain(|copy| is_same(copy, &chosen));
-    for reference in copies.iter().flat_map(references) {
-        let mut all = references(&chosen).to_vec();
+    for reference in copies.iter().flat_map(Value::owners) {
+        let mut all = chosen.owners().to_vec();
         if saved_uids.contains_key(text(&reference["uid"])) && !all.iter().any(|it| conflict(it, reference)) {
             all.push(reference.clone());
             set(&mut chosen, &["metadata", "ownerReferences"], all);

@@ -1,5 +1,7 @@
 //! Removes from a saved object what belongs to its earlier life.
 
+use gc_api::ObjectExt;
+use gc_api::json::{items, text};
 use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
 use gc_loss::volume::{Mark, Volume, keys};
 use serde_json::{Value, json};
@@ -8,7 +10,7 @@ use crate::archive::Item;
 use crate::key::{
     ACCOUNT, CLAIM, DEFINITION, JOB, Key, POD, SECRET, SERVICE, SNAPSHOT_CONTENT, VOLUME, is_custom,
 };
-use crate::object::{annotation, elements, is_empty, is_terminating, remove, set, text};
+use crate::object::{is_empty, remove, set};
 
 /// Marks an object that was created before its owners or without its status. The write that completes the object
 /// removes it, so a later run knows what an interrupted run has left to do.
@@ -44,7 +46,7 @@ pub(crate) fn fresh(key: &Key, object: &Value) -> Value {
     for field in ["generateName", "labels", "annotations"].into_iter().filter(|it| !is_empty(&saved[it])) {
         set(&mut body, &["metadata", field], saved[field].clone());
     }
-    let finalizers = elements(&saved["finalizers"]).iter().filter(|it| !is_stale_finalizer(object, text(it)));
+    let finalizers = items(&saved["finalizers"]).iter().filter(|it| !is_stale_finalizer(object, text(it)));
     let finalizers: Vec<Value> = finalizers.cloned().collect();
     if !finalizers.is_empty() {
         set(&mut body, &["metadata", "finalizers"], finalizers);
@@ -60,8 +62,8 @@ pub(crate) fn fresh(key: &Key, object: &Value) -> Value {
 
 /// The body that creates a saved CustomResourceDefinition ahead of a restore. The restore then gives it its owners.
 pub fn early_definition(saved: &Value) -> Value {
-    let mut body = fresh(&Key::new(DEFINITION, "", text(&saved["metadata"]["name"])), saved);
-    if !is_empty(&saved["metadata"]["ownerReferences"]) {
+    let mut body = fresh(&Key::new(DEFINITION, "", saved.name()), saved);
+    if !saved.owners().is_empty() {
         set(&mut body, &["metadata", "annotations", UNFINISHED], "true");
     }
     body
@@ -69,7 +71,7 @@ pub fn early_definition(saved: &Value) -> Value {
 
 fn is_stale_finalizer(object: &Value, name: &str) -> bool {
     matches!(name, "customresourcecleanup.apiextensions.k8s.io" | "batch.kubernetes.io/job-tracking")
-        || is_terminating(object) && [FOREGROUND_FINALIZER, ORPHAN_FINALIZER].contains(&name)
+        || object.is_terminating() && [FOREGROUND_FINALIZER, ORPHAN_FINALIZER].contains(&name)
 }
 
 fn clean_kind(key: &Key, object: &Value, body: &mut Value) {
@@ -87,7 +89,7 @@ fn clean_kind(key: &Key, object: &Value, body: &mut Value) {
             // Admission sets the priority, and refuses one that differs from the class.
             remove(body, "/spec", &["ephemeralContainers", "priority"]);
             // Kubernetes deletes a Pod whose node is gone. Keep the node only if the user has chosen it.
-            let applied = annotation(object, LAST_APPLIED);
+            let applied = object.annotation(LAST_APPLIED);
             let applied: Value = applied.and_then(|it| serde_json::from_str(it).ok()).unwrap_or_default();
             if applied["spec"]["nodeName"].is_null() {
                 remove(body, "/spec", &["nodeName"]);
@@ -125,7 +127,7 @@ fn clean_kind(key: &Key, object: &Value, body: &mut Value) {
 /// The service account of a token Secret.
 pub(crate) fn token_account(item: &Item) -> Option<Key> {
     let is_token = item.key.kind() == SECRET && item.object["type"] == TOKEN;
-    let name = annotation(&item.object, "kubernetes.io/service-account.name").filter(|_| is_token)?;
+    let name = item.object.annotation("kubernetes.io/service-account.name").filter(|_| is_token)?;
     Some(Key::new(ACCOUNT, &item.key.namespace, name))
 }
 

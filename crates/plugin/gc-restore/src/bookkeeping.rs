@@ -1,8 +1,9 @@
 //! The fields in which an operator records that it has handled an object.
 
+use gc_api::json::text;
 use serde_json::Value;
 
-use crate::object::{is_empty, remove, text};
+use crate::object::{is_empty, remove};
 
 pub(crate) const OBSERVED_GENERATION: &str = "observedGeneration";
 

@@ -2,12 +2,13 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use gc_api::quantity;
+use gc_api::json::{items, text};
+use gc_api::{ObjectExt, quantity};
 use serde_json::{Map, Value};
 
 use crate::body::{self, LAST_APPLIED};
 use crate::key::{ACCOUNT, CLAIM, Key, NAMESPACE, POD, SECRET, SERVICE, VOLUME, is_custom};
-use crate::object::{elements, is_empty, remove, set, text};
+use crate::object::{is_empty, remove, set};
 use crate::{bookkeeping, embedded, path};
 
 /// The fields in which two objects differ.
@@ -54,7 +55,7 @@ fn comparable(key: &Key, object: &Value) -> Value {
         true
     });
     // The order of finalizers means nothing.
-    let finalizers = elements(&object["metadata"]["finalizers"]).iter().map(text);
+    let finalizers = object.finalizers();
     let finalizers =
         finalizers.filter(|it| !it.starts_with("kubernetes.io/")).map(|it| (it.into(), true.into()));
     let finalizers: Map<String, Value> = finalizers.collect();
@@ -65,7 +66,7 @@ fn comparable(key: &Key, object: &Value) -> Value {
             plain.iter().for_each(|(name, it)| set(&mut object, &["data", name], STANDARD.encode(text(it))));
             remove(&mut object, "", &["stringData"]);
         }
-        SERVICE if elements(&object["spec"]["clusterIPs"]).len() <= 1 => {
+        SERVICE if items(&object["spec"]["clusterIPs"]).len() <= 1 => {
             remove(&mut object, "/spec", &["clusterIPs"]);
         }
         POD => remove_admitted(&mut object),

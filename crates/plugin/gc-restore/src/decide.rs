@@ -1,7 +1,8 @@
 //! Decides what one saved object needs next. The decision depends on the cluster, and hardly on what this run has done,
 //! so a second run continues an interrupted one.
 
-use gc_loss::Object;
+use gc_api::ObjectExt;
+use gc_api::json::{items, text};
 use gc_loss::volume::{Change, Volume};
 use serde_json::Value;
 
@@ -10,9 +11,7 @@ use crate::body::{self, Allocation, UNFINISHED, account_settings, is_plain_defau
 use crate::embedded::{self, Embedded, Replacements};
 use crate::key::{ENDPOINTS, JOB, Key, NAMESPACE, SERVICE, is_custom};
 use crate::live::Seen;
-use crate::object::{
-    annotation, conflict, elements, is_empty, is_same, is_terminating, references, remove, set, text,
-};
+use crate::object::{conflict, is_empty, is_same, remove, set};
 use crate::order::webhook_services;
 use crate::plan::{Action, Options, Remark};
 use crate::policy::{self, Return, STILL_RETAINED};
@@ -219,7 +218,7 @@ fn wait_for_finalizer(view: &View<'_>, item: &Item) -> Option<Remark> {
         item.owners.iter().flatten().filter(|owner| is_custom(owner) && view.restored(owner).is_some());
     let mut leaders = owners.chain(view.holders_of(&item.key).map(|holder| &holder.key));
     let leader = deployers::pruner_of(view.archive, view.live, item)
-        .or_else(|| leaders.find(|key| view.live.object(key).is_some_and(is_terminating)))?;
+        .or_else(|| leaders.find(|key| view.live.object(key).is_some_and(Value::is_terminating)))?;
     let message = format!("waits until {} is gone, which could delete it again", leader.with_namespace());
     Some(Remark::note("DeletionUnderWay", message))
 }
@@ -227,8 +226,8 @@ fn wait_for_finalizer(view: &View<'_>, item: &Item) -> Option<Remark> {
 /// A finalizer can keep the old object for ever, so the remark says where to look.
 fn wait_for_deletion(key: &Key, old: &Value, options: &Options) -> Remark {
     let mut message = "waits until the old object of this name is deleted".to_owned();
-    let finalizers: Vec<&str> = Object::new(old).finalizers().collect();
-    if is_terminating(old) && (!finalizers.is_empty() || key.kind() == NAMESPACE) {
+    let finalizers: Vec<&str> = old.finalizers().collect();
+    if old.is_terminating() && (!finalizers.is_empty() || key.kind() == NAMESPACE) {
         if !finalizers.is_empty() {
             message += &format!(", which has the finalizer {}", finalizers.join(", "));
         }
@@ -274,7 +273,7 @@ fn remarks_about_creation(item: &Item) -> Vec<Remark> {
         is_finished(item) || item.key.kind() == JOB && !item.object["status"]["startTime"].is_null();
     let remarks = [
         (item.is_implied, "NamespaceMissing", "not saved, so it gets no labels or annotations"),
-        (is_terminating(&item.object), "WasTerminating", "saved while being deleted"),
+        (item.object.is_terminating(), "WasTerminating", "saved while being deleted"),
         (body::token_account(item).is_some(), "NewToken", "gets a new token"),
         (has_run, "RunsAgain", "runs again from the beginning"),
     ];
@@ -339,9 +338,7 @@ pub(crate) fn webhook_endpoints<'a>(
 
 fn unready_service(view: &View<'_>, item: &Item) -> Option<Remark> {
     let unready = webhook_endpoints(view.archive, item).find(|key| match view.live.get(key) {
-        Seen::Present(endpoints) => {
-            elements(&endpoints["subsets"]).iter().all(|it| is_empty(&it["addresses"]))
-        }
+        Seen::Present(endpoints) => items(&endpoints["subsets"]).iter().all(|it| is_empty(&it["addresses"])),
         Seen::Absent => true,
         Seen::Unserved | Seen::Unknown(_) => false,
     })?;
@@ -359,7 +356,7 @@ fn existing<'a>(view: &View<'a>, item: &Item, live: &Value, history: &History) -
     if is_same(&item.object, live) {
         add_lost_references(view, item, live, &mut wanted, &mut decision);
     }
-    let is_unfinished = annotation(live, UNFINISHED).is_some();
+    let is_unfinished = live.annotation(UNFINISHED).is_some();
     let is_bare = !is_same(&item.object, live) && is_plain_default_account(&item.key, live);
     if is_unfinished {
         add_saved_references(view, item, &mut wanted, &mut decision);
@@ -382,7 +379,7 @@ fn existing<'a>(view: &View<'a>, item: &Item, live: &Value, history: &History) -
             .push(Remark::note("DefaultAccount", "a controller made it; gets the saved settings"));
     }
     let is_complete = decision.needs.is_empty() && decision.wait.is_none();
-    if wanted != references(live) {
+    if wanted != live.owners() {
         set(&mut patch, &["metadata", "ownerReferences"], wanted);
     }
     if is_unfinished && is_complete {
@@ -437,7 +434,7 @@ fn repaired_references(
     decision: &mut Decision<'_>,
 ) -> Vec<Value> {
     let mut repaired = Vec::new();
-    for reference in references(live) {
+    for reference in live.owners() {
         let key = view.archive.owner_key(&item.key, reference);
         let key = key
             .filter(|key| view.restored(key).is_some() && is_stale(view.archive, view.live, key, reference));
@@ -465,7 +462,7 @@ fn add_lost_references(
     decision: &mut Decision<'_>,
 ) {
     let present: Vec<Key> =
-        references(live).iter().filter_map(|it| view.archive.owner_key(&item.key, it)).collect();
+        live.owners().iter().filter_map(|it| view.archive.owner_key(&item.key, it)).collect();
     for (reference, key) in item.references().filter_map(|(reference, key)| Some((reference, key?))) {
         let is_lost = !present.contains(key) && is_stale(view.archive, view.live, key, reference);
         if !is_lost || view.restored(key).is_none() || wanted.iter().any(|it| conflict(it, reference)) {

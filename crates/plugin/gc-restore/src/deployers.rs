@@ -3,13 +3,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gc_loss::{Deployer, Question, Reference, pruned_by, prunes_elsewhere, pruning_finalizer};
+use gc_api::{ObjectExt, Reference};
+use gc_loss::{Deployer, Question, pruned_by, prunes_elsewhere, pruning_finalizer};
 use serde_json::Value;
 
 use crate::archive::{Archive, Item};
 use crate::key::{Key, is_custom};
 use crate::live::Live;
-use crate::object::{annotation, is_terminating, uid};
 use crate::plan::Remark;
 
 /// The deployer that the labels or annotations name. Controllers copy those to their dependents, where they mean nothing.
@@ -54,8 +54,8 @@ fn listed_items(archive: &Archive) -> BTreeMap<usize, Key> {
         }
         let Some(Question::Release { namespace, name }) = release else { continue };
         for (index, item) in archive.items.iter().enumerate() {
-            if annotation(&item.object, "meta.helm.sh/release-name") == Some(&name)
-                && annotation(&item.object, "meta.helm.sh/release-namespace") == Some(&namespace)
+            if item.object.annotation("meta.helm.sh/release-name") == Some(&name)
+                && item.object.annotation("meta.helm.sh/release-namespace") == Some(&namespace)
             {
                 listed.insert(index, holder.key.clone());
             }
@@ -66,7 +66,7 @@ fn listed_items(archive: &Archive) -> BTreeMap<usize, Key> {
 
 /// Whether a live object is deleting what it has deployed. Argo CD then also deletes what is created meanwhile.
 pub(crate) fn is_pruning(object: &Value) -> bool {
-    is_terminating(object) && pruning_finalizer(object).is_some()
+    object.is_terminating() && pruning_finalizer(object).is_some()
 }
 
 /// The deployer that is about to delete `item`, or its namespace or definition.
@@ -78,7 +78,7 @@ pub(crate) fn pruner_of<'a>(archive: &'a Archive, live: &Live, item: &'a Item) -
 
 /// Why a saved deployer of another cluster is not created before the user names it.
 pub(crate) fn remote_objection(archive: &Archive, item: &Item) -> Option<Remark> {
-    let was_deleted = !uid(&item.object).is_empty();
+    let was_deleted = !item.object.uid().is_empty();
     let message = "deploys to another cluster, and would make empty claims and new keys for what was deleted there; \
                    undo there first";
     (was_deleted && prunes_elsewhere(&item.object) && !archive.named.contains(&item.key))

@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gc_loss::{Class, Object, Rule};
+use gc_api::ObjectExt;
+use gc_api::json::{items, text};
+use gc_loss::{Class, Rule};
 use gc_uninstall::references::required_by_pods;
 use serde_json::Value;
 
 use crate::archive::{Archive, Item};
 use crate::key::{CLAIM, Key, STATEFUL_SET, is_custom};
-use crate::object::{elements, text};
 
 /// The claims of each custom resource that has some: those that it or its dependents own or mount, and those with its
 /// operator's label. They need not be saved.
@@ -44,14 +45,14 @@ pub(crate) fn is_labelled_for(claim: &Value, holder: &Item) -> bool {
     let naming = labels(claim).filter(|(_, value)| *value == name);
     let mut domains = naming.filter_map(|(key, _)| Some(key.split_once('/')?.0));
     // Flux labels what it deploys in the same way, but keeps no data there.
-    let mut rules = Rule::of_object(kind, group, Object::new(&holder.object).finalizers());
-    Object::new(claim).namespace() == namespace
+    let mut rules = Rule::of_object(kind, group, holder.object.finalizers());
+    claim.namespace() == namespace
         && domains.any(|domain| group.ends_with(domain))
         && rules.all(|rule| rule.class != Class::Objects)
 }
 
 fn labels(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
-    object["metadata"]["labels"].as_object().into_iter().flatten()
+    object.labels()
 }
 
 /// The item itself if it is a claim, or else the claims that its pods mount.
@@ -82,8 +83,8 @@ fn with_owners<'a>(archive: &'a Archive, item: &'a Item) -> BTreeSet<&'a Key> {
 /// The saved claims from the templates of a StatefulSet. They are called `TEMPLATE-SET-NUMBER`.
 pub(crate) fn claims_of(archive: &Archive, set: &Item) -> Vec<usize> {
     let mut claims = Vec::new();
-    for template in elements(&set.object["spec"]["volumeClaimTemplates"]) {
-        let prefix = format!("{}-{}-", text(&template["metadata"]["name"]), set.key.name);
+    for template in items(&set.object["spec"]["volumeClaimTemplates"]) {
+        let prefix = format!("{}-{}-", template.name(), set.key.name);
         let first = Key::new(CLAIM, &set.key.namespace, &prefix);
         let items = archive.items.iter().enumerate().skip(archive.items.partition_point(|it| it.key < first));
         let suffixes = items.map_while(|(index, Item { key, .. })| {

@@ -3,10 +3,11 @@
 
 use std::collections::BTreeMap;
 
+use gc_api::json::{items, text};
 use serde_json::Value;
 
 use crate::key::Key;
-use crate::object::{elements, set, text};
+use crate::object::set;
 use crate::path;
 
 pub(crate) const REFERENCES: &str = "ownerReferences";
@@ -33,11 +34,11 @@ pub(crate) fn find(object: &Value, owner_of: &dyn Fn(&Value) -> Option<Key>) -> 
     let mut found = Vec::new();
     while let Some((path, value)) = open.pop() {
         let is_nested = |value: &Value| value.is_object() || value.is_array();
-        let nested = elements(value).iter().enumerate().filter(|(_, it)| is_nested(it));
+        let nested = items(value).iter().enumerate().filter(|(_, it)| is_nested(it));
         open.extend(nested.map(|(index, it)| (path::element(&path, index), it)));
         let nested = value.as_object().into_iter().flatten().filter(|(_, it)| is_nested(it));
         open.extend(nested.map(|(key, it)| (path::field(&path, key), it)));
-        for reference in elements(&value[REFERENCES]).iter().filter(|it| !text(&it["uid"]).is_empty()) {
+        for reference in items(&value[REFERENCES]).iter().filter(|it| !text(&it["uid"]).is_empty()) {
             found.extend(owner_of(reference).map(|owner| Embedded {
                 path: path::field(&path, REFERENCES),
                 reference: reference.clone(),

@@ -1,6 +1,7 @@
 //! The file in which `kubectl gc delete` saves objects: a comment with the version of the format, and one YAML document
 //! for each object.
 
+use gc_api::ObjectExt;
 use serde_json::Value;
 
 use crate::yaml;
@@ -24,7 +25,7 @@ pub fn version(text: &str) -> Option<u32> {
 
 /// The document for one object. `managedFields` are long, and are kept only if somebody uses server-side apply.
 pub fn document(mut object: Value) -> String {
-    if !is_applied(&object["metadata"]["managedFields"])
+    if !is_applied(&object)
         && let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut)
     {
         metadata.remove("managedFields");
@@ -41,7 +42,6 @@ pub fn fill_in_managed_fields(object: &mut Value) {
 }
 
 /// Whether these `managedFields` have an entry of server-side apply, other than for a subresource.
-pub(crate) fn is_applied(managed_fields: &Value) -> bool {
-    let mut entries = managed_fields.as_array().into_iter().flatten();
-    entries.any(|entry| entry["operation"] == "Apply" && entry["subresource"].is_null())
+pub(crate) fn is_applied(object: &Value) -> bool {
+    object.managers().iter().any(|entry| entry["operation"] == "Apply" && entry["subresource"].is_null())
 }

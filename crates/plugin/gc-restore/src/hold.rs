@@ -3,9 +3,11 @@
 
 use std::collections::BTreeSet;
 
+use gc_api::ObjectExt;
+use gc_api::json::{items, text};
 use gc_core::explain::{CLAIM_FINALIZER, DEFINITION_FINALIZER, VOLUME_FINALIZER};
 use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
-use gc_loss::{Class, Object, Rule, pruned_by};
+use gc_loss::{Class, Rule, pruned_by};
 use serde_json::Value;
 
 use crate::access::{Grant, pod_of};
@@ -14,7 +16,7 @@ use crate::deployers::{is_pruning, pruner_of};
 use crate::key::{Key, NAMESPACE, is_custom};
 use crate::live::Live;
 use crate::mentions::mentions;
-use crate::object::{contains, elements, is_terminating, text};
+use crate::object::contains;
 use crate::order::webhook_services;
 use crate::plan::Remark;
 
@@ -62,18 +64,18 @@ pub(crate) fn holds(
 ) -> Vec<Hold> {
     let mut holds = Vec::new();
     for (resource, json) in terminating {
-        let object = Object::new(json);
         let finalizers: Vec<String> =
-            object.finalizers().filter(|it| waits_for_controller(it)).map(String::from).collect();
-        if !object.is_terminating() || finalizers.is_empty() {
+            json.finalizers().filter(|it| waits_for_controller(it)).map(String::from).collect();
+        if !json.is_terminating() || finalizers.is_empty() {
             continue;
         }
-        let key = Key::of(object);
+        let key = Key::of(json);
         // Nothing can be created in a terminating namespace, and that stays until this object is gone.
-        let is_closed = live.object(&Key::new(NAMESPACE, "", object.namespace())).is_some_and(is_terminating);
+        let is_closed =
+            live.object(&Key::new(NAMESPACE, "", json.namespace())).is_some_and(Value::is_terminating);
         let is_shut_out = |other: &Key| is_closed && other.namespace == key.namespace;
 
-        let able: Vec<&Grant> = grants.iter().filter(|grant| grant.covers_object(resource, object)).collect();
+        let able: Vec<&Grant> = grants.iter().filter(|grant| grant.covers_object(resource, json)).collect();
         let absent =
             created.iter().map(|index| &archive.items[*index]).filter(|it| live.object(&it.key).is_none());
         let needed = absent.filter(|item| is_needed(item, &key, json)).map(|item| &item.key);
@@ -123,7 +125,7 @@ fn is_awaited(archive: &Archive, live: &Live, key: &Key) -> bool {
 }
 
 fn deletion_error(json: &Value) -> Option<String> {
-    let mut conditions = elements(&json["status"]["conditions"]).iter();
+    let mut conditions = items(&json["status"]["conditions"]).iter();
     let error = conditions.find(|it| it["type"] == "DeletionError" && it["status"] != "False")?;
     Some(format!("its controller reports {:?}", text(&error["message"])))
 }
@@ -131,8 +133,7 @@ fn deletion_error(json: &Value) -> Option<String> {
 /// What the object's finalizers destroy, according to the table of known finalizers. Only the message depends on this:
 /// an unknown finalizer holds a controller back too.
 fn stake(json: &Value) -> Option<String> {
-    let object = Object::new(json);
-    let mut rules = Rule::of_object(object.kind(), object.group(), object.finalizers());
+    let mut rules = Rule::of_object(json.kind(), json.group(), json.finalizers());
     let rule =
         rules.find(|it| (it.class.is_data() || it.class == Class::Objects) && !it.unless.holds(json))?;
     Some(match pruned_by(json).0.len() {

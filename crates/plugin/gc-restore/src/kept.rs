@@ -1,22 +1,23 @@
 //! The claims and volumes that `kubectl gc delete --keep-volumes` has retained and saved, although they were to stay.
 
+use gc_api::ObjectExt;
 use gc_loss::volume::{Reclaim, Volume, keys};
 use serde_json::Value;
 
 use crate::archive::Item;
 use crate::key::{Key, NAMESPACE, VOLUME};
 use crate::live::Live;
-use crate::object::{annotation, is_same, is_terminating, remove, uid};
+use crate::object::{is_same, remove};
 use crate::plan::Remark;
 use crate::volumes::claim_of;
 
 fn is_precaution(item: &Item) -> bool {
-    annotation(&item.object, keys::PRECAUTION).is_some()
+    item.object.annotation(keys::PRECAUTION).is_some()
 }
 
 /// The claim to which a live volume is bound, if it exists.
 pub(crate) fn bound_claim<'a>(live: &'a Live, volume: &Value) -> Option<&'a Value> {
-    live.object(&claim_of(volume)?).filter(|claim| Volume::new(volume).claim_uid() == Some(uid(claim)))
+    live.object(&claim_of(volume)?).filter(|claim| Volume::new(volume).claim_uid() == Some(claim.uid()))
 }
 
 /// A reason to skip an object that was terminating before the deletion and is still in use. It may stay for months.
@@ -25,7 +26,7 @@ pub(crate) fn still_terminating(live: &Live, item: &Item) -> Option<Remark> {
     let is_used = item.key.kind() != VOLUME || bound_claim(live, object).is_some();
     let message =
         "was terminating before the deletion, and still exists; run this command again when it is gone";
-    (is_precaution(item) && is_terminating(&item.object) && is_used)
+    (is_precaution(item) && item.object.is_terminating() && is_used)
         .then(|| Remark::warning("StillTerminating", message))
 }
 
@@ -38,8 +39,8 @@ pub(crate) fn unverified_disk(item: &Item) -> Option<Remark> {
 
 /// Removes from a `copy` of a volume what the plugin, or its advice, changes when it sets the policy to Retain and back.
 pub(crate) fn remove_own_changes(item: &Item, live: &Value, copy: &mut Value) {
-    let is_kept = annotation(&item.object, keys::EARLIER_POLICY).is_some()
-        || Volume::new(live).policy == Reclaim::Retain;
+    let is_kept =
+        item.object.annotation(keys::EARLIER_POLICY).is_some() || Volume::new(live).policy == Reclaim::Retain;
     if item.key.kind() == VOLUME && is_kept {
         remove(copy, "/spec", &["persistentVolumeReclaimPolicy"]);
         remove(
@@ -54,7 +55,7 @@ pub(crate) fn remove_own_changes(item: &Item, live: &Value, copy: &mut Value) {
 
 /// The objects that say whether a kept volume may get its policy back.
 pub(crate) fn to_read(item: &Item) -> impl Iterator<Item = Key> + use<> {
-    let is_kept = item.key.kind() == VOLUME && annotation(&item.object, keys::EARLIER_POLICY).is_some();
+    let is_kept = item.key.kind() == VOLUME && item.object.annotation(keys::EARLIER_POLICY).is_some();
     let claim = claim_of(&item.object).filter(|_| is_kept);
     claim.into_iter().flat_map(|claim| [Key::new(NAMESPACE, "", &claim.namespace), claim])
 }

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-use gc_graph::{group_of, quoted};
-use gc_loss::{Derived, Object, Reference};
+use gc_api::{Derived, ObjectExt, Reference, is_built_in};
+use serde_json::Value;
 
 /// An API group and a kind.
 pub(crate) type Kind<'a> = (&'a str, &'a str);
@@ -43,7 +43,7 @@ impl Key {
         Key { namespace: namespace.into(), group: group.into(), kind: kind.into(), name: name.into() }
     }
 
-    pub(crate) fn of(object: Object<'_>) -> Key {
+    pub(crate) fn of(object: &Value) -> Key {
         Key::new((object.group(), object.kind()), object.namespace(), object.name())
     }
 
@@ -51,7 +51,7 @@ impl Key {
         Key::new((&reference.group, &reference.kind), &reference.namespace, &reference.name)
     }
 
-    /// The same name, as gc-loss has it.
+    /// The same name, as other crates have it.
     pub fn reference(&self) -> Reference {
         let Key { namespace, group, kind, name } = self.clone();
         Reference { group, kind, namespace, name }
@@ -59,7 +59,7 @@ impl Key {
 
     /// Like `Display`, but with `-n NAMESPACE` if it has one.
     pub fn with_namespace(&self) -> String {
-        if self.namespace.is_empty() { self.to_string() } else { format!("{self} -n {}", self.namespace) }
+        self.reference().shown("")
     }
 
     pub(crate) fn kind(&self) -> Kind<'_> {
@@ -71,24 +71,18 @@ impl Key {
     }
 }
 
-/// Whether Kubernetes itself does not define the kind. Custom kinds in `k8s.io`, such as those of the Gateway API, have
-/// longer group names than the built-in ones.
+/// Whether Kubernetes itself does not define the kind.
 pub(crate) fn is_custom(key: &Key) -> bool {
-    let is_built_in = |name: &str| {
-        !name.contains('.')
-            || matches!(name, "rbac.authorization" | "flowcontrol.apiserver" | "internal.apiserver")
-    };
-    key.group.strip_suffix(".k8s.io").map_or(key.group.contains('.'), |name| !is_built_in(name))
+    !is_built_in(&key.group)
 }
 
 /// The kind of an object or of an owner reference.
-pub(crate) fn kind_of(value: &serde_json::Value) -> Kind<'_> {
-    (group_of(value["apiVersion"].as_str().unwrap_or_default()), value["kind"].as_str().unwrap_or_default())
+pub(crate) fn kind_of(value: &Value) -> Kind<'_> {
+    (value.group(), value.kind())
 }
 
 impl fmt::Display for Key {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let dot = if self.group.is_empty() { "" } else { "." };
-        f.write_str(&quoted(&format!("{}{dot}{}/{}", self.kind.to_lowercase(), self.group, self.name)))
+        f.write_str(&self.reference().shown(&self.namespace))
     }
 }

@@ -1,16 +1,16 @@
 //! Finds out whether the spec of a custom resource names another object. No schema says which fields are references, so
 //! the name of the field has to fit the kind, as `project` fits AppProject, and `credentialsSecretRef` fits Secret.
 
+use gc_api::json::items;
 use serde_json::Value;
 
 use crate::key::Key;
-use crate::object::elements;
 
 /// `namespace` is that of references which name none.
 pub(crate) fn mentions(spec: &Value, namespace: &str, key: &Key) -> bool {
     let mut fields = spec.as_object().into_iter().flatten();
     fields.any(|(field, value)| {
-        let mut values = elements(value).iter().chain([value]);
+        let mut values = items(value).iter().chain([value]);
         values.any(|value| is_reference(field, value, namespace, key) || mentions(value, namespace, key))
     })
 }

@@ -3,14 +3,14 @@
 
 use std::collections::BTreeSet;
 
-use gc_loss::Derived;
+use gc_api::json::items;
+use gc_api::{Derived, ObjectExt};
 use gc_uninstall::references::required_by_pods;
 use serde_json::Value;
 
 use crate::archive::{Archive, Item};
 use crate::key::{CLAIM, Key, SECRET, STATEFUL_SET};
 use crate::live::Seen;
-use crate::object::{annotation, elements, text};
 use crate::path;
 use crate::plan::Remark;
 use crate::view::View;
@@ -34,14 +34,14 @@ fn workload(item: &Item) -> &Value {
 
 fn pull_secrets(item: &Item) -> BTreeSet<Key> {
     let pod = workload(item).pointer("/spec/template").unwrap_or(&item.object);
-    let names = elements(&pod["spec"]["imagePullSecrets"]).iter().filter_map(|it| it["name"].as_str());
+    let names = items(&pod["spec"]["imagePullSecrets"]).iter().filter_map(|it| it["name"].as_str());
     names.map(|name| Key::new(SECRET, &item.key.namespace, name)).collect()
 }
 
 /// The Secret with the latest revision of the Helm release of `item`, if it is saved but not selected.
 fn release_record(archive: &Archive, item: &Item) -> Option<Key> {
-    let prefix = format!("sh.helm.release.v1.{}.v", annotation(&item.object, HELM_RELEASE)?);
-    let first = Key::new(SECRET, annotation(&item.object, "meta.helm.sh/release-namespace")?, &prefix);
+    let prefix = format!("sh.helm.release.v1.{}.v", item.object.annotation(HELM_RELEASE)?);
+    let first = Key::new(SECRET, item.object.annotation("meta.helm.sh/release-namespace")?, &prefix);
     let records = archive.unselected.range(&first..).map_while(|key| {
         let is_near = key.kind() == SECRET && key.namespace == first.namespace;
         Some((key.name.strip_prefix(&prefix).filter(|_| is_near)?.parse::<u32>().ok(), key))
@@ -65,7 +65,7 @@ fn earlier_claims(item: &Item) -> BTreeSet<Key> {
     let replicas = item.object["status"]["replicas"].as_u64().filter(|_| item.key.kind() == STATEFUL_SET);
     let first = spec["ordinals"]["start"].as_u64().unwrap_or(0);
     let ordinals = first..first.saturating_add(replicas.unwrap_or(0).min(REPLICAS_MAX));
-    let templates = elements(&spec["volumeClaimTemplates"]).iter().map(|it| text(&it["metadata"]["name"]));
+    let templates = items(&spec["volumeClaimTemplates"]).iter().map(|it| it.name());
     let names =
         templates.flat_map(|template| ordinals.clone().map(move |it| format!("{template}-{name}-{it}")));
     names.map(|name| Key::new(CLAIM, namespace, &name)).collect()

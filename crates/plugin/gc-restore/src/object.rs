@@ -1,45 +1,17 @@
 //! Reads and changes objects as JSON, whatever shape a file gives them.
 
-use gc_loss::Object;
+use gc_api::ObjectExt;
+use gc_api::json::items;
 use serde_json::{Map, Value};
-
-pub(crate) fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
-}
-
-pub(crate) fn elements(value: &Value) -> &[Value] {
-    value.as_array().map_or(&[], Vec::as_slice)
-}
-
-/// Empty for a manifest.
-pub(crate) fn uid(object: &Value) -> &str {
-    Object::new(object).uid().unwrap_or_default()
-}
-
-pub(crate) fn references(object: &Value) -> &[Value] {
-    Object::new(object).owners()
-}
 
 /// Whether an object cannot have both owner references: they name the same owner, or two controllers.
 pub(crate) fn conflict(first: &Value, second: &Value) -> bool {
     first["uid"] == second["uid"] || first["controller"] == true && second["controller"] == true
 }
 
-pub(crate) fn annotation<'a>(object: &'a Value, key: &str) -> Option<&'a str> {
-    Object::new(object).annotation(key)
-}
-
-pub(crate) fn label<'a>(object: &'a Value, key: &str) -> Option<&'a str> {
-    Object::new(object).label(key)
-}
-
-pub(crate) fn is_terminating(object: &Value) -> bool {
-    Object::new(object).is_terminating()
-}
-
 /// Whether both are the same object, and not only objects with the same name.
 pub(crate) fn is_same(saved: &Value, live: &Value) -> bool {
-    !uid(saved).is_empty() && uid(saved) == uid(live)
+    !saved.uid().is_empty() && saved.uid() == live.uid()
 }
 
 /// Whether `value` is null, or a collection without elements.
@@ -74,7 +46,7 @@ pub(crate) fn contains(whole: &Value, part: &Value) -> bool {
         (_, Value::Null) => true,
         (_, Value::Object(fields)) => fields.iter().all(|(key, part)| contains(&whole[key], part)),
         (_, Value::Array(parts)) => {
-            let wholes = elements(whole);
+            let wholes = items(whole);
             wholes.len() == parts.len() && wholes.iter().zip(parts).all(|(whole, part)| contains(whole, part))
         }
         _ => whole == part,

@@ -3,6 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::ObjectExt;
+use gc_api::json::items;
 use serde_json::Value;
 
 use crate::archive::Item;
@@ -10,7 +12,6 @@ use crate::body::LAST_APPLIED;
 use crate::embedded::REFERENCES;
 use crate::key::{Key, SNAPSHOT_CONTENT, STATEFUL_SET, VOLUME};
 use crate::live::Seen;
-use crate::object::{elements, uid};
 use crate::path;
 use crate::plan::Remark;
 use crate::view::View;
@@ -50,7 +51,7 @@ pub(crate) fn remarks(view: &View<'_>, item: &Item, object: &Value) -> Vec<Remar
 /// The object that had this UID, if it is gone or going.
 fn deleted<'a>(view: &View<'a>, old: &str) -> Option<&'a Key> {
     view.archive.uids.get(old).filter(|key| match view.live.get(key) {
-        Seen::Present(live) => uid(live) != old || view.is_going(key),
+        Seen::Present(live) => live.uid() != old || view.is_going(key),
         Seen::Absent | Seen::Unserved => true,
         Seen::Unknown(_) => false,
     })
@@ -71,7 +72,7 @@ fn each_text(path: &str, value: &Value, visit: &mut dyn FnMut(&str, &str)) {
     if let Some(text) = value.as_str() {
         visit(path, text);
     }
-    for (index, value) in elements(value).iter().enumerate() {
+    for (index, value) in items(value).iter().enumerate() {
         each_text(&path::element(path, index), value, visit);
     }
     for (key, value) in value.as_object().into_iter().flatten() {

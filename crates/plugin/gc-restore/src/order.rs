@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::json::{items, text};
 use gc_loss::pruning_finalizer;
 
 use crate::archive::{Archive, Item};
@@ -11,7 +12,6 @@ use crate::key::{
     ACCOUNT, API_SERVICE, CLAIM, DEFINITION, DEPLOYMENT, JOB, Key, Kind, NAMESPACE, POD, REPLICA_SET, SECRET,
     SERVICE, STATEFUL_SET, VOLUME, is_custom,
 };
-use crate::object::{elements, text};
 
 const DAEMON_SET: Kind<'_> = ("apps", "DaemonSet");
 const CRON_JOB: Kind<'_> = ("batch", "CronJob");
@@ -208,7 +208,7 @@ fn in_or_below_cycle(archive: &Archive) -> Vec<bool> {
 
 /// The saved Services without whose Pods a webhook configuration makes requests fail.
 pub(crate) fn webhook_services(archive: &Archive, item: &Item) -> BTreeSet<usize> {
-    let webhooks = if item.key.group == ADMISSION { elements(&item.object["webhooks"]) } else { &[] };
+    let webhooks = if item.key.group == ADMISSION { items(&item.object["webhooks"]) } else { &[] };
     let services = webhooks.iter().filter(|it| it["failurePolicy"] != "Ignore").filter_map(|webhook| {
         let service = &webhook["clientConfig"]["service"];
         archive.find(&Key::new(SERVICE, text(&service["namespace"]), text(&service["name"])))

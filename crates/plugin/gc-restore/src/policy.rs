@@ -1,6 +1,7 @@
 //! Decides when a volume that `kubectl gc delete --keep-volumes` has retained gets its reclaim policy back. From then on,
 //! its data goes with its claim.
 
+use gc_api::ObjectExt;
 use gc_fence::Marks;
 use gc_loss::volume::{Phase, Reclaim, Volume, keys};
 use serde_json::Value;
@@ -8,7 +9,7 @@ use serde_json::Value;
 use crate::archive::Item;
 use crate::kept::bound_claim;
 use crate::key::{Key, NAMESPACE, VOLUME};
-use crate::object::{annotation, is_same, references, uid};
+use crate::object::is_same;
 use crate::plan::{Options, Remark};
 use crate::threat;
 use crate::view::View;
@@ -53,7 +54,7 @@ fn remark(view: &View<'_>, key: &Key, volume: &Value, policy: Reclaim, threat: O
 
 /// Says what becomes of the policy, if the volume was retained for this saved claim.
 pub(crate) fn announce(view: &View<'_>, claim: &Item, key: &Key, volume: &Value) -> Option<Remark> {
-    let policy = Volume::new(volume).policy_before_retain(uid(&claim.object))?;
+    let policy = Volume::new(volume).policy_before_retain(claim.object.uid())?;
     Some(remark(view, key, volume, policy, threat::to_claim(view, claim, volume).as_deref()))
 }
 
@@ -84,18 +85,18 @@ pub(crate) fn of_bound(
 
 /// Decides for a kept volume that is still there, and is restored without its claim. `None` for any other item.
 pub(crate) fn of_lone_volume(view: &View<'_>, item: &Item) -> Option<Return> {
-    annotation(&item.object, keys::EARLIER_POLICY).filter(|_| item.key.kind() == VOLUME)?;
+    item.object.annotation(keys::EARLIER_POLICY).filter(|_| item.key.kind() == VOLUME)?;
     let volume = view.live.object(&item.key).filter(|live| is_same(&item.object, live))?;
     let key = claim_of(volume).filter(|claim| view.archive.find(claim).is_none())?;
     // The record names an earlier claim if that was restored from a manifest.
-    let record = annotation(volume, keys::EARLIER_POLICY).and_then(|record| record.split_once(','));
+    let record = volume.annotation(keys::EARLIER_POLICY).and_then(|record| record.split_once(','));
     let Some(policy) = record.and_then(|(_, claim)| Volume::new(volume).policy_before_retain(claim)) else {
         return Some(Return::Leave(None));
     };
     let stays = |claim: &Value| {
-        let owners = references(claim).iter().filter_map(|reference| view.archive.owner_key(&key, reference));
+        let owners = claim.owners().iter().filter_map(|reference| view.archive.owner_key(&key, reference));
         let mut needed = owners.chain([key.clone(), Key::new(NAMESPACE, "", &key.namespace)]);
-        Volume::new(&item.object).claim_uid() == Some(uid(claim))
+        Volume::new(&item.object).claim_uid() == Some(claim.uid())
             && needed.all(|key| view.live.object(&key).is_some() && !view.is_at_risk(&key))
     };
     if Volume::new(volume).phase == Phase::Bound && bound_claim(view.live, volume).is_some_and(stays) {

@@ -1,6 +1,7 @@
 //! Finds the volume of a claim whose manifest names none, or one that is gone. A released volume still names its claim.
 
-use gc_api::quantity;
+use gc_api::json::{items, text};
+use gc_api::{ObjectExt, quantity};
 use gc_loss::volume::{Fate, Volume};
 use serde_json::{Value, json};
 
@@ -9,7 +10,7 @@ use crate::body::{FROM_TEMPLATE, fresh};
 use crate::disks::claims_of;
 use crate::key::{CLAIM, Key, STATEFUL_SET, kind_of};
 use crate::live::{RequestError, Seen};
-use crate::object::{annotation, elements, set, text, uid};
+use crate::object::set;
 use crate::plan::Remark;
 use crate::stale;
 use crate::view::View;
@@ -30,11 +31,11 @@ pub(crate) enum Found {
 /// lacks. Restore them together with `objects`. `namespace` is that of objects that name none.
 pub fn claims_of_templates(objects: &[Value], volumes: &[Value], namespace: &str) -> Vec<Value> {
     let key_of = |object: &Value, name: &str| {
-        let own = object["metadata"]["namespace"].as_str().filter(|own| !own.is_empty());
+        let own = Some(object.namespace()).filter(|own| !own.is_empty());
         Key::new(CLAIM, own.unwrap_or(namespace), name)
     };
     let saved = objects.iter().filter(|object| kind_of(object) == CLAIM);
-    let saved: Vec<Key> = saved.map(|claim| key_of(claim, text(&claim["metadata"]["name"]))).collect();
+    let saved: Vec<Key> = saved.map(|claim| key_of(claim, claim.name())).collect();
     let unsaved: Vec<Key> =
         volumes.iter().filter_map(claim_of).filter(|claim| !saved.contains(claim)).collect();
     let mut claims = Vec::new();
@@ -43,9 +44,8 @@ pub fn claims_of_templates(objects: &[Value], volumes: &[Value], namespace: &str
         let first = spec["ordinals"]["start"].as_u64().unwrap_or(0);
         // Without a number, an autoscaler decides.
         let ordinals = first..first.saturating_add(spec["replicas"].as_u64().unwrap_or(u64::MAX));
-        for template in elements(&spec["volumeClaimTemplates"]) {
-            let prefix =
-                format!("{}-{}-", text(&template["metadata"]["name"]), text(&owner["metadata"]["name"]));
+        for template in items(&spec["volumeClaimTemplates"]) {
+            let prefix = format!("{}-{}-", template.name(), owner.name());
             let is_meant = |claim: &&Key| {
                 let ordinal = claim.name.strip_prefix(&prefix).and_then(|suffix| suffix.parse().ok());
                 ordinal.is_some_and(|ordinal| ordinals.contains(&ordinal))
@@ -80,13 +80,13 @@ pub(crate) fn search(
         return Some(Found::Failure(objection));
     }
     if item.key.kind() == STATEFUL_SET {
-        let lacks_claims = !elements(&item.object["spec"]["volumeClaimTemplates"]).is_empty()
+        let lacks_claims = !items(&item.object["spec"]["volumeClaimTemplates"]).is_empty()
             && claims_of(view.archive, item).is_empty();
         let is_created = view.restored(&item.key).is_some_and(|index| !view.is_settled(index));
         // For a StatefulSet from the server, the missing claims are named in any case.
         return volumes
             .err()
-            .filter(|_| lacks_claims && is_created && uid(&item.object).is_empty())
+            .filter(|_| lacks_claims && is_created && item.object.uid().is_empty())
             .map(unlisted);
     }
     let is_gone = |key: Key| matches!(view.live.get(&key), Seen::Absent) && view.restored(&key).is_none();
@@ -106,14 +106,14 @@ pub(crate) fn search(
         Err(error) => return Some(unlisted(error)),
     };
     let is_candidate =
-        |volume: &&Value| claim_of(volume).as_ref() == Some(&item.key) && volume["metadata"]["name"] != used;
+        |volume: &&Value| claim_of(volume).as_ref() == Some(&item.key) && volume.name() != used;
     let candidates: Vec<&Value> = volumes.iter().filter(is_candidate).collect();
     let names =
         Vec::from_iter(candidates.iter().map(|volume| describe(volume, view.options.now_s))).join(", ");
-    let is_from_template = annotation(&item.object, FROM_TEMPLATE).is_some();
+    let is_from_template = item.object.annotation(FROM_TEMPLATE).is_some();
     match candidates[..] {
         [] => (is_from_template && !view.is_at_risk(&item.key)).then_some(Found::Needless),
-        _ if live.is_some_and(|live| uid(live) == uid(&item.object)) && !used.is_empty() => None,
+        _ if live.is_some_and(|live| live.uid() == item.object.uid()) && !used.is_empty() => None,
         _ if !used.is_empty() => Some(Found::Warning(detached(
             used,
             &format!(
@@ -151,7 +151,7 @@ fn unlisted(error: &RequestError) -> Found {
 /// Kubernetes leaves a claim pending if it asks for more than the volume that it names can give.
 fn bind(item: &Item, live: Option<&Value>, volume: &Value, now_s: i64) -> Found {
     let (mut claim, has) = (item.object.clone(), &volume["spec"]);
-    set(&mut claim, &["spec", "volumeName"], volume["metadata"]["name"].clone());
+    set(&mut claim, &["spec", "volumeName"], volume.name());
     // Otherwise the claim would get today's default class.
     if live.is_none() && claim["spec"]["storageClassName"].is_null() {
         set(&mut claim, &["spec", "storageClassName"], text(&has["storageClassName"]));
@@ -160,7 +160,7 @@ fn bind(item: &Item, live: Option<&Value>, volume: &Value, now_s: i64) -> Found 
     let sizes =
         quantity(&has["capacity"]["storage"]).zip(quantity(&wants["resources"]["requests"]["storage"]));
     let lacks_mode =
-        elements(&wants["accessModes"]).iter().any(|mode| !elements(&has["accessModes"]).contains(mode));
+        items(&wants["accessModes"]).iter().any(|mode| !items(&has["accessModes"]).contains(mode));
     let conflicts = [
         ("storage class", text(&wants["storageClassName"]) != text(&has["storageClassName"])),
         ("size", sizes.is_some_and(|(capacity, request)| capacity < request)),
@@ -191,5 +191,5 @@ fn describe(volume: &Value, now_s: i64) -> String {
         expiry.map(|fate| fate.describe(now_s)),
     ];
     let details: Vec<String> = details.into_iter().flatten().collect();
-    format!("persistentvolume/{} ({})", text(&volume["metadata"]["name"]), details.join(", "))
+    format!("persistentvolume/{} ({})", volume.name(), details.join(", "))
 }

@@ -1,6 +1,6 @@
 //! Keeps the history of an uninstalled Helm release out of that of a newer one.
 
-use gc_loss::Object;
+use gc_api::ObjectExt;
 use serde_json::Value;
 
 use crate::archive::{Archive, Item};
@@ -23,7 +23,7 @@ impl Release {
     /// `None` unless the item is a record of Helm.
     pub(crate) fn of(Item { key, object, .. }: &Item) -> Option<Release> {
         let is_storage = matches!(key.kind(), ("", "Secret" | "ConfigMap"));
-        let name = Object::new(object).helm_release().filter(|_| is_storage)?;
+        let name = object.helm_release().filter(|_| is_storage)?;
         Some(Release { kind: key.kind.clone(), namespace: key.namespace.clone(), name: name.into() })
     }
 }
@@ -37,9 +37,7 @@ pub(crate) fn has_moved_on(archive: &Archive, release: &Release, live: &[Value])
 }
 
 fn is_later(live: &Value, saved: &Value) -> bool {
-    !is_same(saved, live)
-        && saved["data"] != live["data"]
-        && Object::new(saved).created_s() <= Object::new(live).created_s()
+    !is_same(saved, live) && saved["data"] != live["data"] && saved.created_s() <= live.created_s()
 }
 
 pub(crate) fn remark(release: &Release) -> Remark {

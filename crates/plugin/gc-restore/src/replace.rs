@@ -2,6 +2,8 @@
 //!
 //! A newcomer is patched if it can be. After a deletion, its operator would be quicker than the restore.
 
+use gc_api::ObjectExt;
+use gc_api::json::text;
 use gc_core::Target;
 use gc_loss::volume::{Change, Doubt, Volume};
 use gc_loss::{managed_reason, placeholder_reason};
@@ -11,7 +13,7 @@ use crate::archive::Item;
 use crate::body::{REPLACED, token_account};
 use crate::handover;
 use crate::key::{CLAIM, Key, SECRET, VOLUME};
-use crate::object::{annotation, elements, is_same, label, set, text, uid};
+use crate::object::{is_same, set};
 use crate::view::View;
 use crate::volumes::{LastStep, last_step, volume_of};
 use crate::write::patch_for;
@@ -47,19 +49,18 @@ pub struct Replacement {
 /// `volumes` are those that name a claim in the item's namespace.
 pub(crate) fn newcomer(view: &View<'_>, item: &Item, volumes: &[Value]) -> Option<Newcomer> {
     view.restored(&item.key).filter(|_| !view.is_going(&item.key))?;
-    let was_replaced = annotation(&item.object, REPLACED).is_some();
+    let was_replaced = item.object.annotation(REPLACED).is_some();
     let live = view.live.object(&item.key).filter(|live| was_replaced || !is_same(&item.object, live))?;
     let target = view.live.target(&item.key, "v1")?;
     let replacement = match item.key.kind() {
         CLAIM => of_claim(view, item, live, volumes)?,
         // Without a UID, the file is a manifest, and the live object may be the only one that has ever existed.
-        SECRET | ("", "ConfigMap") if !uid(&item.object).is_empty() => Ok(of_data(item, live, &target)?),
+        SECRET | ("", "ConfigMap") if !item.object.uid().is_empty() => Ok(of_data(item, live, &target)?),
         _ => return None,
     };
     let replacement =
         handover::has_new_owner(view, item).map_or(replacement, |objection| Err(objection.message));
-    let finalizer =
-        elements(&live["metadata"]["finalizers"]).iter().map(text).find(|name| *name != CLAIM_PROTECTION);
+    let finalizer = live.finalizers().find(|name| *name != CLAIM_PROTECTION);
     let replacement = replacement.and_then(|replacement| match finalizer.filter(|_| replacement.deletes) {
         Some(name) => Err(format!("it would have to be deleted, and its finalizer {name} may destroy data")),
         None => Ok(replacement),
@@ -72,7 +73,7 @@ pub(crate) fn newcomer(view: &View<'_>, item: &Item, volumes: &[Value]) -> Optio
 fn of_data(item: &Item, live: &Value, target: &Target) -> Option<Replacement> {
     let saved = &item.object;
     // An old token is not valid, and an old record of Helm does not describe what is installed now.
-    let is_saved_obsolete = token_account(item).is_some() || label(saved, "owner") == Some("helm");
+    let is_saved_obsolete = token_account(item).is_some() || saved.label("owner") == Some("helm");
     let mut patch = patch_for(live);
     for field in ["data", "binaryData"] {
         let keys = [saved, live]
@@ -111,9 +112,7 @@ fn of_claim(
         return None;
     }
     let new_key = Key::new(VOLUME, "", text(&live["spec"]["volumeName"]));
-    let is_new = |it: &&Value| {
-        it["metadata"]["name"] == new_key.name && Volume::new(it).claim_uid() == Some(uid(live))
-    };
+    let is_new = |it: &&Value| it.name() == new_key.name && Volume::new(it).claim_uid() == Some(live.uid());
     let Some(new) = volumes.iter().find(is_new) else {
         return Some(Err(format!("{new_key} was not found bound to it, and so cannot be retained")));
     };

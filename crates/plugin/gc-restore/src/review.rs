@@ -1,6 +1,8 @@
 //! Says where the cluster is not as the file describes it. A restore ends with this, after it has read every object
 //! again.
 
+use gc_api::ObjectExt;
+use gc_api::json::text;
 use serde_json::Value;
 
 use crate::archive::Item;
@@ -10,7 +12,7 @@ use crate::decide::{Decision, History};
 use crate::embedded;
 use crate::key::{POD, is_custom};
 use crate::live::Seen;
-use crate::object::{contains, is_same, references, remove, text, uid};
+use crate::object::{contains, is_same, remove};
 use crate::plan::{Action, Remark};
 use crate::status::Status;
 use crate::view::{Owner, View};
@@ -85,7 +87,7 @@ fn differences(
         }
     }
     let Differences { mut lost, mut amended, added_metadata } =
-        compare(&item.key, &saved, &live_body, !uid(&item.object).is_empty());
+        compare(&item.key, &saved, &live_body, !item.object.uid().is_empty());
     let is_created = history.done == Some(Action::Create);
     // Admission and controllers often add to a new object. In one that somebody else has made, that is a real difference.
     if !is_created {
@@ -142,7 +144,7 @@ fn differences(
 /// Whether a saved owner exists, and `live` does not name it.
 fn lacks_owner(view: &View<'_>, item: &Item, live: &Value) -> bool {
     item.references().any(|(reference, key)| match handover::owner(view, item, reference, key) {
-        Owner::Ready(wanted) => !references(live).iter().any(|it| it["uid"] == wanted["uid"]),
+        Owner::Ready(wanted) => !live.owners().iter().any(|it| it["uid"] == wanted["uid"]),
         Owner::Saved(_) | Owner::Undecided(_) | Owner::Dropped(_) => false,
     })
 }

@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::ObjectExt;
+use gc_api::json::text;
 use serde_json::Value;
 
 use crate::archive::Archive;
 use crate::key::Key;
 use crate::live::{Live, Seen};
-use crate::object::{is_terminating, references, text, uid};
 
 /// The live objects that are terminating, and those that go with them or that have lost all owners.
 ///
@@ -24,8 +25,8 @@ pub(crate) fn endangered<'a>(
     let mut dependents: BTreeMap<Key, Vec<&Key>> = BTreeMap::new();
     let mut contents: BTreeMap<&Key, Vec<&Key>> = BTreeMap::new();
     for (key, object) in live.objects() {
-        let mut left = references(object).len();
-        for reference in references(object) {
+        let mut left = object.owners().len();
+        for reference in object.owners() {
             let Some(owner) = archive.owner_key(key, reference) else { continue };
             if !is_stale(archive, live, &owner, reference) {
                 dependents.entry(owner).or_default().push(key);
@@ -33,7 +34,7 @@ pub(crate) fn endangered<'a>(
                 left -= 1;
             }
         }
-        if is_terminating(object) || left == 0 && !references(object).is_empty() {
+        if object.is_terminating() || left == 0 && !object.owners().is_empty() {
             found.push(key);
         }
         owners_left.insert(key, left);
@@ -59,7 +60,7 @@ pub(crate) fn endangered<'a>(
 /// Whether the object that `reference` names is gone. `owner` is its key.
 pub(crate) fn is_stale(archive: &Archive, live: &Live, owner: &Key, reference: &Value) -> bool {
     match live.get(owner) {
-        Seen::Present(object) => uid(object) != text(&reference["uid"]),
+        Seen::Present(object) => object.uid() != text(&reference["uid"]),
         Seen::Absent => true,
         // A garbage collector waits until the kind is served, which the restore is about to bring about.
         Seen::Unserved => archive.find(owner).is_some(),

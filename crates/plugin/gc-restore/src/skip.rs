@@ -1,6 +1,7 @@
 //! Decides which saved objects are left out.
 
-use gc_loss::Derived;
+use gc_api::json::{items, text};
+use gc_api::{Derived, ObjectExt};
 use gc_loss::volume::Volume;
 use serde_json::Value;
 
@@ -11,7 +12,7 @@ use crate::body::{is_plain_default_account, token_account};
 use crate::kept::still_terminating;
 use crate::key::{API_SERVICE, DEPLOYMENT, ENDPOINTS, JOB, Key, POD, REPLICA_SET, SERVICE, VOLUME};
 use crate::live::{Live, Seen};
-use crate::object::{annotation, elements, is_same, label, text};
+use crate::object::is_same;
 use crate::order::{REVISION, is_made_by};
 use crate::plan::{Options, Remark};
 
@@ -94,7 +95,7 @@ fn needed(archive: &Archive) -> BTreeSet<usize> {
 /// The number of a ReplicaSet or ControllerRevision in the history of its controller.
 fn revision(item: &Item) -> Option<u64> {
     match item.key.kind() {
-        REPLICA_SET => annotation(&item.object, "deployment.kubernetes.io/revision")?.parse().ok(),
+        REPLICA_SET => item.object.annotation("deployment.kubernetes.io/revision")?.parse().ok(),
         REVISION => item.object["revision"].as_u64(),
         _ => None,
     }
@@ -123,11 +124,13 @@ fn is_recreated(archive: &Archive, live: &Live, item: &Item, options: &Options) 
         return item.owners.is_empty() && is_plain_default_account(&item.key, &item.object);
     };
     // `kubectl get deployments,pods` leaves out the ReplicaSets between them.
-    let deployment = label(&item.object, "pod-template-hash")
+    let deployment = item
+        .object
+        .label("pod-template-hash")
         .and_then(|hash| controller.name.strip_suffix(hash)?.strip_suffix('-'))
         .map(|name| Key::new(DEPLOYMENT, &controller.namespace, name));
     // `kubectl create job --from` gives a Job the CronJob as its controller, which never makes it again.
-    let is_manual = annotation(&item.object, "cronjob.kubernetes.io/instantiate") == Some("manual");
+    let is_manual = item.object.annotation("cronjob.kubernetes.io/instantiate") == Some("manual");
     !options.include_controlled
         && !is_manual
         && is_made_by(item.key.kind(), controller.kind())
@@ -171,7 +174,8 @@ pub(crate) fn is_record(live: &Live, key: &Key) -> bool {
 fn is_automatic(archive: &Archive, live: &Live, item: &Item) -> bool {
     let Item { key, object, .. } = item;
     match key.kind() {
-        ("discovery.k8s.io", "EndpointSlice") => label(object, "endpointslice.kubernetes.io/managed-by")
+        ("discovery.k8s.io", "EndpointSlice") => object
+            .label("endpointslice.kubernetes.io/managed-by")
             .is_some_and(|it| it.ends_with("-controller.k8s.io")),
         ENDPOINTS => {
             let service = Key::new(SERVICE, &key.namespace, &key.name);
@@ -179,11 +183,11 @@ fn is_automatic(archive: &Archive, live: &Live, item: &Item) -> bool {
                 archive.find(&service).map(|it| &archive.items[it].object).or_else(|| live.object(&service));
             // The label stays when a Service loses its selector.
             let is_managed =
-                label(object, "endpoints.kubernetes.io/managed-by") == Some("endpoint-controller");
+                object.label("endpoints.kubernetes.io/managed-by") == Some("endpoint-controller");
             service.map_or(is_managed, |it| it["spec"]["selector"].is_object())
         }
-        POD => annotation(object, "kubernetes.io/config.mirror").is_some(),
-        API_SERVICE => label(object, "kube-aggregator.kubernetes.io/automanaged").is_some(),
+        POD => object.annotation("kubernetes.io/config.mirror").is_some(),
+        API_SERVICE => object.label("kube-aggregator.kubernetes.io/automanaged").is_some(),
         _ => key.derived() == Some(Derived::Always),
     }
 }
@@ -192,7 +196,7 @@ pub(crate) fn is_finished(item: &Item) -> bool {
     let status = &item.object["status"];
     match item.key.kind() {
         POD => matches!(text(&status["phase"]), "Succeeded" | "Failed"),
-        JOB => elements(&status["conditions"]).iter().any(|condition| {
+        JOB => items(&status["conditions"]).iter().any(|condition| {
             matches!(text(&condition["type"]), "Complete" | "Failed" | "SuccessCriteriaMet" | "FailureTarget")
                 && condition["status"] == "True"
         }),

@@ -1,12 +1,12 @@
 //! Finds custom resources whose saved copy may not fit their disks. A status that names an earlier primary makes the
 //! operator erase the commits of the later one.
 
+use gc_api::ObjectExt;
 use gc_loss::volume::Volume;
 use serde_json::Value;
 
 use crate::archive::Item;
 use crate::body::UNFINISHED;
-use crate::object::{annotation, uid};
 use crate::plan::Remark;
 use crate::status::has_status;
 use crate::view::View;
@@ -51,8 +51,8 @@ fn was_used_since(view: &View<'_>, claim: &Item) -> bool {
     let volume = volume_of(claim).and_then(|key| view.live.object(&key));
     let last_claim = volume.and_then(|volume| Volume::new(volume).claim_uid());
     // An interrupted restore has made that claim, and has given it to nobody.
-    let is_unused = view.live.object(&claim.key).is_some_and(|live| annotation(live, UNFINISHED).is_some());
-    !is_unused && !view.is_lost(&claim.key) && last_claim.is_some_and(|last| last != uid(&claim.object))
+    let is_unused = view.live.object(&claim.key).is_some_and(|live| live.annotation(UNFINISHED).is_some());
+    !is_unused && !view.is_lost(&claim.key) && last_claim.is_some_and(|last| last != claim.object.uid())
 }
 
 /// Whether the status names the claim of one of the `volumes`. An export often lacks the claims.

@@ -1,7 +1,9 @@
 //! Decides whether a custom resource gets its saved status. Operators keep state there, such as which disk has the
 //! latest data.
 
-use gc_loss::{Class, Object, Rule};
+use gc_api::ObjectExt;
+use gc_api::json::{items, text};
+use gc_loss::{Class, Rule};
 use serde_json::Value;
 
 use crate::archive::Item;
@@ -9,7 +11,7 @@ use crate::body::UNFINISHED;
 use crate::bookkeeping::{has_bookkeeping, reset_generations};
 use crate::key::{DEFINITION, Key, SERVICE, is_custom};
 use crate::live::{Live, StatusWrite};
-use crate::object::{annotation, contains, elements, is_empty, is_same, remove, text};
+use crate::object::{contains, is_empty, is_same, remove};
 use crate::plan::Remark;
 use crate::view::View;
 use crate::write::PATCH_MANAGER;
@@ -45,7 +47,7 @@ pub(crate) fn of<'a>(view: &View<'a>, item: &Item) -> Status<'a> {
         // After an interrupted restore, the operator's status can be hours newer than the saved one.
         (_, Some(live)) => {
             let may_overwrite = is_empty(&live["status"]) || view.options.include_status;
-            if !may_overwrite || annotation(live, UNFINISHED).is_none() {
+            if !may_overwrite || live.annotation(UNFINISHED).is_none() {
                 return Status::Superseded;
             }
         }
@@ -63,7 +65,7 @@ pub(crate) fn of<'a>(view: &View<'a>, item: &Item) -> Status<'a> {
 
 /// Whether an earlier run has given `live` the saved status.
 fn was_written(view: &View<'_>, item: &Item, live: &Value) -> bool {
-    let mut managers = Object::new(live).managers().iter();
+    let mut managers = live.managers().iter();
     managers.any(|it| it["manager"] == PATCH_MANAGER && it["subresource"] == "status")
         || contains(&live["status"], &to_write(view, item, true))
 }
@@ -89,13 +91,12 @@ fn objection(view: &View<'_>, item: &Item) -> Option<&'static str> {
 
 /// What the finalizers of an item are known to destroy.
 fn destroyed(item: &Item) -> impl Iterator<Item = Class> {
-    let object = Object::new(&item.object);
-    let rules = Rule::of_object(object.kind(), object.group(), object.finalizers());
+    let rules = Rule::of_object(item.object.kind(), item.object.group(), item.object.finalizers());
     rules.filter(|rule| !rule.finalizer.is_empty() && !rule.unless.holds(&item.object)).map(|rule| rule.class)
 }
 
 fn has_finalizer(item: &Item) -> bool {
-    Object::new(&item.object).finalizers().next().is_some()
+    item.object.finalizers().next().is_some()
 }
 
 /// Kopf adds its finalizer for an operator that has something to clean up.
@@ -139,7 +140,7 @@ fn is_subresource(view: &View<'_>, item: &Item) -> Option<bool> {
     let definition =
         live.or_else(|| Some(&view.archive.items[view.archive.definition(&item.key)?].object))?;
     let name = item.api_version().rsplit('/').next()?;
-    let version = elements(&definition["spec"]["versions"]).iter().find(|it| it["name"] == name)?;
+    let version = items(&definition["spec"]["versions"]).iter().find(|it| it["name"] == name)?;
     Some(version["subresources"]["status"].is_object())
 }
 
@@ -186,7 +187,7 @@ pub(crate) fn remarks(view: &View<'_>, item: &Item) -> Vec<Remark> {
             Remark::note("BookkeepingDropped", message)
         });
     }
-    let ingress = elements(&item.object["status"]["loadBalancer"]["ingress"]).first();
+    let ingress = items(&item.object["status"]["loadBalancer"]["ingress"]).first();
     if let Some(ingress) = ingress.filter(|_| item.key.kind() == SERVICE) {
         let address = text(ingress.get("hostname").unwrap_or(&ingress["ip"]));
         let message = format!("gets a new load balancer, whose address may not be {address}");

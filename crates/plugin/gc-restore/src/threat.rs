@@ -2,15 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::ObjectExt;
+use gc_api::json::text;
 use gc_fence::Marks;
-use gc_loss::{Deployer, Object, pruning_finalizer};
+use gc_loss::{Deployer, pruning_finalizer};
 use serde_json::Value;
 
 use crate::archive::Item;
 use crate::deployers::{mark, pruner_of};
 use crate::key::{Key, is_custom};
 use crate::live::Seen;
-use crate::object::{is_same, text, uid};
+use crate::object::is_same;
 use crate::plan::Remark;
 use crate::view::View;
 
@@ -79,7 +81,7 @@ pub(crate) fn remark(view: &View<'_>, item: &Item) -> Option<Remark> {
 fn was_deleted(view: &View<'_>, item: &Item) -> bool {
     let stays = view.live.object(&item.key).is_some_and(|live| is_same(&item.object, live))
         && !view.is_going(&item.key);
-    !stays && !uid(&item.object).is_empty()
+    !stays && !item.object.uid().is_empty()
 }
 
 /// The program that may delete this very object. The API server does not record who has deleted it.
@@ -97,7 +99,7 @@ fn suspect(view: &View<'_>, item: &Item, is_cause_known: bool) -> Option<String>
 /// was deleted.
 fn may_prune(view: &View<'_>, item: &Item, deployer: &Key) -> bool {
     let is_replaced = match view.live.get(deployer) {
-        Seen::Present(live) => Object::new(&item.object).created_s() < Object::new(live).created_s(),
+        Seen::Present(live) => item.object.created_s() < live.created_s(),
         Seen::Absent | Seen::Unserved => true,
         Seen::Unknown(_) => false,
     };
@@ -120,10 +122,10 @@ fn unknown_deployer(item: &Item) -> Option<String> {
     if let Some(named) = Deployer::of(&item.object).map(|mark| mark.reference()) {
         return Some(format!("the {} {}", named.kind, named.name));
     }
-    if let Some(name) = Object::new(&item.object).label("helm.toolkit.fluxcd.io/name") {
+    if let Some(name) = item.object.label("helm.toolkit.fluxcd.io/name") {
         return Some(format!("the HelmRelease {name}"));
     }
-    let entries = Object::new(&item.object).managers().iter();
+    let entries = item.object.managers().iter();
     let applied = entries.filter(|entry| entry["operation"] == "Apply" && entry["subresource"].is_null());
     let mut managers = applied.map(|entry| text(&entry["manager"]));
     let program = managers.find(|name| !name.starts_with("kubectl") && *name != "helm")?;

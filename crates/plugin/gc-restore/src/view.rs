@@ -2,13 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use gc_api::ObjectExt;
+use gc_api::json::text;
 use serde_json::Value;
 
 use crate::archive::{Archive, Item};
 use crate::kept::still_terminating;
 use crate::key::{Key, VOLUME, is_custom};
 use crate::live::{Live, Seen};
-use crate::object::{is_empty, is_terminating, set, text, uid};
+use crate::object::{is_empty, set};
 use crate::order::Order;
 use crate::plan::{Options, Remark};
 use crate::risk::endangered;
@@ -47,7 +49,7 @@ impl<'a> View<'a> {
         live: &'a Live,
         options: &'a Options,
     ) -> View<'a> {
-        let first = skips(archive, live, options, &|key| live.object(key).is_some_and(is_terminating));
+        let first = skips(archive, live, options, &|key| live.object(key).is_some_and(Value::is_terminating));
         let is_restored = |key: &Key| archive.find(key).is_some_and(|index| first[index].is_none());
         let going = endangered(archive, live, &is_restored, &|_| true);
         let at_risk = endangered(archive, live, &|_| false, &|key| going.contains(key));
@@ -80,7 +82,7 @@ impl<'a> View<'a> {
 
     /// Whether the saved copy can be older than the deletion, and the files can lack its dependents.
     pub(crate) fn is_exported(&self, item: &Item) -> bool {
-        self.options.exported.contains(uid(&item.object))
+        self.options.exported.contains(item.object.uid())
     }
 
     /// Whether this is a saved claim whose data is gone.
@@ -164,7 +166,7 @@ impl<'a> View<'a> {
 
     fn pointing_to(&self, key: &Key, owner: &Value, reference: &Value) -> Value {
         let mut reference = reference.clone();
-        set(&mut reference, &["uid"], uid(owner));
+        set(&mut reference, &["uid"], owner.uid());
         // A garbage collector cannot follow a reference to a version that is no longer served.
         if self.live.resource(key.kind(), text(&reference["apiVersion"])).is_none() {
             set(&mut reference, &["apiVersion"], owner["apiVersion"].clone());

@@ -1,12 +1,13 @@
 //! Decides which volume a restored claim gets, and when a volume that was kept for it gets its policy back.
 
+use gc_api::ObjectExt;
+use gc_api::json::text;
 use gc_loss::volume::{Advice, Doubt, Fate, Phase, Reclaim, Volume};
 use serde_json::Value;
 
 use crate::archive::Item;
 use crate::key::{CLAIM, Key, VOLUME};
 use crate::live::Seen;
-use crate::object::{annotation, text, uid};
 use crate::plan::{Options, Remark};
 
 pub(crate) enum Binding<'a> {
@@ -154,7 +155,7 @@ pub(crate) fn last_step(
 ) -> Option<LastStep> {
     let volume = Volume::new(object);
     let used = text(&live["spec"]["volumeName"]);
-    let is_released = belongs_to_earlier_claim(&volume, uid(live));
+    let is_released = belongs_to_earlier_claim(&volume, live.uid());
     let is_lost = is_released && (volume.is_terminating() || volume.goes_with_claim());
     if claim_of(object).as_ref() != Some(&claim.key) || is_lost {
         return None;
@@ -171,8 +172,8 @@ pub(crate) fn last_step(
     if is_released {
         return Some(LastStep::Reserve);
     }
-    let policy = volume.policy_before_retain(uid(&claim.object))?;
-    Some(if volume.phase == Phase::Bound && volume.claim_uid() == Some(uid(live)) {
+    let policy = volume.policy_before_retain(claim.object.uid())?;
+    Some(if volume.phase == Phase::Bound && volume.claim_uid() == Some(live.uid()) {
         LastStep::Revert(policy)
     } else {
         let message = format!("{key} keeps the policy Retain until it is bound; then run this command again");
@@ -193,7 +194,7 @@ pub(crate) fn is_volume_gone(claim: &Item, seen: Seen<'_>) -> bool {
 /// offers it under the same name. `saved` is the volume in the files.
 pub(crate) fn wiped(claim: &Item, saved: Option<&Item>, live: &Value) -> Option<Remark> {
     let volume = Volume::new(live);
-    if !was_bound(&claim.object) || volume.claim_uid() == Some(uid(&claim.object)) {
+    if !was_bound(&claim.object) || volume.claim_uid() == Some(claim.object.uid()) {
         return None;
     }
     let saved = saved.map(|item| Volume::new(&item.object));
@@ -207,5 +208,5 @@ pub(crate) fn wiped(claim: &Item, saved: Option<&Item>, live: &Value) -> Option<
 }
 
 fn was_bound(claim: &Value) -> bool {
-    annotation(claim, "pv.kubernetes.io/bind-completed").is_some() || claim["status"]["phase"] == "Bound"
+    claim.annotation("pv.kubernetes.io/bind-completed").is_some() || claim["status"]["phase"] == "Bound"
 }

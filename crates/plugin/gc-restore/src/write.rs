@@ -1,12 +1,14 @@
 //! The requests that change the cluster.
 
+use gc_api::ObjectExt;
+use gc_api::json::text;
 use gc_core::Target;
 use serde_json::{Value, json};
 
 use crate::archive::Item;
 use crate::body::LAST_APPLIED;
 use crate::file::is_applied;
-use crate::object::{annotation, elements, is_same, references, text, uid};
+use crate::object::is_same;
 use crate::plan::Remark;
 
 /// The field manager of the requests that create objects. Patches must use another one: a restore recognizes by this
@@ -72,7 +74,7 @@ pub(crate) fn patch_for(live: &Value) -> Value {
 /// The fields go to their saved managers, or else to nobody. A guessed manager would also own what controllers have
 /// added, and its next apply would remove that.
 pub(crate) fn managers(saved: &Value, live: &Value) -> Option<Vec<Value>> {
-    let [saved_entries, live_entries] = [saved, live].map(|it| elements(&it["metadata"]["managedFields"]));
+    let [saved_entries, live_entries] = [saved, live].map(Value::managers);
     let was_created = !is_same(saved, live) && live_entries.iter().any(|it| it["manager"] == FIELD_MANAGER);
     if !was_created && !live_entries.iter().any(is_of_replacement) {
         return None;
@@ -109,14 +111,14 @@ fn is_of_replacement(entry: &Value) -> bool {
 
 /// Whether somebody is known to use server-side apply for the object. Helm does from version 4.
 pub(crate) fn expects_apply(saved: &Value) -> bool {
-    is_applied(&saved["metadata"]["managedFields"]) || annotation(saved, HELM_RELEASE).is_some()
+    is_applied(saved) || saved.annotation(HELM_RELEASE).is_some()
 }
 
 /// Says what the next apply cannot do, if kubectl has left out the field managers. Client-side apply needs none, and
 /// controllers apply again by themselves.
 pub(crate) fn unowned_fields(item: &Item) -> Option<Remark> {
-    let is_hidden = !uid(&item.object).is_empty() && item.object["metadata"]["managedFields"].is_null();
-    let may_be_applied = annotation(&item.object, LAST_APPLIED).is_none() && item.controller().is_none();
+    let is_hidden = !item.object.uid().is_empty() && item.object["metadata"]["managedFields"].is_null();
+    let may_be_applied = item.object.annotation(LAST_APPLIED).is_none() && item.controller().is_none();
     let message = "saved without field managers; if you use Helm 4 or server-side apply, apply once without changes, \
                    or the next apply cannot remove or rename anything";
     (is_hidden && may_be_applied).then(|| Remark::note("FieldsUnowned", message))
@@ -129,9 +131,8 @@ fn with_new_uids(entry: &Value, saved: &Value, live: &Value) -> Value {
     if let Some(fields) =
         entry.pointer_mut("/fieldsV1/f:metadata/f:ownerReferences").and_then(Value::as_object_mut)
     {
-        for old in references(saved) {
-            let new =
-                references(live).iter().find(|it| it["kind"] == old["kind"] && it["name"] == old["name"]);
+        for old in saved.owners() {
+            let new = live.owners().iter().find(|it| it["kind"] == old["kind"] && it["name"] == old["name"]);
             if let (Some(set), Some(new)) = (fields.remove(&key(old)), new) {
                 fields.insert(key(new), set);
             }

@@ -1,7 +1,8 @@
 //! What an undo cannot promise. Each result is a clause that follows the name of an object.
 
+use gc_api::{ObjectExt, Reference};
 pub use gc_loss::Deployer as Source;
-use gc_loss::{Object, Reference, Rule};
+use gc_loss::Rule;
 use serde_json::Value;
 
 use crate::object::is_uninstalled;
@@ -9,7 +10,6 @@ use crate::record::Record;
 
 /// What the finalizers of a deleted object do outside the API server. `object` is the record's.
 pub fn destroyed(record: &Record, object: &Value) -> Option<String> {
-    let view = Object::new(object);
     let Reference { kind, group, .. } = &record.id;
     // gc-restore looks at the volumes themselves.
     if record.deleted_by.is_none()
@@ -18,14 +18,14 @@ pub fn destroyed(record: &Record, object: &Value) -> Option<String> {
     {
         return None;
     }
-    let mut rules = Rule::of_object(kind, group, view.finalizers());
+    let mut rules = Rule::of_object(kind, group, object.finalizers());
     if let Some(rule) = rules.find(|rule| rule.class.is_data() && !rule.unless.holds(object)) {
         return Some(format!(
             "only the object comes back, not what its deletion destroys: {}",
             rule.destroys
         ));
     }
-    let unknown = view.finalizers().find(|name| Rule::of_finalizer(name, kind, group).is_none())?;
+    let unknown = object.finalizers().find(|name| Rule::of_finalizer(name, kind, group).is_none())?;
     Some(format!(
         "only the object comes back, not what its finalizer {unknown} may remove outside the cluster"
     ))
@@ -34,5 +34,5 @@ pub fn destroyed(record: &Record, object: &Value) -> Option<String> {
 /// The revision to roll back to, if Helm will still take the release for uninstalled after the undo.
 pub fn uninstalled_revision<'a>(record: &Record, object: &'a Value) -> Option<&'a str> {
     let stays_marked = record.release.is_some() && (record.gone_by.is_none() || is_uninstalled(object));
-    Object::new(object).label("version").filter(|_| stays_marked)
+    object.label("version").filter(|_| stays_marked)
 }

@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::ObjectExt;
 use gc_loss::volume::{Reclaim, Volume};
 use serde_json::Value;
 
 use crate::findings::Gap;
 use crate::history::History;
 use crate::links::Links;
-use crate::object::{uid_of, version_of};
+use crate::object::version_of;
 use crate::record::{Record, Records};
 use crate::surroundings::Surroundings;
 
@@ -106,7 +107,7 @@ impl Contents {
     pub(crate) fn update_volumes(&mut self, volumes: &[Value]) -> bool {
         let mut is_any = false;
         for volume in volumes {
-            if let Some(member) = self.members.get_mut(uid_of(volume)) {
+            if let Some(member) = self.members.get_mut(volume.uid()) {
                 member.set_object(volume);
                 is_any = true;
             } else if is_leaving_trash(&Volume::new(volume)) {

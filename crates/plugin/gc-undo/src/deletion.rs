@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use gc_loss::Reference;
+use gc_api::Reference;
 
 use crate::clock::{Clock, Period};
 use crate::links::Links;

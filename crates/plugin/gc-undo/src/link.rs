@@ -1,11 +1,10 @@
 //! The ways in which the deletion of one object leads to that of another.
 
+use gc_api::{ObjectExt, Reference};
 use gc_graph::group_of;
+use gc_loss::Question;
 use gc_loss::volume::Volume;
-use gc_loss::{Object, Question, Reference};
 use serde_json::Value;
-
-use crate::object::uid_of;
 
 /// A *leader* takes a *follower* along if both have the same link.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -47,7 +46,7 @@ pub(crate) struct Owner {
 }
 
 pub(crate) fn owners(object: &Value) -> Vec<Owner> {
-    Object::new(object).owners().iter().filter_map(owner).collect()
+    object.owners().iter().filter_map(owner).collect()
 }
 
 fn owner(reference: &Value) -> Option<Owner> {
@@ -58,8 +57,8 @@ fn owner(reference: &Value) -> Option<Owner> {
 
 /// The links of a follower, other than those that its name and its owners give.
 pub(crate) fn of_follower(id: &Reference, object: &Value) -> Vec<Link> {
-    let annotation = |key: &str| Object::new(object).annotation(key).map(String::from);
-    let release = match Object::new(object).helm_release() {
+    let annotation = |key: &str| object.annotation(key).map(String::from);
+    let release = match object.helm_release() {
         Some(name) => Some((id.namespace.clone(), name.into())),
         None if annotation("helm.sh/resource-policy").is_some() => None,
         None => annotation("meta.helm.sh/release-namespace").zip(annotation("meta.helm.sh/release-name")),
@@ -80,8 +79,8 @@ pub(crate) fn of_leader(id: &Reference, object: &Value) -> Vec<Link> {
     let spec = &object["spec"];
     let mut links = match (&*id.group, &*id.kind) {
         ("", "Namespace") => vec![Link::Namespace(id.name.clone())],
-        ("", "PersistentVolumeClaim") => vec![Link::Claim(uid_of(object).into())],
-        ("", "ServiceAccount") => vec![Link::Account(uid_of(object).into())],
+        ("", "PersistentVolumeClaim") => vec![Link::Claim(object.uid().into())],
+        ("", "ServiceAccount") => vec![Link::Account(object.uid().into())],
         ("", "Service") => vec![Link::Service(id.namespace.clone(), id.name.clone())],
         ("apiextensions.k8s.io", "CustomResourceDefinition") => {
             let defined = spec["group"].as_str().zip(spec["names"]["kind"].as_str());

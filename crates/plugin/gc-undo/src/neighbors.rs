@@ -4,7 +4,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use gc_loss::{Deployer, Reference};
+use gc_api::Reference;
+use gc_loss::Deployer;
 use serde_json::Value;
 
 use crate::clock::Period;

@@ -1,26 +1,26 @@
 //! The marks that a deletion leaves on an object.
 
-use gc_loss::Object;
+use gc_api::ObjectExt;
 use serde_json::Value;
 
 /// The UID of an object, or an empty string.
 pub fn uid_of(object: &Value) -> &str {
-    Object::new(object).uid().unwrap_or_default()
+    object.uid()
 }
 
 /// The resourceVersion of an object, or 0 if that is not a number.
 pub fn version_of(object: &Value) -> u64 {
-    Object::new(object).version().unwrap_or(0)
+    object.resource_version().parse().unwrap_or(0)
 }
 
 /// Whether the object is terminating, or is the record of a release that Helm has begun to uninstall.
 pub fn is_being_deleted(object: &Value) -> bool {
-    Object::new(object).is_terminating() || is_uninstalled(object)
+    object.is_terminating() || is_uninstalled(object)
 }
 
 /// Helm marks its record before it deletes anything, and deletes the record last.
 pub(crate) fn is_uninstalled(object: &Value) -> bool {
-    matches!(Object::new(object).helm_status(), Some("uninstalling" | "uninstalled"))
+    matches!(object.helm_status(), Some("uninstalling" | "uninstalled"))
 }
 
 /// Removes what a DELETE request has added to the object.

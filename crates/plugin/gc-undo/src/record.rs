@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use gc_loss::{Object, Reference};
+use gc_api::{ObjectExt, Reference};
 use serde_json::Value;
 
 use crate::link::{self, Link, Owner};
-use crate::object::{is_being_deleted, is_uninstalled, revive, uid_of, version_of};
+use crate::object::{is_being_deleted, is_uninstalled, revive, version_of};
 use crate::routine::{is_incidental, is_routine};
 
 /// Records by their UIDs.
@@ -53,11 +53,10 @@ pub struct Record {
 impl Record {
     /// The record of an object that was listed at `version`. Its metadata, `apiVersion` and `kind` are enough.
     pub fn listed(object: &Value, version: u64) -> Record {
-        let view = Object::new(object);
-        let id = view.reference();
+        let id = object.reference();
         let mut record = Record {
-            api_version: view.api_version().into(),
-            uid: uid_of(object).into(),
+            api_version: object.api_version().into(),
+            uid: object.uid().into(),
             intact_at: None,
             deleted_by: None,
             gone_by: None,
@@ -67,7 +66,7 @@ impl Record {
             is_incidental: is_incidental(object),
             release: None,
             trashed_s: None,
-            created_s: view.created_s(),
+            created_s: object.created_s(),
             deleted_s: None,
             owners: link::owners(object),
             follows: link::of_follower(&id, object),
@@ -82,16 +81,15 @@ impl Record {
 
     /// Records that the object had this metadata at `version`.
     pub fn observe(&mut self, object: &Value, version: u64) {
-        let view = Object::new(object);
-        self.orphans |= view.finalizers().any(|name| name == "orphan");
+        self.orphans |= object.finalizers().any(|name| name == "orphan");
         if !is_being_deleted(object) {
             self.intact_at = self.intact_at.max(Some(version));
             return;
         }
         lower(&mut self.deleted_by, version_of(object));
-        self.deleted_s = self.deleted_s.or(view.deleted_s());
+        self.deleted_s = self.deleted_s.or(object.deleted_s());
         if is_uninstalled(object) {
-            self.release = view.helm_release().map(String::from);
+            self.release = object.helm_release().map(String::from);
         }
     }
 

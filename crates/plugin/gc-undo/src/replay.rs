@@ -1,10 +1,10 @@
 //! Turns the past events of a watch into records.
 
-use gc_loss::Object;
+use gc_api::ObjectExt;
 use serde_json::Value;
 
 use crate::clock::Clock;
-use crate::object::{is_being_deleted, uid_of, version_of};
+use crate::object::{is_being_deleted, version_of};
 use crate::record::{Record, Records};
 
 /// The events of one resource so far.
@@ -17,11 +17,11 @@ pub struct Replay {
 impl Replay {
     /// Adds the next event. `kind` is `ADDED`, `MODIFIED` or `DELETED`, and `object` is whole.
     pub fn apply(&mut self, kind: &str, object: &Value) {
-        let uid = uid_of(object);
+        let uid = object.uid();
         let version = version_of(object);
         let previous = version.saturating_sub(1);
         if kind == "ADDED" {
-            self.clock.mark(version, Object::new(object).created_s());
+            self.clock.mark(version, object.created_s());
         }
         // `helm rollback` makes the record of a release intact again.
         if !is_being_deleted(object) {
@@ -34,7 +34,7 @@ impl Replay {
         });
         if is_being_deleted(object) && record.deleted_by.is_none() {
             record.intact_at = Some(previous);
-            self.clock.mark(version, Object::new(object).deleted_s());
+            self.clock.mark(version, object.deleted_s());
         }
         if record.is_core("PersistentVolume") {
             record.set_object(object);
@@ -47,9 +47,9 @@ impl Replay {
 
     /// Like [`Replay::apply`], for an event that a trash has seen between two times. It may come more than once.
     pub fn apply_trashed(&mut self, kind: &str, object: &Value, seen_s: (i64, i64)) {
-        if self.records.get(uid_of(object)).is_none_or(|record| record.gone_by.is_none()) {
+        if self.records.get(object.uid()).is_none_or(|record| record.gone_by.is_none()) {
             self.apply(kind, object);
-            if let Some(record) = self.records.get_mut(uid_of(object)) {
+            if let Some(record) = self.records.get_mut(object.uid()) {
                 record.trashed_s.get_or_insert(seen_s);
             }
         }

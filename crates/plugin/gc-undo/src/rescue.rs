@@ -1,7 +1,7 @@
 //! Finds the disks that are about to be destroyed, from the present alone. This takes three lists, and the search for
 //! a deletion can take longer than a provisioner waits.
 
-use gc_loss::Object;
+use gc_api::ObjectExt;
 use gc_loss::volume::{Phase, Volume};
 use jiff::Timestamp;
 use serde_json::Value;
@@ -35,11 +35,11 @@ impl LiveStorage {
             if !volume.goes_with_claim() || volume.is_terminating() || !is_in_reach(&volume, selection) {
                 continue;
             }
-            let claim = self.claims.iter().find(|claim| Object::new(claim).uid() == volume.claim_uid());
+            let claim = self.claims.iter().find(|claim| Some(claim.uid()) == volume.claim_uid());
             let home = volume.claim.map(|claim| claim.namespace);
-            let namespace = self.namespaces.iter().map(Object::new).find(|it| Some(it.name()) == home);
-            let is_going = is_recent(claim.and_then(|claim| Object::new(claim).deleted_s()))
-                || is_recent(namespace.and_then(Object::deleted_s))
+            let namespace = self.namespaces.iter().find(|it| Some(it.name()) == home);
+            let is_going = is_recent(claim.and_then(|claim| claim.deleted_s()))
+                || is_recent(namespace.and_then(Value::deleted_s))
                 || volume.phase == Phase::Released && is_recent(released_s(&object));
             if is_going && !claim.is_some_and(is_routine) {
                 endangered.push(object);

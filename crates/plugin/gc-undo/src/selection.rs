@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use gc_api::LabelSelector;
-use gc_loss::Object;
+use gc_api::{LabelSelector, ObjectExt};
 
 use crate::deletion::Intent;
 use crate::record::Record;
@@ -87,7 +86,7 @@ impl Selection {
             return true;
         }
         let object = record.object().unwrap_or_default();
-        self.release.as_deref().is_none_or(|name| Object::new(&object).helm_release() == Some(name))
+        self.release.as_deref().is_none_or(|name| object.helm_release() == Some(name))
             && self.labels.as_ref().is_none_or(|labels| labels.matches(&object))
     }
 

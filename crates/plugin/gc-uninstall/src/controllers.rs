@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::ObjectId;
 use gc_core::explain::Inventory;
 use gc_graph::{Node, Uid};
-use gc_why::ObjectId;
 use serde_json::Value;
 
 use crate::index::Index;

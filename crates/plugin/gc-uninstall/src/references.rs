@@ -1,5 +1,7 @@
 //! Reads from full objects what they refer to.
 
+use gc_api::json::items;
+use gc_api::{ObjectExt, claims_in, claims_of};
 use serde_json::Value;
 
 /// The namespace and the name of a Service.
@@ -12,7 +14,7 @@ pub fn service(reference: &Value) -> Option<Service> {
 
 /// The Services of the webhooks in a webhook configuration that refuse a request if the Service does not answer.
 pub fn webhook_services(configuration: &Value) -> Vec<Service> {
-    let strict = items(&configuration["webhooks"]).filter(|it| it["failurePolicy"] != "Ignore");
+    let strict = items(&configuration["webhooks"]).iter().filter(|it| it["failurePolicy"] != "Ignore");
     let mut services: Vec<Service> =
         strict.filter_map(|it| service(&it["clientConfig"]["service"])).collect();
     services.sort_unstable();
@@ -25,20 +27,23 @@ pub fn called_services(registration: &Value) -> Option<Vec<Service>> {
     if registration["kind"] == "APIService" {
         return service(&registration["spec"]["service"]).map(|service| vec![service]);
     }
-    items(&registration["webhooks"]).map(|webhook| service(&webhook["clientConfig"]["service"])).collect()
+    items(&registration["webhooks"])
+        .iter()
+        .map(|webhook| service(&webhook["clientConfig"]["service"]))
+        .collect()
 }
 
 /// Whether a Service sends its traffic to the pods of a workload in its namespace.
 pub fn selects(service: &Value, workload: &Value) -> bool {
-    let labels = &pod_template(workload)["metadata"]["labels"];
+    let pod = pod_template(workload);
     let selector = service["spec"]["selector"].as_object().filter(|it| !it.is_empty());
-    selector.is_some_and(|it| it.iter().all(|(key, value)| labels[key] == *value))
+    selector.is_some_and(|it| it.iter().all(|(key, value)| pod.label(key) == value.as_str()))
 }
 
 /// The kind and the name of each object in the same namespace that a pod, or the pods of a workload, need to start.
 pub fn used_by_pods(workload: &Value) -> Vec<(&'static str, String)> {
     let mut used = configuration(workload, true);
-    let name = workload["metadata"]["name"].as_str().unwrap_or_default();
+    let name = workload.name();
     used.extend(claims(name, &pod_template(workload)["spec"]["volumes"]).map(|it| (CLAIM, it)));
     used
 }
@@ -51,8 +56,10 @@ pub fn required_by_pods(workload: &Value) -> Vec<(&'static str, String)> {
         return Vec::new();
     }
     let mut required = configuration(workload, false);
-    let claims = items(&spec["volumes"]).filter_map(|it| it["persistentVolumeClaim"]["claimName"].as_str());
-    required.extend(claims.map(|name| (CLAIM, name.to_owned())));
+    let uses = claims_of(pod_template(workload))
+        .into_iter()
+        .filter(|used| !used.is_ephemeral && !used.claim.is_empty());
+    required.extend(uses.map(|used| (CLAIM, used.claim)));
     required
 }
 
@@ -69,7 +76,7 @@ fn configuration(workload: &Value, includes_optional: bool) -> Vec<(&'static str
                 .map(|name| (kind, name.to_owned())),
         );
     };
-    items(&spec["imagePullSecrets"]).filter(|_| includes_optional).for_each(|it| add("Secret", it));
+    items(&spec["imagePullSecrets"]).iter().filter(|_| includes_optional).for_each(|it| add("Secret", it));
     for volume in items(&spec["volumes"]) {
         add("Secret", &volume["secret"]);
         add("ConfigMap", &volume["configMap"]);
@@ -78,7 +85,7 @@ fn configuration(workload: &Value, includes_optional: bool) -> Vec<(&'static str
             add("ConfigMap", &source["configMap"]);
         }
     }
-    for container in items(&spec["containers"]).chain(items(&spec["initContainers"])) {
+    for container in items(&spec["containers"]).iter().chain(items(&spec["initContainers"])) {
         for source in items(&container["envFrom"]) {
             add("Secret", &source["secretRef"]);
             add("ConfigMap", &source["configMapRef"]);
@@ -93,16 +100,9 @@ fn configuration(workload: &Value, includes_optional: bool) -> Vec<(&'static str
 
 /// The names of the claims in the `spec.volumes` of the pod called `pod`.
 pub fn claims<'a>(pod: &'a str, volumes: &'a Value) -> impl Iterator<Item = String> + 'a {
-    items(volumes).filter_map(move |volume| match volume["ephemeral"].is_object() {
-        true => Some(format!("{pod}-{}", volume["name"].as_str()?)),
-        false => volume["persistentVolumeClaim"]["claimName"].as_str().map(str::to_owned),
-    })
+    claims_in(pod, volumes).into_iter().map(|used| used.claim).filter(|name| !name.is_empty())
 }
 
 fn pod_template(workload: &Value) -> &Value {
     workload.pointer("/spec/template").unwrap_or(workload)
-}
-
-fn items(list: &Value) -> impl Iterator<Item = &Value> {
-    list.as_array().into_iter().flatten()
 }

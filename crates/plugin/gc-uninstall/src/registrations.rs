@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::ObjectExt;
 use gc_core::explain::Inventory;
 use gc_graph::Uid;
 use serde_json::Value;
@@ -56,15 +57,13 @@ impl Shown {
 
     /// Judges a whole registration. `is_dead` says whether the deletion is proved to have broken a Service.
     pub fn judge(&self, registration: &Value, mut is_dead: impl FnMut(&Service) -> bool) -> Verdict {
-        let metadata = &registration["metadata"];
-        let [kind, name, uid] = [&registration["kind"], &metadata["name"], &metadata["uid"]]
-            .map(|it| it.as_str().unwrap_or_default());
-        if !metadata["deletionTimestamp"].is_null() || self.accepted.contains(&Uid::new(uid)) {
+        let [kind, name] = [registration.kind(), registration.name()];
+        if registration.is_terminating() || self.accepted.contains(&registration.graph_uid()) {
             return Verdict::Leave;
         }
         let called = references::called_services(registration).filter(|services| !services.is_empty());
         let is_useless = called.is_some_and(|services| services.iter().all(&mut is_dead));
-        if is_useless && self.has_returned(kind, name, &Uid::new(uid)) {
+        if is_useless && self.has_returned(kind, name, &registration.graph_uid()) {
             Verdict::DeleteAgain
         } else if (is_useless && kind == "APIService")
             || references::webhook_services(registration).iter().any(is_dead)

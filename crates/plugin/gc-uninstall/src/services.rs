@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::ObjectExt;
 use gc_core::ApiResource;
 use gc_core::explain::Inventory;
 use gc_graph::{Node, Uid};
@@ -63,7 +64,7 @@ impl Callers {
         let is_near = |service: &Service| namespaces.contains(&service.0);
         let is_affected = |api: &Value| {
             references::service(&api["spec"]["service"])
-                .is_some_and(|service| is_near(&service) || deleted.contains(&uid_of(api)))
+                .is_some_and(|service| is_near(&service) || deleted.contains(&api.graph_uid()))
         };
         self.conversions.get(&resource.to_string()).is_some_and(is_near)
             || self
@@ -86,13 +87,13 @@ impl Callers {
             let mut need = Need::new(caller.reason, name(&caller.service), caller.clients);
             need.require_any(caller.api_service);
             need.require_any(index.find("Service", namespace, short));
-            let is_near = |object: &&Value| object["metadata"]["namespace"] == **namespace;
-            let service = self.services.iter().filter(is_near).find(|it| it["metadata"]["name"] == **short);
+            let is_near = |object: &&Value| object.namespace() == namespace;
+            let service = self.services.iter().filter(is_near).find(|it| it.name() == short);
             let backends = self.workloads.iter().filter(is_near);
             let backends =
                 backends.filter(|it| service.is_some_and(|service| references::selects(service, it)));
-            need.require_any(backends.clone().map(uid_of));
-            backends_of.insert(caller.service.clone(), backends.clone().map(uid_of).collect());
+            need.require_any(backends.clone().map(Value::graph_uid));
+            backends_of.insert(caller.service.clone(), backends.clone().map(Value::graph_uid).collect());
             let used = backends.flat_map(references::used_by_pods);
             need.add_used(used.filter_map(|(kind, name)| index.find(kind, namespace, &name)));
             need
@@ -119,11 +120,11 @@ impl Callers {
                 api_service,
             };
             let version = served_version(api);
-            callers.push(caller(Reason::ApiService, vec![uid_of(api)], None));
+            callers.push(caller(Reason::ApiService, vec![api.graph_uid()], None));
             callers.push(caller(
                 Reason::AggregatedApi,
                 objects(&|node, _| node.api_version() == version),
-                Some(uid_of(api)),
+                Some(api.graph_uid()),
             ));
         }
         for (definition, service) in &self.conversions {
@@ -162,20 +163,19 @@ fn lost_services(
         let services = references::called_services(configuration).filter(|services| !services.is_empty());
         services.is_some_and(|services| services.iter().all(|service| backends.contains_key(service)))
     };
-    LostServices { webhooks: configurations.iter().filter(calls_only_lost).map(uid_of).collect(), backends }
+    LostServices {
+        webhooks: configurations.iter().filter(calls_only_lost).map(Value::graph_uid).collect(),
+        backends,
+    }
 }
 
 fn webhooks(configurations: &[Value]) -> Vec<Caller> {
     let mut callers: BTreeMap<Service, Vec<Uid>> = BTreeMap::new();
     for configuration in configurations {
         for service in references::webhook_services(configuration) {
-            callers.entry(service).or_default().push(uid_of(configuration));
+            callers.entry(service).or_default().push(configuration.graph_uid());
         }
     }
     let caller = |(service, clients)| Caller { reason: Reason::Webhook, service, clients, api_service: None };
     callers.into_iter().map(caller).collect()
-}
-
-fn uid_of(object: &Value) -> Uid {
-    Uid::new(object["metadata"]["uid"].as_str().unwrap_or_default())
 }

@@ -1,11 +1,11 @@
 //! What a plan has to list, and the needs that follow from finalizers and Services.
 
+use gc_api::ObjectId;
 use gc_core::api::{ObjectMeta, OwnerReference};
 use gc_graph::Uid;
 use gc_uninstall::controllers::{Installation, groups, merge};
 use gc_uninstall::services::Callers;
 use gc_uninstall::{Index, Need, scope};
-use gc_why::ObjectId;
 use serde_json::json;
 
 use crate::world::{World, resource, uids};

@@ -1,12 +1,11 @@
 //! What a rule is given: the places at which the walk stops.
 
+use gc_api::{ObjectExt, ObjectId};
 use serde_json::Value;
 
 use crate::controller::{Controller, find_controller};
 use crate::facts::{Facts, Group, Holders, Owners};
 use crate::finding::{Cause, Evidence, Finding, Resort, State, Step};
-use crate::json::Json;
-use crate::object::ObjectId;
 use crate::signs::message::{Message, Source, Weight, heaviest};
 use crate::signs::{events, logs};
 use crate::time::REACTION_S;

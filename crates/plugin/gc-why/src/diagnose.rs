@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use gc_api::{ObjectExt, ObjectId};
 use gc_core::FOREGROUND_FINALIZER;
 use gc_core::explain::Outlook;
 use serde::{Deserialize, Serialize};
@@ -12,8 +13,6 @@ use crate::controller::find_controller;
 use crate::diagnosis::{Diagnosis, Fate, Verdict, View};
 use crate::facts::{Answer, Facts, Missing, OwnerClass, Owners, Question};
 use crate::finding::{Cause, Evidence, Finding, TrashState};
-use crate::json::Json;
-use crate::object::ObjectId;
 use crate::rules::{api, hold, orphan_record, reclaim, rules};
 use crate::signs::events;
 use crate::signs::message::{Message, Source};
@@ -147,7 +146,7 @@ fn living(facts: &Facts, object: &Value) -> (Verdict, Vec<Finding>) {
     let id = ObjectId::of(object);
     let mut owners = match facts.ask(Question::Owners(id.clone())) {
         Some(Answer::Owners(owners)) => owners.clone(),
-        _ if object.items("metadata.ownerReferences").is_empty() => Owners::default(),
+        _ if object.owners().is_empty() => Owners::default(),
         _ => return (Verdict::Unread { is_gone: false }, Vec::new()),
     };
     let is_recorded = owners.is_garbage && orphan_record::has_owner_of(facts, object);

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use gc_api::ObjectId;
 use gc_core::explain::Outlook;
 
 use crate::facts::{Losses, Owners};
 use crate::finding::{Cause, Evidence, Finding, Request, TrashState};
-use crate::object::ObjectId;
 
 /// The result of [`diagnose`](crate::diagnose).
 #[derive(Clone, Debug)]

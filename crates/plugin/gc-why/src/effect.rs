@@ -2,9 +2,10 @@
 
 use std::slice::from_ref;
 
+use gc_api::ObjectId;
+
 use crate::facts::{Deletion, Facts};
 use crate::finding::{Destruction, Finding, Price, Request, Scope, Step, When, with_waiting};
-use crate::object::ObjectId;
 
 const DEFINITIONS: &str = "customresourcedefinitions.apiextensions.k8s.io";
 const APIS: &str = "apiservices.apiregistration.k8s.io";

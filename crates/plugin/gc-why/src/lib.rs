@@ -8,9 +8,7 @@ mod diagnosis;
 mod effect;
 mod facts;
 mod finding;
-mod json;
 mod marks;
-mod object;
 mod price;
 mod rights;
 mod rules;
@@ -31,14 +29,14 @@ pub use facts::{
     Ownership, Question, Reason, WaitingOwner,
 };
 pub use finding::State;
-pub use marks::{PROTECTION_LABEL, WAKE_ANNOTATION};
-pub use object::{ObjectId, is_built_in};
+pub use gc_api::stateful_set::{WAKE_ANNOTATION, deletes_scaled_claims, desired_pods, stateful_set_of};
+pub use gc_api::{ObjectId, is_built_in};
+pub use marks::PROTECTION_LABEL;
 pub use price::Cost;
 pub use rules::is_refusal;
 pub use rules::protection::{
     claims_of_protected_volumes, has_protection_label, is_protected, is_protection_installed,
     protected_objects,
 };
-pub use rules::stale_claims::{deletes_scaled_claims, desired_pods, stateful_set_of};
 pub use snapshot::Snapshot;
 pub use wording::{Style, free_all, shell_word};

@@ -3,6 +3,7 @@
 //! The price of a step comes from its [`Effect`], and the rules note what the work of a controller costs. When they are
 //! done, [`add`] turns both into evidence.
 
+use gc_api::{ObjectId, is_built_in};
 use gc_loss::volume::Volume;
 use serde_json::Value;
 
@@ -10,7 +11,6 @@ use crate::diagnosis::{Diagnosis, Verdict, View};
 use crate::effect::Effect;
 use crate::facts::{Answer, CLAIMS, Deletion, Facts, Loss, Losses, Question};
 use crate::finding::{Cause, Destruction, Evidence, Finding, Price, Scope, Step, When, with_waiting};
-use crate::object::{ObjectId, is_built_in};
 use crate::rights;
 
 /// Adds the data to a diagnosis. `object` is the one that the user asks about, if there is one.

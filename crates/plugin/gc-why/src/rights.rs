@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use gc_api::ObjectId;
+
 use crate::diagnosis::Diagnosis;
 use crate::effect::Effect;
 use crate::facts::{Facts, Loss};
 use crate::finding::{Destruction, Evidence, Request, Step};
-use crate::object::ObjectId;
 
 /// Marks the steps that need an administrator, and those that must wait for one. The prices must be known.
 pub(crate) fn add(facts: &Facts, mut diagnosis: Diagnosis) -> Diagnosis {

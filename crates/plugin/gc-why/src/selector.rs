@@ -1,9 +1,8 @@
 //! Label selectors.
 
 use gc_api::LabelSelector;
+use gc_api::json::Json;
 use serde_json::Value;
-
-use crate::json::Json;
 
 /// Whether a `LabelSelector` selects `object`. An empty selector selects everything.
 pub(crate) fn selects(selector: &Value, object: &Value) -> bool {

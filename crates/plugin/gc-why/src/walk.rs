@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::ObjectId;
 use gc_core::FOREGROUND_FINALIZER;
 use gc_core::explain::{DEFINITION_FINALIZER, NAMESPACE_FINALIZER, Outlook};
 use serde_json::Value;
@@ -10,7 +11,6 @@ use crate::case::{Case, End, Trail, Undeleted};
 use crate::controller::find_controller;
 use crate::facts::{Answer, Facts, Group, Holders, Missing, Question, Reason};
 use crate::finding::{Cause, Evidence, Finding};
-use crate::object::ObjectId;
 use crate::rules::{add_consequences, api, namespace, not_deleted, rules};
 
 /// The number of terminating objects that are followed from one object.

@@ -1,7 +1,8 @@
 //! Finds the very write that began a deletion, by lists at earlier versions.
 
+use gc_api::ObjectExt;
 use gc_undo::search::first_version;
-use gc_undo::{Gap, Record, is_being_deleted, uid_of};
+use gc_undo::{Gap, Record, is_being_deleted};
 use serde_json::Value;
 
 use crate::server::{LISTS_MAX, Past, Place, in_parallel};
@@ -57,6 +58,6 @@ impl Past {
     fn object_at(&self, place: Place<'_>, version: u64, uid: &str) -> Result<Option<Value>, Gap> {
         let mut objects = Vec::new();
         self.list(place, Some(version), false, &mut |object| objects.push(object))?;
-        Ok(objects.into_iter().find(|object| uid_of(object) == uid))
+        Ok(objects.into_iter().find(|object| object.uid() == uid))
     }
 }

@@ -4,10 +4,11 @@
 use std::collections::BTreeSet;
 use std::sync::Mutex;
 
+use gc_api::ObjectExt;
 use gc_client::MetaRef;
 use gc_threads::lock;
 use gc_undo::search::samples;
-use gc_undo::{Findings, Gap, Record, Records, Replay, is_being_deleted, uid_of};
+use gc_undo::{Findings, Gap, Record, Records, Replay, is_being_deleted};
 use serde_json::Value;
 
 use crate::census::{Census, Named};
@@ -98,7 +99,7 @@ impl Past {
             objects.extend(self.read_uninstalled(place)?);
         }
         for object in objects.iter().filter(|object| is_being_deleted(object)) {
-            records.entry(uid_of(object).into()).or_insert_with(|| whole_record(object, self.newest));
+            records.entry(object.uid().into()).or_insert_with(|| whole_record(object, self.newest));
         }
         Ok(())
     }

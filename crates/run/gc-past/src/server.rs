@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Mutex, OnceLock, PoisonError};
 
+use gc_api::{Derived, ObjectExt, is_built_in};
 use gc_client::{ApiResource, Client, Error, ListQuery, MetaRef};
-use gc_loss::{Derived, Object};
 use gc_threads::{for_each_in_parallel, lock};
 use gc_undo::search::{first_version, samples};
 use gc_undo::{Clock, Findings, Gap, Record};
@@ -47,7 +47,7 @@ impl<'a> Place<'a> {
 
     /// Whether Kubernetes itself does not define the resource.
     pub(crate) fn is_custom(&self) -> bool {
-        self.resource.group.contains('.') && !self.resource.group.ends_with(".k8s.io")
+        !is_built_in(&self.resource.group)
     }
 
     pub(crate) fn query(&self, version: Option<u64>, is_metadata_enough: bool) -> ListQuery<'a> {
@@ -225,13 +225,12 @@ impl Past {
         }
         // Only this list knows how to get one name at an earlier version from an old server.
         self.list(place, version, true, &mut |json| {
-            let object = Object::new(&json);
             sink(MetaRef {
-                name: object.name(),
-                namespace: object.namespace(),
-                uid: object.uid().unwrap_or_default(),
-                resource_version: &object.version().unwrap_or(0).to_string(),
-                being_deleted: object.is_terminating(),
+                name: json.name(),
+                namespace: json.namespace(),
+                uid: json.uid(),
+                resource_version: json.resource_version(),
+                being_deleted: json.is_terminating(),
                 ..MetaRef::default()
             });
         })

@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
+use gc_api::ObjectExt;
 use gc_threads::lock;
-use gc_undo::{Findings, Gap, Links, Record, Records, is_being_deleted, uid_of};
+use gc_undo::{Findings, Gap, Links, Record, Records, is_being_deleted};
 
 use crate::census::Named;
 use crate::server::{LISTS_MAX, Past, Place, WATCHES_MAX, in_parallel};
@@ -109,7 +110,7 @@ impl Past {
             self.list(place, None, true, &mut |object| {
                 found
                     .records
-                    .entry(uid_of(&object).into())
+                    .entry(object.uid().into())
                     .or_insert_with(|| Record::listed(&object, self.newest));
             })?;
             if watched <= version { Ok(()) } else { Err(Gap::Expired) }
@@ -120,7 +121,7 @@ impl Past {
         let mut gone = Records::new();
         self.list(place, Some(version), true, &mut |object| {
             if !is_being_deleted(&object) {
-                gone.insert(uid_of(&object).into(), Record::listed(&object, version));
+                gone.insert(object.uid().into(), Record::listed(&object, version));
             }
         })?;
         if gone.is_empty() {
@@ -128,7 +129,7 @@ impl Past {
         }
         let mut present = Records::new();
         let now = self.list(place, None, true, &mut |object| {
-            if let Some((uid, mut record)) = gone.remove_entry(uid_of(&object)) {
+            if let Some((uid, mut record)) = gone.remove_entry(object.uid()) {
                 record.observe(&object, version);
                 present.insert(uid, record);
             }
@@ -154,7 +155,7 @@ impl Past {
             let mut records: BTreeMap<String, &mut Record> =
                 records.into_iter().map(|it| (it.uid.clone(), it)).collect();
             let read = self.read_whole(Place::new(resource, ""), version, &wanted, &mut |object| {
-                if let Some(record) = records.get_mut(uid_of(object)) {
+                if let Some(record) = records.get_mut(object.uid()) {
                     record.set_object(object);
                 }
             });

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use gc_api::ObjectExt;
 use gc_client::Request;
-use gc_undo::{Gap, uid_of};
+use gc_undo::Gap;
 use serde_json::Value;
 
 use crate::census::Named;
@@ -36,7 +37,7 @@ impl Past {
         let uids: BTreeSet<&str> = wanted.iter().map(|named| &*named.uid).collect();
         for list in lists {
             self.list(list, version, false, &mut |object| {
-                if uids.contains(uid_of(&object)) {
+                if uids.contains(object.uid()) {
                     sink(&object);
                 }
             })?;

@@ -8,6 +8,7 @@ use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
+use gc_api::ObjectExt;
 use gc_trash::TAG_LENGTH;
 use hpke::aead::ChaCha20Poly1305;
 use hpke::kdf::HkdfSha256;
@@ -36,7 +37,7 @@ fn decode<T: Deserializable>(text: &str) -> Option<T> {
 impl PublicKey {
     /// The key of a Secret. Its metadata is enough.
     pub fn of_secret(secret: &Value) -> Option<PublicKey> {
-        decode(secret["metadata"]["annotations"][PUBLIC_ANNOTATION].as_str()?).map(PublicKey)
+        decode(secret.annotation(PUBLIC_ANNOTATION)?).map(PublicKey)
     }
 
     /// Identifies the key in the header of a frame.

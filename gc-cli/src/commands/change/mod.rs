@@ -4,10 +4,11 @@ pub(crate) mod plan;
 
 use std::io::Write;
 
+use gc_api::{ObjectId, ServedBy};
 use gc_client::Error;
 use gc_core::Target;
 use gc_graph::Uid;
-use gc_why::{Collected, Cost, ObjectId, shell_word};
+use gc_why::{Collected, Cost, shell_word};
 use serde_json::{Value, json};
 
 use self::plan::{Edit, Plan, Planner};
@@ -114,10 +115,18 @@ impl<'a> Change for Edits<'a> {
         &mut self,
         cluster: &mut Cluster,
         sender: &Sender,
-        _: Rehearsal,
+        rehearsal: Rehearsal,
         out: &mut Report<'_>,
     ) -> Result<(), Failure> {
-        self.plans.iter().try_for_each(|(target, plan)| send(cluster, sender, target, plan, out.style))
+        for (target, plan) in self.plans {
+            // With --dry-run=server, the user has asked for the request, as with kubectl.
+            if rehearsal == Rehearsal::All
+                || cluster.served_by(&target.resource) != Some(ServedBy::Aggregated)
+            {
+                send(cluster, sender, target, plan, out.style)?;
+            }
+        }
+        Ok(())
     }
 
     fn apply(

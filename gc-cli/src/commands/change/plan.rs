@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use gc_api::ObjectId;
 use gc_client::{ObjectMeta, OwnerReference};
 use gc_core::Target;
 use gc_core::explain::{FinalizerEntry, KnownFinalizer};
 use gc_core::owner::{OwnerError, metadata};
 use gc_edit::{Editor, Fate, OwnerEditor, Refusal};
 use gc_graph::group_of;
-use gc_why::ObjectId;
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use gc_api::is_built_in;
+
 use super::Flags;
 use crate::cluster::Cluster;
 use crate::commands::preview::Survey;
@@ -61,7 +63,7 @@ impl Gaps {
 /// The failures that come from an unavailable aggregated API or conversion webhook.
 fn outages(cluster: &Cluster) -> BTreeSet<String> {
     let is_outage = |(what, reason): &(String, String)| {
-        let is_extension = cluster.resource_named(what).is_some_and(|it| it.group.contains('.'));
+        let is_extension = cluster.resource_named(what).is_some_and(|it| !is_built_in(&it.group));
         cluster.discovery.failed.iter().any(|(version, _)| version == what)
             || (is_extension && OUTAGES.iter().any(|it| reason.contains(it)))
     };

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use gc_api::ObjectExt;
 use gc_client::Error;
 use gc_core::Target;
-use gc_graph::Uid;
 use gc_uninstall::references::Service;
 use gc_uninstall::registrations::{Shown, Verdict};
 use gc_uninstall::services::LostServices;
@@ -78,7 +78,7 @@ impl<'a> Registrations<'a> {
             let check = |service: &Service| {
                 *is_dead.entry(service.clone()).or_insert_with(|| self.is_dead(cluster, service))
             };
-            let version = whole["metadata"]["resourceVersion"].as_str().unwrap_or_default();
+            let version = whole.resource_version();
             match self.shown.judge(&whole, check) {
                 Verdict::Leave => {}
                 Verdict::Report => sweep.broken.push(object),
@@ -100,11 +100,12 @@ impl<'a> Registrations<'a> {
         let resources = RESOURCES.iter().filter_map(|(group, resource)| cluster.built_in(group, resource));
         for resource in resources.filter(|_| !self.services.is_empty()).cloned().map(Arc::new) {
             let listed = cluster.client.list_objects(&resource, "", &mut |whole| {
-                let [uid, name] =
-                    ["uid", "name"].map(|key| whole["metadata"][key].as_str().unwrap_or_default());
-                let target =
-                    Target { resource: Arc::clone(&resource), namespace: String::new(), name: name.into() };
-                found.push((Object { uid: Uid::new(uid), target }, whole));
+                let target = Target {
+                    resource: Arc::clone(&resource),
+                    namespace: String::new(),
+                    name: whole.name().into(),
+                };
+                found.push((Object { uid: whole.graph_uid(), target }, whole));
             });
             match listed {
                 Err(Error::Status(status)) if status.code == 403 => {}

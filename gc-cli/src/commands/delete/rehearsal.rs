@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use gc_api::ServedBy;
 use gc_client::{ApiResource, Error};
 use gc_uninstall::{Plan, StageKind};
 
@@ -27,7 +28,6 @@ pub(super) fn rehearse(
 ) -> Result<(), Failure> {
     let checks_all = which == Rehearsal::All;
     let mut are_webhooks_deleted = false;
-    let mut trusted: BTreeMap<String, bool> = BTreeMap::new();
     for (number, stage) in plan.stages.iter().enumerate() {
         let tolerates = |object: &Object, error: &Error| {
             0 < number && !plan.emptied.contains(&object.uid) && may_pass_later(error, are_webhooks_deleted)
@@ -39,9 +39,7 @@ pub(super) fn rehearse(
                 let count = counts.entry(target.resource.path(&target.namespace, "")).or_default();
                 *count += 1;
                 (checks_all || *count <= SAMPLES_MAX || plan.emptied.contains(uid))
-                    && *trusted
-                        .entry(target.resource.to_string())
-                        .or_insert_with(|| honors_dry_runs(cluster, &target.resource))
+                    && honors_dry_runs(cluster, &target.resource)
             });
             send(cluster, sender, &requests, &tolerates, out)?;
         }
@@ -52,9 +50,7 @@ pub(super) fn rehearse(
 
 /// Whether kube-apiserver itself serves a resource. An aggregated API can ignore `dryRun`, and delete the object.
 fn honors_dry_runs(cluster: &Cluster, resource: &ApiResource) -> bool {
-    let is_built_in = !resource.group.contains('.') || resource.group.ends_with(".k8s.io");
-    let definitions = cluster.built_in("apiextensions.k8s.io", "customresourcedefinitions");
-    is_built_in || definitions.is_some_and(|it| cluster.client.read(it, "", &resource.to_string()).is_ok())
+    cluster.served_by(resource) == Some(ServedBy::ApiServer)
 }
 
 /// A webhook may deny a deletion only while other objects exist. One that is down stops mattering when it is deleted.

@@ -3,8 +3,8 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
+use gc_api::ObjectExt;
 use gc_core::Target;
-use gc_graph::Uid;
 
 use super::object::Object;
 use super::registrations::{Registrations, Sweep};
@@ -94,8 +94,7 @@ pub(super) fn check_registrations(
 /// Warns about the `selected` objects that somebody has created again, for example from Git.
 pub(super) fn warn_about_returned(cluster: &Cluster, selected: &[Object], out: &mut Report<'_>) {
     let targets: Vec<Target> = selected.iter().map(|object| object.target.clone()).collect();
-    let uids =
-        read_objects(&cluster.client, &targets, |_, object| object["metadata"]["uid"].as_str().map(Uid::new));
+    let uids = read_objects(&cluster.client, &targets, |_, object| Some(object.graph_uid()));
     let is_new = |(object, uid): &(&Object, _)| matches!(uid, Ok(Some(uid)) if *uid != object.uid);
     let returned: Vec<&Object> = selected.iter().zip(uids).filter(is_new).map(|(object, _)| object).collect();
     if let Some(first) = returned.first() {

@@ -1,6 +1,7 @@
 //! Finds out whether the volumes of deleted claims can still be saved. gc-daemon sees only their metadata, so the plugin
 //! reads their claims and reclaim policies.
 
+use gc_api::ObjectExt;
 use gc_core::journal::{DeletedVolume, Fate, retain_command};
 use gc_graph::{Coordinate, Uid};
 use gc_loss::{Reclaim, bound_claim, volume};
@@ -113,9 +114,9 @@ fn compare<'a>(item: &mut DeletedVolume, volumes: &'a [Volume]) -> (Risk, Option
 fn list_volumes(cluster: &Cluster) -> Option<Vec<Volume>> {
     let (resource, mut volumes) = (cluster.built_in("", "persistentvolumes")?, Vec::new());
     let listed = cluster.client.list_objects(resource, "", &mut |volume| {
-        let [name, uid] = ["name", "uid"].map(|field| volume["metadata"][field].as_str().unwrap_or_default());
-        let [api_version, kind, name] = ["v1", "PersistentVolume", name].map(str::to_owned);
-        let object = Coordinate { api_version, kind, name, uid: Uid::new(uid), namespace: String::new() };
+        let [api_version, kind, name] = ["v1", "PersistentVolume", volume.name()].map(str::to_owned);
+        let object =
+            Coordinate { api_version, kind, name, uid: volume.graph_uid(), namespace: String::new() };
         let parsed = volume::Volume::new(&volume);
         let fate = parsed.fate(cluster.now_s());
         let is_exposed = parsed.is_exposed_despite_retain();

@@ -1,5 +1,6 @@
 //! gc-daemon's Lease, which lists held deletions and takes requests for them.
 
+use gc_api::ObjectExt;
 use gc_client::Error;
 use gc_core::lease::{DEFAULT_NAME, DEFAULT_NAMESPACE, has_holds};
 use gc_core::{HeldCascade, HeldWithData, Target};
@@ -13,7 +14,7 @@ use crate::output::failure::Failure;
 #[derive(Clone)]
 pub(super) struct Lease {
     pub(super) target: Target,
-    object: Value,
+    pub(super) object: Value,
 }
 
 impl Lease {
@@ -37,9 +38,9 @@ impl Lease {
     ) -> Result<Vec<Lease>, Failure> {
         let new = |object: Value| {
             let resource = cluster.built_in("coordination.k8s.io", "leases")?.clone().into();
-            let [namespace, name] =
-                ["namespace", "name"].map(|key| object["metadata"][key].as_str().map(String::from));
-            Some(Lease { target: Target { resource, namespace: namespace?, name: name? }, object })
+            let target =
+                Target { resource, namespace: object.namespace().into(), name: object.name().into() };
+            Some(Lease { target, object })
         };
         let mut all: Vec<Lease> =
             leases::in_namespace(cluster, connection, namespace)?.into_iter().filter_map(new).collect();
@@ -69,12 +70,8 @@ impl Lease {
         format!("the Lease {}/{}", self.target.namespace, self.target.name)
     }
 
-    pub(super) fn metadata(&self, field: &str) -> &str {
-        self.object["metadata"][field].as_str().unwrap_or_default()
-    }
-
     pub(super) fn annotation(&self, name: &str) -> &str {
-        self.object["metadata"]["annotations"][name].as_str().unwrap_or_default()
+        self.object.annotation(name).unwrap_or_default()
     }
 
     pub(super) fn duration_s(&self) -> u32 {
@@ -107,7 +104,7 @@ impl Lease {
     /// The changes to the annotations that withdraw all earlier confirmations of `holds`.
     pub(super) fn withdrawals(&self, holds: &[HeldCascade]) -> Map<String, Value> {
         let confirms = |text: &str| holds.iter().any(|hold| hold.is_confirmed_by(text));
-        let names = self.object["metadata"]["annotations"].as_object().into_iter().flat_map(Map::keys);
+        let names = self.object.annotations().map(|(name, _)| name);
         let requests =
             names.filter(|it| it.starts_with(HeldCascade::REQUEST_PREFIX) && confirms(self.annotation(it)));
         let mut changes: Map<String, Value> = requests.map(|name| (name.clone(), Value::Null)).collect();

@@ -5,6 +5,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use gc_api::ObjectExt;
 use gc_client::Error;
 use gc_core::{HeldCascade, Target};
 use gc_graph::Uid;
@@ -48,7 +49,7 @@ pub(super) fn request(
         let (mut changes, added) = (lease.withdrawals(superseded), annotations(&lease, requests));
         // The leader changes the version every few seconds. Only the shared list of releases needs it as a precondition.
         let version = if changes.contains_key(HeldCascade::RELEASE_ANNOTATION) {
-            lease.metadata("resourceVersion")
+            lease.object.resource_version()
         } else {
             ""
         };
@@ -80,7 +81,7 @@ pub(super) fn check_requests(sender: &Sender, lease: &Lease, requests: &[String]
 
 /// Gives each request a name that no other request has had.
 fn annotations(lease: &Lease, requests: &[String]) -> Map<String, Value> {
-    let name = |request: &str| digest(&format!("{request} {}", lease.metadata("resourceVersion")));
+    let name = |request: &str| digest(&format!("{request} {}", lease.object.resource_version()));
     requests
         .iter()
         .map(|it| (format!("{}{}", HeldCascade::REQUEST_PREFIX, name(it)), it.as_str().into()))
@@ -94,7 +95,7 @@ fn annotate(
     version: &str,
     changes: &Map<String, Value>,
 ) -> Result<(), Error> {
-    let mut metadata = json!({"uid": lease.metadata("uid"), "annotations": changes});
+    let mut metadata = json!({"uid": lease.object.uid(), "annotations": changes});
     if !version.is_empty() {
         metadata["resourceVersion"] = version.into();
     }

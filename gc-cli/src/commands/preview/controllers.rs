@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::ObjectId;
 use gc_graph::Uid;
 use gc_loss::{Class, Rule};
 use gc_uninstall::controllers::{Group, Installation, groups, merge};
 use gc_uninstall::{Index, Need};
-use gc_why::{Controller, Facts, ObjectId};
+use gc_why::{Controller, Facts};
 
 use crate::cluster::Cluster;
 use crate::commands::shared::diagnosis;

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::ObjectExt;
 use gc_core::api::escape_into;
 use gc_graph::Uid;
 use gc_uninstall::Index;
@@ -58,7 +59,7 @@ fn labelled(cluster: &Cluster, deleted: &BTreeSet<Uid>) -> Vec<Uid> {
         path += "?labelSelector=";
         escape_into(&mut path, PROTECTION_LABEL);
         for mut object in cluster.noting(resource, cluster.list_objects(&path)).unwrap_or_default() {
-            let uid = Uid::new(object["metadata"]["uid"].as_str().unwrap_or_default());
+            let uid = object.graph_uid();
             if deleted.contains(&uid) {
                 // The items of a list have no kind.
                 object["apiVersion"] = resource.api_version().into();

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self};
 
+use gc_api::Derived;
 use gc_graph::{Node, Uid, group_of, quoted};
-use gc_loss::Derived;
 
 use crate::cluster::Cluster;
 use crate::output::layout::fit;

@@ -5,6 +5,7 @@ use std::ops::ControlFlow;
 
 use gc_client::Fields;
 use gc_graph::Uid;
+use gc_loss::volume::Volume;
 use gc_uninstall::{Index, references};
 use serde_json::Value;
 
@@ -31,7 +32,7 @@ pub(super) fn users(cluster: &Cluster, deleted: &[Uid]) -> Vec<(Uid, Uid)> {
     }
     let volumes = nodes.filter(|it| it.kind() == "PersistentVolume").map(|it| it.uid());
     for (uid, volume) in cluster.read_all(volumes.collect()) {
-        users.extend(volume["spec"]["claimRef"]["uid"].as_str().map(|claim| (uid, Uid::new(claim))));
+        users.extend(Volume::new(&volume).claim_uid().map(|claim| (uid, Uid::new(claim))));
     }
     users
 }

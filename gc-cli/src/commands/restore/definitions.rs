@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use gc_api::ObjectExt;
 use gc_graph::group_of;
-use gc_loss::Object;
 use gc_why::shell_word;
 use serde_json::Value;
 
@@ -18,11 +18,11 @@ pub(super) fn without_objects(cluster: &Cluster, saved: &[Value]) -> Vec<String>
     }
     let mut names = Vec::new();
     for definition in saved.iter().filter(|object| object["kind"] == "CustomResourceDefinition") {
-        let object = Object::new(definition);
         let spec = &definition["spec"];
         let has_objects = kinds.contains(&[spec["group"].as_str(), spec["names"]["kind"].as_str()]);
-        if object.uid().is_some() && !has_objects && cluster.resource_named(object.name()).is_none() {
-            names.push(object.name().to_owned());
+        if !definition.uid().is_empty() && !has_objects && cluster.resource_named(definition.name()).is_none()
+        {
+            names.push(definition.name().to_owned());
         }
     }
     names

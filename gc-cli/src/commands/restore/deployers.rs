@@ -1,6 +1,7 @@
 //! Reads the objects of Argo CD and Flux that have deployed the saved ones, and gives the advice about them.
 
-use gc_loss::{Object, Reference, pruned_by, pruning_finalizer};
+use gc_api::{ObjectExt, Reference};
+use gc_loss::{pruned_by, pruning_finalizer};
 use gc_restore::{Entry, Restore};
 use gc_why::shell_word;
 use serde_json::Value;
@@ -34,8 +35,7 @@ pub(crate) fn advise_stopping(json: &Value, is_saved: bool, out: &mut Report<'_>
         return;
     }
     let Style { program, cluster_flags, .. } = out.style;
-    let object = Object::new(json);
-    let name = text::name(object.kind(), object.api_version(), object.namespace(), object.name(), "");
+    let name = text::name(json.kind(), json.api_version(), json.namespace(), json.name(), "");
     let start =
         format!("{name} is terminating, and deletes what it has deployed. That can still be stopped.");
     let release = format!("{program} release --finalizer {} {name}{cluster_flags}", shell_word(finalizer));

@@ -1,8 +1,8 @@
 //! A namespace that was finalized by force can still have terminating claims. They go as soon as it exists again.
 
+use gc_api::ObjectExt;
 use gc_client::Error;
 use gc_core::Target;
-use gc_loss::Object;
 use gc_loss::volume::{Advice, Phase, Volume};
 use gc_restore::{Action, Entry, Method, Write};
 use gc_why::shell_word;
@@ -193,10 +193,9 @@ fn list_leftover_claims(cluster: &Cluster, namespace: &str) -> Result<Vec<String
     let mut claims = Vec::new();
     let Some(resource) = cluster.built_in("", "persistentvolumeclaims") else { return Ok(claims) };
     cluster.client.list_objects(resource, namespace, &mut |json| {
-        let claim = Object::new(&json);
         let volume = json["spec"]["volumeName"].as_str().unwrap_or_default();
-        if claim.is_terminating() && !volume.is_empty() {
-            claims.push(format!("{} (volume {volume})", claim.name()));
+        if json.is_terminating() && !volume.is_empty() {
+            claims.push(format!("{} (volume {volume})", json.name()));
         }
     })?;
     Ok(claims)

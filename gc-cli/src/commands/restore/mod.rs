@@ -16,11 +16,10 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use gc_loss::Reference;
+use gc_api::{ObjectExt, Reference};
 use gc_loss::volume::Volume;
 use gc_restore::{Action, Entry, Options, Restore};
 use gc_undo::disks::needs_retain_for_restore;
-use gc_undo::uid_of;
 use gc_why::shell_word;
 use serde_json::Value;
 
@@ -130,7 +129,7 @@ pub(crate) fn run(
     let has_warning = carry_out(cluster, plan, &mut offers, driver, out)?;
     name_nearby_files(&files, out);
     definitions::advise_undo(&empty_definitions, out);
-    let saved_uids = objects.iter().map(|object| uid_of(object).to_owned()).collect();
+    let saved_uids = objects.iter().map(|object| object.uid().to_owned()).collect();
     offers.name_still_retained(&saved_uids, out);
     Ok(has_warning)
 }
@@ -180,16 +179,16 @@ fn carry_out<'a>(
     leftovers::warn_if_claims_are_hidden(cluster, &plan.entries, &missing_namespaces, out);
     // A digest stands for the plan without this step.
     if confirmation.expect.is_none() && confirmation.dry_run == DryRun::None {
-        let left_uids: BTreeSet<String> = left.iter().map(|volume| uid_of(volume).to_owned()).collect();
+        let left_uids: BTreeSet<String> = left.iter().map(|volume| volume.uid().to_owned()).collect();
         let mut endangered = plan.released.clone();
         endangered.retain(|volume| needs_retain_for_restore(&Volume::new(volume), cluster.now_s()));
-        endangered.retain(|volume| !left_uids.contains(uid_of(volume)));
+        endangered.retain(|volume| !left_uids.contains(volume.uid()));
         endangered.extend(left);
         let mut volumes = offers.offer(cluster, endangered, driver.reborrow(), out)?;
         if volumes.iter().any(|volume| !plan.released.contains(volume)) {
             plan = make_plan(cluster);
         }
-        volumes.retain(|volume| left_uids.contains(uid_of(volume)));
+        volumes.retain(|volume| left_uids.contains(volume.uid()));
         leftovers::check_retained(volumes, offers, out)?;
     } else if !left.is_empty() {
         leftovers::advise_retaining(&left, out);
@@ -218,9 +217,9 @@ fn carry_out<'a>(
 
 /// The UIDs of the objects that are in no file of the plugin.
 fn exported(manifests: &[Manifest]) -> BTreeSet<String> {
-    let mut uids: BTreeSet<String> = manifests.iter().map(|it| uid_of(&it.object).to_owned()).collect();
+    let mut uids: BTreeSet<String> = manifests.iter().map(|it| it.object.uid().to_owned()).collect();
     for manifest in manifests.iter().filter(|manifest| manifest.is_saved) {
-        uids.remove(uid_of(&manifest.object));
+        uids.remove(manifest.object.uid());
     }
     uids
 }

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::io::Write;
 use std::time::{Duration, Instant};
 
+use gc_api::{ObjectExt, is_built_in};
 use gc_client::Error;
 use gc_core::Target;
-use gc_loss::Object;
 use gc_loss::volume::Volume;
 use gc_restore::{Action, Entry, Key, Newcomer, Options, RequestError, Restore, Step, claims_of_templates};
 use serde_json::Value;
@@ -61,7 +61,7 @@ impl<'a> Plan<'a> {
             &options.namespace,
         ));
         let discovery = (&cluster.discovery.resources[..], &cluster.discovery.failed[..]);
-        let own = objects.iter().map(|object| Object::new(object).namespace());
+        let own = objects.iter().map(|object| object.namespace());
         let namespaces =
             own.map(|own| if own.is_empty() { &options.namespace } else { own }.to_owned()).collect();
         let started = Instant::now();
@@ -216,7 +216,7 @@ impl Change for Plan<'_> {
 
     fn check(&mut self, _: &mut Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
         for deployer in self.restore.pruning() {
-            let reference = Object::new(deployer).reference();
+            let reference = deployer.reference();
             let is_saved = self.restore.is_saved(&reference);
             // `undo` has said it as soon as the object was saved.
             let is_told = is_saved && self.source.is_some() || self.holds.has(&reference);
@@ -308,21 +308,20 @@ impl Change for Plan<'_> {
 /// The volumes that name a claim in one of the namespaces where `objects` have claims.
 fn list_volumes(cluster: &Cluster, objects: &[Value]) -> Result<Vec<Value>, Error> {
     let users = objects.iter().filter(|object| may_have_claims(object));
-    let own = users.map(|it| it["metadata"]["namespace"].as_str().filter(|own| !own.is_empty()));
+    let own = users.map(|it| Some(it.namespace()).filter(|own| !own.is_empty()));
     let namespaces: BTreeSet<&str> = own.map(|own| own.unwrap_or(&cluster.namespace)).collect();
     if namespaces.is_empty() {
         return Ok(Vec::new());
     }
     cluster.list_volumes(|volume| {
-        volume["spec"]["claimRef"]["namespace"].as_str().is_some_and(|it| namespaces.contains(it))
+        Volume::new(volume).claim.is_some_and(|claim| namespaces.contains(claim.namespace))
     })
 }
 
 fn may_have_claims(json: &Value) -> bool {
-    let object = Object::new(json);
     let may_be_operated =
-        object.group().contains('.') && !object.namespace().is_empty() && json["status"].is_object();
-    may_be_operated || matches!(object.kind(), "PersistentVolumeClaim" | "StatefulSet")
+        !is_built_in(json.group()) && !json.namespace().is_empty() && json["status"].is_object();
+    may_be_operated || matches!(json.kind(), "PersistentVolumeClaim" | "StatefulSet")
 }
 
 fn read_all(cluster: &Cluster, restore: &mut Restore) {

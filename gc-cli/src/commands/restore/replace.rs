@@ -3,6 +3,7 @@
 use std::io::{self, Write};
 use std::path::Path;
 
+use gc_api::ObjectExt;
 use gc_client::Error;
 use gc_core::Propagation;
 use gc_graph::Uid;
@@ -12,7 +13,7 @@ use serde_json::Value;
 use super::print::count;
 use crate::cluster::Cluster;
 use crate::commands::shared::driver::{DeleteOptions, Sender};
-use crate::commands::shared::mounts::{Mounted, controller_of, pods_of};
+use crate::commands::shared::mounts::{Mounted, pods_of};
 use crate::commands::shared::save::{Saved, save_copies};
 use crate::commands::shared::volumes::{PatchError, patch_volume};
 use crate::output::failure::Failure;
@@ -55,7 +56,7 @@ pub(super) fn save(
     out: &mut Report<'_>,
 ) -> Result<Saved, Failure> {
     let pods = claims(newcomers).filter_map(|claim| pods_of(cluster, claim.namespace, claim.claim)).flatten();
-    let pods: Vec<Value> = pods.filter(|pod| controller_of(pod).is_none()).collect();
+    let pods: Vec<Value> = pods.filter(|pod| pod.controller().is_none()).collect();
     let saved =
         save_copies(cluster, newcomers.iter().map(|it| it.object.clone()).chain(pods.iter().cloned()), path)?;
     let command = saved.undo_command(out.style);

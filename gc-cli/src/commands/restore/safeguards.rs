@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
+use gc_api::{ObjectExt, Reference};
 use gc_client::{ApiResource, Error};
-use gc_loss::{Object, Reference};
 use gc_restore::{Grant, Hold, Key, Restore, waits_for_controller};
 use gc_threads::lock;
 use gc_why::shell_word;
@@ -22,7 +22,7 @@ pub(super) fn match_releases(cluster: &Cluster, restore: &mut Restore) {
         let Some(resource) = cluster.kinds.resolve("v1", &release.kind) else { continue };
         let mut live = Vec::new();
         let listed = cluster.client.list_objects(resource, &release.namespace, &mut |object| {
-            if Object::new(&object).helm_release() == Some(&release.name) {
+            if object.helm_release() == Some(&release.name) {
                 live.push(object);
             }
         });
@@ -64,8 +64,7 @@ impl Holds {
             match list_terminating(cluster, resource, &namespace) {
                 Ok(objects) => {
                     for object in objects {
-                        lock(&terminating)
-                            .insert(Object::new(&object).reference(), (resource.resource.clone(), object));
+                        lock(&terminating).insert(object.reference(), (resource.resource.clone(), object));
                     }
                 }
                 // Without the roles, each resource is tried, and a tenant may list few of them.

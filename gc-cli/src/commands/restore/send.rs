@@ -3,6 +3,7 @@
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use gc_api::ObjectExt;
 use gc_client::Error;
 use gc_restore::{Method, Write};
 use gc_threads::lock;
@@ -59,7 +60,7 @@ fn send(sender: &Sender, Write { method, target, body, .. }: &Write) -> Result<V
         Method::PatchStatus => sender.patch_status(target, body),
     }?;
     // The UID in the reply goes into owner references. With a wrong one, the dependents would be collected.
-    if object["metadata"]["name"] != target.name {
+    if object.name() != target.name {
         let request = target.resource.path(&target.namespace, &target.name);
         return Err(Error::Decode { request, cause: "the answer is not the object that was sent".into() });
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use gc_api::{ObjectExt, claims_of};
 use gc_why::shell_word;
 use serde_json::Value;
 
@@ -11,19 +12,14 @@ use crate::output::report::Report;
 /// The pods that mount a claim, and are not terminating.
 pub(crate) fn pods_of(cluster: &Cluster, namespace: &str, claim: &str) -> Option<Vec<Value>> {
     let holds = |pod: &Value| {
-        let mut volumes = pod["spec"]["volumes"].as_array().into_iter().flatten();
-        volumes.any(|volume| volume["persistentVolumeClaim"]["claimName"] == claim)
+        claims_of(pod).iter().any(|used| used.claim == claim)
             && pod["spec"]["nodeName"].is_string()
-            && pod["metadata"]["deletionTimestamp"].is_null()
+            && !pod.is_terminating()
     };
     let (resource, mut pods) = (cluster.built_in("", "pods")?, Vec::new());
     let listed =
         cluster.client.list_objects(resource, namespace, &mut |pod| pods.extend(Some(pod).filter(holds)));
     cluster.noting(resource, listed).map(|()| pods)
-}
-
-pub(crate) fn controller_of(pod: &Value) -> Option<&Value> {
-    pod["metadata"]["ownerReferences"].as_array()?.iter().find(|owner| owner["controller"] == true)
 }
 
 /// A claim that has to go, and whose volume is retained.
@@ -45,9 +41,9 @@ impl Mounted<'_> {
         let end = format!("-n {}{}", shell_word(self.namespace), out.style.cluster_flags);
         let mut told = BTreeSet::new();
         for pod in pods {
-            let name = pod["metadata"]["name"].as_str().unwrap_or_default();
+            let name = pod.name();
             let delete = format!("kubectl delete pod {} {end}", shell_word(name));
-            let (how, command) = match controller_of(pod) {
+            let (how, command) = match pod.controller() {
                 None => ("No controller creates it again, so it is saved too.".into(), delete),
                 Some(owner) if owner["kind"] == "StatefulSet" && !self.is_reserved => {
                     let how =
@@ -70,8 +66,8 @@ impl Mounted<'_> {
     fn scale_down(&self, cluster: &Cluster, owner: &Value, end: &str) -> Option<(String, String)> {
         let name = owner["name"].as_str()?;
         let set = cluster.read_built_in("apps", "statefulsets", self.namespace, name);
-        let is_harmless = set["metadata"]["uid"] == owner["uid"]
-            && set["metadata"]["ownerReferences"].is_null()
+        let is_harmless = set.uid() == owner["uid"]
+            && set.owners().is_empty()
             && set["spec"]["replicas"] == 1
             && set["spec"]["persistentVolumeClaimRetentionPolicy"]["whenScaled"] != "Delete";
         let how = "Its StatefulSet would create an empty claim, so scale it down, and back to 1 when the claim is restored.";

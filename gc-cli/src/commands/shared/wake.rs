@@ -5,10 +5,12 @@ use std::io::Write;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use gc_api::ObjectExt;
+use gc_api::stateful_set::{WAKE_ANNOTATION, deletes_scaled_claims};
 use gc_client::{Error, OwnerReference};
 use gc_core::Target;
 use gc_edit::wake;
-use gc_why::{WAKE_ANNOTATION, deletes_scaled_claims, shell_word};
+use gc_why::shell_word;
 use serde_json::Value;
 
 use crate::args::Format;
@@ -48,7 +50,7 @@ impl Wakeups {
         let key = (object.namespace.clone(), name.to_owned());
         if !self.0.contains_key(&key) {
             let uid = match cluster.client.read_object(sets, &key.0, name) {
-                Ok(set) if deletes_scaled_claims(&set) => set["metadata"]["uid"].clone(),
+                Ok(set) if deletes_scaled_claims(&set) => set.uid().into(),
                 Ok(_) => return,
                 Err(Error::Status(status)) if status.proves_absent(sets, name) => return,
                 Err(_) => Value::Null,
@@ -128,7 +130,7 @@ impl Wakeup {
     fn read(&self, cluster: &Cluster) -> Result<Value, String> {
         let Target { resource, namespace, name } = &self.target;
         let set = cluster.client.read_object(resource, namespace, name).map_err(|error| error.to_string())?;
-        if set["metadata"]["uid"] == self.uid { Ok(set) } else { Err("it was not part of the plan".into()) }
+        if set.uid() == self.uid { Ok(set) } else { Err("it was not part of the plan".into()) }
     }
 
     /// Sets or removes the annotation.

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use gc_api::ObjectExt;
 use gc_client::{ApiResource, Error};
 use gc_core::Target;
-use gc_loss::Object;
 use serde_json::Value;
 
 use crate::args::Confirmation;
@@ -30,12 +30,12 @@ pub(super) fn create(
     else {
         return Ok(None);
     };
-    objects.retain(|definition| cluster.read_if_possible(&resource, "", name_of(definition)).is_none());
+    objects.retain(|definition| cluster.read_if_possible(&resource, "", definition.name()).is_none());
     if objects.is_empty() {
         return Ok(None);
     }
     let mut change = Definitions { resource: Arc::new(resource), objects };
-    let names = Vec::from_iter(change.objects.iter().map(|it| name_of(it).to_owned()));
+    let names = Vec::from_iter(change.objects.iter().map(|it| it.name().to_owned()));
     out.tell(&format!(
         "The file may lack objects of {}. The server lists them only when their definition exists again, and only \
          for a few minutes after the deletion.",
@@ -49,15 +49,11 @@ struct Definitions {
     objects: Vec<Value>,
 }
 
-fn name_of(definition: &Value) -> &str {
-    Object::new(definition).name()
-}
-
 /// The resource of a definition. The stored version needs no conversion webhook, which may have been deleted too.
 fn resource_of(cluster: &Cluster, definition: &Value) -> Option<ApiResource> {
     let stored =
         definition["spec"]["versions"].as_array()?.iter().find(|version| version["storage"] == true)?;
-    let served = cluster.discovery.resources.iter().filter(|it| it.to_string() == name_of(definition));
+    let served = cluster.discovery.resources.iter().filter(|it| it.to_string() == definition.name());
     served.max_by_key(|it| (stored["name"] == it.version, it.preferred)).cloned()
 }
 
@@ -94,14 +90,13 @@ impl Change for Definitions {
         sender: &Sender,
         out: &mut Report<'_>,
     ) -> Result<Vec<ApiResource>, Failure> {
-        let unsaved = |definition: &Value| {
-            Failure::new(format!("the objects of {} are not saved", name_of(definition)))
-        };
+        let unsaved =
+            |definition: &Value| Failure::new(format!("the objects of {} are not saved", definition.name()));
         self.objects.retain(|definition| {
             let target = Target {
                 resource: Arc::clone(&self.resource),
                 namespace: String::new(),
-                name: name_of(definition).into(),
+                name: definition.name().into(),
             };
             match sender.create(&target, &gc_restore::early_definition(definition)) {
                 Err(Error::Status(status)) if status.code == 409 => true,

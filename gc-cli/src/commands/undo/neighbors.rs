@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use gc_undo::{Record, uid_of};
+use gc_api::ObjectExt;
+use gc_undo::Record;
 use gc_why::shell_word;
 use serde_json::Value;
 
@@ -110,7 +111,7 @@ impl Command<'_, '_> {
 fn has_returned(cluster: &Cluster, record: &Record) -> bool {
     let Some((live, saved)) = read_live(cluster, record).zip(record.object()) else { return false };
     let mut fields = saved.as_object().into_iter().flatten();
-    uid_of(&live) != record.uid && fields.all(|(field, value)| field == "metadata" || live[field] == *value)
+    live.uid() != record.uid && fields.all(|(field, value)| field == "metadata" || live[field] == *value)
 }
 
 /// One row for each kind in each namespace.

@@ -1,13 +1,13 @@
 //! Kubernetes cannot cancel a deletion. This says what has to happen before it finishes, and does none of it.
 
-use gc_loss::Object;
+use gc_api::ObjectExt;
 use gc_loss::volume::{Advice, ClaimRef, Volume};
-use gc_undo::{Record, disks, uid_of};
+use gc_undo::{Record, disks};
 use gc_why::shell_word;
 use serde_json::Value;
 
 use crate::cluster::Cluster;
-use crate::commands::shared::mounts::{Mounted, controller_of, pods_of};
+use crate::commands::shared::mounts::{Mounted, pods_of};
 use crate::commands::shared::past::print;
 use crate::output::report::Report;
 
@@ -34,8 +34,7 @@ pub(super) fn explain(
     ));
     let mut companions = Vec::new();
     for record in terminating {
-        let is_its =
-            |it: &&Value| uid_of(it) == record.uid || Volume::new(it).claim_uid() == Some(&record.uid);
+        let is_its = |it: &&Value| it.uid() == record.uid || Volume::new(it).claim_uid() == Some(&record.uid);
         match volumes.map(|volumes| volumes.iter().find(is_its)) {
             Some(Some(volume)) => companions.extend(explain_volume(cluster, record, volume, members, out)),
             None if record.is_core("PersistentVolumeClaim") => ask_administrator(record, out),
@@ -68,7 +67,7 @@ fn explain_volume(
     };
     let is_member = |uid: &str| members.iter().any(|member| member.uid == uid);
     let claim = cluster.read_built_in("", "persistentvolumeclaims", namespace, name);
-    if Object::new(&claim).uid() != Some(uid) || record.uid != uid && is_member(uid) {
+    if claim.uid() != uid || record.uid != uid && is_member(uid) {
         return Vec::new();
     }
     if let Some(danger) = disks::danger(volume, cluster.now_s()) {
@@ -82,7 +81,7 @@ fn explain_volume(
     if Volume::new(volume).is_terminating() {
         companions.push(volume.clone());
     }
-    if !Object::new(&claim).is_terminating() {
+    if !claim.is_terminating() {
         let text = format!(
             "{} keeps working, and goes only after its claim. The claim is saved too. To let it finish:",
             print::name(record)
@@ -96,9 +95,9 @@ fn explain_volume(
     }
     let mut pods = pods_of(cluster, namespace, name);
     if let Some(pods) = &mut pods {
-        pods.retain(|pod| !is_member(uid_of(pod)));
+        pods.retain(|pod| !is_member(pod.uid()));
     }
     Mounted { namespace, claim: name, is_reserved: false }.advise(cluster, pods.as_deref(), out);
-    companions.extend(pods.into_iter().flatten().filter(|pod| controller_of(pod).is_none()));
+    companions.extend(pods.into_iter().flatten().filter(|pod| pod.controller().is_none()));
     companions
 }

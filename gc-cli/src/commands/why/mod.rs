@@ -8,10 +8,11 @@ pub(crate) mod snapshot;
 use std::io::Write;
 use std::path::PathBuf;
 
+use gc_api::ObjectId;
 use gc_client::Error;
 use gc_core::Target;
 use gc_core::explain::ObjectHistory;
-use gc_why::{Answer, Diagnosis, Facts, ObjectId, Question, Subject};
+use gc_why::{Answer, Diagnosis, Facts, Question, Subject};
 
 use self::journal::Deleted;
 use self::print::print;

@@ -5,6 +5,7 @@ use std::io::Read;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use flate2::read::GzDecoder;
+use gc_api::ObjectExt;
 use gc_core::api::escape_into;
 use jiff::Timestamp;
 use serde_json::Value;
@@ -70,11 +71,10 @@ impl Release {
         escape_into(&mut path, &format!("owner=helm,name={name}"));
         let mut records =
             cluster.list_objects(&path).map_err(|error| cluster.describe_read_failure(resource, &error))?;
-        records.retain(|record| record["metadata"]["labels"]["name"] == name);
-        let revision =
-            |record: &&Value| record["metadata"]["labels"]["version"].as_str()?.parse::<i64>().ok();
+        records.retain(|record| record.label("name") == Some(name));
+        let revision = |record: &&Value| record.label("version")?.parse::<i64>().ok();
         let Some(last) = records.iter().max_by_key(revision) else { return Ok(None) };
-        let source = format!("the record {}", last["metadata"]["name"].as_str().unwrap_or_default());
+        let source = format!("the record {}", last.name());
         let stored = decode(last, driver).map_err(|cause| format!("{source} is damaged: {cause}"))?;
         let manifest = stored["manifest"].as_str().filter(|_| stored["info"]["status"] != "uninstalled");
         let manifests = manifests::read_text(&source, manifest.unwrap_or_default(), pass_policy_to_items);
@@ -106,10 +106,9 @@ impl Release {
 
     /// Whether the label and the annotations of a live object say that it belongs to this release.
     pub(crate) fn owns(&self, object: &Value) -> bool {
-        let metadata = &object["metadata"];
-        metadata["labels"]["app.kubernetes.io/managed-by"] == "Helm"
-            && metadata["annotations"]["meta.helm.sh/release-name"] == self.name
-            && metadata["annotations"]["meta.helm.sh/release-namespace"] == self.namespace
+        object.label("app.kubernetes.io/managed-by") == Some("Helm")
+            && object.annotation("meta.helm.sh/release-name") == Some(&self.name)
+            && object.annotation("meta.helm.sh/release-namespace") == Some(&self.namespace)
     }
 }
 

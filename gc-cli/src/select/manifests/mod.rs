@@ -10,6 +10,7 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use gc_api::ObjectExt;
 use gc_client::file_error;
 use gc_restore::file;
 use serde_json::Value;
@@ -47,12 +48,12 @@ impl Manifest {
 
     /// Empty if the manifest has no name, for example because it has a `generateName`.
     pub(crate) fn name(&self) -> &str {
-        self.object["metadata"]["name"].as_str().unwrap_or_default()
+        self.object.name()
     }
 
     /// Empty if the manifest has no namespace.
     pub(crate) fn namespace(&self) -> &str {
-        self.object["metadata"]["namespace"].as_str().unwrap_or_default()
+        self.object.namespace()
     }
 
     /// An error about this manifest.

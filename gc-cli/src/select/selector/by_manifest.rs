@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use gc_api::LabelSelector;
+use gc_api::{LabelSelector, ObjectExt, is_built_in};
 use gc_client::{ApiResource, Discovery};
 use gc_core::Target;
 use gc_graph::group_of;
@@ -48,7 +48,7 @@ pub(super) fn path_of(target: &Target) -> String {
 }
 
 fn is_kept(manifest: &Manifest) -> bool {
-    let policy = manifest.object["metadata"]["annotations"]["helm.sh/resource-policy"].as_str();
+    let policy = manifest.object.annotation("helm.sh/resource-policy");
     policy.is_some_and(|it| it.trim().eq_ignore_ascii_case("keep"))
 }
 
@@ -56,7 +56,7 @@ fn is_kept(manifest: &Manifest) -> bool {
 fn is_kind_removed(cluster: &Cluster, manifest: &Manifest) -> bool {
     let group = group_of(manifest.api_version());
     let Discovery { resources, failed, .. } = &cluster.discovery;
-    group.contains('.')
+    !is_built_in(group)
         && !resources.iter().any(|it| it.group == group && it.kind.eq_ignore_ascii_case(manifest.kind()))
         && !failed.iter().any(|(version, _)| group_of(version) == group)
 }

@@ -1,5 +1,6 @@
 //! Every patch that gc-daemon or the plugin sends to a volume.
 
+use gc_api::ObjectExt;
 use serde_json::{Value, json};
 
 use super::{Evidence, Mark, Reclaim, Record, Volume, keys};
@@ -95,10 +96,10 @@ impl Volume<'_> {
 
     fn unmark(&self, patch: &mut Value) {
         // A person's exemption stays.
-        if matches!(self.object["metadata"]["labels"][keys::LABEL].as_str(), Some("true" | "kept")) {
+        if matches!(self.object.label(keys::LABEL), Some("true" | "kept")) {
             set_label(patch, Value::Null);
         }
-        if self.object["metadata"]["labels"][keys::EVIDENCE].is_string() {
+        if self.object.label(keys::EVIDENCE).is_some() {
             patch["metadata"]["labels"][keys::EVIDENCE] = Value::Null;
         }
         self.remove_annotations(patch, &[keys::PERIOD, keys::RECORD]);

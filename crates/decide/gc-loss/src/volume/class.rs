@@ -1,11 +1,12 @@
 //! What a StorageClass shows about the storage of its volumes.
 
+use gc_api::ObjectExt;
+use gc_api::json::text;
 use serde_json::Value;
 
 use super::drivers::{self, Location};
 use super::reuse::value_in_any_case;
-use super::{Doubt, Volume, parse_time};
-use crate::facts::text;
+use super::{Doubt, Volume};
 
 /// How the drivers' parameters refer to the volume's name.
 const NAME_VARIABLES: [&str; 2] = ["${pv.metadata.name}", ".PVName"];
@@ -35,8 +36,8 @@ impl StorageClass<'_> {
     /// Whether it has made this volume, and shows that the volume's storage is its own.
     pub fn vouches_for(&self, volume: &Volume<'_>) -> bool {
         // Parameters cannot change, but a class can be deleted, and created again with others.
-        let created_s = parse_time(text(&self.0["metadata"]["creationTimestamp"]));
-        let is_older = created_s.is_some() && created_s <= volume.time_s("creationTimestamp");
+        let created_s = self.0.created_s();
+        let is_older = created_s.is_some() && created_s <= volume.object.created_s();
         let has_driver = self.0["provisioner"] == volume.object["spec"]["csi"]["driver"];
         is_older && has_driver && self.doubt().is_none()
     }

@@ -2,12 +2,12 @@
 
 use std::fmt;
 
+use gc_api::json::text;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::Volume;
 use super::drivers::location_in_handle;
-use crate::facts::text;
 
 /// The fields of a volume's source that name its disk. The first one that a source has counts.
 const NAME_FIELDS: [&str; 12] = [

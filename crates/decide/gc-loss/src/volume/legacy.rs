@@ -2,6 +2,7 @@
 //!
 //! They are never freed. A person who sets Retain on such a volume writes nothing, so nobody can know who relies on it.
 
+use gc_api::ObjectExt;
 use serde_json::Value;
 
 use super::{Volume, keys};
@@ -24,9 +25,8 @@ impl Volume<'_> {
 
 /// The period in the annotation, if that was written for this very volume and nobody else has set its policy.
 pub(crate) fn legacy_period_s(volume: &Value) -> Option<i64> {
-    let metadata = &volume["metadata"];
-    let (period, uid) = metadata["annotations"][keys::LEGACY_PERIOD].as_str()?.split_once(',')?;
-    let is_ours = metadata["uid"] == uid
+    let (period, uid) = volume.annotation(keys::LEGACY_PERIOD)?.split_once(',')?;
+    let is_ours = volume.uid() == uid
         && volume["spec"]["persistentVolumeReclaimPolicy"] == "Retain"
         && policy_managers(volume).all(|entry| entry["manager"] == MANAGER)
         && !has_manifest(volume);

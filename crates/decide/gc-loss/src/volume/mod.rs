@@ -25,6 +25,8 @@ mod problem;
 mod reuse;
 mod trash;
 
+use gc_api::ObjectExt;
+use gc_api::json::text;
 use gc_graph::Uid;
 use jiff::Timestamp;
 use serde_json::Value;
@@ -39,7 +41,6 @@ pub use self::probe::{POLICY_NAME, is_denied_by_trash};
 pub use self::problem::Problem;
 pub use self::reuse::{Doubt, Evidence, RETAIN_WARNING, REUSE_WARNING};
 pub use self::trash::{Countdown, Mark, Record};
-use crate::facts::text;
 
 /// The finalizers that keep a deleted volume until its provisioner has destroyed the disk.
 pub const PROVISIONER_FINALIZERS: [&str; 2] =
@@ -146,8 +147,8 @@ impl<'a> Volume<'a> {
         let policy = Reclaim::parse(text(&object["spec"]["persistentVolumeReclaimPolicy"]));
         Volume {
             object,
-            name: text(&object["metadata"]["name"]),
-            uid: text(&object["metadata"]["uid"]),
+            name: object.name(),
+            uid: object.uid(),
             policy: policy.unwrap_or(Reclaim::Delete),
             phase,
             claim,
@@ -163,23 +164,22 @@ impl<'a> Volume<'a> {
 
     /// Its resourceVersion.
     pub fn version(&self) -> &'a str {
-        text(&self.object["metadata"]["resourceVersion"])
+        self.object.resource_version()
     }
 
     /// Whether somebody has deleted the object.
     pub fn is_terminating(&self) -> bool {
-        !self.object["metadata"]["deletionTimestamp"].is_null()
+        self.object.is_terminating()
     }
 
     /// Whether it has the protection label.
     pub fn is_protected(&self) -> bool {
-        text(&self.object["metadata"]["labels"]["gc-daemon/protected"]).eq_ignore_ascii_case("true")
+        self.object.label("gc-daemon/protected").unwrap_or_default().eq_ignore_ascii_case("true")
     }
 
     /// Whether its provisioner destroys the disk even if the object is deleted first. Others ignore a deleted volume.
     pub fn has_provisioner_finalizer(&self) -> bool {
-        let mut finalizers = self.object["metadata"]["finalizers"].as_array().into_iter().flatten();
-        finalizers.any(|name| PROVISIONER_FINALIZERS.contains(&text(name)))
+        self.object.finalizers().any(|name| PROVISIONER_FINALIZERS.contains(&name))
     }
 
     /// The policy that it had before the plugin retained it for the claim with this UID, if it is still retained.
@@ -195,12 +195,7 @@ impl<'a> Volume<'a> {
     }
 
     fn annotation(&self, key: &str) -> Option<&'a str> {
-        self.object["metadata"]["annotations"][key].as_str()
-    }
-
-    /// A time in `metadata`, in seconds since the Unix epoch.
-    fn time_s(&self, field: &str) -> Option<i64> {
-        parse_time(text(&self.object["metadata"][field]))
+        self.object.annotation(key)
     }
 }
 
@@ -217,7 +212,7 @@ pub fn bound_claim(volume: &Value) -> Option<Uid> {
 
 /// Why the reclaim policy of a whole PersistentVolume has no effect, if it only stands for a volume in another cluster.
 pub fn placeholder_reason(volume: &Value) -> Option<&'static str> {
-    (volume["metadata"]["labels"]["vcluster.loft.sh/fake-pv"] == "true").then_some(
+    (volume.label("vcluster.loft.sh/fake-pv") == Some("true")).then_some(
         "the volume is a placeholder of vcluster; only the policy of the volume in the host cluster counts",
     )
 }

@@ -5,11 +5,12 @@
 
 use std::fmt;
 
+use gc_api::ObjectExt;
+use gc_api::json::text;
 use serde_json::Value;
 
 use super::drivers::{self, Location};
 use super::{Volume, keys};
-use crate::facts::text;
 
 /// It goes with each command that frees a volume for which [`Volume::may_be_used_again`] is true.
 pub const REUSE_WARNING: &str = "a newer claim may use the same storage, and would lose its data too; rule that out in the storage system first";
@@ -102,7 +103,7 @@ impl<'a> Volume<'a> {
 
     /// Whether gc-daemon has recorded this evidence on the volume.
     pub fn has_recorded(&self, evidence: Evidence) -> bool {
-        self.object["metadata"]["labels"][keys::EVIDENCE].as_str() == evidence.label()
+        self.object.label(keys::EVIDENCE) == evidence.label()
     }
 
     /// Whether freeing it can destroy the data of a later volume, as far as the volume and its label show.

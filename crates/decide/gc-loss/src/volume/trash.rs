@@ -1,5 +1,6 @@
 //! What the trash writes on a volume, and how long it keeps one.
 
+use gc_api::ObjectExt;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -71,10 +72,8 @@ impl Countdown {
 
 impl<'a> Record<'a> {
     pub(super) fn of(volume: &'a Value) -> Option<Record<'a>> {
-        let metadata = &volume["metadata"];
-        let stored: Stored<'a> =
-            serde_json::from_str(metadata["annotations"][keys::RECORD].as_str()?).ok()?;
-        if metadata["uid"] != stored.volume_uid || stored.claim_uid.is_empty() {
+        let stored: Stored<'a> = serde_json::from_str(volume.annotation(keys::RECORD)?).ok()?;
+        if volume.uid() != stored.volume_uid || stored.claim_uid.is_empty() {
             return None;
         }
         let countdown = match (stored.until, stored.seconds_left) {
@@ -101,7 +100,7 @@ impl<'a> Record<'a> {
 impl Volume<'_> {
     /// What its label says.
     pub fn mark(&self) -> Mark {
-        match self.object["metadata"]["labels"][keys::LABEL].as_str() {
+        match self.object.label(keys::LABEL) {
             _ if self.has_legacy_exemption() => Mark::Exempt,
             None => Mark::None,
             Some("true") => Mark::Marked,
@@ -117,7 +116,7 @@ impl Volume<'_> {
 
     /// The countdown that begins if the volume is put into the trash at `now_s`, to be kept for at most `period_s`.
     pub fn new_countdown(&self, period_s: i64, now_s: i64) -> Countdown {
-        let lived_s = self.time_s("creationTimestamp").map(|created_s| now_s.saturating_sub(created_s));
+        let lived_s = self.object.created_s().map(|created_s| now_s.saturating_sub(created_s));
         // An age that is unknown or negative must not shorten the time.
         let lived_s = lived_s.filter(|lived_s| 0 <= *lived_s).unwrap_or(i64::MAX);
         let left_s = lived_s.max(PERIOD_MIN_S).min(period_s);
@@ -134,6 +133,6 @@ impl Volume<'_> {
     /// When somebody has deleted the volume, if it was in the trash by then. That frees it at once.
     pub fn deleted_in_trash_s(&self) -> Option<i64> {
         let with_claim_until_s = self.record?.since_s.saturating_add(SAME_DELETION_S);
-        self.time_s("deletionTimestamp").filter(|deleted_s| with_claim_until_s < *deleted_s)
+        self.object.grace_end_s().filter(|deleted_s| with_claim_until_s < *deleted_s)
     }
 }

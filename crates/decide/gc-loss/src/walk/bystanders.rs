@@ -2,12 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::ObjectExt;
 use gc_graph::Uid;
+use serde_json::Value;
 
 use super::Walk;
 use super::volumes::{claim_of, volume_loss};
 use crate::assessment::{Loss, Remedy};
-use crate::facts::{Question, uid_of};
+use crate::facts::Question;
 use crate::rule::Class;
 use crate::volume::{Reclaim, Volume, bound_claim};
 
@@ -26,7 +28,7 @@ impl Walk<'_> {
                 return self.held_by_policy.push(Loss { doubt: Some(error.clone()), ..loss });
             }
         };
-        let claims: BTreeSet<Uid> = claims.iter().map(uid_of).collect();
+        let claims: BTreeSet<Uid> = claims.iter().map(Value::graph_uid).collect();
         for object in volumes {
             let volume = Volume::new(object);
             let is_held =

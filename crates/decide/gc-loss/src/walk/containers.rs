@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::ObjectExt;
+use gc_api::json::text;
 use gc_graph::{Node, Uid};
 use serde_json::Value;
 
 use super::Walk;
 use crate::assessment::{Loss, Remedy};
-use crate::facts::text;
 
 impl Walk<'_> {
     pub(super) fn add_contained_losses(&mut self) {
@@ -54,6 +55,5 @@ impl Walk<'_> {
 
 /// The name that a resource of Crossplane has in the cloud.
 fn external_name(object: &Value) -> &str {
-    let metadata = &object["metadata"];
-    text(metadata["annotations"].get("crossplane.io/external-name").unwrap_or(&metadata["name"]))
+    object.annotation("crossplane.io/external-name").unwrap_or(object.name())
 }

@@ -1,11 +1,13 @@
 //! From an object with an inventory to the objects that its finalizer deletes.
 
+use gc_api::ObjectExt;
 use gc_graph::{Node, Uid};
+use serde_json::Value;
 
 use super::Walk;
 use crate::assessment::{Loss, Pruning, Remedy, Route};
 use crate::entries::of_manifest;
-use crate::facts::{Question, uid_of};
+use crate::facts::Question;
 use crate::inventories::Inventory;
 use crate::rule::Class;
 
@@ -45,7 +47,8 @@ impl<'a> Walk<'a> {
             claims.retain(|claim| inventory.deletes(holder, claim) && !objects.contains(claim));
             objects.extend(claims);
         }
-        let objects: Vec<Uid> = objects.into_iter().map(uid_of).filter(|uid| *uid != node.uid()).collect();
+        let objects: Vec<Uid> =
+            objects.into_iter().map(Value::graph_uid).filter(|uid| *uid != node.uid()).collect();
         if doubt.is_some() {
             self.add_unlisted(node, inventory, UNREADABLE, doubt);
         }

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use gc_api::{ObjectExt, Reference};
 use gc_graph::{Node, group_of};
 use serde_json::Value;
 
 use super::Walk;
 use crate::assessment::Route;
 use crate::condition::Condition;
-use crate::facts::{Question, Reference, text, uid_of};
+use crate::facts::Question;
 use crate::volume::Volume;
 
 const CLAIM: &str = "PersistentVolumeClaim";
@@ -49,10 +50,8 @@ impl<'a> Walk<'a> {
         let mut has_claims = false;
         for kind in operator.deletes {
             for object in self.objects_in(kind, &[node.namespace()].into()) {
-                if object["metadata"]["labels"][operator.label] == node.name()
-                    && !operator.spares.holds(object)
-                {
-                    self.add_effect(node, uid_of(object), Route::Label, false);
+                if object.label(operator.label) == Some(node.name()) && !operator.spares.holds(object) {
+                    self.add_effect(node, object.graph_uid(), Route::Label, false);
                     has_claims |= *kind == CLAIM;
                 }
             }
@@ -64,9 +63,9 @@ impl<'a> Walk<'a> {
     /// its claims, which no inventory lists.
     pub(super) fn claims_labelled_like(&mut self, tracked: &[&'a Value], label: &str) -> Vec<&'a Value> {
         let Some(first) = tracked.first() else { return Vec::new() };
-        let namespaces = tracked.iter().map(|object| text(&object["metadata"]["namespace"])).collect();
+        let namespaces = tracked.iter().map(|object| object.namespace()).collect();
         let mut claims = self.objects_in(CLAIM, &namespaces);
-        claims.retain(|claim| claim["metadata"]["labels"][label] == first["metadata"]["labels"][label]);
+        claims.retain(|claim| claim.label(label) == first.label(label));
         claims
     }
 

@@ -12,11 +12,12 @@ mod volumes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::ObjectExt;
 use gc_graph::{Node, Uid, group_of};
 use serde_json::Value;
 
 use crate::assessment::{Assessment, Effect, Loss, Route};
-use crate::facts::{Answer, Cluster, Facts, Question, uid_of};
+use crate::facts::{Answer, Cluster, Facts, Question};
 use crate::rule::Rule;
 use crate::volume::{POLICY_NAME, bound_claim};
 
@@ -46,7 +47,7 @@ pub fn assess(
         cluster,
         facts,
         options,
-        volumes_by_uid: volumes.iter().map(|volume| (uid_of(volume), volume)).collect(),
+        volumes_by_uid: volumes.iter().map(|volume| (volume.graph_uid(), volume)).collect(),
         volumes_by_claim: volumes.iter().filter_map(|volume| Some((bound_claim(volume)?, volume))).collect(),
         volume_objects: BTreeSet::new(),
         terminating_claims: claims.filter(|claim| claim.is_being_deleted()).collect(),
@@ -109,7 +110,7 @@ impl<'a> Walk<'a> {
     fn visit_node(&mut self, node: Node<'a>) {
         let pods = self.ask(Question::PodsOnNode(node.name().into()));
         for pod in pods.and_then(|answer| answer.as_deref().ok()).unwrap_or_default() {
-            self.add_effect(node, uid_of(pod), Route::Node, false);
+            self.add_effect(node, pod.graph_uid(), Route::Node, false);
         }
     }
 

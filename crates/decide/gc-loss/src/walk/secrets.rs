@@ -1,11 +1,13 @@
 //! Decides whether a deleted Secret is the only copy of its contents.
 
+use gc_api::Reference;
+use gc_api::json::text;
 use gc_graph::{Node, group_of};
 use serde_json::Value;
 
 use super::Walk;
 use crate::assessment::Loss;
-use crate::facts::{Question, Reference, text};
+use crate::facts::Question;
 use crate::rule::Class;
 
 const EXTERNAL_SECRET: (&str, &str) = ("ExternalSecret", "external-secrets.io");

@@ -1,11 +1,13 @@
 //! From a claim to its volume and to the driver's object, and from that object back to the claims.
 
+use gc_api::json::text;
+use gc_api::{ObjectExt, Reference, claims_of};
 use gc_graph::{Node, group_of};
 use serde_json::Value;
 
 use super::Walk;
 use crate::assessment::{Claim, Loss, Remedy, Route};
-use crate::facts::{Question, Reference, text, uid_of};
+use crate::facts::Question;
 use crate::metadata::is_ephemeral_claim;
 use crate::rule::Class;
 use crate::storage::BACKENDS;
@@ -26,10 +28,8 @@ impl<'a> Walk<'a> {
         let Some(read) = self.read(Question::Object(pod.uid())) else { return };
         // A pod that cannot be read may use any claim.
         if let Ok(object) = read {
-            let volumes = || object["spec"]["volumes"].as_array().into_iter().flatten();
-            claims.retain(|claim| {
-                volumes().any(|volume| volume["persistentVolumeClaim"]["claimName"] == claim.name())
-            });
+            let uses = claims_of(object);
+            claims.retain(|claim| uses.iter().any(|used| used.claim == claim.name()));
         }
         claims.iter().for_each(|claim| self.add_effect(pod, claim.uid(), Route::Unblocked, false));
     }
@@ -45,15 +45,15 @@ impl<'a> Walk<'a> {
             return self.result.losses.push(loss);
         }
         if self.survives(volume) {
-            if !volume["metadata"]["deletionTimestamp"].is_null() {
-                self.add_effect(claim, uid_of(volume), Route::Unblocked, false);
+            if volume.is_terminating() {
+                self.add_effect(claim, volume.graph_uid(), Route::Unblocked, false);
             }
             return;
         }
         if Volume::new(volume).policy == Reclaim::Recycle {
             self.add_volume_loss(volume);
         } else {
-            self.add_effect(claim, uid_of(volume), Route::Reclaim, false);
+            self.add_effect(claim, volume.graph_uid(), Route::Reclaim, false);
         }
     }
 
@@ -98,9 +98,9 @@ impl<'a> Walk<'a> {
     /// Whether the data of a volume outlives its claim. Records why.
     fn survives(&mut self, volume: &Value) -> bool {
         if !Volume::new(volume).policy.destroys_data() {
-            self.result.retained.push(uid_of(volume));
+            self.result.retained.push(volume.graph_uid());
         } else if self.options.keeps_volumes && !self.is_ephemeral(volume) {
-            self.result.to_retain.push(uid_of(volume));
+            self.result.to_retain.push(volume.graph_uid());
         } else {
             return false;
         }
@@ -131,8 +131,8 @@ impl<'a> Walk<'a> {
             let Some(name) = backend.name_in(volume) else { continue };
             let objects = self.ask(Question::Kind(backend.kind, backend.group));
             let objects = objects.and_then(|answer| answer.as_deref().ok()).unwrap_or_default();
-            for object in objects.iter().filter(|object| object["metadata"]["name"] == name) {
-                self.add_effect(node, uid_of(object), Route::Driver, false);
+            for object in objects.iter().filter(|object| object.name() == name) {
+                self.add_effect(node, object.graph_uid(), Route::Driver, false);
             }
         }
     }
@@ -154,7 +154,7 @@ impl<'a> Walk<'a> {
         for volume in volumes.collect::<Vec<_>>() {
             claims.extend(claim_of(volume));
             if backend.deletes_claim {
-                self.add_effect(node, uid_of(volume), Route::Backend, false);
+                self.add_effect(node, volume.graph_uid(), Route::Backend, false);
                 self.follow_to_claim(node, volume);
             }
         }
@@ -166,7 +166,7 @@ impl<'a> Walk<'a> {
         let Some(Claim { namespace, name, .. }) = claim_of(volume) else { return };
         let reference =
             Reference { group: String::new(), kind: "PersistentVolumeClaim".into(), namespace, name };
-        let claim = self.read(Question::Named(reference)).and_then(Result::ok).map(uid_of);
+        let claim = self.read(Question::Named(reference)).and_then(Result::ok).map(Value::graph_uid);
         if let Some(claim) = claim.filter(|claim| bound_claim(volume).as_ref() == Some(claim)) {
             self.ask(Question::Family(claim.clone()));
             self.add_effect(node, claim, Route::Backend, false);
@@ -177,7 +177,7 @@ impl<'a> Walk<'a> {
 pub(super) fn volume_loss(volume: &Value) -> Loss {
     Loss {
         claims: claim_of(volume).into_iter().collect(),
-        ..Loss::new(uid_of(volume), Class::Volume, VOLUME_DATA)
+        ..Loss::new(volume.graph_uid(), Class::Volume, VOLUME_DATA)
     }
 }
 
@@ -186,7 +186,7 @@ pub(super) fn claim_of(volume: &Value) -> Option<Claim> {
     Some(Claim {
         namespace: claim.namespace.into(),
         name: claim.name.into(),
-        volume: text(&volume["metadata"]["name"]).into(),
+        volume: volume.name().into(),
         size: text(&volume["spec"]["capacity"]["storage"]).into(),
     })
 }

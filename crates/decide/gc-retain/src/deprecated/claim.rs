@@ -1,8 +1,10 @@
 //! What the claim that a volume names means for the volume.
 
+use gc_api::ObjectExt;
+use gc_api::json::text;
 use serde_json::Value;
 
-use crate::claim::{ALWAYS_ANNOTATION, Surroundings, text};
+use crate::claim::{ALWAYS_ANNOTATION, Surroundings};
 
 /// The state of the claim with the name in a volume's `claimRef`.
 #[deprecated(note = "use `ClaimState`")]
@@ -26,13 +28,9 @@ impl Claim {
     /// Judges a whole claim that has the name in the whole `volume`.
     pub fn of(claim: &Value, volume: &Value, around: &Surroundings<'_>) -> Claim {
         let (metadata, used) = (&claim["metadata"], text(&claim["spec"]["volumeName"]));
-        let stays = |object: &Value| object.is_object() && object["metadata"]["deletionTimestamp"].is_null();
+        let stays = |object: &Value| object.is_object() && !object.is_terminating();
         if metadata["uid"] != volume["spec"]["claimRef"]["uid"] {
-            return if used.is_empty() || volume["metadata"]["name"] == used {
-                Claim::Unsettled
-            } else {
-                Claim::Absent
-            };
+            return if used.is_empty() || volume.name() == used { Claim::Unsettled } else { Claim::Absent };
         }
         let is_precious = metadata["annotations"][ALWAYS_ANNOTATION] == "true";
         match stays(claim) && stays(around.namespace) {

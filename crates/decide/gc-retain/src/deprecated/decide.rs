@@ -3,11 +3,12 @@
 
 use std::time::Duration;
 
+use gc_api::ObjectExt;
+use gc_api::json::text;
 use gc_loss::{Countdown, Reprieve, bound_claim, has_manifest, placeholder_reason};
 use serde_json::{Value, json};
 
 use super::Claim;
-use crate::claim::text;
 use crate::settings::Settings;
 
 /// How often the time that was waited is written to the volume. A restart loses at most this much.
@@ -71,7 +72,7 @@ pub fn needs_claim(settings: &Settings, volume: &Value) -> bool {
 #[deprecated(note = "use `next_step`; this can destroy a disk that a person has tried to retain")]
 pub fn decide(settings: &Settings, look: &Look<'_>) -> Decision {
     let volume = look.volume;
-    let is_terminating = !volume["metadata"]["deletionTimestamp"].is_null();
+    let is_terminating = volume.is_terminating();
     match (Reprieve::of(volume), text(&volume["status"]["phase"])) {
         (None, _) => without_reprieve(settings, look),
         (Some(reprieve), "Bound") if !is_terminating => bound(settings, look, reprieve),
@@ -94,7 +95,7 @@ fn can_retain(settings: &Settings, volume: &Value) -> bool {
 fn is_bound_with_delete(volume: &Value) -> bool {
     volume["spec"]["persistentVolumeReclaimPolicy"] == "Delete"
         && volume["status"]["phase"] == "Bound"
-        && volume["metadata"]["deletionTimestamp"].is_null()
+        && !volume.is_terminating()
 }
 
 fn without_reprieve(settings: &Settings, Look { volume, claim, .. }: &Look<'_>) -> Decision {
@@ -114,7 +115,7 @@ fn without_reprieve(settings: &Settings, Look { volume, claim, .. }: &Look<'_>) 
 }
 
 fn bound(settings: &Settings, Look { volume, claim, .. }: &Look<'_>, reprieve: Reprieve) -> Decision {
-    let has_countdown = volume["metadata"]["annotations"][Reprieve::COUNTDOWN_ANNOTATION].is_string();
+    let has_countdown = volume.annotation(Reprieve::COUNTDOWN_ANNOTATION).is_some();
     match (seconds(settings.period), claim) {
         (0, Claim::Live | Claim::Precious | Claim::Scratch) => {
             patch(Change::PutBack, volume, Some("Delete"), &no_marks())
@@ -147,7 +148,7 @@ fn seconds(duration: Duration) -> i64 {
 }
 
 fn marks(settings: &Settings, volume: &Value) -> Value {
-    let mark = format!("{},{}", seconds(settings.period), text(&volume["metadata"]["uid"]));
+    let mark = format!("{},{}", seconds(settings.period), volume.uid());
     json!({Reprieve::ANNOTATION: mark, Reprieve::COUNTDOWN_ANNOTATION: null})
 }
 

@@ -3,11 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use gc_api::quantity;
+use gc_api::json::text;
+use gc_api::{ObjectExt, quantity};
 use gc_loss::Reprieve;
 use serde_json::Value;
-
-use crate::claim::text;
 
 /// The kept volumes that have no claim, by name.
 #[deprecated(note = "use `Tracker`")]
@@ -26,7 +25,7 @@ impl Timers {
     /// Records a whole volume, and returns for how long it has had its present countdown at least. `now` is the time of
     /// a monotonic clock, after the read.
     pub fn observe(&mut self, volume: &Value, now: Duration) -> Duration {
-        let (metadata, name) = (&volume["metadata"], text(&volume["metadata"]["name"]));
+        let (metadata, name) = (&volume["metadata"], volume.name());
         let countdown = text(&metadata["annotations"][Reprieve::COUNTDOWN_ANNOTATION]);
         let since =
             self.0.remove(name).filter(|timer| timer.countdown == countdown).map_or(now, |timer| timer.since);

@@ -5,6 +5,7 @@ mod prepare;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use gc_api::ObjectExt;
 use gc_core::{ApiResource, Target};
 use serde_json::Value;
 
@@ -15,7 +16,6 @@ use crate::decide::{CONTINUED, Decision, History, NOT_SERVED, create, decide, re
 use crate::embedded::Replacements;
 use crate::key::{ENDPOINTS, Key, NAMESPACE, SERVICE};
 use crate::live::{Live, RequestError, Seen, StatusWrite};
-use crate::object::{references, uid};
 use crate::order::{Order, stage};
 use crate::plan::{Action, Entry, Options, Remark};
 use crate::policy::{POLICY_RESTORED, STILL_RETAINED};
@@ -145,7 +145,7 @@ impl Restore {
         }
         for (key, object) in self.live.objects() {
             keys.extend(
-                references(object).iter().filter_map(|reference| self.archive.owner_key(key, reference)),
+                object.owners().iter().filter_map(|reference| self.archive.owner_key(key, reference)),
             );
         }
         keys
@@ -216,7 +216,7 @@ impl Restore {
             }
         }
         let item = &self.archive.items[index];
-        let uid = self.live.object(&item.key).map(uid).unwrap_or_default().to_owned();
+        let uid = self.live.object(&item.key).map(Value::uid).unwrap_or_default().to_owned();
         let entry =
             Entry { key: item.key.clone(), api_version: item.api_version().into(), uid, action, remarks };
         (!item.is_implied || action != Action::Keep).then_some(entry)

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use gc_api::Reference;
 use gc_core::{ApiResource, Target};
-use gc_loss::{Object, Reference};
 use serde_json::Value;
 
 use super::{Restore, key_of};
@@ -75,7 +75,7 @@ impl Restore {
     pub fn forbid_status(&mut self, target: &Target, claims: &[Value]) {
         let key = key_of(target);
         let Some(item) = self.archive.item(&key) else { return };
-        let is_unsaved = |claim: &&Value| self.archive.find(&Key::of(Object::new(claim))).is_none();
+        let is_unsaved = |claim: &&Value| self.archive.find(&Key::of(claim)).is_none();
         let has_live_claims =
             claims.iter().filter(is_unsaved).any(|claim| disks::is_labelled_for(claim, item));
         self.live.status_writes.insert(key, StatusWrite::Forbidden { has_live_claims });

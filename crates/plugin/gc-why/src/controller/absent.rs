@@ -1,5 +1,7 @@
 //! A controller for which no workload is proven. That alone proves little: it can run elsewhere, or have lost its role.
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId};
 use serde_json::Value;
 
 use super::clues::Clues;
@@ -10,8 +12,6 @@ use super::permissions::{Grant, Permissions};
 use super::workloads::{Workloads, service_account};
 use crate::facts::Facts;
 use crate::finding::{Proof, Standing, State, Unread};
-use crate::json::Json;
-use crate::object::ObjectId;
 use crate::signs::writers;
 
 /// The standing, and whether it is certain.

@@ -1,5 +1,6 @@
 //! The state of a controller of kube-controller-manager, or of gc-daemon in its place.
 
+use gc_api::{ObjectExt, ObjectId};
 use gc_core::api::NamespaceFilter;
 use gc_core::explain::FinalizerEntry;
 use gc_core::lease::{DEFAULT_NAME, DEFAULT_NAMESPACE, is_of_daemon};
@@ -8,8 +9,6 @@ use serde_json::Value;
 use super::lease::{self, Leases};
 use crate::facts::Facts;
 use crate::finding::{Proof, Standing, State, Step, Unread};
-use crate::json::Json;
-use crate::object::ObjectId;
 
 /// `names` are those of the Leases, separated by commas.
 pub(super) fn standing(

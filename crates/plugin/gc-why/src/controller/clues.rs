@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId, is_built_in};
 use gc_core::explain::FinalizerEntry;
 use serde_json::Value;
 
 use super::workloads::containers;
 use crate::facts::Facts;
-use crate::json::Json;
-use crate::object::{ObjectId, is_built_in};
 use crate::signs::writers;
 use crate::vendors::{Habit, known};
 use crate::words::{distinctive, organization};
@@ -70,10 +70,10 @@ impl<'a> Clues<'a> {
         let definition = facts
             .get("customresourcedefinitions.apiextensions.k8s.io", "", &resource.unwrap_or_default())
             .ok();
-        let keys = object.entries("metadata.labels").chain(object.entries("metadata.annotations"));
+        let keys = object.labels().chain(object.annotations());
         Clues {
             key_prefixes: keys.filter_map(|(key, _)| key.split(['.', '/']).next()).collect(),
-            installer: definition.and_then(Json::controller_reference).map(|it| it.text("name")),
+            installer: definition.and_then(Value::controller).map(|it| it.text("name")),
             own_leases: leases.iter().copied().filter(is_own).collect(),
             related_leases: leases.iter().copied().filter(|it| is_related(it.name())).collect(),
             // Whoever writes the status of a pod or a Service has nothing to do with its finalizers.

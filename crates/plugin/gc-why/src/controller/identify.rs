@@ -2,6 +2,8 @@
 //!
 //! Rights to everything, a shared word and a shared image prove nothing, alone or together.
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId};
 use serde_json::Value;
 
 use super::clues::{Clues, is_telling};
@@ -9,8 +11,6 @@ use super::lease::holder;
 use super::permissions::{Grant, Permissions};
 use super::workloads::{containers, image_name, is_holder, program};
 use crate::finding::{Candidate, Resemblance};
-use crate::json::Json;
-use crate::object::ObjectId;
 use crate::words::distinctive;
 
 /// A workload that is shown to be the controller. Only this module can make one, and only one of these is judged, so
@@ -203,8 +203,7 @@ impl Examiner<'_> {
             return false;
         }
         let renews = |lease: &&Value| {
-            holds(workload, &[lease])
-                && lease.items("metadata.managedFields").iter().any(|it| it["manager"] == manager)
+            holds(workload, &[lease]) && lease.managers().iter().any(|it| it["manager"] == manager)
         };
         let is_program = is_called(workload, manager)
             || starts(workload, manager)
@@ -219,7 +218,7 @@ impl Examiner<'_> {
 
 /// A workload that the object owns is what the operator operates.
 fn is_operand(clues: &Clues<'_>, workload: &Value) -> bool {
-    workload.items("metadata.ownerReferences").iter().any(|it| it["uid"] == clues.id.uid.as_str())
+    workload.owners().iter().any(|it| it["uid"] == clues.id.uid.as_str())
 }
 
 fn holds(workload: &Value, leases: &[&Value]) -> bool {
@@ -256,7 +255,7 @@ pub(super) fn is_helper(workload: &Value) -> bool {
 /// the name of the workload, or else the same namespace.
 pub(super) fn affinity(object: &Value, workload: &Value) -> (usize, bool) {
     let name = format!("-{}-", workload.name());
-    let marks = object.entries("metadata.labels").chain(object.entries("metadata.annotations"));
+    let marks = object.labels().chain(object.annotations());
     let marks = marks.filter(|(key, _)| key.contains('/') && !key.contains("kubernetes.io/"));
     (
         marks.filter(|(_, it)| name.contains(&format!("-{}-", it.text("")))).count(),

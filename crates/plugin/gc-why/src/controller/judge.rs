@@ -1,5 +1,7 @@
 //! The state of a controller whose workload is known.
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId};
 use serde_json::Value;
 
 use super::clues::Clues;
@@ -10,8 +12,6 @@ use super::workloads::{is_holder, service_account};
 use super::{lease, scope};
 use crate::facts::{Facts, Kind};
 use crate::finding::{Proof, Standing, State, Step};
-use crate::json::Json;
-use crate::object::ObjectId;
 use crate::signs::fault::Access;
 use crate::signs::logs;
 

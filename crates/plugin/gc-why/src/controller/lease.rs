@@ -1,11 +1,12 @@
 //! The Leases of leader elections.
 
+use gc_api::ObjectExt;
+use gc_api::json::Json;
 use gc_core::explain::FinalizerEntry;
 use serde_json::Value;
 
 use crate::facts::{Facts, Missing};
 use crate::finding::{Lease, Proof};
-use crate::json::Json;
 
 /// A Lease that was not renewed for this long has expired. Leases last only seconds; the margin allows for clock skew.
 const EXPIRED_S: i64 = 5 * 60;

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId, is_built_in};
 use serde_json::Value;
 
 use super::workloads::service_account;
 use crate::facts::{Facts, Kind};
-use crate::json::Json;
-use crate::object::{ObjectId, is_built_in};
 use crate::signs::fault::Access;
 use crate::words::organization;
 

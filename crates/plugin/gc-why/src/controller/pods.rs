@@ -1,12 +1,12 @@
 //! Whether the pods of a workload run, and why not.
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId};
 use serde_json::Value;
 
 use super::workloads::{containers, image_name};
 use crate::facts::Facts;
 use crate::finding::{Proof, Standing, State, Step, Unread};
-use crate::json::Json;
-use crate::object::ObjectId;
 use crate::selector::{as_parameter, selects};
 use crate::signs::logs::Container;
 use crate::words::one_line;
@@ -46,7 +46,7 @@ pub(crate) fn of_workload(facts: &Facts, workload: &Value, hints: Hints<'_>) -> 
     };
     // Workloads of one chart often share their labels.
     let is_own = |pod: &&Value| {
-        let owner = pod.controller_reference().map_or(id.name.as_str(), |it| it.text("name"));
+        let owner = pod.controller().map_or(id.name.as_str(), |it| it.text("name"));
         let is_owner = owner == id.name || owner.rsplit_once('-').is_some_and(|(name, _)| name == id.name);
         selects(selector, pod) && is_owner && !pod.is_terminating()
     };
@@ -68,7 +68,7 @@ fn without_pods(facts: &Facts, workload: &Value, id: &ObjectId) -> Standing {
     if 0 < workload.number("status.readyReplicas") + workload.number("status.numberReady") {
         return Standing::new(State::Unknown, Proof::ReadyWithoutPod(id.clone()));
     }
-    let is_new = workload.time_s("metadata.creationTimestamp").is_some_and(|it| facts.since(it) < START_S);
+    let is_new = workload.created_s().is_some_and(|it| facts.since(it) < START_S);
     let (state, proof) = match workload.condition("ReplicaFailure").text("message") {
         "" if is_new => (State::Starting, Proof::NoPod { workload: id.clone(), is_new }),
         "" => (State::NotRunning, Proof::NoPod { workload: id.clone(), is_new }),
@@ -113,7 +113,7 @@ pub(crate) fn of_pod(facts: &Facts, pod: &Value, hint: &str) -> Standing {
     if ready["status"] == "True" || is_sidecar_only {
         return Standing::new(State::Healthy, Proof::Ready(id.clone())).logging(log(main, false));
     }
-    let since_s = ready.time_s("lastTransitionTime").or(pod.time_s("metadata.creationTimestamp"));
+    let since_s = ready.time_s("lastTransitionTime").or(pod.created_s());
     let is_over = ["Failed", "Succeeded"].contains(&pod.text("status.phase"));
     let state = if !is_over && since_s.is_some_and(|it| facts.since(it) < START_S) {
         State::Starting
@@ -156,7 +156,7 @@ fn main_container<'a>(pod: &'a Value, hint: &str) -> &'a str {
         let is_hinted = !hint.is_empty() && (name.contains(hint) || image_name(container).contains(hint));
         let is_sidecar =
             ["proxy", "probe", "sidecar", "exporter", "registrar"].iter().any(|it| name.contains(it));
-        let is_default = pod.annotation("kubectl.kubernetes.io/default-container") == name;
+        let is_default = pod.annotation("kubectl.kubernetes.io/default-container") == Some(name);
         let is_named = ["manager", "operator", "controller"].iter().any(|it| name.contains(it));
         (!is_hinted, !is_default, is_sidecar, !is_named)
     };

@@ -1,10 +1,11 @@
 //! Which namespaces a controller watches, according to its flags and variables.
 
+use gc_api::ObjectExt;
+use gc_api::json::Json;
 use serde_json::Value;
 
 use super::workloads::containers;
 use crate::finding::Setting;
-use crate::json::Json;
 use crate::vendors::{Habit, known};
 
 /// The namespaces, and the setting that names them. `None` if the controller watches all, or if that is not clear.
@@ -29,7 +30,7 @@ fn value(workload: &Value, variable: &Value) -> Option<String> {
         "metadata.namespace" => Some(workload.namespace().into()),
         path => known!(Habit::NamespaceAnnotation(key) => *key)
             .find(|key| path.contains(key))
-            .map(|key| workload.at("spec.template").annotation(key).into()),
+            .map(|key| workload.at("spec.template").annotation(key).unwrap_or_default().into()),
     }
 }
 

@@ -1,5 +1,6 @@
 //! Combines the evidence about workloads, permissions and Leases into the state of one controller.
 
+use gc_api::{ObjectExt, ObjectId, is_built_in};
 use gc_core::explain::{FinalizerEntry, FoundBy};
 use serde_json::Value;
 
@@ -12,8 +13,6 @@ use super::workloads::{self, service_account};
 use super::{absent, built_in, lease};
 use crate::facts::Facts;
 use crate::finding::{Candidate, Identity, Proof, Resemblance, Standing, State};
-use crate::json::Json;
-use crate::object::{ObjectId, is_built_in};
 use crate::signs::fault::Fault;
 use crate::signs::{events, logs, writers};
 use crate::time::LASTING_S;

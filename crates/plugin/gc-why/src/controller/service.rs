@@ -1,13 +1,13 @@
 //! Whether the Service of a webhook or of an aggregated API has a pod behind it.
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId};
 use serde_json::{Value, json};
 
 use super::pods::{self, Hints};
 use super::workloads;
 use crate::facts::{Facts, Missing};
 use crate::finding::{Proof, Standing, State, Step, Unread};
-use crate::json::Json;
-use crate::object::ObjectId;
 use crate::selector::selects;
 
 /// `reference` has the `namespace` and the `name` of a Service.

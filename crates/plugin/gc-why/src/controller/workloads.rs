@@ -1,9 +1,10 @@
 //! The Deployments, StatefulSets and DaemonSets of a cluster.
 
+use gc_api::ObjectExt;
+use gc_api::json::Json;
 use serde_json::Value;
 
 use crate::facts::{Facts, Missing};
-use crate::json::Json;
 
 pub(crate) struct Workloads<'a> {
     pub(crate) all: Vec<&'a Value>,

@@ -1,11 +1,10 @@
 //! The question what the garbage collector deletes after some objects.
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId};
 use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-
-use crate::json::Json;
-use crate::object::ObjectId;
 
 /// What the garbage collector deletes once some objects are gone.
 #[non_exhaustive]
@@ -51,7 +50,7 @@ impl Collected {
     pub fn record_finalizers(&mut self, owner: &Value, removed: &str) {
         let object = ObjectId::of(owner);
         let of_spec = if object.is("", "Namespace") { owner.items("spec.finalizers") } else { &[] };
-        let all = owner.items("metadata.finalizers").iter().chain(of_spec).filter_map(Value::as_str);
+        let all = owner.finalizers().chain(of_spec.iter().filter_map(Value::as_str));
         let finalizers: Vec<String> = all.filter(|name| *name != removed).map(String::from).collect();
         // With these policies, the dependents go before their owner, or do not go at all.
         let has_policy =

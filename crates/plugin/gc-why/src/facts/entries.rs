@@ -1,6 +1,6 @@
 //! Joins the lines of one entry of a log. Often one line names the object, and another one has the error.
 
-use crate::json::parse_time;
+use gc_api::json::parse_time;
 
 /// The number of lines that are appended to the first one.
 const APPENDED_MAX: usize = 4;

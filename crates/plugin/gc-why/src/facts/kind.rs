@@ -1,8 +1,7 @@
 //! A kind that the API server serves.
 
+use gc_api::ObjectId;
 use serde::{Deserialize, Serialize};
-
-use crate::object::ObjectId;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

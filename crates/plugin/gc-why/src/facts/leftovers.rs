@@ -1,8 +1,7 @@
 //! The question what is left in a namespace that does not exist.
 
+use gc_api::ObjectId;
 use serde::{Deserialize, Serialize};
-
-use crate::object::ObjectId;
 
 /// The objects of a missing namespace. They stay if its finalizer is removed by force.
 #[non_exhaustive]

@@ -1,8 +1,7 @@
 //! The question what a deletion destroys. The caller answers it with gc-loss, as for `kubectl gc preview delete`.
 
+use gc_api::ObjectId;
 use serde::{Deserialize, Serialize};
-
-use crate::object::ObjectId;
 
 pub(crate) const CLAIMS: &str = "persistentvolumeclaims";
 

@@ -18,6 +18,8 @@ use std::mem::discriminant;
 
 pub(crate) use self::redact::{DISK_FIELD, EXPOSED_FIELD, REUSE_FIELD};
 pub use collected::{Collected, Ownership, WaitingOwner};
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId};
 use gc_core::HeldWithData;
 use gc_core::api::ApiResource;
 pub(crate) use kind::Kind;
@@ -28,9 +30,6 @@ pub(crate) use question::ANY_FAILURE;
 pub use question::{Answer, Group, Holders, OwnerClass, Owners, Question, Reason};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-
-use crate::json::Json;
-use crate::object::ObjectId;
 
 /// Each round follows a trail one step further. The limit only ends a diagnosis of a cluster that keeps changing.
 const ROUNDS_MAX: usize = 60;
@@ -215,11 +214,7 @@ impl Facts {
         let kind = self.kind_of(id).ok_or(Missing::Unread)?;
         let object =
             self.get(&kind.resource(), if kind.namespaced { &id.namespace } else { "" }, &id.name)?;
-        if id.uid.is_empty() || id.uid == object.text("metadata.uid") {
-            Ok(object)
-        } else {
-            Err(Missing::Absent)
-        }
+        if id.uid.is_empty() || id.uid == object.uid() { Ok(object) } else { Err(Missing::Absent) }
     }
 
     /// Lists a resource. One that is not served has no objects.
@@ -273,7 +268,7 @@ impl Facts {
 
     /// The owner that controls `object`, if it exists.
     pub(crate) fn controlling_owner(&self, object: &Value) -> Option<&Value> {
-        let reference = object.controller_reference()?;
+        let reference = object.controller()?;
         let [api_version, kind, name, uid] =
             ["apiVersion", "kind", "name", "uid"].map(|it| reference.text(it));
         self.read(&ObjectId::new(api_version, kind, object.namespace(), name, uid)).ok()

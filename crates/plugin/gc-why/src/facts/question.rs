@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use gc_api::ObjectId;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::collected::Collected;
 use super::leftovers::Leftovers;
 use super::losses::{Deletion, Losses};
-use crate::object::ObjectId;
 
 /// The word of a [`Question::Log`] that stands for all lines which report a failure.
 pub(crate) const ANY_FAILURE: &str = "*";

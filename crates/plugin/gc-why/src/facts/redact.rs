@@ -1,6 +1,8 @@
 //! Removes what can contain credentials from an answer. This happens before the diagnosis, so that a snapshot gives the
 //! same result as the cluster.
 
+use gc_api::is_built_in;
+use gc_api::json::Json;
 use gc_loss::volume::Volume;
 use serde_json::{Map, Value, json};
 
@@ -8,8 +10,6 @@ use super::entries;
 use super::kind::Kind;
 use super::mask::mask;
 use super::question::{ANY_FAILURE, Answer, Question};
-use crate::json::Json;
-use crate::object::is_built_in;
 use crate::vendors::{Habit, known};
 use crate::words::{is_failure, names};
 

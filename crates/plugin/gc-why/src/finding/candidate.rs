@@ -1,6 +1,6 @@
 //! A workload that may be a controller.
 
-use crate::object::ObjectId;
+use gc_api::ObjectId;
 
 /// It does not give out its [`ObjectId`], which each step that changes a workload needs.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,7 +25,7 @@ impl Candidate {
     }
 
     pub(crate) fn type_and_name(&self) -> String {
-        self.workload.type_and_name()
+        self.workload.reference().type_and_name()
     }
 
     pub(crate) fn namespace(&self) -> &str {

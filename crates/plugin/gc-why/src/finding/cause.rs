@@ -1,9 +1,8 @@
 //! The kinds of causes. A cause is about the objects of its finding.
 
+use gc_api::ObjectId;
 use gc_core::HeldCascade;
 use gc_loss::volume::Fate;
-
-use crate::object::ObjectId;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Cause {

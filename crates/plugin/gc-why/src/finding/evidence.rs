@@ -1,5 +1,6 @@
 //! The kinds of evidence: what was seen, and what it means.
 
+use gc_api::ObjectId;
 use gc_core::explain::FinalizerEntry;
 use gc_loss::volume::Fate;
 
@@ -7,7 +8,6 @@ use super::cause::{Cause, Operation};
 use super::price::{Destruction, When};
 use super::standing::{Identity, Proof};
 use crate::facts::{Collected, Missing};
-use crate::object::ObjectId;
 use crate::signs::logs::{Container, Reading};
 use crate::signs::message::Message;
 use crate::signs::pause::Pause;

@@ -11,6 +11,7 @@ mod step;
 pub(crate) use candidate::{Candidate, Resemblance};
 pub(crate) use cause::{Cause, Operation, Task, TaskState, TrashState};
 pub(crate) use evidence::{Comeback, Evidence, HoldSource, Kubelet, LostNode, Removal};
+use gc_api::{ObjectExt, ObjectId};
 use gc_core::explain::Outlook;
 pub(crate) use price::{Destruction, Price, Scope, When, with_waiting};
 pub(crate) use request::Request;
@@ -20,8 +21,6 @@ pub(crate) use standing::{Identity, Lease, Proof, Standing, Unread};
 pub(crate) use step::{Containers, HoldName, Program, Resort, Setting, Step};
 
 use crate::facts::{Facts, Group};
-use crate::json::Json;
-use crate::object::ObjectId;
 use crate::signs::logs::{self, Container};
 use crate::signs::message::Message;
 use crate::signs::{events, status};
@@ -72,7 +71,7 @@ impl Finding {
     pub(crate) fn of_group(facts: &Facts, cause: Cause, group: &Group) -> Finding {
         // The objects may have no deletionTimestamp yet, unlike the object that waits for them.
         let top = group.holds.last().and_then(|it| facts.read(it).ok());
-        let since_s = facts.sample(group).into_iter().chain(top).filter_map(Json::deleted_s).min();
+        let since_s = facts.sample(group).into_iter().chain(top).filter_map(Value::deleted_s).min();
         Finding {
             count: group.count,
             holds: group.holds.clone(),

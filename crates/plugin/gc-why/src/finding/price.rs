@@ -1,13 +1,12 @@
 //! What a step leads to. A rule notes the deletion; what that destroys is asked when all rules are done.
 
+use gc_api::{ObjectExt, ObjectId, claims_of};
 use gc_core::DataAtStake;
 use gc_core::explain::FinalizerEntry;
 use gc_loss::{Class, Rule};
 use serde_json::Value;
 
 use crate::facts::{Deletion, Facts, Loss};
-use crate::json::Json;
-use crate::object::ObjectId;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Price {
@@ -139,9 +138,9 @@ pub(crate) fn with_waiting(facts: &Facts, object: &Value) -> Vec<ObjectId> {
     // A namespace deletes its pods first, and stops at the first object of a kind that it may not delete.
     let is_awaited = object["kind"] == "Pod" || !object.is_terminating();
     let namespace = is_awaited.then(|| facts.closed_namespace(object.namespace())).flatten();
-    let volumes = object.items("spec.volumes").iter().filter(|_| object["kind"] == "Pod");
-    let names = volumes.map(|volume| volume.text("persistentVolumeClaim.claimName"));
-    let claims = names.flat_map(|name| facts.get("persistentvolumeclaims", object.namespace(), name));
+    // The claim of an ephemeral volume has only scratch data.
+    let uses = claims_of(object).into_iter().filter(|used| object["kind"] == "Pod" && !used.is_ephemeral);
+    let claims = uses.flat_map(|used| facts.get("persistentvolumeclaims", object.namespace(), &used.claim));
     [object]
         .into_iter()
         .chain(namespace)

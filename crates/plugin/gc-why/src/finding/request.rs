@@ -1,7 +1,8 @@
 //! A request that an advised command sends.
 
+use gc_api::ObjectId;
+
 use crate::facts::Facts;
-use crate::object::ObjectId;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Request {

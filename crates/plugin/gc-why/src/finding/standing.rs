@@ -1,9 +1,10 @@
 //! The state of a program that runs in the cluster.
 
+use gc_api::ObjectId;
+
 use super::candidate::Candidate;
 use super::step::{Setting, Step};
 use crate::facts::Missing;
-use crate::object::ObjectId;
 use crate::signs::logs::Container;
 
 /// Whether a controller can do its work. A better state is smaller.

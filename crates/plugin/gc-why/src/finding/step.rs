@@ -1,11 +1,11 @@
 //! The kinds of steps that an answer advises.
 
+use gc_api::ObjectId;
 use gc_core::Propagation;
 use gc_loss::volume::Advice;
 use serde_json::Value;
 
 use super::price::Price;
-use crate::object::ObjectId;
 use crate::signs::fault::Access;
 use crate::signs::pause::Pause;
 

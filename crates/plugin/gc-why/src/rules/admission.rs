@@ -2,6 +2,8 @@
 //!
 //! An update is tried as a dry run. A deletion is never tried: it is compared with the rules of the webhooks.
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId};
 use gc_core::explain::Outlook;
 use serde_json::{Value, json};
 
@@ -12,9 +14,7 @@ use crate::facts::{Answer, Facts, Missing, Question};
 use crate::finding::{
     Cause, Evidence, Finding, Operation, Price, Program, Standing, State, Step, When, ids, stuck_if,
 };
-use crate::json::Json;
 use crate::marks::PROTECTION_POLICY;
-use crate::object::ObjectId;
 use crate::selector::selects;
 use crate::signs::fault::{self, Fault};
 use crate::time::REACTION_S;

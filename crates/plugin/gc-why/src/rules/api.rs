@@ -1,14 +1,14 @@
 //! APIs that are not available, and resources that cannot be listed. A namespace or a definition cannot be deleted
 //! while nobody knows whether objects are left.
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId};
 use gc_core::explain::{NAMESPACE_FINALIZER, Outlook};
 use serde_json::Value;
 
 use crate::controller::service;
 use crate::facts::{Facts, Holders};
 use crate::finding::{Cause, Evidence, Finding, Program, Standing, State, Step};
-use crate::json::Json;
-use crate::object::ObjectId;
 use crate::words::one_line;
 
 /// A namespace waits for all APIs, and a definition for its own.

@@ -1,11 +1,11 @@
 //! Who creates an object again if it is deleted.
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId};
 use serde_json::Value;
 
 use crate::facts::Facts;
 use crate::finding::{Cause, Comeback, Evidence, Finding};
-use crate::json::Json;
-use crate::object::ObjectId;
 use crate::signs::events;
 use crate::signs::writers::is_tool;
 use crate::time::LASTING_S;
@@ -37,13 +37,14 @@ pub(super) fn comeback(facts: &Facts, id: &ObjectId, note: &mut Finding) -> Opti
     }
     let owner =
         recreator(facts, object).map(|it| (it, false)).or_else(|| Some((installer(facts, object)?, true)));
-    let is_static = !is_deleted && !object.annotation("kubernetes.io/config.mirror").is_empty();
+    let is_static =
+        !is_deleted && !object.annotation("kubernetes.io/config.mirror").unwrap_or_default().is_empty();
     note.note(Evidence::ComesBack(match owner {
         Some((node, _)) if is_static => Comeback::StaticPod(ObjectId::of(node)),
         Some((owner, is_installer)) => {
             Comeback::Owner { owner: ObjectId::of(owner), is_installer, is_deleted }
         }
-        None if object.controller_reference().is_some() => return None,
+        None if object.controller().is_some() => return None,
         None => deployer(object).or_else(|| replacement(facts, object))?,
     }));
     None
@@ -64,24 +65,27 @@ fn installer<'a>(facts: &'a Facts, object: &Value) -> Option<&'a Value> {
 
 fn deployer(object: &Value) -> Option<Comeback> {
     let deployed = known!(Habit::DeployedBy(source) => source).find_map(|source| {
-        let value = [object.annotation(source.key), object.label(source.key)]
-            .into_iter()
-            .find(|it| !it.is_empty())?;
+        let value =
+            [object.annotation(source.key).unwrap_or_default(), object.label(source.key).unwrap_or_default()]
+                .into_iter()
+                .find(|it| !it.is_empty())?;
         Some(Comeback::Deployed(source, value.split(':').next()?.into()))
     });
-    let is_addon = ["Reconcile", "EnsureExists"].contains(&object.label("addonmanager.kubernetes.io/mode"));
+    let is_addon = ["Reconcile", "EnsureExists"]
+        .contains(&object.label("addonmanager.kubernetes.io/mode").unwrap_or_default());
     deployed.or(is_addon.then_some(Comeback::AddOn))
 }
 
 /// An object that seems to survive its deletion is often a new one.
 fn replacement(facts: &Facts, object: &Value) -> Option<Comeback> {
-    let created_s = object.time_s("metadata.creationTimestamp").filter(|it| facts.since(*it) < LASTING_S)?;
+    let created_s = object.created_s().filter(|it| facts.since(*it) < LASTING_S)?;
     // The times have whole seconds, and a controller often writes in the second in which a user has created the object.
-    let managers = object.items("metadata.managedFields").iter();
+    let managers = object.managers().iter();
     let first = managers.min_by_key(|it| (it.time_s("time"), !is_tool(it.text("manager"))))?;
     let manager = Some(first.text("manager")).filter(|it| !is_tool(it) && !object.is_terminating())?;
     let id = ObjectId::of(object);
-    let of_name = events::about(facts, &ObjectId { uid: String::new(), ..id.clone() });
+    let of_name =
+        events::about(facts, &ObjectId::new(&id.api_version, &id.kind, &id.namespace, &id.name, ""));
     let had_predecessor =
         of_name.iter().any(|it| !["", &id.uid, &id.name].contains(&it.text("involvedObject.uid")));
     had_predecessor.then(|| Comeback::Replaced { manager: manager.into(), created_s })

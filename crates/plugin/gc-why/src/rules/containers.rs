@@ -1,5 +1,7 @@
 //! Terminating pods, which only their kubelet removes.
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId};
 use gc_core::explain::Outlook;
 use serde_json::Value;
 
@@ -8,8 +10,6 @@ use super::{admission, in_use};
 use crate::case::End;
 use crate::facts::{Facts, Group, Reason};
 use crate::finding::{Cause, Containers, Evidence, Finding, Kubelet, Operation, Step, ids, stuck_if};
-use crate::json::Json;
-use crate::object::ObjectId;
 use crate::signs::message::{Weight, heaviest};
 use crate::time::{LASTING_S, STALLED_S};
 
@@ -53,12 +53,12 @@ fn explain(facts: &Facts, group: &Group) -> Vec<Finding> {
     }
     finding.quote_signs(facts, &sample);
     let lost = sample.iter().find(|it| lost_node(facts, it).is_some());
-    let Some(pod) = lost.or(sample.iter().min_by_key(|it| it.time_s("metadata.deletionTimestamp"))) else {
+    let Some(pod) = lost.or(sample.iter().min_by_key(|it| it.grace_end_s())) else {
         return vec![finding];
     };
     let (node, state) = (pod.text("spec.nodeName"), kubelet(facts, pod));
     finding.note(Evidence::Kubelet { node: node.into(), state });
-    let end_s = pod.time_s("metadata.deletionTimestamp").unwrap_or(facts.now_s());
+    let end_s = pod.grace_end_s().unwrap_or(facts.now_s());
     finding.outlook = match state {
         Kubelet::Lost(lost) => {
             advise_on_node(&mut finding, node, lost);
@@ -80,7 +80,7 @@ fn explain(facts: &Facts, group: &Group) -> Vec<Finding> {
             (false, true) => Containers::Running,
             (false, false) => Containers::Unknown,
         };
-        let has_finalizers = !pod.items("metadata.finalizers").is_empty();
+        let has_finalizers = pod.finalizers().next().is_some();
         finding.advise(Step::Force { pod: ObjectId::of(pod), has_finalizers, containers });
     }
     if may_force || SILENT_S <= facts.since(end_s) {
@@ -115,7 +115,7 @@ fn in_grace_period(facts: &Facts, finding: &mut Finding, pod: &Value, end_s: i64
     let is_long = facts.is_older(pod.deleted_s(), if hooked.is_some() { LASTING_S } else { STALLED_S });
     finding.advise(Step::WaitForGracePeriod(end_s));
     if is_long || hooked.is_some() {
-        finding.note(Evidence::GracePeriod(pod.number("metadata.deletionGracePeriodSeconds")));
+        finding.note(Evidence::GracePeriod(pod.grace_period_s().unwrap_or(0)));
     }
     hooked.into_iter().for_each(|container| add_hook(finding, pod, container, is_long));
     if !is_long {
@@ -136,7 +136,7 @@ fn add_hook(finding: &mut Finding, pod: &Value, container: &str, may_end: bool) 
 fn overdue(facts: &Facts, finding: &mut Finding, pod: &Value, state: Kubelet, has_stopped: bool) -> Outlook {
     /// The kubelet looks at its pods at least this often.
     const SYNC_S: i64 = 30;
-    let end_s = pod.time_s("metadata.deletionTimestamp").unwrap_or(facts.now_s());
+    let end_s = pod.grace_end_s().unwrap_or(facts.now_s());
     let exits = pod
         .items("status.containerStatuses")
         .iter()

@@ -1,5 +1,6 @@
 //! The step for each kind of error that a controller, a Job or the API server reports.
 
+use gc_api::ObjectId;
 use serde_json::{Value, json};
 
 use super::api::add_if_down;
@@ -7,7 +8,6 @@ use super::{admission, grant};
 use crate::controller::service;
 use crate::facts::Facts;
 use crate::finding::{Finding, Program, Step};
-use crate::object::ObjectId;
 use crate::signs::fault::Fault;
 use crate::signs::references::is_remote;
 

@@ -1,12 +1,12 @@
 //! An object that does not exist.
 
+use gc_api::ObjectId;
+use gc_api::json::Json;
 use gc_core::explain::Outlook;
 use serde_json::Value;
 
 use crate::facts::Facts;
 use crate::finding::{Cause, Evidence, Finding, Step};
-use crate::json::Json;
-use crate::object::ObjectId;
 use crate::signs::events;
 
 /// The garbage collector has reported an invalid owner reference of the last object of this name.

@@ -1,12 +1,11 @@
 //! The advice for a request that RBAC has refused.
 
+use gc_api::{ObjectExt, ObjectId};
 use serde_json::Value;
 
 use crate::controller::is_allowed;
 use crate::facts::{Facts, Missing};
 use crate::finding::{Finding, Price, Step, When};
-use crate::json::Json;
-use crate::object::ObjectId;
 use crate::signs::fault::Access;
 
 /// Returns false unless the request was that of a service account. `target` is the object of the request.
@@ -30,7 +29,7 @@ pub(super) fn advise(
     let is_deletion = access.verb.starts_with("delete");
     let is_closed = facts.closed_namespace(&access.namespace).is_some();
     finding.advise(if is_allowed(facts, access, target.as_ref().map_or("", |it| &it.name)) {
-        Step::AlreadyGranted(ObjectId::of(object), object.text("metadata.resourceVersion").into())
+        Step::AlreadyGranted(ObjectId::of(object), object.resource_version().into())
     } else if is_powerful(access, is_closed) || (is_deletion && target.is_none()) {
         // Without an object, nothing says which data a permission to delete destroys.
         Step::GrantWithCare(access.clone())

@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId};
 use gc_core::cascades::HoldOrder;
 use gc_core::explain::Outlook;
 use gc_core::lease::{self, DEFAULT_NAME, DEFAULT_NAMESPACE};
@@ -12,8 +14,6 @@ use serde_json::Value;
 use crate::case::{Living, Undeleted};
 use crate::facts::{Facts, Missing, OwnerClass};
 use crate::finding::{Cause, Destruction, Evidence, Finding, HoldName, HoldSource, Price, Step, When};
-use crate::json::Json;
-use crate::object::ObjectId;
 use crate::signs::events;
 
 pub(super) const LEASES: &str = "leases.coordination.k8s.io";
@@ -59,7 +59,7 @@ fn of(facts: &Facts, objects: &[&Value]) -> Vec<Finding> {
     let holds = in_leases(facts);
     let mut findings: BTreeMap<String, Finding> = BTreeMap::new();
     for object in objects {
-        for reference in object.items("metadata.ownerReferences") {
+        for reference in object.owners() {
             let [api_version, kind, name, uid] =
                 ["apiVersion", "kind", "name", "uid"].map(|it| reference.text(it).to_owned());
             let owner = ObjectId::new(&api_version, &kind, object.namespace(), &name, &uid);
@@ -119,7 +119,8 @@ fn in_leases(facts: &Facts) -> Holds {
     let mut all = Vec::new();
     for lease in leases {
         let saved: Vec<HeldWithData> =
-            serde_json::from_str(lease.annotation(HeldCascade::ANNOTATION)).unwrap_or_default();
+            serde_json::from_str(lease.annotation(HeldCascade::ANNOTATION).unwrap_or_default())
+                .unwrap_or_default();
         let source = HoldSource::Lease { namespace: lease.namespace().into(), name: lease.name().into() };
         let name = if lease.name() == DEFAULT_NAME { "" } else { lease.name() };
         let hold = |HeldWithData { cascade, data, .. }| Hold {

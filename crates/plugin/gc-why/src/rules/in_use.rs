@@ -1,5 +1,7 @@
 //! Objects that nobody has deleted, and that use a terminating object.
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId, claims_of};
 use gc_core::FOREGROUND_FINALIZER;
 use gc_core::explain::{CLAIM_FINALIZER, FinalizerEntry, Outlook, VOLUME_FINALIZER};
 use serde_json::Value;
@@ -12,8 +14,6 @@ use crate::facts::{Facts, Reason};
 use crate::finding::{
     Cause, Evidence, Finding, LostNode, Price, Removal, Step, When, stuck_if, with_waiting,
 };
-use crate::json::Json;
-use crate::object::ObjectId;
 use crate::time::REACTION_S;
 use crate::vendors::users_of;
 
@@ -56,13 +56,13 @@ pub(super) fn deadlocks(End { facts, group, sample, .. }: &End<'_>) -> Vec<Findi
 
 /// Only the claims of ephemeral volumes are released before their pod is gone.
 pub(super) fn awaited_claims(facts: &Facts, pod: &Value) -> Vec<ObjectId> {
-    if !is_shut_down(pod) || !pod.has("metadata.finalizers", FOREGROUND_FINALIZER) {
+    if !is_shut_down(pod) || !pod.has_finalizer(FOREGROUND_FINALIZER) {
         return Vec::new();
     }
-    let blocks = |it: &Value| it["uid"] == *pod.at("metadata.uid") && it["blockOwnerDeletion"] == true;
-    let names = pod.items("spec.volumes").iter().map(|it| it.text("persistentVolumeClaim.claimName"));
-    let claims = names.filter_map(|name| facts.get("persistentvolumeclaims", pod.namespace(), name).ok());
-    claims.filter(|it| it.items("metadata.ownerReferences").iter().any(blocks)).map(ObjectId::of).collect()
+    let blocks = |it: &Value| it["uid"] == pod.uid() && it["blockOwnerDeletion"] == true;
+    let uses = claims_of(pod).into_iter().filter(|used| !used.is_ephemeral);
+    let claims = uses.flat_map(|used| facts.get("persistentvolumeclaims", pod.namespace(), &used.claim));
+    claims.filter(|it| it.owners().iter().any(blocks)).map(ObjectId::of).collect()
 }
 
 fn add_removal_of_users(facts: &Facts, finding: &mut Finding, sample: &[&Value], used: Option<&ObjectId>) {

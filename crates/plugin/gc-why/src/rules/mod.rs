@@ -29,6 +29,7 @@ mod unserved;
 
 pub use admission::is_refusal;
 pub(crate) use finalizer::add_consequences;
+use gc_api::ObjectId;
 use gc_core::explain::Outlook;
 use serde_json::Value;
 
@@ -37,7 +38,6 @@ use self::finalizer::{down, failing, marker, paused, place, silent, waiting};
 use crate::case::{Case, End, Living, Trail, Undeleted};
 use crate::facts::{Facts, Holders};
 use crate::finding::Finding;
-use crate::object::ObjectId;
 
 /// A rule, by the place at which it runs.
 pub(crate) enum Rule {

@@ -1,15 +1,16 @@
 //! Another kind with the same name, such as an operator's Role beside that of Kubernetes.
 
+use gc_api::{ObjectExt, ObjectId};
+use serde_json::Value;
+
 use crate::facts::Facts;
 use crate::finding::{Cause, Finding, Step};
-use crate::json::Json;
-use crate::object::ObjectId;
 
 /// Finds the terminating object that a user has probably meant, if the one that kubectl chooses is not terminating.
 pub(super) fn terminating_namesake(facts: &Facts, id: &ObjectId, _: &mut Finding) -> Option<Finding> {
     let own = facts.kind_of(id)?;
     // Only an object that exists has a UID.
-    if !id.uid.is_empty() && facts.read(id).is_ok_and(Json::is_terminating) {
+    if !id.uid.is_empty() && facts.read(id).is_ok_and(Value::is_terminating) {
         return None;
     }
     let kinds =

@@ -1,5 +1,7 @@
 //! What a terminating namespace says about itself.
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId};
 use gc_core::explain::{NAMESPACE_FINALIZER, Outlook};
 use gc_loss::Rule;
 use serde_json::Value;
@@ -8,8 +10,6 @@ use crate::case::End;
 use crate::controller::find_controller;
 use crate::facts::{Facts, Group, Holders, Reason};
 use crate::finding::{Cause, Destruction, Evidence, Finding, Price, Removal, Step, When, stuck_if};
-use crate::json::Json;
-use crate::object::ObjectId;
 use crate::time::LASTING_S;
 use crate::words::{distinctive, one_line};
 

@@ -1,5 +1,7 @@
 //! Objects that should have been deleted with their owner, namespace or definition, but are not terminating.
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId};
 use gc_core::FOREGROUND_FINALIZER;
 use gc_core::explain::{NAMESPACE_FINALIZER, Outlook};
 use serde_json::Value;
@@ -9,8 +11,6 @@ use crate::case::End;
 use crate::controller::{Controller, find_controller};
 use crate::facts::Facts;
 use crate::finding::{Cause, Evidence, Finding, Price, Step, ids, stuck_if};
-use crate::json::Json;
-use crate::object::ObjectId;
 use crate::signs::writers::is_tool;
 use crate::time::{LASTING_S, REACTION_S};
 
@@ -54,10 +54,9 @@ pub(crate) fn unexplained(
 
 /// A finalizer that will hold the objects once they can be deleted, because its controller is down.
 pub(crate) fn next_obstacle(End { facts, sample, .. }: &End<'_>) -> Option<Finding> {
-    let (object, finalizer) =
-        sample.iter().find_map(|it| Some((it, it.items("metadata.finalizers").first()?.text(""))))?;
+    let (object, finalizer) = sample.iter().find_map(|it| Some((it, it.finalizers().next()?)))?;
     let controller = find_controller(facts, finalizer, &ObjectId::of(object));
-    let objects = ids(sample.iter().filter(|it| it.has("metadata.finalizers", finalizer)));
+    let objects = ids(sample.iter().filter(|it| it.has_finalizer(finalizer)));
     let mut finding = Finding::new(Cause::NextFinalizer(finalizer.into()), objects);
     finding.note(Evidence::Controller(controller.identity().into()));
     finding.advise(Step::AskAgain);
@@ -68,7 +67,7 @@ pub(crate) fn next_obstacle(End { facts, sample, .. }: &End<'_>) -> Option<Findi
 pub(super) fn recreated(End { facts, group, sample, .. }: &End<'_>) -> Vec<Finding> {
     let chain: Vec<&Value> = group.holds.iter().filter_map(|it| facts.read(it).ok()).collect();
     let objects = [&sample[..], &chain].concat();
-    let owners = chain.iter().filter(|it| it.has("metadata.finalizers", FOREGROUND_FINALIZER));
+    let owners = chain.iter().filter(|it| it.has_finalizer(FOREGROUND_FINALIZER));
     owners.filter_map(|owner| younger(facts, owner, &objects)).collect()
 }
 
@@ -77,20 +76,11 @@ fn younger(facts: &Facts, owner: &Value, objects: &[&Value]) -> Option<Finding> 
     let is_younger = |it: &&Value| {
         // A controller that has not seen the deletion yet can create one last dependent.
         let margin_s = if it.is_terminating() { REACTION_S } else { 0 };
-        let is_dependent =
-            it.items("metadata.ownerReferences").iter().any(|it| it["uid"] == *owner.at("metadata.uid"));
-        is_dependent
-            && it
-                .time_s("metadata.creationTimestamp")
-                .is_some_and(|it| deleted_s.saturating_add(margin_s) < it)
+        let is_dependent = it.owners().iter().any(|it| it["uid"] == owner.uid());
+        is_dependent && it.created_s().is_some_and(|it| deleted_s.saturating_add(margin_s) < it)
     };
     let younger: Vec<&Value> = objects.iter().copied().filter(is_younger).collect();
-    let creator = younger
-        .first()?
-        .items("metadata.managedFields")
-        .iter()
-        .map(|it| it.text("manager"))
-        .find(|it| !is_tool(it));
+    let creator = younger.first()?.managers().iter().map(|it| it.text("manager")).find(|it| !is_tool(it));
     let cause = if younger.iter().any(|it| it.is_terminating()) { Cause::Recreated } else { Cause::Late };
     let mut finding = Finding::new(cause(ObjectId::of(owner)), ids(&younger));
     finding.note(Evidence::Recreates(creator.map(Into::into)));

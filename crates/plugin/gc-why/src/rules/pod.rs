@@ -1,10 +1,11 @@
 //! The state of a terminating pod and of its node, which several rules need.
 
+use gc_api::ObjectExt;
+use gc_api::json::Json;
 use serde_json::Value;
 
 use crate::facts::{Facts, Missing};
 use crate::finding::{Finding, Kubelet, LostNode, Step};
-use crate::json::Json;
 
 /// A kubelet that has been silent for this many seconds is not just restarting.
 pub(super) const SILENT_S: i64 = 2 * 60;
@@ -15,7 +16,7 @@ pub(super) fn has_stopped(pod: &Value) -> bool {
 
 /// Whether the grace period is 0, so that the API server no longer waits for the kubelet.
 pub(super) fn is_shut_down(pod: &Value) -> bool {
-    pod.at("metadata.deletionGracePeriodSeconds") == 0
+    pod.grace_period_s() == Some(0)
 }
 
 /// The state of the kubelet of a pod or a VolumeAttachment.

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId};
 use gc_core::explain::Outlook;
 use gc_graph::Uid;
 use gc_loss::bound_claim;
@@ -10,9 +12,7 @@ use serde_json::Value;
 use crate::case::{Living, Undeleted};
 use crate::facts::{Facts, Missing};
 use crate::finding::{Cause, Evidence, Finding, Step, stuck_if};
-use crate::json::Json;
 use crate::marks::{PROTECTION_LABEL, PROTECTION_POLICY as POLICY};
-use crate::object::ObjectId;
 
 /// The name of the policy that refuses to delete the claim of a labelled volume, and of its binding.
 const CLAIMS_POLICY: &str = "gc-daemon-protection-claims";
@@ -46,7 +46,7 @@ pub fn has_protection_label(object: &Value) -> bool {
 }
 
 fn is_labelled(object: &Value) -> bool {
-    object.label(PROTECTION_LABEL).eq_ignore_ascii_case("true")
+    object.label(PROTECTION_LABEL).unwrap_or_default().eq_ignore_ascii_case("true")
 }
 
 /// Whether the installed policy refuses to delete this full object because of its own label. `None` if it has the
@@ -58,7 +58,7 @@ pub fn is_protected(facts: &Facts, object: &Value) -> Option<bool> {
     // The policy of earlier versions selects exactly the value `true`.
     let policy = facts.get("validatingadmissionpolicies.admissionregistration.k8s.io", "", POLICY).ok()?;
     let is_exact = policy.at("spec.matchConstraints.objectSelector.matchLabels").is_object();
-    Some(!is_exact || object.label(PROTECTION_LABEL) == "true")
+    Some(!is_exact || object.label(PROTECTION_LABEL) == Some("true"))
 }
 
 /// The claims that the installed policy refuses to delete because of the label of their volume, each with that volume.
@@ -89,7 +89,7 @@ pub fn protected_objects(facts: &Facts, objects: &[ObjectId]) -> Vec<Uid> {
             .iter()
             .filter_map(|(resource, namespace)| facts.select(resource, namespace, PROTECTION_LABEL, "").ok());
         let labelled = labelled.flatten().filter(|object| is_protected(facts, object) == Some(true));
-        protected.extend(labelled.map(|object| Uid::new(object.text("metadata.uid"))));
+        protected.extend(labelled.map(|object| object.graph_uid()));
     }
     let members: BTreeSet<Uid> = objects.iter().map(|id| Uid::new(&id.uid)).collect();
     protected.retain(|uid| members.contains(uid));
@@ -153,9 +153,7 @@ fn labelled(Undeleted { facts, objects, sample, .. }: &Undeleted<'_>) -> Option<
             let all = facts.select(resource, namespace, PROTECTION_LABEL, "").ok();
             all.or_else(|| facts.stored_list(resource, namespace, &exact))
         });
-        let is_member = |it: &&Value| {
-            has_protection_label(it) && objects.iter().any(|id| id.uid == it.text("metadata.uid"))
-        };
+        let is_member = |it: &&Value| has_protection_label(it) && objects.iter().any(|id| id.uid == it.uid());
         found.extend(listed.flatten().filter(is_member));
     }
     found.retain(|object| is_protected(facts, object) != Some(false));
@@ -170,9 +168,7 @@ fn labelled(Undeleted { facts, objects, sample, .. }: &Undeleted<'_>) -> Option<
     finding.advise(Step::Unprotect { labelled: ids, is_volume: false });
     // Nothing keeps an object in a namespace that is being deleted.
     let mut kept = found.iter().filter(|it| facts.closed_namespace(it.namespace()).is_none());
-    if let Some((object, owner)) =
-        kept.find_map(|it| Some((it, it.items("metadata.ownerReferences").first()?)))
-    {
+    if let Some((object, owner)) = kept.find_map(|it| Some((it, it.owners().first()?))) {
         finding.advise(Step::Disown { object: ObjectId::of(object), owner_uid: owner.text("uid").into() });
     }
     Some(Finding { outlook: stuck_if(is_installed.is_some()), ..finding })

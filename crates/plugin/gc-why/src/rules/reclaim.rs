@@ -2,6 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId};
+use gc_loss::volume::{Phase, Reclaim, Volume};
 use serde_json::Value;
 
 use super::faults;
@@ -9,8 +12,6 @@ use crate::case::Living;
 use crate::controller::find_controller;
 use crate::facts::Facts;
 use crate::finding::{Cause, Evidence, Finding, Price, State, Step, When, stuck_if};
-use crate::json::Json;
-use crate::object::ObjectId;
 use crate::signs::events;
 use crate::signs::fault::Fault;
 use crate::time::{REACTION_S, STALLED_S};
@@ -38,15 +39,15 @@ pub(crate) fn all(facts: &Facts) -> Vec<Finding> {
 
 fn explain(facts: &Facts, volume: &Value) -> Option<Finding> {
     let (id, phase) = (ObjectId::of(volume), volume.text("status.phase"));
-    let is_due = ["Released", "Failed"].contains(&phase)
-        && volume.text("spec.persistentVolumeReclaimPolicy") == "Delete";
+    let parsed = Volume::new(volume);
+    let is_due = parsed.phase == Phase::Released && parsed.policy == Reclaim::Delete;
     if !id.is("", "PersistentVolume") || !is_due || volume.is_terminating() {
         return None;
     }
     let failure = events::about(facts, &id).into_iter().rfind(|it| it["reason"] == FAILED).map(events::quote);
     let has_failed = failure.is_some() || phase == "Failed";
     // A provisioner deletes only the disks that it has created.
-    if !has_failed && volume.annotation("pv.kubernetes.io/provisioned-by").is_empty() {
+    if !has_failed && volume.annotation("pv.kubernetes.io/provisioned-by").unwrap_or_default().is_empty() {
         return None;
     }
     let mut finding = Finding::new(Cause::Unreclaimed { has_failed }, vec![id.clone()]);

@@ -2,6 +2,8 @@
 //! not show this, because a policy or a role can treat gc-daemon differently, and because kubectl sends no
 //! precondition.
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId};
 use gc_core::explain::Outlook;
 use gc_core::{Propagation, policy_of_finalizers};
 use serde_json::Value;
@@ -10,9 +12,7 @@ use super::admission;
 use crate::case::Undeleted;
 use crate::facts::Facts;
 use crate::finding::{Cause, Finding, Price, Step, When, ids};
-use crate::json::Json;
 use crate::marks::PROTECTION_POLICY;
-use crate::object::ObjectId;
 use crate::signs::events;
 
 /// gc-daemon repeats the event within this time for as long as it is refused.
@@ -37,7 +37,7 @@ pub(super) fn after_conflicts(Undeleted { facts, sample, is_garbage, .. }: &Unde
     let mut findings = Vec::new();
     for object in sample.iter().filter(|_| *is_garbage) {
         let Some(event) = current_event(facts, object, "DeleteConflicts") else { continue };
-        let policy = match policy_of_finalizers(|finalizer| object.has("metadata.finalizers", finalizer)) {
+        let policy = match policy_of_finalizers(|finalizer| object.has_finalizer(finalizer)) {
             // An owner in foreground deletion must also wait for the dependents of this object.
             Propagation::Background if event.text("message").contains("--cascade=foreground") => {
                 Propagation::Foreground

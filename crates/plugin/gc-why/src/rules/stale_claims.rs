@@ -4,34 +4,17 @@
 //! pod while its claim names an earlier pod. It reports no error, does not try again, and does not watch claims: it
 //! continues when the StatefulSet or one of its pods changes, or at its resync after 12 to 24 hours.
 
+use gc_api::json::Json;
+use gc_api::stateful_set::{deletes_scaled_claims, desired_pods, stateful_set_of};
+use gc_api::{ObjectExt, ObjectId};
 use serde_json::Value;
 
 use super::{admission, hold, protection};
 use crate::case::{Living, Undeleted};
 use crate::facts::{Facts, Missing};
 use crate::finding::{Cause, Evidence, Finding, Step, ids, stuck_if};
-use crate::json::Json;
-use crate::object::ObjectId;
 use crate::selector::as_parameter;
 use crate::signs::events;
-
-/// The name of the StatefulSet, if a claim and a pod are named as its controller names them: `TEMPLATE-SET-N` and `SET-N`.
-pub fn stateful_set_of<'a>(claim: &str, pod: &'a str) -> Option<&'a str> {
-    let (set, ordinal) = pod.rsplit_once('-')?;
-    (ordinal.parse::<u32>().is_ok() && claim.strip_suffix(pod)?.ends_with('-')).then_some(set)
-}
-
-/// Whether a whole StatefulSet deletes the claims of the pods that a scale-down removes.
-pub fn deletes_scaled_claims(set: &Value) -> bool {
-    set.text("spec.persistentVolumeClaimRetentionPolicy.whenScaled") == "Delete" && !set.is_terminating()
-}
-
-/// The names of the pods that a whole StatefulSet should have, in the order in which it creates them.
-pub fn desired_pods(set: &Value) -> impl Iterator<Item = String> {
-    let start = set.number("spec.ordinals.start");
-    (start..start.saturating_add(set.number("spec.replicas")))
-        .map(|ordinal| format!("{}-{ordinal}", set.name()))
-}
 
 /// The claims that go if `set` is a StatefulSet and is scaled to zero. Those that are not read have no UID.
 pub(super) fn claims_lost_at_zero(facts: &Facts, set: &Value) -> Vec<ObjectId> {
@@ -41,7 +24,7 @@ pub(super) fn claims_lost_at_zero(facts: &Facts, set: &Value) -> Vec<ObjectId> {
         .flat_map(|template| desired_pods(set).map(|pod| format!("{}-{pod}", template.name())));
     let claims = names.map(|name| ObjectId::new("v1", "PersistentVolumeClaim", set.namespace(), &name, ""));
     claims
-        .filter(|claim| deletes_scaled_claims(set) || facts.read(claim).is_ok_and(Json::is_terminating))
+        .filter(|claim| deletes_scaled_claims(set) || facts.read(claim).is_ok_and(Value::is_terminating))
         .collect()
 }
 
@@ -71,7 +54,7 @@ fn explain(facts: &Facts, object: &Value) -> Option<Finding> {
 /// The reference of a claim to the pod of a StatefulSet.
 fn owning_pod(claim: &Value) -> Option<&Value> {
     claim
-        .items("metadata.ownerReferences")
+        .owners()
         .iter()
         .find(|owner| owner["kind"] == "Pod" && stateful_set_of(claim.name(), owner.text("name")).is_some())
 }
@@ -145,9 +128,5 @@ fn overlooked(facts: &Facts, set: &Value) -> Option<Finding> {
 }
 
 fn wake(set: &Value, after_deletion: bool) -> Step {
-    Step::Wake {
-        set: ObjectId::of(set),
-        version: set.text("metadata.resourceVersion").into(),
-        after_deletion,
-    }
+    Step::Wake { set: ObjectId::of(set), version: set.resource_version().into(), after_deletion }
 }

@@ -1,5 +1,7 @@
 //! Volumes that the trash keeps, and claims that wait for one.
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId};
 use gc_core::explain::{Outlook, VOLUME_FINALIZER};
 use gc_loss::volume::{
     self, Advice, Disk, Fate, PROVISIONER_FINALIZERS, Phase, Problem, RETAIN_WARNING, Reclaim, Volume,
@@ -10,8 +12,6 @@ use serde_json::Value;
 use crate::case::{Case, Living};
 use crate::facts::{CLAIMS, DISK_FIELD, EXPOSED_FIELD, Facts, Missing, REUSE_FIELD};
 use crate::finding::{Cause, Evidence, Finding, Step, TrashState};
-use crate::json::Json;
-use crate::object::ObjectId;
 
 const VOLUMES: &str = "persistentvolumes";
 /// A volume that is still there this long after its time waits in vain. A restart of gc-daemon can add 15 minutes.
@@ -140,9 +140,7 @@ fn is_kept_without_claim(facts: &Facts, volume: &Volume<'_>) -> bool {
     }
     // While gc-daemon is down, the volume of a deleted claim stays bound.
     let Some(claim_uid) = volume.claim_uid().filter(|_| volume.mark().stops_release()) else { return false };
-    facts
-        .list(CLAIMS, "")
-        .is_ok_and(|claims| claims.iter().all(|claim| claim.text("metadata.uid") != claim_uid))
+    facts.list(CLAIMS, "").is_ok_and(|claims| claims.iter().all(|claim| claim.uid() != claim_uid))
 }
 
 fn in_trash(facts: &Facts, volume: &Volume<'_>, waiting_claim: Option<&Value>) -> Finding {
@@ -267,7 +265,7 @@ fn on_same_disk<'a>(facts: &'a Facts, volume: &Volume<'_>) -> Option<Vec<Volume<
     let all = facts.list(VOLUMES, "").ok()?;
     let disk_of = |object: &Value| Disk::deserialize(&object[DISK_FIELD]).ok();
     let Some(disk) = disk_of(volume.object) else { return Some(Vec::new()) };
-    let others = all.iter().filter(|other| other.text("metadata.name") != volume.name);
+    let others = all.iter().filter(|other| other.name() != volume.name);
     Some(
         others
             .filter(|other| disk_of(other).is_some_and(|other| other.may_be(&disk)))

@@ -1,13 +1,13 @@
 //! Owner references to kinds that the API server does not serve.
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId};
 use gc_core::FOREGROUND_FINALIZER;
 use serde_json::Value;
 
 use crate::case::{End, Living};
 use crate::facts::{Answer, Facts, Question, Reason};
 use crate::finding::{Cause, Destruction, Evidence, Finding, Price, Step, When, stuck_if};
-use crate::json::Json;
-use crate::object::ObjectId;
 use crate::time::REACTION_S;
 
 /// Dependents that their owner waits for in a foreground deletion.
@@ -36,7 +36,7 @@ fn references<'a>(facts: &'a Facts, object: &Value) -> &'a [(ObjectId, Option<Ob
         let id = ObjectId::new(reference.text("apiVersion"), reference.text("kind"), "", "", "");
         facts.kind_of(&id).is_some_and(|it| it.object("", "") == id)
     };
-    if object.items("metadata.ownerReferences").iter().all(is_preferred) {
+    if object.owners().iter().all(is_preferred) {
         return &[];
     }
     match facts.ask(Question::Owners(ObjectId::of(object))) {
@@ -54,7 +54,7 @@ fn finding(facts: &Facts, object: &Value, owner: &ObjectId, meant: Option<&Objec
     finding.outlook = stuck_if(!is_version || deleted_s().is_some_and(|it| REACTION_S <= facts.since(it)));
     finding.note(Evidence::Unserved { is_version, meant: meant.cloned() });
     let is_it = |it: &Value| it["uid"] == owner.uid.as_str() && it["kind"] == owner.kind.as_str();
-    let index = object.items("metadata.ownerReferences").iter().position(is_it);
+    let index = object.owners().iter().position(is_it);
     match meant.zip(index) {
         Some((meant, index)) => {
             finding.prices.push(Price::known(When::KindCorrected, Destruction::Object));

@@ -1,11 +1,11 @@
 //! The events about an object. By default, the API server keeps them for an hour.
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId};
 use serde_json::Value;
 
 use super::message::{Message, Source, Weight};
 use crate::facts::Facts;
-use crate::json::Json;
-use crate::object::ObjectId;
 use crate::time::LASTING_S;
 use crate::words::{is_conflict, is_failure, one_line};
 

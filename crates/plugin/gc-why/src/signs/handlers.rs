@@ -1,17 +1,18 @@
 //! The progress that a framework stores for each handler of an operator.
 
+use gc_api::ObjectExt;
+use gc_api::json::Json;
 use serde_json::Value;
 
 use super::message::{Message, Source, Weight};
 use crate::facts::Facts;
-use crate::json::Json;
 use crate::time::{LASTING_S, REACTION_S, SLOW_S};
 use crate::vendors::{Habit, known};
 use crate::words::{is_pending, one_line};
 
 /// The handlers that have been tried, and have not succeeded.
 pub(super) fn messages(facts: &Facts, object: &Value) -> Vec<Message> {
-    let annotations = object.entries("metadata.annotations").filter_map(|(key, text)| {
+    let annotations = object.annotations().filter_map(|(key, text)| {
         Some((key.rsplit('/').next()?.to_owned(), serde_json::from_str::<Value>(text.as_str()?).ok()?))
     });
     let in_status = known!(Habit::Progress(path) => path).flat_map(|path| object["status"].entries(path));

@@ -1,8 +1,8 @@
 //! Takes a line of a log apart: JSON, logfmt, klog, zap's console format, or plain text.
 
+use gc_api::json::parse_time;
 use serde_json::{Map, Value};
 
-use crate::json::parse_time;
 use crate::words::{is_conflict, is_failure, is_plain_failure, one_line};
 
 /// Fields that every line has, or that repeat another field. They are compared in lower case.

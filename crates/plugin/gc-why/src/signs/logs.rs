@@ -1,13 +1,12 @@
 //! The lines of a controller's log that concern an object.
 
+use gc_api::{ObjectExt, ObjectId};
 use serde_json::Value;
 
 use super::fault::{self, Fault};
 use super::log_line::Line;
 use super::message::{Message, Source, Weight};
 use crate::facts::{ANY_FAILURE, Answer, Facts, Question};
-use crate::json::Json;
-use crate::object::ObjectId;
 use crate::time::{LASTING_S, STALLED_S};
 use crate::words::{names, one_line};
 

@@ -1,10 +1,10 @@
 //! Annotations, labels and fields that tell a controller to leave an object alone.
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId, is_built_in};
 use serde_json::Value;
 
 use crate::facts::Facts;
-use crate::json::Json;
-use crate::object::{ObjectId, is_built_in};
 use crate::vendors::{Habit, known};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,8 +26,8 @@ pub(crate) enum Mark {
 
 /// The pauses of an object, and of the object that it is paused with.
 pub(crate) fn find(facts: &Facts, object: &Value) -> Vec<Pause> {
-    let parents = known!(Habit::PausedWith { label, resource } => facts.get(resource, object.namespace(), object.label(label)));
-    let parents = parents.flatten().filter(|it| it.at("metadata.uid") != object.at("metadata.uid"));
+    let parents = known!(Habit::PausedWith { label, resource } => facts.get(resource, object.namespace(), object.label(label).unwrap_or_default()));
+    let parents = parents.flatten().filter(|it| it.uid() != object.uid());
     own(object).into_iter().chain(parents.flat_map(own)).collect()
 }
 

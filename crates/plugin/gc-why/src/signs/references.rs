@@ -1,10 +1,10 @@
 //! References by name, which custom resources have in fields such as `clusterRef.name` or `clusterName`.
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId};
 use serde_json::Value;
 
 use crate::facts::Kind;
-use crate::json::Json;
-use crate::object::ObjectId;
 use crate::vendors::{Habit, known};
 use crate::words::organization;
 
@@ -50,7 +50,7 @@ pub(crate) fn of(object: &Value) -> Vec<Reference<'_>> {
     let mut found = Vec::new();
     collect("spec", &object["spec"], object.namespace(), &mut found);
     let own = organization(gc_graph::group_of(object.text("apiVersion")));
-    for (key, value) in object.entries("metadata.labels") {
+    for (key, value) in object.labels() {
         if let Some((_, name)) = key.split_once('/').filter(|(domain, _)| organization(domain) == own) {
             let (stem, namespace) = (stem(&name.replace('-', "")), object.namespace());
             found.push(Reference {

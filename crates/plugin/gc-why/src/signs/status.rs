@@ -1,11 +1,12 @@
 //! The messages in the status of an object.
 
+use gc_api::ObjectExt;
+use gc_api::json::Json;
 use serde_json::Value;
 
 use super::handlers;
 use super::message::{Message, Source, Weight};
 use crate::facts::Facts;
-use crate::json::Json;
 use crate::time::LASTING_S;
 use crate::vendors::{Habit, known};
 use crate::words::{is_conflict, is_failure, one_line};

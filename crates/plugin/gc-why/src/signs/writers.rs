@@ -1,9 +1,10 @@
 //! Who has written to an object, according to its field managers.
 
+use gc_api::ObjectExt;
+use gc_api::json::Json;
 use gc_core::explain::{FieldManager, ObjectHistory};
 use serde_json::Value;
 
-use crate::json::Json;
 use crate::vendors::{Habit, known};
 
 /// The API server gives this name to a client without a User-Agent.
@@ -38,7 +39,7 @@ pub(crate) fn controller(object: &Value, finalizer: &str) -> Option<(String, boo
 }
 
 pub(crate) fn status_writers(object: &Value) -> impl Iterator<Item = &str> {
-    let entries = object.items("metadata.managedFields").iter();
+    let entries = object.managers().iter();
     entries.filter(|it| it["fieldsV1"]["f:status"] == true).map(|it| it.text("manager"))
 }
 

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use gc_api::ObjectId;
+
 use super::command::{Command, Style};
 use super::names::shorten;
 use super::row::{Label, Row};
 use crate::diagnosis::View;
 use crate::facts::{Collected, Ownership, WaitingOwner};
-use crate::object::ObjectId;
 
 /// The number of objects of one kind that are named.
 const NAMED_MAX: usize = 3;
@@ -63,7 +64,7 @@ pub(super) fn rows(view: &View, collected: &Collected) -> Vec<Row> {
 }
 
 fn release(Ownership { dependent, owner }: &Ownership) -> Command {
-    Command::on("gc release", dependent).word("--owner").word(&owner.type_and_name())
+    Command::on("gc release", dependent).word("--owner").word(&owner.reference().type_and_name())
 }
 
 fn describe_wait(WaitingOwner { object, finalizers }: &WaitingOwner, namespace: &str) -> String {

@@ -2,10 +2,9 @@
 
 use std::borrow::Borrow;
 
+use gc_api::ObjectId;
 pub use gc_graph::shell_word;
 use gc_loss::volume::Advice;
-
-use crate::object::ObjectId;
 
 /// How to print a diagnosis.
 #[derive(Clone, Copy, Debug, Default)]
@@ -56,7 +55,7 @@ impl Command {
         let namespace = objects.first().map_or("", |it| &it.borrow().namespace);
         let objects = objects.iter().map(Borrow::borrow).filter(|it| it.namespace == namespace);
         objects
-            .fold(Command::new(words), |command, it| command.word(&it.type_and_name()))
+            .fold(Command::new(words), |command, it| command.word(&it.reference().type_and_name()))
             .namespace(namespace)
     }
 

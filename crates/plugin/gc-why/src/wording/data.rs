@@ -2,16 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::ObjectId;
 use gc_loss::volume::Volume;
 use serde_json::{Value, json};
 
 use super::command::{Command, Style};
-use super::names::shorten;
+use super::names::{reference_json, shorten};
 use super::row::{Label, Row};
 use crate::diagnosis::View;
 use crate::facts::{CLAIMS, Loss, Losses};
 use crate::finding::{Destruction, When};
-use crate::object::ObjectId;
 
 /// The rows of the section that comes before all causes.
 pub(super) fn of_deletion(view: &View, Losses { losses, unlisted }: &Losses) -> Vec<Row> {
@@ -171,7 +171,7 @@ pub(super) fn as_json(losses: &[Loss], style: Style<'_>) -> Value {
     let keep = |loss: &Loss| Command::patch(&[&loss.object], &loss.keep).line(style.cluster_flags);
     let fields = |loss: &Loss| {
         json!({
-            "object": loss.object.to_json(),
+            "object": reference_json(&loss.object),
             "class": loss.class,
             "destroys": loss.destroys,
             "claims": loss.claims.iter().map(claim).collect::<Value>(),

@@ -1,5 +1,6 @@
 //! The sentence for each kind of evidence.
 
+use gc_api::ObjectId;
 use gc_core::CASCADE_LIMIT_MAX;
 use gc_core::explain::age;
 
@@ -11,7 +12,6 @@ use super::{causes, collected, data, standing, steps};
 use crate::diagnosis::View;
 use crate::finding::{Comeback, Evidence, Finding, HoldSource, Kubelet, LostNode, Proof, Removal};
 use crate::marks::PROTECTION_LABEL;
-use crate::object::ObjectId;
 use crate::signs::logs::{Container, Reading};
 use crate::signs::message::{Message, Source};
 use crate::signs::pause::{Mark, Pause};

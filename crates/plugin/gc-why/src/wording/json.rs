@@ -1,16 +1,17 @@
 //! An answer as JSON.
 
+use gc_api::ObjectId;
+use gc_api::json::format_time;
 use serde_json::{Value, json};
 
 use super::command::Style;
+use super::names::reference_json;
 use super::row::{Label, Row};
 use super::section::Section;
 use super::{causes, data, evidence};
 use crate::diagnosis::{Diagnosis, Verdict};
 use crate::facts::OwnerClass;
 use crate::finding::{Cause, Evidence, Finding};
-use crate::json::format_time;
-use crate::object::ObjectId;
 use crate::price::Cost;
 
 impl Diagnosis {
@@ -41,7 +42,7 @@ impl Diagnosis {
             cause
         };
         if !is_everything {
-            fields["object"] = self.object.to_json();
+            fields["object"] = reference_json(&self.object);
         }
         if is_everything || self.outlook().is_some() || self.has_cause() {
             fields["causes"] = self.causes.iter().map(cause).collect();
@@ -58,7 +59,7 @@ impl Diagnosis {
     fn finding_as_json(&self, finding: &Finding, style: Style<'_>) -> Value {
         let mut objects: Vec<&ObjectId> = finding.objects.iter().collect();
         objects.sort_unstable();
-        let objects: Value = objects.into_iter().map(ObjectId::to_json).collect();
+        let objects: Value = objects.into_iter().map(reference_json).collect();
         let mut fields = json!({"cause": causes::name(&finding.cause), "objects": objects, "status": []});
         let rows = Section::new(&self.view, &self.name, finding).rows;
         for rows in rows.chunk_by(|a, b| a.label == b.label) {

@@ -1,9 +1,10 @@
 //! The names of objects, and ages.
 
+use gc_api::ObjectId;
 use gc_core::explain::age;
+use serde_json::{Value, json};
 
 use crate::diagnosis::View;
-use crate::object::ObjectId;
 
 impl View {
     pub(super) fn name(&self, object: &ObjectId) -> String {
@@ -34,4 +35,13 @@ pub(super) fn shorten(mut names: Vec<String>, count: usize, shown_max: usize) ->
 /// `text` if `is_true`, and otherwise nothing.
 pub(super) fn only(is_true: bool, text: &str) -> &str {
     if is_true { text } else { "" }
+}
+
+/// An ObjectReference without its empty fields.
+pub(super) fn reference_json(id: &ObjectId) -> Value {
+    let mut reference = json!(id);
+    if let Some(fields) = reference.as_object_mut() {
+        fields.retain(|_, value| value != "");
+    }
+    reference
 }

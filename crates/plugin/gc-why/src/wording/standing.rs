@@ -1,5 +1,6 @@
 //! The sentences about the state of a program.
 
+use gc_api::ObjectId;
 use gc_core::explain::{Health, age};
 
 use super::command::Command;
@@ -9,7 +10,6 @@ use crate::controller::Controller;
 use crate::diagnosis::View;
 use crate::facts::Missing;
 use crate::finding::{Candidate, Identity, Lease, Proof, Resemblance, Setting, State, Unread};
-use crate::object::ObjectId;
 
 impl Controller {
     /// The state, in the terms of gc-core.

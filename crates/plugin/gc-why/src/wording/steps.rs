@@ -1,5 +1,8 @@
 //! The sentence and the command for each step.
 
+use gc_api::ObjectId;
+use gc_api::json::format_time;
+use gc_api::stateful_set::WAKE_ANNOTATION;
 use gc_core::Propagation;
 use gc_loss::volume::REUSE_WARNING;
 use serde_json::json;
@@ -11,9 +14,7 @@ use super::row::Row;
 use super::standing::setting;
 use crate::diagnosis::View;
 use crate::finding::{Containers, HoldName, Program, Resort, Step};
-use crate::json::format_time;
-use crate::marks::{PROTECTION_LABEL, WAKE_ANNOTATION};
-use crate::object::ObjectId;
+use crate::marks::PROTECTION_LABEL;
 use crate::signs::fault::Access;
 use crate::signs::pause::{Mark, Pause};
 

@@ -1,11 +1,11 @@
 //! One command for the volumes of several answers.
 
+use gc_api::ObjectId;
 use gc_loss::volume::Advice;
 
 use super::command::{Command, Style};
 use crate::diagnosis::Diagnosis;
 use crate::finding::Step;
-use crate::object::ObjectId;
 
 /// The command that frees each volume in the trash for which these answers give such a command, and which no claim
 /// waits for. `None` unless there are several.

@@ -3,6 +3,7 @@
 
 use std::collections::VecDeque;
 
+use gc_api::is_built_in;
 use gc_fair::memory::shrink;
 use gc_graph::{Uid, group_of};
 use hashbrown::HashMap;
@@ -72,7 +73,8 @@ impl Journal {
         if self.containers.order.is_empty() {
             return None;
         }
-        let (moment, is_custom) = (entry.moment(), entry.resource.group.contains('.'));
+        let moment = entry.moment();
+        let is_custom = !is_built_in(&entry.resource.group);
         let covers =
             |it: &&Container| it.start.precedes(moment) && it.end.is_none_or(|end| moment.precedes(end));
         let find = |name: &str| self.containers.by_name.get(name)?.iter().rfind(covers);

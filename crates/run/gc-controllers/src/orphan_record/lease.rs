@@ -4,6 +4,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use gc_api::ObjectExt;
 use gc_client::{ApiResource, Client, Error, Method, Request, Writer};
 use gc_core::lease::ORPHAN_RECORD_ANNOTATION as ANNOTATION;
 use gc_core::orphan_record::Owners;
@@ -116,7 +117,7 @@ impl RecordLease {
     }
 
     fn annotation(&self) -> Option<&str> {
-        self.last.as_ref()?["metadata"]["annotations"][ANNOTATION].as_str()
+        self.last.as_ref()?.annotation(ANNOTATION)
     }
 
     /// Refuses the answer of a proxy, which would otherwise pass for an empty record.

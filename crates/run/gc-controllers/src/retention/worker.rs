@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use gc_api::ObjectExt;
 use gc_client::{ApiResource, Error, ListQuery};
 use gc_core::journal::Reason;
 use gc_core::{Propagation, Reply, Request, Target};
@@ -130,7 +131,7 @@ impl RetentionController {
         let query = ListQuery { namespace, name, ..ListQuery::default() };
         let mut objects = Vec::new();
         self.context.client.list_selected(resource, query, &mut |object| objects.push(object))?;
-        Ok(objects.into_iter().find(|object| object["metadata"]["name"] == name))
+        Ok(objects.into_iter().find(|object| object.name() == name))
     }
 
     fn sharing(&self, volume: &Volume<'_>) -> Result<Sharing, String> {

@@ -73,7 +73,7 @@ impl Listing {
     fn add_users_of_volumes(&mut self, server: &Server<'_>) {
         for volume in self.terminating("PersistentVolume") {
             let Answer::Objects(read) = server.get("persistentvolumes", "", &volume.name) else { continue };
-            let claim = read.first().and_then(|it| it["spec"]["claimRef"]["uid"].as_str()).map(Uid::new);
+            let claim = read.first().and_then(gc_loss::bound_claim);
             if let Some(claim) =
                 claim.filter(|it| self.inventory.graph().get(it).is_some_and(|it| !it.is_virtual()))
             {

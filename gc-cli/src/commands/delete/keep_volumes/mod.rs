@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use gc_api::ObjectExt;
 use gc_core::Target;
 use gc_fence::{KeepVolumes, Obstacle, Pair, Reach, Review, Storage, is_custom};
 use gc_loss::volume::{Reclaim, Volume};
@@ -95,10 +96,7 @@ impl KeptVolumes {
     fn pairs<'a>(&self, cluster: &Cluster, storage: &'a Storage) -> Result<Vec<Pair<'a>>, Failure> {
         let refuse = |Obstacle { object, reason }| cannot_keep(&name_of(object, &cluster.namespace), &reason);
         let pairs = self.rules.plan(storage, cluster.inventory.graph()).map_err(refuse)?;
-        match pairs
-            .iter()
-            .find(|pair| !self.is_saved && !pair.volume["metadata"]["deletionTimestamp"].is_null())
-        {
+        match pairs.iter().find(|pair| !self.is_saved && pair.volume.is_terminating()) {
             Some(pair) => {
                 let message = format!(
                     "{} is terminating, so only a saved copy would name its disk",
@@ -193,10 +191,7 @@ impl KeptVolumes {
             }
             // A mark that shows an unexpected deletion goes last, or the next attempt would put policies back.
             let has_claim = |(volume, _): &(&Value, Value)| {
-                storage
-                    .claims
-                    .iter()
-                    .any(|claim| claim["metadata"]["uid"].as_str() == Volume::new(volume).claim_uid())
+                storage.claims.iter().any(|claim| Some(claim.uid()) == Volume::new(volume).claim_uid())
             };
             let count = patches.len();
             if patches.iter().any(has_claim) {
@@ -249,7 +244,7 @@ fn send<'a>(
     };
     let replies = Mutex::new(BTreeMap::new());
     send_in_parallel(patches, |(volume, patch)| {
-        let name = volume["metadata"]["name"].as_str().unwrap_or_default();
+        let name = volume.name();
         let target = Target { resource: Arc::clone(&resource), namespace: String::new(), name: name.into() };
         let reply = patch_volume(sender, &target, &patch);
         lock(&replies).insert(name, (volume, reply));

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::io;
 
+use gc_api::ObjectExt;
+use gc_api::json::text;
 use gc_fence::{KeepVolumes, Outcome, Pair, Reach, Storage};
 use gc_graph::Uid;
 use gc_loss::volume::{Advice, Reclaim, Volume};
@@ -37,9 +39,7 @@ pub(super) enum State {
 
 impl State {
     pub(super) fn planned(rules: &KeepVolumes, Pair { volume, claim }: Pair<'_>) -> State {
-        if rules.expects_loss(volume)
-            || claim.is_some_and(|claim| !claim["metadata"]["deletionTimestamp"].is_null())
-        {
+        if rules.expects_loss(volume) || claim.is_some_and(|claim| claim.is_terminating()) {
             State::Kept
         } else if !Volume::new(volume).policy.destroys_data() {
             State::Unchanged
@@ -81,21 +81,17 @@ impl Row {
         let claim = claim.unwrap_or_default();
         let policy = Volume::new(volume).earlier_policy();
         let may_be_used_again = Volume::new(volume).may_be_used_again();
-        let (uid, is_terminating) =
-            (Uid::new(text(&volume["metadata"]["uid"])), !volume["metadata"]["deletionTimestamp"].is_null());
-        (
-            text(&volume["metadata"]["name"]).into(),
-            Row { state, claim, policy, uid, is_terminating, may_be_used_again },
-        )
+        let (uid, is_terminating) = (volume.graph_uid(), volume.is_terminating());
+        (volume.name().into(), Row { state, claim, policy, uid, is_terminating, may_be_used_again })
     }
 
     /// Replaces the planned state with what can be seen of the volume `name` without the marks of this command.
     pub(super) fn observe(&mut self, name: &str, storage: &Storage, reach: &Reach) {
-        let has_claim = storage.claims.iter().any(|claim| claim["metadata"]["uid"] == self.claim["uid"]);
+        let has_claim = storage.claims.iter().any(|claim| claim.uid() == self.claim["uid"]);
         self.state = match storage
             .volumes
             .iter()
-            .find(|volume| volume["metadata"]["name"] == name)
+            .find(|volume| volume.name() == name)
             .map(|it| Volume::new(it).policy)
         {
             None if self.is_terminating || reach.deleted.contains(&self.uid) => State::Gone,
@@ -109,8 +105,7 @@ impl Row {
 
 /// The name of a whole claim or volume.
 pub(super) fn name_of(object: &Value, shown_namespace: &str) -> String {
-    let metadata = &object["metadata"];
-    name(text(&object["kind"]), "v1", text(&metadata["namespace"]), text(&metadata["name"]), shown_namespace)
+    object.reference().shown(shown_namespace)
 }
 
 /// People know their claims, not the names of volumes.
@@ -237,8 +232,4 @@ pub(super) fn json(rows: &BTreeMap<String, Row>) -> Value {
         json!({"name": name, "claim": claim, "state": format!("{state:?}")})
     };
     rows.iter().map(entry).collect()
-}
-
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
 }

@@ -2,9 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use gc_api::ObjectExt;
 use gc_client::Error;
 use gc_fence::{KeepVolumes, Storage};
 use gc_loss::bound_claim;
+use gc_loss::volume::Volume;
 use serde_json::Value;
 
 use super::print::name_of;
@@ -26,8 +28,7 @@ pub(super) fn storage(cluster: &mut Cluster, rules: &KeepVolumes) -> Result<Stor
     };
     let mut storage = Storage { volumes, ..Storage::default() };
     let Some(claims) = cluster.built_in("", "persistentvolumeclaims").cloned() else { return Ok(storage) };
-    let of_volumes =
-        storage.volumes.iter().filter_map(|volume| volume["spec"]["claimRef"]["namespace"].as_str());
+    let of_volumes = storage.volumes.iter().filter_map(|volume| Some(Volume::new(volume).claim?.namespace));
     let of_volumes: BTreeSet<String> = of_volumes.map(String::from).collect();
     for namespace in rules.reach.namespaces.union(&of_volumes) {
         match cluster.client.list_objects(&claims, namespace, &mut |claim| storage.claims.push(claim)) {
@@ -61,8 +62,7 @@ pub(super) struct Namespaces {
 pub(super) fn terminating_namespaces(cluster: &Cluster, storage: &Storage) -> Namespaces {
     let mut namespaces = Namespaces::default();
     let Some(resource) = cluster.built_in("", "namespaces") else { return namespaces };
-    let names: BTreeSet<&str> =
-        storage.claims.iter().filter_map(|claim| claim["metadata"]["namespace"].as_str()).collect();
+    let names: BTreeSet<&str> = storage.claims.iter().map(Value::namespace).collect();
     for name in names {
         match cluster.client.read(resource, "", name) {
             Ok(namespace) if !namespace.being_deleted => {}
@@ -83,10 +83,9 @@ pub(super) fn terminating_namespaces(cluster: &Cluster, storage: &Storage) -> Na
 fn add_new_volumes(cluster: &Cluster, storage: &mut Storage) {
     storage.volumes.retain(|volume| {
         bound_claim(volume).is_some()
-            || !storage.claims.iter().any(|claim| claim["spec"]["volumeName"] == volume["metadata"]["name"])
+            || !storage.claims.iter().any(|claim| claim["spec"]["volumeName"] == volume.name())
     });
-    let listed: BTreeSet<&str> =
-        storage.volumes.iter().filter_map(|volume| volume["metadata"]["name"].as_str()).collect();
+    let listed: BTreeSet<&str> = storage.volumes.iter().map(Value::name).collect();
     let named: BTreeSet<&str> =
         storage.claims.iter().filter_map(|claim| claim["spec"]["volumeName"].as_str()).collect();
     let new = named.difference(&listed).map(|name| cluster.read_built_in("", "persistentvolumes", "", name));

@@ -6,11 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
+use gc_api::{ObjectId, is_built_in};
 use gc_client::ApiResource;
 use gc_core::explain::Scope;
 use gc_graph::{Node, OwnerState};
 use gc_threads::lock;
-use gc_why::{ObjectId, is_built_in};
 use gc_why_client::object_id;
 
 use crate::cluster::{Cluster, send_in_parallel};

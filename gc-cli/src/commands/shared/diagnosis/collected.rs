@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use gc_api::{ObjectExt, is_built_in};
 use gc_graph::{Node, Uid};
-use gc_why::{Collected, Ownership, is_built_in};
+use gc_why::{Collected, Ownership};
 use gc_why_client::object_id;
 
 use super::holders;
@@ -82,7 +83,7 @@ fn is_terminating(cluster: &Cluster, namespace: &str) -> bool {
         return false;
     }
     let object = cluster.tolerating_failures(|| cluster.read_built_in("", "namespaces", "", namespace));
-    object["metadata"]["deletionTimestamp"].is_string()
+    object.is_terminating()
 }
 
 /// Whether `container` is the namespace or the definition of `node`.

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
+use gc_api::ObjectId;
 use gc_core::explain::FoundCause;
 use gc_graph::{Node, Uid};
 use gc_threads::lock;
-use gc_why::{Answer, Collected, Facts, Holders, ObjectId, Question};
+use gc_why::{Answer, Collected, Facts, Holders, Question};
 
 use super::collected::collected;
 use super::holders;

@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use gc_api::{ObjectId, is_built_in};
 use gc_client::Error;
 use gc_core::{Propagation, Target};
 use gc_graph::{Node, Uid};
 use gc_loss::volume::Volume;
 use gc_loss::{Assessment, Claim, Class, Remedy, Rule};
-use gc_why::{Deletion, Facts, Leftovers, Loss, Losses, ObjectId, is_built_in, protected_objects};
+use gc_why::{Deletion, Facts, Leftovers, Loss, Losses, protected_objects};
 use gc_why_client::object_id;
 
 use super::candidates::{Candidates, can_have_data};

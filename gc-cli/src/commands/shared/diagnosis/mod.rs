@@ -8,7 +8,8 @@ mod holders;
 mod losses;
 mod requests;
 
-use gc_why::{Controller, Diagnosis, Facts, ObjectId, Subject, find_controller};
+use gc_api::ObjectId;
+use gc_why::{Controller, Diagnosis, Facts, Subject, find_controller};
 pub(crate) use gc_why_client::object_id;
 
 pub(crate) use self::backlog::diagnose_with_backlog;

@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use gc_api::{ObjectExt, Reference};
 use gc_client::{ApiResource, Error};
 use gc_core::Target;
 use gc_core::api::escape_into;
 use gc_graph::{Uid, group_of};
-use gc_loss::{Answer, Facts, Question, Reference};
+use gc_loss::{Answer, Facts, Question};
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
@@ -47,7 +48,7 @@ pub(super) fn answer(cluster: &mut Cluster, questions: BTreeSet<Question>) -> Fa
     let replies = read_objects(&cluster.client, &targets, |_, object| Some(object));
     for ((question, target), reply) in questions.into_iter().zip(&targets).zip(replies) {
         let is_meant = |object: &Value| match &question {
-            Question::Object(uid) => object["metadata"]["uid"].as_str().map(Uid::new).as_ref() == Some(uid),
+            Question::Object(uid) => object.graph_uid() == *uid,
             _ => true,
         };
         let objects = reply.map(|object| object.into_iter().filter(is_meant).collect());

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::ObjectExt;
 use gc_graph::Uid;
 
 use crate::cluster::Cluster;
@@ -26,11 +27,10 @@ pub(super) fn find(cluster: &Cluster, deleted: &[Uid]) -> Vec<(Uid, Uid)> {
     for namespace in staying.map(|it| it.namespace()).collect::<BTreeSet<_>>() {
         let path = format!("{}?fieldSelector=type%3D{TOKEN_TYPE}", secrets.path(namespace, ""));
         let tokens = cluster.noting(secrets, cluster.list_objects(&path)).unwrap_or_default();
-        for metadata in tokens.iter().filter(|it| it["type"] == TOKEN_TYPE).map(|it| &it["metadata"]) {
-            let name = metadata["annotations"]["kubernetes.io/service-account.name"].as_str();
+        for secret in tokens.iter().filter(|it| it["type"] == TOKEN_TYPE) {
+            let name = secret.annotation("kubernetes.io/service-account.name");
             let account = name.and_then(|name| accounts.get(&(namespace, name)));
-            let token = metadata["uid"].as_str().map(Uid::new);
-            let token = token.filter(|it| cluster.inventory.graph().get(it).is_some());
+            let token = Some(secret.graph_uid()).filter(|it| cluster.inventory.graph().get(it).is_some());
             pairs.extend(account.cloned().zip(token));
         }
     }

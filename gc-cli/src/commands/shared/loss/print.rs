@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
+use gc_api::is_built_in;
 use gc_core::explain::FinalizerEntry;
 use gc_graph::{Node, Uid, group_of};
 use gc_loss::volume::RETAIN_WARNING;
@@ -150,7 +151,7 @@ fn write_pruning(cluster: &Cluster, pruning: &Pruning, out: &mut Report<'_>) -> 
     // Custom resources come early too, because they can have inventories and data of their own.
     let is_plain = |node: Node<'_>| match group_of(node.api_version()) {
         "" => !matches!(node.kind(), "Namespace" | "PersistentVolumeClaim"),
-        group => !group.contains('.') || group.ends_with(".k8s.io"),
+        group => is_built_in(group),
     };
     let names: BTreeSet<(bool, String)> =
         nodes.map(|node| (is_plain(node), node_name(node, &cluster.namespace))).collect();

@@ -7,6 +7,7 @@ mod write;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use gc_api::ObjectExt;
 use gc_core::Target;
 use gc_graph::Uid;
 use gc_restore::file;
@@ -124,12 +125,11 @@ pub(crate) fn save(
     path: Option<&Path>,
 ) -> Result<Saved, Failure> {
     let deleted: BTreeSet<Uid> = objects.iter().cloned().collect();
-    let copied: BTreeSet<Uid> =
-        copies.iter().filter_map(|copy| copy["metadata"]["uid"].as_str().map(Uid::new)).collect();
+    let copied: BTreeSet<Uid> = copies.iter().map(Value::graph_uid).collect();
     let wanted = &deleted | &direct_dependents(cluster, &deleted);
     let (uids, targets) = locate(cluster, &(&wanted - &copied))?;
     let reads = read_objects(&cluster.client, &targets, |index, object| {
-        let is_same = Uid::new(object["metadata"]["uid"].as_str().unwrap_or_default()) == uids[index];
+        let is_same = object.graph_uid() == uids[index];
         is_same.then(|| file::document(object))
     });
     let (mut documents, mut count, mut secrets) = (Vec::new(), 0, 0);

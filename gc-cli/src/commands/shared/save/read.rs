@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
+use gc_api::ObjectExt;
 use gc_client::{Client, Error};
 use gc_core::Target;
 use gc_threads::lock;
@@ -41,7 +42,7 @@ pub(crate) fn read_objects<T: Send>(
         let Target { resource, namespace, name } = &targets[index];
         match client.read_object(resource, namespace, name) {
             Err(Error::Status(status)) if status.proves_absent(resource, name) => record(index, Ok(None)),
-            Ok(other) if other["metadata"]["name"] != **name => {
+            Ok(other) if other.name() != name => {
                 let request = format!("GET {}", resource.path(namespace, name));
                 let cause = "the answer is not the object that was asked for".into();
                 record(index, Err(Error::Decode { request, cause }));
@@ -65,7 +66,7 @@ fn list(
     }
     let Target { resource, namespace, .. } = &targets[group[0]];
     client.list_objects(resource, namespace, &mut |object| {
-        let found = object["metadata"]["name"].as_str().and_then(|name| wanted.get(name));
+        let found = wanted.get(object.name());
         found.into_iter().flatten().for_each(|index| record(*index, Ok(Some(object.clone()))));
     })
 }

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use gc_api::ObjectExt;
 use gc_client::ApiResource;
 use gc_core::Target;
 use gc_loss::volume::{self, Advice, Fate, Phase, Volume};
+use gc_undo::Record;
 use gc_undo::disks::Storage;
-use gc_undo::{Record, uid_of};
 use gc_why::shell_word;
 use serde_json::Value;
 
@@ -55,10 +56,10 @@ impl<'a> RetainOffers<'a> {
             // A volume whose patch has failed is in neither set, and so is offered again.
             Ok(Some(())) => {
                 let retained = retain.volumes.iter().filter(|it| !Volume::new(it).policy.destroys_data());
-                self.retained.extend(retained.map(|it| (uid_of(it).to_owned(), it.clone())));
+                self.retained.extend(retained.map(|it| (it.uid().to_owned(), it.clone())));
             }
             Ok(None) | Err(Failure { kind: Kind::Refused, .. }) => {
-                self.declined.extend(retain.volumes.iter().map(|it| uid_of(it).to_owned()));
+                self.declined.extend(retain.volumes.iter().map(|it| it.uid().to_owned()));
             }
             Err(failure) => return Err(failure),
         }
@@ -66,7 +67,7 @@ impl<'a> RetainOffers<'a> {
     }
 
     pub(crate) fn was_declined(&self, volume: &Value) -> bool {
-        self.declined.contains(uid_of(volume))
+        self.declined.contains(volume.uid())
     }
 
     /// Names the volumes that were retained before the user chose, and that `members` do not need. Nothing frees them.

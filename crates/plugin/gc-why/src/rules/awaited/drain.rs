@@ -1,5 +1,7 @@
 //! What stops the drain of a node.
 
+use gc_api::json::{Json, parse_time};
+use gc_api::{ObjectExt, ObjectId};
 use gc_core::explain::Outlook;
 use serde_json::Value;
 
@@ -7,8 +9,6 @@ use crate::case::{Case, Trail};
 use crate::controller::pods;
 use crate::facts::Facts;
 use crate::finding::{Cause, Evidence, Finding, Step, ids, stuck_if};
-use crate::json::{Json, parse_time};
-use crate::object::ObjectId;
 use crate::rules::comeback::recreator;
 use crate::rules::pod::has_stopped;
 use crate::selector::{as_parameter, selects};
@@ -19,8 +19,7 @@ use crate::vendors::{Drain, Habit, known};
 /// Follows a node, or the object that stands for one, to the pods and volumes that have to leave it.
 pub(crate) fn of_node(case: &Case<'_>, object: &Value, trail: &mut Trail) {
     let (facts, is_node) = (case.facts, ObjectId::of(object).is("", "Node"));
-    let machines =
-        known!(Habit::Machine { kind, path, label } => (*kind, [object.text(path), object.label(label)]));
+    let machines = known!(Habit::Machine { kind, path, label } => (*kind, [object.text(path), object.label(label).unwrap_or_default()]));
     let name =
         machines.filter(|(kind, _)| object["kind"] == *kind).flat_map(|it| it.1).find(|it| !it.is_empty());
     let Some(node) =
@@ -41,7 +40,7 @@ pub(crate) fn of_node(case: &Case<'_>, object: &Value, trail: &mut Trail) {
     }
     let pods = pods_to_evict(facts, node);
     // The deadline of a drain is on the machine, which owns the node.
-    let mut owners = node.items("metadata.ownerReferences").iter().filter(|_| is_node && drain.is_some());
+    let mut owners = node.owners().iter().filter(|_| is_node && drain.is_some());
     let machine = owners.find_map(|it| {
         facts.read(&ObjectId::new(it.text("apiVersion"), it.text("kind"), "", it.text("name"), "")).ok()
     });
@@ -60,9 +59,8 @@ pub(crate) fn of_node(case: &Case<'_>, object: &Value, trail: &mut Trail) {
 
 fn pods_to_evict<'a>(facts: &'a Facts, node: &Value) -> Vec<&'a Value> {
     let pods = facts.select("pods", "", "", &format!("spec.nodeName={}", node.name())).unwrap_or_default();
-    let stays = |pod: &Value| {
-        pod.controller_reference().is_some_and(|it| it["kind"] == "DaemonSet" || it["kind"] == "Node")
-    };
+    let stays =
+        |pod: &Value| pod.controller().is_some_and(|it| it["kind"] == "DaemonSet" || it["kind"] == "Node");
     pods.iter().filter(|pod| !stays(pod) && !has_stopped(pod)).collect()
 }
 
@@ -84,8 +82,9 @@ fn obstacles(
         budgets.iter().filter_map(|it| of_budget(facts, it, &budgets, pods, node, began_s)).collect();
     let exemptions = drain.into_iter().flat_map(|it| it.exemptions);
     findings.extend(exemptions.filter_map(|key| of_annotation(facts, key, pods, node, began_s)));
-    let deadline_s =
-        drain.and_then(|it| parse_time(drained.annotation(it.deadline))).filter(|it| facts.now_s() < *it);
+    let deadline_s = drain
+        .and_then(|it| parse_time(drained.annotation(it.deadline).unwrap_or_default()))
+        .filter(|it| facts.now_s() < *it);
     for (finding, deadline_s) in findings.iter_mut().zip(deadline_s.into_iter().cycle()) {
         finding.advise(Step::WaitForDeadline(deadline_s));
         finding.outlook = Outlook::Waiting;
@@ -160,13 +159,13 @@ fn of_annotation(
     node: &str,
     began_s: i64,
 ) -> Option<Finding> {
-    let exempt: Vec<&Value> = pods.iter().copied().filter(|it| it.annotation(key) == "true").collect();
+    let exempt: Vec<&Value> = pods.iter().copied().filter(|it| it.annotation(key) == Some("true")).collect();
     exempt.first()?;
     let mut finding = Finding::new(Cause::NotEvicted(node.into()), ids(&exempt));
     finding.note(Evidence::Exempt(key));
     finding.advise(Step::AllowEviction(ids(&exempt), key));
     // The pod of a Job ends by itself.
-    let ends = exempt.iter().all(|pod| pod.controller_reference().is_some_and(|it| it["kind"] == "Job"));
+    let ends = exempt.iter().all(|pod| pod.controller().is_some_and(|it| it["kind"] == "Job"));
     finding.outlook = match facts.since(began_s) {
         ..STALLED_S if ends => Outlook::Waiting,
         age_s => stuck_if(!ends && REACTION_S <= age_s),

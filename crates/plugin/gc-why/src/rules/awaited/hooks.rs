@@ -1,5 +1,7 @@
 //! The Jobs that Helm or a deployer runs before or after a deletion.
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId, is_built_in};
 use gc_core::explain::Outlook;
 use serde_json::Value;
 
@@ -7,8 +9,6 @@ use super::tasks;
 use crate::case::{Case, Living, Trail};
 use crate::facts::Facts;
 use crate::finding::{Finding, Step, Task};
-use crate::json::Json;
-use crate::object::{ObjectId, is_built_in};
 use crate::signs::references::is_remote;
 use crate::vendors::{Habit, known};
 use crate::words::names;
@@ -24,10 +24,8 @@ pub(crate) fn of_deletion(case: &Case<'_>, object: &Value, trail: &mut Trail) {
     }
     let mut runs = known!(Habit::RunsHooks { finalizer, namespace } => (*finalizer, *namespace));
     if let Some((_, path)) = runs.find(|(it, _)| case.finalizer.contains(it)) {
-        let is_own = |job: &&Value| {
-            is_deployed_by(job, object.name())
-                && object.deleted_s() <= job.time_s("metadata.creationTimestamp")
-        };
+        let is_own =
+            |job: &&Value| is_deployed_by(job, object.name()) && object.deleted_s() <= job.created_s();
         let hooks = hooks_in(facts, object.text(path)).into_iter().filter(is_own);
         return trail.findings.extend(hooks.filter_map(|it| tasks::explain(facts, it, Task::Hook(None))));
     }
@@ -45,23 +43,24 @@ pub(crate) fn of_release(Living { facts, object, .. }: &Living<'_>) -> Vec<Findi
 
 fn is_deployed_by(job: &Value, name: &str) -> bool {
     let keys = known!(Habit::DeployedBy(source) => source.key).chain(RELEASE_LABELS);
-    keys.flat_map(|key| [job.label(key), job.annotation(key)]).any(|it| it.split(':').next() == Some(name))
+    keys.flat_map(|key| [job.label(key).unwrap_or_default(), job.annotation(key).unwrap_or_default()])
+        .any(|it| it.split(':').next() == Some(name))
         || job.name().starts_with(&format!("{name}-"))
 }
 
 fn of_uninstalling(facts: &Facts, release: &Value, target: &str) -> Vec<Finding> {
-    let (namespace, name) = (release.namespace(), release.label("name"));
+    let (namespace, name) = (release.namespace(), release.label("name").unwrap_or_default());
     let mut namespaces = vec![namespace, target];
     namespaces.dedup();
     let is_own = |job: &&Value| {
         // Helm does not mark hooks. One that its chart has not marked is this release's if no other is uninstalling.
-        let is_unmarked = RELEASE_LABELS.iter().all(|it| job.label(it).is_empty())
-            && !job.annotation("helm.sh/hook").is_empty();
+        let is_unmarked = RELEASE_LABELS.iter().all(|it| job.label(it).unwrap_or_default().is_empty())
+            && !job.annotation("helm.sh/hook").unwrap_or_default().is_empty();
         let is_alone = || {
             let all = facts.select("secrets", job.namespace(), "owner=helm,status=uninstalling", "");
-            all.is_ok_and(|all| all.iter().all(|it| it.label("name") == name))
+            all.is_ok_and(|all| all.iter().all(|it| it.label("name") == Some(name)))
         };
-        RELEASE_LABELS.iter().any(|it| job.label(it) == name)
+        RELEASE_LABELS.iter().any(|it| job.label(it) == Some(name))
             || (is_unmarked && (is_deployed_by(job, name) || is_alone()))
     };
     let hooks = namespaces.into_iter().flat_map(|it| hooks_in(facts, it)).filter(is_own);
@@ -75,13 +74,13 @@ fn of_uninstalling(facts: &Facts, release: &Value, target: &str) -> Vec<Finding>
 
 /// The Secret of the release that `object` is or belongs to, if that release is being uninstalled.
 fn release_of<'a>(facts: &'a Facts, object: &'a Value) -> Option<&'a Value> {
-    if object["kind"] == "Secret" && object.label("owner") == "helm" {
-        return Some(object).filter(|it| it.label("status") == "uninstalling");
+    if object["kind"] == "Secret" && object.label("owner") == Some("helm") {
+        return Some(object).filter(|it| it.label("status") == Some("uninstalling"));
     }
     uninstalling(
         facts,
-        object.annotation("meta.helm.sh/release-namespace"),
-        object.annotation("meta.helm.sh/release-name"),
+        object.annotation("meta.helm.sh/release-namespace").unwrap_or_default(),
+        object.annotation("meta.helm.sh/release-name").unwrap_or_default(),
     )
 }
 
@@ -109,12 +108,12 @@ fn represented_release<'a>(case: &Case<'a>, object: &Value) -> Option<&'a Value>
 fn uninstalling<'a>(facts: &'a Facts, namespace: &str, name: &str) -> Option<&'a Value> {
     let releases = (!namespace.is_empty() && !name.is_empty())
         .then(|| facts.select("secrets", namespace, "owner=helm,status=uninstalling", "").ok())??;
-    releases.iter().find(|it| it.label("name") == name)
+    releases.iter().find(|it| it.label("name") == Some(name))
 }
 
 fn hooks_in<'a>(facts: &'a Facts, namespace: &str) -> Vec<&'a Value> {
     let is_hook = |job: &&Value| {
-        known!(Habit::HookAnnotation(key) => job.annotation(key))
+        known!(Habit::HookAnnotation(key) => job.annotation(key).unwrap_or_default())
             .any(|it| it.to_lowercase().contains("delete"))
     };
     if namespace.is_empty() {

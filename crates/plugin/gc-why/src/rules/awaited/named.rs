@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId, is_built_in};
 use serde_json::Value;
 
 use super::tasks;
 use crate::case::{Case, Trail};
 use crate::facts::{Facts, Kind};
 use crate::finding::Task;
-use crate::json::Json;
-use crate::object::{ObjectId, is_built_in};
 use crate::signs::message::{Message, Weight};
 use crate::signs::references::{self, is_remote};
 use crate::time::{LASTING_S, REACTION_S};
@@ -27,8 +27,7 @@ pub(crate) fn in_messages(case: &Case<'_>, object: &Value, trail: &mut Trail) {
     for message in case.messages_about(object).into_iter().filter(|it| is_blocked(it)) {
         let kinds = mentioned(case.facts, object, message);
         for other in kinds.into_iter().flat_map(|kind| named(case.facts, kind, object, message)) {
-            let is_task =
-                tasks::is_task(other) && object.deleted_s() <= other.time_s("metadata.creationTimestamp");
+            let is_task = tasks::is_task(other) && object.deleted_s() <= other.created_s();
             if is_task && !other.is_terminating() {
                 trail.findings.extend(tasks::explain(case.facts, other, Task::CleanUp));
             } else if other.is_terminating() || (message.is_about_others() && is_user(other, object, message))
@@ -126,7 +125,7 @@ fn is_blocked(message: &Message) -> bool {
 }
 
 fn is_owner(owner: &Value, object: &Value) -> bool {
-    object.items("metadata.ownerReferences").iter().any(|it| it["uid"] == *owner.at("metadata.uid"))
+    object.owners().iter().any(|it| it["uid"] == owner.uid())
 }
 
 /// A message also names what an object needs, such as its server. A user refers to the object, belongs to it, or
@@ -151,7 +150,7 @@ fn named<'a>(facts: &'a Facts, kind: &Kind, object: &Value, message: &Message) -
     let elsewhere = places.flat_map(|(namespace, name)| facts.get(&kind.resource(), namespace, name));
     let found =
         beside(facts, kind, object).iter().filter(|it| is_about(message, it, object)).chain(elsewhere);
-    found.filter(|it| it.at("metadata.uid") != object.at("metadata.uid")).collect()
+    found.filter(|it| it.uid() != object.uid()).collect()
 }
 
 /// Whether a message names `other`. A plain word counts only in quotes, in a list or in a path, and the name of

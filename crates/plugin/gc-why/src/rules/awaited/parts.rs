@@ -1,12 +1,12 @@
 //! The objects that a terminating object names or owns, and those that its finalizer is known to wait for.
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId, is_built_in};
 use serde_json::Value;
 
 use crate::case::{Case, Trail};
 use crate::facts::{Answer, Facts, Question};
 use crate::finding::{Evidence, State, Task};
-use crate::json::Json;
-use crate::object::{ObjectId, is_built_in};
 use crate::signs::references::is_remote;
 use crate::vendors::{Habit, known, users_of};
 
@@ -85,7 +85,7 @@ pub(crate) fn dependents(case: &Case<'_>, object: &Value, trail: &mut Trail) {
             trail.terminating.push(dependent.clone());
         } else if dependent.is("batch", "Job")
             && let Ok(job) = facts.read(dependent)
-            && object.deleted_s() <= job.time_s("metadata.creationTimestamp")
+            && object.deleted_s() <= job.created_s()
         {
             trail.findings.extend(super::tasks::explain(facts, job, Task::CleanUp));
         }

@@ -1,5 +1,7 @@
 //! Jobs and pods that have to succeed before a deletion can finish.
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId};
 use gc_core::explain::Outlook;
 use serde_json::Value;
 
@@ -7,8 +9,6 @@ use crate::case::{Case, Trail};
 use crate::controller::pods;
 use crate::facts::Facts;
 use crate::finding::{Cause, Evidence, Finding, Proof, State, Step, Task, TaskState, stuck_if};
-use crate::json::Json;
-use crate::object::ObjectId;
 use crate::rules::faults;
 use crate::signs::events;
 use crate::signs::message::{Message, Source, Weight};
@@ -26,20 +26,17 @@ pub(crate) fn started_for_it(case: &Case<'_>, object: &Value, trail: &mut Trail)
     }
     let (facts, id) = (case.facts, ObjectId::of(object));
     let is_for_it = |task: &&Value| {
-        let mut marks = task.entries("metadata.labels").chain(task.entries("metadata.annotations"));
+        let mut marks = task.labels().chain(task.annotations());
         let is_named = format!("-{}-", task.name()).contains(&format!("-{}-", id.name))
             || marks.any(|(_, it)| [&id.name, &id.uid].contains(&&it.text("").to_owned()));
-        let is_own = match task.controller_reference() {
+        let is_own = match task.controller() {
             Some(owner) => owner["uid"] == id.uid.as_str(),
             None => {
-                task.items("metadata.ownerReferences").iter().any(|it| it["uid"] == id.uid.as_str())
+                task.owners().iter().any(|it| it["uid"] == id.uid.as_str())
                     || (is_named && is_for_clean_up(task))
             }
         };
-        is_own
-            && is_task(task)
-            && !task.is_terminating()
-            && object.deleted_s() <= task.time_s("metadata.creationTimestamp")
+        is_own && is_task(task) && !task.is_terminating() && object.deleted_s() <= task.created_s()
     };
     let mut namespaces =
         vec![id.namespace.as_str(), case.controller.proven.as_ref().map_or("", |it| &it.namespace)];
@@ -114,8 +111,7 @@ pub(super) fn explain(facts: &Facts, task: &Value, role: Task) -> Option<Finding
         finding.note(Evidence::Pod(standing.proof));
         standing.container.iter().for_each(|it| finding.quote_log(facts, it, &[]));
     }
-    let is_lasting = facts
-        .is_older(task.time_s("status.startTime").or(task.time_s("metadata.creationTimestamp")), LASTING_S);
+    let is_lasting = facts.is_older(task.time_s("status.startTime").or(task.created_s()), LASTING_S);
     if state == TaskState::Running {
         finding.advise(Step::WaitForTask(id));
         return Some(Finding {
@@ -134,7 +130,6 @@ pub(super) fn explain(facts: &Facts, task: &Value, role: Task) -> Option<Finding
 
 fn newest_pod<'a>(facts: &'a Facts, job: &ObjectId) -> Option<&'a Value> {
     let named = facts.select("pods", &job.namespace, &format!("job-name={}", job.name), "").ok()?;
-    let own =
-        named.iter().filter(|it| it.controller_reference().is_some_and(|it| it["uid"] == job.uid.as_str()));
-    own.max_by_key(|it| it.time_s("metadata.creationTimestamp"))
+    let own = named.iter().filter(|it| it.controller().is_some_and(|it| it["uid"] == job.uid.as_str()));
+    own.max_by_key(|it| it.created_s())
 }

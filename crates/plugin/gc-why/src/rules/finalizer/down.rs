@@ -1,11 +1,11 @@
 //! The controller does not run, or cannot work on the objects.
 
+use gc_api::ObjectExt;
 use gc_core::explain::Outlook;
 
 use crate::case::Case;
 use crate::controller::Controller;
 use crate::finding::{Finding, Proof, Resort, State, Step, stuck_if};
-use crate::json::Json;
 use crate::rules::faults;
 use crate::signs::message::{Source, Weight};
 use crate::time::{REACTION_S, SLOW_S};

@@ -1,13 +1,13 @@
 //! Some controllers put one finalizer on an object for each object that depends on it, and can forget to remove it.
 
+use gc_api::json::Json;
+use gc_api::{ObjectId, is_built_in};
 use gc_core::explain::Outlook;
 use serde_json::Value;
 
 use crate::case::Case;
 use crate::facts::Missing;
 use crate::finding::{Evidence, Finding, Resort, State, Step};
-use crate::json::Json;
-use crate::object::{ObjectId, is_built_in};
 use crate::time::LASTING_S;
 use crate::words::names;
 

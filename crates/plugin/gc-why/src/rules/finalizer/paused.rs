@@ -1,10 +1,10 @@
 //! The controller has been told to leave the objects alone.
 
+use gc_api::ObjectId;
 use gc_core::explain::Outlook;
 
 use crate::case::Case;
 use crate::finding::{Evidence, Finding, Step, stuck_if};
-use crate::object::ObjectId;
 use crate::signs::message::Source;
 use crate::signs::pause;
 use crate::time::REACTION_S;

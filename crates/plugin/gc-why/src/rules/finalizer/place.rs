@@ -1,11 +1,13 @@
 //! Where the objects are, or what they are, keeps their controller from finishing.
 
+use gc_api::ObjectExt;
+use gc_api::json::Json;
 use gc_core::explain::Outlook;
+use gc_loss::volume::{Phase, Reclaim, Volume};
 use serde_json::Value;
 
 use crate::case::Case;
 use crate::finding::{Evidence, Finding, Resort, stuck_if};
-use crate::json::Json;
 use crate::rules::pod::{has_stopped, is_shut_down, lost_node};
 use crate::time::{LASTING_S, REACTION_S};
 
@@ -24,7 +26,7 @@ pub(crate) fn on_lost_node(case: &Case<'_>, finding: &mut Finding) -> Option<Out
 /// A StatefulSet creates no pod while the earlier one exists.
 pub(crate) fn own_pod(case: &Case<'_>, finding: &mut Finding) -> Option<Outlook> {
     let workload = case.controller.proven.as_ref().filter(|it| it.kind == "StatefulSet")?;
-    let is_own = |it: &&Value| it.controller_reference().is_some_and(|it| it["uid"] == workload.uid.as_str());
+    let is_own = |it: &&Value| it.controller().is_some_and(|it| it["uid"] == workload.uid.as_str());
     let sample = &case.end.sample;
     (case.controller.state().is_down() && !sample.is_empty() && sample.iter().all(is_own)).then(|| {
         finding.advise_all(&case.release(Resort::OwnPod));
@@ -37,7 +39,8 @@ pub(crate) fn retained_volume(case: &Case<'_>, finding: &mut Finding) -> Option<
     let is_of_provisioner = case.finalizer.starts_with("external-provisioner.")
         || case.finalizer == "kubernetes.io/pv-controller";
     let is_retained = |it: &&Value| {
-        it.text("spec.persistentVolumeReclaimPolicy") == "Retain" && it.text("status.phase") != "Bound"
+        let volume = Volume::new(it);
+        volume.policy == Reclaim::Retain && volume.phase != Phase::Bound
     };
     let sample = &case.end.sample;
     (is_of_provisioner && LASTING_S <= case.age_s && !sample.is_empty() && sample.iter().all(is_retained))

@@ -1,14 +1,15 @@
 //! The controller says nothing, or nothing new.
 
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId, is_built_in};
 use gc_core::FOREGROUND_FINALIZER;
 use gc_core::explain::{CLAIM_FINALIZER, Outlook, VOLUME_FINALIZER};
+use gc_loss::volume::{ClaimRef, Phase, Volume};
 use serde_json::Value;
 
 use crate::case::{Case, End};
 use crate::facts::Missing;
 use crate::finding::{Evidence, Finding, Resort, State, Step, stuck_if};
-use crate::json::Json;
-use crate::object::{ObjectId, is_built_in};
 use crate::rules::faults;
 use crate::signs::message::Message;
 use crate::signs::references::{self, is_remote};
@@ -22,8 +23,10 @@ pub(crate) fn unused_volume(case: &Case<'_>, finding: &mut Finding) -> Option<Ou
         return None;
     }
     // gc-daemon does not change the phase, and releases a bound volume only if it can look for the claim.
-    let is_bound =
-        |it: &&Value| it.text("status.phase") == "Bound" && it.text("spec.claimRef.name").is_empty();
+    let is_bound = |it: &&Value| {
+        let volume = Volume::new(it);
+        volume.phase == Phase::Bound && volume.claim.is_none_or(|claim| claim.name.is_empty())
+    };
     let (evidence, alternative) = match (case.finalizer, case.end.sample.iter().any(is_bound)) {
         (CLAIM_FINALIZER, _) => (Evidence::UnusedClaim, Some("pvc-protection")),
         (_, is_bound) => (Evidence::UnusedVolume { is_bound }, (!is_bound).then_some("pv-protection")),
@@ -48,9 +51,9 @@ pub(super) fn is_unused(case: &Case<'_>) -> bool {
             !holders.forbidden.iter().chain(holders.broken.keys()).any(|it| it == "pods")
         }
         (VOLUME_FINALIZER, "PersistentVolume") => {
-            let [namespace, name, uid] =
-                ["namespace", "name", "uid"].map(|it| object.at("spec.claimRef").text(it));
-            let claim = ObjectId::new("v1", "PersistentVolumeClaim", namespace, name, uid);
+            let Some(ClaimRef { namespace, name, uid }) = Volume::new(object).claim else { return true };
+            let claim =
+                ObjectId::new("v1", "PersistentVolumeClaim", namespace, name, uid.unwrap_or_default());
             name.is_empty() || case.facts.read(&claim) == Err(Missing::Absent)
         }
         _ => false,
@@ -142,7 +145,7 @@ fn has_stalled(case: &Case<'_>, said: &[&Message]) -> bool {
 /// A change of the object makes a controller without a known workload look at it again.
 fn touch(case: &Case<'_>, finding: &mut Finding) {
     if let Some(first) = case.end.sample.first() {
-        finding.advise(Step::Touch(ObjectId::of(first), first.text("metadata.resourceVersion").into()));
+        finding.advise(Step::Touch(ObjectId::of(first), first.resource_version().into()));
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::process::Stdio;
 
+use gc_api::ObjectExt;
 use gc_client::Error;
 
 use crate::cluster::Cluster;
@@ -76,7 +77,7 @@ fn namespace_of_stateful_set(cluster: &Cluster) -> Option<String> {
     let path = cluster.built_in("apps", "statefulsets")?.path("", "");
     let query = format!("labelSelector=app.kubernetes.io%2Fname%3D{TRASH_LABEL}&resourceVersion=0");
     let sets = cluster.list_objects(&format!("{path}?{query}")).ok()?;
-    sets.first()?["metadata"]["namespace"].as_str().map(String::from)
+    Some(sets.first()?.namespace().into())
 }
 
 fn exists(cluster: &Cluster, group: &str, resource: &str, namespace: &str, name: &str) -> bool {
