@@ -186,7 +186,8 @@ impl<'a> Case<'a> {
     /// The errors in the controller's log that are about no single object. This reads the log again.
     pub(crate) fn general_errors(&self) -> Vec<Message> {
         let container = self.controller.standing.container.iter().filter(|_| REACTION_S <= self.age_s);
-        container.flat_map(|it| logs::general_errors(self.facts, it)).collect()
+        let kind = self.end.group.objects.first().map_or("", |first| &first.kind);
+        container.flat_map(|it| logs::general_errors(self.facts, it, kind)).collect()
     }
 
     /// The steps that remove the finalizer by hand, one for each namespace.

@@ -9,6 +9,7 @@ pub const FINALIZER: &str = "acme.io/cleanup";
 
 const KINDS: &str = "v1 Pod, v1 Service, v1 Secret, v1 Event, v1 Node cluster, v1 Namespace cluster, apps/v1 Deployment, \
     acme.io/v1 Widget, acme.io/v1 Backup, acme.io/v1 Gadget, v1 ServiceAccount, \
+    postgresql.cnpg.io/v1 Cluster, postgresql.cnpg.io/v1 Database, \
     coordination.k8s.io/v1 Lease, discovery.k8s.io/v1 EndpointSlice, policy/v1 PodDisruptionBudget, \
     rbac.authorization.k8s.io/v1 ClusterRole cluster, rbac.authorization.k8s.io/v1 ClusterRoleBinding cluster, \
     rbac.authorization.k8s.io/v1 RoleBinding, admissionregistration.k8s.io/v1 ValidatingWebhookConfiguration cluster";

@@ -4,6 +4,7 @@
 mod causes;
 mod cluster;
 mod controllers;
+mod evidence;
 mod links;
 mod logs;
 mod pods;

@@ -3,6 +3,7 @@
 mod absent;
 mod built_in;
 mod clues;
+mod hosted;
 mod identify;
 mod judge;
 mod lease;

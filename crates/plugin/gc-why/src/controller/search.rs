@@ -10,12 +10,13 @@ use super::judge::Judge;
 use super::permissions::Permissions;
 use super::pods::{self, Hints};
 use super::workloads::{self, service_account};
-use super::{absent, built_in, lease};
+use super::{absent, built_in, hosted, lease};
 use crate::facts::Facts;
 use crate::finding::{Candidate, Identity, Proof, Resemblance, Standing, State};
 use crate::signs::fault::Fault;
 use crate::signs::{events, logs, writers};
 use crate::time::LASTING_S;
+use crate::vendors::{Habit, known};
 use crate::words::distinctive;
 
 /// The controller that has to remove a finalizer.
@@ -33,6 +34,8 @@ pub struct Controller {
     pub(crate) candidates: Vec<Candidate>,
     /// The state of a copy that is down, although the first runs.
     pub(crate) broken_copy: Option<(State, Proof)>,
+    /// Whether it runs in a pod of another object. `workloads` then has the operator of that object.
+    pub(crate) is_hosted: bool,
     workloads: Vec<ObjectId>,
     access: Vec<ObjectId>,
 }
@@ -96,6 +99,7 @@ pub fn find_controller(facts: &Facts, finalizer: &str, id: &ObjectId) -> Control
         proven: None,
         candidates: Vec::new(),
         broken_copy: None,
+        is_hosted: false,
         workloads: Vec::new(),
         access: Vec::new(),
     };
@@ -105,6 +109,17 @@ pub fn find_controller(facts: &Facts, finalizer: &str, id: &ObjectId) -> Control
             controller.standing = built_in::standing(facts, entry.as_ref(), names, id);
         }
         _ => in_cluster(facts, finalizer, object, &mut controller),
+    }
+    if let Some(host) = known!(Habit::RunsIn(host) => host).find(|host| finalizer.starts_with(host.finalizer))
+    {
+        // The operator stays in `workloads`: the pod needs it, so it must outlast the object in an uninstall.
+        controller.standing = hosted::standing(facts, host, object);
+        controller.is_hosted = true;
+        controller.proven = None;
+        controller.candidates.clear();
+        controller.broken_copy = None;
+        // An operator replaces a pod within seconds, or removes the finalizer when the host has gone.
+        controller.is_certain = !controller.state().is_down();
     }
     controller
 }

@@ -236,6 +236,22 @@ impl Facts {
         self.objects(Question::List { resource, namespace, labels, fields })
     }
 
+    /// Lists the objects with these labels. A snapshot is complete without this answer.
+    pub(crate) fn select_unless_replayed(
+        &self,
+        resource: &str,
+        namespace: &str,
+        labels: &str,
+    ) -> Result<&[Value], Missing> {
+        let [resource, namespace, labels, fields] = [resource, namespace, labels, ""].map(String::from);
+        let question = Question::List { resource, namespace, labels, fields };
+        if self.is_live || self.answers.contains_key(&question) {
+            self.objects(question)
+        } else {
+            Err(Missing::Unread)
+        }
+    }
+
     /// The objects with these labels, if they were listed. Asks no question.
     pub(crate) fn stored_list(&self, resource: &str, namespace: &str, labels: &str) -> Option<&[Value]> {
         let [resource, namespace, labels, fields] = [resource, namespace, labels, ""].map(String::from);

@@ -104,6 +104,10 @@ pub(crate) enum Proof {
         workload: ObjectId,
         is_new: bool,
     },
+    /// No pod matches this selector.
+    NoPodWith(String),
+    /// The object has an annotation that stops its pods.
+    Annotated(ObjectId, &'static str),
     CannotCreatePod(ObjectId, String),
     Pending(ObjectId, String),
     /// `end` is the reason and the exit code of the last run.

@@ -26,6 +26,14 @@ enum Level {
     Other,
 }
 
+/// The part of a program that has written a line.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Origin {
+    Reconciler,
+    Webhook,
+    Unknown,
+}
+
 pub(super) struct Line<'a> {
     pub(super) raw: &'a str,
     /// When the kubelet has received it.
@@ -34,6 +42,7 @@ pub(super) struct Line<'a> {
     /// The message, followed by the error.
     said: String,
     has_error: bool,
+    origin: Origin,
     fields: Map<String, Value>,
 }
 
@@ -61,11 +70,12 @@ impl<'a> Line<'a> {
         let parts = [head.trim_matches([' ', '\t']).to_owned(), take(&MESSAGES), error];
         let has_error = !parts[2].is_empty();
         let said = parts.into_iter().filter(|it| !it.is_empty()).collect::<Vec<_>>().join(": ");
+        let origin = origin_of(&said, &fields);
         let is_routine = |key: &str| {
             ROUTINE.split(' ').any(|it| key.split(' ').next().is_some_and(|key| key.eq_ignore_ascii_case(it)))
         };
         fields.retain(|key, _| !is_routine(key));
-        Line { raw, time_s, level, said, has_error, fields }
+        Line { raw, time_s, level, said, has_error, origin, fields }
     }
 
     /// Programs say "not found" or "in use" in passing, so an informational line has to be explicit.
@@ -84,6 +94,24 @@ impl<'a> Line<'a> {
         ["rejected event", "Unable to write event", "events is forbidden", "resource \"events\""]
             .iter()
             .any(|it| said.contains(it))
+    }
+
+    /// Whether a webhook only says that it was called. Each request does that, also the dry run of a diagnosis.
+    pub(super) fn is_admission(&self) -> bool {
+        self.origin == Origin::Webhook && !self.is_failure()
+    }
+
+    /// Its message, if a webhook can have written that about a request that it accepted.
+    pub(super) fn possible_echo(&self) -> Option<&str> {
+        (self.origin != Origin::Reconciler && !self.is_failure()).then_some(&self.said)
+    }
+
+    /// The name in a field that is called like `kind`, as in `application=shop`.
+    pub(super) fn subject_of_kind(&self, kind: &str) -> Option<&str> {
+        let (_, value) = self.fields.iter().find(|(key, _)| key.eq_ignore_ascii_case(kind))?;
+        let subject = value.as_str().or(value["name"].as_str())?;
+        // The field `namespace` says where an object is.
+        Some(subject).filter(|_| kind != "Namespace")
     }
 
     /// Whether its program calls it no more than information.
@@ -123,6 +151,18 @@ impl<'a> Line<'a> {
             (false, false) => one_line(&format!("{} ({})", self.said, fields.join(", "))),
         }
     }
+}
+
+/// controller-runtime gives each reconciliation an ID, and Kubebuilder calls the logger of a webhook `KIND-resource`.
+fn origin_of(said: &str, fields: &Map<String, Value>) -> Origin {
+    if fields.contains_key("reconcileID") {
+        return Origin::Reconciler;
+    }
+    let in_console_format = said.split_once('\t').map(|(logger, _)| logger);
+    let logger = fields.get("logger").and_then(Value::as_str).or(in_console_format).unwrap_or_default();
+    let is_webhook = logger.ends_with("-resource")
+        || logger.split(['.', '-', '/']).any(|word| matches!(word, "webhook" | "webhooks" | "admission"));
+    if is_webhook && !logger.contains("controller") { Origin::Webhook } else { Origin::Unknown }
 }
 
 fn root_cause(trace: &str) -> &str {

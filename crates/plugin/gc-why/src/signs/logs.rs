@@ -1,5 +1,7 @@
 //! The lines of a controller's log that concern an object.
 
+use std::collections::BTreeSet;
+
 use gc_api::{ObjectExt, ObjectId};
 use serde_json::Value;
 
@@ -46,7 +48,7 @@ pub(crate) fn about(facts: &Facts, container: &Container, objects: &[&Value]) ->
     let words = words.chain(resource.iter().map(|it| format!("{it}\\\"")));
     match read(facts, container, words.collect()) {
         Ok(lines) => {
-            let is_named = lines.iter().any(|line| objects.iter().any(|it| is_about(line.raw, it)));
+            let is_named = lines.iter().any(|line| objects.iter().any(|it| is_about(line, it)));
             let messages = select(facts, lines, objects);
             let reading = match (messages.is_empty() && !objects.is_empty(), is_named) {
                 (false, _) => Reading::Read,
@@ -60,7 +62,7 @@ pub(crate) fn about(facts: &Facts, container: &Container, objects: &[&Value]) ->
 }
 
 /// The current errors that are about no single object. They are lasting if they keep a controller from working.
-pub(crate) fn general_errors(facts: &Facts, container: &Container) -> Vec<Message> {
+pub(crate) fn general_errors(facts: &Facts, container: &Container, kind: &str) -> Vec<Message> {
     let mut lines = read(facts, container, vec![ANY_FAILURE.into()]).unwrap_or_default();
     lines.retain(|it| {
         let is_current = it.time_s.is_none_or(|time_s| facts.since(time_s) < RETRY_MAX_S);
@@ -68,6 +70,7 @@ pub(crate) fn general_errors(facts: &Facts, container: &Container) -> Vec<Messag
             && it.is_failure()
             && !it.is_casual()
             && !it.has_subject()
+            && it.subject_of_kind(kind).is_none()
             && fault::subject(it.raw).is_none()
     });
     let mut messages = quotes(&lines, &[]);
@@ -86,7 +89,7 @@ fn read<'a>(facts: &'a Facts, container: &Container, words: Vec<String>) -> Resu
         Some(Answer::Lines(lines)) => Ok(lines
             .iter()
             .map(|it| Line::parse(it))
-            .filter(|it| !it.raw.trim().is_empty() && !it.is_about_event())
+            .filter(|it| !it.raw.trim().is_empty() && !it.is_about_event() && !it.is_admission())
             .collect()),
         Some(Answer::Failed(403, _)) => Err(Reading::Forbidden),
         Some(Answer::Failed(_, message)) => Err(Reading::Failed(one_line(message))),
@@ -97,10 +100,13 @@ fn read<'a>(facts: &'a Facts, container: &Container, words: Vec<String>) -> Resu
 fn select(facts: &Facts, mut lines: Vec<Line<'_>>, objects: &[&Value]) -> Vec<Message> {
     let deleted_s = objects.iter().filter_map(|it| it.deleted_s()).min();
     lines.retain(|line| {
-        let is_about = objects.iter().any(|it| is_about(line.raw, it) || refuses_resource(line, it));
+        let is_about = objects.iter().any(|it| is_about(line, it) || refuses_resource(line, it));
         let is_old = line.time_s.zip(deleted_s).is_some_and(|(time_s, deleted_s)| time_s < deleted_s);
         objects.is_empty() || (is_about && !is_old)
     });
+    if !objects.is_empty() {
+        discount_echoes(facts, &mut lines);
+    }
     let newest_s = lines.last().and_then(|it| it.time_s).unwrap_or(facts.now_s());
     let is_current = |time_s: Option<i64>| time_s.is_none_or(|it| newest_s - it < LASTING_S / 2);
     let is_older = |limit_s: i64| deleted_s.is_some_and(|it| limit_s <= facts.since(it));
@@ -129,6 +135,20 @@ fn select(facts: &Facts, mut lines: Vec<Line<'_>>, objects: &[&Value]) -> Vec<Me
     shown.into_iter().map(weigh).collect()
 }
 
+/// A line that was written during this diagnosis can be a webhook's reaction to its dry run, and the same words before
+/// that the reaction to an earlier run. Such lines are no sign of work, and do not make a failure look overcome.
+fn discount_echoes(facts: &Facts, lines: &mut Vec<Line<'_>>) {
+    let during = lines.iter().filter(|line| line.time_s.is_some_and(|time_s| facts.since(time_s) <= 1));
+    let echoes: BTreeSet<String> = during.filter_map(Line::possible_echo).map(String::from).collect();
+    let is_echo = |line: &Line<'_>| line.possible_echo().is_some_and(|said| echoes.contains(said));
+    if lines.iter().any(Line::is_failure) {
+        lines.retain(|line| !is_echo(line));
+    }
+    for line in lines.iter_mut().filter(|line| is_echo(line)) {
+        line.time_s = None;
+    }
+}
+
 /// The last lines that differ in more than numbers, each with the number of such lines.
 fn quotes<'a>(lines: impl IntoIterator<Item = &'a Line<'a>>, objects: &[&Value]) -> Vec<(Message, usize)> {
     let objects: Vec<(&str, &str)> = objects.iter().map(|it| (it.namespace(), it.name())).collect();
@@ -155,9 +175,23 @@ fn refuses_resource(line: &Line<'_>, object: &Value) -> bool {
     !line.has_subject() && fault::subject(line.raw).is_none() && Fault::all(line.raw).iter().any(is_here)
 }
 
-/// Whether a line names `object`, and not an object of the same name in another namespace.
-fn is_about(line: &str, object: &Value) -> bool {
-    let (namespace, name) = (object.namespace(), object.name());
-    let has_namespace = names(line, "namespace") || line.contains(&format!("/{name}"));
-    names(line, name) && (namespace.is_empty() || !has_namespace || names(line, namespace))
+/// Whether a line names `object`, and not an object of the same name in another namespace or of another kind.
+fn is_about(line: &Line<'_>, object: &Value) -> bool {
+    let namespace = object.namespace();
+    let name = object.name();
+    let has_path = line.raw.contains(&format!("/{name}"));
+    let is_about_another = match line.subject_of_kind(object.kind()) {
+        Some(subject) => !names(subject, name),
+        None => !has_path && !line.has_subject() && misses_namesake(line, name),
+    };
+    let has_namespace = has_path || names(line.raw, "namespace");
+    let is_in_place = namespace.is_empty() || !has_namespace || names(line.raw, namespace);
+    names(line.raw, name) && is_in_place && !is_about_another
+}
+
+/// Whether a line has `name` only in quotes, and says that an object of this name is not found. Ours exists.
+fn misses_namesake(line: &Line<'_>, name: &str) -> bool {
+    let text = line.quote(&[]).replace("\\\"", "\"");
+    let quoted = format!("\"{name}\"");
+    text.contains(&format!("{quoted} not found")) && !names(&text.replace(&quoted, ""), name)
 }

@@ -12,6 +12,8 @@ pub(crate) enum Habit {
     SharedFinalizer(&'static str),
     /// For a finalizer that contains this, the workload is named after the owner of the definition.
     NamedAfterInstaller(&'static str),
+    /// The controller of a finalizer runs in a pod of another object, and not in the operator.
+    RunsIn(Host),
     /// This variable limits a controller to namespaces.
     NamespaceVariable(&'static str),
     /// This annotation of a pod has the namespaces of its controller.
@@ -63,6 +65,20 @@ pub(crate) struct Users {
     pub(crate) resource: &'static str,
     /// The field of a user that has the name.
     pub(crate) path: &'static str,
+}
+
+/// An object in the same namespace and API group, whose pod is a controller.
+pub(crate) struct Host {
+    /// The beginning of the finalizer.
+    pub(crate) finalizer: &'static str,
+    pub(crate) kind: &'static str,
+    /// The field that has the name of the host.
+    pub(crate) path: &'static str,
+    /// The selector of the pod, up to the name of the host.
+    pub(crate) selector: &'static str,
+    pub(crate) container: &'static str,
+    /// The annotations of the host that stop the pod, each with the value that does not.
+    pub(crate) stops: &'static [(&'static str, &'static str)],
 }
 
 pub(crate) struct Drain {

@@ -5,7 +5,7 @@
 mod habit;
 mod table;
 
-pub(crate) use habit::{Drain, Habit, Source};
+pub(crate) use habit::{Drain, Habit, Host, Source};
 
 pub(crate) fn habits() -> impl Iterator<Item = &'static Habit> + Clone {
     table::VENDORS.iter().flat_map(|(_, habits)| *habits)

@@ -1,7 +1,7 @@
 //! The products, and their habits.
 
 use super::habit::Habit::*;
-use super::habit::{Drain, Habit, Source, Users};
+use super::habit::{Drain, Habit, Host, Source, Users};
 
 const fn kept(
     kind: &'static str,
@@ -30,6 +30,14 @@ pub(super) static VENDORS: &[(&str, &[Habit])] = &[
         deployed("argocd.argoproj.io/tracking-id", "Argo CD Application", "heals itself"),
         deployed("argocd.argoproj.io/instance", "Argo CD Application", "heals itself"),
     ]),
+    ("CloudNativePG", &[RunsIn(Host {
+        finalizer: "cnpg.io/delete",
+        kind: "Cluster",
+        path: "spec.cluster.name",
+        selector: "cnpg.io/instanceRole=primary,cnpg.io/cluster=",
+        container: "postgres",
+        stops: &[("cnpg.io/hibernation", "off"), ("cnpg.io/fencedInstances", "[]")],
+    })]),
     ("Cluster API", &[
         PausedWith { label: "cluster.x-k8s.io/cluster-name", resource: "clusters.cluster.x-k8s.io" },
         Parts("spec.infrastructureRef"),

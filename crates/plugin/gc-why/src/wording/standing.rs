@@ -25,7 +25,7 @@ impl Controller {
 
     /// Who it is, its state and the evidence, such as "KEDA, which is scaled to zero: …".
     pub fn describe(&self) -> String {
-        let guesses = self.workloads().iter().filter(|_| self.proven.is_none());
+        let guesses = self.workloads().iter().filter(|_| self.proven.is_none() && !self.is_hosted);
         let guesses: Vec<String> = guesses.map(|it| it.shown("")).collect();
         format!(
             "{}{}{}",
@@ -117,6 +117,8 @@ pub(super) fn proof(it: &Proof) -> String {
         Proof::NoPod { workload, is_new } => {
             format!("{} has no pod{}", name(workload), only(*is_new, " yet"))
         }
+        Proof::NoPodWith(selector) => format!("no pod has the labels {selector}"),
+        Proof::Annotated(id, key) => format!("{} has the annotation {key}", name(id)),
         Proof::CannotCreatePod(id, error) => format!("{} cannot create its pod: {error}", name(id)),
         Proof::Pending(id, message) => format!("{} is Pending: {message}", name(id)),
         Proof::Crashes { pod, container, is_backing_off, restarts, end } => {

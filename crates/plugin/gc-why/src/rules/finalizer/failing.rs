@@ -80,11 +80,12 @@ pub(crate) fn in_general(case: &Case<'_>, finding: &mut Finding) -> Option<Outlo
     let stops_work = errors.iter().any(|it| it.weight == Weight::LastingFailure);
     finding.note(Evidence::FailsInGeneral { stops_work });
     finding.quote(errors.iter().cloned());
-    advise(case, finding, &errors.iter().rev().collect::<Vec<_>>());
-    let first = case.end.group.objects.first();
-    finding.prices.extend(first.and_then(|it| Price::starting(case.finalizer, it)));
-    // The errors may have nothing to do with the object, so the other steps apply too.
+    // Any other error can be about another object, whose deletion would go on if the user corrected it.
     stops_work.then(|| {
+        let stopping = errors.iter().rev().filter(|it| it.weight == Weight::LastingFailure);
+        advise(case, finding, &Vec::from_iter(stopping));
+        let first = case.end.group.objects.first();
+        finding.prices.extend(first.and_then(|it| Price::starting(case.finalizer, it)));
         finding.advise_all(&case.release(Resort::Incorrigible));
         stuck_if(LASTING_S <= case.age_s)
     })
