@@ -46,7 +46,7 @@ pub fn run(
     run_with_width(args, terminal, None, out, err)
 }
 
-/// Like [`run`], but `preview delete`, `delete` and `undo` break their lines to fit this number of columns.
+/// Like [`run`], but prose is broken into lines of this number of columns. Commands stay whole.
 pub fn run_with_width(
     args: impl IntoIterator<Item = OsString>,
     terminal: Terminal<'_>,
@@ -69,8 +69,7 @@ pub fn run_with_width(
     };
     args.connection.drop_unused_namespace();
     args.connection.start_log();
-    let wraps = matches!(args.output, Format::Text | Format::Wide)
-        && matches!(args.command, Command::Preview { .. } | Command::Delete(_) | Command::Undo(_));
+    let wraps = matches!(args.output, Format::Text | Format::Wide);
     let style = Style {
         is_wide: args.output == Format::Wide,
         has_color: terminal.has_color,
@@ -78,7 +77,8 @@ pub fn run_with_width(
         program,
         cluster_flags: args.connection.cluster_flags(),
     };
-    execute(&args, &style, terminal, out, err).unwrap_or_else(|failure| report::print_failure(&failure, err))
+    execute(&args, &style, terminal, out, err)
+        .unwrap_or_else(|failure| report::print_failure(&failure, style.layout, err))
 }
 
 /// Derives the kubectl command from the executable's name, for example `kubectl cascade` from `kubectl-cascade.exe`
@@ -110,9 +110,7 @@ fn execute(
     }
     let mut cluster = Cluster::connect(&args.connection)?;
     cluster.progress = terminal.progress;
-    if let Command::Ui(flags) = command {
-        return ui::ui(&cluster, &args.connection, flags, out).map(|()| 0);
-    }
+
     let mut report = Report::new(format, style, out, err);
     let driver = Driver {
         input: terminal.input,
@@ -170,6 +168,7 @@ fn answer(
         }
         Command::Deleted(flags) => deleted::run(cluster, flags, &args.connection, out),
         Command::Held(flags) => held::run(cluster, flags, &args.connection, driver, out),
-        Command::Ui(_) | Command::Complete { .. } => Ok(false),
+        Command::Ui(flags) => ui::ui(cluster, &args.connection, flags, out).map(|()| false),
+        Command::Complete { .. } => Ok(false),
     }
 }

@@ -666,6 +666,42 @@ fn kind_without_a_definition_gets_no_dry_run() {
 }
 
 #[test]
+fn aggregated_api_under_k8s_io_gets_no_dry_run() {
+    let front = cluster("define Plan plans.catalog.k8s.io\nplans/a @shop finalizers=[example.com/a]");
+    let service =
+        json!({"metadata": {"name": "v1.catalog.k8s.io"}, "spec": {"service": {"name": "catalog"}}});
+    front.with(|server| {
+        apply(server, Timestamp::now(), &format!("answer */apiservices/v1.catalog.k8s.io {service}"))
+    });
+    for command in ["delete plans/a --dry-run=server", "release plans/a --finalizer example.com/a --yes"] {
+        let output = crate::world::run(&front, command).0;
+        assert!(output.ends_with("exit status 0\n"), "{output}");
+    }
+    let dry_runs = front.with(|server| server.requests().filter(|it| it.target.contains("dryRun")).count());
+    assert_eq!(dry_runs, 0);
+}
+
+#[test]
+fn new_kind_of_kubernetes_does_not_stop_a_tenant() {
+    let schemas = json!({"components": {"schemas": {"io.k8s.api.future.v1.Thing": {}}}});
+    let known = format!("answer /openapi/v3/apis/future.k8s.io/v1 {schemas}");
+    for (group, more, status) in [
+        ("certificates.k8s.io", "", 0),
+        ("future.k8s.io", &*known, 0),
+        ("future.k8s.io", "", 3),
+        (
+            "certificates.k8s.io",
+            "things/b @shop\ncm/c @shop\nowns things.certificates.k8s.io/b cm/c @shop",
+            3,
+        ),
+    ] {
+        let front = cluster(&format!("define Thing things.{group}\ncm/a @shop\n{more}\nforbidden things"));
+        let output = crate::world::run(&front, "delete cm/a --yes --no-save").0;
+        assert!(output.ends_with(&format!("exit status {status}\n")), "{group} {more}\n{output}");
+    }
+}
+
+#[test]
 fn only_a_webhook_may_change_its_answer() {
     let args = "widgets/a cm/b";
     let objects = format!("cm/b @shop\nwidgets/a @shop finalizers=[{FINALIZER}]");

@@ -268,12 +268,12 @@ fn x1b_deleted_refuses_bad_input_with_advice() {
     check(&expect![[r#"
         cm/web @shop
         $ deleted
-        > Found no such deletion in the recent past.
+        > Found no such deletion in the recent past (CLUSTER).
         >
         > The API server remembers at least the last 3d; an earlier deletion may have expired. The journal of gc-daemon was not read: no running pod of gc-daemon was found
         > exit status 0
         $ deleted --daemon-namespace tools
-        > Found no such deletion in the recent past.
+        > Found no such deletion in the recent past (CLUSTER).
         >
         > The API server remembers at least the last 3d; an earlier deletion may have expired. The journal of gc-daemon was not read: no running pod of gc-daemon was found in the namespace tools
         > exit status 0
@@ -291,11 +291,9 @@ fn x1b_deleted_refuses_bad_input_with_advice() {
         ---
         forbidden pods
         $ deleted
-        > Found no such deletion in the recent past.
+        > Found no such deletion in the recent past (CLUSTER).
         >
-        > The API server remembers at least the last 3d; an earlier deletion may have expired. The journal of gc-daemon was not read: cannot search for gc-daemon: the server answered 403 Forbidden: pods is forbidden: User "alice" cannot list resource "pods"
-        >
-        > Not read, because you may not list them: pods.
+        > The API server remembers at least the last 3d; an earlier deletion may have expired. Not included, because you may not list them: pods. The journal of gc-daemon was not read: you may not list the pods in which gc-daemon would run
         > exit status 0
     "#]]);
 }
@@ -305,7 +303,7 @@ fn x1b_daemon_outside_of_pods_is_named() {
     check(&expect![[r#"
         lease kube-system/gc-daemon 1s master-1_0123456789abcdef
         $ deleted
-        > Found no such deletion in the recent past.
+        > Found no such deletion in the recent past (CLUSTER).
         >
         > The API server remembers at least the last 3d; an earlier deletion may have expired. The journal of gc-daemon was not read: no running pod of gc-daemon was found, but its Lease is held by an instance on master-1. On that machine, add --daemon=http://127.0.0.1:10262, unless --metrics-bind-address names another address. On any other, first run this in a second terminal: ssh -N -L 10262:127.0.0.1:10262 master-1
         > exit status 0
@@ -315,21 +313,21 @@ fn x1b_daemon_outside_of_pods_is_named() {
         ---
         lease kube-system/gc-daemon 600s master-1_0123456789abcdef
         $ deleted
-        > Found no such deletion in the recent past.
+        > Found no such deletion in the recent past (CLUSTER).
         >
         > The API server remembers at least the last 3d; an earlier deletion may have expired. The journal of gc-daemon was not read: no running pod of gc-daemon was found
         > exit status 0
         ---
         lease default/gc-daemon 1s master-1_0123456789abcdef
         $ deleted
-        > Found no such deletion in the recent past.
+        > Found no such deletion in the recent past (CLUSTER).
         >
         > The API server remembers at least the last 3d; an earlier deletion may have expired. The journal of gc-daemon was not read: no running pod of gc-daemon was found
         > exit status 0
         ---
         lease kube-system/gc-daemon 1s -v_0123456789abcdef
         $ deleted
-        > Found no such deletion in the recent past.
+        > Found no such deletion in the recent past (CLUSTER).
         >
         > The API server remembers at least the last 3d; an earlier deletion may have expired. The journal of gc-daemon was not read: no running pod of gc-daemon was found
         > exit status 0

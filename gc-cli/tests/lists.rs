@@ -104,7 +104,7 @@ fn x3_searching_without_any_permission_fails() {
         cm/a @shop deleting finalizers=[example.com/hold]
         forbidden *?limit=*
         $ stuck
-        > error: you may not list these objects in all namespaces; add -n NAMESPACE
+        > error: you may not list these objects in the namespace "shop"; add -n with your own namespace
         > exit status 1
         $ orphans -n shop
         > error: you may not list these objects in the namespace "shop"
@@ -165,7 +165,7 @@ fn x3_jobs_without_the_permission_to_list_them_fails() {
         cm/a @shop
         forbidden jobs
         $ jobs
-        > error: you may not list these objects in all namespaces; add -n NAMESPACE
+        > error: you may not list these objects in the namespace "shop"; add -n with your own namespace
         > exit status 1
     "#]]);
 }

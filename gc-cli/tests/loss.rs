@@ -277,9 +277,7 @@ fn x10_no_line_is_wider_than_the_terminal() {
             &mut err,
         );
         let text = String::from_utf8([out, err].concat()).unwrap();
-        assert!(text.contains(" \\\n      "), "{text}");
-        // The path of the kubeconfig can have any length.
-        assert!(text.lines().all(|line| line.len() <= columns || line.contains("--kubeconfig")), "{text}");
+        crate::width::check(&text, columns);
     }
 }
 

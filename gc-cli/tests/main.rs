@@ -36,4 +36,5 @@ mod types;
 mod usage;
 mod volume_patches;
 mod why;
+mod width;
 mod world;

@@ -154,7 +154,7 @@ fn x10_trash_that_cannot_be_reached_is_named() {
         "its pod is not running; to see why, run: kubectl -n kube-system describe",
     );
     change("forbidden pods");
-    assert_says(&lab.undo("secret/a"), "it is unknown whether this cluster has one");
+    assert_says(&lab.undo("secret/a"), "Ask an administrator whether this cluster has a trash");
 }
 
 #[test]

@@ -221,7 +221,7 @@ fn x1_missing_permission_is_reported() {
         >                  kubectl delete --cascade=background deployment.apps/web -n shop --kubeconfig=KUBECONFIG
         >   If removed   the object is deleted before its dependents, which are deleted in the background
         >
-        > Not included, because you may not list them: replicasets.apps, secrets
+        > Not included, because you may not list them: secrets, replicasets.apps
         > exit status 2
     "#]]);
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::Cluster;
 use crate::output::coverage::Coverage;
+use crate::output::style::Style;
 
 impl Coverage for Cluster {
     fn failures(&self) -> BTreeMap<String, String> {
@@ -12,11 +13,15 @@ impl Coverage for Cluster {
 
     fn not_included(&self) -> Vec<String> {
         let unread = self.unread.iter().map(|place| format!("missing owners in {place}"));
-        self.forbidden.iter().cloned().chain(self.failures().into_keys()).chain(unread).collect()
+        (&self.forbidden | &self.only_at_home)
+            .into_iter()
+            .chain(self.failures().into_keys())
+            .chain(unread)
+            .collect()
     }
 
-    fn footer(&self) -> Vec<String> {
-        Cluster::footer(self)
+    fn footer(&self, style: &Style) -> Vec<String> {
+        Cluster::footer(self, style)
     }
 
     /// If the user gave `--namespace`, every namespaced name needs `-n`. A kubectl command without `-n` would look up

@@ -10,6 +10,7 @@ pub(crate) mod port_forward;
 mod reach;
 mod reader;
 mod related;
+mod search;
 mod served_by;
 pub(crate) mod types;
 pub(crate) mod users;

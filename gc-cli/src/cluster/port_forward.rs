@@ -28,7 +28,7 @@ const ACCOUNTS_MAX: usize = 20;
 pub(crate) enum ForwardError {
     #[error("pods are not served")]
     PodsNotServed,
-    #[error("cannot search for gc-daemon: {0}")]
+    #[error("{}", describe_search(.0))]
     Search(Error),
     /// No pod runs in this namespace, or in any.
     #[error(
@@ -55,6 +55,15 @@ pub(crate) enum ForwardError {
     NoOutput,
     #[error("kubectl cannot forward a port to {pod}")]
     KubectlFailed { pod: String },
+}
+
+fn describe_search(error: &Error) -> String {
+    match error {
+        Error::Status(status) if status.code == 403 => {
+            "you may not list the pods in which gc-daemon would run".into()
+        }
+        _ => format!("cannot search for gc-daemon: {error}"),
+    }
 }
 
 impl ForwardError {

@@ -19,6 +19,7 @@ use crate::cluster::daemon::Daemon;
 use crate::cluster::types::Types;
 use crate::output::failure::Failure;
 use crate::output::progress::{Progress, Scan};
+use crate::output::rights::Rights;
 use crate::output::style::Style;
 use crate::output::text;
 
@@ -85,6 +86,10 @@ pub(crate) struct Cluster {
     pub(crate) outline: Outline,
     /// Resources for which a list or a read failed with 403.
     pub(crate) forbidden: BTreeSet<String>,
+    /// Resources that a search could list only in the namespace of the context.
+    pub(crate) only_at_home: BTreeSet<String>,
+    /// Whether a search could list nothing in other namespaces.
+    pub(crate) is_confined: bool,
     /// The error for each unavailable API version, and for each resource whose list or read failed for a reason
     /// other than permissions.
     pub(crate) broken: BTreeMap<String, Broken>,
@@ -94,6 +99,8 @@ pub(crate) struct Cluster {
     /// The namespaces in which `OWNER_READS_MAX` was reached, so that some owners were not read. The entry "the
     /// cluster" stands for cluster-scoped dependents.
     pub(crate) unread: BTreeSet<String>,
+    /// The paths of the custom resources that `undo` has found empty. A restore does not list them a third time.
+    pub(crate) unused: BTreeSet<String>,
     /// The answers of [`Cluster::served_by`], by the name of the APIService.
     pub(super) servers: Mutex<BTreeMap<String, Option<ServedBy>>>,
     /// How far the API server's clock is ahead of the local clock.
@@ -130,10 +137,13 @@ impl Cluster {
             listed: BTreeSet::new(),
             outline: Outline::Unlisted,
             forbidden: BTreeSet::new(),
+            only_at_home: BTreeSet::new(),
+            is_confined: false,
             broken: BTreeMap::new(),
             failed_reads: Mutex::default(),
             unread: BTreeSet::new(),
             servers: Mutex::default(),
+            unused: BTreeSet::new(),
             clock_skew_s: server_time_ms.map_or(0, |time_ms| time_ms / 1_000 - local_time_s()),
         })
     }
@@ -287,62 +297,12 @@ impl Cluster {
         }
     }
 
-    /// Lists everything in the cluster, or in the namespace of `--namespace`.
-    pub(crate) fn list_all(&mut self) -> Result<(), Failure> {
-        self.list(vec![match self.searched_namespace() {
-            "" => Scope::Cluster,
-            namespace => Scope::Namespace(namespace.to_owned()),
-        }]);
-        let namespaced = self.discovery.resources.iter().filter(|it| is_relevant(it) && it.namespaced);
-        self.check_listed(namespaced.map(|it| it.to_string()))?;
-        if self.inventory.graph().nodes().next().is_none() { self.check_namespace() } else { Ok(()) }
-    }
-
-    /// Fails if the namespace of `--namespace` does not exist. Called after an empty search result, to catch typos.
-    pub(crate) fn check_namespace(&self) -> Result<(), Failure> {
-        let Some(namespaces) = self.built_in("", "namespaces").filter(|_| self.is_namespace_given) else {
-            return Ok(());
-        };
-        match self.client.read(namespaces, "", &self.namespace) {
-            Err(Error::Status(status)) if status.proves_absent(namespaces, &self.namespace) => {
-                return Err(Error::Status(status).into());
-            }
-            Err(error) => self.note_read_failure(namespaces, &error),
-            Ok(_) => {}
-        }
-        Ok(())
-    }
-
-    /// Fails if none of `resources` could be listed, because reporting "nothing was found" would be misleading.
-    pub(crate) fn check_listed(
-        &self,
-        mut resources: impl Iterator<Item = String> + Clone,
-    ) -> Result<(), Failure> {
-        if !resources.clone().all(|it| self.forbidden.contains(&it) || self.broken.contains_key(&it)) {
-            return Ok(());
-        }
-        if let Some(reason) = resources.find_map(|it| self.broken.get(&it)) {
-            return Err(Failure::incomplete(format!("the API server cannot list these objects: {reason}")));
-        }
-        Err(match self.searched_namespace() {
-            "" => Failure::new("you may not list these objects in all namespaces").hint("add -n NAMESPACE"),
-            namespace => {
-                Failure::new(format!("you may not list these objects in the namespace {namespace:?}"))
-            }
-        })
-    }
-
     /// Returns `namespace/NAME` if the namespace is terminating, and `None` if it is not or cannot be read.
     pub(crate) fn terminating_namespace(&mut self, namespace: &str) -> Option<String> {
         let namespaces = self.built_in("", "namespaces").filter(|_| !namespace.is_empty())?.clone();
         let read = self.client.read(&namespaces, "", namespace);
         let read = read.map_err(|error| self.note_failure(namespaces.to_string(), &error)).ok()?;
         read.being_deleted.then(|| format!("namespace/{namespace}"))
-    }
-
-    /// The value of `--namespace`, or an empty string if all namespaces are searched.
-    pub(crate) fn searched_namespace(&self) -> &str {
-        if self.is_namespace_given { &self.namespace } else { "" }
     }
 
     /// Discards the listed objects and the recorded failures, so that the next search lists everything again.
@@ -557,19 +517,22 @@ impl Cluster {
     }
 
     /// Returns warnings that name the resources and owners that were not read, and so are missing from the result.
-    pub(crate) fn footer(&self) -> Vec<String> {
-        let forbidden = self.forbidden.iter().map(String::as_str).collect();
+    pub(crate) fn footer(&self, style: &Style) -> Vec<String> {
         let broken = self.broken.keys().map(String::as_str).collect();
         let unread = self.unread.iter().map(String::as_str).collect();
-        let lists: [(&str, Vec<&str>); 3] = [
-            ("you may not list them", forbidden),
+        let lists: [(&str, Vec<&str>); 2] = [
             ("the API server cannot list them", broken),
             ("more than 1,000 owners are missing there", unread),
         ];
         let lists = lists.into_iter().filter(|(_, names)| !names.is_empty());
-        lists
-            .map(|(why, names)| format!("Not included, because {why}: {}", text::shorten(names, 10)))
-            .collect()
+        let others =
+            lists.map(|(why, names)| format!("Not included, because {why}: {}", text::shorten(names, 10)));
+        let rights = Rights {
+            home: &self.namespace,
+            only_at_home: self.only_at_home.iter().map(String::as_str).collect(),
+            forbidden: self.forbidden.iter().map(String::as_str).collect(),
+        };
+        rights.sentence(style).into_iter().chain(others).collect()
     }
 }
 
@@ -591,7 +554,7 @@ fn failure_reason(error: &Error) -> Option<Broken> {
 
 /// Whether a search has to list `resource`: it is the preferred version, and supports list and delete. Events are
 /// excluded: they are numerous, have no finalizers, and own nothing.
-fn is_relevant(resource: &ApiResource) -> bool {
+pub(super) fn is_relevant(resource: &ApiResource) -> bool {
     resource.preferred && resource.can_list && resource.can_delete && resource.resource != "events"
 }
 

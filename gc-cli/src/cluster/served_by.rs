@@ -1,8 +1,9 @@
 //! Asks the server who serves a resource.
 
 use gc_api::{ServedBy, is_built_in};
-use gc_client::ApiResource;
+use gc_client::{ApiResource, Request};
 use gc_threads::lock;
+use serde_json::Value;
 
 use super::Cluster;
 
@@ -13,13 +14,29 @@ impl Cluster {
         *lock(&self.servers).entry(name.clone()).or_insert_with(|| self.ask_who_serves(resource, &name))
     }
 
+    /// Like [`is_built_in`], but also right for a group that is newer than this program. Every user may read the schemas,
+    /// and those of kube-apiserver are named after the Go module `k8s.io/api`.
+    pub(crate) fn is_part_of_kubernetes(&self, resource: &ApiResource) -> bool {
+        if is_built_in(&resource.group) {
+            return true;
+        }
+        let Some(package) = resource.group.strip_suffix(".k8s.io") else { return false };
+        let path = format!("/openapi/v3/apis/{}", resource.api_version());
+        let Ok(response) = self.client.send_ok(&Request::get(&path, "application/json")) else {
+            return false;
+        };
+        let document: Value = serde_json::from_slice(&response.body).unwrap_or_default();
+        let schema = format!("io.k8s.api.{package}.{}.{}", resource.version, resource.kind);
+        document["components"]["schemas"][schema].is_object()
+    }
+
     fn ask_who_serves(&self, resource: &ApiResource, name: &str) -> Option<ServedBy> {
         if let Some(services) = self.built_in("apiregistration.k8s.io", "apiservices")
             && let Ok(service) = self.client.read_object(services, "", name)
         {
             return Some(ServedBy::of(&service));
         }
-        if is_built_in(&resource.group) {
+        if self.is_part_of_kubernetes(resource) {
             return Some(ServedBy::ApiServer);
         }
         let definitions = self.built_in("apiextensions.k8s.io", "customresourcedefinitions")?;

@@ -39,22 +39,14 @@ enum Expiry {
 /// Prints finished Kubernetes and Volcano jobs, sorted by TTL expiry. Returns whether any job is overdue.
 pub(crate) fn jobs(cluster: &mut Cluster, out: &mut Report<'_>) -> Result<bool, Failure> {
     let mut jobs = Vec::new();
-    for profile in [Profile::batch_job(), Profile::volcano_job()] {
-        let ApiResource { group, resource, .. } = profile.resource();
-        let Some(resource) = cluster.built_in(group, resource).cloned() else {
-            cluster.note_unavailable(|version| group_of(version) == group);
-            continue;
-        };
-        let Ok(fields) = Fields::new(profile.paths().iter().cloned()) else { continue };
-        let namespace = cluster.searched_namespace();
-        let listed = cluster.client.list_fields(&resource, namespace, Some(&fields), &mut |meta| {
-            jobs.extend(FinishedJob::new(&profile, &resource, &meta, namespace));
-            ControlFlow::Continue(())
-        });
-        if let Err(error) = listed {
-            cluster.note_failure(resource.to_string(), &error);
-        }
-    }
+    let profiles = [Profile::batch_job(), Profile::volcano_job()];
+    let mut served = Vec::from_iter(profiles.iter().map(|profile| profile.resource().to_string()));
+    served.retain(|name| cluster.resource_named(name).is_some());
+    cluster.search(&served, |cluster, namespace| {
+        let found = list(cluster, &profiles, namespace);
+        jobs.retain(|job: &FinishedJob| job.object["namespace"] != namespace);
+        jobs.extend(found);
+    });
     if jobs.is_empty() {
         cluster.check_listed(std::iter::once("jobs.batch".to_owned()))?;
         cluster.check_namespace()?;
@@ -68,13 +60,33 @@ pub(crate) fn jobs(cluster: &mut Cluster, out: &mut Report<'_>) -> Result<bool, 
         return Ok(is_overdue);
     }
     if jobs.is_empty() {
-        writeln!(out, "There are no finished jobs.")?;
+        writeln!(out, "There are no finished jobs{}.", cluster.confinement())?;
     } else {
         let mut rows = vec![["JOB", "END", "FINISHED", "DELETED"].map(str::to_owned).to_vec()];
         rows.extend(jobs.into_iter().map(|job| job.into_row(now_s)));
         write_table(out, "", &rows)?;
     }
     Ok(is_overdue)
+}
+
+fn list(cluster: &mut Cluster, profiles: &[Profile], namespace: &str) -> Vec<FinishedJob> {
+    let mut jobs = Vec::new();
+    for profile in profiles {
+        let ApiResource { group, resource, .. } = profile.resource();
+        let Some(resource) = cluster.built_in(group, resource).cloned() else {
+            cluster.note_unavailable(|version| group_of(version) == group);
+            continue;
+        };
+        let Ok(fields) = Fields::new(profile.paths().iter().cloned()) else { continue };
+        let listed = cluster.client.list_fields(&resource, namespace, Some(&fields), &mut |meta| {
+            jobs.extend(FinishedJob::new(profile, &resource, &meta, namespace));
+            ControlFlow::Continue(())
+        });
+        if let Err(error) = listed {
+            cluster.note_failure(resource.to_string(), &error);
+        }
+    }
+    jobs
 }
 
 impl FinishedJob {

@@ -81,7 +81,7 @@ pub(crate) fn lint(
         return Ok(!found.is_empty());
     }
     if found.is_empty() {
-        writeln!(out, "No mistakes were found.")?;
+        writeln!(out, "No mistakes were found{}.", cluster.confinement())?;
     } else {
         let mut rows = vec![["CODE", "OBJECT", "PROBLEM", "FILE"].map(str::to_owned).to_vec()];
         rows.extend(found.iter().map(|(file, problem, object, _)| {

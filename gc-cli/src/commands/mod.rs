@@ -158,6 +158,7 @@ impl Command {
             | Command::Adopt { objects, .. }
             | Command::Delete(delete::Flags { objects, .. }) => &objects.flags.filename,
             Command::Restore(flags) => &flags.filename,
+            Command::Undo(flags) => &flags.filename,
             _ => return false,
         };
         files.iter().any(|argument| argument.to_string_lossy().split(',').any(|file| file == "-"))

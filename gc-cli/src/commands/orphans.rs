@@ -41,7 +41,7 @@ pub(crate) fn orphans(cluster: &mut Cluster, out: &mut Report<'_>) -> Result<boo
         return Ok(!found.is_empty());
     }
     if found.is_empty() {
-        writeln!(out, "No missing owners were found.")?;
+        writeln!(out, "No missing owners were found{}.", cluster.confinement())?;
     } else {
         let mut rows = vec![["OWNER", "PROBLEM", "DEPENDENTS"].map(str::to_owned).to_vec()];
         rows.extend(found.iter().map(|((owner, problem), uids)| {

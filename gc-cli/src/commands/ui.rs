@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use std::thread;
 use std::time::Duration;
 
-use gc_client::Config;
+use gc_client::{Config, Error};
 use gc_daemon::flags::Flags;
 
 use crate::args::Ui;
@@ -16,41 +16,81 @@ use crate::cluster::connection::Connection;
 use crate::cluster::port_forward::PortForward;
 use crate::cluster::{Cluster, daemon};
 use crate::output::failure::Failure;
+use crate::output::report::Report;
 use crate::output::text::printable;
 
 /// Opens the web UI. Blocks until the user interrupts the program, or until `kubectl port-forward` or the in-process
 /// gc-daemon fails.
 pub(crate) fn ui(
-    cluster: &Cluster,
+    cluster: &mut Cluster,
     connection: &Connection,
     args: &Ui,
-    out: &mut dyn Write,
+    out: &mut Report<'_>,
 ) -> Result<(), Failure> {
-    // gc-daemon does not know the name of its cluster.
-    let (config, namespace) = (connection.config()?, connection.namespace.as_deref().unwrap_or_default());
-    let page = daemon::path("/ui", &[("cluster", config.context()), ("namespace", namespace)]);
+    let config = connection.config()?;
     match PortForward::start(cluster, connection, args.port) {
         Ok(mut forward) => {
             writeln!(out, "Forwarding to {}.", printable(&forward.pod))?;
-            open(&format!("{}{page}", forward.url), args, out)?;
+            open(cluster, &(forward.url.clone() + &page(cluster, &config)), args, out)?;
             forward.wait();
             Err(Failure::new(format!("lost the connection to {}", forward.pod)).hint("run the command again"))
         }
         Err(reason) => {
             writeln!(out, "Watching the cluster from this machine: {}.", printable(&reason.to_string()))?;
-            serve(config, &page, args, out)
+            let config = fit_to_permissions(cluster, config, out)?;
+            serve(cluster, config, args, out)
         }
     }
 }
 
-fn serve(config: Config, page: &str, args: &Ui, out: &mut dyn Write) -> Result<(), Failure> {
+/// gc-daemon does not know the name of its cluster.
+fn page(cluster: &Cluster, config: &Config) -> String {
+    daemon::path("/ui", &[("cluster", config.context()), ("namespace", cluster.searched_namespace())])
+}
+
+/// Limits the watches of a tenant to one namespace, and finds the resources that are forbidden there.
+fn fit_to_permissions(
+    cluster: &mut Cluster,
+    config: Config,
+    out: &mut Report<'_>,
+) -> Result<Config, Failure> {
+    // A list of everything would make an administrator wait for nothing.
+    let one_pod = cluster.list_objects("/api/v1/pods?limit=1");
+    if !matches!(one_pod, Err(Error::Status(status)) if status.code == 403) {
+        return Ok(config);
+    }
+    cluster.list_all()?;
+    for line in cluster.footer(out.style) {
+        out.lines("", &line)?;
+    }
+    if cluster.searched_namespace().is_empty() && cluster.only_at_home.is_empty() {
+        return Ok(config);
+    }
+    Ok(config.watching_only(&cluster.namespace))
+}
+
+/// The resources that an observer of one namespace does not watch.
+fn ignored(cluster: &Cluster) -> Vec<String> {
+    let resources =
+        cluster.discovery.resources.iter().filter(|it| it.preferred && it.can_watch && it.can_delete);
+    let unread = resources.filter(|it| !it.namespaced || cluster.forbidden.contains(&it.to_string()));
+    unread.map(ToString::to_string).collect()
+}
+
+fn serve(cluster: &Cluster, config: Config, args: &Ui, out: &mut Report<'_>) -> Result<(), Failure> {
+    let page = page(cluster, &config);
     let address = TcpListener::bind((Ipv4Addr::LOCALHOST, args.port)).and_then(|it| it.local_addr());
     let address = address.map_err(|error| {
         Failure::new(format!("--port {}", args.port)).because(error).hint("use a free port")
     })?;
     let bind = format!("--metrics-bind-address={address}");
     let flags = ["gc-daemon", "--dry-run", "--controllers=garbage-collector-controller", &bind];
-    let flags = Flags::from_args(flags.map(OsString::from)).map_err(|exit| Failure::new(exit.text))?;
+    let mut flags = Flags::from_args(flags.map(OsString::from)).map_err(|exit| Failure::new(exit.text))?;
+    if !config.watched_namespace().is_empty() {
+        // The flag refuses definitions, which a collector needs in order to delete safely. This one deletes nothing.
+        flags.gc_ignored_resources = ignored(cluster);
+        flags.values.insert("gc-ignored-resources".into(), flags.gc_ignored_resources.join(","));
+    }
     #[cfg(unix)]
     gc_daemon::open_files::raise_limit();
     // The in-process gc-daemon stops when this function returns and drops `_stop`.
@@ -60,7 +100,7 @@ fn serve(config: Config, page: &str, args: &Ui, out: &mut dyn Write) -> Result<(
     let dry_run = dry_run.map_err(|error| Failure::new("cannot start a thread").because(error))?;
     while !dry_run.is_finished() {
         if TcpStream::connect(address).is_ok() {
-            open(&format!("http://{address}{page}"), args, out)?;
+            open(cluster, &format!("http://{address}{page}"), args, out)?;
             break;
         }
         thread::sleep(Duration::from_millis(10));
@@ -68,9 +108,9 @@ fn serve(config: Config, page: &str, args: &Ui, out: &mut dyn Write) -> Result<(
     dry_run.join().unwrap_or_else(|_| Err("the dry run has panicked".into())).map_err(Failure::new)
 }
 
-fn open(url: &str, args: &Ui, out: &mut dyn Write) -> Result<(), Failure> {
+fn open(cluster: &Cluster, url: &str, args: &Ui, out: &mut Report<'_>) -> Result<(), Failure> {
     writeln!(out, "The page is at {url} until you press Ctrl-C.")?;
-    out.flush()?;
+    out.print(cluster)?;
     let program = match std::env::consts::OS {
         "macos" => "open",
         "windows" => "explorer",

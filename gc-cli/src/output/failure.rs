@@ -18,6 +18,8 @@ pub(crate) struct Failure {
 pub(crate) enum Kind {
     /// For example an invalid argument or configuration, a timeout, or a failed request.
     Failed,
+    /// The user may not look where something would be, so it is unknown whether it exists.
+    Hidden,
     /// No object has this UID.
     UnknownUid(String),
     /// A change is unsafe or was not confirmed, or the plan is no longer the one that the user saw. The exit status is
@@ -39,6 +41,10 @@ impl Failure {
 
     pub(crate) fn refused(message: impl Into<String>) -> Failure {
         Failure { kind: Kind::Refused, ..Failure::new(message) }
+    }
+
+    pub(crate) fn hidden(message: impl Into<String>) -> Failure {
+        Failure { kind: Kind::Hidden, ..Failure::new(message) }
     }
 
     pub(crate) fn incomplete(message: impl Into<String>) -> Failure {

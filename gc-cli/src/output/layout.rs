@@ -2,12 +2,18 @@
 
 use std::io::{self, Write};
 
-use textwrap::{Options, WordSplitter};
+use textwrap::core::display_width;
+use textwrap::{Options, WordSeparator, WordSplitter};
 
 use crate::output::text::{and_more, printable, write_table};
 
 /// Stands for a space at which no line may end. `printable` has escaped all control characters before.
 const GLUE: &str = "\u{1}";
+/// What stands between two columns.
+const GAP: &str = "   ";
+/// The first words of the commands that a user may paste, and what comes before one in a sentence.
+const PROGRAMS: [&str; 4] = ["kubectl ", "helm ", "jq ", "ssh "];
+const INTRODUCTIONS: [&str; 6] = [": ", "  ", "`", "run ", "with ", "see "];
 /// If less is left for the last column of a table, each cell gets lines of its own.
 const LAST_COLUMN_MIN: usize = 24;
 /// How many names are listed if the output does not go to a terminal.
@@ -24,8 +30,11 @@ impl Layout {
     pub(crate) fn fill(self, first: &str, rest: &str, text: &str) -> String {
         let text = printable(text);
         let Some(columns) = self.columns else { return format!("{first}{text}") };
-        let glued = glue_namespaces(&text);
-        wrap(&glued, options(columns, first, rest)).join("\n").replace(GLUE, " ")
+        // `refill` takes a line for a command only if it is indented.
+        let lines = wrap(&text, columns, first, rest);
+        PROGRAMS
+            .iter()
+            .fold(lines, |lines, program| lines.replace(&format!("\n{program}"), &format!("\n  {program}")))
     }
 
     /// Writes text whose lines all begin with `indent`.
@@ -38,17 +47,23 @@ impl Layout {
         writeln!(out, "\n{}", self.fill("", "  ", text))
     }
 
-    /// Formats a command so that it can be pasted. The shells of Windows do not continue a line after a backslash.
-    pub(crate) fn command(self, first: &str, command: &str) -> String {
-        let command = printable(command);
-        let Some(columns) = self.columns.filter(|_| !cfg!(windows)) else {
-            return format!("{first}{command}");
-        };
-        // A shell would keep a backslash between quotes. An escaped quote is outside of them, and has no space around it.
-        let glued = if command.contains(r"\'") { command.replace(' ', GLUE) } else { glue_quoted(&command) };
-        wrap(&glued, options(columns.saturating_sub(2), first, "      ").break_words(false))
-            .join(" \\\n")
-            .replace(GLUE, " ")
+    /// Breaks each line that is too long. The new lines begin below its last column, or else below its first word.
+    pub(crate) fn refill(self, text: &str) -> String {
+        let Some(columns) = self.columns else { return text.into() };
+        let lines: Vec<String> = text.split('\n').map(|line| self.refill_line(line, columns)).collect();
+        lines.join("\n")
+    }
+
+    fn refill_line(self, line: &str, columns: usize) -> String {
+        let indent = line.len() - line.trim_start_matches(' ').len();
+        let is_command = 0 < indent && starts_with_program(&line[indent..]);
+        if is_command || display_width(line.trim_end()) <= columns {
+            return line.into();
+        }
+        let last_column = line.rfind(GAP).map(|at| at + GAP.len());
+        let start = last_column.filter(|at| self.width_after(display_width(&line[..*at])).is_some());
+        let (first, text) = line.split_at(start.unwrap_or(indent));
+        wrap(text, columns, first, &" ".repeat(display_width(first)))
     }
 
     /// Like [`write_table`], but the last column is broken into lines.
@@ -62,7 +77,7 @@ impl Layout {
             let cells =
                 leading.iter().zip(&widths).map(|(cell, width)| format!("{:width$}", printable(cell)));
             let first = format!("{indent}{}", cells.collect::<String>());
-            // A name is broken only if no line is wide enough for it.
+            // A name that does not fit beside the other cells gets a line of its own.
             let widest = glue_namespaces(last).split(' ').map(str::len).max().unwrap_or(0);
             if self.width_after(start).is_some_and(|width| widest <= width) {
                 writeln!(out, "{}", self.fill(&first, &" ".repeat(start), last).trim_end())?;
@@ -109,24 +124,45 @@ fn glue_namespaces(text: &str) -> String {
     text.replace(" -n ", &format!("{GLUE}-n{GLUE}"))
 }
 
-fn glue_quoted(command: &str) -> String {
-    let parts = command.split('\'').enumerate();
-    let parts =
-        parts.map(|(index, part)| if index % 2 == 1 { part.replace(' ', GLUE) } else { part.to_owned() });
-    parts
-        .collect::<Vec<_>>()
-        .join("'")
-        .replace(" -n ", &format!(" -n{GLUE}"))
-        .replace(" -p ", &format!(" -p{GLUE}"))
+fn starts_with_program(text: &str) -> bool {
+    PROGRAMS.iter().any(|program| text.starts_with(program))
 }
 
-fn options<'a>(columns: usize, first: &'a str, rest: &'a str) -> Options<'a> {
-    Options::new(columns)
+/// Glues the words of each command in a sentence. It ends at punctuation outside of quotes.
+fn glue_commands(text: &str) -> String {
+    let mut glued = String::new();
+    let mut is_command = false;
+    let mut is_quoted = false;
+    for (at, letter) in text.char_indices() {
+        let (before, rest) = text.split_at(at);
+        if !is_command {
+            is_command =
+                starts_with_program(rest) && INTRODUCTIONS.iter().any(|words| before.ends_with(words));
+        } else if letter == '\'' && !before.ends_with('\\') {
+            is_quoted = !is_quoted;
+        } else if !is_quoted && ["`", ". ", ", ", "; "].iter().any(|end| rest.starts_with(end)) {
+            is_command = false;
+        }
+        if is_command && letter == ' ' {
+            glued += GLUE;
+        } else {
+            glued.push(letter);
+        }
+    }
+    glued
+}
+
+/// A word or a command that is too long stays whole. The terminal continues it on the next row, and copies it as one.
+fn wrap(text: &str, columns: usize, first: &str, rest: &str) -> String {
+    // The last column of a table can be a command.
+    if first.trim_start().ends_with(GAP) && starts_with_program(text) {
+        return format!("{first}{text}");
+    }
+    let options = Options::new(columns)
         .initial_indent(first)
         .subsequent_indent(rest)
-        .word_splitter(WordSplitter::NoHyphenation)
-}
-
-fn wrap(text: &str, options: Options<'_>) -> Vec<String> {
-    textwrap::wrap(text, options).into_iter().map(String::from).collect()
+        .break_words(false)
+        .word_separator(WordSeparator::AsciiSpace)
+        .word_splitter(WordSplitter::NoHyphenation);
+    textwrap::fill(&glue_namespaces(&glue_commands(text)), options).replace(GLUE, " ")
 }

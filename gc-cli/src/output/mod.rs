@@ -7,6 +7,7 @@ pub(crate) mod json;
 pub(crate) mod layout;
 pub(crate) mod progress;
 pub(crate) mod report;
+pub(crate) mod rights;
 pub(crate) mod row;
 pub(crate) mod section;
 pub(crate) mod style;

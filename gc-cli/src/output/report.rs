@@ -10,7 +10,7 @@ use crate::output::failure::{Failure, Kind};
 use crate::output::json;
 use crate::output::layout::Layout;
 use crate::output::style::Style;
-use crate::output::text::and_more;
+use crate::output::text::{and_more, printable};
 
 /// The output of a command. Text is written to it, and results for scripts are added with [`Report::add`].
 pub(crate) struct Report<'a> {
@@ -82,9 +82,8 @@ impl<'a> Report<'a> {
         if self.format != Format::Text {
             return self.warn(format!("{text} {command}"));
         }
-        let layout = self.style.layout;
-        self.text
-            .extend(format!("\n{}\n{}\n", layout.fill("", "", text), layout.command("  ", command)).bytes());
+        self.tell(text);
+        self.text.extend(format!("  {}\n", printable(command)).bytes());
     }
 
     /// Tells the user something that they need in any format.
@@ -135,7 +134,9 @@ impl<'a> Report<'a> {
         for warning in self.warnings.drain(..) {
             let _ = writeln!(self.err, "{}", self.style.layout.fill("Warning: ", "  ", &warning));
         }
-        self.out.write_all(&std::mem::take(&mut self.text))?;
+        // All text passes here, so no command has to know the width.
+        let text = std::mem::take(&mut self.text);
+        self.out.write_all(self.style.layout.refill(&String::from_utf8_lossy(&text)).as_bytes())?;
         self.out.flush()
     }
 
@@ -159,12 +160,12 @@ impl<'a> Report<'a> {
             Ok(()) => {}
         }
         if has_answer && !matches!(self.format, Format::Json | Format::Yaml) {
-            for line in cluster.footer() {
+            for line in cluster.footer(self.style) {
                 let _ = self.style.layout.paragraph(self.err, &line);
             }
         }
         // An error (1) takes precedence over a refusal (3).
-        match self.errors.iter().map(|failure| print_wrapped(failure, self.style.layout, self.err)).min() {
+        match self.errors.iter().map(|failure| print_failure(failure, self.style.layout, self.err)).min() {
             Some(status) => status,
             None if needs_attention => 2,
             None => u8::from(!cluster.failures().is_empty()),
@@ -192,11 +193,7 @@ impl Write for Report<'_> {
 }
 
 /// Prints an error, and returns its exit status.
-pub(crate) fn print_failure(failure: &Failure, err: &mut dyn Write) -> u8 {
-    print_wrapped(failure, Layout::default(), err)
-}
-
-fn print_wrapped(failure: &Failure, layout: Layout, err: &mut dyn Write) -> u8 {
+pub(crate) fn print_failure(failure: &Failure, layout: Layout, err: &mut dyn Write) -> u8 {
     let _ = writeln!(err, "{}", layout.fill("", "  ", &failure.line()));
     if failure.kind == Kind::Refused { 3 } else { 1 }
 }

@@ -68,7 +68,7 @@ fn yes_names_what_went_before_the_namespace() {
     let lab = Lab::new(SHOP);
     lab.at_once(DELETE_DIRECTORY);
     let output =
-        lab.says("undo namespace/shop --yes", 2, "not selected: configmap/settings -n shop, secret/key");
+        lab.says("undo namespace/shop --yes", 2, "not selected: secret/key -n shop, configmap/settings");
     assert!(lab.has("serviceaccounts", "web") && !lab.has("secrets", "key"), "{output}");
     let output = lab.follow(&output, "To bring these back too");
     assert!(output.contains("Created 3 objects") && output.ends_with("status 0\n"), "{output}");
@@ -151,7 +151,7 @@ fn no_typed_command_is_a_dead_end() {
             "restore -f",
             &["helm uninstall web", "release/web", "kubectl delete ns wiki", "delete svc front -n blog"],
         ),
-        ("lists the recent deletions", &["-f manifests", "ns wiki --force"]),
+        ("lists the recent deletions", &["ns wiki --force"]),
     ];
     for (expected, typed) in cases {
         for args in typed {

@@ -67,6 +67,7 @@ struct Inner {
     gate: Gate,
     session: Session,
     outages: Outages,
+    watched_namespace: String,
     /// The limit for [`Client::with_response_timeout`].
     response_timeout_max: Duration,
 }
@@ -93,6 +94,7 @@ impl Client {
             gate,
             session,
             outages: Outages::default(),
+            watched_namespace: config.watched_namespace().into(),
             response_timeout_max: response_timeout,
         };
         Ok(Client {
@@ -102,6 +104,10 @@ impl Client {
             read_source: None,
             continues_read: false,
         })
+    }
+
+    pub(crate) fn watched_namespace(&self) -> &str {
+        &self.inner.watched_namespace
     }
 
     /// Returns a handle to the same client with a different [`Options::response_timeout`]. `timeout` is capped at the

@@ -32,6 +32,7 @@ pub struct Config {
     /// so the client waits and retries as kubectl does.
     pub(crate) is_command: bool,
     pub(crate) asks_for_gzip: bool,
+    watched_namespace: String,
     /// The time limit for a whole request, except a watch.
     pub(crate) request_timeout: Option<Duration>,
 }
@@ -43,6 +44,18 @@ impl Config {
         let location = Location::new(server, "server");
         let tls = TlsSettings { cluster_location: location, ..TlsSettings::default() };
         Config::of(server, &uri, tls)
+    }
+
+    /// Makes each [`Reflector`](crate::Reflector) read only one namespace. This is for an observer with the permissions of a
+    /// tenant: a garbage collector that writes has to see all dependents.
+    #[must_use]
+    pub fn watching_only(self, namespace: &str) -> Config {
+        Config { watched_namespace: namespace.into(), ..self }
+    }
+
+    /// The namespace of [`Config::watching_only`]. Empty for all.
+    pub fn watched_namespace(&self) -> &str {
+        &self.watched_namespace
     }
 
     /// The URL of the server, without a slash at the end.
@@ -92,6 +105,7 @@ impl Config {
             impersonate: Vec::new(),
             proxy: None,
             is_command: false,
+            watched_namespace: String::new(),
             asks_for_gzip: false,
             request_timeout: None,
         }

@@ -49,6 +49,8 @@ const LIST_SOCKET_BYTES: (usize, usize) = (32 << 10, 1 << 10);
 /// The maximum number of idle connections in the pool for lists, and in the pool for watches. Few lists are read at
 /// once (see [`gate`](crate::limits::gate)), and each connection uses 50 KB.
 const IDLE_STREAMS_MAX: usize = 4;
+/// The same for a command. It reads in bursts, and a new connection costs it two round trips.
+const COMMAND_IDLE_STREAMS_MAX: usize = 24;
 
 /// The size limit for response headers. It must be less than `PLAINTEXT_BYTES`, the minimum size of the buffer that
 /// holds them, because ureq mistakes a full buffer for a closed connection.
@@ -322,9 +324,9 @@ fn build_agents(
     // the socket buffers must be large enough for the HTTP headers.
     let is_direct_tls = !config.tls.is_plain && proxy.is_none();
     // The next list or watch soon reuses an idle connection, so a small pool is enough.
-    let streams = |connector, bytes| {
-        agent(connector, if is_direct_tls { bytes } else { socket_bytes }, IDLE_STREAMS_MAX)
-    };
+    let idle_max = if config.is_command { COMMAND_IDLE_STREAMS_MAX } else { IDLE_STREAMS_MAX };
+    let streams =
+        |connector, bytes| agent(connector, if is_direct_tls { bytes } else { socket_bytes }, idle_max);
     Ok(Agents {
         api: agent(&connector, socket_bytes, options.max_in_flight.max(1)),
         list: streams(&connector, LIST_SOCKET_BYTES),

@@ -141,7 +141,7 @@ pub struct Reflector {
 impl Reflector {
     /// Prepares a reflector. It sends nothing before [`run`](Reflector::run).
     pub fn new(client: Client, resource: ApiResource, options: ReflectorOptions) -> Reflector {
-        let list_watch = ListWatch::new(&resource, &options);
+        let list_watch = ListWatch::at(resource.path(client.watched_namespace(), ""), &options);
         Reflector {
             client,
             resource,

@@ -46,6 +46,12 @@ impl Clock {
         Period { earliest_s, latest_s: next.unwrap_or(now_s).min(now_s) }
     }
 
+    /// The last version that is known to have been written before a time, or 0.
+    pub(crate) fn version_before(&self, time_s: i64) -> u64 {
+        let earlier = self.0.iter().take_while(|(_, written_s)| **written_s < time_s);
+        earlier.last().map_or(0, |(version, _)| *version)
+    }
+
     /// When the deletion of an object began.
     pub fn deletion(&self, record: &Record, now_s: i64) -> Period {
         if let Some(time_s) = record.deleted_s {

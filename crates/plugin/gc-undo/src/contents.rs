@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use crate::findings::Gap;
 use crate::history::History;
+use crate::link::Link;
 use crate::links::Links;
 use crate::object::version_of;
 use crate::record::{Record, Records};
@@ -87,6 +88,12 @@ impl Contents {
     /// The chosen objects, and those that went with them.
     pub fn members(&self) -> Vec<&Record> {
         self.members.values().collect()
+    }
+
+    /// Whether the definition of a kind is among the members.
+    pub(crate) fn defines(&self, group: &str, kind: &str) -> bool {
+        let link = Link::Kind(group.into(), kind.into());
+        self.members.values().any(|member| member.leads.contains(&link))
     }
 
     /// Whether a source has failed to show objects that it should have had.

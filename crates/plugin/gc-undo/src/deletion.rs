@@ -35,12 +35,12 @@ pub struct Deletion<'a> {
 }
 
 impl<'a> Deletion<'a> {
-    /// The root that says most about the deletion.
+    /// The root that says most about the deletion. What is still missing comes first.
     pub fn headline(&self) -> &'a Record {
         self.roots
             .iter()
             .copied()
-            .min_by_key(|root| (root.is_routine, root.importance()))
+            .min_by_key(|root| (root.is_routine, root.is_recreated, root.importance()))
             .unwrap_or(self.first)
     }
 

@@ -39,6 +39,6 @@ pub use record::{Record, Records};
 pub use replay::Replay;
 pub use rescue::LiveStorage;
 pub use selection::Selection;
-pub use source::{Answer, Origin, Query, Read, Scope, Source, Wanted};
+pub use source::{Answer, Brief, Origin, Query, Read, Scope, Source, Wanted};
 pub use suggest::suggestions;
 pub use undo::{Step, Undo};

@@ -14,11 +14,13 @@ use crate::deletion::are_close;
 use crate::history::History;
 use crate::links::Links;
 use crate::record::Record;
-use crate::source::{Scope, Wanted};
+use crate::source::{Brief, Scope, Wanted};
 
 /// How long before the first chosen object, and after the last, a neighbor can have been deleted.
 const MARGIN_S: i64 = 60;
 
+/// An object is new if the API server can still remember its creation.
+const NEW_S: i64 = 600;
 /// The manifests of many add-ons have roles here, beside their own namespace. A search of all would take too long.
 const SYSTEM_NAMESPACE: &str = "kube-system";
 
@@ -56,7 +58,7 @@ fn is_deployer(named: &Reference, record: &Record) -> bool {
 
 fn wanted(deployer: &Reference) -> Wanted {
     let Reference { group, kind, name, .. } = deployer.clone();
-    Wanted { group, kind, name, is_namespaced: true }
+    Wanted { group, kind, name, is_namespaced: true, namespace: String::new() }
 }
 
 /// Where the deployers of the members can have been deleted. They are usually in another namespace.
@@ -83,6 +85,22 @@ pub(crate) fn scope(contents: &Contents, history: &History) -> Scope {
     scope.from_s = periods.iter().map(|period| period.earliest_s).min().unwrap_or(0) - MARGIN_S;
     scope.to_s = periods.iter().map(|period| period.latest_s).max().unwrap_or(history.now_s) + MARGIN_S;
     scope
+}
+
+/// Allows a brief search around the `only` chosen object, if all that went with it was in its namespace.
+pub(crate) fn brief(only: &Record, contents: &Contents, history: &History, from_s: i64) -> Option<Brief> {
+    let namespace = &only.id.namespace;
+    let is_local = contents.members.values().all(|member| member.id.namespace == *namespace);
+    if namespace.is_empty() || !is_local || only.release.is_some() {
+        return None;
+    }
+    let clock = &history.found.clock;
+    let start = clock.version_before(from_s);
+    // The objects of one manifest are created together, so the neighbors of a new object are new too.
+    let created_s =
+        only.created_s.filter(|created_s| from_s < *created_s && history.now_s - created_s < NEW_S);
+    let created = created_s.map(|created_s| clock.version_before(created_s + 1).min(only.before()));
+    Some(Brief { start, sample: created.map_or(start, |created| created.midpoint(only.before())) })
 }
 
 /// `declined` are the UIDs of the roots that the user has seen in the list, and has not chosen.

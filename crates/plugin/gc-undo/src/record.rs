@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use gc_api::{ObjectExt, Reference};
+use gc_api::{ObjectExt, Reference, is_built_in};
 use serde_json::Value;
 
 use crate::link::{self, Link, Owner};
@@ -161,8 +161,11 @@ impl Record {
             ("", "Namespace") => 0,
             _ if self.is_definition() || self.release.is_some() => 1,
             ("", "PersistentVolumeClaim" | "PersistentVolume") => 2,
-            ("apps", _) => 3,
-            _ => 4,
+            ("", "Secret") => 3,
+            ("apps", _) => 4,
+            ("", "ConfigMap") => 5,
+            (group, _) if !is_built_in(group) => 5,
+            _ => 6,
         }
     }
 

@@ -58,8 +58,8 @@ fn is_in_reach(volume: &Volume<'_>, selection: &Selection) -> bool {
     if names_namespaces {
         return is_named(volume, selection);
     }
-    let is_limited = selection.is_namespaced() && !selection.namespace.is_empty();
-    !is_limited || volume.claim.is_some_and(|claim| claim.namespace == selection.namespace)
+    let namespaces = selection.namespaces().filter(|_| selection.is_namespaced());
+    namespaces.is_none_or(|namespaces| volume.claim.is_some_and(|claim| namespaces.contains(claim.namespace)))
 }
 
 /// Whether the selection names the volume's claim or that claim's namespace. Only such a volume is retained before the
@@ -67,7 +67,7 @@ fn is_in_reach(volume: &Volume<'_>, selection: &Selection) -> bool {
 pub(crate) fn is_named(volume: &Volume<'_>, selection: &Selection) -> bool {
     let Some(claim) = volume.claim else { return false };
     selection.types.iter().any(|wanted| {
-        let is_claim = wanted.name == claim.name && selection.namespace == claim.namespace;
+        let is_claim = wanted.name == claim.name && selection.namespace_of(wanted) == claim.namespace;
         wanted.is_core("Namespace") && wanted.name == claim.namespace
             || wanted.is_core("PersistentVolumeClaim") && is_claim
     })

@@ -8,6 +8,9 @@ use crate::deletion::Intent;
 use crate::record::Record;
 use crate::source::{Scope, Wanted};
 
+/// With more names than this, reading their kinds takes fewer requests.
+const NAMES_MAX: usize = 16;
+
 /// The arguments of a command. The default selects all deletions that are not routine.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
@@ -39,16 +42,49 @@ impl Selection {
         self.types.is_empty() || self.types.iter().any(|wanted| wanted.is_namespaced)
     }
 
+    /// The namespace in which one of the types is selected. Empty for all, or if it is cluster-scoped.
+    pub fn namespace_of<'a>(&'a self, wanted: &'a Wanted) -> &'a str {
+        match &*wanted.namespace {
+            _ if !wanted.is_namespaced => "",
+            "" => &self.namespace,
+            own => own,
+        }
+    }
+
+    /// The namespaces in which objects are selected. `None` for all.
+    pub(crate) fn namespaces(&self) -> Option<BTreeSet<String>> {
+        let namespaced = self.types.iter().filter(|wanted| wanted.is_namespaced);
+        let mut namespaces: BTreeSet<String> =
+            namespaced.map(|wanted| self.namespace_of(wanted).into()).collect();
+        if self.types.is_empty() {
+            namespaces.insert(self.namespace.clone());
+        }
+        Some(namespaces).filter(|namespaces| !namespaces.contains(""))
+    }
+
+    /// The types to read, each once and in any of the namespaces.
+    fn searched_types(&self) -> Vec<Wanted> {
+        let mut searched = Vec::new();
+        for mut wanted in self.types.iter().cloned() {
+            wanted.namespace.clear();
+            if NAMES_MAX < self.types.len() && !wanted.is_core("Namespace") {
+                wanted.name.clear();
+            }
+            if !searched.contains(&wanted) {
+                searched.push(wanted);
+            }
+        }
+        searched
+    }
+
     /// Where the selected objects can be.
     pub(crate) fn scope(&self) -> Scope {
         let mut scope = Scope::of_namespace(&self.namespace);
         scope.kinds = match self.release {
             Some(_) => vec![Wanted::core("Secret", true), Wanted::core("ConfigMap", true)],
-            None => self.types.clone(),
+            None => self.searched_types(),
         };
-        if !self.is_namespaced() {
-            scope.namespaces = Some([].into());
-        }
+        scope.namespaces = self.namespaces();
         scope.uids.clone_from(&self.uids);
         scope.words = self.words();
         scope.from_s = self.since_s.unwrap_or(0);
@@ -57,12 +93,13 @@ impl Selection {
 
     /// See [`Scope::words`]. Empty if any object can be selected.
     fn words(&self) -> BTreeSet<String> {
+        let types = self.searched_types();
         let types =
-            self.types.iter().map(|wanted| if wanted.name.is_empty() { &wanted.kind } else { &wanted.name });
+            types.iter().map(|wanted| if wanted.name.is_empty() { &wanted.kind } else { &wanted.name });
         let mut words: BTreeSet<String> = types.chain(&self.uids).chain(&self.release).cloned().collect();
-        if !words.is_empty() && !self.namespace.is_empty() {
+        if !words.is_empty() {
             // The Namespace object may have been deleted too.
-            words.insert(self.namespace.clone());
+            words.extend(self.namespaces().unwrap_or_default());
         }
         words
     }
@@ -105,7 +142,7 @@ impl Selection {
     /// How precisely this says what to take back.
     pub fn intent(&self) -> Intent {
         let has_names = self.types.iter().any(|wanted| !wanted.name.is_empty());
-        let has_place = !self.namespace.is_empty() || !self.is_namespaced();
+        let has_place = self.namespaces().is_some();
         match self.since_s {
             _ if !self.uids.is_empty() || has_names && has_place => Intent::Named,
             Some(time_s) => Intent::Since(time_s),

@@ -75,6 +75,8 @@ pub struct Wanted {
     pub name: String,
     /// Whether the kind has namespaces.
     pub is_namespaced: bool,
+    /// The namespace of a manifest. Empty for that of the selection.
+    pub namespace: String,
 }
 
 impl Wanted {
@@ -85,11 +87,18 @@ impl Wanted {
             kind: resource.kind.clone(),
             name: name.into(),
             is_namespaced: resource.namespaced,
+            namespace: String::new(),
         }
     }
 
     pub(crate) fn core(kind: &str, is_namespaced: bool) -> Wanted {
-        Wanted { group: String::new(), kind: kind.into(), name: String::new(), is_namespaced }
+        Wanted {
+            group: String::new(),
+            kind: kind.into(),
+            name: String::new(),
+            is_namespaced,
+            namespace: String::new(),
+        }
     }
 
     /// Whether this is a built-in kind without an API group.
@@ -98,7 +107,10 @@ impl Wanted {
     }
 
     pub(crate) fn matches(&self, Record { id, .. }: &Record) -> bool {
-        self.group == id.group && self.kind == id.kind && ["", &id.name].contains(&&*self.name)
+        self.group == id.group
+            && self.kind == id.kind
+            && ["", &id.name].contains(&&*self.name)
+            && ["", &id.namespace].contains(&&*self.namespace)
     }
 }
 
@@ -121,6 +133,18 @@ pub struct Scope {
     pub from_s: i64,
     /// The same for later ones.
     pub to_s: i64,
+    /// If this is set, a source may leave out custom resources that existed only briefly.
+    pub brief: Option<Brief>,
+}
+
+/// The versions that a search for the neighbors of one object has to look at.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Brief {
+    /// No neighbor was deleted before this version.
+    pub start: u64,
+    /// The version at which the neighbors are most likely to have existed.
+    pub sample: u64,
 }
 
 impl Scope {
@@ -137,6 +161,7 @@ impl Scope {
             words: BTreeSet::new(),
             from_s: 0,
             to_s: i64::MAX,
+            brief: None,
         }
     }
 

@@ -26,6 +26,9 @@ enum Fit {
 pub fn suggestions(history: &History) -> Vec<&Record> {
     let mut anywhere = history.selection.clone();
     anywhere.namespace.clear();
+    for wanted in &mut anywhere.types {
+        wanted.namespace.clear();
+    }
     let fits = history.found.records.values().filter_map(|record| Some((fit(record, &anywhere)?, record)));
     let fits: Vec<(Fit, &Record)> = fits.collect();
     let best = fits.iter().map(|(fit, _)| *fit).min();

@@ -66,6 +66,8 @@ enum Phase {
     ReadVolumes,
     Retain,
     CreateDefinitions,
+    FindNamed,
+    AddNamed,
     FindNeighbors,
     OfferNeighbors,
     FindDeletedVolumes,
@@ -150,6 +152,8 @@ impl Undo {
             Phase::ReadVolumes => self.read_volumes(Phase::Retain),
             Phase::Retain => self.retain_for_restore(),
             Phase::CreateDefinitions => self.create_definitions(),
+            Phase::FindNamed => self.search_named(),
+            Phase::AddNamed => self.read_history().or_else(|| self.add_named()),
             Phase::FindNeighbors => self.search_neighbors(),
             Phase::OfferNeighbors => self.read_history().or_else(|| self.offer_neighbors()),
             Phase::FindDeletedVolumes => self.search_deleted_volumes(),
@@ -287,14 +291,48 @@ impl Undo {
                 objects.extend(definition.object());
             }
         }
-        self.then(Phase::FindNeighbors, (!objects.is_empty()).then_some(Step::CreateDefinitions(objects)))
+        self.then(Phase::FindNamed, (!objects.is_empty()).then_some(Step::CreateDefinitions(objects)))
+    }
+
+    /// Manifests can name objects that went before their definition. The first search could not read those.
+    fn search_named(&mut self) -> Option<Step> {
+        let mut scope = self.history.selection.scope();
+        scope.kinds.retain(|wanted| self.contents.defines(&wanted.group, &wanted.kind));
+        if scope.kinds.is_empty() {
+            return self.then(Phase::FindNeighbors, None);
+        }
+        self.history.search(scope);
+        self.then(Phase::AddNamed, None)
+    }
+
+    fn add_named(&mut self) -> Option<Step> {
+        let mut names: BTreeSet<_> =
+            self.contents.members.values().chain(self.roots()).map(|it| &it.id).collect();
+        let mut named = Vec::new();
+        // The deletions come newest first, and only one object of a name can come back.
+        for root in self.history.deletions().into_iter().flat_map(|deletion| deletion.roots) {
+            let is_new = !names.contains(&root.id) && !self.declined.contains(&root.uid);
+            if is_new && self.contents.defines(&root.id.group, &root.id.kind) {
+                names.insert(&root.id);
+                named.push(root.clone());
+            }
+        }
+        if named.is_empty() {
+            return self.then(Phase::FindNeighbors, None);
+        }
+        self.chosen.push(named);
+        self.read_again();
+        None
     }
 
     fn search_neighbors(&mut self) -> Option<Step> {
         if self.neighbors.is_some() {
             return self.then(Phase::FindDeletedVolumes, None);
         }
-        let scope = neighbors::scope(&self.contents, &self.history);
+        let mut scope = neighbors::scope(&self.contents, &self.history);
+        if let [only] = Vec::from_iter(self.roots())[..] {
+            scope.brief = neighbors::brief(only, &self.contents, &self.history, scope.from_s);
+        }
         if self.roots().all(|root| self.history.only_in_trash.contains(&root.uid)) {
             // The server has forgotten that time.
             self.history.search_trash(scope);
@@ -313,6 +351,7 @@ impl Undo {
         if let Some(read) = self.history.pinpoint(neighbors.roots.clone()) {
             return Some(Step::Read(read));
         }
+
         self.contents.add_gaps_of_search(&self.history);
         if self.contents.leave_out_derived_from(&neighbors.members) {
             self.is_saved = false;

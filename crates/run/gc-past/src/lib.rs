@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 #![forbid(unsafe_code)]
 
+mod brief;
 mod census;
 mod pinpoint;
 mod scan;
@@ -10,6 +11,7 @@ mod source;
 mod watch;
 mod whole;
 
+pub use brief::replay_deletions;
 pub use gc_undo::{Findings, Gap};
 pub use scan::Scan;
 pub use server::{Past, Place, current_version};

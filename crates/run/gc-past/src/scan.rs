@@ -21,6 +21,8 @@ const SAMPLES_OF_NAME: u32 = 48;
 const SAMPLES_OF_RESOURCE: u32 = 8;
 /// The same for the time in which a watch has sent nothing at all.
 const SAMPLES_OF_SILENCE: u32 = 2;
+/// Each of these is twice as far from the deletion of a definition as the last.
+const SAMPLES_BEFORE_DEFINITION: u32 = 12;
 /// With more objects than this, only the oldest version is listed.
 const SAMPLED_OBJECTS_MAX: usize = 5_000;
 
@@ -115,7 +117,7 @@ impl Past {
         // Most custom resources have no object at all, and a cluster can have hundreds of them.
         let may_be_unused =
             place.is_custom() && place.name.is_empty() && census.len() == 0 && watched.is_silent;
-        if may_be_unused && self.was_empty(place, watched.now)? {
+        if may_be_unused && place.defined_until.is_none() && self.was_empty(place, watched.now)? {
             return Ok(());
         }
         let latest_find =
@@ -149,6 +151,11 @@ impl Past {
         let count =
             if is_named { SAMPLES_OF_NAME } else { self.unwatched_share(watched.start, SAMPLES_OF_RESOURCE) };
         let mut versions = BTreeSet::from_iter(samples(self.oldest, watched.start, count));
+        // One command often deletes objects just before their definition, with which their watch cache goes.
+        if let Some(end) = place.defined_until {
+            let before = (0..SAMPLES_BEFORE_DEFINITION).filter_map(|power| end.checked_sub(1 << power));
+            versions.extend(before.filter(|version| self.oldest <= *version));
+        }
         if watched.is_silent && watched.start < watched.now {
             let count = if is_named { SAMPLES_OF_RESOURCE } else { SAMPLES_OF_SILENCE };
             versions.extend(samples(watched.start.max(self.oldest), watched.now, count));
@@ -157,7 +164,7 @@ impl Past {
     }
 
     /// The share of `count` that corresponds to the part of the past before a watch's `start`.
-    fn unwatched_share(&self, start: u64, count: u32) -> u32 {
+    pub(crate) fn unwatched_share(&self, start: u64, count: u32) -> u32 {
         let all = self.newest.saturating_sub(self.oldest).max(1);
         let unwatched = start.saturating_sub(self.oldest).min(all);
         u32::try_from(u128::from(count) * u128::from(unwatched) / u128::from(all)).unwrap_or(count)

@@ -32,12 +32,19 @@ pub struct Place<'a> {
     pub(crate) resource: &'a ApiResource,
     pub(crate) namespace: &'a str,
     pub(crate) name: &'a str,
+    /// The last version before its definition was deleted, if that has happened.
+    pub(crate) defined_until: Option<u64>,
 }
 
 impl<'a> Place<'a> {
     /// All objects in a namespace, or in all if it is empty. It is ignored for a cluster-scoped resource.
     pub fn new(resource: &'a ApiResource, namespace: &'a str) -> Place<'a> {
-        Place { resource, namespace: if resource.namespaced { namespace } else { "" }, name: "" }
+        Place {
+            resource,
+            namespace: if resource.namespaced { namespace } else { "" },
+            name: "",
+            defined_until: None,
+        }
     }
 
     /// Only the objects of one name, or all if it is empty.
@@ -66,6 +73,9 @@ pub struct Past {
     /// Whether watches were seen to reach API servers whose caches begin at different versions.
     has_several_caches: OnceLock<bool>,
     pub(crate) has_read_clock: AtomicBool,
+    /// The paths of the places that had no object just before a deletion.
+    pub(crate) empty: Mutex<BTreeSet<String>>,
+    pub(crate) unused: Mutex<BTreeSet<String>>,
     home: String,
     progress: Box<dyn Fn(usize, usize) + Sync>,
 }
@@ -133,6 +143,8 @@ impl Past {
             newest,
             has_several_caches: OnceLock::new(),
             has_read_clock: AtomicBool::new(false),
+            empty: Mutex::default(),
+            unused: Mutex::default(),
             home: home.into(),
             progress: Box::new(progress),
         })
@@ -167,13 +179,16 @@ impl Past {
         if !listed.is_ok_and(|version| (self.newest..=later).contains(&version)) {
             return Clock::default();
         }
-        let versions = samples(self.oldest, self.newest, LEASE_SAMPLES).into_iter().map(Some);
         let span = Span { from: 1, oldest: self.oldest, written: 0, now: later };
-        // An error only makes the times less precise.
-        in_parallel([None].into_iter().chain(versions).collect(), LISTS_MAX, |version| match version {
-            None => drop(self.replay(place, span, &mut |_, lease| mark(lease))),
-            version => drop(self.list(place, version, false, &mut &mark)),
+        let mut is_silent = true;
+        let watched = self.replay(place, span, &mut |_, lease| {
+            is_silent = false;
+            mark(lease);
         });
+        let watched = watched.filter(|_| !is_silent).unwrap_or(self.newest);
+        let versions = samples(self.oldest, watched, self.unwatched_share(watched, LEASE_SAMPLES));
+        // An error only makes the times less precise.
+        in_parallel(versions, LISTS_MAX, |version| drop(self.list(place, Some(version), false, &mut &mark)));
         clock.into_inner().unwrap_or_else(PoisonError::into_inner)
     }
 

@@ -118,12 +118,17 @@ impl Past {
     }
 
     fn compare(&self, place: Place<'_>, version: u64) -> Result<Records, Gap> {
+        let mut is_empty = true;
         let mut gone = Records::new();
         self.list(place, Some(version), true, &mut |object| {
+            is_empty = false;
             if !is_being_deleted(&object) {
                 gone.insert(object.uid().into(), Record::listed(&object, version));
             }
         })?;
+        if is_empty {
+            lock(&self.empty).insert(place.resource.path(place.namespace, ""));
+        }
         if gone.is_empty() {
             return Ok(gone);
         }

@@ -15,7 +15,7 @@ impl Source for Past {
         answer.oldest_version = Some(self.oldest);
         match query {
             Query::Deleted(scope) => {
-                let scan = self.search_with_clock(scope);
+                let scan = self.search_with_clock(scope, known);
                 answer.found = scan.found;
                 answer.sampled = scan.sampled;
             }
@@ -38,14 +38,25 @@ impl Source for Past {
 
 impl Past {
     /// The first search also reads the Leases that tell the time.
-    fn search_with_clock(&self, scope: &Scope) -> Scan {
+    fn search_with_clock(&self, scope: &Scope, known: &Records) -> Scan {
         thread::scope(|threads| {
             let is_first = !self.has_read_clock.swap(true, Ordering::Relaxed);
             let leases = thread::Builder::new().name("leases".into());
             let clock = is_first.then(|| leases.spawn_scoped(threads, || self.lease_clock()));
             let homes = self.homes(scope);
             let has_homes = !homes.is_empty();
-            let mut scan = self.search([self.places_of(scope), homes].concat());
+            let mut places = self.places_of(scope);
+            for definition in known.values().filter(|record| record.is_definition()) {
+                for place in
+                    places.iter_mut().filter(|place| place.resource.to_string() == definition.id.name)
+                {
+                    place.defined_until = place.defined_until.max(Some(definition.before()));
+                }
+            }
+            if let Some(brief) = scope.brief {
+                places = self.worth_searching(places, brief);
+            }
+            let mut scan = self.search([places, homes].concat());
             // Most users may not list namespaces, and need not.
             if has_homes {
                 scan.found.gaps.remove("namespaces");

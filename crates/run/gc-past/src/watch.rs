@@ -96,6 +96,13 @@ impl Watch<'_> {
         Some(start)
     }
 
+    /// Passes the events of one short watch to `sink`, from the beginning of whichever cache answers.
+    pub(crate) fn replay_once(&self, sink: &mut dyn FnMut(&str, Value)) {
+        if let Ok(End::Expired(Some(mut oldest))) = self.read(&mut 1, u64::MAX, WATCH_S, sink) {
+            let _ = self.read(&mut oldest, u64::MAX, WATCH_S, sink);
+        }
+    }
+
     /// The oldest version of the cache that answers. `None` if it has all, or does not say.
     pub(crate) fn oldest_cached(&self) -> Option<u64> {
         match self.read(&mut 1, 0, WATCH_S, &mut |_, _| ()) {

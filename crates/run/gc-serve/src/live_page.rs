@@ -122,6 +122,9 @@ impl View<'_> {
         status["terminatingCount"] =
             lock(&self.pages.sources.state).long_terminating_len(self.pages.sources.journal.now()).into();
         status["allTerminatingCount"] = lock(&self.pages.sources.state).terminating_len().into();
+        status["watchedNamespace"] = self.pages.watched_namespace.as_str().into();
+        let ignored = lock(&self.pages.flags).get("gc-ignored-resources").cloned().unwrap_or_default();
+        status["ignoredKindCount"] = ignored.split_terminator(',').count().into();
         status["cluster"] = self.pages.cluster.as_str().into();
         status
     }

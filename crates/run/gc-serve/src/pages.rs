@@ -40,6 +40,8 @@ pub struct Pages {
     pub(crate) is_secure: bool,
     /// The name of the cluster on the live page; empty if it is not known.
     pub(crate) cluster: String,
+    /// The only namespace that is watched; empty for all.
+    pub(crate) watched_namespace: String,
     /// Reads until when a volume is kept. Another instance may be the one that keeps it.
     pub(crate) client: Option<Client>,
     /// The value of `--trash-dir`.
@@ -67,6 +69,7 @@ impl Pages {
             to_config,
             is_secure: false,
             cluster,
+            watched_namespace: String::new(),
             client: None,
             trash: None,
         }
@@ -85,7 +88,7 @@ impl Pages {
             "" => config.server().to_owned(),
             context => format!("{context} ({})", config.server()),
         };
-        Pages { cluster, ..self }
+        Pages { cluster, watched_namespace: config.watched_namespace().into(), ..self }
     }
 }
 

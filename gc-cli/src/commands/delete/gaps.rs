@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use gc_api::is_built_in;
+use gc_graph::Node;
 
 use super::Flags;
 use crate::cluster::Cluster;
@@ -12,8 +13,6 @@ use crate::output::report::describe_failures;
 use crate::output::style::Style;
 use crate::output::text::shorten;
 
-/// The namespaced built-in resources that the role `admin` may not list.
-const HIDDEN_FROM_ADMINS: [&str; 2] = ["csistoragecapacities.storage.k8s.io", "podtemplates"];
 /// What the API server says if the conversion webhook or the aggregated server of a resource is down.
 const OUTAGES: [&str; 4] = [
     "conversion webhook",
@@ -70,13 +69,17 @@ fn outages(cluster: &Cluster) -> BTreeSet<String> {
     cluster.failures().into_iter().filter(is_outage).map(|(what, _)| what).collect()
 }
 
-/// Fails if the user may not list something. The administrator of a namespace passes, if only objects in it are deleted.
+/// Fails if the user may not list something. A tenant passes if only namespaced objects are deleted, and no data can be
+/// hidden.
 pub(super) fn check_permissions(cluster: &Cluster, survey: &Survey, flags: &Flags) -> Result<(), Failure> {
-    let unlisted: Vec<&str> = cluster.forbidden.union(&survey.unchecked).map(String::as_str).collect();
     let mut nodes = survey.plan.preview.deleted.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
-    let is_local = cluster.forbidden.iter().all(|it| HIDDEN_FROM_ADMINS.contains(&it.as_str()))
-        && nodes.all(|it| !it.namespace().is_empty());
-    if unlisted.is_empty() || is_local || flags.allow_unlisted {
+    let is_local = nodes.all(|it| !it.namespace().is_empty());
+    let unlisted: Vec<&str> = if is_local {
+        cluster.forbidden.iter().map(String::as_str).filter(|name| can_hide_data(cluster, name)).collect()
+    } else {
+        cluster.forbidden.union(&survey.unchecked).map(String::as_str).collect()
+    };
+    if unlisted.is_empty() || flags.allow_unlisted {
         return Ok(());
     }
     Err(Failure::refused(format!(
@@ -84,4 +87,15 @@ pub(super) fn check_permissions(cluster: &Cluster, survey: &Survey, flags: &Flag
         shorten(unlisted, 3)
     ))
     .hint("to delete anyway, add --allow-unlisted"))
+}
+
+/// Whether objects of a resource can have data, or own objects that the plan would then lack.
+fn can_hide_data(cluster: &Cluster, name: &str) -> bool {
+    let Some(resource) = cluster.resource_named(name) else { return true };
+    let mut owners = cluster.inventory.graph().nodes().flat_map(Node::named_owners);
+    // Pods show which claims are in use.
+    matches!(name, "persistentvolumeclaims" | "secrets" | "configmaps" | "pods")
+        || !resource.namespaced
+        || owners.any(|([_, kind, _], _)| kind == resource.kind)
+        || !cluster.is_part_of_kubernetes(resource)
 }

@@ -48,7 +48,7 @@ impl Start {
         let mut found = past::open(cluster)?.deleted_since(self.version, &self.namespaces, is_unexpected);
         // The plan has named the resources that the user may not list, and the definitions that go.
         found.gaps.retain(|_, gap| matches!(gap, Gap::Expired | Gap::Failed(_)));
-        for sentence in print::gaps(&found.gaps, out.style) {
+        for sentence in print::gaps(cluster, &found.gaps, None, out.style) {
             out.warn(format!("cannot check whether other objects have gone too. {sentence}"));
         }
         if found.records.is_empty() {

@@ -40,16 +40,14 @@ pub(super) fn run(
         since_s <= history.period(record).latest_s && (is_asked_for || history.selection.selects(record))
     });
     deletions.retain(|deletion| deletion.members.iter().any(|member| is_shown(member)));
-    let mut gaps = print::limits(&history, None, out.style);
-    if let Some(reach) = gaps.first_mut() {
-        *reach += &format!(" The journal of gc-daemon was not read: {reason}");
-    }
+    let mut gaps = print::limits(cluster, &history, None, out.style);
+    gaps.push(format!("The journal of gc-daemon was not read: {reason}"));
     if out.format != Format::Text {
         let (causes, objects) = to_json(cluster, &history, &deletions, &is_shown);
         let since = time(since_s);
         out.add(json!({"since": since, "gaps": gaps, "volumes": [], "volumeCount": 0, "rootCauses": causes, "objects": objects}));
     } else if deletions.is_empty() {
-        out.lines("", "Found no such deletion in the recent past.")?;
+        out.lines("", &format!("Found no such deletion in the recent past ({}).", cluster.server))?;
     } else {
         past::table(&deletions, &history, out)?;
         if !(word.is_empty() && flags.because.is_empty()) {
@@ -65,7 +63,7 @@ pub(super) fn run(
         let command = format!("{} undo{place}{}", out.style.program, out.style.cluster_flags);
         out.advise("To save the objects before they expire, and take a deletion back:", &command);
     }
-    gaps.iter().for_each(|gap| out.tell(gap));
+    out.tell(&gaps.join(" "));
     Ok(())
 }
 

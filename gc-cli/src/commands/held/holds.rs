@@ -10,7 +10,7 @@ use gc_why::shell_word;
 
 use super::Selection;
 use super::lease::Lease;
-use super::search::{Found, search};
+use super::search::{Found, explain_refusal, search};
 use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
 use crate::cluster::daemon::Daemon;
@@ -75,7 +75,7 @@ impl Holds {
             },
             Err(failure) if url.is_some() => Err(failure),
             Err(_) if lease.is_some() => Holds::new(lease, None, NamedHolds::default()),
-            Err(failure) => Err(match found?.untrusted.first() {
+            Err(failure) => Err(match found.map_err(explain_refusal)?.untrusted.first() {
                 Some(other) => {
                     Failure::new(format!("gc-daemon was not found, but {} may be its own", other.name()))
                         .hint(format!("if you trust it, add {}", other.flags()))

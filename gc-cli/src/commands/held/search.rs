@@ -1,5 +1,6 @@
 //! Searches for the Lease that names the held deletions.
 
+use gc_client::Error;
 use gc_core::lease::DEFAULT_NAMESPACE;
 
 use super::lease::Lease;
@@ -39,4 +40,15 @@ pub(super) fn search(cluster: &Cluster, connection: &Connection) -> Result<Found
         if trusted.iter().any(has_leader) { Vec::new() } else { all_in("").unwrap_or_default() };
     untrusted.retain(has_leader);
     Ok(Found { trusted, untrusted })
+}
+
+/// A user who may not read the Lease must not take the error for "nothing is held".
+pub(super) fn explain_refusal(failure: Failure) -> Failure {
+    match failure.request() {
+        Some(Error::Status(status)) if status.code == 403 => Failure::hidden(
+            "it is unknown whether a deletion is held, because you may not read the Lease of gc-daemon",
+        )
+        .hint("ask an administrator, or name its namespace with --daemon-namespace"),
+        _ => failure,
+    }
 }

@@ -44,7 +44,7 @@ pub(crate) struct Flags {
     words: Vec<String>,
     /// Files that kubectl gc delete has saved, or the output of kubectl get -o yaml or json. Also directories; - is the
     /// standard input.
-    #[arg(short, long, value_name = "FILE", required = true, num_args = 1..)]
+    #[arg(short, long, value_name = "FILE",  num_args = 1..)]
     pub(crate) filename: Vec<OsString>,
     /// Also read the subdirectories of the directories in -f.
     #[arg(short = 'R', long, value_name = "BOOL", value_parser = parse_boolean, optional_value = "true")]
@@ -110,6 +110,9 @@ pub(crate) fn run(
     driver: Driver<'_>,
     out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
+    if flags.filename.is_empty() {
+        return Err(without_files(cluster, flags, out.style));
+    }
     let (files, words) = choose::separate(&flags.filename, &flags.words);
     let manifests = read_files(&files, flags.recursive, out)?;
     let mut options = flags.settings.options(cluster, out.style);
@@ -132,6 +135,21 @@ pub(crate) fn run(
     let saved_uids = objects.iter().map(|object| object.uid().to_owned()).collect();
     offers.name_still_retained(&saved_uids, out);
     Ok(has_warning)
+}
+
+/// Whoever has no file probably means `undo`, and has no time to lose.
+fn without_files(cluster: &Cluster, flags: &Flags, style: &Style) -> Failure {
+    let mut words = vec![format!("{} undo", style.program)];
+    words.extend(flags.words.iter().map(|word| shell_word(word)));
+    if !flags.selector.is_empty() {
+        words.push(format!("-l {}", shell_word(&flags.selector)));
+    }
+    if cluster.is_namespace_given {
+        words.push(format!("-n {}", shell_word(&cluster.namespace)));
+    }
+    let command = words.join(" ") + &style.cluster_flags;
+    Failure::new("restore needs saved objects in -f FILE")
+        .hint(format!("to take back a recent deletion without a file, run at once: {command}"))
 }
 
 /// Like [`run`], for the objects that `undo` has just saved.

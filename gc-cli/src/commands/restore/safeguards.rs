@@ -183,6 +183,7 @@ fn places<'a>(cluster: &'a Cluster, restore: &Restore, grants: &[Grant]) -> Vec<
     let mut resources = Vec::from_iter(&cluster.discovery.resources);
     resources.retain(|it| it.preferred && it.can_list && it.can_delete && it.resource != "events");
     let mut places = restore.places_of_users(&resources);
+    places.retain(|(resource, namespace)| !cluster.unused.contains(&resource.path(namespace, "")));
     for resource in resources {
         let covering = grants.iter().filter(|grant| grant.covers(&resource.group, &resource.resource));
         let namespaces: BTreeSet<&str> = covering.map(Grant::namespace).collect();

@@ -13,19 +13,27 @@ use crate::output::report::Report;
 use crate::output::style::Style;
 
 /// Returns those of the sentences that say what may be missing after the restore.
-pub(super) fn tell(undo: &Undo, sources: Option<&Sources>, out: &mut Report<'_>) -> Vec<String> {
+pub(super) fn tell(
+    cluster: &Cluster,
+    undo: &Undo,
+    sources: Option<&Sources>,
+    out: &mut Report<'_>,
+) -> Vec<String> {
     let style = out.style;
     let contents = undo.contents();
     let trash_failure = sources.and_then(Sources::trash_failure);
-    let mut gaps = print::gaps(&contents.gaps, style);
+    let mut gaps = print::gaps(cluster, &contents.gaps, sources, style);
     gaps.extend(contents.omissions.iter().chain(&trash_failure).cloned());
     let mut losses = losses_of_members(undo, style);
 
     // Any namespace can be empty, but with a gap that is more likely an incomplete answer.
     let empty = contents.empty_namespaces();
     let is_only_trashed = empty.iter().any(|namespace| undo.history().only_in_trash.contains(&namespace.uid));
-    let is_doubtful =
-        contents.has_gap() || !contents.gaps.is_empty() || trash_failure.is_some() || is_only_trashed;
+    let is_doubtful = contents.has_gap()
+        || !contents.gaps.is_empty()
+        || trash_failure.is_some()
+        || sources.is_some_and(Sources::is_trash_hidden)
+        || is_only_trashed;
     if !empty.is_empty() && is_doubtful {
         losses.push(format!(
             "{}: comes back empty. No contents were found, but the sources may not have had them all.",
@@ -40,6 +48,9 @@ pub(super) fn tell(undo: &Undo, sources: Option<&Sources>, out: &mut Report<'_>)
     }
     for sentence in gaps.iter().chain(&losses) {
         out.tell(sentence);
+    }
+    if sources.is_some_and(|sources| !sources.server.unused().is_empty()) {
+        out.tell("The search for what was deleted at the same time can miss short-lived custom resources.");
     }
     if !contents.retained_volumes.is_empty() {
         out.tell(&format!(

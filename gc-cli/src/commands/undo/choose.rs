@@ -75,7 +75,7 @@ impl Command<'_, '_> {
         let rows = self.undo.rows();
         let history = self.undo.history();
         let shown = if out.format == Format::Text { table(&rows, history, out)? } else { 0 };
-        let mut notes = vec![print::limits(history, self.sources.as_ref(), out.style).join(" ")];
+        let mut notes = vec![print::limits(cluster, history, self.sources.as_ref(), out.style).join(" ")];
         notes.extend(self.listed.sentence());
         print::tell_lines(&notes, out)?;
         if !self.can_ask {
@@ -95,17 +95,23 @@ impl Command<'_, '_> {
             }
         };
         self.undo.choose(&positions, shown);
-        self.announce(&positions, out)
+        self.announce(cluster, &positions, out)
     }
 
     /// If only some of the named objects were not found, the others are still saved and restored.
-    pub(super) fn announce(&self, positions: &[usize], out: &mut Report<'_>) -> Result<(), Failure> {
+    pub(super) fn announce(
+        &self,
+        cluster: &Cluster,
+        positions: &[usize],
+        out: &mut Report<'_>,
+    ) -> Result<(), Failure> {
         let rows = self.undo.rows();
         let history = self.undo.history();
         let members: Vec<&Record> = rows.iter().flat_map(|row| &row.members).copied().collect();
         let missing = history.selection.missing(&members);
-        if !missing.is_empty() {
-            out.fail(not_found::failure(&missing, history, self.sources.as_ref(), out.style));
+        // The objects of a deleted definition are found only later.
+        if !missing.is_empty() && !self.flags.has_manifests() {
+            out.fail(not_found::failure(cluster, &missing, history, self.sources.as_ref(), out.style));
         }
         if out.format == Format::Text {
             out.separate();

@@ -1,17 +1,20 @@
 //! The arguments of `kubectl gc undo`.
 
+use std::ffi::OsString;
 use std::path::PathBuf;
 
 use clap::builder::NonEmptyStringValueParser;
 use gc_undo::Selection;
 
+use super::manifests;
 use crate::args::since::{Since, parse_since};
-use crate::args::values::{OptionalValue, is_uid};
-use crate::args::{Confirmation, DryRun, parse_dry_run};
+use crate::args::values::{OptionalValue, is_uid, parse_boolean};
+use crate::args::{Confirmation, DryRun, SelectorFlags, parse_dry_run};
 use crate::cluster::Cluster;
 use crate::commands::restore::{Settings, pairs};
 use crate::commands::shared::past;
 use crate::output::failure::Failure;
+use crate::output::report::Report;
 use crate::select::selector::parse_labels;
 
 const EXAMPLES: &str = "\
@@ -21,6 +24,9 @@ Examples:
 
   # Bring back a namespace with its contents
   kubectl gc undo namespace/shop
+
+  # Take back kubectl delete -f manifests/
+  kubectl gc undo -f manifests/
 
   # Bring back a Helm release
   kubectl gc undo --helm web -n shop
@@ -35,12 +41,21 @@ pub(crate) struct Flags {
     /// and asks which.
     #[arg(value_name = "TYPE/NAME")]
     words: Vec<String>,
+    /// The objects that kubectl delete -f has deleted for this file or directory; - is the standard input.
+    #[arg(short, long, value_name = "FILE")]
+    pub(crate) filename: Vec<OsString>,
+    /// Also read the subdirectories of the directories in -f.
+    #[arg(short = 'R', long, value_name = "BOOL", value_parser = parse_boolean, optional_value = "true")]
+    recursive: bool,
+    /// The objects that kubectl delete -k has deleted for this directory.
+    #[arg(short, long, value_name = "DIRECTORY", conflicts_with = "filename")]
+    kustomize: Option<OsString>,
     /// Only objects that had these labels, for example app=web.
     #[arg(short = 'l', long, value_name = "LABELS", default_value = "", hide_default_value = true)]
     selector: String,
     /// The release that helm uninstall has removed from the namespace of -n or of the context.
     #[arg(long, value_name = "RELEASE", value_parser = NonEmptyStringValueParser::new())]
-    #[arg(conflicts_with_all = ["words", "selector"])]
+    #[arg(conflicts_with_all = ["words", "selector", "filename", "kustomize"])]
     helm: Option<String>,
     /// Take back all selected deletions of this period, such as 2m, or since this time, such as 2026-01-31T08:00:00Z.
     #[arg(long, value_name = "TIME", value_parser = parse_since)]
@@ -54,6 +69,8 @@ pub(crate) struct Flags {
     /// Accepted so that the arguments of kubectl delete work here.
     #[arg(long = "all", hide = true)]
     _all: bool,
+    #[arg(long, hide = true, value_name = "BOOL", value_parser = parse_boolean, optional_value = "true")]
+    ignore_not_found: bool,
     /// Do not ask. The command fails unless the arguments say which deletion is meant.
     #[arg(short, long)]
     pub(super) yes: bool,
@@ -69,11 +86,35 @@ impl Flags {
         Confirmation { yes: self.yes, dry_run: self.dry_run, expect: None }
     }
 
-    pub(super) fn selection(&self, cluster: &Cluster) -> Result<Selection, Failure> {
+    pub(super) fn has_manifests(&self) -> bool {
+        !self.filename.is_empty() || self.kustomize.is_some()
+    }
+
+    fn manifest_flags(&self) -> SelectorFlags {
+        SelectorFlags {
+            filename: self.filename.clone(),
+            recursive: self.recursive,
+            kustomize: self.kustomize.clone(),
+            selector: self.selector.clone(),
+            field_selector: String::new(),
+            all: false,
+            ignore_not_found: self.ignore_not_found,
+        }
+    }
+
+    pub(super) fn selection(&self, cluster: &Cluster, out: &mut Report<'_>) -> Result<Selection, Failure> {
         let mut selection = Selection::default();
-        selection.labels = (!self.selector.is_empty()).then(|| parse_labels(&self.selector)).transpose()?;
         selection.since_s = self.since.as_ref().map(|since| since.time_s(cluster.now_s()));
         let words = without_command(&self.words);
+        if self.has_manifests() {
+            if let Some(word) = words.first() {
+                return Err(Failure::new(format!("{word:?} cannot be combined with -f or -k"))
+                    .hint("repeat -f for each file"));
+            }
+            manifests::select(&mut selection, cluster, &self.manifest_flags(), out)?;
+            return Ok(selection);
+        }
+        selection.labels = (!self.selector.is_empty()).then(|| parse_labels(&self.selector)).transpose()?;
         selection.release = self.helm.clone().or_else(|| release_in(words, cluster));
         if words.iter().all(|word| is_uid(word)) {
             selection.uids = words.to_vec();

@@ -3,7 +3,9 @@
 mod caveats;
 mod choose;
 mod definitions;
+mod early;
 mod flags;
+mod manifests;
 mod neighbors;
 mod not_found;
 mod storage;
@@ -11,8 +13,9 @@ mod terminating;
 
 use std::collections::BTreeSet;
 use std::io::Write;
+use std::thread;
 
-use gc_undo::{Read, Record, Step, Undo};
+use gc_undo::{Answer, Read, Record, Step, Undo};
 use serde_json::Value;
 
 use self::choose::ListedFiles;
@@ -28,6 +31,7 @@ use crate::commands::shared::save::{Saved, save_copies};
 use crate::commands::shared::volumes::RetainOffers;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
+use crate::output::style::Style;
 
 /// How an undo has ended, if no error has stopped it.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -45,9 +49,10 @@ pub(crate) fn run(
     out: &mut Report<'_>,
 ) -> Result<Outcome, Failure> {
     let confirmation = flags.confirmation();
-    let can_ask = !flags.yes && driver.input.is_some() && out.format == Format::Text;
+    let can_ask =
+        !flags.yes && (driver.input.is_some() || driver.needs_terminal) && out.format == Format::Text;
     let command = Command {
-        undo: Undo::new(flags.selection(cluster)?, can_ask, cluster.now_s()),
+        undo: Undo::new(flags.selection(cluster, out)?, can_ask, cluster.now_s()),
         flags,
         connection,
         driver,
@@ -55,6 +60,7 @@ pub(crate) fn run(
         offers: RetainOffers::new(&confirmation),
         sources: None,
         listed: ListedFiles::default(),
+        early: None,
         saved: None,
         saved_neighbors: None,
         superseded: None,
@@ -75,6 +81,8 @@ struct Command<'a, 'd> {
     /// Opened by the first read, because the volumes cannot wait for that.
     sources: Option<Sources>,
     listed: ListedFiles,
+    /// The file that was written during the first read. It becomes `saved`, unless the user has to choose.
+    early: Option<Saved>,
     saved: Option<Saved>,
     saved_neighbors: Option<Saved>,
     /// The file of the accepted neighbors. It is removed once `saved` has them too.
@@ -104,13 +112,14 @@ impl Command<'_, '_> {
                 }
                 Step::Read(read) => self.read(cluster, &read, out)?,
                 Step::SaveList(files) => {
+                    self.discard_early();
                     match ListedFiles::save(cluster, files, self.flags.settings.save.as_deref()) {
                         Ok(listed) => self.listed = listed,
                         Err(failure) => self.save_failure = Some(failure),
                     }
                 }
                 Step::Choose => self.choose(cluster, out).inspect_err(|_| self.name_left_volumes(out))?,
-                Step::Announce(positions) => self.announce(&positions, out)?,
+                Step::Announce(positions) => self.announce(cluster, &positions, out)?,
                 Step::Save(objects) => self.save_failure = self.save(cluster, objects, out).err(),
                 Step::CreateDefinitions(objects) => self.create_definitions(cluster, objects, out)?,
                 Step::OfferNeighbors(objects) => self.offer_neighbors(cluster, objects, out)?,
@@ -121,6 +130,7 @@ impl Command<'_, '_> {
                 }
                 Step::Restore => return self.restore(cluster, out),
                 Step::NotFound => {
+                    self.discard_early();
                     self.name_left_volumes(out);
                     return Err(not_found::explain(cluster, self.undo.history(), self.sources.as_ref(), out));
                 }
@@ -135,14 +145,45 @@ impl Command<'_, '_> {
     }
 
     fn read(&mut self, cluster: &Cluster, read: &Read, out: &mut Report<'_>) -> Result<(), Failure> {
-        let sources = match self.sources.take() {
-            Some(sources) => sources,
-            None => self.open_sources(cluster)?,
+        let answer = match &self.sources {
+            Some(sources) => sources.answer(cluster, read, self.undo.known(), out.style),
+            None => self.read_first(cluster, read, out.style).inspect_err(|_| {
+                if let Some(early) = &self.early {
+                    out.advise(
+                        &format!("{} It lacks what went with the object. To restore it:", early.summary()),
+                        &early.undo_command(out.style),
+                    );
+                }
+            })?,
         };
-        let answer = sources.answer(cluster, read, self.undo.known(), out.style);
         self.undo.observe(read, answer, cluster.now_s());
-        self.sources = Some(sources);
         Ok(())
+    }
+
+    fn read_first(
+        &mut self,
+        cluster: &Cluster,
+        read: &Read,
+        style: &Style,
+    ) -> Result<Option<Answer>, Failure> {
+        let selection = self.undo.history().selection.clone();
+        let path = self.flags.settings.save.as_deref();
+        thread::scope(|threads| {
+            let saver = thread::Builder::new().name("save".into());
+            let saver = saver.spawn_scoped(threads, || early::save(cluster, &selection, path));
+            let answer = self
+                .open_sources(cluster)
+                .map(|sources| self.sources.insert(sources).answer(cluster, read, self.undo.known(), style));
+            self.early = saver.ok().and_then(|saver| saver.join().ok()?);
+            answer
+        })
+    }
+
+    /// The user has not been told about this file, and it can have a Secret.
+    fn discard_early(&mut self) {
+        if let Some(early) = self.early.take() {
+            let _ = std::fs::remove_file(early.path);
+        }
     }
 
     fn open_sources(&self, cluster: &Cluster) -> Result<Sources, Failure> {
@@ -159,7 +200,10 @@ impl Command<'_, '_> {
 
     fn save(&mut self, cluster: &Cluster, objects: Vec<Value>, out: &mut Report<'_>) -> Result<(), Failure> {
         let Some(saved) = &mut self.saved else {
-            let saved = save_copies(cluster, objects.into_iter(), self.flags.settings.save.as_deref())?;
+            let saved = match self.early.take() {
+                Some(mut early) => early.rewrite(cluster, objects.into_iter()).map(|()| early)?,
+                None => save_copies(cluster, objects.into_iter(), self.flags.settings.save.as_deref())?,
+            };
             let text = format!("{} To continue from it at any time:", saved.summary());
             out.advise(&text, &saved.undo_command(out.style));
             self.saved = Some(saved);
@@ -215,12 +259,21 @@ impl Command<'_, '_> {
 
     fn restore(mut self, cluster: &mut Cluster, out: &mut Report<'_>) -> Result<Outcome, Failure> {
         self.name_left_volumes(out);
-        let losses = caveats::tell(&self.undo, self.sources.as_ref(), out);
+        let mut losses = caveats::tell(cluster, &self.undo, self.sources.as_ref(), out);
+        if self.flags.has_manifests()
+            && let Some(sentence) = manifests::missing(cluster, &self.undo, out.style)
+        {
+            out.tell(&sentence);
+            losses.push(sentence);
+        }
         if out.format == Format::Text {
             writeln!(out)?;
         }
         let Some(saved) = &self.saved else { return Err(Failure::new("bug: the objects were not saved")) };
         let objects = self.undo.contents().objects();
+        if let Some(sources) = self.sources.as_ref().filter(|_| self.undo.roots().count() == 1) {
+            cluster.unused = sources.server.unused();
+        }
         let driver = self.driver.reborrow();
         let restored =
             restore::run_saved(cluster, objects, saved, &self.flags.settings, &mut self.offers, driver, out);

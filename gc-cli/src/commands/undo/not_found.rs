@@ -29,8 +29,10 @@ pub(super) fn explain(
         ))
         .hint(format!("to save its objects and volumes, run at once: {command}"));
     }
-    for name in existing(cluster, selection) {
-        out.tell(&format!("{name} exists, and is not being deleted."));
+    match &existing(cluster, selection)[..] {
+        [] => {}
+        [name] => out.tell(&format!("{name} exists, and is not being deleted.")),
+        names => out.tell(&format!("{} exist, and are not being deleted.", out.style.list(names))),
     }
     let suggested = suggestions(history);
     for record in suggested.iter().take(SUGGESTIONS_MAX) {
@@ -45,20 +47,20 @@ pub(super) fn explain(
     missing.extend(selection.release.iter().map(|name| format!("the Helm release {name}")));
     match selection.unknown_words.first() {
         Some(word) => Failure::new(format!("the server doesn't have a resource type {word:?}"))
-            .hint_if(suggested.is_empty(), print::limits(history, sources, out.style).join(" ")),
-        None => failure(&missing, history, sources, out.style),
+            .hint_if(suggested.is_empty(), print::limits(cluster, history, sources, out.style).join(" ")),
+        None => failure(cluster, &missing, history, sources, out.style),
     }
 }
 
 /// The named objects that exist.
-fn existing(cluster: &Cluster, selection: &Selection) -> Vec<String> {
+pub(super) fn existing(cluster: &Cluster, selection: &Selection) -> Vec<String> {
     let mut names = Vec::new();
     for wanted in selection.types.iter().filter(|wanted| !wanted.name.is_empty()) {
         let mut resources = cluster.discovery.resources.iter();
         let Some(resource) = resources.find(|it| it.group == wanted.group && it.kind == wanted.kind) else {
             continue;
         };
-        let namespace = if wanted.is_namespaced { &selection.namespace } else { "" };
+        let namespace = selection.namespace_of(wanted);
         let live = cluster.client.read_object(resource, namespace, &wanted.name);
         if live.is_ok_and(|object| !gc_undo::is_being_deleted(&object)) {
             names.push(format!("{}/{}", wanted.kind.to_lowercase(), wanted.name));
@@ -83,6 +85,7 @@ fn show_others(history: &History, out: &mut Report<'_>) {
 
 /// `missing` names what was asked for, and may be empty.
 pub(super) fn failure(
+    cluster: &Cluster,
     missing: &[String],
     history: &History,
     sources: Option<&Sources>,
@@ -91,7 +94,7 @@ pub(super) fn failure(
     let selection = &history.selection;
     let what = match missing {
         [] => "such deletion".into(),
-        names => format!("deletion of {}", names.join(", ")),
+        names => format!("deletion of {}", style.list(names)),
     };
     let place = match &*selection.namespace {
         namespace if selection.is_namespaced() && !namespace.is_empty() => {
@@ -100,8 +103,9 @@ pub(super) fn failure(
         _ => String::new(),
     };
     let period = if selection.since_s.is_some() { " within --since" } else { "" };
-    Failure::new(format!(
-        "found no {what}{place}{period}. {}",
-        print::limits(history, sources, style).join(" ")
-    ))
+    let mut limits = print::limits(cluster, history, sources, style);
+    if sources.is_some_and(Sources::is_trash_hidden) {
+        limits.push("Ask an administrator whether this cluster has a trash.".into());
+    }
+    Failure::new(format!("found no {what}{place}{period} ({}). {}", cluster.server, limits.join(" ")))
 }

@@ -22,7 +22,7 @@ pub(super) fn save(
 ) {
     let mut snapshot = Snapshot::default();
     (snapshot.subjects, snapshot.facts, snapshot.selects_many) = (subjects, facts, cluster.selects_many);
-    (snapshot.failures, snapshot.footer) = (cluster.failures(), cluster.footer());
+    (snapshot.failures, snapshot.footer) = (cluster.failures(), cluster.footer(out.style));
     snapshot.not_included = cluster.not_included();
     match create(path, &snapshot.to_text()) {
         Ok(()) => out.warn(format!(
@@ -78,7 +78,7 @@ impl Coverage for Stored {
         self.snapshot.not_included.clone()
     }
 
-    fn footer(&self) -> Vec<String> {
+    fn footer(&self, _: &crate::output::style::Style) -> Vec<String> {
         self.snapshot.footer.clone()
     }
 

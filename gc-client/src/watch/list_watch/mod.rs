@@ -175,7 +175,11 @@ pub struct ListWatch {
 impl ListWatch {
     /// Creates the state machine. Its first request is a list.
     pub fn new(resource: &ApiResource, options: &ReflectorOptions) -> ListWatch {
-        let root = resource.path("", "");
+        ListWatch::at(resource.path("", ""), options)
+    }
+
+    /// Like [`ListWatch::new`], for the path of a collection.
+    pub(crate) fn at(root: String, options: &ReflectorOptions) -> ListWatch {
         ListWatch {
             random: Random::new(options.seed, &root),
             root,

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use crate::bench::load::{CONNECTIONS, Loader, remaining};
 use crate::bench::testbed::NO_AUDIT;
-use crate::bench::{median, preview, undo};
+use crate::bench::{median, preview, undo, undo_secret};
 use crate::support::cargo::build_release_cli;
 use crate::support::dirs::RunDir;
 use crate::support::failure::{Result, ensure};
@@ -42,6 +42,9 @@ pub struct Flags {
     /// With --beside, measure `undo` of a namespace with 1,000 objects instead, in a cluster with 300 definitions
     #[arg(long, requires = "beside")]
     undo: bool,
+    /// Instead, measure `undo` of one Secret beside 300 definitions, over a link with a round trip of 60 ms
+    #[arg(long, conflicts_with = "beside")]
+    undo_secret: bool,
     /// Use this kubectl-gc instead of building one in release mode
     #[arg(long, value_name = "FILE")]
     cli: Option<PathBuf>,
@@ -53,6 +56,9 @@ pub fn run(flags: &Flags) -> Result<bool> {
     let binaries =
         rig::binaries_of(&Default::default(), &[Program::Kubectl, Program::KubeControllerManager])?;
     let (kubectl, dir) = (binaries.path(Program::Kubectl), RunDir::new("gc-bench-delete")?);
+    if flags.undo_secret {
+        return undo_secret::run(binaries, &cli, &dir, flags.rounds);
+    }
     let rig = Rig::start_with(binaries, Extras { audit_policy: Some(NO_AUDIT), ..Extras::default() })?;
     if let Some(unrelated) = flags.beside {
         if flags.undo {

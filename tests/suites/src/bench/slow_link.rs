@@ -2,7 +2,8 @@
 
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
-use std::sync::Mutex;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -23,8 +24,19 @@ struct Link {
 
 /// Starts a proxy for `upstream` that runs until the process ends, and returns its address.
 pub fn start(upstream: SocketAddr, bits_per_second: f64, round_trip: Duration) -> Result<SocketAddr> {
+    start_counting(upstream, bits_per_second, round_trip, Arc::default())
+}
+
+/// Like [`start`], and counts the connections.
+pub fn start_counting(
+    upstream: SocketAddr,
+    bits_per_second: f64,
+    round_trip: Duration,
+    connections: Arc<AtomicUsize>,
+) -> Result<SocketAddr> {
     let link = Link { bits_per_second, round_trip, busy_until: Mutex::new(Instant::now()) };
     net::serve("slow-link", move |client| {
+        connections.fetch_add(1, Ordering::Relaxed);
         // The TCP handshake takes one round trip.
         thread::sleep(round_trip);
         let server = TcpStream::connect(upstream)?;

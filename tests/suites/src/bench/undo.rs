@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use gc_client::Propagation;
+use gc_client::{ApiResource, Propagation};
 
 use crate::bench::load::{Loader, Shape};
 use crate::bench::median;
@@ -20,7 +20,7 @@ const GOAL_S: f64 = 5.0;
 /// Without arguments, the command may take this many times as long as `stuck`.
 const GOAL_RATIO: f64 = 3.0;
 const GOAL_MB: f64 = 100.0;
-const DEFINITIONS: usize = 300;
+pub const DEFINITIONS: usize = 300;
 const NAMESPACE: Shape = Shape { owners: 100, dependents_per_owner: 9, blocking: false };
 const OBJECTS: usize = 1_000;
 
@@ -30,14 +30,7 @@ pub fn run(rig: &Rig, cli: &Path, dir: &RunDir, unrelated: usize, rounds: u32) -
     loader.fill("shop", NAMESPACE)?;
     (0..unrelated.div_ceil(OBJECTS))
         .try_for_each(|number| loader.fill(&format!("other-{number}"), NAMESPACE).map(drop))?;
-    loader.define(DEFINITIONS, |number| {
-        kinds::namespaced(
-            &format!("g{}.example", number / 10),
-            "v1",
-            &format!("k{number}s"),
-            &format!("K{number}"),
-        )
-    })?;
+    loader.define(DEFINITIONS, custom_kind)?;
     let _controllers = start_controllers(rig, "namespace,serviceaccount", dir.path())?;
     let path = kinds::namespace().path("", "shop");
     rig.api().delete(&path, Propagation::Background)?;
@@ -61,6 +54,15 @@ pub fn run(rig: &Rig, cli: &Path, dir: &RunDir, unrelated: usize, rounds: u32) -
         if is_met { "met" } else { "MISSED" }
     );
     Ok(is_met)
+}
+
+pub fn custom_kind(number: usize) -> ApiResource {
+    kinds::namespaced(
+        &format!("g{}.example", number / 10),
+        "v1",
+        &format!("k{number}s"),
+        &format!("K{number}"),
+    )
 }
 
 fn time_stuck(rig: &Rig, cli: &Path, log: &Path) -> Result<f64> {

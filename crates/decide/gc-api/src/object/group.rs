@@ -4,10 +4,10 @@ use serde_json::Value;
 
 /// The groups of kube-apiserver that end with `.k8s.io`. Definitions and aggregated APIs use that domain too.
 #[rustfmt::skip]
-const GROUPS_WITH_DOMAIN: [&str; 18] = [
+const GROUPS_WITH_DOMAIN: [&str; 19] = [
     "admissionregistration", "apiextensions", "apiregistration", "authentication", "authorization", "certificates",
-    "coordination", "discovery", "events", "flowcontrol.apiserver", "internal.apiserver", "networking", "node",
-    "rbac.authorization", "resource", "scheduling", "storage", "storagemigration",
+    "coordination", "discovery", "events", "flowcontrol.apiserver", "internal.apiserver", "lifecycle", "networking",
+    "node", "rbac.authorization", "resource", "scheduling", "storage", "storagemigration",
 ];
 
 /// Whether an API group is known to be part of kube-apiserver. A group that Kubernetes adds later counts as an

@@ -7,7 +7,7 @@ import { showHolds } from "./holds.js";
 import { showProblems } from "./problems.js";
 import { find } from "./search.js";
 import { address, chosenNamespace, readEvents, useToken } from "./server.js";
-import { showStuck } from "./stuck.js";
+import { showStuck, unread } from "./stuck.js";
 import { judgeVolumes, showVolumes } from "./volumes.js";
 
 const RECONNECT_MS = 2000;
@@ -30,17 +30,23 @@ function judge(status, problems, deletions) {
     problems && `there ${problems === 1 ? "is" : "are"} ${plural(problems, "other problem")}`,
   ]);
   const found = [list, status.notReady].filter((part) => part).join("; ");
+  const gaps = unread(status);
+  // An observer may have just started, and does not know for how long an object was terminating before that.
+  const recent = status.isDryRun && status.allTerminatingCount;
+  const quiet =
+    recent ? `${plural(recent, "object")} ${recent === 1 ? "is" : "are"} being deleted` :
+    gaps ? "no stuck object was seen" : "nothing is stuck";
   const [level, state] =
-    status.isDryRun ? [found ? "warning" : "good", `Only observing: ${found || "nothing is stuck"}.`] :
+    status.isDryRun ? [found ? "warning" : "good", `Only observing: ${found || quiet}.`] :
     status.notReady ? ["bad", `Garbage is not collected: ${status.notReady}`] :
-    list ? ["warning", `Garbage is collected, but ${list}.`] : ["good", "Garbage is collected, and nothing is stuck."];
+    list ? ["warning", `Garbage is collected, but ${list}.`] : ["good", `Garbage is collected, and ${quiet}.`];
   const { parts, isUrgent } = judgeVolumes(deletions.volumes);
   if (parts.length > 0) {
     const rest = level !== "good" ? state : status.isDryRun ? "Only observing." : "";
     return showVerdict(isUrgent || level === "bad" ? "bad" : "warning", `${sentence(parts)}.`, rest);
   }
   const isWell = level === "good" && !status.isDryRun && deletions.volumes;
-  return showVerdict(level, isWell ? `Everything is well. ${state}` : state);
+  return showVerdict(level, isWell ? `Everything is well. ${state}` : state, gaps && `Incomplete: ${gaps}.`);
 }
 
 function showAbout({ cluster, version, leader }) {
@@ -76,7 +82,7 @@ function update(event) {
   latest = event;
   showAbout(event.status);
   showHolds(event.status);
-  showStuck(event.stuck);
+  showStuck(event.stuck, event.status);
   showLatest();
   suggestNamespaces(event);
   return updateGraph();

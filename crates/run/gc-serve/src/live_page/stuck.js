@@ -41,12 +41,24 @@ function article({ cause, finalizer, controller, destroys, fix, count, seconds, 
     html("dl", {}, rows.filter(([, text]) => text).map(([label, text]) => [html("dt", {}, label), html("dd", {}, text)])));
 }
 
-export function showStuck({ count, causeCount, causes }) {
+/// What gc-daemon does not see, as a clause. Empty if it sees everything.
+export function unread({ watchedNamespace, ignoredKindCount, failingKinds, notReady }) {
+  const kinds = ignoredKindCount + failingKinds.count;
+  return [
+    watchedNamespace && `only the namespace ${watchedNamespace} is read`,
+    kinds && `${plural(kinds, "kind")} ${kinds === 1 ? "is" : "are"} not read`,
+    !kinds && notReady && "not everything has been read yet",
+  ].filter((part) => part).join(", and ");
+}
+
+export function showStuck({ count, causeCount, causes }, status) {
   // Without the exact ages, the data changes only once a minute.
   const data = causes.map((cause) => ({ ...cause, seconds: age(cause.seconds) }));
   const namespace = chosenNamespace();
   const where = namespace && ` in ${namespace}`;
-  show("waiting", { count, causeCount, data, namespace }, () => count + data.length === 0 ? note(`Nothing is stuck${where}.`) : [
+  const gaps = unread(status);
+  const nothing = gaps ? `No stuck object was seen${where}, but ${gaps}.` : `Nothing is stuck${where}.`;
+  show("waiting", { count, causeCount, data, nothing }, () => count + data.length === 0 ? note(nothing) : [
     html("p", {}, html("strong", {}, plural(count, "object")), `${where} ${count === 1 ? "is" : "are"} being deleted.`),
     data.map((cause) => cause.objects.length === 0 ? withheld(cause.count) : article(cause)),
     causeCount > data.length ? note(`and ${plural(causeCount - data.length, "other cause")}`) : "",

@@ -19,6 +19,7 @@ use crate::socket::HEAD_TIMEOUT;
 pub(crate) fn pages() -> Pages {
     let sources = Sources::new(State::new(gc_core::Options::default()));
     Pages {
+        watched_namespace: String::new(),
         client: None,
         trash: None,
         sources: sources.clone(),

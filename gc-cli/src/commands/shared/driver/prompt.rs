@@ -26,7 +26,7 @@ pub(super) fn ask(
     };
     let Some(input) = input.filter(|_| out.format == Format::Text) else { return Ok(None) };
     // These lines normally follow the output, but the user needs them for the answer.
-    cluster.footer().iter().try_for_each(|line| out.paragraph(line))?;
+    cluster.footer(out.style).iter().try_for_each(|line| out.paragraph(line))?;
     write!(out, "\n{} ", out.style.layout.fill("", "", question))?;
     out.print(cluster)?;
     let mut answer = String::new();

@@ -11,7 +11,7 @@ use gc_why::shell_word;
 use crate::cluster::Cluster;
 use crate::output::report::Report;
 use crate::output::style::Style;
-use crate::output::text::name;
+use crate::output::text::{name, printable};
 
 /// How the user keeps volumes.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -69,9 +69,7 @@ pub(crate) fn write_remedies(
         }
         has_commands = true;
         out.paragraph(&title)?;
-        commands
-            .iter()
-            .try_for_each(|command| writeln!(out, "{}", out.style.layout.command("  ", command)))?;
+        commands.iter().try_for_each(|command| writeln!(out, "  {}", printable(command)))?;
         let is_here = |pruning: &&&Pruning| {
             topic == Topic::Workloads
                 && pruning.keep.iter().any(|(holder, remedy)| objects.contains(&(holder, *remedy)))

@@ -13,8 +13,9 @@ use crate::args::Format;
 use crate::cluster::Cluster;
 use crate::output::json::time;
 use crate::output::report::Report;
+use crate::output::rights::{Rights, TRASH, resource_names};
 use crate::output::style::Style;
-use crate::output::text::{self, and_more, shorten};
+use crate::output::text::{self, and_more};
 
 /// A time that is known this precisely is shown as one number.
 const PRECISE_S: i64 = 3;
@@ -60,7 +61,12 @@ pub(crate) fn ago(Period { earliest_s, latest_s }: Period, now_s: i64) -> String
 }
 
 /// Sentences that say how far back the search has reached, and what it may have missed.
-pub(crate) fn limits(history: &History, sources: Option<&Sources>, style: &Style) -> Vec<String> {
+pub(crate) fn limits(
+    cluster: &Cluster,
+    history: &History,
+    sources: Option<&Sources>,
+    style: &Style,
+) -> Vec<String> {
     let trash = sources.and_then(|sources| sources.trash.as_ref()?.as_ref().ok());
     let reach = match (trash, history.remembered_s()) {
         (Some(trash), _) => format!("The trash reaches back to {}.", time(trash.since_s())),
@@ -83,7 +89,7 @@ pub(crate) fn limits(history: &History, sources: Option<&Sources>, style: &Style
             "Its watches lack a part of that time for {names}, so short-lived ones can be missing."
         ));
     }
-    sentences.extend(gaps(&history.found.gaps, style));
+    sentences.extend(gaps(cluster, &history.found.gaps, sources, style));
     sentences
 }
 
@@ -99,31 +105,31 @@ pub(crate) fn tell_lines(lines: &[String], out: &mut Report<'_>) -> io::Result<(
     Ok(())
 }
 
-/// The resources with data come first, and then the other core resources.
-fn resource_names(mut names: Vec<&str>, shown_max: usize) -> String {
-    names.sort_by_key(|name| {
-        (!["secrets", "configmaps", "persistentvolumeclaims"].contains(name), name.contains('.'))
-    });
-    shorten(names, shown_max)
-}
-
 /// One sentence for each reason why objects may be missing.
-pub(crate) fn gaps(gaps: &BTreeMap<String, Gap>, style: &Style) -> Vec<String> {
+pub(crate) fn gaps(
+    cluster: &Cluster,
+    gaps: &BTreeMap<String, Gap>,
+    sources: Option<&Sources>,
+    style: &Style,
+) -> Vec<String> {
     let mut resources: BTreeMap<&Gap, Vec<&str>> = BTreeMap::new();
     for (resource, gap) in gaps {
         resources.entry(gap).or_default().push(resource);
     }
-    let mut sentences = Vec::new();
+    let mut forbidden = resources.remove(&Gap::Forbidden).unwrap_or_default();
+    if sources.is_some_and(Sources::is_trash_hidden) {
+        forbidden.push(TRASH);
+    }
+    let only_at_home = resources.remove(&Gap::OtherNamespaces).unwrap_or_default();
+    let rights = Rights { home: &cluster.namespace, only_at_home, forbidden };
+    let mut sentences = Vec::from_iter(rights.sentence(style).map(|sentence| sentence + "."));
     for (gap, names) in resources {
         let names = resource_names(names, style.shown_max().max(6));
         sentences.push(match gap {
             Gap::Expired => {
                 format!("Objects may be missing, because it is too late to read these as they were: {names}.")
             }
-            Gap::Forbidden => format!("Not read, because you may not list them: {names}."),
-            Gap::OtherNamespaces => {
-                format!("Read only in your namespace, because you may not list all: {names}.")
-            }
+            Gap::Forbidden | Gap::OtherNamespaces => continue,
             Gap::Undefined => {
                 format!("Not read, because they are no longer served; undo their definitions too: {names}.")
             }

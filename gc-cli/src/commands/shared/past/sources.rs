@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::trash::{Trash, Window};
 use crate::cluster::Cluster;
-use crate::output::failure::Failure;
+use crate::output::failure::{Failure, Kind};
 use crate::output::style::Style;
 
 /// A list of all recent deletions reads this much JSON from the trash.
@@ -74,9 +74,14 @@ impl Sources {
         Some(answer)
     }
 
+    /// Whether the user may not find out if the cluster has a trash.
+    pub(crate) fn is_trash_hidden(&self) -> bool {
+        matches!(self.trash, Some(Err(Failure { kind: Kind::Hidden, .. })))
+    }
+
     /// A sentence if the cluster has a trash that cannot be opened.
     pub(crate) fn trash_failure(&self) -> Option<String> {
-        let failure = self.trash.as_ref()?.as_ref().err()?;
+        let failure = self.trash.as_ref()?.as_ref().err().filter(|_| !self.is_trash_hidden())?;
         Some(format!("The trash was not searched: {failure}."))
     }
 }

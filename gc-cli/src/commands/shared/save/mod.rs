@@ -96,7 +96,7 @@ impl Saved {
         let fill = |text: String| style.layout.fill("", "", &text);
         let lines = [
             fill(self.summary()),
-            style.layout.command("To undo this run: ", &undo),
+            fill(format!("To undo this run: {undo}")),
             fill(format!(
                 "If earlier runs have deleted a part, add their files too{}.",
                 example.unwrap_or_default()

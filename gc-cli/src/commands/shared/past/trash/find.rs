@@ -40,10 +40,9 @@ pub(super) fn find(cluster: &Cluster, connection: &Connection) -> Result<Option<
     match not_found {
         ForwardError::PodsNotServed => Ok(None),
         ForwardError::NotRunning { .. } => why_not_running(cluster).map_or(Ok(None), Err),
-        ForwardError::Search(Error::Status(status)) if status.code == 403 => Err(Failure::new(
-            "you may not list the pods in which it would run, so it is unknown whether this cluster has one",
-        )
-        .hint("ask an administrator")),
+        ForwardError::Search(Error::Status(status)) if status.code == 403 => {
+            Err(Failure::hidden("you may not list the pods in which it would run"))
+        }
         error => Err(Failure::of(error)),
     }
 }

@@ -115,6 +115,33 @@ directory() {
     is deployment/web .spec.replicas 1; is cm/settings .metadata.name settings
 }
 
+same_files() {
+    begin; mkdir app; secret key; secret stays
+    k create secret generic key --dry-run=client -o yaml > app/key.yaml
+    k create configmap settings -o yaml > app/settings.yaml
+    echo 'resources: [key.yaml, settings.yaml]' > app/kustomization.yaml
+    k delete -k app; k delete secret stays
+    gc 2 undo -k app --yes; said "not selected: secret/stays"
+    has_password key; is configmap/settings .metadata.name settings; absent secret/stays
+}
+
+# The objects go before their definition, and that before their namespace.
+same_bundle() {
+    begin; define_widgets; widgets a; secret key
+    k get "widgets.$ns.example/a" secret/key "crd/widgets.$ns.example" "namespace/$ns" -o yaml > bundle.yaml
+    kubectl delete -f bundle.yaml
+    ns='' gc '[02]' undo -f bundle.yaml --yes
+    has_password key; is "widgets.$ns.example/a" .spec.size 3
+}
+
+dead_ends() {
+    begin; secret key; k create serviceaccount hook
+    k delete serviceaccount/hook secret/key
+    gc 3 undo; said "secret/key"
+    gc 1 restore secret key; said "kubectl gc undo secret key -n $ns"
+    gc 1 undo secret/typo; said "context $(kubectl config current-context)"
+}
+
 tenant() {
     begin; secret key
     k create role secrets --resource secrets --verb get,list,watch,create,patch,delete

@@ -33,13 +33,20 @@ const BESIDE_OPERATORS: [&str; 8] = [
 fn undo(world: &mut World<'_>) -> Result<()> {
     let mut lab = Lab::start(
         world.flags(),
-        concat!(include_str!("cases.sh"), include_str!("operators.sh"), include_str!("gitops.sh")),
+        concat!(
+            include_str!("cases.sh"),
+            include_str!("operators.sh"),
+            include_str!("gitops.sh"),
+            include_str!("tenant.sh")
+        ),
     )?;
     let mut cases = vec![
         "namespace",
         "policies",
         "delete_all",
         "directory",
+        "same_files",
+        "dead_ends",
         "tenant",
         "terminating_claim",
         "terminating_volume",
@@ -52,18 +59,23 @@ fn undo(world: &mut World<'_>) -> Result<()> {
     ];
     // These delete cluster-scoped objects, which `undo` would offer to each case that deletes something at that moment.
     let mut later_cases = vec!["definition"];
+    let mut tenant_cases = vec!["editor_reads", "editor_changes", "editor_page"];
     match find_helm() {
         Some(_) => {
+            tenant_cases.push("editor_release");
             cases.push("replaced_release");
             later_cases.push("release");
         }
         None => skip("helm", "the undo of a release")?,
     }
+    // These come first, because the role `edit` covers none of the later definitions.
+    lab.run(&tenant_cases)?;
     // A definition that appears during an undo can leave a gap in its search.
     lab.run(&["define_operators"])?;
     lab.run(&cases)?;
     lab.run(&BESIDE_OPERATORS)?;
     lab.run(&later_cases)?;
+    lab.run(&["same_bundle"])?;
     lab.restart()?;
     lab.run(&["restart--after", "compaction--before"])?;
     lab.compact()?;
