@@ -671,7 +671,7 @@ fn aggregated_api_under_k8s_io_gets_no_dry_run() {
     let service =
         json!({"metadata": {"name": "v1.catalog.k8s.io"}, "spec": {"service": {"name": "catalog"}}});
     front.with(|server| {
-        apply(server, Timestamp::now(), &format!("answer */apiservices/v1.catalog.k8s.io {service}"))
+        apply(server, Timestamp::now(), &format!("answer */apiservices/v1.catalog.k8s.io {service}"));
     });
     for command in ["delete plans/a --dry-run=server", "release plans/a --finalizer example.com/a --yes"] {
         let output = crate::world::run(&front, command).0;

@@ -152,7 +152,7 @@ fn x3_missing_permission_is_no_failure() {
         cm/a @shop
         forbidden secrets
         $ stuck
-        > Objects that are being deleted: 0
+        > No object that you can see is being deleted.
         >
         > Not included, because you may not list them: secrets
         > exit status 0

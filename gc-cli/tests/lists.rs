@@ -137,7 +137,7 @@ fn x3_lists_that_fail_are_named() {
         $ stuck -A
         > This answer is incomplete, because requests failed for configmaps (conversion webhook for ConfigMap failed)
         >
-        > Objects that are being deleted: 0
+        > No object that you can see is being deleted.
         >
         > Not included, because you may not list them: secrets
         >

@@ -55,8 +55,11 @@ fn fit_to_permissions(
     out: &mut Report<'_>,
 ) -> Result<Config, Failure> {
     // A list of everything would make an administrator wait for nothing.
-    let one_pod = cluster.list_objects("/api/v1/pods?limit=1");
-    if !matches!(one_pod, Err(Error::Status(status)) if status.code == 403) {
+    let is_forbidden = |resource: &&str| {
+        let listed = cluster.list_objects(&format!("/api/v1/{resource}?limit=1"));
+        matches!(listed, Err(Error::Status(status)) if status.code == 403)
+    };
+    if !["pods", "configmaps", "persistentvolumeclaims"].iter().any(is_forbidden) {
         return Ok(config);
     }
     cluster.list_all()?;

@@ -63,7 +63,9 @@ impl Layout {
         let last_column = line.rfind(GAP).map(|at| at + GAP.len());
         let start = last_column.filter(|at| self.width_after(display_width(&line[..*at])).is_some());
         let (first, text) = line.split_at(start.unwrap_or(indent));
-        wrap(text, columns, first, &" ".repeat(display_width(first)))
+        // The rest of a row must not look like the next row.
+        let hanging = if start.is_none() && text.contains(GAP) { 4 } else { 0 };
+        wrap(text, columns, first, &" ".repeat(display_width(first) + hanging))
     }
 
     /// Like [`write_table`], but the last column is broken into lines.

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 const INTERVAL: Duration = Duration::from_millis(200);
 /// The progress line is padded with spaces to this width, so that it overwrites all of the previous text. The same
 /// number of spaces clears the line.
-const WIDTH: usize = 70;
+const WIDTH: usize = 50;
 
 /// Settings for the progress line of long scans.
 #[derive(Clone, Copy, Debug)]

@@ -19,22 +19,21 @@ pub(crate) struct Rights<'a> {
 
 impl Rights<'_> {
     pub(crate) fn sentence(self, style: &Style) -> Option<String> {
-        let mut parts = Vec::new();
-        if !self.only_at_home.is_empty() {
-            // A tenant lacks all kinds there, and their names would say nothing.
-            let is_named = self.only_at_home.len() <= style.shown_max();
-            let what = if is_named {
-                resource_names(self.only_at_home, usize::MAX)
-            } else {
-                format!("{} kinds", self.only_at_home.len())
-            };
-            parts.push(format!("{what} outside the namespace {}", self.home));
+        let forbidden =
+            Some(resource_names(self.forbidden, style.shown_max())).filter(|names| !names.is_empty());
+        if self.only_at_home.is_empty() {
+            return forbidden.map(|names| format!("Not included, because you may not list them: {names}"));
         }
-        if !self.forbidden.is_empty() {
-            parts.push(resource_names(self.forbidden, style.shown_max()));
-        }
-        (!parts.is_empty())
-            .then(|| format!("Not included, because you may not list them: {}", parts.join("; ")))
+        // For a tenant these are all kinds, and their names would say nothing.
+        let what = match self.only_at_home.len() {
+            count if style.shown_max() < count => format!("{count} kinds"),
+            _ => resource_names(self.only_at_home, usize::MAX),
+        };
+        let rest = forbidden.map(|names| format!(". Not included at all: {names}")).unwrap_or_default();
+        Some(format!(
+            "Searched only the namespace {} for {what}, which you may not list everywhere{rest}",
+            self.home
+        ))
     }
 }
 

@@ -208,6 +208,10 @@ impl Undo {
     }
 
     fn begin_list(&mut self) -> Option<Step> {
+        // The wider search can show that a deletion is older than the period.
+        if self.rows().is_empty() {
+            return self.then(Phase::SearchOtherNamespaces, None);
+        }
         let ongoing = listing::ongoing(&self.history).into_iter();
         self.unread = ongoing.map(|roots| Surroundings::new(roots, &self.history)).collect();
         self.then(Phase::SaveList, None)

@@ -69,3 +69,11 @@ fn x1_log_of_the_primary_is_quoted() {
         "{answer}"
     );
 }
+
+#[test]
+fn x1_error_of_a_namesake_gives_no_fix() {
+    let error = "gadget.acme.io \"billing\" not found";
+    let line = json!({"level": "error", "widget": "a", "dest-namespace": "shop", "error": error});
+    let answer = logging(&[line], &[3, 2, 1]).put("Widget blog/a", json!({})).why("Widget shop/a");
+    assert!(!answer.contains("billing"), "{answer}");
+}

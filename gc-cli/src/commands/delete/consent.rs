@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::io::Write;
 
-use gc_loss::volume::Volume;
+use gc_loss::volume::{Advice, Volume};
 use gc_loss::{Loss, Pruning, Remedy};
 use gc_uninstall::checks::includable;
 
@@ -35,16 +35,29 @@ pub(super) fn check(
         let helpful = if losses.iter().any(|loss| loss.is_pruned) { &all } else { &prunings };
         has_commands = write_remedies(cluster, &losses, helpful, VolumeAdvice::Flag, out)?;
     }
+    advise_administrator(&losses, out);
+    let is_certain = !prunings.is_empty() || losses.iter().any(|loss| loss.doubt.is_none());
+    let verb = if is_certain { "would" } else { "may" };
     let has_volumes = losses.iter().any(|loss| loss.remedy == Remedy::Retain);
     let is_unsaved = |loss: &&Loss| !loss.needs_consent(true);
     let has_more =
         !prunings.is_empty() || losses.iter().any(|loss| loss.remedy != Remedy::Retain && !is_unsaved(loss));
-    Err(Failure::refused(format!("the deletion would {}", describe(cluster, &losses, &prunings, out.style)))
+    Err(Failure::refused(format!("the deletion {verb} {}", describe(cluster, &losses, &prunings, out.style)))
         .hint_if(has_commands, "to keep it, first run the commands above")
         .hint_if(has_volumes && !has_more, "to keep the volumes, add --keep-volumes")
         .hint_if(has_volumes && has_more, "to keep only the volumes, add --keep-volumes --allow-data-loss")
         .hint_if(losses.iter().any(is_unsaved), "to save the Secrets, leave out --no-save")
         .hint("to accept the loss, add --allow-data-loss"))
+}
+
+/// A tenant can neither read nor retain the volumes of claims.
+fn advise_administrator(losses: &[&Loss], out: &mut Report<'_>) {
+    let unread =
+        losses.iter().filter(|loss| loss.doubt.as_ref().is_some_and(|it| it.starts_with("you may not")));
+    let volumes: Vec<&str> = unread.flat_map(|loss| &loss.claims).map(|claim| &*claim.volume).collect();
+    if !volumes.is_empty() {
+        out.advise("To keep the data of the volumes, have an administrator run this before you add --allow-data-loss:", &(Advice::Retain.command(&volumes) + &out.style.cluster_flags));
+    }
 }
 
 /// Fails if `--keep-volumes` cannot keep a volume. No other flag overrides that.

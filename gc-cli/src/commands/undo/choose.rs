@@ -1,8 +1,9 @@
 //! Shows the deletions, and asks which the user means.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use gc_undo::{Deletion, Intent, ListFiles, NoChoice, Record, parse_choice};
+use gc_undo::{Deletion, History, Intent, ListFiles, NoChoice, Record, Selection, parse_choice};
 
 use super::{Command, not_found};
 use crate::args::Format;
@@ -10,6 +11,7 @@ use crate::cluster::Cluster;
 use crate::commands::shared::past::{print, table};
 use crate::commands::shared::save::{Saved, save_copies};
 use crate::output::failure::Failure;
+use crate::output::json::time;
 use crate::output::report::Report;
 
 const QUESTION: &str = "Which do you want to take back? Type numbers such as 1 or 1,3-5, or all:";
@@ -78,8 +80,11 @@ impl Command<'_, '_> {
         let mut notes = vec![print::limits(cluster, history, self.sources.as_ref(), out.style).join(" ")];
         notes.extend(self.listed.sentence());
         print::tell_lines(&notes, out)?;
+        if !self.can_ask && self.flags.has_manifests() {
+            return Err(deleted_twice(history));
+        }
         if !self.can_ask {
-            return Err(ambiguous(history.selection.intent(), &rows, out));
+            return Err(ambiguous(&history.selection, &rows, out));
         }
         let positions = loop {
             let answer = self.driver.reborrow().ask(cluster, QUESTION, out)?.unwrap_or_default();
@@ -124,7 +129,22 @@ impl Command<'_, '_> {
     }
 }
 
-fn ambiguous(intent: Intent, rows: &[Deletion<'_>], out: &mut Report<'_>) -> Failure {
+/// One UID would bring back only one object of the manifests, so this names a time.
+fn deleted_twice(history: &History) -> Failure {
+    let mut names = BTreeSet::new();
+    let mut since_s = 0;
+    for root in history.deletions().iter().flat_map(|deletion| &deletion.roots) {
+        if !names.insert(&root.id) {
+            since_s = since_s.max(history.period(root).latest_s + 1);
+        }
+    }
+    let is_apart = history.deletions().first().is_some_and(|last| since_s <= last.period.latest_s);
+    Failure::refused("nothing was restored, because objects of the manifests were deleted more than once")
+        .hint("to choose, run the command in a terminal without --yes")
+        .hint_if(is_apart, format!("for only the last deletion, add --since={}", time(since_s)))
+}
+
+fn ambiguous(selection: &Selection, rows: &[Deletion<'_>], out: &mut Report<'_>) -> Failure {
     if let Some(first) = rows.first() {
         let arguments = format!("{} --yes{}", first.headline().uid, out.style.cluster_flags);
         let text = format!(
@@ -137,10 +157,10 @@ fn ambiguous(intent: Intent, rows: &[Deletion<'_>], out: &mut Report<'_>) -> Fai
         };
         out.advise(&text, &format!("{} undo {place}{arguments}", out.style.program));
     }
-    let has_since = matches!(intent, Intent::Since(_));
+    let has_since = selection.since_s.is_some();
     Failure::refused("nothing was restored, because the arguments do not say which deletion is meant")
         .hint_if(has_since, "one may be older than --since, or a name was deleted twice")
-        .hint(match intent {
+        .hint(match selection.intent() {
             Intent::Named => "name the UID, which -o wide shows",
             _ => "name the objects, or their UIDs, which -o wide shows",
         })

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use gc_api::ObjectExt;
+use gc_api::{ObjectExt, Reference};
 use gc_client::ApiResource;
 use gc_undo::{Selection, Undo, Wanted};
 use gc_why::shell_word;
@@ -73,9 +73,9 @@ pub(super) fn missing(cluster: &Cluster, undo: &Undo, style: &Style) -> Option<S
     for wanted in &selection.types {
         let mut single = Selection::default();
         single.types.push(wanted.clone());
-        let missing = single.missing(&members);
-        if !missing.is_empty() && existing(cluster, &single).is_empty() {
-            names.extend(missing);
+        if !single.missing(&members).is_empty() && existing(cluster, &single).is_empty() {
+            names
+                .push(Reference::new(&wanted.group, &wanted.kind, &wanted.namespace, &wanted.name).shown(""));
         }
     }
     (!names.is_empty()).then(|| {

@@ -1,6 +1,8 @@
 //! Says that the arguments select no deletion, and which command does.
 
-use gc_undo::{History, Record, Selection, sort_by_importance, suggestions};
+use std::collections::BTreeSet;
+
+use gc_undo::{Gap, History, Record, Selection, sort_by_importance, suggestions};
 
 use crate::args::Format;
 use crate::cluster::Cluster;
@@ -92,6 +94,18 @@ pub(super) fn failure(
     style: &Style,
 ) -> Failure {
     let selection = &history.selection;
+    let resources =
+        selection.types.iter().filter_map(|it| cluster.kinds.resolve_in_group(&it.group, &it.kind));
+    let mut forbidden: BTreeSet<String> = resources.map(ToString::to_string).collect();
+    forbidden.retain(|name| history.found.gaps.get(name) == Some(&Gap::Forbidden));
+    if !forbidden.is_empty() {
+        return Failure::hidden(format!(
+            "you may not list {}, so their deletions are unknown ({})",
+            style.list(&forbidden),
+            cluster.server
+        ))
+        .hint("ask an administrator to run this command at once");
+    }
     let what = match missing {
         [] => "such deletion".into(),
         names => format!("deletion of {}", style.list(names)),

@@ -127,11 +127,17 @@ pub(crate) fn stuck(
     out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
     cluster.list_all()?;
+    let is_partial = !cluster.forbidden.is_empty() || !cluster.only_at_home.is_empty();
     let subject = Subject::Terminating(cluster.searched_namespace().to_owned());
     let mut facts = new_facts(cluster);
     let diagnoses = diagnose_with_backlog(cluster, connection, &mut facts, &[subject], out)?;
-    diagnoses.iter().try_for_each(|it| print(it, out.style.for_diagnosis(), out))?;
-    Ok(diagnoses.iter().any(Diagnosis::needs_attention))
+    let needs_attention = diagnoses.iter().any(Diagnosis::needs_attention);
+    if is_partial && !needs_attention && out.format == Format::Text {
+        out.lines("", &format!("No object that you can see{} is being deleted.", cluster.confinement()))?;
+    } else {
+        diagnoses.iter().try_for_each(|it| print(it, out.style.for_diagnosis(), out))?;
+    }
+    Ok(needs_attention)
 }
 
 /// After an uninstall, nothing frees the volumes in the trash but a person.

@@ -12,7 +12,7 @@ use crate::vendors::Host;
 pub(super) fn standing(facts: &Facts, host: &Host, object: &Value) -> Standing {
     let name = object.text(host.path);
     let selector = format!("{}{name}", host.selector);
-    let pods = match facts.select_unless_replayed("pods", object.namespace(), &selector) {
+    let pods = match facts.select_unless_replayed("pods", object.namespace(), &selector, "") {
         Ok(pods) => pods,
         Err(missing) => return Standing::new(State::Unknown, Proof::Unread(missing, Unread::Pods)),
     };

@@ -236,14 +236,15 @@ impl Facts {
         self.objects(Question::List { resource, namespace, labels, fields })
     }
 
-    /// Lists the objects with these labels. A snapshot is complete without this answer.
+    /// Like [`Facts::select`], but a snapshot is complete without this answer.
     pub(crate) fn select_unless_replayed(
         &self,
         resource: &str,
         namespace: &str,
         labels: &str,
+        fields: &str,
     ) -> Result<&[Value], Missing> {
-        let [resource, namespace, labels, fields] = [resource, namespace, labels, ""].map(String::from);
+        let [resource, namespace, labels, fields] = [resource, namespace, labels, fields].map(String::from);
         let question = Question::List { resource, namespace, labels, fields };
         if self.is_live || self.answers.contains_key(&question) {
             self.objects(question)

@@ -3,7 +3,7 @@
 use gc_api::json::parse_time;
 use serde_json::{Map, Value};
 
-use crate::words::{is_conflict, is_failure, is_plain_failure, one_line};
+use crate::words::{is_conflict, is_failure, is_plain_failure, names, one_line};
 
 /// Fields that every line has, or that repeat another field. They are compared in lower case.
 const ROUTINE: &str = "level lvl severity log.level v ts time timestamp @timestamp date logger logger_name caller file \
@@ -104,6 +104,20 @@ impl<'a> Line<'a> {
     /// Its message, if a webhook can have written that about a request that it accepted.
     pub(super) fn possible_echo(&self) -> Option<&str> {
         (self.origin != Origin::Reconciler && !self.is_failure()).then_some(&self.said)
+    }
+
+    /// Whether it names `namespace`, other than as the place to which its object deploys.
+    pub(super) fn can_be_in(&self, namespace: &str) -> bool {
+        let mut places =
+            self.fields.iter().filter(|(key, _)| key.to_lowercase().ends_with("namespace")).peekable();
+        if places.peek().is_none() || self.raw.contains(&format!("{namespace}/")) {
+            return names(self.raw, namespace);
+        }
+        let is_nested = self.fields.values().any(|value| value["namespace"] == namespace);
+        is_nested
+            || places.any(|(key, value)| {
+                value == namespace && !key.starts_with("dest") && !key.starts_with("target")
+            })
     }
 
     /// The name in a field that is called like `kind`, as in `application=shop`.

@@ -48,7 +48,7 @@ pub(crate) fn about(facts: &Facts, container: &Container, objects: &[&Value]) ->
     let words = words.chain(resource.iter().map(|it| format!("{it}\\\"")));
     match read(facts, container, words.collect()) {
         Ok(lines) => {
-            let is_named = lines.iter().any(|line| objects.iter().any(|it| is_about(line, it)));
+            let is_named = lines.iter().any(|line| objects.iter().any(|it| is_about(facts, line, it)));
             let messages = select(facts, lines, objects);
             let reading = match (messages.is_empty() && !objects.is_empty(), is_named) {
                 (false, _) => Reading::Read,
@@ -100,7 +100,7 @@ fn read<'a>(facts: &'a Facts, container: &Container, words: Vec<String>) -> Resu
 fn select(facts: &Facts, mut lines: Vec<Line<'_>>, objects: &[&Value]) -> Vec<Message> {
     let deleted_s = objects.iter().filter_map(|it| it.deleted_s()).min();
     lines.retain(|line| {
-        let is_about = objects.iter().any(|it| is_about(line, it) || refuses_resource(line, it));
+        let is_about = objects.iter().any(|it| is_about(facts, line, it) || refuses_resource(line, it));
         let is_old = line.time_s.zip(deleted_s).is_some_and(|(time_s, deleted_s)| time_s < deleted_s);
         objects.is_empty() || (is_about && !is_old)
     });
@@ -176,7 +176,7 @@ fn refuses_resource(line: &Line<'_>, object: &Value) -> bool {
 }
 
 /// Whether a line names `object`, and not an object of the same name in another namespace or of another kind.
-fn is_about(line: &Line<'_>, object: &Value) -> bool {
+fn is_about(facts: &Facts, line: &Line<'_>, object: &Value) -> bool {
     let namespace = object.namespace();
     let name = object.name();
     let has_path = line.raw.contains(&format!("/{name}"));
@@ -185,8 +185,18 @@ fn is_about(line: &Line<'_>, object: &Value) -> bool {
         None => !has_path && !line.has_subject() && misses_namesake(line, name),
     };
     let has_namespace = has_path || names(line.raw, "namespace");
-    let is_in_place = namespace.is_empty() || !has_namespace || names(line.raw, namespace);
-    names(line.raw, name) && is_in_place && !is_about_another
+    if !names(line.raw, name) || is_about_another {
+        return false;
+    }
+    namespace.is_empty() || line.can_be_in(namespace) || !(has_namespace || has_namesake(facts, object))
+}
+
+/// Whether another namespace is known to have an object of this kind and name.
+fn has_namesake(facts: &Facts, object: &Value) -> bool {
+    let Some(kind) = facts.kind_of(&ObjectId::of(object)) else { return false };
+    let named =
+        facts.select_unless_replayed(&kind.resource(), "", "", &format!("metadata.name={}", object.name()));
+    named.unwrap_or_default().iter().any(|other| other.namespace() != object.namespace())
 }
 
 /// Whether a line has `name` only in quotes, and says that an object of this name is not found. Ours exists.

@@ -14,7 +14,8 @@ export function showProblems(status) {
     [status.isDryRun ? "would wait to be orphaned" : "waits to be orphaned", status.waitingOrphanedOwners],
     ["is malformed", status.malformedObjects],
   ].filter(([, { count }]) => count > 0);
-  show("problems", lists, () => lists.length === 0 ? note("There are none.") :
+  const isPartial = status.watchedNamespace || status.ignoredKindCount;
+  show("problems", lists, () => lists.length === 0 ? note(isPartial ? "None among the objects that are read." : "There are none.") :
     lists.map(([what, { count, items }]) => items.length === 0 ? withheld(count) : [
       items.map((it) => problem(it, what)),
       count > items.length ? note(`${number(count - items.length)} more of these are not listed.`) : "",

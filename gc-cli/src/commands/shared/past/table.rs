@@ -14,10 +14,11 @@ const ROWS_MAX: usize = 12;
 const COLUMNS_MAX: usize = 100;
 const NAMESPACE_COLUMNS_MAX: usize = 20;
 /// A name keeps this many columns even in a narrow terminal.
-const NAME_COLUMNS_MIN: usize = 24;
+const NAME_COLUMNS_MIN: usize = 20;
 const HEADER: [&str; 7] = ["#", "WHEN", "NAMESPACE", "DELETED", "OBJECTS", "STATE", "UID"];
 const NAMESPACE: usize = 2;
 const DELETED: usize = 3;
+const OBJECTS: usize = 4;
 const UID: usize = 6;
 
 /// Writes the first deletions with their numbers, and returns how many those are.
@@ -73,19 +74,26 @@ fn row(number: usize, deletion: &Deletion<'_>, history: &History) -> Vec<String>
     ]
 }
 
-/// Drops the UIDs, and shortens the names.
+/// Drops the UIDs, in a narrow terminal also the counts, and shortens the names.
 fn fit(rows: &mut [Vec<String>], columns: usize) {
     for row in rows.iter_mut() {
         row.truncate(UID);
         row[NAMESPACE] = abbreviate(&row[NAMESPACE], NAMESPACE_COLUMNS_MAX);
     }
-    let others = (0..UID).filter(|column| *column != DELETED);
-    let used: usize =
-        others.map(|column| rows.iter().map(|row| row[column].len()).max().unwrap_or(0) + 3).sum();
-    let left = columns.saturating_sub(used).max(NAME_COLUMNS_MIN);
+    if columns < width_without_names(rows) + NAME_COLUMNS_MIN {
+        for row in rows.iter_mut() {
+            row.remove(OBJECTS);
+        }
+    }
+    let left = columns.saturating_sub(width_without_names(rows)).max(NAME_COLUMNS_MIN);
     for row in rows {
         row[DELETED] = abbreviate(&row[DELETED], left);
     }
+}
+
+fn width_without_names(rows: &[Vec<String>]) -> usize {
+    let others = (0..rows.first().map_or(0, Vec::len)).filter(|column| *column != DELETED);
+    others.map(|column| rows.iter().map(|row| row[column].len()).max().unwrap_or(0) + 3).sum()
 }
 
 /// Cuts out the middle, because the kind is at the start, and what tells names apart is usually at the end.

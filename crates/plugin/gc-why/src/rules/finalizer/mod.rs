@@ -11,14 +11,21 @@ pub(super) mod waiting;
 use gc_core::explain::CLAIM_FINALIZER;
 
 use crate::case::Case;
-use crate::finding::{Evidence, Finding, Price, Removal, When};
+use crate::finding::{Evidence, Finding, Price, Removal, Step, When};
 
 /// Adds what is lost when the controller finishes, and if its finalizer is removed instead.
 pub(crate) fn add_consequences(case: &Case<'_>, finding: &mut Finding) {
     let objects = &case.end.group.objects;
     finding.prices.extend(Price::finishing(When::ControllerFinishes, case.finalizer, objects));
-    let first = objects.first().filter(|_| case.controller.state().is_down());
-    finding.prices.extend(first.and_then(|it| Price::starting(case.finalizer, it)));
+    // Other deletions can lack the same object.
+    let creates = finding.steps.iter().any(|step| matches!(step, Step::Create { .. }));
+    let first = objects.first().filter(|_| creates || case.controller.state().is_down());
+    if case.controller.is_hosted {
+        // It serves only some objects of the kind.
+        finding.prices.extend(first.map(|_| Price::unblocking(When::ControllerWorks)));
+    } else {
+        finding.prices.extend(first.and_then(|it| Price::starting(case.finalizer, it)));
+    }
     finding.note(Evidence::IfRemoved(match silent::is_unused(case) {
         true if case.finalizer == CLAIM_FINALIZER => Removal::UnusedClaim,
         true => Removal::UnusedVolume,
