@@ -19,7 +19,8 @@ fn prose_wraps_and_commands_stay_whole() {
     let file = kubeconfig(&front);
     let run = |command: &str, columns| {
         let args = format!("kubectl-gc {command} --kubeconfig {}", file.display());
-        let (mut out, mut err) = (Vec::new(), Vec::new());
+        let mut out = Vec::new();
+        let mut err = Vec::new();
         gc_cli::run_with_width(
             args.split(' ').map(Into::into),
             Terminal::default(),

@@ -116,7 +116,8 @@ impl KeepVolumes {
         }
         // The volume is retained already. It needs a mark only if an annotation records an earlier policy to put back.
         // If it has no marks, an earlier deletion has retained it, and only a restore may put that policy back.
-        let (marks, is_recorded) = (Marks::of(volume), volume.annotation(keys::EARLIER_POLICY).is_some());
+        let marks = Marks::of(volume);
+        let is_recorded = volume.annotation(keys::EARLIER_POLICY).is_some();
         let marks = if marks.is_empty() { self.own(mark.max(Mark::Kept)) } else { marks.with(own) };
         marks.patch(volume).filter(|_| is_recorded)
     }

@@ -90,9 +90,13 @@ impl History {
             return Some(read);
         }
         // The order of deletions decides which are roots, so a more exact root can uncover others.
-        let roots = self.deletions().into_iter().flat_map(|deletion| deletion.roots);
-        let roots = roots.cloned().collect();
-        self.pinpoint(roots)
+        let records = if self.selection.intent() == Intent::Named {
+            // Two lists can make an object seem to follow its namespace or definition, although it went just before.
+            self.found.records.values().filter(|record| self.selection.selects(record)).cloned().collect()
+        } else {
+            self.deletions().into_iter().flat_map(|deletion| deletion.roots).cloned().collect()
+        };
+        self.pinpoint(records)
     }
 
     /// The read that makes these records exact. Each is tried once.

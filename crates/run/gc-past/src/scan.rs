@@ -154,7 +154,7 @@ impl Past {
         // One command often deletes objects just before their definition, with which their watch cache goes.
         if let Some(end) = place.defined_until {
             let before = (0..SAMPLES_BEFORE_DEFINITION).filter_map(|power| end.checked_sub(1 << power));
-            versions.extend(before.filter(|version| self.oldest <= *version));
+            versions.extend(before.chain([end]).filter(|version| self.oldest <= *version));
         }
         if watched.is_silent && watched.start < watched.now {
             let count = if is_named { SAMPLES_OF_RESOURCE } else { SAMPLES_OF_SILENCE };

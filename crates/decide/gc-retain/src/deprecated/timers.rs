@@ -25,7 +25,8 @@ impl Timers {
     /// Records a whole volume, and returns for how long it has had its present countdown at least. `now` is the time of
     /// a monotonic clock, after the read.
     pub fn observe(&mut self, volume: &Value, now: Duration) -> Duration {
-        let (metadata, name) = (&volume["metadata"], volume.name());
+        let metadata = &volume["metadata"];
+        let name = volume.name();
         let countdown = text(&metadata["annotations"][Reprieve::COUNTDOWN_ANNOTATION]);
         let since =
             self.0.remove(name).filter(|timer| timer.countdown == countdown).map_or(now, |timer| timer.since);

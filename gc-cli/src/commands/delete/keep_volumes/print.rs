@@ -81,7 +81,8 @@ impl Row {
         let claim = claim.unwrap_or_default();
         let policy = Volume::new(volume).earlier_policy();
         let may_be_used_again = Volume::new(volume).may_be_used_again();
-        let (uid, is_terminating) = (volume.graph_uid(), volume.is_terminating());
+        let uid = volume.graph_uid();
+        let is_terminating = volume.is_terminating();
         (volume.name().into(), Row { state, claim, policy, uid, is_terminating, may_be_used_again })
     }
 

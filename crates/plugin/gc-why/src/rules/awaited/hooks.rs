@@ -49,7 +49,8 @@ fn is_deployed_by(job: &Value, name: &str) -> bool {
 }
 
 fn of_uninstalling(facts: &Facts, release: &Value, target: &str) -> Vec<Finding> {
-    let (namespace, name) = (release.namespace(), release.label("name").unwrap_or_default());
+    let namespace = release.namespace();
+    let name = release.label("name").unwrap_or_default();
     let mut namespaces = vec![namespace, target];
     namespaces.dedup();
     let is_own = |job: &&Value| {

@@ -127,11 +127,11 @@ same_files() {
 
 # The objects go before their definition, and that before their namespace.
 same_bundle() {
-    begin; define_widgets; widgets a; secret key
-    k get "widgets.$ns.example/a" secret/key "crd/widgets.$ns.example" "namespace/$ns" -o yaml > bundle.yaml
+    begin; define_widgets; widgets a b; secret key
+    k get "widgets.$ns.example/a" secret/key "widgets.$ns.example/b" "crd/widgets.$ns.example" "namespace/$ns" -o yaml > bundle.yaml
     kubectl delete -f bundle.yaml
     ns='' gc '[02]' undo -f bundle.yaml --yes
-    has_password key; is "widgets.$ns.example/a" .spec.size 3
+    has_password key; is "widgets.$ns.example/a" .spec.size 3; is "widgets.$ns.example/b" .spec.size 3
 }
 
 dead_ends() {
