@@ -1,4 +1,4 @@
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2154
 # Every command, for a user who has only the role `edit` in the namespace of the context.
 
 become_editor() {
