@@ -102,7 +102,7 @@ fn built_in_rules_are_known(lab: &mut Lab) -> Result<()> {
         )?;
     }
     let output = lab.run("kubectl gc delete svc/legacy -n default --as alice --yes --no-save", 0)?;
-    contains(&output, &["you may not list them: csistoragecapacities", "Done."])
+    contains(&output, &["you may not list them: podtemplates, csistoragecapacities", "Done."])
 }
 
 fn interrupted_deletion_continues(lab: &mut Lab) -> Result<()> {
