@@ -1,9 +1,5 @@
-# An image that contains only the statically linked program, its licenses and its SBOM:
-#
-#   cargo xtask dist linux-amd64
-#   docker build -f deploy/Dockerfile -t REGISTRY/gc-daemon:VERSION target/dist
-#
-# For ARM, build linux-arm64, and use `docker buildx build --platform=linux/arm64`.
+# An image that contains only the statically linked program, its licenses and its SBOM.
+# Its context is target/dist, which `cargo xtask dist` writes. docs/install.md#the-image has the commands.
 FROM scratch
 # Only BuildKit sets this argument by itself.
 ARG TARGETARCH
