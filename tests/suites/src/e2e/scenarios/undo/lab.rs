@@ -62,6 +62,7 @@ impl Lab {
                 .current_dir(&dir);
             bash.env("CASE", case).env("PATH", &path).env("KUBECONFIG", &kubeconfig).env("HOME", &dir);
             bash.env("DEPLOY", workspace().join("deploy"));
+            bash.env("DOCS", workspace().join("docs"));
             let output = bash.output().doing(|| "cannot run bash".into())?;
             ensure(output.status.success(), || {
                 format!("{case}:\n{}", String::from_utf8_lossy(&output.stdout))

@@ -37,6 +37,7 @@ fn undo(world: &mut World<'_>) -> Result<()> {
             include_str!("cases.sh"),
             include_str!("operators.sh"),
             include_str!("gitops.sh"),
+            include_str!("manual.sh"),
             include_str!("tenant.sh")
         ),
     )?;
@@ -54,6 +55,7 @@ fn undo(world: &mut World<'_>) -> Result<()> {
         "destroyed_disk",
         "deleted_volume",
         "made_again",
+        "manual--before",
         "restart--before",
         "too_late--before",
     ];
@@ -71,15 +73,15 @@ fn undo(world: &mut World<'_>) -> Result<()> {
     // These come first, because the role `edit` covers none of the later definitions.
     lab.run(&tenant_cases)?;
     // A definition that appears during an undo can leave a gap in its search.
-    lab.run(&["define_operators"])?;
+    lab.run(&["define_operators", "manual--define"])?;
     lab.run(&cases)?;
     lab.run(&BESIDE_OPERATORS)?;
     lab.run(&later_cases)?;
     lab.run(&["same_bundle"])?;
     lab.restart()?;
-    lab.run(&["restart--after", "compaction--before"])?;
+    lab.run(&["restart--after", "compaction--before", "manual_objects--before"])?;
     lab.compact()?;
-    lab.run(&["compaction--after", "too_late--after"])
+    lab.run(&["compaction--after", "too_late--after", "manual--after", "manual_objects--after"])
 }
 
 fn accidents(world: &mut World<'_>) -> Result<()> {

@@ -1,0 +1,52 @@
+# shellcheck shell=bash disable=SC2154
+# The function of docs/accident.md that saves deleted objects with kubectl alone.
+
+# Runs it in a new shell, as pasted from the page. The first argument is its exit status.
+save_as_in_manual() {
+    local lines status=0
+    lines=$(sed -n '/^save_deleted() ($/,/^)$/p' "$DOCS/accident.md")
+    bash -c "umask 022; $lines; save_deleted ${*:2}" > output 2>&1 || status=$?
+    cat output
+    ((status == $1)) || fail "the exit status is $status"
+    ((status != 0)) || ! grep 'NOT SAVED' output || fail "a resource was not saved"
+}
+
+saved_directory() { sed -n 's/^To restore: kubectl gc restore -f //p' output; }
+
+manual--define() { define_widgets; }
+
+manual--before() {
+    begin
+    save_as_in_manual 1 "$ns"; said "found no deletion"
+    # Only the last deletion of the name counts.
+    secret earlier; kubectl delete namespace "$ns"
+    begin; kubectl label namespace "$ns" team=shop
+    secret key; widgets web; owns "widgets.$ns.example/web" secret/key
+    secret unwanted; k delete secret unwanted
+    k patch "widgets.$ns.example/web" --type merge -p '{"spec": {"size": 4}}'
+    kubectl delete namespace "$ns"
+    save_as_in_manual 0 "$ns"; saved_directory > directory
+    [[ -z $(find "$(< directory)" -perm -g+r -o -perm -o+r) ]] || fail "others can read the saved files"
+    save_as_in_manual 0 "$ns"
+    [[ $(saved_directory) != "$(< directory)" ]] || fail "the second run has overwritten the first"
+}
+
+# The server has forgotten the deletion by now, as it would during the build of the plugin.
+manual--after() {
+    save_as_in_manual 1 "$ns"; said "NOT SAVED"
+    gc 0 restore -f "$(< directory)" --yes
+    has_password key; is "widgets.$ns.example/web" .spec.size 4; is_owner "widgets.$ns.example/web" secret/key
+    is "namespace/$ns" .metadata.labels.team shop
+    absent secret earlier unwanted
+}
+
+manual_objects--before() {
+    begin; secret first; secret second; k delete secret first second
+    save_as_in_manual 0 "$ns" "/api/v1/namespaces/$ns/secrets/first"; saved_directory > directory
+}
+
+# The watch cache still has the deletion, but etcd is compacted.
+manual_objects--after() {
+    save_as_in_manual 1 "$ns" "/api/v1/namespaces/$ns/secrets/first"; said "cannot read the state before"
+    gc 0 restore -f "$(< directory)" --yes; has_password first; has_password second
+}
