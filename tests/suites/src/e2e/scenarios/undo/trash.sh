@@ -1,9 +1,39 @@
 # shellcheck shell=bash disable=SC2154
 # The cases of trash.rs. Between `before` and `after`, everything is restarted, and the server's past is compacted.
 
-has_count() { [[ $(k get "$1" -o name | grep -c /n) == "$2" ]]; }
 records() { grep -qs "\"$2\":{\"version\":[1-9]" "../$1/state.json"; }
 has_finished() { ! records "$@"; }
+
+has_count() {
+    local names
+    names=$(k get "$1" -o name) && [[ $(grep -c /n <<< "$names") == "$2" ]]
+}
+
+# Prints all that a reader without the key gets from these files of a trash. docs/trash.md describes their format.
+read_without_key() {
+    local header payload
+    cat "$@" | while read -r header _ payload; do
+        echo "$header"
+        # With --force, gzip copies what is not compressed.
+        base64 --decode <<< "${payload:?}" | gzip --decompress --force
+    done
+}
+
+shows_password() { grep -rlE 'hunter2|aHVudGVyMg' "$@"; }
+
+password_is_encrypted() {
+    local files=(../first/"$ns"_*.trash) header key
+    # The control is a frame that lacks only the encryption. The search must find the password in it.
+    read -r header key _ < "${files[0]}"
+    echo "$header $key $(k get secret/key -o json | gzip | base64 | tr -d '\n')" > control.trash
+    read_without_key "${files[@]}" control.trash > decoded
+    shows_password decoded || fail "the search misses a Secret that is not encrypted"
+
+    read_without_key "${files[@]}" > decoded
+    # The output decides, because grep also fails after a match if gc-daemon renames a file meanwhile.
+    shows_password decoded ../first ../first.log ../first.jsonl > leaks || true
+    [[ ! -s leaks ]] || fail "a Secret is stored in the clear: $(< leaks)"
+}
 
 key() {
     kubectl apply -f "$DEPLOY/trash.yaml"
@@ -43,13 +73,13 @@ later--before() {
 }
 
 later--after() {
-    gc 1 undo "namespace/$ns" --yes
+    gc 1 undo "namespace/$ns" --yes; said "The API server remembers"
     soon grep -q 'may lack' ../first.log
     gc '[02]' undo "namespace/$ns" --yes --trash "$(address)"
     has_password key; absent secret/old; is pvc/data .spec.volumeName "$(volume old)"
     soon has pvc/data .status.phase Bound; soon has_policy old Delete
     kept_disk old
-    ! grep -r aHVudGVyMg ../first ../first.log || fail "a Secret is stored in the clear"
+    password_is_encrypted
 }
 
 many--before() {
