@@ -25,11 +25,12 @@ state() {
 # Notes the state of the types in the arguments, and begins the day.
 before() {
     watched=("$@")
-    (set +e; ordinary_day) > /dev/null 2>&1 &
+    (set +e; ordinary_day) > day.log 2>&1 &
     day=$!
     trap 'kill $day' EXIT
-    sleep 3
+    soon grep -qs '^pod .* deleted' day.log
     state "${watched[@]}" > before
+    [[ -s before ]] || fail "there is nothing to compare: $*"
 }
 
 is_whole() { state "${watched[@]}" > after; diff before after || fail "not as before"; }
@@ -37,6 +38,7 @@ is_whole() { state "${watched[@]}" > after; diff before after || fail "not as be
 # Runs the command of the plugin that follows this text in the last output. The first argument is as for `gc`.
 follow() {
     local words
+    said "$2"
     read -ra words < <(grep -F -A 1 -- "$2" output | tail -n 1)
     gc "$1" "${words[@]:2}" --yes
 }

@@ -90,6 +90,10 @@ release() {
 
 # An operator has made the Secret of an uninstalled release again.
 replaced_release() {
+    # Only server-side apply makes the last upgrade fail if the undo leaves a wrong field manager.
+    if [[ $(helm version --short) == v3.* ]]; then
+        "$DEPLOY/../.ci/skip" helm-4 "the field managers after undo --replace"
+    fi
     begin; mkdir -p chart/templates
     printf '%s\n' 'apiVersion: v2' 'name: chart' 'version: 1.0.0' > chart/Chart.yaml
     printf '%s\n' 'apiVersion: v1' 'kind: Secret' 'metadata: {name: key}' 'data: {password: {{ .Values.password | b64enc }} }' \

@@ -7,11 +7,16 @@ ns=${ns%%--*}
 k() { kubectl -n "$ns" "$@"; }
 fail() { echo "FAILED: $*" >&2 && exit 1; }
 field() { k get "$1" -o "jsonpath={$2}"; }
-has() { [[ $(field "$1" "$2" 2> /dev/null) == "$3" ]]; }
 is() { has "$@" || fail "$2 of $1 is '$(field "$1" "$2")', and not '$3'"; }
 gone() { [[ -z $(k get "$@" --ignore-not-found -o name 2>&1) ]]; }
 absent() { gone "$@" || fail "$* exists"; }
-said() { grep -qF -- "$1" output || fail "the output lacks: $1"; }
+said() { grep -qF -- "${1:?}" output || fail "the output lacks: $1"; }
+
+# has OBJECT PATH VALUE. The object must exist, even if the value is empty.
+has() {
+    local value
+    value=$(field "$1" "$2" 2> /dev/null) && [[ $value == "$3" ]]
+}
 
 soon() {
     for _ in {1..240}; do
@@ -45,7 +50,11 @@ owns() {
     k patch "$2" --type merge -p "metadata: {ownerReferences: [$reference]}"
 }
 
-is_owner() { is "$2" '.metadata.ownerReferences[0].uid' "$(field "$1" .metadata.uid)"; }
+is_owner() {
+    local uid
+    uid=$(field "$1" .metadata.uid)
+    is "$2" '.metadata.ownerReferences[0].uid' "$uid"
+}
 
 # Creates the claim `data`. The other functions call its volume and its disk $1.
 claim() {
@@ -69,7 +78,7 @@ END
 volume() { cat "$1.volume"; }
 pv() { echo "pv/$(volume "$1")"; }
 has_policy() { has "$(pv "$1")" .spec.persistentVolumeReclaimPolicy "$2"; }
-kept_disk() { [[ -d ../disks/$(volume "$1") ]] || fail "DATA LOST: the disk $1 is gone"; }
+kept_disk() { [[ -s $1.volume && -d ../disks/$(volume "$1") ]] || fail "DATA LOST: the disk $1 is gone"; }
 destroyed() { soon gone "$(pv "$1")"; [[ ! -e ../disks/$(volume "$1") ]] || fail "the disk $1 is left behind"; }
 
 # These need a gc-daemon with a trash, whose log is first.log.

@@ -80,7 +80,8 @@ database_of_tenant() {
     k create rolebinding tenant --role tenant --user tenant
     k delete database/db pvc/data --ignore-not-found
     gc 3 undo database/db --as tenant; said "you may not write its status"
-    gc 1 undo database/db --yes --as tenant --save saved.yaml; absent database/db
+    gc 1 undo database/db --yes --as tenant --save saved.yaml; said "you may not write its status"
+    absent database/db
     # The administrator completes it.
     gc 0 restore -f saved.yaml --yes
     run_operator; has_rows; is_owner database/db pvc/data

@@ -21,7 +21,7 @@ retained_directory() {
     gc 0 delete pvc/data --keep-volumes --dry-run=client -o json; said exposedDespiteRetain
     gc 0 delete pvc/data --keep-volumes --yes --save saved.yaml; said "despite Retain"
     directory_claim new
-    gc '[1-9]' delete pvc/data --yes; said "$(volume old)"; said "--allow-data-loss"
+    gc 3 delete pvc/data --yes; said "$(volume old)"; said "--allow-data-loss"
     gc '[12]' restore -f saved.yaml --replace --yes; said "no other data to bring back"
     is pvc/data .spec.volumeName "$(volume new)"
     gc 0 why "$(pv old)"; said "despite Retain"; follow "to keep the disk for good"

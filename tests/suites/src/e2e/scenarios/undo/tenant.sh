@@ -44,7 +44,7 @@ editor_reads() {
 editor_changes() {
     begin; become_editor; secret key; k create configmap owner
     editor 0 adopt secret/key --owner configmap/owner --yes
-    editor 0 preview delete configmap/owner; said key
+    editor 0 preview delete configmap/owner; said secret/key
     editor 0 delete configmap/owner --allow-data-loss --yes --save saved.yaml; absent secret/key
     editor 0 restore -f saved.yaml --yes; has_password key; is_owner configmap/owner secret/key
     secret other; k delete secret other

@@ -11,7 +11,11 @@ trashed_claim() { kept_claim "$@"; k delete pvc data; in_trash "$1"; }
 is_back() { soon has pvc/data .status.phase Bound; is pvc/data .spec.volumeName "$(volume "$1")"; kept_disk "$1"; }
 
 # Runs the command that the last output has in the line after these words.
-follow() { eval "$(grep -A 2 -F -- "$1" output | grep -o 'kubectl .*' | head -n 1)"; }
+follow() {
+    local command
+    command=$(grep -A 2 -F -- "$1" output | grep -o 'kubectl .*' | sed -n 1p) || fail "no command follows: $1"
+    eval "$command"
+}
 
 # Creates a second volume for the disk $1, with a claim, as one does to move a disk.
 second_volume() {
