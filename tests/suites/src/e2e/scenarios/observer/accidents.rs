@@ -13,6 +13,8 @@ use crate::support::kinds::{self, simple_definition};
 use crate::support::poll::{Poll, eventually};
 use crate::support::rig::{self, Program, Rig, start_controllers};
 
+/// The log line of a deletion by gc-daemon has these words.
+const DELETED: &str = " deleted configmaps ";
 const CONFIG_MAPS: u32 = 150;
 const DELETIONS: &str = "gc_observed_deletions_total";
 const CASCADES: &str = "gc_observed_cascades_total";
@@ -41,9 +43,13 @@ fn replay(world: &World<'_>, is_observer: bool) -> Result<()> {
     let daemon = launcher.start_with(|settings| settings.add_flags(flags))?;
     prune_namespace(api, &daemon)?;
     drop_definition(api, &daemon, is_observer)?;
+    if !is_observer {
+        // This shows that the search below has the words of a real deletion.
+        return wait_for_line(&daemon, &[DELETED]);
+    }
     let log = daemon.process.whole_log();
-    let false_claims = ["are not deleted", ": deleted ", "held keep", "held confirm"];
-    let claim = log.lines().find(|line| is_observer && false_claims.iter().any(|it| line.contains(it)));
+    let false_claims = ["are not deleted", DELETED, "held keep", "held confirm"];
+    let claim = log.lines().find(|line| false_claims.iter().any(|it| line.contains(it)));
     ensure(claim.is_none(), || format!("the dry run claims an effect: {claim:?}"))
 }
 

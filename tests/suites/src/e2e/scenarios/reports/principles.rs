@@ -90,7 +90,7 @@ pub fn broken(Answer { text, json, .. }: &Answer) -> Vec<&'static str> {
             "nothing contradicts the state of the controller",
             any(&|it| {
                 it["controllerState"] == "Healthy"
-                    && says(it, "fix", &["install the controller", "start it\n"])
+                    && says(it, "fix", &["again; it then finishes the deletion", "start it\n"])
             }),
         ),
         (

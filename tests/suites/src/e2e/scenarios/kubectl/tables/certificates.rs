@@ -121,10 +121,10 @@ pub const ROWS: &[Row] = &[
         .by("version1"),
     connecting("X.509 v1 with a wrong key")
         .user("client-certificate: $PKI/version1.crt, client-key: $PKI/server-rsa.key")
-        .refused("does not match", "key"),
+        .refused("does not match", "does not belong to the client certificate"),
     connecting("a wrong key")
         .user("client-certificate: $PKI/carol.crt, client-key: $PKI/ca.key")
-        .refused("does not match", "key"),
+        .refused("does not match", "does not belong to the client certificate"),
     connecting("no key").user("client-certificate: $PKI/carol.crt").refused("client-key", "client-key"),
     connecting("a key without a certificate").user("token: $ALICE, client-key: $PKI/carol.key"),
     connecting("a certificate beside a token")

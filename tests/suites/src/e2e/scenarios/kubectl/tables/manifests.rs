@@ -70,7 +70,8 @@ pub const ROWS: &[Row] = &[
     file("a missing object", "manifest missing > f").refused("not found", "not found"),
     file("an unknown kind", "manifest a | sed s/ConfigMap/Nothing/ > f").refused("Nothing", "Nothing"),
     file("a version that is not served", "manifest a | sed s/v1/v2/ > f").refused("v2", "v2"),
-    file("no name", "manifest '' 'generateName: a' > f").refused("name may not be empty", "name"),
+    file("no name", "manifest '' 'generateName: a' > f")
+        .refused("name may not be empty", "has no metadata.name"),
     // lint
     lint("lint: 1,100 documents", r#"{ repeat 1099 manifest; manifest last "$ORPHAN"; } > f"#),
     lint("lint: a List of 1.5 MB", LARGE_LIST),
