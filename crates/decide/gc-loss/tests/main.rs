@@ -6,4 +6,5 @@ mod reuse;
 mod rules;
 mod storage;
 mod unowned;
+mod volume;
 mod world;

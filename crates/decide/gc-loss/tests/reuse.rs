@@ -78,8 +78,10 @@ fn name_outside_the_location_is_no_evidence() {
 
 #[test]
 fn name_that_can_come_again_is_no_evidence() {
-    let object = json!({"metadata": {"name": "disk-a"}, "spec": {"local": {"path": "/mnt/disk-a"}}});
-    assert_eq!(Volume::new(&object).doubt(), Some(Doubt::Location));
+    for name in ["disk-a", "a-b-c-d-1", "postgres-prod-east-main-primarydisk1"] {
+        let object = json!({"metadata": {"name": name}, "spec": {"local": {"path": format!("/mnt/{name}")}}});
+        assert_eq!(Volume::new(&object).doubt(), Some(Doubt::Location));
+    }
 }
 
 #[test]
@@ -105,4 +107,58 @@ fn class_vouches_only_for_its_own_volumes() {
         let class = json!({"metadata": metadata, "provisioner": provisioner, "parameters": parameters});
         assert_eq!(StorageClass(&class).vouches_for(&Volume::new(&object)), vouches, "{class}");
     }
+}
+
+#[test]
+fn doubt_about_a_disk_is_no_proof() {
+    let on = |node: &str, mut source: Value| {
+        source["nodeAffinity"] = json!({"required": {"nodeSelectorTerms": [node]}});
+        source
+    };
+    let path = |kind: &str, path: &str| json!({kind: {"path": path}});
+    let ebs = |handle: &str| csi("ebs.csi.aws.com", handle);
+    let smb = |handle: &str| csi("smb.csi.k8s.io", handle);
+    for (first, second, may_be_same, is_same) in [
+        (on("a", ebs("vol-1")), on("b", ebs("vol-1")), true, true),
+        (ebs("vol-1"), csi("disks.example", "vol-1"), true, false),
+        (ebs("vol-1"), json!({"awsElasticBlockStore": {"volumeID": "aws://eu-1a/vol-1"}}), true, false),
+        (ebs("vol-1"), ebs("vol-11"), false, false),
+        (ebs("l-1"), ebs("vol-1"), false, false),
+        (smb("nas/share#shop#pvc-1#"), smb("nas/share#shop#pvc-2#"), true, true),
+        (on("a", path("local", "/mnt/1")), on("a", path("local", "/mnt/1")), true, true),
+        (on("a", path("local", "/mnt/1")), path("hostPath", "/mnt/1/"), true, false),
+        (on("a", path("local", "/mnt/1")), on("b", path("hostPath", "/mnt/1")), false, false),
+    ] {
+        let objects = [volume(&first), volume(&second)];
+        for [one, other] in [[0, 1], [1, 0]].map(|pair| pair.map(|index| Volume::new(&objects[index]))) {
+            assert_eq!(one.disk().unwrap().may_be(&other.disk().unwrap()), may_be_same, "{first} {second}");
+            assert_eq!(one.has_storage_of(&other), is_same, "{first} {second}");
+        }
+    }
+}
+
+#[test]
+fn retain_does_not_protect_a_fixed_directory() {
+    for (provisioner, path, evidence, is_exposed) in [
+        (Some("paths.example"), "/shop/data", "none", true),
+        (Some("paths.example"), "/shop/data", "class", false),
+        (Some("paths.example"), "/shop/data", "administrator", false),
+        (Some("paths.example"), "/pvc-UID", "none", false),
+        (Some("local-volume-provisioner-a"), "/shop/data", "none", false),
+        (None, "/shop/data", "none", false),
+    ] {
+        let mut object = volume(&json!({"local": {"path": path}}));
+        object["metadata"]["annotations"] = json!({"pv.kubernetes.io/provisioned-by": provisioner});
+        object["metadata"]["labels"] = json!({"gc-daemon/trash-evidence": evidence});
+        assert_eq!(Volume::new(&object).is_exposed_despite_retain(), is_exposed, "{object}");
+    }
+}
+
+#[test]
+fn parameter_without_the_volumes_name_is_doubted() {
+    let doubt = |sub_dir: &str| {
+        StorageClass(&json!({"provisioner": "nfs.csi.k8s.io", "parameters": {"subdir": sub_dir}})).doubt()
+    };
+    assert_eq!([doubt(""), doubt("shop/${pv.metadata.name}")], [None, None]);
+    assert!(doubt("${pvc.metadata.name}").unwrap().to_string().starts_with("the parameter subDir chooses"));
 }

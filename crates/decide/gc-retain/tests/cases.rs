@@ -9,21 +9,21 @@ use serde_json::{Value, json};
 use crate::cluster::START_S;
 use crate::world::{PERIOD_S, World};
 
-fn bound(age_s: i64) -> World {
+pub fn bound(age_s: i64) -> World {
     let mut world = World::new(true);
     world.cluster.provision("data", age_s, true);
     world.settle();
     world
 }
 
-fn in_trash(age_s: i64) -> World {
+pub fn in_trash(age_s: i64) -> World {
     let mut world = bound(age_s);
     world.cluster.claims.clear();
     world.settle();
     world
 }
 
-fn volume(world: &World) -> Volume<'_> {
+pub fn volume(world: &World) -> Volume<'_> {
     Volume::new(&world.cluster.volumes["data"])
 }
 
@@ -60,7 +60,9 @@ fn restart_loses_at_most_one_checkpoint() {
     let mut world = in_trash(90_000);
     world.run_for(1_000, 100);
     world.restart(0);
-    world.run_for(1_100, 100);
+    world.run_for(1_000, 100);
+    assert!(has_disk(&world));
+    world.run_for(100, 100);
     assert!(!has_disk(&world));
 }
 
@@ -181,22 +183,4 @@ fn list_is_reused_only_if_it_is_newer() {
     assert!(!disks.is_valid_for(&volume(&world), Duration::from_secs(5)));
     world.cluster.delete("data");
     assert!(!disks.is_valid_for(&volume(&world), Duration::ZERO));
-}
-
-#[test]
-fn one_disk_is_recognized_under_two_drivers() {
-    let node = |name: &str| json!({"required": {"nodeSelectorTerms": [name]}});
-    let csi = |handle: &str| json!({"csi": {"driver": "ebs.csi.aws.com", "volumeHandle": handle}});
-    let local = |name: &str| json!({"local": {"path": "/mnt/1"}, "nodeAffinity": node(name)});
-    for (first, second, is_same) in [
-        (csi("vol-1"), json!({"awsElasticBlockStore": {"volumeID": "aws://eu-1a/vol-1"}}), true),
-        (csi("vol-1"), csi("vol-11"), false),
-        (csi("l-1"), csi("vol-1"), false),
-        (local("a"), json!({"hostPath": {"path": "/mnt/1/"}}), true),
-        (local("a"), local("b"), false),
-    ] {
-        let [first, second] =
-            [first, second].map(|spec| Volume::new(&json!({ "spec": spec })).disk().unwrap());
-        assert_eq!([first.may_be(&second), second.may_be(&first)], [is_same; 2], "{first} {second}");
-    }
 }

@@ -198,6 +198,7 @@ fn survey_says_what_is_kept() {
         (&sub_dir, &[], "*", "not kept: the parameter subDir chooses the location"),
         (&sub_dir, &["nfs-by-claim"], "mine", "kept only because --keep-volumes-classes names it"),
         (&sub_dir, &["nfs", "nfs-by-claim"], "*", "only partly kept"),
+        (&json!({"reclaimPolicy": "Retain"}), &["pool"], "*", "not kept"),
         (&unknown, &[], "*", "not known to be kept"),
         (&unknown, &["path"], "*", "kept"),
         (&unknown, &["unknown-driver"], "*", "not kept: nothing shows where files.example puts the data"),
@@ -220,5 +221,48 @@ fn survey_says_what_is_kept() {
         let report = survey.reports(&world.settings).remove(0);
         assert!(report.message.starts_with(message), "{report:?}");
         assert_eq!(report.is_kept, message.starts_with("kept"), "{report:?}");
+    }
+}
+
+#[test]
+fn survey_follows_the_watches() {
+    let mut world = bound("pool", &["pool"]);
+    upgrade(&mut world);
+    world.settle();
+    let volume = first_volume(&world);
+    let mut retained = volume.object.clone();
+    retained["spec"]["persistentVolumeReclaimPolicy"] = "Retain".into();
+    let mut unbound = volume.object.clone();
+    unbound["spec"]["claimRef"] = Value::Null;
+    let after = |event: &dyn Fn(&mut Survey)| -> Vec<String> {
+        let mut survey = Survey::default();
+        survey.add_class(json!({"metadata": {"name": "empty"}}));
+        survey.add_volume(&volume);
+        event(&mut survey);
+        let reports = survey.reports(&world.settings);
+        reports.iter().map(|it| format!("{} lost {}", it.name, it.no_longer_kept)).collect()
+    };
+    assert_eq!(after(&|_| {}), ["empty lost 0", "pool lost 1"]);
+    assert_eq!(after(&|survey| survey.remove_class("empty")), ["pool lost 1"]);
+    assert_eq!(after(&Survey::clear_classes), ["pool lost 1"]);
+    assert_eq!(after(&|survey| survey.remove_volume(volume.name)), ["empty lost 0"]);
+    assert_eq!(after(&Survey::clear_volumes), ["empty lost 0"]);
+    for object in [retained, unbound] {
+        assert_eq!(after(&|survey| survey.add_volume(&Volume::new(&object))), ["empty lost 0"]);
+    }
+}
+
+#[test]
+fn survey_believes_only_a_class_that_is_older() {
+    let mut world = World::new(false);
+    world.cluster.provision("data", 90_000, true);
+    world.cluster.patch("data", &json!({"spec": {"csi": {"driver": "efs.csi.aws.com"}}}));
+    world.settle();
+    for (year, is_kept) in [(2020, true), (2030, false)] {
+        let mut survey = Survey::default();
+        survey.add_volume(&first_volume(&world));
+        let metadata = json!({"name": "gp3", "creationTimestamp": format!("{year}-01-01T00:00:00Z")});
+        survey.add_class(json!({"metadata": metadata, "provisioner": "efs.csi.aws.com"}));
+        assert_eq!(survey.reports(&world.settings)[0].is_kept, is_kept, "{year}");
     }
 }

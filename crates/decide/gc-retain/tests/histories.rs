@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use gc_loss::volume::{Advice, Change, Volume};
 use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
 use serde_json::json;
 
 use crate::cluster::{disk_of, policy_of};
@@ -249,8 +248,7 @@ impl Run {
 fn config() -> ProptestConfig {
     let default = ProptestConfig::default();
     let cases = if std::env::var_os("PROPTEST_CASES").is_some() { default.cases } else { 1_000 };
-    let rng_seed = if default.rng_seed == RngSeed::Random { RngSeed::Fixed(1) } else { default.rng_seed };
-    ProptestConfig { cases, rng_seed, failure_persistence: None, ..default }
+    ProptestConfig { cases, failure_persistence: None, ..default }
 }
 
 proptest! {

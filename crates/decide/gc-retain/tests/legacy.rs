@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use gc_loss::volume::{Advice, Fate, Mark, Problem, Volume};
-use serde_json::Value;
+use gc_retain::{ClaimState, Reading, Sharing, Step, Worth, next_step};
+use serde_json::{Value, json};
 
 use crate::cluster::{START_S, disk_of, policy_of, text};
 use crate::world::{PERIOD_S, World};
@@ -65,4 +66,25 @@ fn period_zero_gives_bound_volumes_their_policy_back() {
     let policies = ["bound", "released"].map(|claim| policy_of(volume_of(&world, claim).object));
     assert_eq!(policies, ["Delete", "Retain"]);
     assert!(volume_of(&world, "bound").object["metadata"]["annotations"]["gc-daemon/keep-for"].is_null());
+}
+
+#[test]
+fn period_zero_leaves_retain_where_data_is_at_stake() {
+    let mut world = upgraded();
+    world.settings.period = Duration::ZERO;
+    for (patch, sharing) in [
+        (json!({}), Sharing::With("moved".into())),
+        (json!({"status": {"phase": "Released"}}), Sharing::Alone),
+        (json!({"metadata": {"deletionTimestamp": "2027-01-15T08:00:00Z"}}), Sharing::Alone),
+        (json!({"metadata": {"labels": {"gc-daemon/protected": "true"}}}), Sharing::Alone),
+    ] {
+        let mut object = volume_of(&world, "bound").object.clone();
+        json_patch::merge(&mut object, &patch);
+        let mut reading = Reading::new(Volume::new(&object), START_S, Duration::ZERO);
+        reading.sharing = Some(sharing);
+        for claim in [None, Some(ClaimState::Bound { worth: Worth::Normal, stays: true })] {
+            reading.claim = claim;
+            assert!(matches!(next_step(&world.settings, &reading), Step::Report(..)), "{reading:?}");
+        }
+    }
 }

@@ -8,4 +8,5 @@ mod evidence;
 mod histories;
 mod legacy;
 mod provisioners;
+mod steps;
 mod world;
