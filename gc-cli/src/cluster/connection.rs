@@ -28,12 +28,13 @@ pub(crate) struct Connection {
     #[arg(long, global = true, value_name = "NAME")]
     context: Option<String>,
 
-    /// The namespace. Without it, the namespace of the context is used; stuck, orphans, lint, jobs, held and deleted
-    /// search all namespaces.
+    /// The namespace. Without it, stuck, orphans, lint, jobs, held and deleted search all namespaces, and so does undo
+    /// unless you give it a type, labels, files or a release. Otherwise, the namespace of the context is used.
     #[arg(short, long, global = true, value_name = "NAME")]
     pub(crate) namespace: Option<String>,
 
-    /// Search all namespaces. This is already the default for stuck, orphans, lint, jobs, held and deleted.
+    /// Search all namespaces. Where that is the default, a search without this flag falls back to the namespace of the
+    /// context if you may not list all.
     #[arg(short = 'A', long, global = true, value_name = "BOOL")]
     #[arg(value_parser = parse_boolean, optional_value = "true")]
     pub(crate) all_namespaces: bool,

@@ -18,7 +18,7 @@ pub(crate) struct TrashFlags {
 
     /// The storage classes whose volumes are kept; by default *, which is all whose storage is not used again.
     ///
-    /// A name is your word that no later volume of this class gets the storage of an earlier one. If that is wrong, new
+    /// Name a class only if no later volume of it can get the storage of an earlier one. Otherwise, new
     /// claims can lose their data. To keep one more class than by default, write '*,NAME'.
     #[arg(long, value_name = "LIST", help_heading = "Trash", value_delimiter = ',', value_parser = values::object_name_or_all)]
     pub(crate) keep_volumes_classes: Vec<String>,

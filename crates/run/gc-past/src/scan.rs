@@ -1,5 +1,5 @@
-//! Finds the objects that were deleted. The watch cache has each deletion, but proves nothing by its silence. A list at
-//! an earlier version is proof, but only for the objects that existed then.
+//! Finds the objects that were deleted. The watch cache has each deletion, but a watch that sends no event may only be
+//! slow. A list at an earlier version is complete, but lacks the objects that were created later.
 
 use std::collections::BTreeSet;
 use std::sync::Mutex;

@@ -50,7 +50,8 @@ pub(crate) fn at_work(case: &Case<'_>, finding: &mut Finding) -> Option<Outlook>
     None
 }
 
-/// Whether the controller has begun something in the last minutes. To say that the object is in use is no work.
+/// Whether the controller has begun something in the last minutes. A message that the object is still in use does not
+/// count, because the controller then only waits.
 fn has_news(case: &Case<'_>) -> bool {
     let said: Vec<&Message> = case.messages().filter(|it| it.is_current).collect();
     if SLOW_S <= case.age_s || said.iter().any(|it| it.is_about_users()) {
