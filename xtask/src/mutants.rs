@@ -142,6 +142,8 @@ fn mutants(name: &str, out: &Path) -> Result<Command, String> {
     let mut command = cargo(&["mutants", "--package", package(name), "--output"]);
     // cargo-mutants builds a copy of the source tree, which needs its own target directory.
     command.arg(out).env_remove("CARGO_TARGET_DIR");
+    // Each mutant changes one function, and nobody reads the smallest input that detects it.
+    command.env("CARGO_INCREMENTAL", "1").env("PROPTEST_MAX_SHRINK_ITERS", "0");
     Ok(command)
 }
 

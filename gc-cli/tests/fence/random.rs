@@ -2,7 +2,6 @@
 
 use gc_tests::sim::{ApiServer, Effect, FaultRule, Method};
 use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
 
 use super::{KEEP, RESTORE, delete_claim};
 use crate::storage::{Site, VOLUMES, finalize, is_terminating};
@@ -84,7 +83,6 @@ fn site(disks: &[Disk], has_finalizer: bool) -> (Site, String) {
 proptest! {
     #![proptest_config(ProptestConfig {
         cases: std::env::var("PROPTEST_CASES").map_or(24, |cases| cases.parse().unwrap()),
-        rng_seed: RngSeed::Fixed(1),
         max_shrink_iters: 20,
         failure_persistence: None,
         ..ProptestConfig::default()

@@ -17,15 +17,8 @@ const CLIENT: &[&str] = &["--package", "gc-tests", "--test", "suite", "fuzz::"];
 const DAEMON: &[&str] = &["--package", "gc-daemon", "--lib", "fuzz::"];
 /// The test of the parser of HTTP requests.
 const SERVER: &[&str] = &["--package", "gc-serve", "--lib", "fuzz::"];
-/// All of the above. In one command, the packages have the features of `cargo test --workspace`, and reuse its build.
-const ALL: &[&str] = &[
-    "--package=gc-tests",
-    "--package=gc-daemon",
-    "--package=gc-serve",
-    "--lib",
-    "--test=suite",
-    "fuzz::r7_fuzzed_input_causes_no_panic",
-];
+/// All of the above. With the features of the whole workspace, they reuse the build of `cargo test --workspace`.
+const ALL: &[&str] = &["--workspace", "--tests", "fuzz::r7_fuzzed_input_causes_no_panic"];
 
 /// Runs the fuzz tests.
 pub fn run(flags: &Fuzz) -> Result<bool> {

@@ -7,6 +7,8 @@ mod bench;
 mod chaos;
 mod command;
 mod conformance;
+#[cfg(test)]
+mod coverage;
 mod deploy;
 mod differential;
 mod e2e;

@@ -31,7 +31,7 @@ fn examples_have_no_hidden_lines() {
 fn ci_compiles_every_example() {
     let script = read(".ci/kube-examples");
     let outside = script.lines().find_map(|line| line.strip_prefix("crates=(")).expect("a list of crates");
-    assert!(read("xtask/src/ci/steps.rs").contains("\".ci/kube-examples\""));
+    assert!(read("xtask/src/steps/slow.rs").contains("\".ci/kube-examples\""));
     for (folder, attributes, _) in examples() {
         let is_compiled = match attributes.as_str() {
             "" | ",no_run" => read(format!("{folder}/src/lib.rs")).contains("include_str!(\"../README.md\")"),

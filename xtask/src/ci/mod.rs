@@ -1,27 +1,26 @@
 //! `cargo xtask ci`: the checks that a change must pass.
 
 mod runner;
-mod steps;
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use signal_hook::consts::{SIGINT, SIGTERM};
+use xtask::steps::{self, Step, Tier};
 
 use crate::workspace;
 use runner::Runner;
-use steps::Step;
 
 /// `cargo xtask ci`
 #[derive(clap::Args, Debug)]
 pub struct Flags {
-    /// Run only these steps, and those that they need; by default all but the extra ones
+    /// Run only these steps, and those that they need; by default those of the gate
     #[arg(value_name = "STEP")]
     steps: Vec<String>,
     /// Check the format, the lints of Rust, and the tests that need no server, with a short simulation
     #[arg(long)]
     quick: bool,
-    /// Run the slow checks that only a release must pass
+    /// Run the checks for which the gate has no time; GitHub runs them for each change
     #[arg(long)]
     extra: bool,
     /// Print the chosen steps with their commands, and exit
@@ -34,8 +33,11 @@ pub struct Flags {
 
 /// Returns whether all chosen steps have passed.
 pub fn run(flags: &Flags) -> Result<bool, String> {
-    let (all, mut names) = (steps::all(&flags.test_command), flags.steps.clone());
-    names.extend(all.iter().filter(|step| flags.extra && step.is_extra).map(|step| step.name.to_owned()));
+    let all = steps::all(&flags.test_command);
+    let mut names = flags.steps.clone();
+    if flags.extra {
+        names.extend(all.iter().filter(|step| step.tier == Tier::Extra).map(|step| step.name.to_owned()));
+    }
     let steps = choose(all, &names, flags.quick)?;
     if flags.list {
         steps.iter().for_each(|step| println!("{}\n    {}", step.name, step.commands.join("\n    ")));
@@ -61,7 +63,7 @@ fn choose(mut steps: Vec<Step>, names: &[String], is_quick: bool) -> Result<Vec<
         return Err(format!("there is no step {name:?}; use {}", known.join(", ")));
     }
     if names.is_empty() && !is_quick {
-        steps.retain(|step| !step.is_extra);
+        steps.retain(|step| step.tier == Tier::Gate);
         return Ok(steps);
     }
     let mut wanted: Vec<&str> = names.iter().map(String::as_str).collect();
@@ -88,26 +90,46 @@ mod tests {
     fn chosen_steps_bring_what_they_need() {
         assert_eq!(
             chosen(&["chaos", "e2e"], false).unwrap(),
-            ["tools", "programs", "optimized", "e2e", "chaos"]
+            ["tools", "build", "optimized", "programs", "e2e", "chaos"]
         );
-        assert_eq!(chosen(&["doc"], true).unwrap(), ["format", "clippy", "doc", "test"]);
-        let (usual, all) = (chosen(&[], false).unwrap(), steps::all("true"));
-        let left_out: Vec<&str> =
-            all.iter().map(|step| step.name).filter(|name| !usual.contains(name)).collect();
-        assert_eq!(
-            left_out,
-            ["operators", "new-seeds", "assumptions", "providers", "gctest-oldest", "fairness", "bench"]
-        );
+        assert_eq!(chosen(&["doc"], true).unwrap(), ["format", "clippy", "test", "doc"]);
+        let gate = chosen(&[], false).unwrap();
+        assert!(gate.contains(&"chaos") && !gate.contains(&"replays") && !gate.contains(&"soak"));
         assert_eq!(chosen(&["fairness"], false).unwrap(), ["optimized", "fairness"]);
         assert!(
             chosen(&["e3e"], false).unwrap_err().starts_with("there is no step \"e3e\"; use tools, format")
         );
     }
 
+    /// The steps that the jobs of a workflow run.
+    fn of_workflow(name: &str) -> Vec<&'static str> {
+        let workflow =
+            std::fs::read_to_string(workspace::root().join(".github/workflows").join(name)).unwrap();
+        let jobs = workflow.lines().filter_map(|line| line.trim().strip_prefix("- steps: "));
+        let names: Vec<&str> = jobs.flat_map(str::split_whitespace).collect();
+        assert!(!names.is_empty(), "{name} has no steps");
+        chosen(&names, false).unwrap()
+    }
+
+    #[test]
+    fn each_step_runs_in_its_workflow() {
+        let blocking = of_workflow("ci.yaml");
+        let scheduled = of_workflow("scheduled.yaml");
+        for Step { name, tier, .. } in steps::all("true") {
+            if tier == Tier::Scheduled {
+                assert!(scheduled.contains(&name), "add {name} to scheduled.yaml");
+                assert!(!blocking.contains(&name), "{name} must not block a release");
+            } else {
+                assert!(blocking.contains(&name), "add {name} to ci.yaml");
+            }
+        }
+    }
+
     #[test]
     fn needed_steps_have_ended_in_time() {
         let steps = steps::all("true");
-        let place = |name| steps.iter().position(|step| step.name == name).unwrap();
+        let place = |name| steps.iter().position(|step| step.name == name);
+        let place = |name| if name == "the end" { steps.len() } else { place(name).unwrap() };
         for (begins, step) in steps.iter().enumerate() {
             assert!(
                 step.background.is_none_or(|background| begins < place(background.ends_before)),

@@ -9,8 +9,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
+use xtask::steps::{Background, Step};
 
-use super::steps::{Background, Step};
 use crate::workspace;
 
 const POLL_EVERY: Duration = Duration::from_millis(50);
@@ -21,7 +21,14 @@ pub struct Runner<'a> {
     is_interrupted: &'a AtomicBool,
     print: &'a mut dyn FnMut(&str),
     started: Vec<Started>,
-    summary: Vec<String>,
+    passed: Vec<Passed>,
+}
+
+/// A row of the table of times.
+struct Passed {
+    name: &'static str,
+    began: Instant,
+    ended: Instant,
 }
 
 /// A step in the background. Dropping it stops all its processes.
@@ -30,17 +37,27 @@ struct Started {
     ends_before: &'static str,
     shell: Child,
     log: PathBuf,
+    began: Instant,
+    ended: Option<Instant>,
 }
 
 impl<'a> Runner<'a> {
     /// The output of background steps goes to files in `logs`, and is printed when they have ended.
     pub fn new(logs: &'a Path, is_interrupted: &'a AtomicBool, print: &'a mut dyn FnMut(&str)) -> Runner<'a> {
-        Runner { logs, is_interrupted, print, started: Vec::new(), summary: Vec::new() }
+        Runner { logs, is_interrupted, print, started: Vec::new(), passed: Vec::new() }
     }
 
     /// The error says which step has failed.
     pub fn run(mut self, steps: &[Step]) -> Result<(), String> {
         let start = Instant::now();
+        let outcome = self.run_steps(steps);
+        self.print_times(start);
+        outcome?;
+        (self.print)(&format!("ci: all {} steps passed in {} s", steps.len(), start.elapsed().as_secs()));
+        Ok(())
+    }
+
+    fn run_steps(&mut self, steps: &[Step]) -> Result<(), String> {
         for step in steps {
             self.finish(|started| started.ends_before == step.name || started.has_failed())?;
             match step.background {
@@ -48,13 +65,26 @@ impl<'a> Runner<'a> {
                     self.start(step, background)
                         .map_err(|error| format!("to start {}: {error}", step.name))?;
                 }
-                None => step.commands.iter().try_for_each(|line| self.run_line(step.name, line))?,
+                None => {
+                    let began = Instant::now();
+                    for line in &step.commands {
+                        self.run_line(step.name, line)?;
+                    }
+                    self.passed.push(Passed { name: step.name, began, ended: Instant::now() });
+                }
             }
         }
-        self.finish(|_| true)?;
-        (self.print)(&self.summary.join("\n"));
-        (self.print)(&format!("ci: all {} steps passed in {} s", steps.len(), start.elapsed().as_secs()));
-        Ok(())
+        self.finish(|_| true)
+    }
+
+    fn print_times(&mut self, start: Instant) {
+        self.passed.sort_by_key(|step| step.began);
+        (self.print)("step            began at     took");
+        for Passed { name, began, ended } in &self.passed {
+            let began_s = began.duration_since(start).as_secs();
+            let took_s = ended.duration_since(*began).as_secs();
+            (self.print)(&format!("{name:15} {began_s:6} s {took_s:6} s"));
+        }
     }
 
     fn run_line(&mut self, name: &str, line: &str) -> Result<(), String> {
@@ -74,13 +104,21 @@ impl<'a> Runner<'a> {
         (self.print)(&format!("==> in the background, as {name}: {lines}"));
         let path = self.logs.join(format!("{name}.log"));
         let log = File::create(&path)?;
+        // The duration of a step in the background depends on the other steps, so its CPU time is printed too.
+        let timed = format!("TIMEFORMAT='{name} used %0U s + %0S s of CPU'\ntime {{\n{lines}\n}}");
         // With the trap, bash waits after SIGTERM until the command has cleaned up.
         let priority = if is_idle { LOWEST_PRIORITY } else { "" };
-        let mut shell =
-            bash(&format!("trap : TERM\n{priority}\n{lines}\necho {name} took $SECONDS s in the background"));
+        let mut shell = bash(&format!("trap : TERM\n{priority}\n{timed}"));
         let shell =
             shell.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log).process_group(0).spawn()?;
-        self.started.push(Started { name, ends_before, shell, log: path });
+        self.started.push(Started {
+            name,
+            ends_before,
+            shell,
+            log: path,
+            began: Instant::now(),
+            ended: None,
+        });
         Ok(())
     }
 
@@ -93,13 +131,16 @@ impl<'a> Runner<'a> {
             let has_passed = self.wait(&mut started.shell);
             (self.print)(String::from_utf8_lossy(&fs::read(&started.log).unwrap_or_default()).trim_end());
             self.report(started.name, &what, start, has_passed)?;
+            let ended = started.ended.unwrap_or_else(Instant::now);
+            self.passed.push(Passed { name: started.name, began: started.began, ended });
         }
         Ok(())
     }
 
     /// Returns whether the process has succeeded, or an error after a signal.
-    fn wait(&self, shell: &mut Child) -> io::Result<bool> {
+    fn wait(&mut self, shell: &mut Child) -> io::Result<bool> {
         while !self.is_interrupted.load(Ordering::Relaxed) {
+            self.started.iter_mut().for_each(Started::note_end);
             if let Some(status) = shell.try_wait()? {
                 return Ok(status.success());
             }
@@ -121,12 +162,17 @@ impl<'a> Runner<'a> {
             return Err(format!("at {name}; to repeat it, run: cargo xtask ci {name}"));
         }
         (self.print)(&format!("<== {seconds} s: {what}"));
-        self.summary.push(format!("{seconds:5} s  {name:12}  {what}"));
         Ok(())
     }
 }
 
 impl Started {
+    fn note_end(&mut self) {
+        if let Ok(Some(_)) = self.shell.try_wait() {
+            self.ended.get_or_insert_with(Instant::now);
+        }
+    }
+
     fn has_failed(&mut self) -> bool {
         self.shell.try_wait().is_ok_and(|status| status.is_some_and(|status| !status.success()))
     }
@@ -144,6 +190,10 @@ impl Drop for Started {
 fn bash(script: &str) -> Command {
     let mut bash = workspace::command("bash");
     bash.args(["-euo", "pipefail", "-c", script]);
+    // The pinned tools of `.ci/install-tools` come before those of the machine.
+    let tools = workspace::root().join("target/tools");
+    let path = std::env::var("PATH").unwrap_or_default();
+    bash.env("PATH", format!("{0}/conda/bin:{0}/bin:{path}", tools.display()));
     bash
 }
 
@@ -169,6 +219,9 @@ mod tests {
         assert_eq!(failed, None);
         assert!(output.find("\n42\n").unwrap() < output.find("==> true").unwrap(), "{output}");
         assert!(output.contains("ci: all 2 steps passed"), "{output}");
+        let times = output.split_once(" took\n").unwrap().1;
+        let names: Vec<_> = times.lines().filter_map(|row| row.split(' ').next()).collect();
+        assert_eq!(names, ["a", "b", "ci:"]);
     }
 
     #[test]

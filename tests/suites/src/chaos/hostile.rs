@@ -75,11 +75,12 @@ pub fn long_list(setup: &mut Setup<'_>) -> Result<Figures> {
         ensure(cpu <= LIST_CPU_MAX, || format!("a list cost {cpu:?}"))?;
         sleep(IDLE)?;
         let share = collector.process.cpu_share(IDLE)?;
-        figures.idle_cpu = Some(figures.idle_cpu.unwrap_or_default().max(share));
         figures.peak_bytes = figures.peak_bytes.max(collector.process.peak_bytes()?);
         collector.process.check_alive()?;
         check_log(&collector.process.log)?;
+        // gc-daemon is not idle after the other list, because it tries that again.
         if list == List::OfManyObjects {
+            figures.idle_cpu = Some(share);
             check_idle(share)?;
         }
     }

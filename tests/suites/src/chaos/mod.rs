@@ -33,7 +33,7 @@ use gc_tests::random::Random;
 use crate::chaos::pki::Pki;
 use crate::chaos::plan::Kind;
 use crate::chaos::scenario_run::{ScenarioRun, Setup};
-use crate::chaos::scenarios::{ALL, Run};
+use crate::chaos::scenarios::{ALL, Run, Scenario};
 use crate::support::cargo::build_release_daemon;
 use crate::support::dirs::RunDir;
 use crate::support::failure::{Result, ensure};
@@ -73,15 +73,21 @@ const SHORT: (usize, Duration) = (1_200, Duration::from_secs(4));
 /// Like `SHORT`, for runs with `--minutes`.
 const LONG: (usize, Duration) = (4_000, Duration::from_secs(60));
 
+/// The scenarios that the flags run or list.
+pub fn choose(flags: &flags::Chaos) -> Result<Vec<&'static Scenario>> {
+    let mut chosen = suite::choose(ALL, |scenario| scenario.name, &flags.suite.only)?;
+    if flags.suite.only.is_empty() && flags.minutes.is_none() && !flags.suite.list {
+        chosen.retain(|scenario| !scenario.is_long);
+    }
+    Ok(chosen)
+}
+
 /// Runs the scenarios. Returns whether all passed.
 pub fn run(flags: &flags::Chaos) -> Result<bool> {
-    let mut chosen = suite::choose(ALL, |scenario| scenario.name, &flags.suite.only)?;
+    let chosen = choose(flags)?;
     if flags.suite.list {
         chosen.iter().for_each(|scenario| println!("{:<22} {}", scenario.name, scenario.description));
         return Ok(true);
-    }
-    if flags.suite.only.is_empty() && flags.minutes.is_none() {
-        chosen.retain(|scenario| !scenario.is_long);
     }
     let daemon = flags.suite.daemon.clone().map_or_else(build_release_daemon, Ok)?;
     let run_dir = RunDir::new("gc-chaos")?;

@@ -44,6 +44,7 @@ pub const ALL: &[Scenario] = &[
     long("proxy-forgets", "all connections stay open, but forward nothing any more", |run| {
         through_proxy(run)?;
         run.proxy.forget();
+        run.note("all connections forgotten");
         Ok(())
     }),
     with_users("token-rotates", "a token is revoked and replaced", rotation::token),

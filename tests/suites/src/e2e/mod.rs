@@ -11,10 +11,12 @@ mod kind;
 mod object;
 mod scenario;
 mod scenarios;
+mod selection;
 mod skipped;
 mod world;
 
 pub use object::State;
+pub use selection::Selection;
 pub use world::HOLD;
 
 use std::collections::BTreeSet;
@@ -23,13 +25,12 @@ use std::path::PathBuf;
 use crate::e2e::cluster::Cluster;
 use crate::e2e::existing::PREFIX;
 use crate::e2e::scenario::Scenario;
-use crate::e2e::scenarios::kubectl::{self, TABLES, Table};
-use crate::e2e::skipped::Skipped;
+use crate::e2e::scenarios::kubectl;
 use crate::e2e::world::World;
 use crate::support::cargo::build_daemon;
 use crate::support::collector::Supervisor;
 use crate::support::dirs::{self, RunDir};
-use crate::support::failure::{Result, ensure};
+use crate::support::failure::Result;
 use crate::support::flags::{CollectorKind, E2e, Provider};
 use crate::support::interrupt;
 use crate::support::skip::skip;
@@ -38,37 +39,15 @@ use crate::support::suite::{self, Tally};
 /// Runs the tests. Returns whether all scenarios passed. With `keep`, a kind cluster is not deleted.
 pub fn run(flags: &E2e, keep: bool) -> Result<bool> {
     let (suite, provider) = (&flags.suite, cluster::provider(flags)?);
-    let names = scenarios::all().map(|scenario| scenario.name).chain(TABLES.iter().map(|table| table.name));
-    let names: Vec<&str> = names.collect();
-    for name in &flags.skip {
-        ensure(names.contains(&name.as_str()), || {
-            format!("--skip {name}: no test has this name; see --list")
-        })?;
-    }
-    let names = suite::choose(&names, |name| name, &suite.only)?;
-    let tests_daemon = flags.collector == CollectorKind::Daemon;
-    let scenarios =
-        scenarios::all().filter(|it| flags.row.is_empty() && (tests_daemon || it.suits_reference));
-    let mut scenarios: Vec<&Scenario> = scenarios.filter(|it| names.contains(&&it.name)).collect();
-    let mut tables: Vec<&Table> =
-        TABLES.iter().filter(|it| tests_daemon && names.contains(&&it.name)).collect();
+    let selection = Selection::new(flags)?;
     if suite.list {
-        scenarios.iter().for_each(|scenario| println!("{}", scenario.name));
-        tables.iter().for_each(|table| println!("{}", table.name));
+        selection.names().iter().for_each(|name| println!("{name}"));
         return Ok(true);
     }
     if provider == Provider::Kind && !flags.dry_run {
         kind::check_is_installed()?;
     }
-    let mut skipped = Skipped::default();
-    scenarios.retain(|scenario| !skipped.add(scenario.name, scenario.unmet_need_of(provider)));
-    let tables_need =
-        (provider != Provider::Rig).then(|| "--provider rig: it starts its own API server".to_owned());
-    tables.retain(|table| !skipped.add(table.name, tables_need.clone()));
-    let if_left_out =
-        |name: &str| flags.skip.iter().any(|it| it == name).then(|| "a run without --skip".to_owned());
-    scenarios.retain(|scenario| !skipped.add(scenario.name, if_left_out(scenario.name)));
-    tables.retain(|table| !skipped.add(table.name, if_left_out(table.name)));
+    let Selection { mut scenarios, tables, mut skipped } = selection;
     if provider == Provider::Kind {
         // A namespace controller would first work through the namespaces of all earlier scenarios.
         scenarios.sort_by_key(|scenario| !scenario.replaces.contains(&"namespace-controller"));
@@ -82,6 +61,7 @@ pub fn run(flags: &E2e, keep: bool) -> Result<bool> {
     }
     let mut tally = Tally::default();
     if !scenarios.is_empty() {
+        let tests_daemon = flags.collector == CollectorKind::Daemon;
         let daemon = tests_daemon.then(|| suite.daemon.clone().map_or_else(build_daemon, Ok)).transpose()?;
         let cluster = match provider {
             Provider::Rig => Cluster::rig(flags),

@@ -64,9 +64,11 @@ impl Lab {
             bash.env("DEPLOY", workspace().join("deploy"));
             bash.env("DOCS", workspace().join("docs"));
             let output = bash.output().doing(|| "cannot run bash".into())?;
-            ensure(output.status.success(), || {
-                format!("{case}:\n{}", String::from_utf8_lossy(&output.stdout))
-            })
+            let text = String::from_utf8_lossy(&output.stdout);
+            for line in text.lines().filter(|line| line.starts_with("SKIPPED")) {
+                println!("{line}");
+            }
+            ensure(output.status.success(), || format!("{case}:\n{text}"))
         })
         .map(drop)
     }
@@ -94,10 +96,9 @@ impl Lab {
         let version = list(None).doing(|| "cannot list".into())?.unwrap_or(0);
         eventually("the past has expired", DEADLINE, || {
             compact(self.rig.etcd_address(), version)?;
-            Ok(if list(version.checked_sub(1)).is_err() {
-                Poll::Done(())
-            } else {
-                Poll::NotYet("it is listed".into())
+            Ok(match list(version.checked_sub(1)) {
+                Err(gc_client::Error::Status(status)) if status.code == 410 => Poll::Done(()),
+                answer => Poll::NotYet(format!("{answer:?}")),
             })
         })
     }

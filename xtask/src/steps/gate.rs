@@ -1,0 +1,130 @@
+//! The checks for each change. All their seeds are fixed: a fault that only chance finds is no fault of the change.
+//!
+//! Tests with real servers wait much of the time, so they run side by side, each with servers of its own. Steps that
+//! only compute run beside them, at the lowest priority.
+
+use super::{CLI, DAEMON, OPTIMIZED, OPTIMIZED_SUITES, PROGRAMS, SUITES, Step, repeat_flag};
+
+/// End-to-end tests that wait for timeouts.
+const WAITING: [&str; 4] =
+    ["aggregated_api_down", "aggregated_wrong_date", "few_open_files", "undecodable_object"];
+/// The scenarios of the step `chaos`. They include all that docs/dev/hazards.md names.
+pub(super) const CHAOS: [&str; 6] =
+    ["mixed", "apiserver-killed", "proxy-truncates", "certificate-rotates", "list-of-300-mb", "restarts"];
+/// No step has this name, so only the end of the run waits.
+const END: &str = "the end";
+const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+pub(super) fn steps(test_command: &str) -> Vec<Step> {
+    [first(test_command), computing(), with_servers()].concat()
+}
+
+/// The steps that fail most often, and all others that would wait for the lock on target/debug later.
+fn first(test_command: &str) -> Vec<Step> {
+    vec![
+        Step::new("tools", &[".ci/install-tools"]).until("lint"),
+        Step::new("format", &["cargo fmt --all --check"]).quick(),
+        Step::new("clippy", &["cargo clippy --workspace --all-targets --locked -- -D warnings"]).quick(),
+        Step::new("lint", &[".ci/lint"]).needs(&["tools"]),
+        // The copies in target/ci stay the same while later steps build these programs in other ways.
+        Step::new("build", &["cargo build --workspace --bins --locked", "cp target/debug/suites target/ci/"]),
+        Step::new("rig", &[&format!("{SUITES} rig")]).needs(&["build"]).idle_until("deploy"),
+        // In one command, so that the crates that both need are optimized only once.
+        Step::new(
+            "optimized",
+            &[
+                "cargo build --package gc-daemon --package suites --locked --profile simulation",
+                "mkdir -p target/ci/optimized",
+                "cp target/simulation/{gc-daemon,suites} target/ci/optimized/",
+            ],
+        )
+        .idle_until("small-worlds"),
+        // These tests include the first 50 seeds of the simulation.
+        Step::new("test", &[test_command]).quick(),
+        Step::new("fuzz", &[&format!("{SUITES} fuzz --seed 1 --cases 2000")]).needs(&["build"]),
+        Step::new(
+            "playground",
+            &[
+                "cargo xtask demo",
+                "cargo xtask play --check",
+                "cargo xtask play --browser",
+                "cargo xtask play --background",
+                "cargo xtask play --stop",
+            ],
+        )
+        .needs(&["tools"]),
+        // Without the feature `fixture`, which a build of the whole workspace enables.
+        Step::new(
+            "programs",
+            &[
+                "cargo build --package gc-daemon --package gc-cli --locked",
+                "cp target/debug/{gc-daemon,kubectl-gc} target/ci/",
+            ],
+        )
+        .needs(&["build"]),
+        Step::new("deploy", &[&format!("{PROGRAMS} .ci/with-deploy-tools {SUITES} deploy")])
+            .needs(&["tools", "programs"]),
+    ]
+}
+
+fn computing() -> Vec<Step> {
+    let doctests = "cargo test --doc --locked --offline --target-dir target";
+    let steps = [
+        Step::new("small-worlds", &[&format!("{OPTIMIZED_SUITES} simulate --small-worlds")])
+            .needs(&["optimized"]),
+        Step::new("simulate", &[&format!("{OPTIMIZED_SUITES} simulate --seeds 3000")]).needs(&["optimized"]),
+        Step::new("doc", &["RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --locked"]),
+        Step::new("compat", &[".ci/compat"]),
+        // This also builds the unpacked packages, which shows that they need no other file of this repository.
+        Step::new(
+            "package",
+            &[
+                "cargo package --package gc-queue --package gc-graph --package gc-owners --locked --offline --allow-dirty",
+                &format!(
+                    "{doctests} --all-features --manifest-path target/package/gc-queue-{VERSION}/Cargo.toml"
+                ),
+                &format!(
+                    "{doctests} --features fixture,serde --manifest-path target/package/gc-graph-{VERSION}/Cargo.toml"
+                ),
+                &format!(
+                    "cargo test --locked --offline --target-dir target --manifest-path target/package/gc-owners-{VERSION}/Cargo.toml"
+                ),
+                "cargo run --package gc-graph --features fixture --example tree --locked",
+            ],
+        ),
+    ];
+    steps.map(|step| step.idle_until(END)).into()
+}
+
+fn with_servers() -> Vec<Step> {
+    let e2e = format!("{PROGRAMS} {SUITES} e2e {DAEMON} {CLI}");
+    let differential = format!("{SUITES} differential --histories 40 --dry-runs {DAEMON}");
+    // With the flags that the rig is built with, Go reuses the packages that it has compiled for kube-apiserver.
+    let envtest = format!(
+        "KUBEBUILDER_ASSETS=$({SUITES} rig) KUBEBUILDER_CONTROLPLANE_START_TIMEOUT=90s CGO_ENABLED=0"
+    );
+    let chaos = format!("{OPTIMIZED_SUITES} chaos {OPTIMIZED} {} --seed 1", repeat_flag("--only", &CHAOS));
+    vec![
+        Step::new("differential", &[&differential]).needs(&["tools", "programs"]).until("chaos"),
+        Step::new("e2e", &[&format!("{e2e} {} --skip public_replays", repeat_flag("--skip", &WAITING))])
+            .needs(&["tools", "programs"]),
+        // The deadlines of these tests are minutes, so other steps at normal priority do not disturb them.
+        Step::new("conformance", &[&format!("{OPTIMIZED_SUITES} conformance {OPTIMIZED} --seed 1")])
+            .needs(&["optimized"])
+            .until("chaos"),
+        Step::new("e2e-waiting", &[&format!("{e2e} {}", repeat_flag("--only", &WAITING))])
+            .needs(&["tools", "programs"])
+            .until("chaos"),
+        // The tests of gctest need envtest, which only the module of its example depends on.
+        Step::new(
+            "gctest",
+            &[
+                "CGO_ENABLED=0 go -C contrib/gctest/example vet -trimpath gc-daemon/contrib/gctest .",
+                &format!("{PROGRAMS} {envtest} go -C contrib/gctest/example test -trimpath -count=1 gc-daemon/contrib/gctest ."),
+            ],
+        )
+        .needs(&["programs"]),
+        // This has limits for times, so no other server runs beside it.
+        Step::new("chaos", &[&chaos]).needs(&["optimized"]),
+    ]
+}

@@ -1,0 +1,93 @@
+//! The checks that are no part of the gate.
+
+use super::gate::CHAOS;
+use super::{CLI, DAEMON, OPTIMIZED, OPTIMIZED_SUITES, PROGRAMS, SUITES, Step, Tier, repeat_flag};
+
+/// With those of the gate, these are all chaos scenarios but the ones about fairness.
+const OTHER_CHAOS: [&str; 4] = ["proxy-falls-silent", "proxy-forgets", "token-rotates", "authority-rotates"];
+/// A seed beyond those of the gate.
+const NEW_SEED: &str = "$((10000+RANDOM*32768+RANDOM))";
+
+/// Checks for which the gate has no time on two cores. They test the tests, the API server, and other versions of tools.
+pub(super) fn extra() -> Vec<Step> {
+    let steps = [
+        Step::new("assumptions", &["cargo xtask assumptions"]),
+        Step::new("providers", &[&format!("{PROGRAMS} .ci/test-providers")]).needs(&["tools", "programs"]),
+        // With the oldest client-go and Go language that gctest supports.
+        Step::new("gctest-oldest", &["CGO_ENABLED=0 go -C contrib/gctest vet -trimpath ."]),
+        // Takes longer if a change of the decisions hides a mistake from the seed that found it before.
+        Step::new("mistakes", &[&format!("{OPTIMIZED_SUITES} simulate --mistakes")]).needs(&["optimized"]),
+        // The same macros serve the other versions of k8s-openapi, each of which takes as long to build.
+        Step::new(
+            "k8s-openapi",
+            &["K8S_OPENAPI_ENABLED_VERSION=1.36 cargo test --package gc-api --package gc-owners --tests \
+               --features k8s-openapi-0_29 --locked --target-dir target/k8s-openapi converted"],
+        ),
+        Step::new("kube-examples", &[".ci/kube-examples"]),
+        Step::new("msrv", &[".ci/msrv"]),
+    ];
+    steps.map(|step| Step { tier: Tier::Extra, ..step }).into()
+}
+
+/// Checks that can fail without a change, or that take very long. They must not stop a merge or a release.
+pub(super) fn scheduled() -> Vec<Step> {
+    let chaos = format!("{OPTIMIZED_SUITES} chaos {OPTIMIZED}");
+    let faults = [&CHAOS[..], &OTHER_CHAOS].concat();
+    let steps = [
+        // A failure prints its seed or its input.
+        Step::new(
+            "new-seeds",
+            &[
+                &format!("{OPTIMIZED_SUITES} simulate --from {NEW_SEED} --seeds 50000"),
+                &format!("PROPTEST_RNG_SEED={NEW_SEED} cargo test --workspace --locked"),
+                &format!("{OPTIMIZED_SUITES} fuzz"),
+            ],
+        )
+        .needs(&["optimized"]),
+        Step::new("faults", &[&format!("{chaos} {}", repeat_flag("--only", &faults))]).needs(&["optimized"]),
+        Step::new("fairness", &[&format!("{chaos} --only fair-")]).needs(&["optimized"]),
+        Step::new("operators", &[&format!("{OPTIMIZED_SUITES} differential --operators {OPTIMIZED}")])
+            .needs(&["tools", "optimized"]),
+        Step::new(
+            "previews",
+            &[
+                &format!("{SUITES} differential --previews {DAEMON}"),
+                &format!("{SUITES} simulate --previews"),
+            ],
+        )
+        .needs(&["tools", "programs"]),
+        Step::new("replays", &[&format!("{PROGRAMS} {SUITES} e2e {DAEMON} {CLI} --only public_replays")])
+            .needs(&["tools", "programs"]),
+        Step::new("all-worlds", &[&format!("{OPTIMIZED_SUITES} simulate --small-worlds all")])
+            .needs(&["optimized"]),
+        Step::new("soak", &[&format!("{OPTIMIZED_SUITES} soak {OPTIMIZED}")]).needs(&["optimized"]),
+        // This builds gc-daemon with the profile `dist`, because larger code takes more resident memory.
+        Step::new("bench", &["cargo xtask bench --quick"]),
+        // With the versions of docs/dev/testing.md.
+        Step::new(
+            "kind",
+            &[
+                "GOBIN=$PWD/target/tools/bin go install sigs.k8s.io/kind@v0.30.0",
+                "cargo xtask e2e --provider kind --image kindest/node:v1.34.3",
+            ],
+        )
+        .needs(&["tools"]),
+        // Only the code that decides about volumes, because all mutants take longer than a job may run.
+        Step::new(
+            "mutants",
+            &[
+                "cargo install --locked --debug --root target/tools cargo-mutants@27.1.0",
+                "cargo xtask mutants --crate gc-retain -- --exclude '**/deprecated/**'",
+                "cargo xtask mutants --crate gc-loss -- --file '**/volume/*.rs'",
+            ],
+        ),
+        Step::new(
+            "deny",
+            &[
+                "micromamba create -qy -c conda-forge -p $PWD/target/tools/deny cargo-deny=0.19.0",
+                "target/tools/deny/bin/cargo-deny --locked check",
+            ],
+        ),
+    ];
+    steps.map(|step| Step { tier: Tier::Scheduled, ..step }).into()
+}
