@@ -54,7 +54,8 @@ pub fn run(flags: &flags::Soak) -> Result<bool> {
     let mut soak = Soak { daemon, rig, random: Random::new(0) };
 
     let (start, mut samples) = (Instant::now(), Vec::new());
-    while start.elapsed() < Duration::from_secs(60 * flags.minutes) {
+    // A slow machine takes longer. With fewer rounds, the caches would still be filling in the second quarter.
+    for _ in 0..60 * flags.minutes / ROUND.as_secs() {
         let began = Instant::now();
         let round = samples.len();
         soak.round(round).map_err(|failure| failure.context(format!("round {round}")))?;
@@ -123,9 +124,15 @@ const MEMORY: &str = "resident memory";
 /// The metrics with the sizes of the graph and of all caches.
 const SIZES: [&str; 2] = ["gc_graph_nodes", "gc_cache_entries"];
 /// Caches with a size limit. They may grow until they are full, so their entry counts are not checked. The check of
-/// resident memory still covers them.
-const LIMITED: [&str; 5] =
-    ["absent_owners", "journal", "orphaned_owners", "unconfirmed_absences", "waiting_owners"];
+/// resident memory still covers them. `cascade_objects` keeps each deleted namespace until its next pruning.
+const LIMITED: [&str; 6] = [
+    "absent_owners",
+    "cascade_objects",
+    "journal",
+    "orphaned_owners",
+    "unconfirmed_absences",
+    "waiting_owners",
+];
 
 /// Creates CRDs with new names, and one dependent object of each new kind.
 fn define_new_kinds(api: &Api, namespace: &str, round: usize) -> Result<Vec<ApiResource>> {

@@ -169,7 +169,7 @@ pub struct Chaos {
 /// `cargo xtask soak`
 #[derive(Args, Debug)]
 pub struct Soak {
-    /// How many minutes to run
+    /// How many minutes to run, with two rounds in each; a slow machine takes longer
     #[arg(long, value_name = "N", default_value_t = 60, value_parser = clap::value_parser!(u64).range(10..))]
     pub minutes: u64,
     #[command(flatten)]
