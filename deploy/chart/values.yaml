@@ -65,7 +65,7 @@ trash:
   # How long a volume outlives its claim: see docs/volumes.md. This needs Kubernetes 1.30.
   keepVolumesFor: 24h
   # By default, volumes are kept only where gc-daemon has evidence that no later volume can get their storage.
-  # If you name storage classes, only those are kept, and gc-daemon takes your word that this holds for them.
+  # If you name storage classes, only those are kept, also without evidence. Name no class whose storage is used again.
   # The entry "*" adds all classes with evidence, as in ["*", "mine"].
   keepVolumesClasses: []
   maxAge: 168h

@@ -41,12 +41,30 @@ manual--after() {
 }
 
 manual_objects--before() {
-    begin; secret first; secret second; k delete secret first second
+    begin; kubectl label namespace "$ns" team=shop
+    secret first; secret second; k delete secret/first secret/second "namespace/$ns"
+    save_as_in_manual 0 "$ns"; said "lack whatever was deleted before"
+    ! grep secrets.json output || fail "it names a file without objects"
     save_as_in_manual 0 "$ns" "/api/v1/namespaces/$ns/secrets/first"; saved_directory > directory
+    said secrets.json
 }
 
 # The watch cache still has the deletion, but etcd is compacted.
 manual_objects--after() {
     save_as_in_manual 1 "$ns" "/api/v1/namespaces/$ns/secrets/first"; said "cannot read the state before"
     gc 0 restore -f "$(< directory)" --yes; has_password first; has_password second
+    is "namespace/$ns" .metadata.labels.team shop
+}
+
+manual_release() {
+    begin; chart
+    helm -n "$ns" install web chart > /dev/null
+    helm -n "$ns" upgrade web chart > /dev/null
+    local password
+    password=$(field secret/key .data.password)
+    helm -n "$ns" uninstall web
+    save_as_in_manual 0 "$ns" web
+    gc 0 restore -f "$(saved_directory)" --yes
+    is secret/key .data.password "${password:?}"
+    helm -n "$ns" upgrade web chart
 }

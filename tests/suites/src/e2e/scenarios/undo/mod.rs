@@ -61,17 +61,18 @@ fn undo(world: &mut World<'_>) -> Result<()> {
     ];
     // These delete cluster-scoped objects, which `undo` would offer to each case that deletes something at that moment.
     let mut later_cases = vec!["definition"];
-    let mut tenant_cases = vec!["editor_reads", "editor_changes", "editor_page"];
+    let mut first_cases = vec!["editor_reads", "editor_changes", "editor_page"];
     match find_helm() {
         Some(_) => {
-            tenant_cases.push("editor_release");
+            first_cases.push("editor_release");
             cases.push("replaced_release");
             later_cases.push("release");
+            first_cases.push("manual_release");
         }
         None => skip("helm", "the undo of a release")?,
     }
     // These come first, because the role `edit` covers none of the later definitions.
-    lab.run(&tenant_cases)?;
+    lab.run(&first_cases)?;
     // A definition that appears during an undo can leave a gap in its search.
     lab.run(&["define_operators", "manual--define"])?;
     lab.run(&cases)?;
