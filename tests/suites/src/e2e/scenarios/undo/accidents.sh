@@ -50,15 +50,6 @@ application() {
     k create service clusterip "$1" --tcp 80
 }
 
-# Writes a chart with a Deployment and a Secret whose password is random.
-chart() {
-    mkdir -p chart/templates
-    printf '%s\n' 'apiVersion: v2' 'name: chart' 'version: 1.0.0' > chart/Chart.yaml
-    kubectl create deployment app --image app --dry-run=client -o yaml > chart/templates/deployment.yaml
-    printf '%s\n' 'apiVersion: v1' 'kind: Secret' 'metadata: {name: key}' 'data: {password: {{ randAlpha 12 | b64enc }} }' \
-        > chart/templates/secret.yaml
-}
-
 # An operator that may change the objects of one resource.
 operator() {
     k create serviceaccount operator

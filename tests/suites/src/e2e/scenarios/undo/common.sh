@@ -121,3 +121,12 @@ widgets() {
     printf "{\"apiVersion\": \"$ns.example/v1\", \"kind\": \"Widget\", \"metadata\": {\"name\": \"%s\"}, \"spec\": {\"size\": 3}}\n" "$@" |
         k create --validate=false -f - > /dev/null
 }
+
+# Writes a chart with a Deployment and a Secret whose password is random.
+chart() {
+    mkdir -p chart/templates
+    printf '%s\n' 'apiVersion: v2' 'name: chart' 'version: 1.0.0' > chart/Chart.yaml
+    kubectl create deployment app --image app --dry-run=client -o yaml > chart/templates/deployment.yaml
+    printf '%s\n' 'apiVersion: v1' 'kind: Secret' 'metadata: {name: key}' 'data: {password: {{ randAlpha 12 | b64enc }} }' \
+        > chart/templates/secret.yaml
+}
