@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use gc_api::ObjectExt;
 use gc_loss::volume::{
     Change, Countdown, Doubt, Evidence, Mark, Phase, Problem, Reclaim, Record, StorageClass, Volume,
 };
@@ -23,6 +24,8 @@ const RECHECK_INTERVAL: Duration = Duration::from_secs(60);
 const REPORT_INTERVAL: Duration = Duration::from_secs(1_800);
 /// How long a restore gets to create the claim for which it has reserved a volume.
 const RESTORE_WAIT: Duration = Duration::from_secs(600);
+/// Kubernetes removes it from a deleted volume that is not bound.
+const PROTECTION_FINALIZER: &str = "kubernetes.io/pv-protection";
 
 /// What was just read about one volume.
 #[derive(Clone, Debug)]
@@ -255,6 +258,11 @@ fn in_trash<'a>(settings: &Settings, reading: &Reading<'a>) -> Step<'a> {
 /// Decides for a volume whose time in the trash is over.
 fn free<'a>(reading: &Reading<'a>) -> Step<'a> {
     let volume = &reading.volume;
+    // Kubernetes is about to remove this object, and no provisioner waits for it. A release would destroy nothing, but
+    // would hide that the volume went from the trash, and so that its disk is left.
+    if volume.is_terminating() && volume.object.finalizers().eq([PROTECTION_FINALIZER]) {
+        return Step::Leave;
+    }
     // The watch of claims can be behind, so the claim of the old name is read.
     match (reading.claim, volume.claim) {
         (None, _) => return Step::ReadClaim,

@@ -64,6 +64,20 @@ fn waiting_claim_keeps_a_volume_that_it_can_get() {
 }
 
 #[test]
+fn volume_that_no_provisioner_awaits_goes_from_the_trash() {
+    let protection = "kubernetes.io/pv-protection";
+    for (state, finalizers, step) in [
+        (terminating(), vec![protection], Step::Leave),
+        (terminating(), vec![protection, "disks.example/destroy"], Step::Patch(Change::Release)),
+        (json!({}), vec![protection], Step::Patch(Change::Release)),
+    ] {
+        let world = patched(in_trash(90_000), &json!({"metadata": {"finalizers": finalizers}}));
+        let world = patched(world, &state);
+        assert_eq!(next_step(&world.settings, &after(&world, PERIOD_S, Some(ClaimState::Absent))), step);
+    }
+}
+
+#[test]
 fn settled_volume_costs_no_request() {
     let unmarked = |label: Value| {
         let metadata = json!({"labels": {keys::LABEL: label}, "annotations": {keys::PERIOD: null}});

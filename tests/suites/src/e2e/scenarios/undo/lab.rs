@@ -8,7 +8,7 @@ use crate::e2e::scenarios::kubectl::Programs;
 use crate::e2e::world::DEADLINE;
 use crate::support::chart::find_helm;
 use crate::support::compaction::compact;
-use crate::support::dirs::{RunDir, workspace};
+use crate::support::dirs::{self, RunDir, workspace};
 use crate::support::failure::{Doing, Result, ensure};
 use crate::support::flags::E2e;
 use crate::support::kinds;
@@ -67,6 +67,10 @@ impl Lab {
             let text = String::from_utf8_lossy(&output.stdout);
             for line in text.lines().filter(|line| line.starts_with("SKIPPED")) {
                 println!("{line}");
+            }
+            // The logs of the servers would be gone before the scenario reports its failure.
+            if !output.status.success() {
+                dirs::keep();
             }
             ensure(output.status.success(), || format!("{case}:\n{text}"))
         })
