@@ -16,10 +16,10 @@ const END: &str = "the end";
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 pub(super) fn steps(test_command: &str) -> Vec<Step> {
-    [first(test_command), computing(), with_servers()].concat()
+    [first(test_command), first_with_servers(), computing(), last_with_servers()].concat()
 }
 
-/// The steps that fail most often, and all others that would wait for the lock on target/debug later.
+/// The steps that fail most often, and the builds for later steps.
 fn first(test_command: &str) -> Vec<Step> {
     vec![
         Step::new("tools", &[".ci/install-tools"]).until("lint"),
@@ -28,7 +28,7 @@ fn first(test_command: &str) -> Vec<Step> {
         Step::new("lint", &[".ci/lint"]).needs(&["tools"]),
         // The copies in target/ci stay the same while later steps build these programs in other ways.
         Step::new("build", &["cargo build --workspace --bins --locked", "cp target/debug/suites target/ci/"]),
-        Step::new("rig", &[&format!("{SUITES} rig")]).needs(&["build"]).idle_until("deploy"),
+        Step::new("rig", &[&format!("{SUITES} rig")]).needs(&["build"]).idle_until("differential"),
         // In one command, so that the crates that both need are optimized only once.
         Step::new(
             "optimized",
@@ -62,6 +62,15 @@ fn first(test_command: &str) -> Vec<Step> {
             ],
         )
         .needs(&["build"]),
+    ]
+}
+
+/// `deploy` links a program, so it comes before the steps that hold the lock on target/debug in the background.
+fn first_with_servers() -> Vec<Step> {
+    let differential = format!("{SUITES} differential --histories 40 --dry-runs {DAEMON}");
+    vec![
+        Step::new("differential", &[&differential]).needs(&["tools", "programs"]).until("chaos"),
+        Step::new("e2e-waiting", &[&e2e("--only")]).needs(&["tools", "programs"]).until("chaos"),
         Step::new("deploy", &[&format!("{PROGRAMS} .ci/with-deploy-tools {SUITES} deploy")])
             .needs(&["tools", "programs"]),
     ]
@@ -96,25 +105,19 @@ fn computing() -> Vec<Step> {
     steps.map(|step| step.idle_until(END)).into()
 }
 
-fn with_servers() -> Vec<Step> {
-    let e2e = format!("{PROGRAMS} {SUITES} e2e {DAEMON} {CLI}");
-    let differential = format!("{SUITES} differential --histories 40 --dry-runs {DAEMON}");
+fn last_with_servers() -> Vec<Step> {
     // With the flags that the rig is built with, Go reuses the packages that it has compiled for kube-apiserver.
     let envtest = format!(
         "KUBEBUILDER_ASSETS=$({SUITES} rig) KUBEBUILDER_CONTROLPLANE_START_TIMEOUT=90s CGO_ENABLED=0"
     );
     let chaos = format!("{OPTIMIZED_SUITES} chaos {OPTIMIZED} {} --seed 1", repeat_flag("--only", &CHAOS));
     vec![
-        Step::new("differential", &[&differential]).needs(&["tools", "programs"]).until("chaos"),
-        Step::new("e2e", &[&format!("{e2e} {} --skip public_replays", repeat_flag("--skip", &WAITING))])
-            .needs(&["tools", "programs"]),
         // The deadlines of these tests are minutes, so other steps at normal priority do not disturb them.
         Step::new("conformance", &[&format!("{OPTIMIZED_SUITES} conformance {OPTIMIZED} --seed 1")])
             .needs(&["optimized"])
             .until("chaos"),
-        Step::new("e2e-waiting", &[&format!("{e2e} {}", repeat_flag("--only", &WAITING))])
-            .needs(&["tools", "programs"])
-            .until("chaos"),
+        Step::new("e2e", &[&(e2e("--skip") + " --skip public_replays")])
+            .needs(&["tools", "programs"]),
         // The tests of gctest need envtest, which only the module of its example depends on.
         Step::new(
             "gctest",
@@ -127,4 +130,9 @@ fn with_servers() -> Vec<Step> {
         // This has limits for times, so no other server runs beside it.
         Step::new("chaos", &[&chaos]).needs(&["optimized"]),
     ]
+}
+
+/// The end-to-end tests, with `--only` or `--skip` for those that wait.
+fn e2e(flag: &str) -> String {
+    format!("{PROGRAMS} {SUITES} e2e {DAEMON} {CLI} {}", repeat_flag(flag, &WAITING))
 }
