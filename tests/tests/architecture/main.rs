@@ -397,7 +397,8 @@ fn r11_each_alert_has_a_section() {
 
 #[test]
 fn ci_runs_the_commands_of_the_readme() {
-    let (readme, gate) = (read("README.md"), read(".ci/run") + &read("xtask/src/steps/gate.rs"));
+    let readme = read("README.md");
+    let gate = read(".ci/run") + &read("xtask/src/steps/gate.rs");
     for command in ["cargo xtask demo", "cargo xtask play", "cargo test --workspace"] {
         assert!(readme.contains(&format!("\n$ {command}\n")), "README.md does not show {command}");
         assert!(gate.contains(&format!("\"{command}")), ".ci/run does not run {command}");

@@ -94,7 +94,11 @@ mod tests {
         );
         assert_eq!(chosen(&["doc"], true).unwrap(), ["format", "clippy", "test", "doc"]);
         let gate = chosen(&[], false).unwrap();
-        assert!(gate.contains(&"chaos") && !gate.contains(&"replays") && !gate.contains(&"soak"));
+        assert_eq!(
+            gate.join(" "),
+            "tools format clippy lint build rig optimized test fuzz playground programs differential \
+             e2e-waiting deploy small-worlds simulate doc compat package conformance e2e gctest chaos"
+        );
         assert_eq!(chosen(&["fairness"], false).unwrap(), ["optimized", "fairness"]);
         assert!(
             chosen(&["e3e"], false).unwrap_err().starts_with("there is no step \"e3e\"; use tools, format")

@@ -258,8 +258,8 @@ fn in_trash<'a>(settings: &Settings, reading: &Reading<'a>) -> Step<'a> {
 /// Decides for a volume whose time in the trash is over.
 fn free<'a>(reading: &Reading<'a>) -> Step<'a> {
     let volume = &reading.volume;
-    // Kubernetes is about to remove this object, and no provisioner waits for it. A release would destroy nothing, but
-    // would hide that the volume went from the trash, and so that its disk is left.
+    // Kubernetes is about to remove this object, and no provisioner waits for it. A release would destroy nothing, and
+    // would prevent the Event `DiskLeftBehind`, which is posted only for a volume that is still in the trash.
     if volume.is_terminating() && volume.object.finalizers().eq([PROTECTION_FINALIZER]) {
         return Step::Leave;
     }

@@ -78,7 +78,7 @@ pub fn long_list(setup: &mut Setup<'_>) -> Result<Figures> {
         figures.peak_bytes = figures.peak_bytes.max(collector.process.peak_bytes()?);
         collector.process.check_alive()?;
         check_log(&collector.process.log)?;
-        // gc-daemon is not idle after the other list, because it tries that again.
+        // gc-daemon keeps retrying the list with the oversized object, so it is idle only after this one.
         if list == List::OfManyObjects {
             figures.idle_cpu = Some(share);
             check_idle(share)?;

@@ -124,15 +124,13 @@ const MEMORY: &str = "resident memory";
 /// The metrics with the sizes of the graph and of all caches.
 const SIZES: [&str; 2] = ["gc_graph_nodes", "gc_cache_entries"];
 /// Caches with a size limit. They may grow until they are full, so their entry counts are not checked. The check of
-/// resident memory still covers them. `cascade_objects` keeps each deleted namespace until its next pruning.
-const LIMITED: [&str; 6] = [
-    "absent_owners",
-    "cascade_objects",
-    "journal",
-    "orphaned_owners",
-    "unconfirmed_absences",
-    "waiting_owners",
-];
+/// resident memory still covers them.
+const LIMITED: [&str; 5] =
+    ["absent_owners", "journal", "orphaned_owners", "unconfirmed_absences", "waiting_owners"];
+
+/// This cache keeps the name of each deleted namespace, one in each round, until it has more than `PRUNED_ABOVE` entries.
+const PRUNED: &str = "cascade_objects";
+const PRUNED_ABOVE: f64 = 128.0;
 
 /// Creates CRDs with new names, and one dependent object of each new kind.
 fn define_new_kinds(api: &Api, namespace: &str, round: usize) -> Result<Vec<ApiResource>> {
@@ -163,7 +161,8 @@ fn report(samples: &[Sample]) -> bool {
         let (before, after) = (median(second, name), median(last, name));
         let margin = if name == MEMORY { MEMORY_GROWTH_MAX } else { COUNT_GROWTH_MAX };
         let is_limited = LIMITED.iter().any(|cache| name.contains(cache));
-        let has_passed = is_limited || after <= before + margin;
+        let awaits_pruning = name.contains(PRUNED) && after <= PRUNED_ABOVE;
+        let has_passed = is_limited || awaits_pruning || after <= before + margin;
         let verdict = if has_passed { "ok" } else { "FAILED" };
         println!("{verdict} {name}: {before} in the second quarter, {after} in the last");
         tally.add(has_passed);
@@ -181,6 +180,15 @@ fn median(samples: &[Sample], name: &str) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn r12_cache_that_is_not_pruned_fails() {
+        let samples = |per_round: u32| -> Vec<Sample> {
+            (0..120).map(|round| Sample::from([(PRUNED.to_owned(), f64::from(per_round * round))])).collect()
+        };
+        assert!(report(&samples(1)));
+        assert!(!report(&samples(2)));
+    }
 
     #[test]
     fn r12_growth_after_the_first_quarter_fails() {
