@@ -512,3 +512,52 @@ fn x1_each_claim_in_use_warns_of_its_own_volume() {
         assert_eq!(output.matches(&format!("persistentvolumeclaim/{name} -n shop")).count(), 1, "{output}");
     }
 }
+
+#[test]
+fn x1_refused_release_is_named_for_owner_and_dependent() {
+    check(&expect![[r#"
+        cm/owner @shop finalizers=[orphan] deleting
+        pod/work @shop owners=[cm/owner]
+        invalid pods ValidatingAdmissionPolicy 'frozen' with binding 'frozen' denied request: no updates
+        $ why cm/owner
+        > configmap/owner has been terminating for 3d and is stuck. It needs manual action.
+        >
+        > The owner reference cannot be removed from pod/work, because every change is refused
+        >   Holds    configmap/owner
+        >   Reason   ValidatingAdmissionPolicy 'frozen' with binding 'frozen' denied request: no updates
+        >   Fix      if the policy need not protect the object that it refuses, exclude that one object; without the whole policy, all deletions that it holds back would finish:
+        >              kubectl edit validatingadmissionpolicybinding frozen --kubeconfig=KUBECONFIG
+        >
+        > Finalizer orphan on configmap/owner
+        >   Controller   the garbage collector, which may or may not run: there is no Lease kube-system/kube-controller-manager or kube-system/gc-daemon
+        >   Waits for    pod/work
+        >   If removed   the dependents are deleted, although they should stay
+        > exit status 2
+        $ why pod/work
+        > pod/work is not being deleted. Its owners are orphaning it, so it stays until somebody deletes it.
+        >
+        > OWNER             STATE
+        > configmap/owner   being deleted; its dependents stay
+        >
+        > The owner reference cannot be removed from pod/work, because every change is refused
+        >   Reason   ValidatingAdmissionPolicy 'frozen' with binding 'frozen' denied request: no updates
+        >   Fix      if the policy need not protect the object that it refuses, exclude that one object; without the whole policy, all deletions that it holds back would finish:
+        >              kubectl edit validatingadmissionpolicybinding frozen --kubeconfig=KUBECONFIG
+        > exit status 2
+    "#]]);
+}
+
+#[test]
+fn x1_late_job_is_awaited_and_late_pod_is_a_deadlock() {
+    for (kind, expected) in [("job", "wait for it"), ("pod", "--cascade=background")] {
+        let (front, _) = crate::world::start(
+            "cm/owner @shop finalizers=[foregroundDeletion] deleting
+             cm/key @shop owners=[cm/owner!] finalizers=[example.com/backup] deleting",
+        );
+        let now = gc_tests::sim::Timestamp::now();
+        front.with(|server| server.load(now, &format!("{kind}/late @shop owners=[cm/owner!]"))).unwrap();
+        let output = crate::world::run(&front, "why cm/owner").0;
+        assert!(output.contains(expected), "{output}");
+        assert_eq!(output.contains("--cascade=background"), kind == "pod", "{output}");
+    }
+}

@@ -256,3 +256,54 @@ fn x4_same_path_is_shared_only_on_one_node() {
         assert_eq!(output.contains("persistentvolumeclaim/other"), is_shared, "{output}");
     }
 }
+
+/// Longhorn destroys the data with its own object, and then deletes the volume and the claim.
+fn on_longhorn(world: &str, is_volume_deleted: bool) -> Site {
+    let site = Site::new(&format!("define Volume volumes.longhorn.io\n{world}"));
+    trash(&site, "old", LATE_S);
+    let finalizers = ["external-provisioner.volume.kubernetes.io/finalizer"];
+    let change =
+        json!({"metadata": {"finalizers": finalizers}, "spec": {"csi": {"driver": "driver.longhorn.io"}}});
+    site.apply(&format!("patch pv/old {change}"));
+    if is_volume_deleted {
+        site.front.with(|server| delete(server, "/api/v1/persistentvolumes/old"));
+    }
+    site
+}
+
+#[test]
+fn x10_disk_goes_with_the_object_of_its_driver() {
+    for is_volume_deleted in [false, true] {
+        let site = on_longhorn("", is_volume_deleted);
+        let why = crate::world::run(&site.front, "why pv/old").0;
+        // The site's controllers would remove the terminating volume, unlike the trash.
+        let directory = tempfile::tempdir().unwrap();
+        let undo = format!("undo pvc/data --yes --save {}", directory.path().display());
+        let undo = crate::world::run(&site.front, &undo).0;
+        assert!(why.contains("destroyed, because volume.longhorn.io/old was deleted"), "{why}");
+        assert!(!why.contains("kept until") && !why.contains("undo"), "{why}");
+        assert!(undo.contains("gets a new volume") && undo.ends_with("exit status 2\n"), "{undo}");
+        let claim = site.front.with(|server| server.object(CLAIMS, "shop", "data")).unwrap();
+        assert_eq!(claim["spec"]["volumeName"], Value::Null);
+    }
+}
+
+#[test]
+fn x10_disk_stays_with_the_object_of_its_driver() {
+    let site = on_longhorn(
+        r#"post /apis/longhorn.io/v1/namespaces/shop/volumes {"apiVersion": "longhorn.io/v1", "kind": "Volume", "metadata": {"name": "old"}}"#,
+        false,
+    );
+    assert!(site.run("why pv/old").contains("kept until 2100"));
+    let undo = site.run("undo pvc/data --yes --save DIR");
+    assert_eq!(site.volumes(), "old Delete Bound", "{undo}");
+}
+
+#[test]
+fn x1_hidden_driver_object_prevents_a_promise() {
+    let why = crate::world::run(&on_longhorn("forbidden volumes", true).front, "why pv/old").0;
+    assert!(
+        why.contains("unless volume.longhorn.io/old still exists") && !why.contains("kept until"),
+        "{why}"
+    );
+}

@@ -52,6 +52,11 @@ pub(crate) const BACKENDS: &[Backend] = &[
 ];
 
 impl Backend {
+    /// Whether a volume of this driver must have an object of its own. A person can give a volume any name.
+    pub(crate) fn has_object_for(&self, is_provisioned: bool) -> bool {
+        self.goes_with_volume && (self.name == HANDLE || is_provisioned)
+    }
+
     /// The name of the object that has the data of a whole PersistentVolume, if it is of this kind.
     pub(crate) fn name_in<'a>(&self, volume: &'a Value) -> Option<&'a str> {
         let driver = volume["spec"]["csi"]["driver"].as_str()?;

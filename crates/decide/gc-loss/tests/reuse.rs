@@ -1,6 +1,6 @@
 //! Whether a later volume can get the storage of a volume. The sources are as the drivers write them.
 
-use gc_loss::volume::{Doubt, StorageClass, Volume};
+use gc_loss::volume::{Doubt, Problem, StorageClass, Volume};
 use serde_json::{Value, json};
 
 const UID: &str = "6f9b6dae-6f4c-47a8-aac2-ce17a5794a3b";
@@ -18,6 +18,29 @@ fn csi(driver: &str, handle: &str) -> Value {
 
 fn with_attribute(driver: &str, handle: &str, key: &str, value: &str) -> Value {
     json!({"csi": {"driver": driver, "volumeHandle": handle, "volumeAttributes": {key: value}}})
+}
+
+fn democratic(handle: &str, protocol: &str, key: &str, export: &str) -> Value {
+    let attributes = json!({"provisioner_driver": "freenas", "node_attach_driver": protocol, key: export});
+    json!({"csi": {"driver": "nas", "volumeHandle": handle, "volumeAttributes": attributes}})
+}
+
+#[test]
+fn visible_reuse_gets_no_advice_to_keep_the_class() {
+    for (source, is_visible) in [
+        (json!({"hostPath": {"path": "/tmp/hostpath-provisioner/shop/data"}}), true),
+        (csi("files.example", "nas/shop/data"), true),
+        (csi("files.example", "17"), false),
+    ] {
+        let mut object = volume(&source);
+        object["spec"]["claimRef"] = json!({"namespace": "shop", "name": "data"});
+        let volume = Volume::new(&object);
+        assert_eq!(volume.doubt().unwrap().is_visible(), is_visible);
+        assert_eq!(
+            Problem::NoLongerKept { flag: "FLAG".into() }.describe(&volume).contains("FLAG"),
+            !is_visible
+        );
+    }
 }
 
 #[test]
@@ -48,6 +71,9 @@ fn usual_classes_show_storage_of_their_own() {
         with_attribute("smb.csi.k8s.io", "nas/share#pvc-UID##", "subdir", "pvc-UID"),
         with_attribute("csi.trident.netapp.io", "pvc-UID", "internalName", "trident_pvc_UID"),
         csi("disks.example", "pvc-UID"),
+        with_attribute("io.openebs.csi-mayastor", "UID", "repl", "3"),
+        democratic("pvc-UID", "nfs", "share", "/mnt/tank/k8s/pvc-UID"),
+        democratic("pvc-UID", "iscsi", "iqn", "iqn.2005-10.org.freenas.ctl:csi-pvc-UID"),
     ] {
         assert_eq!(Volume::new(&volume(&source)).doubt(), None, "{source}");
     }
@@ -70,6 +96,9 @@ fn name_outside_the_location_is_no_evidence() {
         json!({"local": {"path": "/mnt/disks/a"}}),
         json!({"flexVolume": {"driver": "files.example", "options": {"name": "pvc-UID"}}}),
         csi("files.example", "shop/data/pvc-UID"),
+        democratic("shop-data", "nfs", "share", "/mnt/tank/k8s/shop-data"),
+        democratic("shop-data", "iscsi", "iqn", "iqn.2005-10.org.freenas.ctl:csi-pvc-UID"),
+        democratic("pvc-UID", "iscsi", "iqn", "iqn.2005-10.org.freenas.ctl:csi-shop-data"),
         with_attribute("files.example", "pvc-UID", "path", "/shared"),
     ] {
         assert!(Volume::new(&volume(&source)).may_be_used_again(), "{source}");

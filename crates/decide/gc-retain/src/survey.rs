@@ -131,9 +131,7 @@ impl Survey {
         }
         match self.judge_storage(name) {
             verdict if !settings.names(name) => verdict,
-            Verdict::NotKept(doubt @ (Doubt::Location | Doubt::Parameter(_) | Doubt::Pool)) => {
-                Verdict::KeptDespite(doubt)
-            }
+            Verdict::NotKept(doubt) if doubt.is_visible() => Verdict::KeptDespite(doubt),
             _ => Verdict::Kept,
         }
     }
@@ -178,8 +176,7 @@ impl Verdict<'_> {
             Verdict::PartlyKept(volume, doubt) => {
                 format!("only partly kept, and not persistentvolume/{volume}: {doubt}")
             }
-            // Where storage is known to be used again, the flag would be bad advice.
-            Verdict::NotKept(doubt @ (Doubt::Parameter(_) | Doubt::Pool)) => format!("not kept: {doubt}"),
+            Verdict::NotKept(doubt) if doubt.is_visible() => format!("not kept: {doubt}"),
             Verdict::NotKept(doubt) => format!("not kept: {doubt}; if you know that none can, set {flag}"),
             Verdict::NotSelected => "not kept: --keep-volumes-classes does not select it".into(),
             Verdict::TurnedOff => "not kept: --keep-volumes-for is 0".into(),

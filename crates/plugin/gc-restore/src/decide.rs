@@ -308,7 +308,10 @@ fn bind_volume<'a>(
         decision.wait = Some(Remark::note("Unreadable", format!("cannot read {key}: {}", error.message)));
         return None;
     }
-    let binding = binding(item, &key, seen, view.options);
+    let binding = match view.live.lost_disks.get(&key) {
+        Some(loss) => Binding::Drop(Remark::warning("VolumeLost", format!("gets a new volume; {loss}"))),
+        None => binding(item, &key, seen, view.options),
+    };
     if let (Seen::Present(volume), Binding::Keep(_) | Binding::Reserve(..)) = (seen, &binding) {
         decision.remarks.extend(policy::announce(view, item, &key, volume));
     }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use gc_core::{ApiResource, Target};
 use gc_graph::group_of;
+use gc_loss::volume::DiskLoss;
 use serde_json::Value;
 
 use crate::archive::ByKind;
@@ -67,6 +68,8 @@ pub(crate) enum StatusWrite {
 }
 
 pub(crate) struct Live {
+    /// The volumes whose driver has destroyed the disk. They count as absent, so that no claim gets them.
+    pub(crate) lost_disks: BTreeMap<Key, DiskLoss>,
     pub(crate) status_writes: BTreeMap<Key, StatusWrite>,
     /// The resources of each kind, the preferred version first.
     resources: ByKind<Vec<Arc<ApiResource>>>,
@@ -78,6 +81,7 @@ pub(crate) struct Live {
 impl Live {
     pub(crate) fn new() -> Live {
         Live {
+            lost_disks: BTreeMap::new(),
             status_writes: BTreeMap::new(),
             resources: ByKind::new(),
             unavailable: BTreeMap::new(),
@@ -126,6 +130,7 @@ impl Live {
             _ if self.resources.get(key.kind()).is_none() => {
                 self.unavailable.get(&key.group).map_or(Seen::Unserved, Seen::Unknown)
             }
+            _ if self.lost_disks.contains_key(key) => Seen::Absent,
             Some(Ok(Some(object))) => Seen::Present(object),
             Some(Ok(None)) | None => Seen::Absent,
             Some(Err(error)) => Seen::Unknown(error),

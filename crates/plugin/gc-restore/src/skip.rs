@@ -152,6 +152,8 @@ fn of_its_own(archive: &Archive, live: &Live, item: &Item, options: &Options) ->
     } else if key.kind() == POD && item.controller().is_some_and(|it| it.kind() == JOB) {
         // A Job does not adopt Pods that have the UID of another Job in their labels.
         Some(Remark::note("Recreated", "a restored Job makes new ones"))
+    } else if let Some(loss) = live.lost_disks.get(key) {
+        Some(Remark::warning("VolumeLost", loss.to_string()))
     } else if key.kind() == VOLUME && may_have_lost_its_disk(object) {
         Some(Remark::warning("VolumeLost", "the reclaim policy destroys the data when the claim is deleted"))
     } else if key.group == "snapshot.storage.k8s.io" && source.is_object() && !has_snapshot {

@@ -13,7 +13,7 @@ use crate::controller::find_controller;
 use crate::diagnosis::{Diagnosis, Fate, Verdict, View};
 use crate::facts::{Answer, Facts, Missing, OwnerClass, Owners, Question};
 use crate::finding::{Cause, Evidence, Finding, TrashState};
-use crate::rules::{api, hold, orphan_record, reclaim, rules};
+use crate::rules::{api, hold, orphan_record, orphaning, reclaim, rules};
 use crate::signs::events;
 use crate::signs::message::{Message, Source};
 use crate::walk::{Walk, obstacles};
@@ -157,6 +157,9 @@ fn living(facts: &Facts, object: &Value) -> (Verdict, Vec<Finding>) {
     findings.extend(
         rules!(Living).flat_map(|check| check(&Living { facts, object, owners: &owners, is_doomed })),
     );
+    if is_recorded || owners.owners.iter().any(|(_, class, _)| *class == OwnerClass::Orphaning) {
+        findings.extend(orphaning::refusal(facts, object));
+    }
     let mut note = Finding::new(Cause::About, vec![id.clone()]);
     note.quote(events::warnings(facts, &id).into_iter().filter(|message| !is_repeated(message, &findings)));
     if is_garbage {

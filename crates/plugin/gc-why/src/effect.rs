@@ -127,6 +127,7 @@ impl Effect {
             Step::ScaleUp(workload) | Step::AddReplica(workload, _) => Unblocks(scale(workload)),
             Step::TryDeletion(object)
             | Step::LetOwnerGo(object)
+            | Step::LetOwnerGoUnfinished(object)
             | Step::StopWaiting(object)
             | Step::Detach(object) => Unblocks(delete(object)),
             Step::StartControlPlane => Unblocks(vec![Request::new("list", "pods", "kube-system", "")]),

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use gc_client::ApiResource;
-use gc_loss::volume::Volume;
+use gc_client::{ApiResource, Client, ListQuery};
+use gc_loss::volume::{DiskLoss, Volume};
+use gc_threads::lock;
 use gc_trash::Segment;
 use gc_trash_store::{read_index, read_segment, search};
 use serde_json::Value;
@@ -65,10 +66,27 @@ pub(crate) fn add_kept_until(mut deletions: Value, pages: &Pages) -> Value {
             break;
         };
         let volume = Volume::new(&volume);
+        if let Some(loss) = disk_loss(&client, pages, &volume) {
+            if loss.is_certain {
+                item["fate"] = "destroyed".into();
+                item["retainCommand"] = "".into();
+            }
+            continue;
+        }
         let fate = volume.fate(jiff::Timestamp::now().as_second());
         if let Some(until) = fate.until().filter(|_| volume.claim_uid() == item["claim"]["uid"].as_str()) {
             item["keptUntil"] = until.into();
         }
     }
     deletions
+}
+
+fn disk_loss(client: &Client, pages: &Pages, volume: &Volume<'_>) -> Option<DiskLoss> {
+    let wanted = volume.driver_object()?;
+    let resource = lock(&pages.sources.state).kinds().resolve_in_group(&wanted.group, &wanted.kind).cloned();
+    let query = ListQuery { name: &wanted.name, is_metadata_enough: true, ..ListQuery::default() };
+    let mut objects = Vec::new();
+    let listed =
+        resource.and_then(|it| client.list_selected(&it, query, &mut |object| objects.push(object)).ok());
+    wanted.loss(listed.map(|_| &objects[..]))
 }

@@ -7,8 +7,10 @@ use gc_graph::{Coordinate, Uid};
 use gc_loss::{Reclaim, bound_claim, volume};
 use gc_why::shell_word;
 use serde::Serialize;
+use serde_json::Value;
 
 use crate::cluster::Cluster;
+use crate::commands::shared::volumes::disk_loss;
 use crate::output::style::Style;
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize)]
@@ -36,7 +38,7 @@ pub(super) struct Assessed {
     /// When gc-daemon frees the volume at the earliest.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) kept_until: Option<String>,
-    /// The same in words.
+    /// The same in words, or why its data is not kept.
     #[serde(skip)]
     pub(super) expiry: Option<String>,
 }
@@ -47,17 +49,23 @@ struct Volume {
     policy: Reclaim,
     fate: volume::Fate,
     is_exposed: bool,
+    whole: Value,
 }
 
 pub(super) fn assess(cluster: &Cluster, items: Vec<DeletedVolume>, style: &Style) -> Vec<Assessed> {
     let is_gone = |item: &DeletedVolume| matches!(item.fate, Fate::Destroyed | Fate::VolumeDeleted);
     let volumes = if items.iter().all(is_gone) { None } else { list_volumes(cluster) };
     let assess = |mut item: DeletedVolume| {
-        let (risk, volume) = match &volumes {
+        let (mut risk, volume) = match &volumes {
             Some(volumes) if !is_gone(&item) => compare(&mut item, volumes),
             _ if item.retain_command.is_empty() => (Risk::Gone, None),
             _ => (Risk::CanBeSaved, None),
         };
+        let loss = volume.and_then(|it| disk_loss(cluster, &volume::Volume::new(&it.whole)));
+        if loss.as_ref().is_some_and(|loss| loss.is_certain) {
+            risk = Risk::Gone;
+        }
+        let promise = volume.map(|it| it.fate).filter(|fate| fate.until().is_some() && loss.is_none());
         item.retain_command = match &item.volume {
             _ if risk != Risk::CanBeSaved => String::new(),
             Some(volume) => retain_all(style, [volume]),
@@ -72,8 +80,8 @@ pub(super) fn assess(cluster: &Cluster, items: Vec<DeletedVolume>, style: &Style
             risk,
             reclaim_policy: volume.map(|volume| format!("{:?}", volume.policy)).unwrap_or_default(),
             is_exposed_despite_retain: volume.is_some_and(|volume| volume.is_exposed),
-            kept_until: volume.and_then(|volume| volume.fate.until()),
-            expiry: volume.filter(|it| it.fate.until().is_some()).map(|it| it.fate.describe(cluster.now_s())),
+            kept_until: promise.and_then(volume::Fate::until),
+            expiry: promise.map(|fate| fate.describe(cluster.now_s())).or(loss.map(|loss| loss.to_string())),
         }
     };
     items.into_iter().map(assess).collect()
@@ -120,7 +128,14 @@ fn list_volumes(cluster: &Cluster) -> Option<Vec<Volume>> {
         let parsed = volume::Volume::new(&volume);
         let fate = parsed.fate(cluster.now_s());
         let is_exposed = parsed.is_exposed_despite_retain();
-        volumes.push(Volume { object, claim: bound_claim(&volume), policy: parsed.policy, fate, is_exposed });
+        volumes.push(Volume {
+            object,
+            claim: bound_claim(&volume),
+            policy: parsed.policy,
+            fate,
+            is_exposed,
+            whole: volume.clone(),
+        });
     });
     cluster.noting(resource, listed).map(|()| volumes)
 }

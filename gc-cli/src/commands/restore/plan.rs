@@ -17,6 +17,7 @@ use crate::args::Format;
 use crate::cluster::Cluster;
 use crate::commands::shared::driver::{Change, Rehearsal, Sender};
 use crate::commands::shared::save::{Saved, read_objects};
+use crate::commands::shared::volumes::disk_loss;
 use crate::output::failure::Failure;
 use crate::output::json;
 use crate::output::report::Report;
@@ -70,6 +71,7 @@ impl<'a> Plan<'a> {
         read_all(cluster, &mut restore);
         restore.match_volumes(volumes.as_deref());
         read_all(cluster, &mut restore);
+        restore.check_disks(|volume| disk_loss(cluster, volume));
         let mut released = volumes.unwrap_or_default();
         let mut newcomers = if settings.replace { restore.newcomers(&released) } else { Vec::new() };
         for Newcomer { key, replacement, .. } in newcomers.extract_if(.., |it| it.replacement.is_err()) {

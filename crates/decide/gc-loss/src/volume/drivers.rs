@@ -1,5 +1,7 @@
 //! How storage drivers choose the location of a new volume. Each row names the version whose source shows that.
 
+use serde_json::Value;
+
 use crate::pattern::matches;
 
 /// How a driver chooses the location of a volume.
@@ -54,6 +56,8 @@ const DRIVERS: &[(&[&str], Location)] = &[
     (&["csi.hetzner.cloud", "dobs.csi.digitalocean.com", "topolvm.io", "hostpath.csi.k8s.io"], Location::New),
     // d52f9a9 and f3276f4
     (&["zfs.csi.openebs.io", "local.csi.openebs.io"], Location::New),
+    // c02e0cb7 of mayastor-control-plane. The ID of a disk is the UID in its volume's name.
+    (&["io.openebs.csi-mayastor"], Location::New),
     // 0.0.37 and 59a3ca2
     (
         &["rancher.io/local-path", "*nfs-subdir-external-provisioner"],
@@ -75,6 +79,20 @@ const DRIVERS: &[(&[&str], Location)] = &[
 pub(super) fn location(driver: &str) -> Option<Location> {
     let row = DRIVERS.iter().find(|(names, _)| names.iter().any(|name| matches(name, driver)));
     row.map(|(_, location)| *location)
+}
+
+/// The attribute with the share or target through which democratic-csi (8a4a28a) reaches a volume. Each installation
+/// gives that driver another name, so only the attributes identify it.
+pub(super) fn democratic_export(attributes: &Value) -> Option<&'static str> {
+    attributes["provisioner_driver"].as_str()?;
+    match attributes["node_attach_driver"].as_str()? {
+        "nfs" | "smb" | "lustre" => Some("share"),
+        "iscsi" => Some("iqn"),
+        "nvmeof" => Some("nqn"),
+        "hostpath" => Some("path"),
+        "zfs-local" => Some("zfs_asset_name"),
+        _ => None,
+    }
 }
 
 /// The part of a CSI handle that is the location. Some drivers append the volume's name to a directory or a share, so

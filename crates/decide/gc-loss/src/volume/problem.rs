@@ -1,6 +1,6 @@
 //! Why the trash does not free a volume, in the words of the log, of Events and of `kubectl gc why`.
 
-use super::{Advice, Phase, Reclaim, Volume, keys};
+use super::{Advice, Doubt, Phase, Reclaim, Volume, keys};
 
 /// Something about a volume that needs a person.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -82,14 +82,22 @@ impl Problem {
                  delete this object, the next claim can get its files",
                 volume.class_name()
             ),
-            Problem::NoLongerKept { flag } => format!(
-                "the trash no longer keeps it, because a later volume of the storage class {} may get the same storage; to \
-                 end this report for all such volumes: kubectl label pv -l {label}=none {label}- ; to keep the class \
-                 anyway, at the risk that new claims wait, get old files or lose their own, set {flag} (in the chart: \
-                 trash.keepVolumesClasses)",
-                volume.class_name(),
-                label = keys::EVIDENCE
-            ),
+            Problem::NoLongerKept { flag } => {
+                let problem = format!(
+                    "the trash no longer keeps it, because a later volume of the storage class {} may get the same storage; \
+                     to end this report for all such volumes: kubectl label pv -l {label}=none {label}-",
+                    volume.class_name(),
+                    label = keys::EVIDENCE
+                );
+                // If only the class can show the location, it may have shown that the storage is used again.
+                if !matches!(volume.doubt(), Some(Doubt::Driver(_))) {
+                    return problem;
+                }
+                format!(
+                    "{problem} ; to keep the class anyway, at the risk that new claims wait, get old files or lose their \
+                     own, set {flag} (in the chart: trash.keepVolumesClasses)"
+                )
+            }
             Problem::DiskLeft => {
                 let disk = volume.disk().map(|disk| format!(" {disk}")).unwrap_or_default();
                 format!("it was deleted, but its provisioner ignores deleted volumes; the disk{disk} stays until you remove it")

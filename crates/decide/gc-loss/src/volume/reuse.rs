@@ -53,6 +53,13 @@ pub enum Evidence {
     None,
 }
 
+impl Doubt {
+    /// Whether the storage is seen not to be the volume's own. Nobody must then be advised to vouch for it.
+    pub fn is_visible(&self) -> bool {
+        matches!(self, Doubt::Location | Doubt::Parameter(_) | Doubt::Pool)
+    }
+}
+
 impl Evidence {
     /// The value of the label [`keys::EVIDENCE`]. What the volume shows by itself needs no label.
     pub fn label(self) -> Option<&'static str> {
@@ -84,6 +91,11 @@ impl<'a> Volume<'a> {
         let csi = &self.object["spec"]["csi"];
         let driver = csi["driver"].as_str().or(self.source_name()).unwrap_or_default();
         let disk = self.disk().map(|disk| disk.to_string()).unwrap_or_default();
+        // One template can choose the dataset, and another one the target. Either can come again.
+        if let Some(key) = drivers::democratic_export(&csi["volumeAttributes"]) {
+            let is_own = self.is_own(&disk) && self.is_own(text(&csi["volumeAttributes"][key]));
+            return (!is_own).then_some(Doubt::Location);
+        }
         let location = match drivers::location(driver) {
             Some(Location::New) => return None,
             Some(Location::NewWithPrefix(prefix)) if disk.starts_with(prefix) => return None,
@@ -94,11 +106,21 @@ impl<'a> Volume<'a> {
             None if PATH_SOURCES.contains(&driver) => disk.as_str(),
             // Several drivers have the volume's name as the handle, and the location in an attribute.
             None if csi["volumeHandle"] == self.name && !has_driver_attributes(csi) => return None,
+            None if self.is_named_after_claim(&disk) && !self.is_own(&disk) => return Some(Doubt::Location),
             Some(Location::NewWithPrefix(_)) | None => return Some(Doubt::Driver(driver.into())),
         };
+        (!self.is_own(location)).then_some(Doubt::Location)
+    }
+
+    /// Whether a location is made from the volume's name.
+    fn is_own(&self, location: &str) -> bool {
         // Drivers change the prefix of the name, and write underscores where hyphens are forbidden.
-        let is_own = uid_in_name(self.name).is_some_and(|uid| location.replace('_', "-").contains(&uid));
-        (!is_own).then_some(Doubt::Location)
+        uid_in_name(self.name).is_some_and(|uid| location.replace('_', "-").contains(&uid))
+    }
+
+    fn is_named_after_claim(&self, location: &str) -> bool {
+        let location = location.replace(['/', '_'], "-");
+        self.claim.is_some_and(|claim| location.ends_with(&format!("{}-{}", claim.namespace, claim.name)))
     }
 
     /// Whether gc-daemon has recorded this evidence on the volume.

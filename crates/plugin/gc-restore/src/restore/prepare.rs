@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use gc_api::Reference;
 use gc_core::{ApiResource, Target};
+use gc_loss::volume::{DiskLoss, Volume};
 use serde_json::Value;
 
 use super::{Restore, key_of};
@@ -93,6 +94,20 @@ impl Restore {
                 Some(Found::Needless) => item.is_implied = true,
                 Some(Found::Warning(remark)) => history.volume_warning = Some(remark),
                 Some(Found::Failure(remark)) => history.failure = Some(remark),
+                None => {}
+            }
+        }
+    }
+
+    /// Asks `loss_of` about the volume of each saved claim. Call it after [`Restore::match_volumes`], when nothing is
+    /// [unread](Restore::unread).
+    pub fn check_disks(&mut self, loss_of: impl Fn(&Volume<'_>) -> Option<DiskLoss>) {
+        for (item, history) in self.archive.items.iter().zip(&mut self.histories) {
+            let Some(key) = volume_of(item) else { continue };
+            let saved = self.archive.item(&key).map(|volume| &volume.object);
+            match self.live.object(&key).or(saved).and_then(|volume| loss_of(&Volume::new(volume))) {
+                Some(loss) if loss.is_certain => _ = self.live.lost_disks.insert(key, loss),
+                Some(loss) => history.volume_warning = Some(Remark::warning("DiskUnknown", loss.to_string())),
                 None => {}
             }
         }

@@ -16,7 +16,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::discriminant;
 
-pub(crate) use self::redact::{DISK_FIELD, EXPOSED_FIELD, REUSE_FIELD};
+pub(crate) use self::redact::{DISK_FIELD, DRIVER_OBJECT_FIELD, EXPOSED_FIELD, REUSE_FIELD};
 pub use collected::{Collected, Ownership, WaitingOwner};
 use gc_api::json::Json;
 use gc_api::{ObjectExt, ObjectId};
@@ -154,6 +154,11 @@ impl Facts {
         answer
     }
 
+    /// False for a question that a snapshot lacks. A rule that is newer than some snapshots checks this first.
+    pub(crate) fn can_answer(&self, question: &Question) -> bool {
+        self.is_live || self.answers.contains_key(question)
+    }
+
     /// Like [`Facts::ask`], for an expensive question that the answers to earlier questions can make unnecessary.
     /// Questions of the same sort are asked together.
     pub(crate) fn ask_last(&self, question: Question) -> Option<&Answer> {
@@ -246,11 +251,7 @@ impl Facts {
     ) -> Result<&[Value], Missing> {
         let [resource, namespace, labels, fields] = [resource, namespace, labels, fields].map(String::from);
         let question = Question::List { resource, namespace, labels, fields };
-        if self.is_live || self.answers.contains_key(&question) {
-            self.objects(question)
-        } else {
-            Err(Missing::Unread)
-        }
+        if self.can_answer(&question) { self.objects(question) } else { Err(Missing::Unread) }
     }
 
     /// The objects with these labels, if they were listed. Asks no question.

@@ -20,6 +20,9 @@ pub(crate) const REUSE_FIELD: &str = "mayBeUsedAgain";
 /// The same for `Volume::is_exposed_despite_retain`.
 pub(crate) const EXPOSED_FIELD: &str = "isExposedDespiteRetain";
 
+/// The same for `Volume::driver_object`.
+pub(crate) const DRIVER_OBJECT_FIELD: &str = "driverObject";
+
 /// The number of lines of a log that are kept.
 const LINES_MAX: usize = 20;
 
@@ -133,6 +136,7 @@ fn redact_object(object: &mut Value, siblings: &[String]) {
     let kind = object.text("kind").to_owned();
     if kind == "PersistentVolume" && object.get(DISK_FIELD).is_none() {
         object[DISK_FIELD] = json!(Volume::new(object).disk());
+        object[DRIVER_OBJECT_FIELD] = json!(Volume::new(object).driver_object());
         object[REUSE_FIELD] = Volume::new(object).may_be_used_again().into();
         object[EXPOSED_FIELD] = Volume::new(object).is_exposed_despite_retain().into();
     }
@@ -147,7 +151,9 @@ fn redact_object(object: &mut Value, siblings: &[String]) {
         }
         return;
     }
-    let is_whole = |key: &str| key == "metadata" || key == DISK_FIELD && kind == "PersistentVolume";
+    let is_whole = |key: &str| {
+        key == "metadata" || [DISK_FIELD, DRIVER_OBJECT_FIELD].contains(&key) && kind == "PersistentVolume"
+    };
     fields.retain(|key, value| is_whole(key) || keep(key, value, key == "status", siblings));
 }
 

@@ -45,6 +45,8 @@ pub(crate) enum Cause {
     Unconvertible(String),
     /// The API server has refused an empty update.
     UpdateRefused,
+    /// The same, for a dependent that has to lose its reference to an orphaning owner.
+    NotOrphaned,
     /// An empty update has failed, with an error that may concern only this user or this moment.
     UpdateFailed,
     /// The API server has refused gc-daemon's DELETE.
@@ -100,6 +102,8 @@ pub(crate) enum TrashState {
     Blocked,
     /// Its claim is gone, but it is neither released nor in the trash.
     Unreleased,
+    /// It is kept, but its driver has destroyed the disk, or may have.
+    WithoutDisk,
     /// It waits for the claim of a restore.
     Reserved,
     /// The earlier trash has set it to Retain.

@@ -196,6 +196,8 @@ pub(crate) enum Step {
         have_stopped: bool,
     },
     LetOwnerGo(ObjectId),
+    /// The same as a last resort, while a Job of this owner runs.
+    LetOwnerGoUnfinished(ObjectId),
     StopWaiting(ObjectId),
     LetPodGo(ObjectId),
     RepairTask(ObjectId),

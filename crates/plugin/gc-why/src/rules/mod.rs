@@ -19,6 +19,7 @@ mod namesake;
 pub(crate) mod namespace;
 pub(crate) mod not_deleted;
 pub(crate) mod orphan_record;
+pub(crate) mod orphaning;
 mod pod;
 pub(crate) mod protection;
 pub(crate) mod reclaim;
@@ -74,6 +75,7 @@ pub(crate) static RULES: &[Rule] = &[
     Rule::End(containers::on_lost_node),
     Rule::Update(admission::refused_update),
     // What a controller waits for
+    Rule::Awaited(orphaning::refused_dependents),
     Rule::Awaited(hooks::of_deletion),
     Rule::Awaited(parts::terminating_parts),
     Rule::Awaited(parts::known_users),

@@ -84,10 +84,26 @@ fn younger(facts: &Facts, owner: &Value, objects: &[&Value]) -> Option<Finding> 
     let cause = if younger.iter().any(|it| it.is_terminating()) { Cause::Recreated } else { Cause::Late };
     let mut finding = Finding::new(cause(ObjectId::of(owner)), ids(&younger));
     finding.note(Evidence::Recreates(creator.map(Into::into)));
+    // An operator may have started it for a last backup, which the owner's end would interrupt.
+    if let Some(job) = younger.iter().find(|it| is_running_job(it)) {
+        finding.advise(Step::WaitForTask(ObjectId::of(job)));
+        finding.since_s = Some(deleted_s);
+        finding.outlook = Outlook::Waiting;
+        if facts.is_older(job.created_s(), LASTING_S) {
+            finding.outlook = Outlook::Unknown;
+            finding.advise(Step::LetOwnerGoUnfinished(ObjectId::of(owner)));
+        }
+        return Some(finding);
+    }
     finding.advise(Step::LetOwnerGo(ObjectId::of(owner)));
     Some(Finding {
         outlook: stuck_if(REACTION_S <= facts.since(deleted_s)),
         since_s: Some(deleted_s),
         ..finding
     })
+}
+
+fn is_running_job(object: &Value) -> bool {
+    let has_ended = ["Complete", "Failed"].iter().any(|name| object.condition(name)["status"] == "True");
+    ObjectId::of(object).is("batch", "Job") && !object.is_terminating() && !has_ended
 }

@@ -4,13 +4,14 @@ use gc_api::json::Json;
 use gc_api::{ObjectExt, ObjectId};
 use gc_core::explain::{Outlook, VOLUME_FINALIZER};
 use gc_loss::volume::{
-    self, Advice, Disk, Fate, PROVISIONER_FINALIZERS, Phase, Problem, RETAIN_WARNING, Reclaim, Volume,
+    self, Advice, Disk, DiskLoss, DriverObject, Fate, PROVISIONER_FINALIZERS, Phase, Problem, RETAIN_WARNING,
+    Reclaim, Volume,
 };
 use serde::Deserialize;
 use serde_json::Value;
 
 use crate::case::{Case, Living};
-use crate::facts::{CLAIMS, DISK_FIELD, EXPOSED_FIELD, Facts, Missing, REUSE_FIELD};
+use crate::facts::{CLAIMS, DISK_FIELD, DRIVER_OBJECT_FIELD, EXPOSED_FIELD, Facts, Missing, REUSE_FIELD};
 use crate::finding::{Cause, Evidence, Finding, Step, TrashState};
 
 const VOLUMES: &str = "persistentvolumes";
@@ -72,8 +73,27 @@ pub(super) fn terminating(case: &Case<'_>, finding: &mut Finding) -> Option<Outl
 
 fn explain(facts: &Facts, object: &Value) -> Option<Finding> {
     let mut finding = explain_state(facts, object)?;
-    advise_retaining_others(facts, &Volume::new(object), &mut finding);
-    Some(finding)
+    let volume = Volume::new(object);
+    advise_retaining_others(facts, &volume, &mut finding);
+    Some(correct_for_lost_disk(facts, &volume, finding))
+}
+
+/// Takes back what a finding promises, if the driver has destroyed the disk by itself.
+fn correct_for_lost_disk(facts: &Facts, volume: &Volume<'_>, mut finding: Finding) -> Finding {
+    let Some(loss) = disk_loss(facts, volume) else { return finding };
+    finding.evidence = vec![Evidence::VolumeProblem(id_of(volume), loss.to_string())];
+    if loss.is_certain {
+        finding.cause = Cause::Trash(TrashState::WithoutDisk);
+        finding.steps.retain(|step| matches!(step, Step::ChangeVolume(_, advice) if advice.destroys_data()));
+    }
+    finding
+}
+
+fn disk_loss(facts: &Facts, volume: &Volume<'_>) -> Option<DiskLoss> {
+    let wanted = DriverObject::deserialize(&volume.object[DRIVER_OBJECT_FIELD]).ok()?;
+    let kind = facts.kinds().iter().find(|it| it.group == wanted.group && it.kind == wanted.kind);
+    let by_name = format!("metadata.name={}", wanted.name);
+    wanted.loss(kind.and_then(|kind| facts.select(&kind.resource(), "", "", &by_name).ok()))
 }
 
 fn explain_state(facts: &Facts, object: &Value) -> Option<Finding> {
@@ -112,7 +132,7 @@ fn explain_state(facts: &Facts, object: &Value) -> Option<Finding> {
 fn of_waiting_claim(facts: &Facts, claim: &Value) -> Option<Finding> {
     let volume = Volume::new(facts.get(VOLUMES, "", claim.text("spec.volumeName")).ok()?);
     let is_kept = volume.is_in_trash && volume.policy == Reclaim::Delete;
-    is_kept.then(|| in_trash(facts, &volume, Some(claim)))
+    is_kept.then(|| correct_for_lost_disk(facts, &volume, in_trash(facts, &volume, Some(claim))))
 }
 
 /// The kept volumes of a pending claim's class.

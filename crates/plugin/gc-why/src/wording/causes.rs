@@ -33,6 +33,7 @@ pub(super) fn title(view: &View, cause: &Cause, objects: &str) -> String {
         Cause::Trash(TrashState::InTheWay) => {
             format!("Kept, and perhaps in the way of this claim: {objects}")
         }
+        Cause::Trash(TrashState::WithoutDisk) => format!("Only the object is kept: {objects}"),
         Cause::Trash(TrashState::Exposed) => format!("Retained: {objects}"),
         Cause::Trash(TrashState::Legacy) => format!("Retained by an earlier gc-daemon: {objects}"),
         Cause::InUse => Reason::InUse(String::new()).title(objects),
@@ -57,6 +58,9 @@ pub(super) fn title(view: &View, cause: &Cause, objects: &str) -> String {
         Cause::DeleteConflicts => format!("Changing too often for gc-daemon to delete: {objects}"),
         Cause::UpdateRefused => {
             format!("No finalizer can be removed from {objects}, because every change is refused")
+        }
+        Cause::NotOrphaned => {
+            format!("The owner reference cannot be removed from {objects}, because every change is refused")
         }
         Cause::UpdateFailed => {
             format!("A dry run of a change of {objects} fails, so removing a finalizer may fail too")
@@ -126,6 +130,7 @@ pub(super) fn name(cause: &Cause) -> &'static str {
         Cause::ApiUnavailable(_) | Cause::Unlistable(_) => "MissingApi",
         Cause::Unconvertible(_)
         | Cause::UpdateRefused
+        | Cause::NotOrphaned
         | Cause::UpdateFailed
         | Cause::WebhookDown { operation: Operation::Update, .. } => "UpdateRefused",
         Cause::DeleteRefused | Cause::WebhookDown { operation: Operation::Delete, .. } => "DeleteRefused",

@@ -277,7 +277,8 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
             // `kubectl gc delete` shows what goes with an object, and asks first.
             Fix.runs(text, Command::on_each(if users.iter().all(|it| it.is("", "Pod")) { "delete" } else { "gc delete" }, users))
         }
-        Step::LetOwnerGo(owner) => on("let the owner go first; its dependents are then deleted for good", "delete --cascade=background", owner),
+        Step::LetOwnerGo(owner) => on("let the owner go first; its dependents are then deleted for good, also those that are still at work", "delete --cascade=background", owner),
+        Step::LetOwnerGoUnfinished(owner) => on("or, if the Job need not finish, let the owner go, which deletes the Job", "delete --cascade=background", owner),
         Step::StopWaiting(owner) => on("or let the object go before its dependents", "delete --cascade=background", owner),
         Step::LetPodGo(pod) => on("let the pod go first", "delete --cascade=background", pod),
         Step::RepairTask(task) => on("remove the cause of its failure", "describe", task),

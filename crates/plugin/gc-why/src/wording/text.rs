@@ -78,6 +78,7 @@ impl Diagnosis {
             Fate::Reclaimed { is_stuck: false } => "should be deleted with its disk, because it is released and has the reclaim policy Delete.".into(),
             Fate::Trash(_) if self.object.is("", "PersistentVolumeClaim") => "cannot be bound, because its volume is in the trash. It needs manual action.".into(),
             Fate::Trash(TrashState::Kept(fate)) => format!("is in the trash. Its data is {}.", fate.describe(self.view.now_s)),
+            Fate::Trash(TrashState::WithoutDisk) => "has lost its claim and its disk.".into(),
             Fate::Trash(TrashState::Blocked) => "is in the trash, and is not freed. It needs manual action.".into(),
             Fate::Trash(_) => "has lost its claim, but is not released.".into(),
             Fate::AfterHook => "is not deleted yet, because Helm waits for a hook.".into(),

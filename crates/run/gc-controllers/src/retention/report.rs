@@ -58,7 +58,9 @@ pub(super) fn log_change(verb: &str, volume: &Volume<'_>, change: Change<'_>) {
         Change::Unmark | Change::UnmarkWithoutEvidence => info!("{subject}: it is no longer marked"),
         Change::Keep(record) => {
             let until = record.countdown.map(|countdown| countdown.until()).unwrap_or_default();
-            info!("{subject}: the claim is gone; kept until {until}");
+            let loss = volume.driver_object().and_then(|object| object.loss(None));
+            let caveat = loss.map(|loss| format!(", but {loss}")).unwrap_or_default();
+            info!("{subject}: the claim is gone; kept until {until}{caveat}");
         }
         Change::Release if !volume.policy.destroys_data() => {
             info!("{subject}: it leaves the trash, because somebody has set the policy Retain");

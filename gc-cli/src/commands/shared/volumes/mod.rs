@@ -3,8 +3,8 @@
 mod offer;
 mod patch;
 
-use gc_client::Error;
-use gc_loss::volume::{REUSE_WARNING, Volume, is_denied_by_trash};
+use gc_client::{Error, ListQuery};
+use gc_loss::volume::{DiskLoss, REUSE_WARNING, Volume, is_denied_by_trash};
 
 pub(crate) use self::offer::RetainOffers;
 pub(crate) use self::patch::{PatchError, patch_volume};
@@ -17,6 +17,17 @@ pub(crate) fn is_release_stopped(cluster: &Cluster, volume: &Volume<'_>) -> bool
     let probe = volume.release_probe().to_string();
     let reply = cluster.client.check_status_patch(resource, "", volume.name, probe.as_bytes());
     matches!(reply, Err(Error::Status(status)) if is_denied_by_trash(&status.message))
+}
+
+/// Whether the driver has destroyed the disk by itself. Most drivers cannot, and then no request is sent.
+pub(crate) fn disk_loss(cluster: &Cluster, volume: &Volume<'_>) -> Option<DiskLoss> {
+    let wanted = volume.driver_object()?;
+    let query = ListQuery { name: &wanted.name, is_metadata_enough: true, ..ListQuery::default() };
+    let mut objects = Vec::new();
+    let listed = cluster.kinds.resolve_in_group(&wanted.group, &wanted.kind).and_then(|resource| {
+        cluster.noting(resource, cluster.client.list_selected(resource, query, &mut |it| objects.push(it)))
+    });
+    wanted.loss(listed.map(|_| &objects[..]))
 }
 
 /// Ends the sentence before a command that frees volumes.

@@ -12,7 +12,7 @@ use gc_undo::disks::Storage;
 use gc_why::shell_word;
 use serde_json::Value;
 
-use super::{PatchError, patch_volume};
+use super::{PatchError, disk_loss, patch_volume};
 use crate::args::Confirmation;
 use crate::cluster::Cluster;
 use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
@@ -114,8 +114,7 @@ impl Change for Retain {
 
     fn show(&self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
         out.paragraph("These volumes still exist, but their data goes with their claims, or soon after:")?;
-        let rows: Vec<Vec<String>> =
-            self.volumes.iter().map(|it| row(&Volume::new(it), cluster.now_s())).collect();
+        let rows: Vec<Vec<String>> = self.volumes.iter().map(|it| row(cluster, &Volume::new(it))).collect();
         out.table("  ", &rows)?;
         let exposed = self.volumes.iter().map(Volume::new).filter(Volume::is_exposed_despite_retain);
         let names: Vec<&str> = exposed.map(|volume| volume.name).collect();
@@ -164,13 +163,16 @@ impl Change for Retain {
     }
 }
 
-fn row(volume: &Volume<'_>, now_s: i64) -> Vec<String> {
+fn row(cluster: &Cluster, volume: &Volume<'_>) -> Vec<String> {
+    let now_s = cluster.now_s();
     let claim = volume.claim.map(|claim| format!("of the claim {} -n {}", claim.name, claim.namespace));
     let fate = Some(volume.fate(now_s)).filter(|fate| *fate != Fate::DestroyedWithClaim);
     vec![
         format!("persistentvolume/{}", volume.name),
         claim.unwrap_or_else(|| "of no claim".into()),
-        fate.map(|fate| fate.describe(now_s)).unwrap_or_default(),
+        // Without a promise, no request delays the rescue.
+        fate.map(|fate| disk_loss(cluster, volume).map_or(fate.describe(now_s), |loss| loss.to_string()))
+            .unwrap_or_default(),
     ]
 }
 

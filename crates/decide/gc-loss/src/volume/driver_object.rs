@@ -1,0 +1,74 @@
+//! Some drivers destroy a disk when their own object for it is deleted. Neither the trash nor the policy Retain prevents
+//! that, so whoever promises the data of a volume looks for that object first.
+
+use std::fmt;
+
+use gc_api::ObjectExt;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::Volume;
+use crate::storage::BACKENDS;
+
+/// The object in which a driver keeps one volume. It can be in any namespace.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct DriverObject {
+    /// Its API group.
+    pub group: String,
+    /// Its kind.
+    pub kind: String,
+    /// Its name.
+    pub name: String,
+    /// Whether the volume is terminating, as it would be after the deletion of this object.
+    is_suspect: bool,
+}
+
+/// A volume's disk is destroyed, or may be. It is displayed as a clause about the volume.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DiskLoss {
+    /// False if the driver's objects could not be read.
+    pub is_certain: bool,
+    object: DriverObject,
+}
+
+impl Volume<'_> {
+    /// `None` if its driver is not known to have such objects.
+    pub fn driver_object(&self) -> Option<DriverObject> {
+        let mut backends =
+            BACKENDS.iter().filter(|backend| backend.has_object_for(self.provisioner().is_some()));
+        backends.find_map(|backend| {
+            Some(DriverObject {
+                group: backend.group.into(),
+                kind: backend.kind.into(),
+                name: backend.name_in(self.object)?.into(),
+                is_suspect: backend.deletes_claim && self.is_terminating(),
+            })
+        })
+    }
+}
+
+impl DriverObject {
+    /// `listed` has the objects of this kind and name, or is `None` if they cannot be listed.
+    pub fn loss(self, listed: Option<&[Value]>) -> Option<DiskLoss> {
+        let is_lost = match listed {
+            Some(objects) => {
+                !objects.iter().any(|object| object.name() == self.name && !object.is_terminating())
+            }
+            None => self.is_suspect,
+        };
+        is_lost.then_some(DiskLoss { is_certain: listed.is_some(), object: self })
+    }
+}
+
+impl fmt::Display for DiskLoss {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let DriverObject { group, kind, name, .. } = &self.object;
+        let object = format!("{}.{group}/{name}", kind.to_lowercase());
+        if self.is_certain {
+            write!(f, "its data is destroyed, because {object} was deleted")
+        } else {
+            write!(f, "its data is destroyed unless {object} still exists")
+        }
+    }
+}
