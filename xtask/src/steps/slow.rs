@@ -60,9 +60,7 @@ pub(super) fn scheduled() -> Vec<Step> {
             .needs(&["tools", "programs"]),
         Step::new("all-worlds", &[&format!("{OPTIMIZED_SUITES} simulate --small-worlds all")])
             .needs(&["optimized"]),
-        // A release has the single heap of musl. With glibc, freed memory would stay in the heaps of many threads.
-        Step::new("soak", &[&format!("MALLOC_ARENA_MAX=1 {OPTIMIZED_SUITES} soak {OPTIMIZED}")])
-            .needs(&["optimized"]),
+        Step::new("soak", &[&format!("{OPTIMIZED_SUITES} soak {OPTIMIZED}")]).needs(&["optimized"]),
         // This builds gc-daemon with the profile `dist`, because larger code takes more resident memory.
         Step::new("bench", &["cargo xtask bench --quick"]),
         // With the versions of docs/dev/testing.md.

@@ -16,6 +16,7 @@
 mod comparison;
 mod fairness;
 mod hostile;
+mod live_bytes;
 mod pki;
 mod plan;
 mod restarts;

@@ -43,6 +43,8 @@ pub struct Settings {
     /// The flag `-v` of gc-daemon. kube-controller-manager always runs with `-v 2`.
     pub verbosity: u8,
     pub workers: u32,
+    /// Additional environment variables.
+    pub variables: Vec<(&'static str, OsString)>,
 }
 
 impl Settings {
@@ -166,8 +168,14 @@ pub struct Collector {
 impl Launcher {
     /// Creates a launcher. Collectors connect with `kubeconfig` and write their logs to `dir`.
     pub fn new(program: Program, kubeconfig: PathBuf, dir: &Path) -> Launcher {
-        let settings =
-            Settings { duty: Duty::Garbage, flags: Vec::new(), ulimit: None, verbosity: 3, workers: WORKERS };
+        let settings = Settings {
+            duty: Duty::Garbage,
+            flags: Vec::new(),
+            ulimit: None,
+            verbosity: 3,
+            workers: WORKERS,
+            variables: Vec::new(),
+        };
         Launcher { program, kubeconfig, dir: dir.into(), settings, started: 0 }
     }
 
@@ -203,6 +211,7 @@ impl Launcher {
         };
         command.args(["--leader-elect=false", "--concurrent-gc-syncs", &settings.workers.to_string()]);
         command.args(&settings.flags).arg("--kubeconfig").arg(&self.kubeconfig);
+        command.envs(settings.variables);
         let log = self.dir.join(format!("collector-{}.log", self.started));
         let process = Process::start("the collector", command, &log)?;
         let is_reference = matches!(self.program, Program::Reference(_));
