@@ -59,7 +59,7 @@ spec:
         image: gc-daemon:{set-your-image}
         # To see what gc-daemon would delete while the built-in garbage collector still runs, add --dry-run.
         # --cascade-limit holds deletions until you decide, also intended ones: see docs/holds.md.
-        args: ["--secure-port=10263", "--orphan-wait-limit=30s"]
+        args: ["--secure-port=10263"]
         securityContext:
           allowPrivilegeEscalation: false
           readOnlyRootFilesystem: true

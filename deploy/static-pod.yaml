@@ -37,7 +37,7 @@ spec:
     # Invalid on purpose: with a valid tag, the node would pull this name from Docker Hub, where it is not ours.
     image: gc-daemon:{set-your-image}
     # --cascade-limit holds deletions until you decide, also intended ones: see docs/holds.md.
-    args: ["--kubeconfig=/etc/kubernetes/gc-daemon.conf", "--secure-port=10263", "--orphan-wait-limit=30s"]
+    args: ["--kubeconfig=/etc/kubernetes/gc-daemon.conf", "--secure-port=10263"]
     volumeMounts:
     - name: kubeconfig
       mountPath: /etc/kubernetes/gc-daemon.conf

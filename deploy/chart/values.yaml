@@ -18,8 +18,7 @@ config:
   # key, `helm upgrade` keeps the limit that the release has; [] removes it.
   # cascade-limit: [data, 1000]
   # How long a deletion with the policy Orphan waits for an API that is down, if the owner cannot be recorded; 0 means
-  # no limit. A new release has 30s.
-  # Without this key, `helm upgrade` keeps the setting that the release has.
+  # no limit. Without this key, `helm upgrade` keeps the setting that the release has.
   # orphan-wait-limit: 30s
   # Data that is neither held nor reported. There are also scratch-labels and scratch-owners.
   # scratch-namespaces: [ci, preview-*]

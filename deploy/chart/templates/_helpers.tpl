@@ -26,13 +26,14 @@ because they can be the defaults of an older chart.
 */}}
 {{- define "gc-daemon.config" -}}
 {{- $config := merge (dict "apiVersion" "gc-daemon/v1") .Values.config }}
-{{- $defaults := dict "orphan-wait-limit" "30s" }}
+{{- $defaults := dict }}
 {{- if .Release.IsUpgrade }}
 {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "gc-daemon.name" .) }}
 {{- $defaults = pick (dig "data" "config.yaml" "" $installed | fromYaml) "cascade-limit" "orphan-wait-limit" }}
 {{- end }}
 {{- range $key, $value := $defaults }}
-{{- if and $value (not (hasKey $config $key)) }}
+{{- /* A wait limit of 0 differs from the default, so it is kept too. */}}
+{{- if and (or $value (eq $key "orphan-wait-limit")) (not (hasKey $config $key)) }}
 {{- $_ := set $config $key $value }}
 {{- end }}
 {{- end }}

@@ -76,6 +76,8 @@ pub(super) struct OwnerCheck {
     /// Whether the references were already made non-blocking (D9). This is done only once, because a webhook may keep
     /// reverting the patch.
     has_unblocked: bool,
+    /// The item's resourceVersion when the server last called a patch invalid.
+    invalid_at: Option<String>,
     /// Whether the check has ended with a retry only because an existing owner is not watched (S1).
     pub polls_owner: bool,
     /// The age and epoch of the facts from which the owners were classified.
@@ -384,8 +386,13 @@ impl OwnerCheck {
                 state.stop_strategic_merge(&item.target.resource);
                 read_item(item)
             }
-            // The server answers 422 if another client has removed a reference, so that an index is out of range.
-            (Reply::Conflict | Reply::Invalid(_) | Reply::NotFound { .. }, _) => read_item(item),
+            // The server answers 422 if another client has removed a reference, so that an index is out of range. If the
+            // item has not changed, it is a refusal, such as that of an admission policy.
+            (Reply::Invalid(_), _) if self.invalid_at.as_ref() != Some(&decision.live.resource_version) => {
+                self.invalid_at = Some(decision.live.resource_version);
+                read_item(item)
+            }
+            (Reply::Conflict | Reply::NotFound { .. }, _) => read_item(item),
             (other, _) => {
                 let reason = Reply::describe(Some(other));
                 retry(format!("owner references of {} not changed: {reason}", item.target))

@@ -207,7 +207,12 @@ impl OrphanRecord {
         }
     }
 
-    fn remove(&mut self, owner: &Uid) {
+    /// Whether some leader may have removed the owner's finalizer without a search.
+    pub(crate) fn is_relied_on(&self, owner: &Uid) -> bool {
+        self.entries.get(owner).is_some_and(|entry| entry.is_relied_on)
+    }
+
+    pub(crate) fn remove(&mut self, owner: &Uid) {
         self.needs_write |= self.entries.remove(owner).is_some();
     }
 }

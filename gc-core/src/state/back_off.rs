@@ -6,9 +6,6 @@ use gc_graph::Uid;
 use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
 
-/// The delay after the last free round. Each further round doubles it.
-const DELAY_MIN: Duration = Duration::from_millis(500);
-const DELAY_MAX: Duration = Duration::from_secs(300);
 /// Work that comes back later than this counts as new.
 const RETURNS_WITHIN: Duration = Duration::from_secs(10);
 /// The maximum number of entries, which take 300 KB. Each deletion adds one.
@@ -57,8 +54,8 @@ impl BackOff {
         Some(delay)
     }
 
-    /// Counts a round. The first `free_rounds` have no delay between them.
-    pub(crate) fn count(&mut self, key: u64, round: Round, free_rounds: u32, now: Duration) {
+    /// Counts a round. `delay_after` gets the number of rounds so far, and returns how long the next one waits.
+    pub(crate) fn count(&mut self, key: u64, round: Round, delay_after: fn(u32) -> Duration, now: Duration) {
         let before = self.entries.remove(&key).filter(|rounds| now < rounds.forgotten_at);
         if ENTRIES_MAX <= self.entries.len() {
             self.entries.retain(|_, rounds| 1 < rounds.count && now < rounds.forgotten_at);
@@ -67,11 +64,10 @@ impl BackOff {
             return;
         }
         let count = before.as_ref().map_or(1, |rounds| rounds.count.saturating_add(1));
-        let factor = count.checked_sub(free_rounds).map_or(0, |doublings| 2_u32.saturating_pow(doublings));
         let rounds = Rounds {
             count,
             last: round,
-            not_before: now + (DELAY_MIN * factor).min(DELAY_MAX),
+            not_before: now + delay_after(count),
             forgotten_at: now + RETURNS_WITHIN,
             has_delayed: before.is_some_and(|rounds| rounds.has_delayed),
         };

@@ -1,10 +1,9 @@
-//! *Late* dependents: those that a watch shows while their owner is already being deleted (G7, O1).
+//! *Late* dependents: those that a watch shows while their owner is already being deleted with Orphan (O1).
 //!
-//! Most come from an operator that still works on the owner, and that would replace each one that is deleted or
-//! released. So they are left alone for some time.
+//! Most come from an operator that still works on the owner, and that would replace each one that is released. So they
+//! are released last.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use gc_graph::{Effect, Node, Observation, Uid};
 use hashbrown::HashSet;
@@ -13,25 +12,11 @@ use serde::{Deserialize, Serialize};
 use super::State;
 use super::lookup::is_orphaning_in;
 
-/// How long a late dependent of an owner in foreground deletion stays at most. It may be what the other dependents wait
-/// for, like a pod that uses a terminating claim.
-const FOREGROUND_GRACE: Duration = Duration::from_secs(60);
-
 /// The late dependents by their owner. The size is bounded by that of the graph.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct LateDependents {
-    of_waiting: BTreeMap<Uid, WaitingOwner>,
     /// Has each orphaning owner whose releases have begun.
     of_orphaning: BTreeMap<Uid, BTreeMap<Uid, Arrival>>,
-}
-
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-struct WaitingOwner {
-    deadlines: BTreeMap<Uid, Duration>,
-    /// How often deadlines have passed. Each time doubles the grace, so that a long cleanup Job finishes in the end.
-    expiries: u32,
-    /// Dependents whose deadline is not later than this had the same grace as one that has expired.
-    counted_until: Duration,
 }
 
 /// How a dependent has got its reference to an owner that is deleted with Orphan.
@@ -66,7 +51,6 @@ impl LateDependents {
     }
 
     pub(super) fn forget(&mut self, owner: &Uid) {
-        self.of_waiting.remove(owner);
         self.of_orphaning.remove(owner);
     }
 }
@@ -107,10 +91,6 @@ impl State {
                 }
             } else if self.was_orphaned(&owner) && self.needs_release(&uid, arrival) {
                 effects.push(Effect::AttemptToDelete(dependent.clone()));
-            } else if owner.is_in_foreground_deletion() {
-                let waiting = self.late.of_waiting.entry(uid).or_default();
-                let grace = FOREGROUND_GRACE * 2_u32.saturating_pow(waiting.expiries);
-                waiting.deadlines.entry(dependent.clone()).or_insert(self.clock.now() + grace);
             } else if is_orphaning_in(owner, seen.namespace) {
                 match self.late.of_orphaning.get_mut(&uid) {
                     Some(late) => _ = late.insert(dependent.clone(), arrival),
@@ -137,35 +117,25 @@ impl State {
         self.late.of_orphaning.contains_key(owner)
     }
 
-    /// When [`State::queue_overdue`] next has something to do.
+    /// Always `None`.
     #[cfg(any(test, feature = "fixture"))]
-    pub fn next_overdue(&self) -> Option<Duration> {
-        self.late.of_waiting.values().flat_map(|owner| owner.deadlines.values()).min().copied()
+    #[deprecated(note = "late dependents have no deadline")]
+    pub fn next_overdue(&self) -> Option<std::time::Duration> {
+        None
     }
 
-    /// Queues the late dependents of owners in foreground deletion whose time is over (G7). Call this about once a
-    /// second.
-    pub fn queue_overdue(&mut self, effects: &mut Vec<Effect>) {
-        let now = self.now();
+    /// Calls [`State::prune_late_dependents`], and queues nothing.
+    #[deprecated(note = "late dependents have no deadline; use `prune_late_dependents`")]
+    pub fn queue_overdue(&mut self, _effects: &mut Vec<Effect>) {
+        self.prune_late_dependents();
+    }
+
+    /// Frees the memory for late dependents and owners that have left the graph. Call this now and then.
+    pub fn prune_late_dependents(&mut self) {
         let graph = &self.graph;
         self.late.of_orphaning.retain(|owner, _| graph.get(owner).is_some_and(Node::is_orphaning));
         for late in self.late.of_orphaning.values_mut() {
             late.retain(|dependent, _| graph.get(dependent).is_some());
-        }
-        self.late.of_waiting.retain(|owner, _| graph.get(owner).is_some_and(Node::is_in_foreground_deletion));
-        for owner in self.late.of_waiting.values_mut() {
-            owner
-                .deadlines
-                .retain(|dependent, _| graph.get(dependent).is_some_and(|it| !it.is_being_deleted()));
-            let last_deadline = owner.deadlines.values().max().copied().unwrap_or_default();
-            for (dependent, deadline) in owner.deadlines.iter().filter(|(_, deadline)| **deadline <= now) {
-                effects.push(Effect::AttemptToDelete(dependent.clone()));
-                if owner.counted_until < *deadline {
-                    owner.counted_until = last_deadline;
-                    owner.expiries += 1;
-                }
-            }
-            owner.deadlines.retain(|_, deadline| now < *deadline);
         }
     }
 }

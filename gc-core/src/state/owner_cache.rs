@@ -41,8 +41,21 @@ pub(crate) struct OwnerCache {
 struct Orphaned {
     /// The latest resourceVersion at which the owner had the Orphan policy. 0 if it is unknown or not a number.
     version: u64,
-    /// Whether the policy was later changed to Foreground. A restore from a backup can undo this change.
+    /// Whether the policy was later changed. A restore from a backup can undo this change.
     is_replaced: bool,
+    #[serde(default)]
+    progress: OrphanProgress,
+}
+
+/// How far this process has come with an owner's deletion with Orphan. It only moves forward.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) enum OrphanProgress {
+    #[default]
+    Begun,
+    /// The server has not accepted the release of a dependent, so the finalizer `orphan` has to stay.
+    Refused,
+    /// A request that removes the finalizer may have been sent.
+    MayBeFinished,
 }
 
 /// Says that a virtual node is absent at the first `len` of its readable coordinates, in sorted order.
@@ -135,7 +148,27 @@ impl OwnerCache {
         let version: u64 = resource_version.parse().unwrap_or(0);
         let before = self.orphaned.get(&owner).filter(|before| !before.is_replaced);
         let version = before.map_or(version, |before| before.version.max(version));
-        self.orphaned.insert(owner, Orphaned { version, is_replaced: false });
+        let progress = before.map(|before| before.progress).unwrap_or_default();
+        self.orphaned.insert(owner, Orphaned { version, is_replaced: false, progress });
+    }
+
+    pub(crate) fn record_progress(&mut self, owner: &Uid, progress: OrphanProgress) {
+        for orphaned in self.orphaned.values_mut_of(owner) {
+            orphaned.progress = orphaned.progress.max(progress);
+        }
+    }
+
+    /// Ends the Orphan policy of an owner that lacks the finalizer at `version`, although its releases were refused.
+    /// Returns whether that is the case.
+    pub(crate) fn replace_if_refused(&mut self, owner: &Uid, version: u64) -> bool {
+        let mut is_replaced = false;
+        for orphaned in self.orphaned.values_mut_of(owner) {
+            if orphaned.progress == OrphanProgress::Refused && orphaned.version < version {
+                orphaned.is_replaced = true;
+                is_replaced = true;
+            }
+        }
+        is_replaced
     }
 
     pub(crate) fn is_orphaned(&self, owner: &Coordinate) -> bool {
@@ -193,7 +226,8 @@ impl OwnerCache {
         self.unconfirmed.clear();
         if !is_aggregated {
             for orphaned in self.orphaned.values_mut() {
-                *orphaned = Orphaned { version: 0, is_replaced: false };
+                *orphaned =
+                    Orphaned { version: 0, is_replaced: false, progress: OrphanProgress::MayBeFinished };
             }
         }
     }

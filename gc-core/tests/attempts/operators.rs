@@ -1,7 +1,5 @@
 //! Operators that undo the collector's work, or add dependents while their owner is being deleted.
 
-use std::time::Duration;
-
 use gc_core::{Outcome, Why};
 
 use super::world::World;
@@ -27,19 +25,19 @@ fn delays(world: &mut World, rounds: usize, create: impl Fn(usize) -> String) ->
 }
 
 #[test]
-fn d19_returning_garbage_waits_longer_each_time() {
+fn d19_returning_garbage_waits_only_a_second() {
     let mut world = World::deciding_from_graph("");
     let same_name = |_| "cm/child @ns owners=[cm/o#o]".to_owned();
-    assert_eq!(delays(&mut world, 22, same_name), [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 600, 600]);
+    assert_eq!(delays(&mut world, 22, same_name), [2; 12]);
     world.line("later 10");
-    assert_eq!(delays(&mut world, 11, same_name), [1], "it has stayed away");
+    assert_eq!(delays(&mut world, 11, same_name), [2], "it has stayed away");
 }
 
 #[test]
 fn d19_new_names_count_only_for_misnamed_owners() {
     let new_name = |round| format!("cm/child-{round} @ns owners=[cm/o#o]");
     assert!(delays(&mut World::deciding_from_graph(""), 13, new_name).is_empty());
-    assert_eq!(delays(&mut World::deciding_from_graph("both cm/o @other uid=o"), 13, new_name), [1, 2, 4]);
+    assert_eq!(delays(&mut World::deciding_from_graph("both cm/o @other uid=o"), 13, new_name), [2; 3]);
 }
 
 #[test]
@@ -65,22 +63,42 @@ fn o1_reference_that_returns_is_removed_with_back_off() {
     assert_eq!(world.attempt("d"), Outcome::Forget(Why::ReferencesRemoved(1)));
 }
 
+const ORPHANING: &str = "both cm/o @ns uid=o rv=1 finalizers=[orphan] deleting
+    both cm/d @ns uid=d rv=2 owners=[cm/o#o]";
+
 #[test]
-fn g7_late_dependents_get_twice_the_time_each() {
-    let mut world = World::new(
-        "both cm/o @ns uid=o finalizers=[foregroundDeletion] deleting
-         both cm/claim @ns uid=c owners=[cm/o#o!] finalizers=[x] deleting",
-    );
-    for (uid, reference, grace) in [("a", "cm/o#o!", 60), ("b", "cm/o#o", 120)] {
-        world.line(&format!("both cm/{uid} @ns uid={uid} owners=[{reference}]"));
-        let shown_at = world.state.now();
-        let mut effects = Vec::new();
-        for (seconds, queued) in [(grace - 1, 0), (grace, 1)] {
-            world.state.set_now(shown_at + Duration::from_secs(seconds));
-            world.state.queue_overdue(&mut effects);
-            assert_eq!(effects.len(), queued, "{uid} after {seconds} s");
-        }
-        world.line(&format!("later {grace}"));
-        assert!(matches!(world.attempt(uid), Outcome::Forget(Why::Deleted(_))));
+fn o2_later_policy_counts_after_a_refused_release() {
+    for (reply, is_deleted) in [("403", true), ("503", true), ("429", false)] {
+        let mut world = World::new(&format!("{ORPHANING}\n#1 {reply}"));
+        assert!(!matches!(world.orphan("o"), Outcome::Forget(_)));
+        world.line("gone cm/o @ns uid=o");
+        assert_eq!(matches!(world.attempt("d"), Outcome::Forget(Why::Deleted(_))), is_deleted, "{reply}");
     }
+}
+
+#[test]
+fn o2_later_policy_waits_for_another_finalizer() {
+    let mut world = World::new(&format!("{ORPHANING}\n#1 403"));
+    world.orphan("o");
+    world.line("both cm/o @ns uid=o rv=3 finalizers=[x] deleting");
+    assert_eq!(world.attempt("d"), Outcome::Forget(Why::OwnerAlive));
+    world.line("gone cm/o @ns uid=o");
+    assert!(matches!(world.attempt("d"), Outcome::Forget(Why::Deleted(_))));
+}
+
+#[test]
+fn o2_finished_orphaning_outlasts_an_earlier_refusal() {
+    let mut world = World::new(&format!("{ORPHANING}\n#1 403"));
+    world.orphan("o");
+    assert_eq!(world.orphan("o"), Outcome::Forget(Why::FinalizerRemoved("orphan")));
+    world.line("gone cm/o @ns uid=o");
+    world.line("both cm/missed @ns uid=m owners=[cm/o#o]");
+    assert_eq!(world.attempt("m"), Outcome::Forget(Why::ReferencesRemoved(1)));
+}
+
+#[test]
+fn o1_refusal_is_not_called_a_conflict() {
+    let mut world = World::new(&format!("{ORPHANING}\ngone cm/o @ns uid=o\n#2 422\n#4 422"));
+    let outcome = world.attempt("d").to_string();
+    assert!(outcome.contains("the server refused the change: the server answered 422"), "{outcome}");
 }

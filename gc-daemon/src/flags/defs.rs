@@ -107,7 +107,7 @@ pub struct Flags {
     /// finalizer until all resources have been listed, because any of them may contain dependents that must stay. The
     /// limit counts from when a resource began to fail. After it, owners also leave a record that is more than half
     /// full. The risk: if gc-daemon restarts before it can list that resource, it later deletes the dependents in it.
-    #[arg(long, value_name = "DURATION", help_heading = "Garbage collection", default_value = "0", allow_negative_numbers = true, value_parser = values::duration)]
+    #[arg(long, value_name = "DURATION", help_heading = "Garbage collection", default_value = "30s", allow_negative_numbers = true, value_parser = values::duration)]
     pub(crate) orphan_wait_limit: Duration,
 
     /// What may not be deleted with an owner until you confirm it, such as `data` or `data,1000`.

@@ -152,7 +152,6 @@ const PATCH: &str = "gc-core/src/collect/patch.rs";
 const ORPHAN: &str = "gc-core/src/collect/orphan/owner.rs";
 const RECORD: &str = "gc-core/src/orphan_record/mod.rs";
 const SWEEP: &str = "gc-core/src/orphan_record/sweep.rs";
-const LATE: &str = "gc-core/src/state/late_dependents.rs";
 const OWNER_CACHE: &str = "gc-core/src/state/owner_cache.rs";
 const CHANGES: &str = "gc-core/src/state/changes.rs";
 const REPLIES: &str = "gc-core/src/state/replies.rs";
@@ -245,7 +244,7 @@ pub const KNOWN: &[Known] = &[
         &[Check::OrphanDeleted],
         &[Edit::Replace {
             file: OWNER_CACHE,
-            old: "self.orphaned.insert(owner, Orphaned { version, is_replaced: false });",
+            old: "self.orphaned.insert(owner, Orphaned { version, is_replaced: false, progress });",
             new: "",
         }],
     ),
@@ -283,17 +282,6 @@ pub const KNOWN: &[Known] = &[
             file: SWEEP,
             old: "knew_all_kinds && sweep.has_listed_all_for(entry)",
             new: "true",
-        }],
-    ),
-    // A late dependent stays for as long as its owner waits for another one (G7).
-    core(
-        "LateDependentsStay",
-        229..5_000,
-        &[Check::NotCollected, Check::ReferenceLeft],
-        &[Edit::Insert {
-            file: LATE,
-            before: "let waiting = self.late.of_waiting.entry(uid).or_default();",
-            new: "continue;",
         }],
     ),
     // gc-daemon really had the next three bugs (S8, O3, S9). See "The simulation" in tests/suites/README.md.

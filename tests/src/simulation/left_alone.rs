@@ -13,6 +13,8 @@ pub(super) struct LeftAlone {
     /// The UIDs of a dependent and its owner, if the reference was correct, and was then shown with another name or kind
     /// (G4).
     rewritten: BTreeSet<(String, String)>,
+    /// The same for a reference that was first shown when the owner was already in foreground deletion (G7).
+    late: BTreeSet<(String, String)>,
 }
 
 impl LeftAlone {
@@ -26,6 +28,9 @@ impl LeftAlone {
             };
             let pair = (meta.uid.to_owned(), reference.uid.to_owned());
             let earlier: Vec<&OwnerReference> = before.iter().filter(|it| it.uid == reference.uid).collect();
+            if earlier.is_empty() && owner.is_in_foreground_deletion() {
+                self.late.insert(pair.clone());
+            }
             if !is_correct(&reference.to_owned(), owner) && earlier.iter().any(|it| is_correct(it, owner)) {
                 self.rewritten.insert(pair);
             }
@@ -39,6 +44,7 @@ impl LeftAlone {
             Owner::Absent if self.rewritten.contains(&pair) && truth.objects.contains_key(&reference.uid) => {
                 Owner::Solid
             }
+            Owner::Waiting if self.late.contains(&pair) => Owner::Solid,
             owner => owner,
         }
     }

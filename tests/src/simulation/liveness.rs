@@ -36,7 +36,7 @@ pub(super) fn check(collector: &Collector, link: &Link) -> Result<(), Violation>
 /// - It has an owner reference that can never be resolved (D6) or whose kind is not served (D7).
 /// - It is in foreground deletion, and one of its blocking dependents stays for one of these reasons. Objects that only
 ///   block each other in a cycle must be deleted.
-/// - Its reference to an existing owner was rewritten; see [`LeftAlone`].
+/// - Its reference to an existing owner was rewritten, or came during the owner's foreground deletion; see [`LeftAlone`].
 fn check_object(
     truth: &Truth,
     object: &Object,

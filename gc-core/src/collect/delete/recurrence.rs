@@ -1,6 +1,7 @@
 //! Recognizes the writes that an operator keeps undoing, for the back-off (D19).
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
+use std::time::Duration;
 
 use gc_graph::{Node, Uid};
 
@@ -10,6 +11,18 @@ use crate::{Class, State};
 
 /// An operator's cache is always a little behind, so it is normal that garbage comes back a few times.
 const FREE_DELETIONS: u32 = 10;
+/// It does not grow: a claim that lives longer seems to work, and takes writes that are then lost.
+const DELETION_DELAY: Duration = Duration::from_secs(1);
+const RELEASE_DELAY_MAX: Duration = Duration::from_secs(300);
+
+fn delay_after_deletions(rounds: u32) -> Duration {
+    if rounds < FREE_DELETIONS { Duration::ZERO } else { DELETION_DELAY }
+}
+
+/// An orphan stays anyway, so its release can wait twice as long each time.
+fn delay_after_releases(rounds: u32) -> Duration {
+    (Duration::from_millis(500) * 2_u32.saturating_pow(rounds)).min(RELEASE_DELAY_MAX)
+}
 
 /// The deletion of an object whose owners are all absent, if it begins a new round.
 pub(super) struct Deletion {
@@ -48,13 +61,13 @@ impl Deletion {
         let siblings = owner.into_iter().flat_map(Node::dependents).filter(|it| it.kind() == object.kind);
         let newest_version = siblings.map(Node::version).max().unwrap_or_default();
         let round = Round { first: object.uid.clone(), newest_version };
-        state.back_off.count(self.key, round, FREE_DELETIONS, state.clock.now());
+        state.back_off.count(self.key, round, delay_after_deletions, state.clock.now());
     }
 }
 
 /// Call this when the object of a [`release_key`] has lost references.
 pub(super) fn count_release(state: &mut State, key: u64) {
-    state.back_off.count(key, Round::default(), 0, state.clock.now());
+    state.back_off.count(key, Round::default(), delay_after_releases, state.clock.now());
 }
 
 /// `None` unless the object has an orphaned owner that is still terminating, and no owner that needs a prompt answer.

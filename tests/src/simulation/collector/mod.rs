@@ -281,11 +281,10 @@ impl Collector {
         text!(link, "{} watches{text}", self.readers.len())
     }
 
-    /// Starts garbage collection if the wait for the initial lists has timed out (S4), and queues the late dependents
-    /// whose time is over (G7).
+    /// Starts garbage collection if the wait for the initial lists has timed out (S4).
     pub(super) fn wake(&mut self, link: &mut Link) -> String {
         self.state.set_now(link.now);
-        self.state.queue_overdue(&mut self.out.effects);
+        self.state.prune_late_dependents();
         self.builder.first_lists_due(link.now, &mut self.out);
         self.carry_out(link)
     }

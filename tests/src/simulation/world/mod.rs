@@ -497,7 +497,6 @@ impl<'t> World<'t> {
         nothing_queued
             && is_swept
             && collector.state.is_record_settled()
-            && collector.state.next_overdue().is_none()
             && collector.keeper.is_idle()
             && !collector.is_closing
             && self.link.late_records.is_empty()
@@ -581,12 +580,11 @@ impl<'t> World<'t> {
 }
 
 /// The moves of the event loop and of the orphan record, and when each is possible.
-fn timed_moves(collector: &Collector) -> [(Move, Option<Duration>); 5] {
+fn timed_moves(collector: &Collector) -> [(Move, Option<Duration>); 4] {
     let Collector { state, builder, keeper, .. } = collector;
     let may_stop = collector.is_closing && keeper.is_idle() && state.is_record_settled();
     [
         (Move::Wake, builder.due()),
-        (Move::Wake, state.next_overdue()),
         (Move::Record, keeper.next_request(state)),
         (Move::Sweep, keeper.next_sweep(state, builder.is_collecting())),
         (Move::Stop, may_stop.then_some(Duration::ZERO)),

@@ -62,6 +62,7 @@ mod previews;
 mod races;
 mod relics;
 mod side;
+mod timing;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -214,7 +215,7 @@ fn compare(
         println!("FAILED: {missing:?} has not occurred in any history, so it was not tested");
         counts.tally.add(false);
     }
-    Ok(())
+    timing::run(pair)
 }
 
 /// A running history.

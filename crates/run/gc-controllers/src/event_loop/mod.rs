@@ -330,7 +330,7 @@ impl Loop<'_> {
         if self.builder.due().is_some_and(|due| due <= self.shared.now()) {
             self.change(&mut self.shared.state(), Input::FirstListsDue);
         }
-        self.shared.state().queue_overdue(&mut self.output.effects);
+        self.shared.state().prune_late_dependents();
         self.apply_output();
         if let Some(record) = self.active_record() {
             record.tick();

@@ -4,7 +4,7 @@ use gc_core::{Propagation, Target};
 
 /// For garbage that is created again after each deletion (D19).
 pub(super) const KEEPS_COMING_BACK: &str = "this garbage is created again after each deletion, so each further deletion \
-    waits twice as long, up to five minutes; the program that creates it must name an owner that exists, in the \
+    waits for up to a second; the program that creates it must name an owner that exists, in the \
     object's namespace or cluster-scoped";
 
 /// The admission policy of `deploy/protection.yaml`, which refuses every account.
