@@ -47,11 +47,12 @@ fn d3_cycle_patch_is_retried_ten_times() {
 #[test]
 fn o1_dependent_patch_has_limited_retries() {
     let world = "both cm/o @ns uid=o finalizers=[orphan] deleting\nboth cm/1 @ns uid=1 owners=[cm/o#o]";
-    for conflict in ["conflict", "422"] {
-        // 22 patches: one with the graph's resourceVersion and ten retries, then one without a version and ten retries.
-        let mut world = answering(world, conflict, (1..100).step_by(2));
+    // 22 patches: one with the graph's resourceVersion and ten retries, then one without a version and ten retries.
+    // A 422 for an unchanged object is a refusal, which no retry helps.
+    for (reply, expected) in [("conflict", 22), ("422", 3)] {
+        let mut world = answering(world, reply, (1..100).step_by(2));
         let end = world.orphan("o");
-        assert_eq!(patches(world, &end), 22);
+        assert_eq!(patches(world, &end), expected);
     }
 }
 
