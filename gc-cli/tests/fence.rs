@@ -52,7 +52,7 @@ fn x10_terminating_claim_goes_with_its_pod() {
 
         Put the reclaim policy back for persistentvolumeclaim/logs.
 
-        A restore brings back the data of persistentvolumeclaim/data-db-0. To free the storage instead, which destroys that data:
+        A restore brings back the disks of persistentvolumeclaim/data-db-0. To free the storage instead, which destroys that data:
           kubectl patch pv disk-data-db-0 --type=json -p '[{"op":"test","path":"/status/phase","value":"Released"},{"op":"add","path":"/spec/persistentVolumeReclaimPolicy","value":"Delete"}]' --kubeconfig=KUBECONFIG
         exit status 0
     "#]].assert_eq(&site.run(&format!("delete sts/db {KEEP}")));

@@ -25,6 +25,7 @@ mod released;
 mod rescue;
 mod restore;
 mod returned;
+mod safe_point;
 mod scripts;
 mod selection;
 mod speed;

@@ -277,6 +277,7 @@ fn terminating_object_holds_back_only_its_dependents() {
         >   ConfigMap   -n shop   a, b, c
         >   ConfigMap: saved without field managers; if you use Helm 4 or server-side apply, apply once without changes, or the next apply cannot remove or rename anything
         >   configmap/a: waits until the old object of this name is deleted, which has the finalizer example.com/hold; if that does not end, run: kubectl gc why configmap/a -n shop --kubeconfig=KUBECONFIG
+        >   Warning: configmap/a: only the object comes back, not what its finalizer example.com/hold may remove outside the cluster; check that it works
         >
         > Created 1 object.
         >

@@ -222,3 +222,96 @@ fn volume_stays_retained_for_any_deployer() {
         assert_eq!(lab.policy("disk"), "Retain");
     }
 }
+
+fn order(name: &str, status: &Value) -> Value {
+    let metadata = json!({"name": name, "namespace": "shop", "uid": name});
+    json!({"apiVersion": "example.com/v1", "kind": "Widget", "metadata": metadata, "status": status})
+}
+
+fn owned_by(owner: &str, api_version: &str, kind: &str, status: &Value) -> Value {
+    let reference = json!({"apiVersion": "example.com/v1", "kind": "Widget", "name": owner, "uid": owner});
+    let metadata = json!({"name": owner, "namespace": "shop", "ownerReferences": [reference]});
+    json!({"apiVersion": api_version, "kind": kind, "metadata": metadata, "status": status})
+}
+
+#[test]
+fn x10_finished_orders_do_not_run_again() {
+    let complete = json!({"conditions": [{"type": "Complete", "status": "True"}]});
+    let mut schedule = order("schedule", &json!({"finished": true}));
+    schedule["spec"] = json!({"schedule": "@daily"});
+    let saved = [
+        order("k8up", &json!({"finished": true})),
+        order("tekton", &json!({"completionTime": "2026-01-01T00:00:00Z"})),
+        owned_by("tekton", "v1", "PersistentVolumeClaim", &json!({})),
+        order("mariadb", &complete),
+        owned_by("mariadb", "batch/v1", "Job", &complete),
+        order("rollout", &complete),
+        owned_by("rollout", "apps/v1", "ReplicaSet", &json!({})),
+        order("exported-rollout", &complete),
+        order("data-volume", &json!({"phase": "Succeeded"})),
+        order("running", &json!({"finished": false, "endTime": "0001-01-01T00:00:00Z", "completed": 3})),
+        schedule,
+    ];
+    let lab = lab("", &saved);
+    let widgets = || lab.front.with(|server| server.objects("widgets.example.com"));
+    let output = lab.run(RESTORE);
+    let names: Vec<Value> = widgets().iter().map(|it| it["metadata"]["name"].clone()).collect();
+    assert_eq!(names, ["data-volume", "exported-rollout", "rollout", "running", "schedule"], "{output}");
+    assert!(lab.object("persistentvolumeclaims", "shop", "tekton").is_object());
+    lab.run(&format!("{RESTORE} --include-finished"));
+    assert_eq!(widgets().len(), 8);
+}
+
+#[test]
+fn x10_only_unknown_finalizers_get_a_warning() {
+    for (finalizer, status) in [("example.com/drop-role", 2), ("batch.kubernetes.io/job-tracking", 0)] {
+        let mut saved = widget();
+        saved["metadata"]["finalizers"] = json!([finalizer]);
+        let output = lab("", &[saved]).run(RESTORE);
+        assert!(output.contains(&format!("exit status {status}")), "{output}");
+    }
+}
+
+#[test]
+fn x10_second_saved_volume_is_named() {
+    let mut newer = claim();
+    newer["metadata"] = json!({"name": "data", "namespace": "shop", "uid": "n", "resourceVersion": "9"});
+    newer["spec"]["volumeName"] = "empty".into();
+    let empty = RETAINED.replace("disk", "empty").replace(r#""c""#, r#""n""#);
+    let output = lab(&format!("{RETAINED}\n{empty}"), &[claim(), newer]).run(RESTORE);
+    assert!(output.contains("an earlier one had persistentvolume/disk"), "{output}");
+}
+
+#[test]
+fn x10_snapshot_of_a_lost_disk_is_named_first() {
+    let content = json!({
+        "apiVersion": "snapshot.storage.k8s.io/v1", "kind": "VolumeSnapshotContent", "metadata": {"name": "nightly"},
+        "spec": {"source": {"volumeHandle": "zone/disk"}},
+    });
+    let world = format!(
+        r#"define VolumeSnapshotContent volumesnapshotcontents.snapshot.storage.k8s.io cluster
+        post /apis/snapshot.storage.k8s.io/v1/volumesnapshotcontents {content}
+        status volumesnapshotcontents.snapshot.storage.k8s.io/nightly {{"readyToUse": true}}"#
+    );
+    let output = lab(&world, &[claim()]).run("restore -f DIR");
+    assert!(output.contains("/nightly") && output.contains("exit status 3"), "{output}");
+}
+
+#[test]
+fn x10_user_stops_at_the_safe_point_and_continues() {
+    let mut labelled = claim();
+    labelled["metadata"]["ownerReferences"] = json!([]);
+    labelled["metadata"]["labels"] = json!({"example.com/cluster": "db"});
+    let lab = lab(RETAINED, &[widget(), labelled]);
+    let command = format!("restore -f {}", lab.directory.path().display());
+    let output = crate::world::run_with(&lab.front, &command, Some(&mut &b"y\nn\n"[..])).0;
+    assert!(output.contains("the only copy") && output.ends_with("exit status 3\n"), "{output}");
+    assert!(lab.front.with(|server| server.objects("widgets.example.com")).is_empty());
+
+    let uid = lab.object("persistentvolumeclaims", "shop", "data")["metadata"]["uid"].clone();
+    let binding = json!({"spec": {"claimRef": {"uid": uid}}});
+    lab.front.with(|server| crate::storage::patch(server, "/api/v1/persistentvolumes/disk", &binding));
+    let output = lab.run(RESTORE);
+    assert_eq!(status(&lab)["clusterId"], "old", "{output}");
+    assert!(output.contains("kubectl get pods"), "{output}");
+}

@@ -11,6 +11,7 @@ mod facts;
 mod inventories;
 mod metadata;
 mod object;
+mod operators;
 mod pattern;
 mod rule;
 mod storage;
@@ -31,6 +32,7 @@ pub use metadata::{
 };
 #[expect(deprecated, reason = "a released name")]
 pub use object::Object;
+pub use operators::{deleted_by_label_with, kinds_deleted_by_label};
 pub use pattern::matches;
 pub use rule::{Class, FINALIZERS, Rule};
 pub use volume::{Countdown, Reclaim, bound_claim, placeholder_reason};

@@ -1,6 +1,7 @@
 //! What a finalizer destroys, and which kinds are data themselves.
 
-use gc_api::is_built_in;
+use gc_api::{ObjectExt, is_built_in};
+use serde_json::Value;
 
 use crate::condition::Condition;
 use crate::pattern::matches;
@@ -98,6 +99,23 @@ impl Rule {
         let of_kind = (!is_built_in(group)).then_some("");
         let finalizers = finalizers.into_iter().filter(|finalizer| !finalizer.is_empty());
         of_kind.into_iter().chain(finalizers).filter_map(move |name| Rule::of_finalizer(name, kind, group))
+    }
+
+    /// The rules that apply to a whole object with its present settings.
+    pub fn in_force(object: &Value) -> impl Iterator<Item = Rule> {
+        Rule::of_object(object.kind(), object.group(), object.finalizers())
+            .filter(|rule| !rule.unless.holds(object))
+    }
+
+    /// A finalizer of a whole object that may destroy anything. A row without a class is that of a finalizer which only
+    /// delays a deletion or tidies up.
+    pub fn unknown_finalizer(object: &Value) -> Option<&str> {
+        object.finalizers().find(|name| {
+            let mut patterns = FINALIZERS.lines().filter(|line| Rule::parse(line).is_none());
+            Rule::of_finalizer(name, object.kind(), object.group()).is_none()
+                && !patterns
+                    .any(|line| line.split_once('\t').is_some_and(|(pattern, _)| matches(pattern, name)))
+        })
     }
 
     /// All rules, in the order of the table.

@@ -36,6 +36,11 @@ impl Item {
         self.object.owners().iter().zip(self.owners.iter().map(Option::as_ref))
     }
 
+    /// The custom resource with which an operator deletes this item, although that is not its owner.
+    pub(crate) fn labelled_for(&self) -> Option<Key> {
+        gc_loss::deleted_by_label_with(&self.object).as_ref().map(Key::of_reference)
+    }
+
     /// The owner that is its controller.
     pub(crate) fn controller(&self) -> Option<&Key> {
         self.references().find(|(reference, _)| reference["controller"] == true)?.1
@@ -70,6 +75,8 @@ pub(crate) struct Archive {
     pub(crate) unselected: BTreeSet<Key>,
     /// The object that had each UID. Owners that were not saved are included.
     pub(crate) uids: BTreeMap<String, Key>,
+    /// The items that would run again.
+    pub(crate) finished: BTreeSet<Key>,
     /// Whether a kind is namespaced.
     scopes: ByKind<bool>,
     /// The saved CustomResourceDefinition of a kind.
@@ -111,6 +118,7 @@ impl Archive {
             chosen,
             named,
             unselected: BTreeSet::new(),
+            finished: BTreeSet::new(),
             uids,
             scopes,
             definitions: ByKind::new(),

@@ -15,13 +15,15 @@ use crate::object::{conflict, is_empty, is_same, remove, set};
 use crate::order::webhook_services;
 use crate::plan::{Action, Options, Remark};
 use crate::policy::{self, Return, STILL_RETAINED};
-use crate::risk::is_stale;
-use crate::skip::is_finished;
+use crate::risk::{awaited_operator, is_stale};
 use crate::status::Status;
 use crate::view::{Owner, View};
 use crate::volumes::{Binding, LastStep, UNBOUND, binding, last_step, rebinds, volume_of};
-use crate::write::{Method, Write, managers, patch_for, unowned_fields};
+use crate::write::{Method, Write, expects_apply, managers, patch_for, unowned_fields};
 use crate::{bookkeeping, deployers, handover, kept, needs, status};
+
+/// How often the status of one object is written. An operator that keeps removing a condition means it.
+const STATUS_WRITES_MAX: u32 = 4;
 
 /// What this run has done with an item.
 #[derive(Clone, Default)]
@@ -44,6 +46,10 @@ pub(crate) struct History {
     pub(crate) managers_refusal: Option<Remark>,
     /// The warning from the search for a released volume.
     pub(crate) volume_warning: Option<Remark>,
+    /// The warning that a snapshot of its lost disk exists.
+    pub(crate) snapshot_warning: Option<Remark>,
+    /// How many writes of its status have succeeded.
+    pub(crate) status_writes: u32,
     /// Whether the schema forbids an `observedGeneration` of 0.
     pub(crate) is_zero_refused: bool,
     /// How many patches have succeeded or met a conflict since the last pause.
@@ -159,10 +165,11 @@ fn missing<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history: &History)
     {
         return Decision::failed(objection);
     }
-    let mut decision = Decision::new(Action::Create, remarks_about_creation(item));
+    let mut decision = Decision::new(Action::Create, remarks_about_creation(view.archive, item));
     let is_served = view.live.resource(item.key.kind(), item.api_version()).is_some();
     decision.wait = match seen {
-        Seen::Present(old) => Some(wait_for_deletion(&item.key, old, view.options)),
+        Seen::Present(old) => wait_for_operator(view, item, old)
+            .or_else(|| Some(wait_for_deletion(&item.key, old, view.options))),
         Seen::Unknown(error) => Some(Remark::note("Unreadable", error.message.as_str())),
         _ if is_served => None,
         _ => {
@@ -182,8 +189,10 @@ fn missing<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history: &History)
     };
     decision.wait = decision.wait.or_else(|| wait_for_finalizer(view, item));
     decision.needs.extend(view.order.needs[index].iter().filter(|it| !view.is_settled(**it)));
-    let mut creation =
-        Creation { is_unfinished: status::of(view, item) == Status::Due, ..Creation::default() };
+    // The mark on a claim tells a later run that no operator has had this disk yet.
+    let is_unfinished =
+        status::of(view, item) == Status::Due || !view.missing_holders_of(&item.key).is_empty();
+    let mut creation = Creation { is_unfinished, ..Creation::default() };
     for (reference, key) in item.references() {
         match handover::owner(view, item, reference, key) {
             Owner::Ready(reference) => add_reference(&mut creation.references, reference),
@@ -220,6 +229,14 @@ fn wait_for_finalizer(view: &View<'_>, item: &Item) -> Option<Remark> {
     let leader = deployers::pruner_of(view.archive, view.live, item)
         .or_else(|| leaders.find(|key| view.live.object(key).is_some_and(Value::is_terminating)))?;
     let message = format!("waits until {} is gone, which could delete it again", leader.with_namespace());
+    Some(Remark::note("DeletionUnderWay", message))
+}
+
+fn wait_for_operator(view: &View<'_>, item: &Item, old: &Value) -> Option<Remark> {
+    let leader = awaited_operator(view.archive, view.live, &item.key).filter(|_| !old.is_terminating())?;
+    let message = format!(
+        "waits until the operator has deleted the old one; if it is set to keep these, add {leader} to the restore command"
+    );
     Some(Remark::note("DeletionUnderWay", message))
 }
 
@@ -268,9 +285,9 @@ fn replace_embedded(
 /// The reason of an object whose definition exists, but is not established yet.
 pub(crate) const NOT_SERVED: &str = "NotServed";
 
-fn remarks_about_creation(item: &Item) -> Vec<Remark> {
-    let has_run =
-        is_finished(item) || item.key.kind() == JOB && !item.object["status"]["startTime"].is_null();
+fn remarks_about_creation(archive: &Archive, item: &Item) -> Vec<Remark> {
+    let has_run = archive.finished.contains(&item.key)
+        || item.key.kind() == JOB && !item.object["status"]["startTime"].is_null();
     let remarks = [
         (item.is_implied, "NamespaceMissing", "not saved, so it gets no labels or annotations"),
         (item.object.is_terminating(), "WasTerminating", "saved while being deleted"),
@@ -363,6 +380,7 @@ fn existing<'a>(view: &View<'a>, item: &Item, live: &Value, history: &History) -
     let is_bare = !is_same(&item.object, live) && is_plain_default_account(&item.key, live);
     if is_unfinished {
         add_saved_references(view, item, &mut wanted, &mut decision);
+        decision.needs.extend(view.missing_holders_of(&item.key));
         decision
             .remarks
             .push(Remark::note(CONTINUED, "an earlier restore was interrupted before it was complete"));
@@ -370,8 +388,16 @@ fn existing<'a>(view: &View<'a>, item: &Item, live: &Value, history: &History) -
             set(&mut patch, &["status"], status::to_write(view, item, history.is_zero_refused));
             return Decision { next: Some(Next::Patch(Method::PatchStatus, patch)), ..decision };
         }
-        if status::of(view, item) == Status::Settling {
-            decision.wait = Some(Remark::note(status::SETTLING, "its operator gets time to read the status"));
+        if status::of(view, item) == Status::Settling && history.status_writes < STATUS_WRITES_MAX {
+            let lost = status::lost_conditions(view, item, live, history.is_zero_refused);
+            if !lost.is_empty() {
+                set(
+                    &mut patch,
+                    &["status", "conditions"],
+                    [items(&live["status"]["conditions"]), &lost].concat(),
+                );
+                return Decision { next: Some(Next::Patch(Method::PatchStatus, patch)), ..decision };
+            }
         }
     } else if is_bare && !account_settings(&item.object).is_empty() {
         account_settings(&item.object)
@@ -381,18 +407,24 @@ fn existing<'a>(view: &View<'a>, item: &Item, live: &Value, history: &History) -
             .remarks
             .push(Remark::note("DefaultAccount", "a controller made it; gets the saved settings"));
     }
+    if view.live.is_settling(&item.key) {
+        decision.wait = Some(Remark::note(status::SETTLING, "its operator gets time to read it"));
+    }
     let is_complete = decision.needs.is_empty() && decision.wait.is_none();
     if wanted != live.owners() {
         set(&mut patch, &["metadata", "ownerReferences"], wanted);
     }
+    let is_last = is_complete && patch == patch_for(live) && history.managers_refusal.is_none();
     if is_unfinished && is_complete {
         set(&mut patch, &["metadata", "annotations", UNFINISHED], Value::Null);
     }
-    let is_last = is_complete && patch == patch_for(live) && history.managers_refusal.is_none();
-    if let Some(managers) = managers(&item.object, live).filter(|_| is_last) {
+    // Each write can conflict with one of the operator, so the managers alone are worth one only for an apply.
+    let is_worth_a_write =
+        is_unfinished || !view.order.stateful.contains(&item.key) || expects_apply(&item.object);
+    if let Some(managers) = managers(&item.object, live).filter(|_| is_last && is_worth_a_write) {
         set(&mut patch, &["metadata", "managedFields"], managers);
         // After `--replace`, this only completes a change that was shown.
-        if history.done != Some(Action::Update) {
+        if history.done != Some(Action::Update) && !is_unfinished {
             let message = "this plugin has created it, and gives its fields back to their managers";
             decision.remarks.push(Remark::note(CONTINUED, message));
         }

@@ -42,6 +42,9 @@ pub(crate) fn of_custom_resources(archive: &Archive) -> BTreeMap<Key, BTreeSet<K
 /// Whether a claim names `holder` in a label of its operator's domain, such as `strimzi.io/cluster`.
 pub(crate) fn is_labelled_for(claim: &Value, holder: &Item) -> bool {
     let Key { namespace, group, kind, name } = &holder.key;
+    if gc_loss::deleted_by_label_with(claim) == Some(holder.key.reference()) {
+        return true;
+    }
     let naming = labels(claim).filter(|(_, value)| *value == name);
     let mut domains = naming.filter_map(|(key, _)| Some(key.split_once('/')?.0));
     // Flux labels what it deploys in the same way, but keeps no data there.
@@ -69,7 +72,7 @@ pub(crate) fn own_claims(archive: &Archive, item: &Item) -> Vec<Key> {
 }
 
 /// The item, its saved owners, their owners, and so on.
-fn with_owners<'a>(archive: &'a Archive, item: &'a Item) -> BTreeSet<&'a Key> {
+pub(crate) fn with_owners<'a>(archive: &'a Archive, item: &'a Item) -> BTreeSet<&'a Key> {
     let mut found = BTreeSet::new();
     let mut open = vec![item];
     while let Some(item) = open.pop() {

@@ -133,9 +133,7 @@ fn deletion_error(json: &Value) -> Option<String> {
 /// What the object's finalizers destroy, according to the table of known finalizers. Only the message depends on this:
 /// an unknown finalizer holds a controller back too.
 fn stake(json: &Value) -> Option<String> {
-    let mut rules = Rule::of_object(json.kind(), json.group(), json.finalizers());
-    let rule =
-        rules.find(|it| (it.class.is_data() || it.class == Class::Objects) && !it.unless.holds(json))?;
+    let rule = Rule::in_force(json).find(|it| it.class.is_data() || it.class == Class::Objects)?;
     Some(match pruned_by(json).0.len() {
         0 => rule.destroys.into(),
         count => format!("{} ({count} in its list)", rule.destroys),

@@ -56,7 +56,7 @@ pub(crate) enum Seen<'a> {
 pub(crate) enum StatusWrite {
     /// This run has created the object, and the request is next.
     Due,
-    /// It has just succeeded, and the object has disks. The next step fills in the time.
+    /// The object has disks, and has just got its status, or needs none. The next step fills in the time.
     Recent(Option<Duration>),
     Done,
     /// The user lacks the permission. `has_live_claims` says whether claims in the cluster have the object's label.
@@ -119,6 +119,11 @@ impl Live {
             namespace: key.namespace.clone(),
             name: key.name.clone(),
         })
+    }
+
+    /// Whether the object's operator may still be making its first writes.
+    pub(crate) fn is_settling(&self, key: &Key) -> bool {
+        matches!(self.status_writes.get(key), Some(StatusWrite::Recent(_)))
     }
 
     pub(crate) fn needs_read(&self, key: &Key) -> bool {

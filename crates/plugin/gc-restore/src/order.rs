@@ -92,6 +92,8 @@ pub(crate) struct Order {
     pub(crate) circles: BTreeSet<(usize, usize)>,
     /// The claims of each custom resource that has some.
     pub(crate) disks: BTreeMap<Key, BTreeSet<Key>>,
+    /// The same custom resources, and those whose StatefulSets have claims that are not saved.
+    pub(crate) stateful: BTreeSet<Key>,
 }
 
 impl Order {
@@ -112,8 +114,14 @@ impl Order {
                 }
             }
         }
-        let mut order =
-            Order { is_early, needs, circles: BTreeSet::new(), disks: disks::of_custom_resources(archive) };
+        let disks = disks::of_custom_resources(archive);
+        let sets = archive
+            .items
+            .iter()
+            .filter(|item| !items(&item.object["spec"]["volumeClaimTemplates"]).is_empty());
+        let owners = sets.flat_map(|set| disks::with_owners(archive, set)).filter(|key| is_custom(key));
+        let stateful = owners.chain(disks.keys()).cloned().collect();
+        let mut order = Order { is_early, needs, circles: BTreeSet::new(), disks, stateful };
         for (index, item) in archive.items.iter().enumerate() {
             for owner in item.embedded.iter().filter_map(|it| archive.find(&it.owner)) {
                 if order.waits_for(archive, owner, index) {
@@ -132,6 +140,9 @@ impl Order {
             let claims = self.disks.get(&item.key).into_iter().flatten();
             for claim in Vec::from_iter(claims.filter_map(|claim| archive.find(claim))) {
                 self.put_before(archive, claim, index);
+            }
+            if let Some(leader) = item.labelled_for().and_then(|key| archive.find(&key)) {
+                self.put_before(archive, index, leader);
             }
             let has_state = matches!(item.key.kind(), CLAIM | SECRET | STATEFUL_SET) || is_custom(&item.key);
             let deployer = item.deployer.as_ref().and_then(|deployer| archive.find(deployer));

@@ -91,7 +91,7 @@ pub(crate) fn search(
     }
     let is_gone = |key: Key| matches!(view.live.get(&key), Seen::Absent) && view.restored(&key).is_none();
     let named = volume_of(item).and_then(|key| wiped(item, view.archive.item(&key), view.live.object(&key)?));
-    if let Some(warning) = named {
+    if let Some(warning) = named.or_else(|| other_saved_volumes(view, item, volumes.unwrap_or_default())) {
         return Some(Found::Warning(warning));
     }
     let is_wanted = view.restored(&item.key).is_some() || view.is_lost(&item.key);
@@ -134,6 +134,22 @@ pub(crate) fn search(
             Some(Found::Failure(Remark::warning("VolumeAmbiguous", message)))
         }
     }
+}
+
+/// The files can have several claims of one name, of which the newest is restored. That one may have been empty.
+fn other_saved_volumes(view: &View<'_>, claim: &Item, volumes: &[Value]) -> Option<Remark> {
+    let chosen = volume_of(claim).filter(|_| !view.is_lost(&claim.key))?;
+    let others = volumes.iter().filter(|volume| {
+        let saved_claim = Volume::new(volume).claim_uid().and_then(|uid| view.archive.uids.get(uid));
+        volume.name() != chosen.name && saved_claim == Some(&claim.key)
+    });
+    let names: Vec<String> = others.map(|volume| describe(volume, view.options.now_s)).collect();
+    let message = format!(
+        "gets {chosen}, which the newest saved claim had; an earlier one had {}; for that data, restore only its file, \
+         with --replace",
+        names.join(", ")
+    );
+    (!names.is_empty()).then(|| Remark::warning("OtherVolume", message))
 }
 
 fn unlisted(error: &RequestError) -> Found {

@@ -26,7 +26,7 @@ pub(crate) fn review(
     decision: &Decision<'_>,
     history: &History,
 ) -> Vec<Remark> {
-    let mut remarks = Vec::from_iter(history.volume_warning.clone());
+    let mut remarks = Vec::from_iter(history.volume_warning.iter().chain(&history.snapshot_warning).cloned());
     if !matches!(decision.action, Action::Skip | Action::Fail) {
         remarks.extend(status::refusal(view, item));
         remarks.extend(threat::remark(view, item));
@@ -51,6 +51,7 @@ pub(crate) fn review(
                 remarks.extend(differences(view, item, live, decision, history));
             }
             remarks.extend(old_uids::remarks(view, item, live));
+            remarks.extend(status::overwritten(view, item, live));
             if !is_same(&item.object, live) {
                 remarks.extend(needs::missing(view, item));
             }

@@ -9,6 +9,7 @@ use serde_json::Value;
 use crate::archive::Archive;
 use crate::key::Key;
 use crate::live::{Live, Seen};
+use crate::object::is_same;
 
 /// The live objects that are terminating, and those that go with them or that have lost all owners.
 ///
@@ -34,7 +35,8 @@ pub(crate) fn endangered<'a>(
                 left -= 1;
             }
         }
-        if object.is_terminating() || left == 0 && !object.owners().is_empty() {
+        let is_garbage = left == 0 && !object.owners().is_empty();
+        if object.is_terminating() || is_garbage || awaited_operator(archive, live, key).is_some() {
             found.push(key);
         }
         owners_left.insert(key, left);
@@ -55,6 +57,20 @@ pub(crate) fn endangered<'a>(
         }
     }
     endangered
+}
+
+/// The deleted custom resource whose operator has yet to delete this claim or Secret. That can take minutes, and nothing
+/// shows whether it is configured to keep them, so the user says that by naming the custom resource.
+pub(crate) fn awaited_operator(archive: &Archive, live: &Live, key: &Key) -> Option<Key> {
+    let item = archive.item(key)?;
+    let leader =
+        item.labelled_for().filter(|it| archive.find(it).is_some() && !archive.named.contains(it))?;
+    let is_deleted = match live.get(&leader) {
+        Seen::Present(object) => object.is_terminating(),
+        Seen::Absent => true,
+        Seen::Unserved | Seen::Unknown(_) => false,
+    };
+    (is_deleted && is_same(&item.object, live.object(key)?)).then_some(leader)
 }
 
 /// Whether the object that `reference` names is gone. `owner` is its key.

@@ -16,7 +16,8 @@ pub(crate) fn with_dependents(archive: &Archive) -> BTreeSet<usize> {
         let key = &item.key;
         let service = (key.kind() == ENDPOINTS).then(|| Key::new(SERVICE, &key.namespace, &key.name));
         let account = token_account(item);
-        let owners = item.owners.iter().flatten().chain(&service).chain(&account);
+        let labelled = item.labelled_for();
+        let owners = item.owners.iter().flatten().chain(&service).chain(&account).chain(&labelled);
         for leader in owners.filter_map(|it| archive.find(it)).chain(archive.containers(key)) {
             followers[leader].push(index);
         }

@@ -1,6 +1,5 @@
 //! Decides which saved objects are left out.
 
-use gc_api::json::{items, text};
 use gc_api::{Derived, ObjectExt};
 use gc_loss::volume::Volume;
 use serde_json::Value;
@@ -10,7 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::archive::{Archive, Item};
 use crate::body::{is_plain_default_account, token_account};
 use crate::kept::still_terminating;
-use crate::key::{API_SERVICE, DEPLOYMENT, ENDPOINTS, JOB, Key, POD, REPLICA_SET, SERVICE, VOLUME};
+use crate::key::{
+    API_SERVICE, CLAIM, DEPLOYMENT, ENDPOINTS, JOB, Key, POD, REPLICA_SET, SECRET, SERVICE, VOLUME, is_custom,
+};
 use crate::live::{Live, Seen};
 use crate::object::is_same;
 use crate::order::{REVISION, is_made_by};
@@ -62,7 +63,7 @@ pub(crate) fn skips(
         for index in dependents[owner].iter().copied() {
             let item = &archive.items[index];
             let is_left_out = |key: &Key| match archive.find(key) {
-                Some(owner) => skips[owner].is_some(),
+                Some(owner) => skips[owner].is_some() && !is_result_of(archive, item, key),
                 None => matches!(live.get(key), Seen::Absent | Seen::Unserved),
             };
             if skips[index].is_none() && !stays(item) && item.owners.iter().flatten().all(is_left_out) {
@@ -147,8 +148,8 @@ fn of_its_own(archive: &Archive, live: &Live, item: &Item, options: &Options) ->
         Some(Remark::note("Record", "only a record of the past"))
     } else if is_automatic(archive, live, item) {
         Some(Remark::note("Recreated", "a controller makes new ones"))
-    } else if is_finished(item) && !options.include_finished {
-        Some(Remark::note("Finished", "finished; to run them again, add --include-finished"))
+    } else if archive.finished.contains(key) && !options.include_finished {
+        Some(finished(key))
     } else if key.kind() == POD && item.controller().is_some_and(|it| it.kind() == JOB) {
         // A Job does not adopt Pods that have the UID of another Job in their labels.
         Some(Remark::note("Recreated", "a restored Job makes new ones"))
@@ -194,16 +195,20 @@ fn is_automatic(archive: &Archive, live: &Live, item: &Item) -> bool {
     }
 }
 
-pub(crate) fn is_finished(item: &Item) -> bool {
-    let status = &item.object["status"];
-    match item.key.kind() {
-        POD => matches!(text(&status["phase"]), "Succeeded" | "Failed"),
-        JOB => items(&status["conditions"]).iter().any(|condition| {
-            matches!(text(&condition["type"]), "Complete" | "Failed" | "SuccessCriteriaMet" | "FailureTarget")
-                && condition["status"] == "True"
-        }),
-        _ => false,
+fn finished(key: &Key) -> Remark {
+    if key.kind.contains("Backup") {
+        let message =
+            "finished backups; only the files have these records now, and --include-finished runs them again";
+        return Remark::note("Finished", message);
     }
+    Remark::note("Finished", "finished; to run them again, add --include-finished")
+}
+
+/// Whether `item` can be the result of a finished order, and so is needed without it.
+fn is_result_of(archive: &Archive, item: &Item, owner: &Key) -> bool {
+    is_custom(owner)
+        && archive.finished.contains(owner)
+        && matches!(item.key.kind(), CLAIM | SECRET | ("", "ConfigMap"))
 }
 
 /// Whether a saved volume was to be destroyed, with its claim or after its time in the trash.

@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::archive::Item;
 use crate::body::UNFINISHED;
 use crate::bookkeeping::{has_bookkeeping, reset_generations};
-use crate::key::{DEFINITION, Key, SERVICE, is_custom};
+use crate::key::{CLAIM, DEFINITION, Key, SERVICE, VOLUME, is_custom};
 use crate::live::{Live, StatusWrite};
 use crate::object::{contains, is_empty, is_same, remove};
 use crate::plan::Remark;
@@ -91,8 +91,7 @@ fn objection(view: &View<'_>, item: &Item) -> Option<&'static str> {
 
 /// What the finalizers of an item are known to destroy.
 fn destroyed(item: &Item) -> impl Iterator<Item = Class> {
-    let rules = Rule::of_object(item.object.kind(), item.object.group(), item.object.finalizers());
-    rules.filter(|rule| !rule.finalizer.is_empty() && !rule.unless.holds(&item.object)).map(|rule| rule.class)
+    Rule::in_force(&item.object).filter(|rule| !rule.finalizer.is_empty()).map(|rule| rule.class)
 }
 
 fn has_finalizer(item: &Item) -> bool {
@@ -125,7 +124,63 @@ pub(crate) fn to_write(view: &View<'_>, item: &Item, is_zero_refused: bool) -> V
 
 /// Kubernetes makes the status of its own kinds anew.
 pub(crate) fn has_status(item: &Item) -> bool {
-    is_custom(&item.key) && !is_empty(&item.object["status"])
+    let status = &item.object["status"];
+    // Zalando's operator keeps no state there, and makes no pods if another write overtakes its first one.
+    let is_only_health = status.as_object().is_some_and(|fields| fields.keys().eq(["PostgresClusterStatus"]));
+    is_custom(&item.key) && !is_empty(status) && !is_only_health
+}
+
+/// The saved conditions that were true, and that `live` lacks. An operator that has read the object without its status
+/// replaces them all, and then repeats what they record, such as loading a first backup.
+pub(crate) fn lost_conditions(
+    view: &View<'_>,
+    item: &Item,
+    live: &Value,
+    is_zero_refused: bool,
+) -> Vec<Value> {
+    let saved = to_write(view, item, is_zero_refused);
+    let mut lost = items(&saved["conditions"]).to_vec();
+    lost.retain(|condition| {
+        let name = text(&condition["type"]);
+        let is_health = ["Ready", "Available", "Healthy"].contains(&name);
+        condition["status"] == "True" && !is_health && live.condition(name).is_null()
+    });
+    lost
+}
+
+/// The warning for an object whose operator has not let the written status stand.
+pub(crate) fn overwritten(view: &View<'_>, item: &Item, live: &Value) -> Option<Remark> {
+    let is_written = matches!(view.live.status_writes.get(&item.key), Some(StatusWrite::Done));
+    if !is_written || !view.order.stateful.contains(&item.key) {
+        return None;
+    }
+    let lost = lost_conditions(view, item, live, true);
+    let names: Vec<&str> = lost.iter().map(|condition| text(&condition["type"])).collect();
+    let message = format!(
+        "its operator has removed {} from the restored status, and may repeat its setup over the data; check the data",
+        names.join(", ")
+    );
+    (!names.is_empty()).then(|| Remark::warning(OVERWRITTEN, message))
+}
+
+/// The warning for an object whose deletion has effects that no restore takes back.
+fn outside_loss(view: &View<'_>, item: &Item) -> Option<Remark> {
+    // Other rules look at the volumes themselves, and a manifest was never deleted.
+    if matches!(item.key.kind(), CLAIM | VOLUME) || item.object.uid().is_empty() {
+        return None;
+    }
+    let is_on_disks =
+        |rule: &Rule| matches!(rule.class, Class::Database | Class::Volume) && view.has_data(&item.key);
+    if let Some(rule) = Rule::in_force(&item.object).find(|rule| rule.class.is_data() && !is_on_disks(rule)) {
+        let message =
+            format!("only the object comes back, not what its deletion destroys: {}", rule.destroys);
+        return Some(Remark::warning("DataDestroyed", message));
+    }
+    let finalizer = Rule::unknown_finalizer(&item.object)?;
+    let message = format!(
+        "only the object comes back, not what its finalizer {finalizer} may remove outside the cluster; check that it works"
+    );
+    Some(Remark::note("FinalizerUnknown", message))
 }
 
 /// The definition in the cluster that says whether the status of `item` is a subresource.
@@ -150,6 +205,8 @@ const DROPPED: &str = "StatusDropped";
 pub(crate) const RESTORED: &str = "StatusRestored";
 /// The reason of one that cannot get it.
 pub(crate) const REFUSED: &str = "StatusRefused";
+/// The reason of one that has lost a part of it again.
+pub(crate) const OVERWRITTEN: &str = "StatusOverwritten";
 /// The reason of the wait in [`Status::Settling`].
 pub(crate) const SETTLING: &str = "StatusSettling";
 
@@ -162,7 +219,7 @@ pub(crate) fn refusal(view: &View<'_>, item: &Item) -> Option<Remark> {
 
 /// The remarks about an object that is created.
 pub(crate) fn remarks(view: &View<'_>, item: &Item) -> Vec<Remark> {
-    let mut remarks = Vec::new();
+    let mut remarks = Vec::from_iter(outside_loss(view, item));
     match of(view, item) {
         Status::Intact | Status::Due if has_status(item) => {
             remarks.push(Remark::note(RESTORED, "the status is restored"));

@@ -25,6 +25,12 @@ pub(crate) fn to_claim(view: &View<'_>, claim: &Item, volume: &Value) -> Option<
     let mut open: Vec<&Item> = view.holders_of(&claim.key).chain([claim]).collect();
     let is_there = view.live.object(&claim.key).is_some() && !view.is_going(&claim.key);
     let mut threats = BTreeMap::new();
+    if let Some(leader) = claim.labelled_for().and_then(|key| view.archive.item(&key))
+        && was_deleted(view, leader)
+        && !was_deleted(view, claim)
+    {
+        threats.insert(format!("the operator of {}", leader.key), &claim.key);
+    }
     let mut seen = BTreeSet::new();
     while let Some(item) = open.pop() {
         if !seen.insert(&item.key) {

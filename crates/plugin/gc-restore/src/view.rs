@@ -103,6 +103,12 @@ impl<'a> View<'a> {
         holders.filter_map(|(holder, _)| self.archive.item(holder))
     }
 
+    /// Those of [`View::holders_of`] that are yet to be created.
+    pub(crate) fn missing_holders_of(&self, claim: &Key) -> Vec<usize> {
+        let holders = self.holders_of(claim).filter_map(|holder| self.restored(&holder.key));
+        holders.filter(|index| !self.is_settled(*index)).collect()
+    }
+
     pub(crate) fn is_going(&self, key: &Key) -> bool {
         self.going.contains(key)
     }
@@ -139,6 +145,12 @@ impl<'a> View<'a> {
         };
         let saved = self.archive.find(key).filter(|index| !self.archive.items[*index].is_implied);
         match (self.live.get(key), saved) {
+            (_, Some(index)) if self.skips[index].is_some() && self.archive.finished.contains(key) => {
+                Owner::Dropped(Remark::note(
+                    "OwnerSkipped",
+                    format!("without its owner {key}, which has finished"),
+                ))
+            }
             (_, Some(index)) if self.skips[index].is_some() => {
                 dropped("OwnerSkipped", format!("{key}, which is skipped"))
             }

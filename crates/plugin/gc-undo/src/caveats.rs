@@ -1,6 +1,6 @@
 //! What an undo cannot promise. Each result is a clause that follows the name of an object.
 
-use gc_api::{ObjectExt, Reference};
+use gc_api::ObjectExt;
 pub use gc_loss::Deployer as Source;
 use gc_loss::Rule;
 use serde_json::Value;
@@ -9,8 +9,8 @@ use crate::object::is_uninstalled;
 use crate::record::Record;
 
 /// What the finalizers of a deleted object do outside the API server. `object` is the record's.
+#[deprecated(note = "gc-restore says this in its remarks")]
 pub fn destroyed(record: &Record, object: &Value) -> Option<String> {
-    let Reference { kind, group, .. } = &record.id;
     // gc-restore looks at the volumes themselves.
     if record.deleted_by.is_none()
         || record.is_core("PersistentVolumeClaim")
@@ -18,14 +18,13 @@ pub fn destroyed(record: &Record, object: &Value) -> Option<String> {
     {
         return None;
     }
-    let mut rules = Rule::of_object(kind, group, object.finalizers());
-    if let Some(rule) = rules.find(|rule| rule.class.is_data() && !rule.unless.holds(object)) {
+    if let Some(rule) = Rule::in_force(object).find(|rule| rule.class.is_data()) {
         return Some(format!(
             "only the object comes back, not what its deletion destroys: {}",
             rule.destroys
         ));
     }
-    let unknown = object.finalizers().find(|name| Rule::of_finalizer(name, kind, group).is_none())?;
+    let unknown = Rule::unknown_finalizer(object)?;
     Some(format!(
         "only the object comes back, not what its finalizer {unknown} may remove outside the cluster"
     ))

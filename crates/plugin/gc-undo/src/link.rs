@@ -24,6 +24,8 @@ pub(crate) enum Link {
     Listed(Reference),
     /// The namespace and the name of a Service and its Endpoints.
     Service(String, String),
+    /// The custom resource that a label of the follower names.
+    Labelled(Reference),
 }
 
 impl Link {
@@ -34,7 +36,7 @@ impl Link {
             Link::Kind(_, word) | Link::Release(_, word) | Link::Service(_, word) => Some(word),
             Link::Listed(follower) => Some(&follower.name),
             Link::Claim(_) => Some("PersistentVolume"),
-            Link::Namespace(_) => None,
+            Link::Namespace(_) | Link::Labelled(_) => None,
         }
     }
 }
@@ -71,7 +73,9 @@ pub(crate) fn of_follower(id: &Reference, object: &Value) -> Vec<Link> {
         }
         _ => None,
     };
-    release.map(|(namespace, name)| Link::Release(namespace, name)).into_iter().chain(built_in).collect()
+    let release = release.map(|(namespace, name)| Link::Release(namespace, name));
+    let labelled = gc_loss::deleted_by_label_with(object).map(Link::Labelled);
+    [release, built_in, labelled].into_iter().flatten().collect()
 }
 
 /// The links of a whole object as a leader, other than as an owner.
@@ -85,6 +89,9 @@ pub(crate) fn of_leader(id: &Reference, object: &Value) -> Vec<Link> {
         ("apiextensions.k8s.io", "CustomResourceDefinition") => {
             let defined = spec["group"].as_str().zip(spec["names"]["kind"].as_str());
             Vec::from_iter(defined.map(|(group, kind)| Link::Kind(group.into(), kind.into())))
+        }
+        (group, kind) if !gc_loss::kinds_deleted_by_label(kind, group).is_empty() => {
+            vec![Link::Labelled(id.clone())]
         }
         _ => Vec::new(),
     };

@@ -94,7 +94,10 @@ fn follows(follower: &Record, link: &Link, leader: &Record) -> bool {
     let leader_waits = match link {
         Link::Namespace(_) | Link::Release(..) | Link::Listed(_) => true,
         Link::Kind(group, kind) => (group, kind) == (&follower.id.group, &follower.id.kind),
-        Link::Owner(_) | Link::Claim(_) | Link::Account(_) | Link::Service(..) => false,
+        Link::Owner(_) | Link::Claim(_) | Link::Account(_) | Link::Service(..) | Link::Labelled(_) => false,
     };
-    !(went_earlier || leader_waits && has_outlived)
+    // A later object of the same name gives its claims the same label.
+    let is_of_successor = matches!(link, Link::Labelled(_))
+        && leader.trashed_s.is_some_and(|(_, latest_s)| Some(latest_s) < follower.created_s);
+    !(went_earlier || is_of_successor || leader_waits && has_outlived)
 }

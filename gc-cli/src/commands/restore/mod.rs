@@ -3,12 +3,16 @@
 mod choose;
 mod definitions;
 mod deployers;
+mod execute;
+mod keep;
 mod leftovers;
 mod plan;
 mod print;
 mod replace;
+mod safe_point;
 mod safeguards;
 mod send;
+mod snapshots;
 mod status;
 
 use std::collections::BTreeSet;
@@ -25,6 +29,8 @@ use serde_json::Value;
 
 pub(crate) use self::choose::pairs;
 pub(crate) use self::deployers::advise_stopping;
+use self::execute::{Progress, Start};
+pub(crate) use self::keep::advise_keeping;
 use self::plan::Plan;
 use crate::args::values::{OptionalValue, parse_boolean, parse_timeout};
 use crate::args::{Confirmation, DryRun, Format};
@@ -73,7 +79,10 @@ pub(crate) struct Settings {
     /// keeps the history for kubectl rollout undo.
     #[arg(long)]
     include_controlled: bool,
-    /// Also create finished Jobs and Pods. They run again.
+    /// Take no snapshot of a rescued disk before an operator or a StatefulSet with several replicas gets it.
+    #[arg(long)]
+    no_snapshot: bool,
+    /// Also create finished Jobs, Pods and custom resources, such as a Restore. They run again.
     #[arg(long)]
     include_finished: bool,
     /// Whether custom resources get their saved status, and the annotations in which operators record their work. By
@@ -218,7 +227,9 @@ fn carry_out<'a>(
     }
     plan.checked_namespaces = missing_namespaces;
     let (warnings_are_errors, is_empty) = (driver.warnings_are_errors, plan.question().is_none());
-    let result = driver.run(&mut plan, confirmation, cluster, out)?;
+    let result = run_to_end(cluster, &mut plan, confirmation, driver, out);
+    safe_point::advise_removing_snapshots(&plan.disks, out);
+    let result = result?;
     deployers::advise_remote(&plan.entries, plan.files, out);
     let has_new_owner = plan.offer_deleting_owners(out);
     let can_replace = !has_new_owner && plan.offer_replacing(cluster, out);
@@ -231,6 +242,33 @@ fn carry_out<'a>(
         out.fail(Failure::new("the server has sent warnings, and --warnings-as-errors is set"));
     }
     Ok(conclude(result.as_ref().unwrap_or(&plan.entries), &plan, out))
+}
+
+/// Returns what has become of each object. `None` after a dry run, or if there was nothing to do.
+fn run_to_end(
+    cluster: &mut Cluster,
+    plan: &mut Plan<'_>,
+    confirmation: &Confirmation,
+    mut driver: Driver<'_>,
+    out: &mut Report<'_>,
+) -> Result<Option<Vec<Entry>>, Failure> {
+    let mut progress = driver.reborrow().run(plan, confirmation, cluster, out)?;
+    while let Some(Progress::AtSafePoint) = progress {
+        progress = driver.reborrow().run(&mut Start(plan), confirmation, cluster, out).inspect_err(|_| {
+            let text =
+                "The claims are back, and nothing runs on them. When you have copied the data, continue";
+            match plan.source {
+                Some(saved) => out.advise(&format!("{text}:"), &saved.undo_command(out.style)),
+                None => out.tell(&format!("{text} with the same command.")),
+            }
+        })?;
+    }
+    let Some(Progress::Done(result)) = progress else { return Ok(None) };
+    if out.format == Format::Text {
+        print::result(cluster, &plan.entries, &result, out)?;
+    }
+    safe_point::name_unstarted(cluster, &plan.disks, &result, out);
+    Ok(Some(result))
 }
 
 /// The UIDs of the objects that are in no file of the plugin.

@@ -1,22 +1,23 @@
-//! Steps [`gc_restore::Restore`].
+//! Makes the plan of a restore.
 
 use std::collections::BTreeSet;
 use std::io::Write;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use gc_api::{ObjectExt, is_built_in};
 use gc_client::Error;
-use gc_core::Target;
 use gc_loss::volume::Volume;
-use gc_restore::{Action, Entry, Key, Newcomer, Options, RequestError, Restore, Step, claims_of_templates};
+use gc_restore::{Action, Entry, Key, Newcomer, Options, Restore, claims_of_templates};
 use serde_json::Value;
 
+use super::execute::{Progress, read_all, request_error};
 use super::safeguards::{Holds, match_releases};
-use super::{Settings, deployers, leftovers, print, replace, send, status};
+use super::snapshots::{self, Disk, State};
+use super::{Settings, advise_keeping, deployers, print, replace, safe_point, send, status};
 use crate::args::Format;
 use crate::cluster::Cluster;
 use crate::commands::shared::driver::{Change, Rehearsal, Sender};
-use crate::commands::shared::save::{Saved, read_objects};
+use crate::commands::shared::save::Saved;
 use crate::commands::shared::volumes::disk_loss;
 use crate::output::failure::Failure;
 use crate::output::json;
@@ -24,14 +25,13 @@ use crate::output::report::Report;
 use crate::output::style::Style;
 use crate::output::text::digest;
 
-/// The user is told what the restore waits for once the pauses are this long.
-const LONG_PAUSE: Duration = Duration::from_secs(1);
-
 pub(super) struct Plan<'a> {
-    settings: &'a Settings,
+    pub(super) settings: &'a Settings,
     /// The arguments that name the files, for the commands in advice.
     pub(super) files: &'a str,
-    restore: Restore,
+    pub(super) restore: Restore,
+    /// The rescued disks that an application gets.
+    pub(super) disks: Vec<Disk>,
     holds: Holds,
     pub(super) entries: Vec<Entry>,
     /// What `--replace` replaces. These objects have no entries.
@@ -44,7 +44,7 @@ pub(super) struct Plan<'a> {
     /// The namespaces that were searched for leftover claims before the question.
     pub(super) checked_namespaces: Vec<String>,
     digest: String,
-    started: Instant,
+    pub(super) started: Instant,
 }
 
 impl<'a> Plan<'a> {
@@ -82,7 +82,11 @@ impl<'a> Plan<'a> {
         status::check_permissions(cluster, &mut restore);
         let holds = Holds::find(cluster, &mut restore, &namespaces);
         let replaced = newcomers.iter().map(|it| format!("\n{} {:?}", it.object, it.replacement));
-        let digest = digest(&(restore.fingerprint() + &String::from_iter(replaced)));
+        snapshots::find_survivors(cluster, &mut restore, namespaces.iter());
+        let disks = snapshots::plan(cluster, &restore, !settings.no_snapshot);
+        let classes =
+            disks.iter().filter_map(|disk| Some(format!("\nsnapshot {}", disk.class.as_ref()?.name())));
+        let digest = digest(&(restore.fingerprint() + &String::from_iter(replaced.chain(classes))));
         let entries = entries(&restore, &newcomers);
         // Earlier claims of the same name can have left other volumes, which this restore does not need.
         // A claim that is held back still needs its volume for the next run.
@@ -98,6 +102,7 @@ impl<'a> Plan<'a> {
             settings,
             files,
             restore,
+            disks,
             holds,
             released,
             entries,
@@ -187,6 +192,9 @@ impl<'a> Plan<'a> {
             fields["replaced"] =
                 self.newcomers.iter().map(|newcomer| json::target(&newcomer.target)).collect();
         }
+        if !self.disks.is_empty() {
+            fields["disks"] = self.disks.iter().map(disk_json).collect();
+        }
         for (field, saved) in [("saved", self.source), ("savedReplaced", self.saved_newcomers.as_ref())] {
             if let Some(saved) = saved {
                 fields[field] = saved.to_json();
@@ -194,6 +202,13 @@ impl<'a> Plan<'a> {
         }
         fields
     }
+}
+
+fn disk_json(disk: &Disk) -> Value {
+    serde_json::json!({
+        "namespace": disk.claim().namespace, "claim": disk.claim().name,
+        "snapshotClass": disk.class.as_ref().map(Value::name), "snapshot": disk.snapshot, "cut": disk.state == State::Cut,
+    })
 }
 
 fn is_held_back(entry: &Entry) -> bool {
@@ -208,15 +223,18 @@ fn entries(restore: &Restore, newcomers: &[Newcomer]) -> Vec<Entry> {
 
 impl Change for Plan<'_> {
     const DONE: &'static str = "restored";
-    /// What has become of each object.
-    type Result = Vec<Entry>;
+    type Result = Progress;
 
     fn show(&self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
         print::plan(cluster, &self.entries, out)?;
+        safe_point::show_plan(&self.disks, out);
         Ok(replace::show(cluster, &self.newcomers, out)?)
     }
 
     fn check(&mut self, _: &mut Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
+        if self.source.is_none() {
+            advise_keeping(&self.restore.going(), out);
+        }
         for deployer in self.restore.pruning() {
             let reference = deployer.reference();
             let is_saved = self.restore.is_saved(&reference);
@@ -292,18 +310,14 @@ impl Change for Plan<'_> {
         cluster: &mut Cluster,
         sender: &Sender,
         out: &mut Report<'_>,
-    ) -> Result<Vec<Entry>, Failure> {
+    ) -> Result<Progress, Failure> {
         if out.format == Format::Text {
             writeln!(out)?;
         }
         for newcomer in &self.newcomers {
             self.restore.replaced(&newcomer.key, replace::send(sender, newcomer));
         }
-        let result = execute(cluster, sender, &mut self.restore, &self.checked_namespaces, self.started, out);
-        if out.format == Format::Text {
-            print::result(cluster, &self.entries, &result, out)?;
-        }
-        Ok(result)
+        Ok(self.execute(cluster, sender, out))
     }
 }
 
@@ -324,76 +338,4 @@ fn may_have_claims(json: &Value) -> bool {
     let may_be_operated =
         !is_built_in(json.group()) && !json.namespace().is_empty() && json["status"].is_object();
     may_be_operated || matches!(json.kind(), "PersistentVolumeClaim" | "StatefulSet")
-}
-
-fn read_all(cluster: &Cluster, restore: &mut Restore) {
-    loop {
-        let targets = restore.unread();
-        if targets.is_empty() {
-            return;
-        }
-        read(cluster, restore, &targets);
-    }
-}
-
-fn read(cluster: &Cluster, restore: &mut Restore, targets: &[Target]) {
-    for (target, read) in targets.iter().zip(read_objects(&cluster.client, targets, |_, object| Some(object)))
-    {
-        restore.observe(target, read.map_err(request_error));
-    }
-}
-
-fn request_error(error: Error) -> RequestError {
-    match error {
-        Error::Status(status) if status.message.is_empty() => {
-            RequestError::status(status.code, status.to_string())
-        }
-        Error::Status(status) => RequestError::status(status.code, status.message),
-        // The request was not sent, and never will be.
-        Error::Invalid { cause, .. } => RequestError::status(400, cause),
-        other => RequestError::unanswered(other.to_string()),
-    }
-}
-
-fn execute(
-    cluster: &Cluster,
-    sender: &Sender,
-    restore: &mut Restore,
-    checked_namespaces: &[String],
-    started: Instant,
-    out: &mut Report<'_>,
-) -> Vec<Entry> {
-    let mut told = BTreeSet::new();
-    loop {
-        match restore.step(started.elapsed()) {
-            Step::Read(targets) => read(cluster, restore, &targets),
-            Step::Write(mut writes) => {
-                writes.retain(|write| {
-                    let Some(objection) = leftovers::late_objection(cluster, write, checked_namespaces)
-                    else {
-                        return true;
-                    };
-                    // Like an invalid request, it is not tried again.
-                    restore.written(write, Err(RequestError::status(400, objection)));
-                    false
-                });
-                for (write, reply) in send::send_all(cluster, writes, sender) {
-                    restore.written(&write, reply.map_err(request_error));
-                }
-            }
-            Step::Pause(pause, mut waits) => {
-                if LONG_PAUSE <= pause && out.format == Format::Text {
-                    waits.retain(|entry| told.insert((entry.key.clone(), entry.remarks.clone())));
-                    // Ignore write errors: the user has confirmed the restore, whether or not anybody reads on.
-                    let _ = print::waits(cluster, &waits, out).and_then(|()| out.print(cluster));
-                }
-                std::thread::sleep(pause);
-                // If discovery fails, the restore goes on with the previous one.
-                if let Ok(discovery) = gc_client::discover(&cluster.client) {
-                    restore.set_resources(&discovery.resources, &discovery.failed);
-                }
-            }
-            Step::Done(result) => return result,
-        }
-    }
 }

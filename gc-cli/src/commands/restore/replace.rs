@@ -13,7 +13,7 @@ use serde_json::Value;
 use super::print::count;
 use crate::cluster::Cluster;
 use crate::commands::shared::driver::{DeleteOptions, Sender};
-use crate::commands::shared::mounts::{Mounted, pods_of};
+use crate::commands::shared::mounts::{Mounted, Unmounting, pods_of};
 use crate::commands::shared::save::{Saved, save_copies};
 use crate::commands::shared::volumes::{PatchError, patch_volume};
 use crate::output::failure::Failure;
@@ -28,10 +28,16 @@ pub(super) fn description(newcomer: &Newcomer) -> &str {
     newcomer.replacement.as_ref().map_or("", |replacement| &replacement.description)
 }
 
-fn claims(newcomers: &[Newcomer]) -> impl Iterator<Item = Mounted<'_>> {
+fn claims(cluster: &Cluster, newcomers: &[Newcomer]) -> Vec<Mounted> {
     let keys =
         newcomers.iter().map(|newcomer| &newcomer.key).filter(|key| key.kind == "PersistentVolumeClaim");
-    keys.map(|key| Mounted { namespace: &key.namespace, claim: &key.name, is_reserved: true })
+    let claims = keys.map(|key| Mounted {
+        namespace: key.namespace.clone(),
+        claim: key.name.clone(),
+        pods: pods_of(cluster, &key.namespace, &key.name),
+        volume: None,
+    });
+    claims.collect()
 }
 
 pub(super) fn show(cluster: &Cluster, newcomers: &[Newcomer], out: &mut Report<'_>) -> io::Result<()> {
@@ -43,9 +49,7 @@ pub(super) fn show(cluster: &Cluster, newcomers: &[Newcomer], out: &mut Report<'
     for newcomer in newcomers {
         writeln!(out, "  {}", printable(&format!("{}: {}", name(cluster, newcomer), description(newcomer))))?;
     }
-    for claim in claims(newcomers) {
-        claim.advise(cluster, pods_of(cluster, claim.namespace, claim.claim).as_deref(), out);
-    }
+    Unmounting::plan(cluster, &claims(cluster, newcomers), out.style).advise(out);
     Ok(())
 }
 
@@ -55,7 +59,7 @@ pub(super) fn save(
     path: Option<&Path>,
     out: &mut Report<'_>,
 ) -> Result<Saved, Failure> {
-    let pods = claims(newcomers).filter_map(|claim| pods_of(cluster, claim.namespace, claim.claim)).flatten();
+    let pods = claims(cluster, newcomers).into_iter().filter_map(|claim| claim.pods).flatten();
     let pods: Vec<Value> = pods.filter(|pod| pod.controller().is_none()).collect();
     let saved =
         save_copies(cluster, newcomers.iter().map(|it| it.object.clone()).chain(pods.iter().cloned()), path)?;

@@ -1,13 +1,19 @@
 //! Says which pods have to stop before a claim can go.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::json::Json;
 use gc_api::{ObjectExt, claims_of};
+use gc_loss::volume::{Advice, Volume};
 use gc_why::shell_word;
 use serde_json::Value;
 
 use crate::cluster::Cluster;
 use crate::output::report::Report;
+use crate::output::style::Style;
+
+const REPLICAS: &str =
+    "First stop the clients and let the replicas catch up, or the newest writes can be lost.";
 
 /// The pods that mount a claim, and are not terminating.
 pub(crate) fn pods_of(cluster: &Cluster, namespace: &str, claim: &str) -> Option<Vec<Value>> {
@@ -23,56 +29,156 @@ pub(crate) fn pods_of(cluster: &Cluster, namespace: &str, claim: &str) -> Option
 }
 
 /// A claim that has to go, and whose volume is retained.
-pub(crate) struct Mounted<'a> {
-    pub(crate) namespace: &'a str,
-    pub(crate) claim: &'a str,
-    /// Whether the wanted volume is reserved, so that any new claim of this name gets it.
-    pub(crate) is_reserved: bool,
+pub(crate) struct Mounted {
+    pub(crate) namespace: String,
+    pub(crate) claim: String,
+    /// The result of [`pods_of`]. Those without a controller must have been saved.
+    pub(crate) pods: Option<Vec<Value>>,
+    /// Its whole volume. `None` if that is reserved already, so that any new claim of this name gets it.
+    pub(crate) volume: Option<Value>,
 }
 
-impl Mounted<'_> {
-    /// `pods` is the result of [`pods_of`]. Those without a controller must have been saved.
-    pub(crate) fn advise(&self, cluster: &Cluster, pods: Option<&[Value]>, out: &mut Report<'_>) {
-        let claim = format!("persistentvolumeclaim/{} -n {}", self.claim, self.namespace);
-        let Some(pods) = pods else {
-            return out
-                .tell(&format!("{claim} goes only when its pods have stopped, and they cannot be listed."));
-        };
-        let end = format!("-n {}{}", shell_word(self.namespace), out.style.cluster_flags);
-        let mut told = BTreeSet::new();
-        for pod in pods {
-            let name = pod.name();
-            let delete = format!("kubectl delete pod {} {end}", shell_word(name));
-            let (how, command) = match pod.controller() {
-                None => ("No controller creates it again, so it is saved too.".into(), delete),
-                Some(owner) if owner["kind"] == "StatefulSet" && !self.is_reserved => {
-                    let how =
-                        "Its StatefulSet may then create an empty claim first, which --replace exchanges.";
-                    self.scale_down(cluster, owner, &end).unwrap_or((how.into(), delete))
+/// How the user lets mounted claims go.
+///
+/// A StatefulSet replaces a deleted pod at once, with an empty claim, and the members of a database that stop one after
+/// the other can lose commits. Beside Patroni, two orders were safe: scaling to 0, and reserving the volumes and then
+/// deleting all pods at once. An operator scales up again, so it needs the second.
+#[derive(Default)]
+pub(crate) struct Unmounting {
+    /// What to know before running `commands`.
+    pub(crate) cautions: BTreeSet<String>,
+    /// In the order in which they must run.
+    pub(crate) commands: Vec<String>,
+    /// The commands that start the application again, once the claims are back.
+    pub(crate) restarts: Vec<String>,
+}
+
+impl Unmounting {
+    pub(crate) fn plan(cluster: &Cluster, claims: &[Mounted], style: &Style) -> Unmounting {
+        let mut plan = Unmounting::default();
+        let namespaces: BTreeSet<&str> = claims.iter().map(|claim| &*claim.namespace).collect();
+        for namespace in namespaces {
+            let here: Vec<&Mounted> = claims.iter().filter(|claim| claim.namespace == namespace).collect();
+            plan.add_namespace(cluster, namespace, &here, style);
+        }
+        plan
+    }
+
+    fn add_namespace(&mut self, cluster: &Cluster, namespace: &str, claims: &[&Mounted], style: &Style) {
+        let end = format!("-n {}{}", shell_word(namespace), style.cluster_flags);
+        let mut deleted = Vec::new();
+        let mut scaled: BTreeMap<usize, Vec<String>> = BTreeMap::new();
+        for (set_name, pods) in self.pods_by_set(cluster, claims) {
+            let set = set_name.map(|name| cluster.read_built_in("apps", "statefulsets", namespace, name));
+            if let Some(set) = &set {
+                if Some(1) < set["spec"]["replicas"].as_u64() {
+                    self.cautions.insert(REPLICAS.into());
                 }
-                Some(_) => ("It has a controller.".into(), delete),
-            };
-            if told.insert(command.clone()) {
-                let text = format!(
-                    "{claim} goes only when pod/{name} has stopped. A pod loses its emptyDir and ephemeral volumes. \
-                     {how} While this command waits, run in another terminal:"
-                );
-                out.advise(&text, &command);
+                let own =
+                    claims.iter().filter(|it| it.pods.iter().flatten().any(|pod| pods.contains(pod.name())));
+                let volumes: Vec<Volume<'_>> = own.flat_map(|it| &it.volume).map(Volume::new).collect();
+                if self.stop_set(set, pods.len(), &volumes, style) == Stop::ScaleDown {
+                    scaled.entry(pods.len()).or_default().push(shell_word(set.name()));
+                    continue;
+                }
             }
+            deleted.extend(pods.into_iter().map(shell_word));
+        }
+        if !scaled.is_empty() {
+            let names: Vec<String> = scaled.values().flatten().cloned().collect();
+            self.commands.push(format!("kubectl scale statefulset {} --replicas=0 {end}", names.join(" ")));
+        }
+        for (replicas, names) in scaled {
+            self.restarts
+                .push(format!("kubectl scale statefulset {} --replicas={replicas} {end}", names.join(" ")));
+        }
+        if !deleted.is_empty() {
+            self.commands.push(format!("kubectl delete pod {} {end}", deleted.join(" ")));
         }
     }
 
-    /// `None` unless this stops only one pod, and deletes no other claim.
-    fn scale_down(&self, cluster: &Cluster, owner: &Value, end: &str) -> Option<(String, String)> {
-        let name = owner["name"].as_str()?;
-        let set = cluster.read_built_in("apps", "statefulsets", self.namespace, name);
-        let is_harmless = set.uid() == owner["uid"]
-            && set.owners().is_empty()
-            && set["spec"]["replicas"] == 1
-            && set["spec"]["persistentVolumeClaimRetentionPolicy"]["whenScaled"] != "Delete";
-        let how = "Its StatefulSet would create an empty claim, so scale it down, and back to 1 when the claim is restored.";
-        is_harmless.then(|| {
-            (how.into(), format!("kubectl scale statefulset {} --replicas=0 {end}", shell_word(name)))
-        })
+    /// The names of the pods that may be stopped, by the name of their StatefulSet.
+    fn pods_by_set<'a>(
+        &mut self,
+        cluster: &Cluster,
+        claims: &[&'a Mounted],
+    ) -> BTreeMap<Option<&'a str>, BTreeSet<&'a str>> {
+        let mut by_set: BTreeMap<Option<&str>, BTreeSet<&str>> = BTreeMap::new();
+        for Mounted { claim, pods, .. } in claims {
+            if pods.is_none() {
+                self.cautions.insert(format!("The pods of {claim} have to stop, and cannot be listed."));
+            }
+            for pod in pods.iter().flatten() {
+                if let Some(other) = other_terminating_claim(cluster, pod, claims) {
+                    self.cautions.insert(format!(
+                        "Do not stop pod/{} before the volume of {other} is retained; that claim is terminating too.",
+                        pod.name()
+                    ));
+                    continue;
+                }
+                if pod
+                    .items("spec.volumes")
+                    .iter()
+                    .any(|it| it["emptyDir"].is_object() || it["ephemeral"].is_object())
+                {
+                    self.cautions.insert("A pod loses its emptyDir and ephemeral volumes.".into());
+                }
+                let set = pod.controller().filter(|owner| owner["kind"] == "StatefulSet");
+                by_set.entry(set.map(|owner| owner.text("name"))).or_default().insert(pod.name());
+            }
+        }
+        by_set
     }
+
+    /// Chooses how `pods` pods of a whole StatefulSet stop, and reserves their `volumes` if that is needed.
+    fn stop_set(&mut self, set: &Value, pods: usize, volumes: &[Volume<'_>], style: &Style) -> Stop {
+        // Otherwise scaling would stop other pods, or delete other claims.
+        let may_scale = set["spec"]["replicas"] == pods
+            && set["spec"]["persistentVolumeClaimRetentionPolicy"]["whenScaled"] != "Delete";
+        if may_scale && set.owners().is_empty() && !volumes.is_empty() {
+            return Stop::ScaleDown;
+        }
+        // A terminating volume cannot be bound again, so a reservation would not help.
+        if volumes.iter().any(Volume::is_terminating) {
+            let name = set.name();
+            self.cautions.insert(if may_scale {
+                format!("Pause the operator of statefulset/{name} first, or it creates empty claims.")
+            } else {
+                format!("statefulset/{name} may create an empty claim, which --replace exchanges.")
+            });
+            return if may_scale { Stop::ScaleDown } else { Stop::DeletePods };
+        }
+        for volume in volumes {
+            let reservation = volume.claim_uid().map(|uid| Advice::Reserve(uid.into()));
+            self.commands.extend(reservation.map(|it| it.command(&[volume.name]) + &style.cluster_flags));
+        }
+        Stop::DeletePods
+    }
+
+    pub(crate) fn advise(&self, out: &mut Report<'_>) {
+        for caution in &self.cautions {
+            out.tell(caution);
+        }
+        for command in &self.commands {
+            out.advise("A claim goes only when its pods have stopped. While this command waits, run in another terminal:", command);
+        }
+        for command in &self.restarts {
+            out.advise("When the claims are restored:", command);
+        }
+    }
+}
+
+#[derive(PartialEq, Eq)]
+enum Stop {
+    ScaleDown,
+    DeletePods,
+}
+
+/// A claim that goes as soon as `pod` stops, and that is not among the `safe` ones.
+fn other_terminating_claim(cluster: &Cluster, pod: &Value, safe: &[&Mounted]) -> Option<String> {
+    let mut others = claims_of(pod).into_iter().map(|used| used.claim.to_string());
+    others.find(|name| {
+        safe.iter().all(|it| it.claim != *name)
+            && cluster.read_built_in("", "persistentvolumeclaims", pod.namespace(), name).is_terminating()
+    })
 }

@@ -1,8 +1,6 @@
 //! Says what does not come back.
 
-use std::collections::BTreeMap;
-
-use gc_undo::caveats::{destroyed, uninstalled_revision};
+use gc_undo::caveats::uninstalled_revision;
 use gc_undo::{Record, Undo, is_being_deleted};
 use gc_why::shell_word;
 use serde_json::Value;
@@ -10,7 +8,6 @@ use serde_json::Value;
 use crate::cluster::Cluster;
 use crate::commands::shared::past::{Sources, print};
 use crate::output::report::Report;
-use crate::output::style::Style;
 
 /// Returns those of the sentences that say what may be missing after the restore.
 pub(super) fn tell(
@@ -24,7 +21,12 @@ pub(super) fn tell(
     let trash_failure = sources.and_then(Sources::trash_failure);
     let mut gaps = print::gaps(cluster, &contents.gaps, sources, style);
     gaps.extend(contents.omissions.iter().chain(&trash_failure).cloned());
-    let mut losses = losses_of_members(undo, style);
+    let mut losses = Vec::new();
+    let mut unread = contents.members();
+    unread.retain(|member| !member.has_object());
+    if !unread.is_empty() {
+        losses.push(format!("{}: could not be read, and does not come back.", print::names(unread, style)));
+    }
 
     // Any namespace can be empty, but with a gap that is more likely an incomplete answer.
     let empty = contents.empty_namespaces();
@@ -63,27 +65,6 @@ pub(super) fn tell(
         out.advise(&text, &print::undo_command(namespace, style));
     }
     if contents.has_gap() { [gaps, losses].concat() } else { losses }
-}
-
-/// A sentence for each thing that single objects lose.
-fn losses_of_members(undo: &Undo, style: &Style) -> Vec<String> {
-    let mut clauses: BTreeMap<String, Vec<&Record>> = BTreeMap::new();
-    for member in undo.contents().members() {
-        if let Some(clause) = clause_of(member) {
-            clauses.entry(clause).or_default().push(member);
-        }
-    }
-    clauses
-        .into_iter()
-        .map(|(clause, records)| format!("{}: {clause}.", print::names(records, style)))
-        .collect()
-}
-
-fn clause_of(member: &Record) -> Option<String> {
-    let Some(object) = member.object() else {
-        return Some("could not be read, and does not come back".into());
-    };
-    destroyed(member, &object)
 }
 
 /// A sentence for each release that Helm takes for uninstalled. Ask after the restore: an uninstallation that was under

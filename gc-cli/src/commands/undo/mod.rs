@@ -89,7 +89,7 @@ struct Command<'a, 'd> {
     superseded: Option<Saved>,
     /// Ends the command, but only after the volumes were offered. The disks cannot wait for another run.
     save_failure: Option<Failure>,
-    /// The UIDs of the terminating members that [`Command::advise_stopping`] has looked at.
+    /// The UIDs of the members that [`Command::advise_stopping`] has looked at.
     advised: BTreeSet<String>,
 }
 
@@ -224,12 +224,16 @@ impl Command<'_, '_> {
 
     /// Each second counts, but the advised command removes the deployer, so that has to be saved first.
     fn advise_stopping(&mut self, out: &mut Report<'_>) {
-        for member in self.undo.contents().members().into_iter().filter(|member| member.is_terminating()) {
+        let mut doomed = Vec::new();
+        for member in self.undo.contents().members().into_iter().filter(|member| member.gone_by.is_none()) {
             let is_new = self.advised.insert(member.uid.clone());
-            if let Some(object) = member.object().filter(|_| is_new) {
+            let Some(object) = member.object().filter(|_| is_new) else { continue };
+            if member.is_terminating() {
                 restore::advise_stopping(&object, true, out);
             }
+            doomed.push(object);
         }
+        restore::advise_keeping(&doomed, out);
     }
 
     fn create_definitions(

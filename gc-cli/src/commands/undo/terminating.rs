@@ -7,7 +7,7 @@ use gc_why::shell_word;
 use serde_json::Value;
 
 use crate::cluster::Cluster;
-use crate::commands::shared::mounts::{Mounted, pods_of};
+use crate::commands::shared::mounts::{Mounted, Unmounting, pods_of};
 use crate::commands::shared::past::print;
 use crate::output::report::Report;
 
@@ -33,14 +33,18 @@ pub(super) fn explain(
         pods.map(|names| format!(" If the deletion goes on, these pods stop: {names}.")).unwrap_or_default()
     ));
     let mut companions = Vec::new();
+    let mut mounted = Vec::new();
     for record in terminating {
         let is_its = |it: &&Value| it.uid() == record.uid || Volume::new(it).claim_uid() == Some(&record.uid);
         match volumes.map(|volumes| volumes.iter().find(is_its)) {
-            Some(Some(volume)) => companions.extend(explain_volume(cluster, record, volume, members, out)),
+            Some(Some(volume)) => {
+                companions.extend(explain_volume(cluster, record, volume, members, &mut mounted, out))
+            }
             None if record.is_core("PersistentVolumeClaim") => ask_administrator(record, out),
             _ => {}
         }
     }
+    Unmounting::plan(cluster, &mounted, out.style).advise(out);
     companions
 }
 
@@ -60,6 +64,7 @@ fn explain_volume(
     record: &Record,
     volume: &Value,
     members: &[&Record],
+    mounted: &mut Vec<Mounted>,
     out: &mut Report<'_>,
 ) -> Vec<Value> {
     let Some(ClaimRef { namespace, name, uid: Some(uid) }) = Volume::new(volume).claim else {
@@ -97,7 +102,12 @@ fn explain_volume(
     if let Some(pods) = &mut pods {
         pods.retain(|pod| !is_member(pod.uid()));
     }
-    Mounted { namespace, claim: name, is_reserved: false }.advise(cluster, pods.as_deref(), out);
-    companions.extend(pods.into_iter().flatten().filter(|pod| pod.controller().is_none()));
+    companions.extend(pods.iter().flatten().filter(|pod| pod.controller().is_none()).cloned());
+    mounted.push(Mounted {
+        namespace: namespace.into(),
+        claim: name.into(),
+        pods,
+        volume: Some(volume.clone()),
+    });
     companions
 }

@@ -37,6 +37,8 @@ pub enum Advice {
     Convert,
     /// Let a legacy volume keep the policy Retain, and end the reports about it.
     AcceptRetain,
+    /// Reserve a retained volume for the successor of its terminating claim, which has this UID.
+    Reserve(String),
 }
 
 impl Advice {
@@ -72,6 +74,7 @@ impl Advice {
                 "if nobody relies on Retain, give it the policy Delete back, with which the trash keeps it"
             }
             Advice::AcceptRetain => "to keep Retain",
+            Advice::Reserve(_) => "to give it to the next claim of the same name",
         }
     }
 
@@ -121,6 +124,9 @@ impl Advice {
                     removal(&pointer("annotations", keys::LEGACY_PERIOD)),
                     policy(Reclaim::Delete),
                 ]
+            }
+            Advice::Reserve(uid) => {
+                vec![operation("test", "/spec/claimRef/uid", uid.as_str()), removal("/spec/claimRef/uid")]
             }
             Advice::AcceptRetain => vec![removal(&pointer("annotations", keys::LEGACY_PERIOD))],
         };

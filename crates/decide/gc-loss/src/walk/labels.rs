@@ -8,49 +8,21 @@ use serde_json::Value;
 
 use super::Walk;
 use crate::assessment::Route;
-use crate::condition::Condition;
 use crate::facts::Question;
+use crate::operators::{deleted_by_label_with, kinds_deleted_by_label};
 use crate::volume::Volume;
 
 const CLAIM: &str = "PersistentVolumeClaim";
 
-/// An operator that deletes objects of which its own object is not the owner.
-struct Operator {
-    /// The kind and the API group of its object.
-    kind: (&'static str, &'static str),
-    /// The label that has the name of that object.
-    label: &'static str,
-    deletes: &'static [&'static str],
-    spares: Condition,
-}
-
-/// The comment of each row names the vendor's source file that it follows.
-const OPERATORS: [Operator; 2] = [
-    // zalando/postgres-operator: pkg/cluster/resources.go
-    Operator {
-        kind: ("postgresql", "acid.zalan.do"),
-        label: "cluster-name",
-        deletes: &[CLAIM, "Secret"],
-        spares: Condition("label:application!=spilo"),
-    },
-    // Altinity/clickhouse-operator: pkg/model/common/volume/deleter.go
-    Operator {
-        kind: ("ClickHouseInstallation", "clickhouse.altinity.com"),
-        label: "clickhouse.altinity.com/chi",
-        deletes: &[CLAIM],
-        spares: Condition("label:clickhouse.altinity.com/reclaimPolicy=Retain"),
-    },
-];
-
 impl<'a> Walk<'a> {
     /// Returns whether a claim goes with `node`.
     pub(super) fn visit_labelled(&mut self, node: Node<'a>) -> bool {
-        let kind = (node.kind(), group_of(node.api_version()));
-        let Some(operator) = OPERATORS.iter().find(|operator| operator.kind == kind) else { return false };
         let mut has_claims = false;
-        for kind in operator.deletes {
+        for kind in kinds_deleted_by_label(node.kind(), group_of(node.api_version())) {
             for object in self.objects_in(kind, &[node.namespace()].into()) {
-                if object.label(operator.label) == Some(node.name()) && !operator.spares.holds(object) {
+                if deleted_by_label_with(object)
+                    .is_some_and(|it| it.kind == node.kind() && it.name == node.name())
+                {
                     self.add_effect(node, object.graph_uid(), Route::Label, false);
                     has_claims |= *kind == CLAIM;
                 }

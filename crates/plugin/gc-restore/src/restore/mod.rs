@@ -1,6 +1,7 @@
 //! The state machine of a restore: it says what to read and to write, and the caller sends the requests.
 
 mod prepare;
+mod safe_point;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -9,6 +10,7 @@ use gc_api::ObjectExt;
 use gc_core::{ApiResource, Target};
 use serde_json::Value;
 
+pub use self::safe_point::Handover;
 use crate::archive::Archive;
 use crate::body::{self, Allocation, token_account};
 use crate::bookkeeping::OBSERVED_GENERATION;
@@ -25,7 +27,7 @@ use crate::skip::is_record;
 use crate::view::View;
 use crate::volumes::{REBOUND, WIPED, volume_of};
 use crate::write::{Method, Write, expects_apply};
-use crate::{deployers, kept, needs, status};
+use crate::{deployers, finished, kept, needs, status};
 
 /// Owners are read again before a write if the last read is older. The user may have thought long about the plan.
 const OWNER_AGE_MAX: Duration = Duration::from_secs(5);
@@ -45,7 +47,8 @@ const PAUSE_MAX: Duration = Duration::from_secs(2);
 const PATCHES_MAX: u32 = 8;
 
 /// The reason of a warning, and that of a note which it makes untrue.
-const CONTRADICTIONS: [(&str, &str); 2] = [(WIPED, REBOUND), (status::REFUSED, status::RESTORED)];
+const CONTRADICTIONS: [(&str, &str); 3] =
+    [(WIPED, REBOUND), (status::OVERWRITTEN, status::RESTORED), (status::REFUSED, status::RESTORED)];
 
 /// What the caller does next.
 #[derive(Debug)]
@@ -89,6 +92,7 @@ impl Restore {
         options: Options,
     ) -> Restore {
         let mut archive = Archive::new(objects, resources, &options);
+        archive.finished = finished::find(&archive);
         if options.selected.is_some() {
             archive.keep(&with_dependents(&archive));
         }
@@ -292,8 +296,7 @@ impl Restore {
         }
         let is_awaited =
             |it: &Decision<'_>| it.is_pending() && !(it.waits_for_binding() && BINDING_WAIT_MAX <= idle);
-        let is_settling = self.live.status_writes.values().any(|it| matches!(it, StatusWrite::Recent(_)));
-        if is_settling || decisions.iter().any(is_awaited) && idle < self.options.timeout {
+        if self.is_settling() || decisions.iter().any(is_awaited) && idle < self.options.timeout {
             let waits = decisions.iter().enumerate().filter_map(|(index, it)| {
                 let remark = it.wait.as_ref().or(it.delay.as_ref()).filter(|_| it.is_pending())?;
                 self.entry(index, it.action, vec![remark.clone()])
@@ -308,6 +311,10 @@ impl Restore {
         self.live.reads.clear();
         (self.is_verified, self.owners_read_at) = (true, None);
         Step::Read(self.unread())
+    }
+
+    fn is_settling(&self) -> bool {
+        self.live.status_writes.keys().any(|key| self.live.is_settling(key))
     }
 
     fn end_status_waits(&mut self, now: Duration) {
@@ -345,7 +352,9 @@ impl Restore {
     fn unsettled(&self, view: &View<'_>, decisions: &[Decision<'_>]) -> BTreeSet<Key> {
         let read = self.live.reads.keys();
         let is_unsettled = |key: &&Key| {
-            view.is_at_risk(key) || matches!(self.live.get(key), Seen::Unknown(error) if error.is_temporary())
+            view.is_at_risk(key)
+                || self.live.is_settling(key)
+                || matches!(self.live.get(key), Seen::Unknown(error) if error.is_temporary())
         };
         let mut keys: BTreeSet<Key> = read.filter(is_unsettled).cloned().collect();
         for (item, _) in self.archive.items.iter().zip(decisions).filter(|(_, it)| it.delay.is_some()) {
@@ -363,7 +372,8 @@ impl Restore {
         for history in &mut self.histories {
             (history.setback, history.patches) = (None, 0);
         }
-        let pause = self.pause;
+        // A lost condition has to be back before the operator acts on its absence.
+        let pause = if self.is_settling() { PAUSE_MIN } else { self.pause };
         self.pause = (pause * 2).min(PAUSE_MAX);
         Step::Pause(pause, waits)
     }
@@ -423,10 +433,18 @@ impl Restore {
                     (self.progress_at, self.pause) = (None, PAUSE_MIN);
                 }
                 match write.method {
+                    Method::Create
+                        if self.order.stateful.contains(&key)
+                            && !status::has_status(item)
+                            && expects_apply(&item.object) =>
+                    {
+                        self.live.status_writes.insert(key.clone(), StatusWrite::Recent(None));
+                    }
                     Method::Create => {
                         self.live.status_writes.entry(key.clone()).or_insert(StatusWrite::Due);
                     }
-                    Method::PatchStatus if self.order.disks.contains_key(&key) => {
+                    Method::PatchStatus if self.order.stateful.contains(&key) => {
+                        history.status_writes += 1;
                         self.live.status_writes.insert(key.clone(), StatusWrite::Recent(None));
                     }
                     Method::PatchStatus => _ = self.live.status_writes.insert(key.clone(), StatusWrite::Done),
@@ -439,6 +457,11 @@ impl Restore {
             Err(error) => error,
         };
         self.live.reads.remove(&key);
+        // The status is there, and only its repair has failed. The result names the conditions that it lacks.
+        if write.method == Method::PatchStatus && 0 < history.status_writes && error.code != 409 {
+            history.status_writes += 1;
+            return;
+        }
         let is_refused =
             |it: &Allocation| !history.refused.contains(it) && it.is_refused(&key, &error.message);
         let refused: Vec<Allocation> = Allocation::ALL.into_iter().filter(is_refused).collect();

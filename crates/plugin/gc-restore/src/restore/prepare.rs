@@ -40,6 +40,13 @@ impl Restore {
         self.pruning.iter().filter_map(|key| self.live.object(key)).collect()
     }
 
+    /// The saved objects that still exist and are about to go, as they are in the cluster.
+    pub fn going(&self) -> Vec<Value> {
+        let view = self.view();
+        let keys = self.archive.items.iter().map(|item| &item.key).filter(|key| view.is_going(key));
+        keys.filter_map(|key| self.live.object(key)).cloned().collect()
+    }
+
     /// Whether the files have an object of this name.
     pub fn is_saved(&self, object: &Reference) -> bool {
         let key = Key::of_reference(object);
@@ -178,7 +185,7 @@ impl Restore {
     }
 
     /// The items that are about to be created.
-    fn created(&self) -> BTreeSet<usize> {
+    pub(super) fn created(&self) -> BTreeSet<usize> {
         let view = self.view();
         let decisions = self.decisions(&view).into_iter().enumerate();
         decisions.filter(|(_, decision)| decision.action == Action::Create).map(|(index, _)| index).collect()

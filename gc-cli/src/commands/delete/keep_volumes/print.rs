@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use crate::args::Format;
 use crate::cluster::Cluster;
-use crate::commands::shared::volumes::before_freeing;
+use crate::commands::shared::volumes::{before_freeing, replica_risk};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::style::Style;
@@ -146,6 +146,9 @@ pub(super) fn plan(
             out.lines("    ", &if state == State::Kept { names.join(", ") } else { out.style.list(&names) })?;
         }
     }
+    if let Some(risk) = replica_risk(claims(cluster, rows, State::Kept).iter().map(String::as_str)) {
+        out.lines("  ", &format!("Stop the clients first, and let the replicas catch up. {risk}"))?;
+    }
     Ok(())
 }
 
@@ -203,7 +206,7 @@ pub(super) fn result(
         let names = claims(cluster, &freed.collect(), State::Kept).join(", ");
         if !names.is_empty() {
             let text = format!(
-                "A restore brings back the data of {names}. To free the storage instead, which destroys that data"
+                "A restore brings back the disks of {names}. To free the storage instead, which destroys that data"
             );
             let text = before_freeing(&text, rows.values().any(|row| is_freed(row) && row.may_be_used_again));
             let freed: Vec<&str> =

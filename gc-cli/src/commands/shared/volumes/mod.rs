@@ -3,6 +3,8 @@
 mod offer;
 mod patch;
 
+use std::collections::BTreeSet;
+
 use gc_client::{Error, ListQuery};
 use gc_loss::volume::{DiskLoss, REUSE_WARNING, Volume, is_denied_by_trash};
 
@@ -33,4 +35,14 @@ pub(crate) fn disk_loss(cluster: &Cluster, volume: &Volume<'_>) -> Option<DiskLo
 /// Ends the sentence before a command that frees volumes.
 pub(crate) fn before_freeing(text: &str, may_be_used_again: bool) -> String {
     if may_be_used_again { format!("{text} (warning: {REUSE_WARNING}):") } else { format!("{text}:") }
+}
+
+/// The sentence for claims that look like those of replicas, because their names differ only in a number. Patroni was
+/// seen to lose rows in this way, also in a recovery by hand.
+pub(crate) fn replica_risk<'a>(claims: impl Iterator<Item = &'a str>) -> Option<&'static str> {
+    let names: BTreeSet<&str> = claims.collect();
+    let stems: BTreeSet<String> =
+        names.iter().map(|name| name.replace(|it: char| it.is_ascii_digit(), "")).collect();
+    (stems.len() < names.len())
+        .then_some("If a replica with an older disk starts first, the others can drop their newest writes.")
 }

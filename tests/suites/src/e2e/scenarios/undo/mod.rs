@@ -19,7 +19,10 @@ pub const SCENARIOS: &[Scenario] = &[
     own("trash_volumes", volumes::volumes).only_on_rig("it starts its own API server").not_for_reference(),
 ];
 
-const BESIDE_OPERATORS: [&str; 8] = [
+const BESIDE_OPERATORS: [&str; 11] = [
+    "finished_order",
+    "deleted_by_label",
+    "doomed_database",
     "database_undo",
     "database_restore",
     "database_of_tenant",
@@ -36,6 +39,7 @@ fn undo(world: &mut World<'_>) -> Result<()> {
         concat!(
             include_str!("cases.sh"),
             include_str!("operators.sh"),
+            include_str!("safe_point.sh"),
             include_str!("gitops.sh"),
             include_str!("manual.sh"),
             include_str!("tenant.sh")
@@ -74,7 +78,7 @@ fn undo(world: &mut World<'_>) -> Result<()> {
     // These come first, because the role `edit` covers none of the later definitions.
     lab.run(&first_cases)?;
     // A definition that appears during an undo can leave a gap in its search.
-    lab.run(&["define_operators", "manual--define"])?;
+    lab.run(&["define_operators", "define_more_operators", "manual--define"])?;
     lab.run(&cases)?;
     lab.run(&BESIDE_OPERATORS)?;
     lab.run(&later_cases)?;

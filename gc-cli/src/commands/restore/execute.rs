@@ -1,0 +1,178 @@
+//! Sends the reads and writes of a restore.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use gc_client::Error;
+use gc_core::Target;
+use gc_restore::{Entry, RequestError, Restore, Step, Write};
+
+use super::plan::Plan;
+use super::snapshots::{self, Disk, State};
+use super::{leftovers, print, safe_point, send};
+use crate::args::Format;
+use crate::cluster::Cluster;
+use crate::commands::shared::driver::{Change, Rehearsal, Sender};
+use crate::commands::shared::save::read_objects;
+use crate::output::failure::Failure;
+use crate::output::report::Report;
+
+/// The user is told what the restore waits for once the pauses are this long.
+const LONG_PAUSE: Duration = Duration::from_secs(1);
+
+/// How far a restore has come.
+pub(super) enum Progress {
+    /// The next write gives an application the only copy of a disk.
+    AtSafePoint,
+    /// What has become of each object.
+    Done(Vec<Entry>),
+}
+
+/// The part of a plan after its safe point. The user is asked again.
+pub(super) struct Start<'p, 'a>(pub(super) &'p mut Plan<'a>);
+
+impl Change for Start<'_, '_> {
+    const DONE: &'static str = "started";
+    type Result = Progress;
+
+    fn show(&self, _: &Cluster, _: &mut Report<'_>) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    fn digest(&self) -> String {
+        self.0.digest()
+    }
+
+    fn question(&self) -> Option<String> {
+        Some("start it now".into())
+    }
+
+    fn rehearse(
+        &mut self,
+        _: &mut Cluster,
+        _: &Sender,
+        _: Rehearsal,
+        _: &mut Report<'_>,
+    ) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    fn apply(
+        &mut self,
+        cluster: &mut Cluster,
+        sender: &Sender,
+        out: &mut Report<'_>,
+    ) -> Result<Progress, Failure> {
+        Ok(self.0.execute(cluster, sender, out))
+    }
+}
+
+impl Plan<'_> {
+    /// Errors of the output are ignored: the user has confirmed the restore, whether or not anybody reads on.
+    pub(super) fn execute(&mut self, cluster: &Cluster, sender: &Sender, out: &mut Report<'_>) -> Progress {
+        let mut told = BTreeSet::new();
+        loop {
+            match self.restore.step(self.started.elapsed()) {
+                Step::Read(targets) => read(cluster, &mut self.restore, &targets),
+                Step::Write(writes) if self.disks.iter().any(|disk| is_handed_over(disk, &writes)) => {
+                    let has_copies = self.secure_disks(cluster, sender, &writes, out);
+                    self.restore.resume();
+                    if !has_copies {
+                        return Progress::AtSafePoint;
+                    }
+                }
+                Step::Write(writes) => self.write(cluster, sender, writes),
+                Step::Pause(pause, mut waits) => {
+                    let needs_kind =
+                        waits.iter().flat_map(|it| &it.remarks).any(|it| it.reason == "NotServed");
+                    if LONG_PAUSE <= pause && out.format == Format::Text {
+                        waits.retain(|entry| told.insert((entry.key.clone(), entry.remarks.clone())));
+                        let _ = print::waits(cluster, &waits, out).and_then(|()| out.print(cluster));
+                    }
+                    std::thread::sleep(pause);
+                    // If discovery fails, the restore goes on with the previous one.
+                    if (needs_kind || LONG_PAUSE <= pause)
+                        && let Ok(discovery) = gc_client::discover(&cluster.client)
+                    {
+                        self.restore.set_resources(&discovery.resources, &discovery.failed);
+                    }
+                }
+                Step::Done(result) => return Progress::Done(result),
+            }
+        }
+    }
+
+    fn write(&mut self, cluster: &Cluster, sender: &Sender, writes: Vec<Write>) {
+        let mut allowed = Vec::new();
+        for write in writes {
+            match leftovers::late_objection(cluster, &write, &self.checked_namespaces) {
+                // Like an invalid request, it is not tried again.
+                Some(objection) => self.restore.written(&write, Err(RequestError::status(400, objection))),
+                None => allowed.push(write),
+            }
+        }
+        for (write, reply) in send::send_all(cluster, allowed, sender) {
+            self.restore.written(&write, reply.map_err(request_error));
+        }
+    }
+
+    /// Takes the snapshots of all claims that are back, so that the user is asked once. Returns whether each has one.
+    fn secure_disks(
+        &mut self,
+        cluster: &Cluster,
+        sender: &Sender,
+        writes: &[Write],
+        out: &mut Report<'_>,
+    ) -> bool {
+        let mut reached = Vec::new();
+        for (index, disk) in self.disks.iter_mut().enumerate() {
+            if is_handed_over(disk, writes)
+                || disk.state == State::Planned && disk.read_claim(cluster).is_object()
+            {
+                disk.state = State::Pending;
+                reached.push(index);
+            }
+        }
+        if out.format == Format::Text && reached.iter().any(|index| self.disks[*index].class.is_some()) {
+            out.tell("Waiting for the snapshots ...");
+            let _ = out.print(cluster);
+        }
+        snapshots::take(cluster, sender, &mut self.disks, self.settings.timeout);
+        let reached: Vec<&Disk> = reached.into_iter().map(|index| &self.disks[index]).collect();
+        safe_point::show_risks(&reached, out);
+        reached.iter().all(|disk| disk.state == State::Cut)
+    }
+}
+
+fn is_handed_over(disk: &Disk, writes: &[Write]) -> bool {
+    disk.state == State::Planned && writes.iter().any(|write| disk.handover.begins_with(write))
+}
+
+pub(super) fn read_all(cluster: &Cluster, restore: &mut Restore) {
+    loop {
+        let targets = restore.unread();
+        if targets.is_empty() {
+            return;
+        }
+        read(cluster, restore, &targets);
+    }
+}
+
+fn read(cluster: &Cluster, restore: &mut Restore, targets: &[Target]) {
+    for (target, read) in targets.iter().zip(read_objects(&cluster.client, targets, |_, object| Some(object)))
+    {
+        restore.observe(target, read.map_err(request_error));
+    }
+}
+
+pub(super) fn request_error(error: Error) -> RequestError {
+    match error {
+        Error::Status(status) if status.message.is_empty() => {
+            RequestError::status(status.code, status.to_string())
+        }
+        Error::Status(status) => RequestError::status(status.code, status.message),
+        // The request was not sent, and never will be.
+        Error::Invalid { cause, .. } => RequestError::status(400, cause),
+        other => RequestError::unanswered(other.to_string()),
+    }
+}

@@ -1,0 +1,109 @@
+//! Restores beside stand-ins for snapshot-controller 8.6, and for an operator that acts like mariadb-operator 26.6.
+
+use std::sync::Mutex;
+
+use gc_tests::sim::ApiServer;
+use serde_json::{Value, json};
+
+use crate::storage::{CLAIMS, Site, patch, path, text};
+
+const WIDGET: &str = "/apis/example.com/v1/namespaces/shop/widgets/db";
+const SNAPSHOTS: &str = "/apis/snapshot.storage.k8s.io/v1/namespaces/shop/volumesnapshots";
+
+/// A database that was deleted with `--keep-volumes`.
+fn deleted_database() -> Site {
+    let site = Site::new(
+        r#"define Widget widgets.example.com
+        define VolumeSnapshot volumesnapshots.snapshot.storage.k8s.io
+        define VolumeSnapshotClass volumesnapshotclasses.snapshot.storage.k8s.io cluster
+        post /apis/snapshot.storage.k8s.io/v1/volumesnapshotclasses {"apiVersion": "snapshot.storage.k8s.io/v1", "kind": "VolumeSnapshotClass", "metadata": {"name": "copies"}, "driver": "disks.example"}
+        post /apis/example.com/v1/namespaces/shop/widgets {"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": "db"}}
+        disk shop/data Delete
+        patch pv/disk-data {"spec": {"csi": {"driver": "disks.example", "volumeHandle": "disk-data"}}}
+        label persistentvolumeclaim/data @shop example.com/cluster=db"#,
+    );
+    site.front.with(|server| set_condition(server, "BackupRestored"));
+    let output = site.run("delete widget/db pvc/data --keep-volumes --yes --save DIR");
+    assert_eq!(site.volumes(), "disk-data Retain Released", "{output}");
+    site
+}
+
+fn set_condition(server: &mut ApiServer, name: &str) {
+    patch(
+        server,
+        &format!("{WIDGET}/status"),
+        &json!({"status": {"conditions": [{"type": name, "status": "True"}]}}),
+    );
+}
+
+/// The number of rows on the disk and in its snapshot.
+struct Rows {
+    disk: u32,
+    snapshot: Option<u32>,
+}
+
+/// The operator overwrites the disk as soon as it has its object. `status` is what each snapshot gets.
+fn restore_beside_snapshots(flags: &str, status: &Value) -> (String, Rows) {
+    let rows = Mutex::new(Rows { disk: 100, snapshot: None });
+    let output = deleted_database().run_beside(&format!("restore -f DIR --yes {flags}"), |server| {
+        let mut rows = rows.lock().unwrap();
+        if server.object("widgets.example.com", "shop", "db").is_some() {
+            rows.disk = 10;
+        }
+        for claim in server.objects(CLAIMS) {
+            patch(
+                server,
+                &format!("{}/status", path(CLAIMS, &claim)),
+                &json!({"status": {"phase": "Bound"}}),
+            );
+        }
+        for snapshot in server.objects("volumesnapshots.snapshot.storage.k8s.io") {
+            let at = format!("{SNAPSHOTS}/{}/status", text(&snapshot["metadata"]["name"]));
+            patch(server, &at, &json!({"status": status}));
+            rows.snapshot = rows.snapshot.or(Some(rows.disk));
+        }
+    });
+    (output, rows.into_inner().unwrap())
+}
+
+#[test]
+fn x10_snapshot_is_cut_before_the_operator_starts() {
+    let (output, rows) = restore_beside_snapshots("", &json!({"creationTime": "2026-01-01T00:00:00Z"}));
+    assert_eq!((rows.disk, rows.snapshot), (10, Some(100)), "{output}");
+    assert!(
+        output.contains("kubectl delete volumesnapshot data-safe-") && !output.contains("only copy"),
+        "{output}"
+    );
+}
+
+#[test]
+fn x10_declined_or_failed_snapshot_leaves_the_only_copy() {
+    let failure = json!({"error": {"message": "quota exceeded"}});
+    let (output, rows) = restore_beside_snapshots("--no-snapshot", &failure);
+    assert!(output.contains("only copy") && rows.snapshot.is_none(), "{output}");
+    let (output, rows) = restore_beside_snapshots("", &failure);
+    assert!(output.contains("only copy") && output.contains("quota exceeded") && rows.disk == 10, "{output}");
+}
+
+#[test]
+fn x10_lost_condition_returns_or_gets_a_warning() {
+    for (overwrites, holds) in [(1, true), (100, false)] {
+        let site = deleted_database();
+        let left = Mutex::new(overwrites);
+        let has_condition = |server: &mut ApiServer| {
+            server
+                .object("widgets.example.com", "shop", "db")
+                .is_some_and(|it| it.to_string().contains("BackupRestored"))
+        };
+        let output = site.run_beside("restore -f DIR --yes --no-snapshot", |server| {
+            let mut left = left.lock().unwrap();
+            if has_condition(server) && 0 < *left {
+                *left -= 1;
+                set_condition(server, "Initialized");
+            }
+        });
+        assert_eq!(site.front.with(has_condition), holds, "{output}");
+        assert_eq!(output.contains("has removed BackupRestored"), !holds, "{output}");
+        assert!(overwrites - left.into_inner().unwrap() <= 4);
+    }
+}

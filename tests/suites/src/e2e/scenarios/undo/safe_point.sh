@@ -1,0 +1,53 @@
+# shellcheck shell=bash disable=SC2154
+# Undo beside stand-ins for operators that can harm a rescued disk. The cases check the rows on the disks.
+
+define_more_operators() {
+    define_kind Restore db.example 'status: {}'
+    define_kind postgresql acid.zalan.do 'status: {}'
+}
+
+# mariadb-operator 26.6 loads its backup for each new Restore.
+finished_order() {
+    database; retain
+    k create -f - <<< '{"apiVersion": "db.example/v1", "kind": "Restore", "metadata": {"name": "old"}}'
+    k patch restore/old --subresource status --type merge -p 'status: {conditions: [{type: Complete, status: "True"}]}'
+    k delete database/db restore/old pvc/data --ignore-not-found
+    gc 0 undo database/db restore/old --yes
+    gone restore/old || seq 10 > "../disks/$(volume old)/rows"
+    has_rows
+}
+
+# Zalando's operator 2.0.1 deletes the claims and Secrets by their labels, long after its object is gone. It makes no pods
+# if anybody writes to the new object before it does.
+deleted_by_label() {
+    begin; claim old; write_rows; secret key
+    k label pvc/data secret/key application=spilo cluster-name=db
+    k create -f - <<< '{"apiVersion": "acid.zalan.do/v1", "kind": "postgresql", "metadata": {"name": "db"}, "spec": {}}'
+    k patch postgresql/db --subresource status --type merge -p 'status: {PostgresClusterStatus: Running}'
+    k delete postgresql/db
+    local version
+    version=$(field secret/key .metadata.resourceVersion)
+    gc 0 undo postgresql/db --yes &
+    soon grep -qs Waiting output
+    k delete pvc/data secret/key --wait=false
+    wait $!
+    has_rows; has_password key
+    k get --raw "/apis/acid.zalan.do/v1/namespaces/$ns/postgresqls?watch=1&timeoutSeconds=3&resourceVersion=$version" |
+        jq -se 'last.type == "ADDED"'
+}
+
+# Crossplane's provider-sql 0.16.0 drops the database when its last client has gone, unless the policy has changed.
+doomed_database() {
+    begin; claim old; write_rows
+    k create -f - <<< '{"apiVersion": "db.example/v1", "kind": "Database", "spec": {"deletionPolicy": "Delete"},
+        "metadata": {"name": "db", "finalizers": ["finalizer.managedresource.crossplane.io"]}}'
+    k delete database/db --wait=false
+    gc 2 undo database/db --yes &
+    soon grep -qs '^  kubectl patch' output
+    eval "$(grep -m 1 '^  kubectl patch' output)"
+    k get database/db -o json | jq -e '.spec | .deletionPolicy == "Orphan" or (.managementPolicies // ["*"] | index("*") == null)' ||
+        rm "../disks/$(volume old)/rows"
+    k patch database/db --type merge -p 'metadata: {finalizers: null}'
+    wait $!
+    kept_rows; is database/db .metadata.deletionTimestamp ''
+}
