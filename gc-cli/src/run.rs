@@ -7,7 +7,7 @@ use std::path::Path;
 use clap::FromArgMatches;
 
 use crate::args::{Format, Preview, advice};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::commands::change::plan::Edit;
 use crate::commands::preview::Deletion;
 use crate::commands::shared::driver::Driver;
@@ -108,8 +108,7 @@ fn execute(
     if let Command::Why(why::Flags { from: Some(path), .. }) = command {
         return why::snapshot::replay(path, Report::new(format, style, out, err));
     }
-    let mut cluster = Cluster::connect(&args.connection)?;
-    cluster.progress = terminal.progress;
+    let mut cluster = ClusterView::new(Cluster::connect(&args.connection, terminal.progress)?);
 
     let mut report = Report::new(format, style, out, err);
     let driver = Driver {
@@ -125,7 +124,7 @@ fn execute(
 /// Returns whether the command found something that needs attention.
 fn answer(
     args: &Args,
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     driver: Driver<'_>,
     out: &mut Report<'_>,
 ) -> Result<bool, Failure> {

@@ -21,7 +21,7 @@ pub(crate) fn in_namespace(
         Err(Error::Status(status)) if status.code == 403 && !namespace.is_empty() => {
             let name = if name.is_empty() { DEFAULT_NAME } else { name };
             let read = || cluster.read_built_in("coordination.k8s.io", "leases", namespace, name);
-            match cluster.tolerating_failures(read) {
+            match cluster.gaps.tolerate(read) {
                 // The Lease can have another name, so this does not show that there is none.
                 Value::Null => Err(Error::Status(status)),
                 lease => Ok(vec![lease]),

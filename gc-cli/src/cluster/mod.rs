@@ -1,8 +1,10 @@
 //! Connects to the API server and to gc-daemon, and reads from them with the user's permissions. Changes no object.
 
+mod api;
 pub(crate) mod connection;
 mod coverage;
 pub(crate) mod daemon;
+mod gaps;
 pub(crate) mod holds;
 pub(crate) mod leases;
 pub(crate) mod owners;
@@ -15,4 +17,6 @@ mod served_by;
 pub(crate) mod types;
 pub(crate) mod users;
 
-pub(crate) use self::reader::{Broken, Cluster, Outline, send_in_parallel};
+pub(crate) use self::api::Cluster;
+pub(crate) use self::gaps::{Fault, Gap};
+pub(crate) use self::reader::{ClusterView, Outline, send_in_parallel};

@@ -40,7 +40,7 @@ fn state_of(
         }
         OwnerState::Absent(resource) => describe_missing_owner(cluster, resource, reference),
         OwnerState::Unreadable(resource, error) => {
-            cluster.note_read_failure(resource, error);
+            cluster.gaps.add_unread(resource, error);
             state.to_string()
         }
         _ => state.to_string(),

@@ -11,7 +11,7 @@ use gc_client::{Error, Review};
 use serde_json::{Value, json};
 
 use crate::cluster::connection::Connection;
-use crate::cluster::{Cluster, leases};
+use crate::cluster::{Cluster, ClusterView, leases};
 use crate::output::text::shorten;
 
 /// The default port of gc-daemon's `--metrics-bind-address`, where it also serves the web UI and the journal.
@@ -88,7 +88,7 @@ pub(crate) struct PortForward {
 impl PortForward {
     /// Forwards the local `port` to the gc-daemon leader; 0 means any free port.
     pub(crate) fn start(
-        cluster: &Cluster,
+        cluster: &ClusterView,
         connection: &Connection,
         port: u16,
     ) -> Result<PortForward, ForwardError> {

@@ -2,16 +2,16 @@
 
 use std::process::Stdio;
 
-use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
 use crate::cluster::daemon::Daemon;
 use crate::cluster::port_forward::{self, DaemonPod, PortForward};
+use crate::cluster::{Cluster, ClusterView};
 use crate::output::failure::Failure;
 
 impl Daemon {
     /// Connects to `url`, which is the value of `--daemon`, or else to the gc-daemon in the cluster.
     pub(crate) fn reach(
-        cluster: &Cluster,
+        cluster: &ClusterView,
         connection: &Connection,
         url: Option<&str>,
     ) -> Result<Daemon, Failure> {

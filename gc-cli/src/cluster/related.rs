@@ -6,12 +6,12 @@ use gc_core::explain::Scope;
 use gc_graph::Uid;
 use gc_uninstall::scope::{is_in_outline, related};
 
-use super::reader::{Cluster, Outline};
+use super::reader::{ClusterView, Outline};
 
 /// From this number of namespaces, one cluster-wide list is faster than a list of each.
 const CLUSTER_WIDE_FROM: usize = 10;
 
-impl Cluster {
+impl ClusterView {
     /// Lists everything that can go with `objects`, and the owners of it. Returns whether that took any list.
     pub(crate) fn list_related(&mut self, objects: &[Uid]) -> bool {
         let mut has_listed = false;
@@ -27,7 +27,7 @@ impl Cluster {
     /// Lists those of `scopes` that are new, and returns whether there is one. [`Scope::Cluster`] stands for the
     /// outline.
     pub(crate) fn list_scopes(&mut self, mut scopes: BTreeSet<Scope>) -> bool {
-        if self.listed.contains(&Scope::Cluster) && self.forbidden.is_empty() {
+        if self.listed.contains(&Scope::Cluster) && self.gaps.forbidden().is_empty() {
             return false;
         }
         scopes.retain(|scope| !self.listed.contains(scope));
@@ -42,7 +42,8 @@ impl Cluster {
                     || scopes.contains(&Scope::Namespace(meta.namespace.into()))
                     || scopes.contains(&Scope::Resource(resource.to_string()))
             });
-            self.outline = if self.forbidden.is_empty() { Outline::Complete } else { Outline::Partial };
+            self.outline =
+                if self.gaps.forbidden().is_empty() { Outline::Complete } else { Outline::Partial };
             if self.outline == Outline::Complete {
                 self.listed.append(&mut scopes);
             }

@@ -5,18 +5,14 @@ use std::collections::BTreeSet;
 use gc_client::{ApiResource, Error};
 use gc_core::explain::Scope;
 
-use super::reader::{Cluster, is_relevant};
+use super::gaps::Gap;
+use super::reader::{ClusterView, is_relevant};
 use crate::output::failure::Failure;
 
-impl Cluster {
-    /// The only namespace that is searched, or an empty string for all.
-    pub(crate) fn searched_namespace(&self) -> &str {
-        if self.is_namespace_given || self.is_confined { &self.namespace } else { "" }
-    }
-
+impl ClusterView {
     /// The end of a sentence that says that nothing was found, if the user has asked about more than could be read.
     pub(crate) fn confinement(&self) -> String {
-        if self.is_confined { format!(" in the namespace {}", self.namespace) } else { String::new() }
+        if self.gaps.is_confined() { format!(" in the namespace {}", self.namespace) } else { String::new() }
     }
 
     /// Lists everything in the namespace of `--namespace`, or else as much of the cluster as the user may.
@@ -34,23 +30,23 @@ impl Cluster {
 
     /// Calls `list` for the searched namespace, which is empty for all. If some of the namespaced `resources` are
     /// forbidden there, it is called again for the namespace of the context. `-A` asks for no less than all.
-    pub(crate) fn search(&mut self, resources: &[String], mut list: impl FnMut(&mut Cluster, &str)) {
+    pub(crate) fn search(&mut self, resources: &[String], mut list: impl FnMut(&mut ClusterView, &str)) {
         let searched = self.searched_namespace().to_owned();
         list(self, &searched);
-        let refused: BTreeSet<String> =
-            resources.iter().filter(|it| self.forbidden.contains(*it)).cloned().collect();
+        let refused = &BTreeSet::from_iter(resources.iter().cloned()) & &self.gaps.forbidden();
         if refused.is_empty() || !searched.is_empty() || self.is_all_namespaces {
             return;
         }
-        self.forbidden = &self.forbidden - &refused;
+        self.gaps.remove(|gap| matches!(gap, Gap::Forbidden(name) if refused.contains(name)));
         let home = self.namespace.clone();
         list(self, &home);
-        self.only_at_home = &refused - &self.forbidden;
-        if !self.only_at_home.is_empty() {
+        let only_at_home = &refused - &self.gaps.forbidden();
+        if !only_at_home.is_empty() {
             // A later step must not take the inventory for that of the whole cluster.
             self.listed.remove(&Scope::Cluster);
         }
-        self.is_confined = refused.len() == resources.len();
+        self.gaps.extend(only_at_home.into_iter().map(Gap::OnlyAtHome));
+        self.gaps.extend((refused.len() == resources.len()).then_some(Gap::OtherNamespaces));
     }
 
     /// Fails if the namespace of `--namespace` does not exist. Called after an empty search result, to catch typos.
@@ -62,7 +58,7 @@ impl Cluster {
             Err(Error::Status(status)) if status.proves_absent(namespaces, &self.namespace) => {
                 return Err(Error::Status(status).into());
             }
-            Err(error) => self.note_read_failure(namespaces, &error),
+            Err(error) => self.gaps.add_unread(namespaces, &error),
             Ok(_) => {}
         }
         Ok(())
@@ -73,17 +69,18 @@ impl Cluster {
         &self,
         mut resources: impl Iterator<Item = String> + Clone,
     ) -> Result<(), Failure> {
-        if !resources.clone().all(|it| self.forbidden.contains(&it) || self.broken.contains_key(&it)) {
+        let missing = self.gaps.missing_resources();
+        if !resources.clone().all(|it| missing.contains(&it)) {
             return Ok(());
         }
-        if let Some(reason) = resources.find_map(|it| self.broken.get(&it)) {
+        if let Some(reason) = resources.find_map(|it| self.gaps.unlisted().remove(&it)) {
             return Err(Failure::incomplete(format!("the API server cannot list these objects: {reason}")));
         }
         Err(match self.searched_namespace() {
             "" => Failure::new("you may not list these objects in all namespaces").hint("add -n NAMESPACE"),
             namespace => {
                 Failure::new(format!("you may not list these objects in the namespace {namespace:?}"))
-                    .hint_if(self.is_confined, "add -n with your own namespace")
+                    .hint_if(self.gaps.is_confined(), "add -n with your own namespace")
             }
         })
     }

@@ -10,11 +10,11 @@ use gc_graph::Uid;
 use gc_loss::volume::{ClaimRef, Volume};
 use gc_protection::pod;
 
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 
 /// Adds the users of terminating claims and volumes to the inventory, and returns whether it found any. Checks only
 /// `targets` and the objects that block their deletion.
-pub(crate) fn find_users(cluster: &mut Cluster, targets: &[Uid]) -> bool {
+pub(crate) fn find_users(cluster: &mut ClusterView, targets: &[Uid]) -> bool {
     let mut claims: BTreeMap<String, Vec<(String, Uid)>> = BTreeMap::new();
     let mut volumes = Vec::new();
     for FoundCause { cause, objects, .. } in cluster.inventory.causes(targets) {
@@ -35,7 +35,7 @@ pub(crate) fn find_users(cluster: &mut Cluster, targets: &[Uid]) -> bool {
 }
 
 /// Adds the pods in `namespace` that use any of `claims` to the inventory. Returns `None` if it finds no such pod.
-fn find_pods(cluster: &mut Cluster, namespace: &str, claims: &[(String, Uid)]) -> Option<()> {
+fn find_pods(cluster: &mut ClusterView, namespace: &str, claims: &[(String, Uid)]) -> Option<()> {
     let pods = cluster.built_in("", "pods")?.clone();
     let resource = cluster.built_in("", "persistentvolumeclaims")?.clone();
     let fields = Fields::new(pod::FIELDS.iter().map(|path| path.iter().copied())).ok()?;
@@ -48,7 +48,7 @@ fn find_pods(cluster: &mut Cluster, namespace: &str, claims: &[(String, Uid)]) -
         ControlFlow::Continue(())
     });
     if let Err(error) = listed {
-        cluster.note_failure(pods.to_string(), &error);
+        cluster.gaps.add_unlisted(pods.to_string(), &error);
     }
     // A claim that cannot be read counts as the pod's own, which it nearly always is.
     users.retain(|(pod, used, _)| {
@@ -62,7 +62,7 @@ fn find_pods(cluster: &mut Cluster, namespace: &str, claims: &[(String, Uid)]) -
     (!users.is_empty()).then_some(())
 }
 
-fn find_claim(cluster: &mut Cluster, volume: &Uid, name: &str) -> Option<()> {
+fn find_claim(cluster: &mut ClusterView, volume: &Uid, name: &str) -> Option<()> {
     let volumes = cluster.built_in("", "persistentvolumes")?.clone();
     let claims = cluster.built_in("", "persistentvolumeclaims")?.clone();
     let object = cluster.read_if_possible(&volumes, "", name)?;

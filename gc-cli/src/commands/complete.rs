@@ -56,7 +56,7 @@ pub(crate) fn complete(
         }
     }
     let connection = typed_connection(connection, connection_flags, &connection_words);
-    let connect = || Cluster::connect(connection.as_ref()?).ok();
+    let connect = || Cluster::connect(connection.as_ref()?, None).ok();
     let values: Vec<String> = if is_namespace {
         connect().and_then(|it| types_or_names(&it, &["namespaces"], word)).unwrap_or_default()
     } else if is_flag_value {

@@ -11,7 +11,7 @@ use gc_graph::group_of;
 use serde_json::{Value, json};
 
 use crate::args::Format;
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::output::failure::Failure;
 use crate::output::json;
 use crate::output::report::Report;
@@ -37,7 +37,7 @@ enum Expiry {
 }
 
 /// Prints finished Kubernetes and Volcano jobs, sorted by TTL expiry. Returns whether any job is overdue.
-pub(crate) fn jobs(cluster: &mut Cluster, out: &mut Report<'_>) -> Result<bool, Failure> {
+pub(crate) fn jobs(cluster: &mut ClusterView, out: &mut Report<'_>) -> Result<bool, Failure> {
     let mut jobs = Vec::new();
     let profiles = [Profile::batch_job(), Profile::volcano_job()];
     let mut served = Vec::from_iter(profiles.iter().map(|profile| profile.resource().to_string()));
@@ -69,7 +69,7 @@ pub(crate) fn jobs(cluster: &mut Cluster, out: &mut Report<'_>) -> Result<bool, 
     Ok(is_overdue)
 }
 
-fn list(cluster: &mut Cluster, profiles: &[Profile], namespace: &str) -> Vec<FinishedJob> {
+fn list(cluster: &mut ClusterView, profiles: &[Profile], namespace: &str) -> Vec<FinishedJob> {
     let mut jobs = Vec::new();
     for profile in profiles {
         let ApiResource { group, resource, .. } = profile.resource();
@@ -83,7 +83,7 @@ fn list(cluster: &mut Cluster, profiles: &[Profile], namespace: &str) -> Vec<Fin
             ControlFlow::Continue(())
         });
         if let Err(error) = listed {
-            cluster.note_failure(resource.to_string(), &error);
+            cluster.gaps.add_unlisted(resource.to_string(), &error);
         }
     }
     jobs

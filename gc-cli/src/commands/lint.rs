@@ -10,7 +10,7 @@ use gc_graph::{Node, OwnerState, Uid, group_of};
 use serde_json::{Value, json};
 
 use crate::args::{Format, Objects, SelectorFlags};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::output::failure::Failure;
 use crate::output::json;
 use crate::output::report::Report;
@@ -28,7 +28,7 @@ pub(crate) struct Problem {
 /// Prints all mistakes in the manifests, in the selected objects, or in the whole cluster. Returns whether there are
 /// any.
 pub(crate) fn lint(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     words: &[OsString],
     flags: &SelectorFlags,
     out: &mut Report<'_>,
@@ -125,7 +125,7 @@ fn read_manifests(flags: &SelectorFlags, out: &mut Report<'_>) -> Result<Vec<Man
 
 /// Adds a manifest to the inventory as if it had been applied, and returns a placeholder UID for it. Returns `None` if
 /// the manifest has no owner references. `number` makes the UID unique, because names can be missing or duplicated.
-fn observe(cluster: &mut Cluster, manifest: &Manifest, number: usize) -> Result<Option<Uid>, Failure> {
+fn observe(cluster: &mut ClusterView, manifest: &Manifest, number: usize) -> Result<Option<Uid>, Failure> {
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let metadata = &manifest.object["metadata"];
     let (api_version, kind) = (manifest.api_version(), manifest.kind().to_owned());
@@ -161,7 +161,7 @@ fn observe(cluster: &mut Cluster, manifest: &Manifest, number: usize) -> Result<
     Ok(Some(Uid::new(&meta.uid)))
 }
 
-fn problems(cluster: &Cluster, node: Node<'_>) -> Vec<(OwnerReference, Problem)> {
+fn problems(cluster: &ClusterView, node: Node<'_>) -> Vec<(OwnerReference, Problem)> {
     let mut problems: Vec<(OwnerReference, Problem)> = Vec::new();
     for (reference, owner) in node.owner_states() {
         let problem = reference_problem(cluster, node, &reference, owner);
@@ -186,7 +186,7 @@ fn problems(cluster: &Cluster, node: Node<'_>) -> Vec<(OwnerReference, Problem)>
 
 /// Returns why an owner reference does not resolve, or `None` if no problem is known.
 pub(crate) fn reference_problem(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     dependent: Node<'_>,
     reference: &OwnerReference,
     owner: OwnerState<'_>,

@@ -7,7 +7,7 @@ use gc_graph::{OwnerState, Uid};
 use serde_json::{Value, json};
 
 use crate::args::Format;
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::commands::lint::{Problem, reference_problem};
 use crate::output::failure::Failure;
 use crate::output::json;
@@ -16,7 +16,7 @@ use crate::output::text::{name, write_table};
 
 /// Prints each owner that is missing, invalid or in foreground deletion, with its dependents. Returns whether there are
 /// any.
-pub(crate) fn orphans(cluster: &mut Cluster, out: &mut Report<'_>) -> Result<bool, Failure> {
+pub(crate) fn orphans(cluster: &mut ClusterView, out: &mut Report<'_>) -> Result<bool, Failure> {
     cluster.list_all()?;
     cluster.read_missing_owners();
     let mut found: BTreeMap<(String, String), Vec<Uid>> = BTreeMap::new();

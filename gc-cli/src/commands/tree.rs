@@ -9,7 +9,7 @@ use gc_graph::{Node, Uid};
 use serde_json::{Value, json};
 
 use crate::args::{Format, Objects};
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::row::Row;
@@ -26,7 +26,11 @@ const SIBLINGS_MAX: usize = 5;
 const UNLISTED_LEVELS_MAX: usize = 10;
 
 /// Prints each selected object with its ancestors and descendants. Other dependents of the ancestors are omitted.
-pub(crate) fn tree(cluster: &mut Cluster, objects: &Objects, out: &mut Report<'_>) -> Result<(), Failure> {
+pub(crate) fn tree(
+    cluster: &mut ClusterView,
+    objects: &Objects,
+    out: &mut Report<'_>,
+) -> Result<(), Failure> {
     let found = select(cluster, objects, out)?.existing(out);
     let targets: Vec<Uid> = found.iter().map(|it| Uid::new(&it.meta.uid)).collect();
     cluster.list_families(&targets);
@@ -62,7 +66,7 @@ pub(crate) fn tree(cluster: &mut Cluster, objects: &Objects, out: &mut Report<'_
 }
 
 /// The lines of the tree around one object.
-fn rows_of(cluster: &Cluster, node: Node<'_>, style: &Style) -> Vec<Row> {
+fn rows_of(cluster: &ClusterView, node: Node<'_>, style: &Style) -> Vec<Row> {
     let inventory = &cluster.inventory;
     let namespace = if cluster.selects_many { cluster.shown_namespace() } else { node.namespace() };
     let above = ancestors(node);
@@ -92,7 +96,7 @@ fn rows_of(cluster: &Cluster, node: Node<'_>, style: &Style) -> Vec<Row> {
 
 /// Reads the ancestors that no list returned, one level at a time. The lists of a namespace contain neither a
 /// cluster-scoped owner nor the owners above it.
-fn read_ancestors(cluster: &mut Cluster, objects: &[Uid]) {
+fn read_ancestors(cluster: &mut ClusterView, objects: &[Uid]) {
     let count = |inventory: &Inventory| -> usize {
         objects.iter().filter_map(|uid| inventory.graph().get(uid)).map(|node| ancestors(node).len()).sum()
     };
@@ -106,7 +110,7 @@ fn read_ancestors(cluster: &mut Cluster, objects: &[Uid]) {
 }
 
 /// Prints the tree as a table, with the status and the age of each object.
-fn write_rows(cluster: &Cluster, rows: Vec<Row>, out: &mut dyn Write) -> Result<(), Failure> {
+fn write_rows(cluster: &ClusterView, rows: Vec<Row>, out: &mut dyn Write) -> Result<(), Failure> {
     /// The maximum number of objects whose status is read. More reads would dominate the command's run time.
     const READS_MAX: usize = 200;
     let shown: BTreeSet<Uid> = rows.iter().take(READS_MAX).map(|row| row.uid.clone()).collect();

@@ -14,7 +14,8 @@ use gc_daemon::flags::Flags;
 use crate::args::Ui;
 use crate::cluster::connection::Connection;
 use crate::cluster::port_forward::PortForward;
-use crate::cluster::{Cluster, daemon};
+use crate::cluster::{Cluster, ClusterView, daemon};
+use crate::output::coverage::Coverage;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::text::printable;
@@ -22,7 +23,7 @@ use crate::output::text::printable;
 /// Opens the web UI. Blocks until the user interrupts the program, or until `kubectl port-forward` or the in-process
 /// gc-daemon fails.
 pub(crate) fn ui(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     connection: &Connection,
     args: &Ui,
     out: &mut Report<'_>,
@@ -50,7 +51,7 @@ fn page(cluster: &Cluster, config: &Config) -> String {
 
 /// Limits the watches of a tenant to one namespace, and finds the resources that are forbidden there.
 fn fit_to_permissions(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     config: Config,
     out: &mut Report<'_>,
 ) -> Result<Config, Failure> {
@@ -66,7 +67,7 @@ fn fit_to_permissions(
     for line in cluster.footer(out.style) {
         out.lines("", &line)?;
     }
-    if cluster.searched_namespace().is_empty() && cluster.only_at_home.is_empty() {
+    if cluster.searched_namespace().is_empty() && cluster.gaps.only_at_home().is_empty() {
         return Ok(config);
     }
     Ok(config.watching_only(&cluster.namespace))
@@ -76,7 +77,7 @@ fn fit_to_permissions(
 fn ignored(cluster: &Cluster) -> Vec<String> {
     let resources =
         cluster.discovery.resources.iter().filter(|it| it.preferred && it.can_watch && it.can_delete);
-    let unread = resources.filter(|it| !it.namespaced || cluster.forbidden.contains(&it.to_string()));
+    let unread = resources.filter(|it| !it.namespaced || cluster.gaps.forbidden().contains(&it.to_string()));
     unread.map(ToString::to_string).collect()
 }
 

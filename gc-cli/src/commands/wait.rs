@@ -12,7 +12,7 @@ use gc_graph::Uid;
 use serde_json::json;
 
 use crate::args::{Format, Objects, SelectorFlags};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::output::failure::Failure;
 use crate::output::json::{self, Document};
 use crate::output::report::{Report, describe_failures};
@@ -39,7 +39,7 @@ struct Awaited {
 
 /// Polls until all selected objects are gone, and prints what blocks each deletion whenever that changes.
 pub(crate) fn wait(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     program: &str,
     objects: &Objects,
     timeout: Option<Duration>,
@@ -86,7 +86,7 @@ pub(crate) fn wait(
 
 /// Unlike `kubectl delete`, `kubectl wait -f` applies `-l` to the labels in the cluster, not to those in the manifests.
 fn select_awaited(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     objects: &Objects,
     out: &mut Report<'_>,
 ) -> Result<Selection, Failure> {
@@ -102,7 +102,7 @@ fn select_awaited(
 
 /// Reads the objects and writes what has changed. Returns the objects that still exist.
 fn poll(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     program: &str,
     awaited: Vec<Awaited>,
     start: Instant,
@@ -162,7 +162,7 @@ fn is_definition_gone(cluster: &Cluster, target: &Target) -> bool {
 
 /// Writes one line about `target`. `start` is when the wait began.
 fn write(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     target: &Target,
     start: Instant,
     text: &str,
@@ -184,7 +184,7 @@ fn write(
 }
 
 /// Describes what blocks the deletion of a terminating object.
-fn blockers(cluster: &mut Cluster, target: &Target, uid: &Uid, style: &Style) -> String {
+fn blockers(cluster: &mut ClusterView, target: &Target, uid: &Uid, style: &Style) -> String {
     cluster.list_holders(uid);
     let causes = cluster.inventory.causes(std::slice::from_ref(uid));
     let titles: Vec<String> = causes

@@ -8,5 +8,5 @@ mod store;
 
 pub use directory::{Error, read_index, read_segment};
 pub use keys::{PrivateKey, PublicKey};
-pub use search::search;
+pub use search::{OTHER_KEY, search};
 pub use store::Store;

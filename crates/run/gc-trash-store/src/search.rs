@@ -61,10 +61,13 @@ fn select(directory: &Path, query: &Query, tags: &BTreeSet<&[u8]>, file: &mut Fi
         match header {
             Some(header) if !(query.from_s..=query.to_s).contains(&header.time_s) => {}
             Some(header) if header.key != query.key => {
-                file.problem = Some("they are encrypted for another key".into());
+                file.problem = Some(OTHER_KEY.into());
             }
             Some(header) if !tags.is_empty() && !header.may_have(tags) => {}
             _ => file.frames.push(frame.to_owned()),
         }
     }
 }
+
+/// The problem of a file whose objects the key of the query cannot open.
+pub const OTHER_KEY: &str = "they are encrypted for another key";

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use self::plan::{Edit, Plan, Planner};
 use crate::args::{Confirmation, Format, Objects};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::diagnosis;
 use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
 use crate::commands::shared::wake::Wakeups;
@@ -27,7 +27,7 @@ use crate::select::selector::{Selected, select};
 
 /// If any object cannot be changed, none is.
 pub(crate) fn change(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     objects: &Objects,
     edit: &Edit<'_>,
     confirmation: &Confirmation,
@@ -77,7 +77,7 @@ impl<'a> Change for Edits<'a> {
     /// The plans that were applied.
     type Result = Vec<&'a Plan>;
 
-    fn show(&self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
+    fn show(&self, cluster: &ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
         if let Some(cost) = &self.cost {
             writeln!(out, "{}", cost.to_text(out.style.for_diagnosis()))?;
         }
@@ -113,7 +113,7 @@ impl<'a> Change for Edits<'a> {
 
     fn rehearse(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         sender: &Sender,
         rehearsal: Rehearsal,
         out: &mut Report<'_>,
@@ -131,7 +131,7 @@ impl<'a> Change for Edits<'a> {
 
     fn apply(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         sender: &Sender,
         out: &mut Report<'_>,
     ) -> Result<Self::Result, Failure> {
@@ -144,7 +144,7 @@ impl<'a> Change for Edits<'a> {
 }
 
 /// What the garbage collector deletes when the changed objects go.
-fn collected(cluster: &mut Cluster, edit: &Edit<'_>, plans: &[(Target, Plan)]) -> Collected {
+fn collected(cluster: &mut ClusterView, edit: &Edit<'_>, plans: &[(Target, Plan)]) -> Collected {
     let going: Vec<&Value> = plans.iter().filter_map(|(_, plan)| plan.going.as_ref()).collect();
     if going.is_empty() {
         return Collected::default();
@@ -163,7 +163,7 @@ fn removed_finalizer<'a>(edit: &'a Edit<'_>) -> &'a str {
 }
 
 /// The data that is lost when the changed objects go.
-fn cost(cluster: &mut Cluster, edit: &Edit<'_>, plans: &[(Target, Plan)]) -> Option<Cost> {
+fn cost(cluster: &mut ClusterView, edit: &Edit<'_>, plans: &[(Target, Plan)]) -> Option<Cost> {
     let going: Vec<&Value> = plans.iter().filter_map(|(_, plan)| plan.going.as_ref()).collect();
     going.first()?;
     let finalizer = removed_finalizer(edit);
@@ -176,7 +176,7 @@ fn cost(cluster: &mut Cluster, edit: &Edit<'_>, plans: &[(Target, Plan)]) -> Opt
 /// Plans the edit of each object, and reports every object for which it is refused. Among many objects, those that the
 /// edit does not concern are skipped.
 fn plan_all(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     planner: &mut Planner<'_>,
     mut found: Vec<Selected>,
     out: &mut Report<'_>,
@@ -216,7 +216,7 @@ fn require_complete(cluster: &Cluster, style: &Style) -> Result<(), Failure> {
 /// Sends the patches, and returns the plans that were applied. An object that has changed or is gone is reported and
 /// skipped. Any other error ends the command.
 fn apply<'p>(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     sender: &Sender,
     planner: &mut Planner<'_>,
     plans: &'p [(Target, Plan)],
@@ -262,7 +262,7 @@ fn apply<'p>(
 }
 
 fn send(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     sender: &Sender,
     target: &Target,
     plan: &Plan,

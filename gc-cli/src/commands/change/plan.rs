@@ -11,8 +11,8 @@ use gc_edit::{Editor, Fate, OwnerEditor, Refusal};
 use gc_graph::group_of;
 use serde_json::{Value, json};
 
-use crate::cluster::Cluster;
 use crate::cluster::owners::{is_known_gone, judge};
+use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::diagnosis;
 use crate::commands::shared::ttl::stays_until;
 use crate::commands::shared::wake::Wakeups;
@@ -96,7 +96,7 @@ impl<'a> Planner<'a> {
 
     /// Reads the object and plans the edit. Fails if the edit is invalid or unsafe, for example if it would make the
     /// garbage collector delete the object.
-    pub(crate) fn plan(&mut self, cluster: &mut Cluster, target: &Target) -> Result<Plan, Failure> {
+    pub(crate) fn plan(&mut self, cluster: &mut ClusterView, target: &Target) -> Result<Plan, Failure> {
         let (meta, object) = cluster.read(&target.resource, &target.namespace, &target.name)?;
         let subject = Subject { name: cluster.target_name(target), target, meta, object };
         match *self.edit {
@@ -121,7 +121,7 @@ struct Subject<'a> {
 impl Subject<'_> {
     fn remove_finalizer(
         &self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         finalizer: &str,
         controllers: &mut BTreeMap<String, String>,
     ) -> Result<Plan, Failure> {
@@ -166,13 +166,13 @@ impl Subject<'_> {
         })
     }
 
-    fn owner_editor(&self, cluster: &mut Cluster) -> Result<OwnerEditor<'_>, Failure> {
+    fn owner_editor(&self, cluster: &mut ClusterView) -> Result<OwnerEditor<'_>, Failure> {
         let is_namespace_terminating = cluster.terminating_namespace(&self.meta.namespace).is_some();
         let editor = Editor::new(&self.meta).and_then(|editor| editor.owners(is_namespace_terminating));
         editor.map_err(|refusal| self.refuse(cluster, refusal, ""))
     }
 
-    fn remove_owner(&self, cluster: &mut Cluster, owner: &str) -> Result<Plan, Failure> {
+    fn remove_owner(&self, cluster: &mut ClusterView, owner: &str) -> Result<Plan, Failure> {
         let (Subject { name, target, meta, object }, editor) = (self, self.owner_editor(cluster)?);
         let [removed] = references_to(cluster, meta, owner)[..] else {
             let owners = meta.owner_references.iter().map(|it| format!("{} ({})", shown(it), it.uid));
@@ -184,7 +184,7 @@ impl Subject<'_> {
         after.owner_references.retain(|it| it.uid != removed.uid);
         // An owner that cannot be read only makes the checks stricter. An object can therefore be released from an owner
         // whose API is gone for good.
-        let (others, _) = cluster.tolerating_failures(|| judge(cluster, &after));
+        let (others, _) = cluster.gaps.tolerate(|| judge(cluster, &after));
         let (classes, states): (Vec<_>, Vec<_>) =
             others.iter().map(|(it, (class, state))| (*class, format!("{} ({state})", shown(it)))).unzip();
         let (states, is_gone) = (states.join(", "), is_known_gone(cluster, removed, meta));
@@ -222,7 +222,12 @@ impl Subject<'_> {
         })
     }
 
-    fn add_owner(&self, cluster: &mut Cluster, owner: &Named, is_controller: bool) -> Result<Plan, Failure> {
+    fn add_owner(
+        &self,
+        cluster: &mut ClusterView,
+        owner: &Named,
+        is_controller: bool,
+    ) -> Result<Plan, Failure> {
         let (editor, found) = (self.owner_editor(cluster)?, owner.beside(self.target));
         let (read, _) = cluster.read(&found.resource, &found.namespace, &found.name)?;
         let owner = name(&found.resource.kind, &found.resource.api_version(), "", &found.name, "");
@@ -244,7 +249,7 @@ impl Subject<'_> {
     }
 
     /// `other` is what the refusal is about besides the object: the finalizer, the new owner or the other owners.
-    fn refuse(&self, cluster: &Cluster, refusal: Refusal, other: &str) -> Failure {
+    fn refuse(&self, cluster: &ClusterView, refusal: Refusal, other: &str) -> Failure {
         let Subject { name, meta: ObjectMeta { namespace, finalizers, .. }, .. } = self;
         let invalid = Failure::refused(if cluster.selects_many { name } else { "" });
         match refusal {

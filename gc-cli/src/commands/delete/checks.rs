@@ -6,7 +6,7 @@ use gc_why::PROTECTION_LABEL;
 
 use super::Flags;
 use super::gaps::{Gaps, check_permissions};
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::commands::preview::Survey;
 use crate::output::failure::Failure;
 use crate::output::style::Style;
@@ -14,14 +14,14 @@ use crate::select::selector::KEEP_ANNOTATION;
 
 /// Fails if the plan may lack objects, or has protected ones.
 pub(super) fn check_plan(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     survey: &Survey,
     flags: &Flags,
     gaps: &Gaps,
     style: &Style,
 ) -> Result<(), Failure> {
     gaps.check_failures(cluster, flags, style)?;
-    if let Some(place) = cluster.unread.first() {
+    if let Some(place) = cluster.gaps.too_many_owners().first() {
         return Err(Failure::new(format!(
             "the plan is incomplete, so it was not applied: too many owners are missing in {place}"
         ))
@@ -46,7 +46,7 @@ pub(super) fn check_plan(
 /// Fails if the plan harms objects that it does not delete, other than the `ignored` ones. `price` completes "deleting
 /// them too would".
 pub(super) fn check_stranded(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     survey: &Survey,
     flags: &Flags,
     ignored: &dyn Fn(&Uid) -> bool,
@@ -77,7 +77,7 @@ pub(super) fn check_stranded(
 
 /// Fails if the plan deletes one of the `kept` objects in spite of its annotation.
 pub(super) fn check_kept(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     survey: &Survey,
     kept: &[Uid],
     style: &Style,

@@ -10,7 +10,7 @@ use gc_uninstall::checks::includable;
 use super::Flags;
 use super::keep_volumes::cannot_keep;
 use crate::args::Format;
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::commands::preview::Survey;
 use crate::commands::shared::loss::{Request, VolumeAdvice, loss_names, write_losses, write_remedies};
 use crate::output::failure::Failure;
@@ -19,7 +19,7 @@ use crate::output::style::Style;
 
 /// Fails if the plan destroys data, or prunes an application, without the user's consent.
 pub(super) fn check(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     survey: &Survey,
     flags: &Flags,
     out: &mut Report<'_>,
@@ -35,7 +35,7 @@ pub(super) fn check(
         let helpful = if losses.iter().any(|loss| loss.is_pruned) { &all } else { &prunings };
         has_commands = write_remedies(cluster, &losses, helpful, VolumeAdvice::Flag, out)?;
     }
-    advise_administrator(&losses, out);
+    advise_administrator(cluster, &losses, out);
     let is_certain = !prunings.is_empty() || losses.iter().any(|loss| loss.doubt.is_none());
     let verb = if is_certain { "would" } else { "may" };
     let has_volumes = losses.iter().any(|loss| loss.remedy == Remedy::Retain);
@@ -51,9 +51,11 @@ pub(super) fn check(
 }
 
 /// A tenant can neither read nor retain the volumes of claims.
-fn advise_administrator(losses: &[&Loss], out: &mut Report<'_>) {
-    let unread =
-        losses.iter().filter(|loss| loss.doubt.as_ref().is_some_and(|it| it.starts_with("you may not")));
+fn advise_administrator(cluster: &ClusterView, losses: &[&Loss], out: &mut Report<'_>) {
+    // If a claim's volume cannot be read, the loss is that of the claim itself.
+    let unread = losses.iter().filter(|loss| {
+        cluster.inventory.graph().get(&loss.object).is_some_and(|node| node.kind() == "PersistentVolumeClaim")
+    });
     let volumes: Vec<&str> = unread.flat_map(|loss| &loss.claims).map(|claim| &*claim.volume).collect();
     if !volumes.is_empty() {
         out.advise("To keep the data of the volumes, have an administrator run this before you add --allow-data-loss:", &(Advice::Retain.command(&volumes) + &out.style.cluster_flags));
@@ -62,7 +64,7 @@ fn advise_administrator(losses: &[&Loss], out: &mut Report<'_>) {
 
 /// Fails if `--keep-volumes` cannot keep a volume. No other flag overrides that.
 fn check_kept_volumes(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     survey: &Survey,
     flags: &Flags,
     style: &Style,
@@ -80,14 +82,14 @@ fn check_kept_volumes(
 }
 
 /// The names by which the user knows the data of `losses`.
-pub(super) fn names(cluster: &Cluster, losses: &[&Loss], style: &Style) -> String {
+pub(super) fn names(cluster: &ClusterView, losses: &[&Loss], style: &Style) -> String {
     let names: BTreeSet<String> = losses.iter().flat_map(|loss| loss_names(cluster, loss)).collect();
     style.list(&names)
 }
 
 /// Shows the price of `--include-stranded`, before that flag is advised. Returns it as a clause, if there is one.
 pub(super) fn price_of_including(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     request: &Request,
     survey: &Survey,
     flags: &Flags,
@@ -119,7 +121,7 @@ pub(super) fn price_of_including(
 }
 
 /// Completes "the deletion would".
-fn describe(cluster: &Cluster, losses: &[&Loss], prunings: &[&Pruning], style: &Style) -> String {
+fn describe(cluster: &ClusterView, losses: &[&Loss], prunings: &[&Pruning], style: &Style) -> String {
     let mut clauses = Vec::new();
     if !prunings.is_empty() {
         let holders: Vec<_> = prunings.iter().map(|pruning| pruning.holder.clone()).collect();

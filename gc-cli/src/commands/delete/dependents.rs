@@ -11,7 +11,7 @@ use gc_why::Diagnosis;
 use super::object::Object;
 use super::{stuck, waiting};
 use crate::cluster::connection::Connection;
-use crate::cluster::{Cluster, leases};
+use crate::cluster::{ClusterView, Gap, leases};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 
@@ -26,7 +26,7 @@ pub(super) struct Dependents {
 }
 
 impl Dependents {
-    pub(super) fn among(cluster: &Cluster, deleted: &[Uid]) -> Dependents {
+    pub(super) fn among(cluster: &ClusterView, deleted: &[Uid]) -> Dependents {
         let nodes = deleted.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
         let mut owners: BTreeMap<Uid, Vec<Uid>> =
             nodes.map(|node| (node.uid(), node.owners().map(Node::uid).collect())).collect();
@@ -37,7 +37,7 @@ impl Dependents {
     /// The answers of `why` for those that have a reason to stay. `limit` shortens the wait.
     pub(super) fn obstacles(
         &self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         connection: &Connection,
         limit: Option<Duration>,
         out: &mut Report<'_>,
@@ -68,13 +68,13 @@ impl Dependents {
                 .get(&object.uid)
                 .is_some_and(|owners| owners.iter().any(|owner| left.contains(owner)))
         });
-        let forbidden = cluster.forbidden.clone();
+        let forbidden = cluster.gaps.forbidden();
         let mut answers = stuck::diagnose(cluster, connection, &dependents, out)?;
         answers.retain(|answer| answer.outlook().is_none() && answer.has_cause());
         if answers.is_empty() {
             // The failed requests of a diagnosis do not concern the deletion.
             cluster.forget();
-            cluster.forbidden = forbidden;
+            cluster.gaps.extend(forbidden.into_iter().map(Gap::Forbidden));
         }
         Ok(answers)
     }

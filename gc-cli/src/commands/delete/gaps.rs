@@ -6,27 +6,19 @@ use gc_api::is_built_in;
 use gc_graph::Node;
 
 use super::Flags;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView, Fault};
 use crate::commands::preview::Survey;
 use crate::output::failure::Failure;
 use crate::output::report::describe_failures;
 use crate::output::style::Style;
 use crate::output::text::shorten;
 
-/// What the API server says if the conversion webhook or the aggregated server of a resource is down.
-const OUTAGES: [&str; 4] = [
-    "conversion webhook",
-    "storage is (re)initializing",
-    "unable to handle the request",
-    "service unavailable",
-];
-
 /// The APIs and resources that were down when the plan was shown, and that the deletion goes on without. Any other
 /// failure stops it, also before a later stage.
 pub(super) struct Gaps(pub(super) BTreeSet<String>);
 
 impl Gaps {
-    pub(super) fn accept(cluster: &Cluster, survey: &Survey, flags: &Flags) -> Gaps {
+    pub(super) fn accept(cluster: &ClusterView, survey: &Survey, flags: &Flags) -> Gaps {
         let nodes = survey.plan.preview.deleted.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
         let names = nodes.filter(|it| it.kind() == "APIService").filter_map(|it| it.name().split_once('.'));
         let deleted: BTreeSet<String> = names.map(|(version, group)| format!("{group}/{version}")).collect();
@@ -39,7 +31,7 @@ impl Gaps {
 
     /// Whether only accepted requests have failed.
     pub(super) fn covers_failures(&self, cluster: &Cluster) -> bool {
-        cluster.failures().keys().all(|it| self.0.contains(it))
+        cluster.gaps.failures().keys().all(|it| self.0.contains(it))
     }
 
     pub(super) fn check_failures(
@@ -52,7 +44,7 @@ impl Gaps {
         else {
             return Ok(());
         };
-        let helps = !flags.allow_unlisted && outages(cluster).len() == cluster.failures().len();
+        let helps = !flags.allow_unlisted && outages(cluster).len() == cluster.gaps.failures().len();
         Err(Failure::incomplete("the plan is incomplete, so it was not applied")
             .because(failures)
             .hint_if(helps, "to delete without seeing or saving these objects, add --allow-unlisted"))
@@ -61,23 +53,28 @@ impl Gaps {
 
 /// The failures that come from an unavailable aggregated API or conversion webhook.
 fn outages(cluster: &Cluster) -> BTreeSet<String> {
-    let is_outage = |(what, reason): &(String, String)| {
+    let is_outage = |(what, fault): &(String, Fault)| {
         let is_extension = cluster.resource_named(what).is_some_and(|it| !is_built_in(&it.group));
         cluster.discovery.failed.iter().any(|(version, _)| version == what)
-            || (is_extension && OUTAGES.iter().any(|it| reason.contains(it)))
+            || (is_extension && matches!(fault, Fault::Outage(_)))
     };
-    cluster.failures().into_iter().filter(is_outage).map(|(what, _)| what).collect()
+    cluster.gaps.failures().into_iter().filter(is_outage).map(|(what, _)| what).collect()
 }
 
 /// Fails if the user may not list something. A tenant passes if only namespaced objects are deleted, and no data can be
 /// hidden.
-pub(super) fn check_permissions(cluster: &Cluster, survey: &Survey, flags: &Flags) -> Result<(), Failure> {
+pub(super) fn check_permissions(
+    cluster: &ClusterView,
+    survey: &Survey,
+    flags: &Flags,
+) -> Result<(), Failure> {
     let mut nodes = survey.plan.preview.deleted.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
     let is_local = nodes.all(|it| !it.namespace().is_empty());
+    let forbidden = cluster.gaps.forbidden();
     let unlisted: Vec<&str> = if is_local {
-        cluster.forbidden.iter().map(String::as_str).filter(|name| can_hide_data(cluster, name)).collect()
+        forbidden.iter().map(String::as_str).filter(|name| can_hide_data(cluster, name)).collect()
     } else {
-        cluster.forbidden.union(&survey.unchecked).map(String::as_str).collect()
+        forbidden.union(&survey.unchecked).map(String::as_str).collect()
     };
     if unlisted.is_empty() || flags.allow_unlisted {
         return Ok(());
@@ -90,7 +87,7 @@ pub(super) fn check_permissions(cluster: &Cluster, survey: &Survey, flags: &Flag
 }
 
 /// Whether objects of a resource can have data, or own objects that the plan would then lack.
-fn can_hide_data(cluster: &Cluster, name: &str) -> bool {
+fn can_hide_data(cluster: &ClusterView, name: &str) -> bool {
     let Some(resource) = cluster.resource_named(name) else { return true };
     let mut owners = cluster.inventory.graph().nodes().flat_map(Node::named_owners);
     // Pods show which claims are in use.

@@ -30,8 +30,8 @@ use self::plan::Plan;
 use self::stages::End;
 use crate::args::values::{OptionalValue, parse_boolean, parse_timeout};
 use crate::args::{Confirmation, DryRun, Format, HelmFlag, Objects, cascade_parser};
-use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
+use crate::cluster::{ClusterView, Gap};
 use crate::commands::shared::driver::Driver;
 use crate::output::failure::{Failure, Kind};
 use crate::output::report::Report;
@@ -89,7 +89,7 @@ pub(crate) struct Flags {
 
 /// Returns whether the command has stopped at a stage that does not finish.
 pub(crate) fn run(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     flags: &Flags,
     connection: &Connection,
     driver: Driver<'_>,
@@ -103,9 +103,7 @@ pub(crate) fn run(
     let gaps = &plan.gaps;
     if matches!(ended, Ok(End::Done)) && !gaps.0.is_empty() && gaps.covers_failures(cluster) {
         // Accepted failures do not make the exit status 1.
-        let forbidden = std::mem::take(&mut cluster.forbidden);
-        cluster.forget();
-        cluster.forbidden = forbidden;
+        cluster.gaps.remove(Gap::is_failure);
         let names = shorten(gaps.0.iter().map(String::as_str).collect(), 10);
         out.warn(format!("not shown and not saved, because the API server cannot list them: {names}"));
     }

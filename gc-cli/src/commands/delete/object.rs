@@ -4,7 +4,7 @@ use gc_core::Target;
 use gc_graph::Uid;
 use gc_uninstall::Delete;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::driver::DeleteOptions;
 use crate::output::text;
 
@@ -16,11 +16,11 @@ pub(super) struct Object {
 
 impl Object {
     /// Returns `None` if the object is not in the inventory.
-    pub(super) fn find(cluster: &Cluster, uid: &Uid) -> Option<Object> {
+    pub(super) fn find(cluster: &ClusterView, uid: &Uid) -> Option<Object> {
         Some(Object { uid: uid.clone(), target: cluster.target_of(uid)? })
     }
 
-    pub(super) fn find_all(cluster: &Cluster, uids: &[Uid]) -> Vec<Object> {
+    pub(super) fn find_all(cluster: &ClusterView, uids: &[Uid]) -> Vec<Object> {
         uids.iter().filter_map(|uid| Object::find(cluster, uid)).collect()
     }
 
@@ -32,7 +32,7 @@ impl Object {
 
 /// The objects of a batch, each with the options of its request. The grace period is for the selected objects.
 pub(super) fn requests(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     batch: &[Delete],
     grace_period_s: Option<i64>,
 ) -> Vec<(Object, DeleteOptions<'static>)> {

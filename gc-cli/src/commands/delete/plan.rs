@@ -14,7 +14,7 @@ use super::stages::{Confirmed, End, Execution};
 use super::unexpected::Start;
 use super::{Flags, checks, consent, rehearsal};
 use crate::args::{DryRun, Format};
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::cluster::connection::Connection;
 use crate::commands::preview::{Audience, Description, Survey};
 use crate::commands::shared::driver::{Change, Rehearsal, Sender};
@@ -42,7 +42,7 @@ pub(super) struct Plan<'a> {
 
 impl<'a> Plan<'a> {
     pub(super) fn new(
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         flags: &'a Flags,
         connection: &'a Connection,
         out: &mut Report<'_>,
@@ -79,7 +79,7 @@ impl<'a> Plan<'a> {
         })
     }
 
-    fn description<'s>(&'s self, cluster: &'s Cluster, style: &'s Style) -> Description<'s> {
+    fn description<'s>(&'s self, cluster: &'s ClusterView, style: &'s Style) -> Description<'s> {
         Description::new(cluster, style, &self.survey, Audience::Delete { is_saved: !self.flags.no_save })
     }
 
@@ -87,7 +87,7 @@ impl<'a> Plan<'a> {
         self.selected.request.targets.is_empty()
     }
 
-    pub(super) fn to_json(&self, cluster: &Cluster, style: &Style) -> Value {
+    pub(super) fn to_json(&self, cluster: &ClusterView, style: &Style) -> Value {
         let mut result = self.description(cluster, style).to_json();
         result["kept"] = json::objects(&cluster.inventory, &self.selected.kept);
         if !self.before_hook.is_empty() {
@@ -110,7 +110,7 @@ impl<'a> Plan<'a> {
     }
 
     /// `--allow-data-loss` is no consent to this, because the user may rely on the hook's backup.
-    fn check_hook(&self, cluster: &Cluster, style: &Style) -> Result<(), Failure> {
+    fn check_hook(&self, cluster: &ClusterView, style: &Style) -> Result<(), Failure> {
         let confirmation = &self.flags.confirmation;
         let is_unseen =
             confirmation.yes && confirmation.expect.is_none() && confirmation.dry_run == DryRun::None;
@@ -128,7 +128,7 @@ impl Change for Plan<'_> {
     const DONE: &'static str = "deleted";
     type Result = End;
 
-    fn show(&self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
+    fn show(&self, cluster: &ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
         if !self.is_empty() {
             self.description(cluster, out.style).write(out)?;
         }
@@ -147,7 +147,7 @@ impl Change for Plan<'_> {
         Ok(())
     }
 
-    fn check(&mut self, cluster: &mut Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
+    fn check(&mut self, cluster: &mut ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
         let Plan { flags, selected, survey, gaps, kept_volumes, .. } = self;
         checks::check_kept(cluster, survey, &selected.kept, out.style)?;
         checks::check_plan(cluster, survey, flags, gaps, out.style)?;
@@ -182,7 +182,7 @@ impl Change for Plan<'_> {
 
     fn rehearse(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         sender: &Sender,
         which: Rehearsal,
         out: &mut Report<'_>,
@@ -193,7 +193,7 @@ impl Change for Plan<'_> {
         rehearsal::rehearse(cluster, sender, &self.survey.plan, self.flags, which, out)
     }
 
-    fn save(&mut self, cluster: &mut Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
+    fn save(&mut self, cluster: &mut ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
         if self.flags.no_save || self.is_empty() {
             return Ok(());
         }
@@ -222,7 +222,7 @@ impl Change for Plan<'_> {
 
     fn apply(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         sender: &Sender,
         out: &mut Report<'_>,
     ) -> Result<End, Failure> {

@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use super::object::Object;
 use super::{send, waiting};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::commands::preview::Survey;
 use crate::commands::shared::driver::Sender;
 
@@ -44,7 +44,7 @@ pub(super) struct Sweep {
 
 impl<'a> Registrations<'a> {
     /// `survey` is the plan that the user has confirmed.
-    pub(super) fn new(cluster: &Cluster, sender: &'a Sender, survey: &Survey) -> Registrations<'a> {
+    pub(super) fn new(cluster: &ClusterView, sender: &'a Sender, survey: &Survey) -> Registrations<'a> {
         let LostServices { backends, .. } = &survey.lost_services;
         let services: BTreeMap<Service, Vec<Object>> = backends
             .iter()
@@ -71,7 +71,7 @@ impl<'a> Registrations<'a> {
 
     /// Deletes the registrations that have returned, if they call only Services that are gone, and finds other ones that
     /// call such a Service.
-    pub(super) fn sweep(&self, cluster: &Cluster) -> Sweep {
+    pub(super) fn sweep(&self, cluster: &ClusterView) -> Sweep {
         let mut sweep = Sweep::default();
         let mut is_dead: BTreeMap<Service, bool> = BTreeMap::new();
         for (object, whole) in self.list(cluster, &mut sweep) {

@@ -9,7 +9,7 @@ use gc_uninstall::{Plan, StageKind};
 use super::Flags;
 use super::object::{self, Object};
 use super::send::send;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::driver::{Rehearsal, Sender};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
@@ -19,7 +19,7 @@ const SAMPLES_MAX: usize = 20;
 
 /// Fails if the server denies a request of a later stage. With `--dry-run=server`, all requests are checked.
 pub(super) fn rehearse(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     sender: &Sender,
     plan: &Plan,
     flags: &Flags,

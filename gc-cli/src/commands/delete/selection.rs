@@ -7,7 +7,7 @@ use gc_uninstall::checks::includable;
 use gc_uninstall::hooks;
 
 use super::Flags;
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::commands::preview::Survey;
 use crate::commands::shared::loss::Request;
 use crate::output::failure::Failure;
@@ -26,7 +26,7 @@ pub(super) struct Selected {
 impl Selected {
     /// With `resumes`, an earlier run has work left, so it is no error if all objects are gone.
     pub(super) fn new(
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         flags: &Flags,
         resumes: bool,
         out: &mut Report<'_>,
@@ -50,7 +50,7 @@ impl Selected {
     }
 
     /// The objects with data that the plan deletes before a pre-delete hook runs.
-    pub(super) fn data_before_hook(&self, cluster: &Cluster, survey: &Survey) -> Vec<Uid> {
+    pub(super) fn data_before_hook(&self, cluster: &ClusterView, survey: &Survey) -> Vec<Uid> {
         if self.pre_delete_hooks().is_empty() {
             return Vec::new();
         }
@@ -63,7 +63,7 @@ impl Selected {
     }
 
     /// Plans `request` for the time before Helm has run. Where the order is free, a hook runs before any data goes.
-    pub(super) fn survey_of(&self, cluster: &mut Cluster, request: &Request) -> Survey {
+    pub(super) fn survey_of(&self, cluster: &mut ClusterView, request: &Request) -> Survey {
         let mut survey = Survey::new(cluster, request);
         if survey.keeps_programs && !self.data_before_hook(cluster, &survey).is_empty() {
             hooks::put_helm_first(&mut survey.plan);
@@ -72,7 +72,7 @@ impl Selected {
     }
 
     /// Plans the deletion, after adding the objects that go along because they would be stranded.
-    pub(super) fn survey(&mut self, cluster: &mut Cluster, flags: &Flags) -> Survey {
+    pub(super) fn survey(&mut self, cluster: &mut ClusterView, flags: &Flags) -> Survey {
         loop {
             let survey = self.survey_of(cluster, &self.request);
             let mut added = if flags.include_stranded {
@@ -106,7 +106,7 @@ fn of_release(release: ReleaseObjects, flags: &Flags) -> Selected {
 /// Objects that do not exist are skipped, because an interrupted run may have deleted them. Only if none of the names
 /// on the command line exists, that is an error, as in kubectl.
 fn of_arguments(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     flags: &Flags,
     resumes: bool,
     out: &mut Report<'_>,

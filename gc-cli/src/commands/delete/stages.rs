@@ -25,7 +25,7 @@ use super::selection::Selected;
 use super::{Flags, checks, consent, send, stuck, verify, waiting};
 use crate::args::Format;
 use crate::cluster::connection::Connection;
-use crate::cluster::{Cluster, Outline};
+use crate::cluster::{Cluster, ClusterView, Gap, Outline};
 use crate::commands::preview::Survey;
 use crate::commands::shared::driver::Sender;
 use crate::commands::shared::loss::Request;
@@ -91,7 +91,7 @@ pub(super) struct Execution<'a> {
 
 impl<'a> Execution<'a> {
     pub(super) fn new(
-        cluster: &Cluster,
+        cluster: &ClusterView,
         connection: &'a Connection,
         sender: &'a Sender,
         confirmed: Confirmed<'a>,
@@ -117,7 +117,7 @@ impl<'a> Execution<'a> {
         }
     }
 
-    pub(super) fn run(mut self, cluster: &mut Cluster, out: &mut Report<'_>) -> Result<End, Failure> {
+    pub(super) fn run(mut self, cluster: &mut ClusterView, out: &mut Report<'_>) -> Result<End, Failure> {
         let mut selected = self.targets.clone();
         let end = self.run_stages(cluster, out).map_err(|failure| {
             out.fail(failure);
@@ -153,7 +153,7 @@ impl<'a> Execution<'a> {
         self.confirmed.flags.timeout.map(|timeout| timeout.saturating_sub(self.start.elapsed()))
     }
 
-    fn run_stages(&mut self, cluster: &mut Cluster, out: &mut Report<'_>) -> Result<End, Failure> {
+    fn run_stages(&mut self, cluster: &mut ClusterView, out: &mut Report<'_>) -> Result<End, Failure> {
         while !self.targets.is_empty() {
             // The question may have been open for any time, so the plan is made again after it.
             let is_recent = self.stages == 0 && self.confirmed.flags.confirmation.yes;
@@ -196,7 +196,7 @@ impl<'a> Execution<'a> {
 
     fn retain_volumes(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         survey: &Survey,
         out: &mut Report<'_>,
     ) -> Result<(), Failure> {
@@ -213,7 +213,7 @@ impl<'a> Execution<'a> {
     /// Lets Helm remove the rest of the release. Returns the objects to wait for, and whether no other target is left.
     fn uninstall(
         &self,
-        cluster: &Cluster,
+        cluster: &ClusterView,
         helm: &Helm,
         out: &mut Report<'_>,
     ) -> Result<(Vec<Object>, bool), Failure> {
@@ -233,7 +233,7 @@ impl<'a> Execution<'a> {
     }
 
     /// Lists again, and returns the plan for the targets that are left. Fails if the user has not agreed to it.
-    fn plan_again(&mut self, cluster: &mut Cluster, style: &Style) -> Result<Survey, Failure> {
+    fn plan_again(&mut self, cluster: &mut ClusterView, style: &Style) -> Result<Survey, Failure> {
         let mut survey = self.survey(cluster)?;
         for _ in 1..SURVEYS_MAX {
             if self.confirmed.gaps.covers_failures(cluster) {
@@ -279,12 +279,12 @@ impl<'a> Execution<'a> {
         Ok(survey)
     }
 
-    fn survey(&mut self, cluster: &mut Cluster) -> Result<Survey, Failure> {
+    fn survey(&mut self, cluster: &mut ClusterView) -> Result<Survey, Failure> {
         cluster.forget();
-        cluster.unread.clear();
+        cluster.gaps.remove(|gap| matches!(gap, Gap::TooManyOwners(_)));
         cluster.rediscover()?;
         cluster.list_scopes(self.scopes.clone());
-        let is_listed = |cluster: &Cluster, it: &Object| Object::find(cluster, &it.uid).is_some();
+        let is_listed = |cluster: &ClusterView, it: &Object| Object::find(cluster, &it.uid).is_some();
         let unlisted =
             self.targets.iter().filter(|it| !is_listed(cluster, it) && !self.gone.contains(&it.uid));
         let unlisted: Vec<Target> = unlisted.map(|it| it.target.clone()).collect();
@@ -307,7 +307,7 @@ impl<'a> Execution<'a> {
     }
 
     /// Sends the requests of a stage.
-    fn begin(&self, cluster: &Cluster, stage: &Stage, out: &mut Report<'_>) -> Result<(), Failure> {
+    fn begin(&self, cluster: &ClusterView, stage: &Stage, out: &mut Report<'_>) -> Result<(), Failure> {
         let verb = if stage.batches.is_empty() { "waiting for" } else { "deleting" };
         // In a terminal, the plan is just above, and three long names would fill six lines.
         let is_brief = out.style.layout.columns.is_some() && !out.style.is_wide && 1 < stage.awaited.len();
@@ -332,7 +332,7 @@ impl<'a> Execution<'a> {
     }
 
     /// A webhook whose Service is gone could refuse the next requests, and those of the namespace controller.
-    fn remove_returned_registrations(&self, cluster: &Cluster, out: &mut Report<'_>) {
+    fn remove_returned_registrations(&self, cluster: &ClusterView, out: &mut Report<'_>) {
         if self.registrations.can_return() {
             verify::sweep(cluster, &self.registrations, out);
         }
@@ -341,7 +341,7 @@ impl<'a> Execution<'a> {
     /// Waits until `objects` are gone. Returns the answers of `why` if they are stuck, or the time is up.
     fn wait(
         &self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         mut objects: Vec<Object>,
         out: &mut Report<'_>,
     ) -> Result<Option<Vec<Diagnosis>>, Failure> {

@@ -7,7 +7,7 @@ use gc_graph::Uid;
 use gc_why::{Diagnosis, Subject};
 
 use super::object::Object;
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::cluster::connection::Connection;
 use crate::commands::shared::diagnosis;
 use crate::output::failure::Failure;
@@ -20,7 +20,7 @@ const SUBJECTS_MAX: usize = 3;
 
 /// Diagnoses one object of each of the first few kinds. Discards the inventory.
 pub(super) fn diagnose(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     connection: &Connection,
     objects: &[Object],
     out: &mut Report<'_>,

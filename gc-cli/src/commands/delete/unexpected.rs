@@ -8,7 +8,7 @@ use gc_undo::Record;
 use serde_json::{Value, json};
 
 use super::Flags;
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::commands::preview::Survey;
 use crate::commands::shared::past::{self, print};
 use crate::commands::shared::save::save_copies;
@@ -24,7 +24,7 @@ pub(super) struct Start {
 
 impl Start {
     /// `None` if no namespace is affected, or the server's version is unknown.
-    pub(super) fn read(cluster: &Cluster, survey: &Survey) -> Option<Start> {
+    pub(super) fn read(cluster: &ClusterView, survey: &Survey) -> Option<Start> {
         let preview = &survey.plan.preview;
         let predicted: BTreeSet<Uid> = preview.deleted.iter().chain(&preview.unknown).cloned().collect();
         let nodes = predicted.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
@@ -38,7 +38,7 @@ impl Start {
     /// Names and saves the objects. Returns them for scripts, if there are any.
     pub(super) fn compare(
         &self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         flags: &Flags,
         out: &mut Report<'_>,
     ) -> Result<Option<Value>, Failure> {

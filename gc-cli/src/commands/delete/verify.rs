@@ -9,7 +9,7 @@ use gc_core::Target;
 use super::object::Object;
 use super::registrations::{Registrations, Sweep};
 use super::waiting;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::save::read_objects;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
@@ -22,7 +22,7 @@ const COLLECTOR_WAIT_MAX: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(250);
 
 /// Deletes the registrations that have returned, and says so.
-pub(super) fn sweep(cluster: &Cluster, registrations: &Registrations<'_>, out: &mut Report<'_>) -> Sweep {
+pub(super) fn sweep(cluster: &ClusterView, registrations: &Registrations<'_>, out: &mut Report<'_>) -> Sweep {
     let sweep = registrations.sweep(cluster);
     for object in &sweep.deleted_again {
         out.warn(format!(
@@ -35,7 +35,7 @@ pub(super) fn sweep(cluster: &Cluster, registrations: &Registrations<'_>, out: &
 
 /// Waits until no deleted pod can create a registration again, but at most for `limit`.
 pub(super) fn outlast_pods(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     registrations: &Registrations<'_>,
     limit: Option<Duration>,
     out: &mut Report<'_>,
@@ -64,7 +64,7 @@ pub(super) fn outlast_pods(
 
 /// Fails if a webhook configuration or an API service calls a deleted Service.
 pub(super) fn check_registrations(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     registrations: &Registrations<'_>,
     out: &mut Report<'_>,
 ) -> Result<(), Failure> {

@@ -11,17 +11,17 @@ use gc_core::journal::{DELETED_OBJECTS_MAX, DeletedObject, Deletions};
 use serde_json::json;
 
 use crate::args::Format;
-use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
 use crate::cluster::daemon::{self, Daemon};
 use crate::cluster::port_forward::PortForward;
+use crate::cluster::{Cluster, ClusterView};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 pub(crate) use flags::Flags;
 
 /// Prints the deletions that `flags` select. A past deletion needs no attention, so the result is never true.
 pub(crate) fn run(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     flags: &Flags,
     connection: &Connection,
     out: &mut Report<'_>,

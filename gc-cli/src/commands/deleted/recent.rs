@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::Flags;
 use crate::args::Format;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::past::{self, print};
 use crate::output::failure::Failure;
 use crate::output::json::time;
@@ -14,7 +14,7 @@ use crate::output::style::Style;
 
 /// `reason` says why there is no journal.
 pub(super) fn run(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     flags: &Flags,
     reason: &str,
     out: &mut Report<'_>,

@@ -2,10 +2,10 @@
 
 use gc_core::HeldCascade;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 
 /// Lists all objects that the `selected` deletions can contain, and their owners.
-pub(super) fn read(cluster: &mut Cluster, selected: &[HeldCascade]) {
+pub(super) fn read(cluster: &mut ClusterView, selected: &[HeldCascade]) {
     cluster.list(gc_held::scopes(selected));
     cluster.read_missing_owners();
 }

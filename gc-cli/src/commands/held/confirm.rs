@@ -14,7 +14,7 @@ use super::lease::Lease;
 use super::send::{self, RequestState};
 use super::text::{self, counted, rows_by_resource, say, subject};
 use crate::args::Confirmation;
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::commands::shared::diagnosis;
 use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
 use crate::output::failure::Failure;
@@ -34,7 +34,7 @@ pub(super) struct Plan<'a> {
 
 impl<'a> Plan<'a> {
     pub(super) fn new(
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         holds: &'a mut Holds,
         selected: &[HeldCascade],
     ) -> Result<Plan<'a>, Failure> {
@@ -59,12 +59,12 @@ impl<'a> Plan<'a> {
         let protected = protected(cluster, &Vec::from_iter(parts.iter().flat_map(|it| &it.objects).cloned()));
         parts.iter_mut().for_each(|part| part.protect(cluster.inventory.graph(), &protected));
         let data = Data::assess(cluster, parts.iter().flat_map(Part::deleted).collect());
-        Ok(Plan { holds, lease, parts, data, failures: cluster.failures().into_keys().collect() })
+        Ok(Plan { holds, lease, parts, data, failures: cluster.gaps.failures().into_keys().collect() })
     }
 
     pub(super) fn run(
         mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         confirmation: &Confirmation,
         driver: Driver<'_>,
         out: &mut Report<'_>,
@@ -78,13 +78,13 @@ impl<'a> Plan<'a> {
     /// Lists the objects again. Fails if there is one that the plan does not have, or if there could be one.
     fn read_again(
         &self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         selected: &[HeldCascade],
         style: &Style,
     ) -> Result<Vec<Part>, Failure> {
         cluster.forget();
         let parts = read_parts(cluster, self.holds, selected)?;
-        let has_failed = cluster.failures().keys().any(|it| !self.failures.contains(it));
+        let has_failed = cluster.gaps.failures().keys().any(|it| !self.failures.contains(it));
         for now in &parts {
             let shown = self.parts.iter().find(|it| it.hold.key == now.hold.key);
             let new = shown.map_or_else(|| now.objects.clone(), |shown| shown.unapproved(now));
@@ -103,7 +103,7 @@ impl<'a> Plan<'a> {
         Ok(parts)
     }
 
-    fn to_json(&self, cluster: &Cluster, style: &Style) -> Value {
+    fn to_json(&self, cluster: &ClusterView, style: &Style) -> Value {
         let objects: Vec<Uid> = self.parts.iter().flat_map(Part::deleted).collect();
         let staying: Vec<Uid> = self.parts.iter().flat_map(Part::staying).cloned().collect();
         let holds: Value =
@@ -123,7 +123,7 @@ impl Change for Plan<'_> {
     const DONE: &'static str = "changed";
     type Result = ();
 
-    fn show(&self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
+    fn show(&self, cluster: &ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
         self.data.show(cluster, out)?;
         self.parts.iter().try_for_each(|part| {
             let title = format!("Delete {}: {}", subject(&part.hold), counted_objects(part.deleted_count()));
@@ -149,7 +149,7 @@ impl Change for Plan<'_> {
 
     fn rehearse(
         &mut self,
-        _: &mut Cluster,
+        _: &mut ClusterView,
         sender: &Sender,
         rehearsal: Rehearsal,
         _: &mut Report<'_>,
@@ -163,7 +163,12 @@ impl Change for Plan<'_> {
 
     /// Confirms the number of objects in a new list. If gc-daemon counts more, its count is confirmed only if the plan
     /// showed that many. Confirming a stale, higher count could delete an object that was not shown.
-    fn apply(&mut self, cluster: &mut Cluster, sender: &Sender, out: &mut Report<'_>) -> Result<(), Failure> {
+    fn apply(
+        &mut self,
+        cluster: &mut ClusterView,
+        sender: &Sender,
+        out: &mut Report<'_>,
+    ) -> Result<(), Failure> {
         let program = &out.style.program;
         self.holds.read_again(cluster)?;
         if let Some(part) = self.parts.iter().find(|it| self.holds.get(&it.hold.key).is_none()) {
@@ -209,7 +214,7 @@ impl Change for Plan<'_> {
     }
 }
 
-fn rows(cluster: &Cluster, part: &Part, counted_data: &[DataAtStake], style: &Style) -> Vec<Vec<String>> {
+fn rows(cluster: &ClusterView, part: &Part, counted_data: &[DataAtStake], style: &Style) -> Vec<Vec<String>> {
     let mut rows = rows_by_resource(cluster, "Deleted", &part.deleted(), &part.hold.namespace, style);
     let mut add = |label: &str, text: String| rows.push(vec![label.to_owned(), text]);
     if CASCADE_LIMIT_MAX < part.count() {
@@ -268,7 +273,11 @@ fn check_provable(part: &Part) -> Result<(), Failure> {
 }
 
 /// Lists the objects of the `selected` holds.
-fn read_parts(cluster: &mut Cluster, holds: &Holds, selected: &[HeldCascade]) -> Result<Vec<Part>, Failure> {
+fn read_parts(
+    cluster: &mut ClusterView,
+    holds: &Holds,
+    selected: &[HeldCascade],
+) -> Result<Vec<Part>, Failure> {
     cascade::read(cluster, selected);
     let parts = Part::of_all(&Listing::new(&cluster.inventory, &cluster.discovery, &holds.held), selected);
     parts.iter().try_for_each(check_provable)?;
@@ -276,7 +285,7 @@ fn read_parts(cluster: &mut Cluster, holds: &Holds, selected: &[HeldCascade]) ->
 }
 
 /// Those of `objects` that the policy protects. If that cannot be found out, the plan has to call them deleted.
-fn protected(cluster: &mut Cluster, objects: &[Uid]) -> Vec<Uid> {
+fn protected(cluster: &mut ClusterView, objects: &[Uid]) -> Vec<Uid> {
     let nodes = objects.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
     let (objects, facts) =
         (Vec::from_iter(nodes.map(diagnosis::object_id)), &mut diagnosis::new_facts(cluster));

@@ -8,7 +8,7 @@ use gc_graph::Uid;
 use serde_json::Value;
 
 use super::text::rows_by_resource;
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::commands::shared::loss::{Assessor, Consequences, Request, write_losses};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
@@ -22,7 +22,7 @@ pub(super) struct Data {
 }
 
 impl Data {
-    pub(super) fn assess(cluster: &mut Cluster, deleted: Vec<Uid>) -> Data {
+    pub(super) fn assess(cluster: &mut ClusterView, deleted: Vec<Uid>) -> Data {
         let mut request = Request::new(deleted, Propagation::Background);
         let confirmed = std::mem::take(&mut request.options.selected);
         let mut assessor = Assessor::new(&request);
@@ -32,7 +32,7 @@ impl Data {
     }
 
     /// Writes the sections that precede the plans.
-    pub(super) fn show(&self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
+    pub(super) fn show(&self, cluster: &ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
         write_losses(cluster, &self.consequences, false, out)?;
         if !self.others.is_empty() {
             writeln!(out, "ALSO DELETED, BUT NOT COUNTED")?;
@@ -48,14 +48,14 @@ impl Data {
         self.consequences.assessment.losses.iter().map(|loss| &loss.object).collect()
     }
 
-    pub(super) fn add_json(&self, cluster: &Cluster, style: &Style, result: &mut Value) {
+    pub(super) fn add_json(&self, cluster: &ClusterView, style: &Style, result: &mut Value) {
         self.consequences.add_json(cluster, style, result);
     }
 }
 
 /// The entries that gc-daemon has `counted` in resources of which the user's lists show fewer `objects`.
 pub(super) fn unlisted<'a>(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     objects: &[Uid],
     counted: &'a [DataAtStake],
 ) -> Vec<&'a DataAtStake> {

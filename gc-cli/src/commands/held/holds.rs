@@ -11,10 +11,10 @@ use gc_why::shell_word;
 use super::Selection;
 use super::lease::Lease;
 use super::search::{Found, explain_refusal, search};
-use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
 use crate::cluster::daemon::Daemon;
 use crate::cluster::holds::NamedHolds;
+use crate::cluster::{Cluster, ClusterView};
 use crate::output::failure::Failure;
 
 pub(super) struct Holds {
@@ -38,13 +38,13 @@ pub(super) struct Holds {
 impl Holds {
     /// `url` is the value of `--daemon`.
     pub(super) fn find(
-        cluster: &Cluster,
+        cluster: &ClusterView,
         connection: &Connection,
         url: Option<&str>,
     ) -> Result<Holds, Failure> {
         let found = search(cluster, connection);
         let lease = found.as_ref().ok().and_then(|found| found.trusted.first().cloned());
-        let daemon = cluster.tolerating_failures(|| match (&lease, url) {
+        let daemon = cluster.gaps.tolerate(|| match (&lease, url) {
             // The Lease is enough, so kubectl need not say why it cannot forward a port.
             (Some(_), None) => {
                 Daemon::reach_quietly(cluster, connection).ok_or(Failure::new("gc-daemon cannot be reached"))
@@ -132,7 +132,7 @@ impl Holds {
         })
     }
 
-    pub(super) fn read_again(&mut self, cluster: &Cluster) -> Result<(), Failure> {
+    pub(super) fn read_again(&mut self, cluster: &ClusterView) -> Result<(), Failure> {
         let lease = self.lease.as_ref().map(|it| it.read_again(cluster)).transpose()?;
         let status = self.daemon.as_ref().map(Daemon::holds).transpose()?.unwrap_or_default();
         let new = Holds::new(lease, self.daemon.take(), status)?;
@@ -201,7 +201,7 @@ impl Holds {
     /// The held deletions that the command line means. It can also name those in `unlisted`.
     pub(super) fn select(
         &self,
-        cluster: &Cluster,
+        cluster: &ClusterView,
         program: &str,
         selection: &Selection,
         unlisted: &[HeldCascade],

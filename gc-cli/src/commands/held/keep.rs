@@ -16,7 +16,7 @@ use super::holds::Holds;
 use super::send::{self, RequestState};
 use super::text::{self, rows_by_resource, say, subject};
 use crate::args::Confirmation;
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
 use crate::commands::shared::wake::Wakeups;
 use crate::output::failure::Failure;
@@ -39,7 +39,7 @@ pub(super) struct Plan<'a> {
 impl<'a> Plan<'a> {
     /// With `orphans`, no object is handed to a recreated owner.
     pub(super) fn new(
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         holds: &'a mut Holds,
         selected: Vec<HeldCascade>,
         orphans: bool,
@@ -73,7 +73,7 @@ impl<'a> Plan<'a> {
     /// Returns whether objects are still held, or could not be kept.
     pub(super) fn run(
         mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         confirmation: &Confirmation,
         driver: Driver<'_>,
         out: &mut Report<'_>,
@@ -89,7 +89,13 @@ impl<'a> Plan<'a> {
         Ok(self.parts.iter().any(|it| !it.undecided.is_empty() || !it.lost.is_empty() || it.is_empty()))
     }
 
-    fn rows(&self, cluster: &Cluster, part: &Rescue, wakeups: &Wakeups, style: &Style) -> Vec<Vec<String>> {
+    fn rows(
+        &self,
+        cluster: &ClusterView,
+        part: &Rescue,
+        wakeups: &Wakeups,
+        style: &Style,
+    ) -> Vec<Vec<String>> {
         let namespace = &part.hold.namespace;
         let mut rows = rows_by_resource(cluster, "Kept", &part.kept, namespace, style);
         let mut add = |label: &str, text: String| rows.push(vec![label.to_owned(), text]);
@@ -157,7 +163,7 @@ impl<'a> Plan<'a> {
         rows
     }
 
-    fn to_json(&self, cluster: &Cluster, changed: &[Uid]) -> Value {
+    fn to_json(&self, cluster: &ClusterView, changed: &[Uid]) -> Value {
         let all = |field: fn(&Rescue) -> &Vec<Uid>| {
             let uids: BTreeSet<Uid> = self.parts.iter().flat_map(field).cloned().collect();
             json::objects(&cluster.inventory, &Vec::from_iter(uids))
@@ -176,7 +182,7 @@ impl Change for Plan<'_> {
     /// Whether objects are still held.
     type Result = bool;
 
-    fn show(&self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
+    fn show(&self, cluster: &ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
         self.parts.iter().zip(&self.wakeups).try_for_each(|(part, wakeups)| {
             let title = format!("Keep {}: {}", subject(&part.hold), text::objects(part.kept.len()));
             text::write_plan(&title, &self.rows(cluster, part, wakeups, out.style), out)
@@ -195,7 +201,7 @@ impl Change for Plan<'_> {
     /// No patch is critical: an object that cannot be changed must not prevent the rescue of the others.
     fn rehearse(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         sender: &Sender,
         rehearsal: Rehearsal,
         _: &mut Report<'_>,
@@ -208,7 +214,7 @@ impl Change for Plan<'_> {
 
     fn apply(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         sender: &Sender,
         out: &mut Report<'_>,
     ) -> Result<bool, Failure> {
@@ -263,7 +269,7 @@ impl Change for Plan<'_> {
 /// Makes sure that a half-finished change cannot let the rest go: the Lease has no confirmation that the smaller
 /// deletion would fit into, and names each hold for the next leader.
 fn secure(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     sender: &Sender,
     holds: &Holds,
     selected: &[HeldCascade],
@@ -303,7 +309,7 @@ fn secure(
 
 /// Reads the objects that have taken the names of lost owners.
 fn find_successors(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     places: Vec<(Coordinate, Target)>,
 ) -> BTreeMap<Coordinate, (Target, Uid)> {
     let reads = cluster.read_each(&Vec::from_iter(places.iter().map(|(_, target)| target.clone())));
@@ -312,14 +318,14 @@ fn find_successors(
         match read {
             Ok((meta, _)) => successors.extend([(owner, (target, Uid::new(&meta.uid)))]),
             Err(gc_client::Error::Status(status)) if status.code == 404 => {}
-            Err(error) => cluster.note_failure(target.resource.to_string(), &error),
+            Err(error) => cluster.gaps.add_unlisted(target.resource.to_string(), &error),
         }
     }
     successors
 }
 
 /// It is not too late for the volumes of the claims among `lost`.
-fn volume_advice(cluster: &Cluster, lost: &[Uid], namespace: &str, style: &Style) -> Option<String> {
+fn volume_advice(cluster: &ClusterView, lost: &[Uid], namespace: &str, style: &Style) -> Option<String> {
     let mut nodes = lost.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
     (!namespace.is_empty() && nodes.any(|node| node.kind() == "PersistentVolumeClaim")).then(|| {
         let command = format!("kubectl gc stuck -n {}{}", gc_why::shell_word(namespace), style.cluster_flags);

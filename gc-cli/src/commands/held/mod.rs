@@ -16,7 +16,7 @@ mod unlisted;
 use clap::Subcommand;
 
 use crate::args::Confirmation;
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::cluster::connection::Connection;
 use crate::commands::shared::driver::Driver;
 use crate::output::failure::Failure;
@@ -67,7 +67,7 @@ struct Selection {
 
 /// Returns whether a deletion is held, or would have been held, when the command ends.
 pub(crate) fn run(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     flags: &Flags,
     connection: &Connection,
     driver: Driver<'_>,

@@ -28,7 +28,7 @@ pub(super) fn search(cluster: &Cluster, connection: &Connection) -> Result<Found
     if !given.is_empty() {
         return Ok(Found { trusted: all_in(given)?, untrusted: Vec::new() });
     }
-    let pod = cluster.tolerating_failures(|| port_forward::find(cluster, connection));
+    let pod = cluster.gaps.tolerate(|| port_forward::find(cluster, connection));
     let home = pod.as_ref().map_or(DEFAULT_NAMESPACE, |pod| &pod.namespace);
     let mut trusted = all_in(home)?;
     if home != DEFAULT_NAMESPACE {

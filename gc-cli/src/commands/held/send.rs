@@ -14,7 +14,7 @@ use gc_threads::lock;
 use serde_json::{Map, Value, json};
 
 use super::lease::Lease;
-use crate::cluster::{Cluster, send_in_parallel};
+use crate::cluster::{Cluster, ClusterView, send_in_parallel};
 use crate::commands::shared::driver::Sender;
 use crate::output::failure::Failure;
 use crate::output::text::{self, digest};
@@ -37,7 +37,7 @@ pub(super) enum RequestState {
 /// Adds `requests` to the Lease, and waits until the leader has applied them. The same patch withdraws all earlier
 /// confirmations of `superseded`.
 pub(super) fn request(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     sender: &Sender,
     lease: &Lease,
     superseded: &[HeldCascade],

@@ -8,7 +8,7 @@ use gc_graph::Uid;
 use serde_json::Value;
 
 use crate::args::Format;
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::style::Style;
@@ -41,7 +41,7 @@ pub(super) fn resources(size: &CascadeSize, is_wide: bool) -> String {
 
 /// One row for each resource among `objects`, with their number and names. Only the first row has the `label`.
 pub(super) fn rows_by_resource(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     label: &str,
     objects: &[Uid],
     namespace: &str,

@@ -10,10 +10,10 @@ use gc_core::{CascadeCause, CascadeSize, HeldCascade};
 use gc_graph::Uid;
 
 use super::holds::{Holds, is_named};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 
 /// The unfinished deletions that `words` name and `holds` lacks. Their size is not known.
-pub(super) fn find(cluster: &mut Cluster, holds: &Holds, words: &[String]) -> Vec<HeldCascade> {
+pub(super) fn find(cluster: &mut ClusterView, holds: &Holds, words: &[String]) -> Vec<HeldCascade> {
     let is_missing = |word: &&String| !holds.held.iter().any(|hold| is_named(cluster, hold, word));
     let missing: Vec<&String> = words.iter().filter(is_missing).collect();
     if missing.is_empty() || holds.gap().is_none() || holds.has_other_lease() {

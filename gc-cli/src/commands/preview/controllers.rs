@@ -9,7 +9,7 @@ use gc_uninstall::controllers::{Group, Installation, groups, merge};
 use gc_uninstall::{Index, Need};
 use gc_why::{Controller, Facts};
 
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::commands::shared::diagnosis;
 
 /// Deleted objects that stay terminating until a controller removes `finalizer`.
@@ -34,7 +34,7 @@ impl Held {
 /// Returns the finalizers of the `deleted` objects, and who needs which controller. With `includes_others`, the needs
 /// cover all objects in the inventory.
 pub(super) fn find(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     facts: &mut Facts,
     deleted: &BTreeSet<Uid>,
     includes_others: bool,

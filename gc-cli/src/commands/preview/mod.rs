@@ -15,7 +15,7 @@ use gc_graph::Uid;
 pub(crate) use self::print::{Audience, Description};
 pub(crate) use self::survey::Survey;
 use crate::args::{Format, Objects};
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::cluster::connection::Connection;
 use crate::commands::shared::driver::check_digest;
 use crate::commands::shared::loss::Request;
@@ -40,7 +40,7 @@ pub(crate) struct Deletion<'a> {
 /// Prints what would be deleted, what stays, and which controllers have to clean up first. Returns whether the deletion
 /// would get stuck, be refused, or strand other objects.
 pub(crate) fn preview(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     connection: &Connection,
     deletion: &Deletion<'_>,
     out: &mut Report<'_>,
@@ -70,7 +70,7 @@ pub(crate) fn preview(
 }
 
 /// Returns whether the request had one of the [`SYSTEM_NAMESPACES`].
-fn leave_out_system_namespaces(cluster: &Cluster, request: &mut Request, out: &mut Report<'_>) -> bool {
+fn leave_out_system_namespaces(cluster: &ClusterView, request: &mut Request, out: &mut Report<'_>) -> bool {
     let refused: Vec<Uid> = request.targets.extract_if(.., |uid| is_system_namespace(cluster, uid)).collect();
     if !refused.is_empty() {
         let names = cluster.names(&refused, out.style);
@@ -79,13 +79,13 @@ fn leave_out_system_namespaces(cluster: &Cluster, request: &mut Request, out: &m
     !refused.is_empty()
 }
 
-fn is_system_namespace(cluster: &Cluster, uid: &Uid) -> bool {
+fn is_system_namespace(cluster: &ClusterView, uid: &Uid) -> bool {
     let Some(node) = cluster.inventory.graph().get(uid) else { return false };
     node.api_version() == "v1" && node.kind() == "Namespace" && SYSTEM_NAMESPACES.contains(&node.name())
 }
 
 fn select_targets(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     objects: &Objects,
     out: &mut Report<'_>,
 ) -> Result<Vec<Uid>, Failure> {

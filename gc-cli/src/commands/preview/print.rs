@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use super::controllers::Held;
 use super::survey::Survey;
 use super::{protection, table};
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::commands::shared::loss::{VolumeAdvice, write_losses, write_remedies};
 use crate::output::json;
 use crate::output::report::Report;
@@ -28,7 +28,7 @@ pub(crate) enum Audience {
 }
 
 pub(crate) struct Description<'a> {
-    cluster: &'a Cluster,
+    cluster: &'a ClusterView,
     style: &'a Style,
     survey: &'a Survey,
     audience: Audience,
@@ -36,7 +36,7 @@ pub(crate) struct Description<'a> {
 
 impl<'a> Description<'a> {
     pub(crate) fn new(
-        cluster: &'a Cluster,
+        cluster: &'a ClusterView,
         style: &'a Style,
         survey: &'a Survey,
         audience: Audience,

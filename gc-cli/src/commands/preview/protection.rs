@@ -8,7 +8,7 @@ use gc_graph::Uid;
 use gc_uninstall::Index;
 use gc_why::{Facts, PROTECTION_LABEL, has_protection_label, is_protection_installed, protected_objects};
 
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::commands::shared::diagnosis;
 
 /// The deleted objects that have the label, and the claims whose volumes have it.
@@ -20,7 +20,7 @@ pub(super) struct Protected {
     pub(super) refused: Vec<Uid>,
 }
 
-pub(super) fn find(cluster: &mut Cluster, facts: &mut Facts, deleted: &BTreeSet<Uid>) -> Protected {
+pub(super) fn find(cluster: &mut ClusterView, facts: &mut Facts, deleted: &BTreeSet<Uid>) -> Protected {
     let may_be_installed =
         !deleted.is_empty() && diagnosis::gather(cluster, facts, is_protection_installed) != Some(false);
     let mut labelled = if may_be_installed { labelled(cluster, deleted) } else { Vec::new() };
@@ -40,7 +40,7 @@ pub(super) fn find(cluster: &mut Cluster, facts: &mut Facts, deleted: &BTreeSet<
 }
 
 /// The `labelled` objects whose definition is deleted. The API server removes them without asking the policy.
-pub(super) fn exposed(cluster: &Cluster, labelled: &[Uid], deleted: &BTreeSet<Uid>) -> Vec<Uid> {
+pub(super) fn exposed(cluster: &ClusterView, labelled: &[Uid], deleted: &BTreeSet<Uid>) -> Vec<Uid> {
     let index = Index::new(&cluster.inventory);
     let definition = |uid: &Uid| index.definition_of(cluster.inventory.graph().get(uid)?);
     let is_exposed =
@@ -48,7 +48,7 @@ pub(super) fn exposed(cluster: &Cluster, labelled: &[Uid], deleted: &BTreeSet<Ui
     labelled.iter().filter(is_exposed).cloned().collect()
 }
 
-fn labelled(cluster: &Cluster, deleted: &BTreeSet<Uid>) -> Vec<Uid> {
+fn labelled(cluster: &ClusterView, deleted: &BTreeSet<Uid>) -> Vec<Uid> {
     let inventory = &cluster.inventory;
     let nodes = deleted.iter().filter_map(|uid| inventory.graph().get(uid));
     let lists = nodes.filter_map(|it| {

@@ -11,11 +11,11 @@ use gc_uninstall::references::{self, Service};
 use gc_uninstall::services::{Callers, LostServices};
 use serde_json::Value;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::output::text::name;
 
 /// The needs for the Services that the deletion of `deleted` can affect, and the Services that it breaks.
-pub(super) fn needs(cluster: &mut Cluster, deleted: &[Uid]) -> (Vec<Need>, LostServices) {
+pub(super) fn needs(cluster: &mut ClusterView, deleted: &[Uid]) -> (Vec<Need>, LostServices) {
     let resources = ["validatingwebhookconfigurations", "mutatingwebhookconfigurations"];
     let mut callers = Callers {
         configurations: resources
@@ -61,11 +61,11 @@ fn conversions(cluster: &Cluster) -> BTreeMap<String, Service> {
 }
 
 /// Lists full objects, and records a failure.
-fn list(cluster: &mut Cluster, group: &str, resource: &str, namespace: &str) -> Vec<Value> {
+fn list(cluster: &mut ClusterView, group: &str, resource: &str, namespace: &str) -> Vec<Value> {
     let Some(resource) = cluster.built_in(group, resource).cloned() else { return Vec::new() };
     let mut objects = Vec::new();
     if let Err(error) = cluster.client.list_objects(&resource, namespace, &mut |it| objects.push(it)) {
-        cluster.note_failure(resource.to_string(), &error);
+        cluster.gaps.add_unlisted(resource.to_string(), &error);
     }
     objects
 }

@@ -11,7 +11,7 @@ use gc_uninstall::{Plan, can_serve};
 use super::controllers::{self, Held};
 use super::services;
 use super::{protection, volumes};
-use crate::cluster::{Cluster, Outline};
+use crate::cluster::{ClusterView, Gap, Outline};
 use crate::commands::shared::diagnosis;
 use crate::commands::shared::loss::{Assessor, Consequences, Request};
 use crate::output::text::digest;
@@ -32,7 +32,7 @@ pub(crate) struct Survey {
 }
 
 impl Survey {
-    pub(crate) fn new(cluster: &mut Cluster, request: &Request) -> Survey {
+    pub(crate) fn new(cluster: &mut ClusterView, request: &Request) -> Survey {
         if !cluster.list_related(&request.targets) {
             cluster.read_missing_owners();
         }
@@ -43,14 +43,16 @@ impl Survey {
         let is_program_deleted = deletes_a_program(cluster, &assessment.deleted);
         if is_program_deleted {
             // What the user may not list elsewhere is not missing from the deleted objects, so it is kept apart.
-            let forbidden = std::mem::take(&mut cluster.forbidden);
+            let forbidden = cluster.gaps.forbidden();
+            cluster.gaps.remove(Gap::is_forbidden);
             if cluster.list_scopes([Scope::Cluster].into()) {
                 cluster.read_missing_owners();
                 assessment = assess(cluster, &mut assessor);
             }
             (needs, lost_services) = services::needs(cluster, &assessment.deleted);
-            unchecked = &cluster.forbidden - &forbidden;
-            cluster.forbidden = forbidden;
+            unchecked = &cluster.gaps.forbidden() - &forbidden;
+            cluster.gaps.remove(Gap::is_forbidden);
+            cluster.gaps.extend(forbidden.into_iter().map(Gap::Forbidden));
         }
         // A volume that goes with its claim is left to its driver, and the label does not keep its disk.
         let deleted = assessment.deleted.iter().filter(|uid| !assessment.storage.contains(uid));
@@ -114,7 +116,7 @@ impl Survey {
 }
 
 /// The outline can show dependents of a volume, in namespaces that are not listed yet.
-fn assess(cluster: &mut Cluster, assessor: &mut Assessor<'_>) -> Assessment {
+fn assess(cluster: &mut ClusterView, assessor: &mut Assessor<'_>) -> Assessment {
     loop {
         let assessment = assessor.assess(cluster, &[]);
         if cluster.outline != Outline::Complete || !cluster.list_related(&assessment.deleted) {
@@ -123,6 +125,6 @@ fn assess(cluster: &mut Cluster, assessor: &mut Assessor<'_>) -> Assessment {
     }
 }
 
-fn deletes_a_program(cluster: &Cluster, deleted: &[Uid]) -> bool {
+fn deletes_a_program(cluster: &ClusterView, deleted: &[Uid]) -> bool {
     deleted.iter().filter_map(|uid| cluster.inventory.graph().get(uid)).any(can_serve)
 }

@@ -6,7 +6,7 @@ use std::io::{self};
 use gc_api::Derived;
 use gc_graph::{Node, Uid, group_of, quoted};
 
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::output::layout::fit;
 use crate::output::report::Report;
 
@@ -16,7 +16,7 @@ const DANGEROUS: [&str; 4] =
 
 /// Objects that Kubernetes derives from others get a row only with `-o wide`, or if they are among the `targets`.
 pub(super) fn write(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     deleted: &[Uid],
     targets: &BTreeSet<Uid>,
     out: &mut Report<'_>,

@@ -5,10 +5,10 @@ use gc_graph::Uid;
 use gc_trash::Index;
 use jiff::SignedDuration;
 
-use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
 use crate::cluster::daemon::Daemon;
 use crate::cluster::port_forward::{self, DaemonPod, ForwardError};
+use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::loss::{Consequences, parts_of_trash};
 use crate::output::json::time;
 use crate::output::report::Report;
@@ -23,7 +23,7 @@ struct RunningTrash {
 
 /// Adds the Secrets to [`Consequences::kept_until`]. In any doubt, a Secret counts as destroyed.
 pub(super) fn add_kept_secrets(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     connection: &Connection,
     consequences: &mut Consequences,
     out: &mut Report<'_>,
@@ -78,7 +78,7 @@ impl RunningTrash {
     }
 
     /// Whether the deletion takes the trash's pod, its namespace or its key.
-    fn is_among(&self, cluster: &Cluster, deleted: &[Uid]) -> bool {
+    fn is_among(&self, cluster: &ClusterView, deleted: &[Uid]) -> bool {
         let mut nodes = deleted.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
         nodes.any(|node| match node.kind() {
             "Pod" => node.namespace() == self.pod.namespace && node.name() == self.pod.name,

@@ -9,10 +9,10 @@ use gc_loss::volume::Volume;
 use gc_uninstall::{Index, references};
 use serde_json::Value;
 
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 
 /// Pairs each deleted claim with the pods that mount it, and each deleted volume with its claim.
-pub(super) fn users(cluster: &Cluster, deleted: &[Uid]) -> Vec<(Uid, Uid)> {
+pub(super) fn users(cluster: &ClusterView, deleted: &[Uid]) -> Vec<(Uid, Uid)> {
     let nodes = deleted.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
     let claims = nodes.clone().filter(|it| it.kind() == "PersistentVolumeClaim");
     let namespaces: BTreeSet<&str> = claims.map(|it| it.namespace()).collect();

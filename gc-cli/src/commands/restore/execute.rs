@@ -11,7 +11,7 @@ use super::plan::Plan;
 use super::snapshots::{self, Disk, State};
 use super::{leftovers, print, safe_point, send};
 use crate::args::Format;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::driver::{Change, Rehearsal, Sender};
 use crate::commands::shared::save::read_objects;
 use crate::output::failure::Failure;
@@ -35,7 +35,7 @@ impl Change for Start<'_, '_> {
     const DONE: &'static str = "started";
     type Result = Progress;
 
-    fn show(&self, _: &Cluster, _: &mut Report<'_>) -> Result<(), Failure> {
+    fn show(&self, _: &ClusterView, _: &mut Report<'_>) -> Result<(), Failure> {
         Ok(())
     }
 
@@ -49,7 +49,7 @@ impl Change for Start<'_, '_> {
 
     fn rehearse(
         &mut self,
-        _: &mut Cluster,
+        _: &mut ClusterView,
         _: &Sender,
         _: Rehearsal,
         _: &mut Report<'_>,
@@ -59,7 +59,7 @@ impl Change for Start<'_, '_> {
 
     fn apply(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         sender: &Sender,
         out: &mut Report<'_>,
     ) -> Result<Progress, Failure> {

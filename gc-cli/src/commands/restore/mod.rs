@@ -34,7 +34,7 @@ pub(crate) use self::keep::advise_keeping;
 use self::plan::Plan;
 use crate::args::values::{OptionalValue, parse_boolean, parse_timeout};
 use crate::args::{Confirmation, DryRun, Format};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::driver::{Change, Driver, show_warnings};
 use crate::commands::shared::save::{Saved, sibling};
 use crate::commands::shared::volumes::RetainOffers;
@@ -114,7 +114,7 @@ impl Settings {
 
 /// Returns whether something is not restored as it was saved.
 pub(crate) fn run(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     flags: &Flags,
     driver: Driver<'_>,
     out: &mut Report<'_>,
@@ -134,8 +134,9 @@ pub(crate) fn run(
         Vec::from_iter(files.iter().map(|file| format!("-f {}", shell_word(&file.to_string_lossy()))));
     let arguments = arguments.join(" ") + if flags.recursive { " -R" } else { "" };
     let objects: Vec<Value> = manifests.into_iter().map(|manifest| manifest.object).collect();
-    let plan =
-        |cluster: &Cluster| Plan::new(cluster, objects.clone(), options.clone(), &flags.settings, &arguments);
+    let plan = |cluster: &ClusterView| {
+        Plan::new(cluster, objects.clone(), options.clone(), &flags.settings, &arguments, &BTreeSet::new())
+    };
     let mut offers = RetainOffers::new(&flags.confirmation);
     let empty_definitions = definitions::without_objects(cluster, &objects);
     let has_warning = carry_out(cluster, plan, &mut offers, driver, out)?;
@@ -161,11 +162,18 @@ fn without_files(cluster: &Cluster, flags: &Flags, style: &Style) -> Failure {
         .hint(format!("to take back a recent deletion without a file, run at once: {command}"))
 }
 
+/// What `undo` has found.
+pub(crate) struct Found<'a> {
+    pub(crate) objects: Vec<Value>,
+    pub(crate) saved: &'a Saved,
+    /// The paths of the custom resources that were empty. A restore does not list them a third time.
+    pub(crate) unused: BTreeSet<String>,
+}
+
 /// Like [`run`], for the objects that `undo` has just saved.
 pub(crate) fn run_saved(
-    cluster: &mut Cluster,
-    mut objects: Vec<Value>,
-    saved: &Saved,
+    cluster: &mut ClusterView,
+    Found { mut objects, saved, unused }: Found<'_>,
     settings: &Settings,
     offers: &mut RetainOffers<'_>,
     driver: Driver<'_>,
@@ -174,8 +182,8 @@ pub(crate) fn run_saved(
     objects.iter_mut().for_each(gc_restore::file::fill_in_managed_fields);
     let options = settings.options(cluster, out.style);
     let arguments = format!("-f {}", shell_word(&saved.path.display().to_string()));
-    let plan = |cluster: &Cluster| {
-        Plan::new(cluster, objects.clone(), options.clone(), settings, &arguments).of_undo(saved)
+    let plan = |cluster: &ClusterView| {
+        Plan::new(cluster, objects.clone(), options.clone(), settings, &arguments, &unused).of_undo(saved)
     };
     carry_out(cluster, plan, offers, driver, out)
 }
@@ -194,8 +202,8 @@ pub(crate) fn needless(
 }
 
 fn carry_out<'a>(
-    cluster: &mut Cluster,
-    make_plan: impl Fn(&Cluster) -> Plan<'a>,
+    cluster: &mut ClusterView,
+    make_plan: impl Fn(&ClusterView) -> Plan<'a>,
     offers: &mut RetainOffers<'_>,
     mut driver: Driver<'_>,
     out: &mut Report<'_>,
@@ -246,7 +254,7 @@ fn carry_out<'a>(
 
 /// Returns what has become of each object. `None` after a dry run, or if there was nothing to do.
 fn run_to_end(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     plan: &mut Plan<'_>,
     confirmation: &Confirmation,
     mut driver: Driver<'_>,

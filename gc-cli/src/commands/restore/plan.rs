@@ -15,7 +15,7 @@ use super::safeguards::{Holds, match_releases};
 use super::snapshots::{self, Disk, State};
 use super::{Settings, advise_keeping, deployers, print, replace, safe_point, send, status};
 use crate::args::Format;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::driver::{Change, Rehearsal, Sender};
 use crate::commands::shared::save::Saved;
 use crate::commands::shared::volumes::disk_loss;
@@ -49,11 +49,12 @@ pub(super) struct Plan<'a> {
 
 impl<'a> Plan<'a> {
     pub(super) fn new(
-        cluster: &Cluster,
+        cluster: &ClusterView,
         mut objects: Vec<Value>,
         options: Options,
         settings: &'a Settings,
         files: &'a str,
+        unused: &BTreeSet<String>,
     ) -> Plan<'a> {
         let volumes = list_volumes(cluster, &objects).map_err(request_error);
         objects.extend(claims_of_templates(
@@ -80,7 +81,7 @@ impl<'a> Plan<'a> {
         read_all(cluster, &mut restore);
         match_releases(cluster, &mut restore);
         status::check_permissions(cluster, &mut restore);
-        let holds = Holds::find(cluster, &mut restore, &namespaces);
+        let holds = Holds::find(cluster, &mut restore, &namespaces, unused);
         let replaced = newcomers.iter().map(|it| format!("\n{} {:?}", it.object, it.replacement));
         snapshots::find_survivors(cluster, &mut restore, namespaces.iter());
         let disks = snapshots::plan(cluster, &restore, !settings.no_snapshot);
@@ -225,13 +226,13 @@ impl Change for Plan<'_> {
     const DONE: &'static str = "restored";
     type Result = Progress;
 
-    fn show(&self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
+    fn show(&self, cluster: &ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
         print::plan(cluster, &self.entries, out)?;
         safe_point::show_plan(&self.disks, out);
         Ok(replace::show(cluster, &self.newcomers, out)?)
     }
 
-    fn check(&mut self, _: &mut Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
+    fn check(&mut self, _: &mut ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
         if self.source.is_none() {
             advise_keeping(&self.restore.going(), out);
         }
@@ -265,7 +266,7 @@ impl Change for Plan<'_> {
     /// Only replacements are critical: another object that fails stops only those that need it. The server's errors change the plan.
     fn rehearse(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         sender: &Sender,
         rehearsal: Rehearsal,
         out: &mut Report<'_>,
@@ -297,7 +298,7 @@ impl Change for Plan<'_> {
         Ok(())
     }
 
-    fn save(&mut self, cluster: &mut Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
+    fn save(&mut self, cluster: &mut ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
         if !self.newcomers.is_empty() {
             self.saved_newcomers =
                 Some(replace::save(cluster, &self.newcomers, self.settings.save.as_deref(), out)?);
@@ -307,7 +308,7 @@ impl Change for Plan<'_> {
 
     fn apply(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         sender: &Sender,
         out: &mut Report<'_>,
     ) -> Result<Progress, Failure> {

@@ -41,7 +41,12 @@ pub(super) struct Holds {
 
 impl Holds {
     /// Holds back the controllers in `restore`. `namespaces` are those of its objects.
-    pub(super) fn find(cluster: &Cluster, restore: &mut Restore, namespaces: &BTreeSet<String>) -> Holds {
+    pub(super) fn find(
+        cluster: &Cluster,
+        restore: &mut Restore,
+        namespaces: &BTreeSet<String>,
+        unused: &BTreeSet<String>,
+    ) -> Holds {
         let may_start_controller = restore.may_start_controller();
         let mut rbac = Vec::new();
         let mut is_complete = may_start_controller;
@@ -60,7 +65,7 @@ impl Holds {
 
         let terminating = Mutex::new(BTreeMap::new());
         let unchecked = Mutex::new(BTreeSet::new());
-        send_in_parallel(places(cluster, restore, &grants), |(resource, namespace)| {
+        send_in_parallel(places(cluster, restore, &grants, unused), |(resource, namespace)| {
             match list_terminating(cluster, resource, &namespace) {
                 Ok(objects) => {
                     for object in objects {
@@ -179,11 +184,16 @@ fn names(keys: &BTreeSet<Key>) -> String {
 }
 
 /// Each resource with a namespace in which a deletion can wait for this restore. The namespace is empty for all.
-fn places<'a>(cluster: &'a Cluster, restore: &Restore, grants: &[Grant]) -> Vec<(&'a ApiResource, String)> {
+fn places<'a>(
+    cluster: &'a Cluster,
+    restore: &Restore,
+    grants: &[Grant],
+    unused: &BTreeSet<String>,
+) -> Vec<(&'a ApiResource, String)> {
     let mut resources = Vec::from_iter(&cluster.discovery.resources);
     resources.retain(|it| it.preferred && it.can_list && it.can_delete && it.resource != "events");
     let mut places = restore.places_of_users(&resources);
-    places.retain(|(resource, namespace)| !cluster.unused.contains(&resource.path(namespace, "")));
+    places.retain(|(resource, namespace)| !unused.contains(&resource.path(namespace, "")));
     for resource in resources {
         let covering = grants.iter().filter(|grant| grant.covers(&resource.group, &resource.resource));
         let namespaces: BTreeSet<&str> = covering.map(Grant::namespace).collect();

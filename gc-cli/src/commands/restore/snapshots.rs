@@ -10,7 +10,7 @@ use gc_restore::snapshots::{GROUP, class_for, is_cut, manifest};
 use gc_restore::{Handover, Key, Restore};
 use serde_json::Value;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::driver::Sender;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -53,7 +53,7 @@ pub(super) fn plan(cluster: &Cluster, restore: &Restore, is_wanted: bool) -> Vec
 }
 
 pub(super) fn find_survivors<'a>(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     restore: &mut Restore,
     namespaces: impl Iterator<Item = &'a String>,
 ) {

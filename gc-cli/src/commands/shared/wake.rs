@@ -14,7 +14,7 @@ use gc_why::shell_word;
 use serde_json::Value;
 
 use crate::args::Format;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::driver::Sender;
 use crate::output::report::Report;
 use crate::output::style::Style;
@@ -80,7 +80,7 @@ impl Wakeups {
 
     /// Annotates each StatefulSet that lacks one of the pods, and reports the result. A failure is only a warning,
     /// because the claims are safe.
-    pub(crate) fn apply(mut self, cluster: &Cluster, sender: &Sender, out: &mut Report<'_>) {
+    pub(crate) fn apply(mut self, cluster: &ClusterView, sender: &Sender, out: &mut Report<'_>) {
         let mut woken = Vec::new();
         for wakeup in self.0.values_mut() {
             match wakeup.begin(cluster, sender) {
@@ -117,7 +117,7 @@ fn wait_for_pods(cluster: &Cluster, woken: &[&Wakeup]) {
 
 impl Wakeup {
     /// Reduces `pods` to those that are missing, and sets the annotation if there are any.
-    fn begin(&mut self, cluster: &Cluster, sender: &Sender) -> Result<bool, String> {
+    fn begin(&mut self, cluster: &ClusterView, sender: &Sender) -> Result<bool, String> {
         let set = self.read(cluster)?;
         let created: BTreeSet<String> = self.created(cluster).cloned().collect();
         self.pods = wake::missing_pods(&set, &self.pods, &created);
@@ -134,7 +134,7 @@ impl Wakeup {
     }
 
     /// Sets or removes the annotation.
-    fn annotate(&self, cluster: &Cluster, sender: &Sender, is_set: bool) -> Result<(), String> {
+    fn annotate(&self, cluster: &ClusterView, sender: &Sender, is_set: bool) -> Result<(), String> {
         for _ in 0..TRIES_MAX {
             match sender.patch_metadata(&self.target, &wake::patch(&self.read(cluster)?, is_set)) {
                 Err(Error::Status(status)) if status.code == 409 => {}

@@ -9,7 +9,7 @@ use gc_core::Target;
 use serde_json::Value;
 
 use crate::args::Confirmation;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
@@ -20,7 +20,7 @@ const PAUSE: Duration = Duration::from_millis(200);
 
 /// Offers to create those of `objects` that do not exist. Returns their resources if they were created.
 pub(super) fn create(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     mut objects: Vec<Value>,
     confirmation: &Confirmation,
     driver: Driver<'_>,
@@ -61,7 +61,7 @@ impl Change for Definitions {
     const DONE: &'static str = "restored";
     type Result = Vec<ApiResource>;
 
-    fn show(&self, _: &Cluster, _: &mut Report<'_>) -> Result<(), Failure> {
+    fn show(&self, _: &ClusterView, _: &mut Report<'_>) -> Result<(), Failure> {
         Ok(())
     }
 
@@ -76,7 +76,7 @@ impl Change for Definitions {
     /// The rehearsal of the restore covers these requests.
     fn rehearse(
         &mut self,
-        _: &mut Cluster,
+        _: &mut ClusterView,
         _: &Sender,
         _: Rehearsal,
         _: &mut Report<'_>,
@@ -86,7 +86,7 @@ impl Change for Definitions {
 
     fn apply(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         sender: &Sender,
         out: &mut Report<'_>,
     ) -> Result<Vec<ApiResource>, Failure> {

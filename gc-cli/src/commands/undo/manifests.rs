@@ -9,7 +9,7 @@ use gc_why::shell_word;
 
 use super::not_found::existing;
 use crate::args::SelectorFlags;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::style::Style;
@@ -66,7 +66,7 @@ fn resource_of(cluster: &Cluster, manifest: &Manifest, all: &[Manifest]) -> ApiR
 }
 
 /// A sentence about the objects of the manifests that neither exist nor come back, if there are any.
-pub(super) fn missing(cluster: &Cluster, undo: &Undo, style: &Style) -> Option<String> {
+pub(super) fn missing(cluster: &ClusterView, undo: &Undo, style: &Style) -> Option<String> {
     let members = undo.contents().members();
     let selection = &undo.history().selection;
     let mut names = Vec::new();

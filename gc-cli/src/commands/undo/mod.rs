@@ -21,8 +21,8 @@ use serde_json::Value;
 use self::choose::ListedFiles;
 pub(crate) use self::flags::Flags;
 use crate::args::Format;
-use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
+use crate::cluster::{Cluster, ClusterView};
 use crate::commands::restore;
 use crate::commands::shared::driver::Driver;
 use crate::commands::shared::past::Sources;
@@ -42,7 +42,7 @@ pub(crate) enum Outcome {
 }
 
 pub(crate) fn run(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     flags: &Flags,
     connection: &Connection,
     driver: Driver<'_>,
@@ -94,7 +94,7 @@ struct Command<'a, 'd> {
 }
 
 impl Command<'_, '_> {
-    fn run(mut self, cluster: &mut Cluster, out: &mut Report<'_>) -> Result<Outcome, Failure> {
+    fn run(mut self, cluster: &mut ClusterView, out: &mut Report<'_>) -> Result<Outcome, Failure> {
         loop {
             let step = self.undo.step();
             let is_for_volumes = matches!(step, Step::ReadVolumes | Step::Retain(_) | Step::Save(_));
@@ -144,7 +144,7 @@ impl Command<'_, '_> {
         }
     }
 
-    fn read(&mut self, cluster: &Cluster, read: &Read, out: &mut Report<'_>) -> Result<(), Failure> {
+    fn read(&mut self, cluster: &ClusterView, read: &Read, out: &mut Report<'_>) -> Result<(), Failure> {
         let answer = match &self.sources {
             Some(sources) => sources.answer(cluster, read, self.undo.known(), out.style),
             None => self.read_first(cluster, read, out.style).inspect_err(|_| {
@@ -162,7 +162,7 @@ impl Command<'_, '_> {
 
     fn read_first(
         &mut self,
-        cluster: &Cluster,
+        cluster: &ClusterView,
         read: &Read,
         style: &Style,
     ) -> Result<Option<Answer>, Failure> {
@@ -238,7 +238,7 @@ impl Command<'_, '_> {
 
     fn create_definitions(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         objects: Vec<Value>,
         out: &mut Report<'_>,
     ) -> Result<(), Failure> {
@@ -261,7 +261,7 @@ impl Command<'_, '_> {
         storage::name_endangered(self.undo.endangered(), out);
     }
 
-    fn restore(mut self, cluster: &mut Cluster, out: &mut Report<'_>) -> Result<Outcome, Failure> {
+    fn restore(mut self, cluster: &mut ClusterView, out: &mut Report<'_>) -> Result<Outcome, Failure> {
         self.name_left_volumes(out);
         let mut losses = caveats::tell(cluster, &self.undo, self.sources.as_ref(), out);
         if self.flags.has_manifests()
@@ -275,12 +275,12 @@ impl Command<'_, '_> {
         }
         let Some(saved) = &self.saved else { return Err(Failure::new("bug: the objects were not saved")) };
         let objects = self.undo.contents().objects();
-        if let Some(sources) = self.sources.as_ref().filter(|_| self.undo.roots().count() == 1) {
-            cluster.unused = sources.server.unused();
-        }
+        let sources = self.sources.as_ref().filter(|_| self.undo.roots().count() == 1);
+        let unused = sources.map(|sources| sources.server.unused()).unwrap_or_default();
+        let found = restore::Found { objects, saved, unused };
         let driver = self.driver.reborrow();
         let restored =
-            restore::run_saved(cluster, objects, saved, &self.flags.settings, &mut self.offers, driver, out);
+            restore::run_saved(cluster, found, &self.flags.settings, &mut self.offers, driver, out);
         // These come last, where a long plan cannot hide them.
         let uninstalled = caveats::uninstalled_releases(cluster, &self.undo);
         let repeated = losses.iter().filter(|_| restored.is_ok() && out.format == Format::Text);

@@ -6,7 +6,7 @@ use gc_undo::{Record, disks};
 use gc_why::shell_word;
 use serde_json::Value;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::mounts::{Mounted, Unmounting, pods_of};
 use crate::commands::shared::past::print;
 use crate::output::report::Report;
@@ -14,7 +14,7 @@ use crate::output::report::Report;
 /// Returns the live claims and pods that the user is told to delete. They must be saved before the advice is printed.
 /// `volumes` are those of `members`, if they can be read.
 pub(super) fn explain(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     members: &[&Record],
     volumes: Option<&[Value]>,
     out: &mut Report<'_>,

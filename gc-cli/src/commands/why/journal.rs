@@ -7,10 +7,10 @@ use gc_core::journal::{ActionName, DELETED_OBJECTS_MAX, DeletionRecord, Deletion
 use serde_json::json;
 
 use crate::args::Format;
-use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
 use crate::cluster::daemon::{self, Daemon};
 use crate::cluster::port_forward::PortForward;
+use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::audit::{self, WHY_MISSING};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
@@ -29,7 +29,7 @@ pub(crate) enum Deleted<'a> {
 
 /// Prints why an object was deleted. Fails if the journal cannot be read or does not know the deletion.
 pub(crate) fn why_it_was_deleted(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     object: &Deleted<'_>,
     connection: &Connection,
     out: &mut Report<'_>,
@@ -71,7 +71,7 @@ pub(crate) fn why_it_was_deleted(
 /// Explains the deletion of an object whose type is no longer served. `words` are `TYPE/NAME` or `TYPE NAME`. Returns
 /// `None`, and prints nothing, if the type is served or no journal knows such an object.
 pub(crate) fn why_unserved(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     words: &[String],
     connection: &Connection,
     out: &mut Report<'_>,
@@ -97,7 +97,7 @@ pub(crate) fn why_unserved(
 /// One line about an earlier object with the name of `target`, whose UID is `uid` and which was created at `created_s`.
 /// `None` if there was none, or if no journal can be read.
 pub(crate) fn earlier_object(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     connection: &Connection,
     target: &Target,
     uid: &str,
@@ -126,7 +126,7 @@ pub(crate) fn earlier_object(
 
 /// Calls `ask` with the gc-daemon of `--daemon` or of the cluster, if there is one.
 fn with_daemon<T>(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     connection: &Connection,
     ask: impl FnOnce(&Daemon) -> Option<T>,
 ) -> Option<T> {

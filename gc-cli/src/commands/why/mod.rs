@@ -17,9 +17,9 @@ use gc_why::{Answer, Diagnosis, Facts, Question, Subject};
 use self::journal::Deleted;
 use self::print::print;
 use crate::args::{Format, Objects};
-use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
 use crate::cluster::daemon::Daemon;
+use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::diagnosis::{diagnose_with_backlog, new_facts};
 use crate::output::failure::{Failure, Kind};
 use crate::output::report::Report;
@@ -43,7 +43,7 @@ pub(crate) struct Flags {
 
 /// Prints for each selected object why it still exists, or why it was deleted. Returns whether any needs attention.
 pub(crate) fn why(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     flags: &Flags,
     connection: &Connection,
     out: &mut Report<'_>,
@@ -122,12 +122,12 @@ pub(crate) fn why(
 
 /// Prints what blocks each terminating object, grouped by cause, oldest first. Returns whether any is terminating.
 pub(crate) fn stuck(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     connection: &Connection,
     out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
     cluster.list_all()?;
-    let is_partial = !cluster.forbidden.is_empty() || !cluster.only_at_home.is_empty();
+    let is_partial = !cluster.gaps.forbidden().is_empty() || !cluster.gaps.only_at_home().is_empty();
     let subject = Subject::Terminating(cluster.searched_namespace().to_owned());
     let mut facts = new_facts(cluster);
     let diagnoses = diagnose_with_backlog(cluster, connection, &mut facts, &[subject], out)?;
@@ -151,7 +151,11 @@ fn advise_freeing(diagnoses: &[Diagnosis], out: &mut Report<'_>) {
     }
 }
 
-fn existing(cluster: &Cluster, Selected { target, meta, object }: Selected, facts: &mut Facts) -> Subject {
+fn existing(
+    cluster: &ClusterView,
+    Selected { target, meta, object }: Selected,
+    facts: &mut Facts,
+) -> Subject {
     let (resource, namespace, name) =
         (target.resource.to_string(), target.namespace.clone(), target.name.clone());
     if let Some(object) = object {
@@ -170,6 +174,6 @@ fn unconvertible(cluster: &Cluster, failure: &Failure) -> Option<Subject> {
     let (_, rest) = status.message.split_once("conversion webhook for ")?;
     let (api_version, rest) = rest.split_once(", Kind=")?;
     let kind = rest.split(' ').next()?;
-    cluster.note_read_failure(&kind, &Error::Status(status.clone()));
+    cluster.gaps.add_unread(&kind, &Error::Status(status.clone()));
     Some(Subject::Unconvertible(ObjectId::new(api_version, kind, "", "", ""), status.message.clone()))
 }

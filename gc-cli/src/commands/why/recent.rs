@@ -6,13 +6,13 @@ use gc_why::Diagnosis;
 use serde_json::json;
 
 use crate::args::Format;
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::commands::shared::past::{self, print};
 use crate::output::report::Report;
 
 /// Says when the object was deleted, and with what. Returns `None`, and prints nothing, if that is not found.
 pub(super) fn why_it_was_deleted(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     target: &Target,
     diagnosis: &Diagnosis,
     out: &mut Report<'_>,

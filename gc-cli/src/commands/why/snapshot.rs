@@ -8,13 +8,13 @@ use std::path::Path;
 use gc_why::{Diagnosis, Facts, Snapshot, Subject, diagnose};
 
 use super::print::print;
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::output::coverage::Coverage;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 
 pub(super) fn save(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     subjects: Vec<Subject>,
     facts: Facts,
     path: &Path,

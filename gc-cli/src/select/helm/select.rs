@@ -6,7 +6,7 @@ use gc_core::Propagation;
 use gc_graph::Uid;
 
 use super::release::{Driver, Release, has_resource_policy};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::select::manifests::Manifest;
@@ -26,7 +26,7 @@ pub(crate) struct ReleaseObjects {
 }
 
 impl ReleaseObjects {
-    pub(crate) fn warn_about_kept(&self, cluster: &Cluster, out: &mut Report<'_>) {
+    pub(crate) fn warn_about_kept(&self, cluster: &ClusterView, out: &mut Report<'_>) {
         if !self.kept.is_empty() {
             let names = cluster.names(&self.kept, out.style);
             out.warn(format!("Helm keeps these because of {KEEP_ANNOTATION}: {names}"));
@@ -46,7 +46,7 @@ impl ReleaseObjects {
 
 /// Reads the release `name` in the namespace of the command, and its objects.
 pub(crate) fn select(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     name: &str,
     out: &mut Report<'_>,
 ) -> Result<ReleaseObjects, Failure> {
@@ -61,7 +61,7 @@ pub(crate) fn select(
     let (with_policy, others): (Vec<_>, Vec<_>) =
         release.manifests.iter().partition(|manifest| has_resource_policy(manifest));
     // Helm fails too if it does not know the kind of an object that it has to delete.
-    let locate = |cluster: &Cluster, manifest: &Manifest| {
+    let locate = |cluster: &ClusterView, manifest: &Manifest| {
         target_of(cluster, manifest, |_| Ok(release.namespace_of(manifest).into()))
     };
     let targets =
@@ -122,7 +122,7 @@ fn read_release(cluster: &Cluster, name: &str) -> Result<Release, Failure> {
     })
 }
 
-fn warn(cluster: &Cluster, objects: &ReleaseObjects, out: &mut Report<'_>) {
+fn warn(cluster: &ClusterView, objects: &ReleaseObjects, out: &mut Report<'_>) {
     if !objects.foreign.is_empty() {
         out.warn(format!(
             "these no longer have the label and annotations of the release; they count as deleted, although Helm \

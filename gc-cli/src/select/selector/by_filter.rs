@@ -8,7 +8,7 @@ use gc_core::api::escape_into;
 
 use super::{Selected, Selection, resources, skip, target_in};
 use crate::args::SelectorFlags;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 
@@ -17,7 +17,7 @@ const ACCEPT: &str = "application/json;as=PartialObjectMetadataList;g=meta.k8s.i
 
 /// Lists the objects of `types` that match the selectors in `flags`.
 pub(super) fn list(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     types: &str,
     flags: &SelectorFlags,
     out: &mut Report<'_>,

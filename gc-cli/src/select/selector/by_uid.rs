@@ -7,7 +7,7 @@ use gc_core::journal::Record;
 use gc_graph::Uid;
 
 use super::target_in;
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::output::failure::Failure;
 
 pub(super) fn is_uid(word: &str) -> bool {
@@ -20,7 +20,7 @@ pub(super) fn is_uid(word: &str) -> bool {
 
 /// Finds the object with `uid`. The API server has no lookup by UID, so this asks gc-daemon if `--daemon` was given, and
 /// falls back to listing all objects.
-pub(super) fn target_with_uid(cluster: &mut Cluster, uid: &str) -> Result<Target, Failure> {
+pub(super) fn target_with_uid(cluster: &mut ClusterView, uid: &str) -> Result<Target, Failure> {
     if let Some(daemon) = &cluster.daemon {
         let records: Vec<Record> = daemon.get(&format!("/debug/journal?uid={uid}"))?;
         if records.iter().any(|record| !record.gone.is_empty()) {
@@ -40,7 +40,7 @@ pub(super) fn target_with_uid(cluster: &mut Cluster, uid: &str) -> Result<Target
     });
     let found = found.ok_or_else(|| Failure::unknown_uid(uid))?;
     // The search has succeeded, so its failed lists do not matter. The command lists again what it needs.
-    if !cluster.failures().is_empty() {
+    if !cluster.gaps.failures().is_empty() {
         cluster.forget();
     }
     Ok(found)

@@ -14,7 +14,7 @@ use gc_graph::Uid;
 use serde_json::Value;
 
 use crate::args::{Objects, SelectorFlags};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use by_filter::list;
@@ -66,7 +66,7 @@ impl SelectorFlags {
 /// Finds the objects that a command line selects, and sets [`Cluster::selects_many`]. Like kubectl, it continues after
 /// an error about one of several objects; such errors go to `out`.
 pub(crate) fn select(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     objects: &Objects,
     out: &mut Report<'_>,
 ) -> Result<Selection, Failure> {
@@ -82,7 +82,7 @@ pub(crate) enum RemovedKinds {
 }
 
 pub(crate) fn select_with(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     objects: &Objects,
     removed_kinds: RemovedKinds,
     out: &mut Report<'_>,
@@ -129,7 +129,7 @@ pub(crate) fn select_with(
     }
     let mut seen = BTreeSet::new();
     selection.found.retain(|it| seen.insert(it.meta.uid.clone()));
-    let is_complete = !out.has_failed() && cluster.failures().is_empty();
+    let is_complete = !out.has_failed() && cluster.gaps.failures().is_empty();
     if selection.found.is_empty() && selection.missing.is_empty() && is_complete && !flags.ignore_not_found {
         out.warn("no objects were found".into());
     }
@@ -142,13 +142,13 @@ fn usage(message: &str) -> Failure {
 
 /// Reports that some of the selected objects cannot be read.
 pub(crate) fn skip(cluster: &Cluster, resource: &ApiResource, error: Error, out: &mut Report<'_>) {
-    cluster.note_read_failure(resource, &error);
+    cluster.gaps.add_unread(resource, &error);
     out.fail(error.into());
 }
 
 /// Reads the objects into the inventory.
 pub(crate) fn read(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     targets: &[Target],
     out: &mut Report<'_>,
 ) -> Result<Selection, Failure> {
@@ -277,7 +277,11 @@ impl Named {
 }
 
 /// Resolves a `TYPE/NAME` or a UID in the value of a flag.
-pub(crate) fn one_target(cluster: &mut Cluster, word: &str, out: &mut Report<'_>) -> Result<Named, Failure> {
+pub(crate) fn one_target(
+    cluster: &mut ClusterView,
+    word: &str,
+    out: &mut Report<'_>,
+) -> Result<Named, Failure> {
     if is_uid(word) {
         return Ok(Named { target: target_with_uid(cluster, word)?, is_exact: true });
     }

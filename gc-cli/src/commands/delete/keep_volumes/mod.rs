@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 use self::print::{Row, State, name_of};
 pub(super) use self::read::cannot_keep;
 use super::Flags;
-use crate::cluster::{Cluster, send_in_parallel};
+use crate::cluster::{Cluster, ClusterView, send_in_parallel};
 use crate::commands::preview::Survey;
 use crate::commands::shared::driver::Sender;
 use crate::commands::shared::save::read_objects;
@@ -56,7 +56,7 @@ impl KeptVolumes {
     }
 
     /// A failure is kept for [`KeptVolumes::check`], so that the user sees the plan first.
-    pub(super) fn plan(&mut self, cluster: &mut Cluster, survey: &Survey, has_hooks: bool) {
+    pub(super) fn plan(&mut self, cluster: &mut ClusterView, survey: &Survey, has_hooks: bool) {
         self.rules.reach.has_operator = has_hooks;
         let rows = self.extend(cluster, survey).and_then(|()| {
             let storage = read::storage(cluster, &self.rules)?;
@@ -74,7 +74,7 @@ impl KeptVolumes {
     }
 
     /// Adds what the plan of `survey` deletes to the reach of the command.
-    pub(super) fn extend(&mut self, cluster: &Cluster, survey: &Survey) -> Result<(), Failure> {
+    pub(super) fn extend(&mut self, cluster: &ClusterView, survey: &Survey) -> Result<(), Failure> {
         let (reach, plan) = (&mut self.rules.reach, &survey.plan);
         let mut custom = Vec::new();
         for uid in plan.preview.deleted.iter().chain(&plan.preview.unknown).chain(&plan.leaving) {
@@ -93,7 +93,7 @@ impl KeptVolumes {
         reads.into_iter().try_for_each(|read| read.map(drop).map_err(failed))
     }
 
-    fn pairs<'a>(&self, cluster: &Cluster, storage: &'a Storage) -> Result<Vec<Pair<'a>>, Failure> {
+    fn pairs<'a>(&self, cluster: &ClusterView, storage: &'a Storage) -> Result<Vec<Pair<'a>>, Failure> {
         let refuse = |Obstacle { object, reason }| cannot_keep(&name_of(object, &cluster.namespace), &reason);
         let pairs = self.rules.plan(storage, cluster.inventory.graph()).map_err(refuse)?;
         match pairs.iter().find(|pair| !self.is_saved && pair.volume.is_terminating()) {
@@ -109,7 +109,7 @@ impl KeptVolumes {
     }
 
     /// The claims and volumes to save.
-    pub(super) fn copies(&self, cluster: &mut Cluster) -> Result<Vec<Value>, Failure> {
+    pub(super) fn copies(&self, cluster: &mut ClusterView) -> Result<Vec<Value>, Failure> {
         let storage = read::storage(cluster, &self.rules)?;
         Ok(self
             .pairs(cluster, &storage)?
@@ -119,7 +119,7 @@ impl KeptVolumes {
     }
 
     /// Retains all volumes within reach, or fails. Returns how many it has changed.
-    pub(super) fn retain_all(&self, cluster: &mut Cluster, sender: &Sender) -> Result<usize, Failure> {
+    pub(super) fn retain_all(&self, cluster: &mut ClusterView, sender: &Sender) -> Result<usize, Failure> {
         let mut changed = 0;
         for _ in 0..ATTEMPTS_MAX {
             let mut storage = read::storage(cluster, &self.rules)?;
@@ -148,7 +148,7 @@ impl KeptVolumes {
     /// Looks at what has happened to the claims, puts policies back where that is safe, and reports the result.
     pub(super) fn finish(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         sender: &Sender,
         has_finished: bool,
         out: &mut Report<'_>,
@@ -169,7 +169,7 @@ impl KeptVolumes {
 
     fn put_policies_back(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         sender: &Sender,
         has_finished: bool,
     ) -> Result<(), Failure> {
@@ -215,7 +215,7 @@ impl KeptVolumes {
         Ok(())
     }
 
-    pub(super) fn show(&self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
+    pub(super) fn show(&self, cluster: &ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
         if self.rules.reach.deleted.is_empty() {
             if self.resumes {
                 let text = "The objects are gone, but an earlier run of this command has left volumes set to Retain.";

@@ -10,7 +10,7 @@ use gc_loss::volume::Volume;
 use serde_json::Value;
 
 use super::print::name_of;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::output::failure::Failure;
 
 /// The refusal if the promise of `--keep-volumes` cannot be kept. No other flag overrides it.
@@ -21,7 +21,7 @@ pub(crate) fn cannot_keep(names: &str, reason: &str) -> Failure {
 }
 
 /// Also adds the claims to the inventory.
-pub(super) fn storage(cluster: &mut Cluster, rules: &KeepVolumes) -> Result<Storage, Failure> {
+pub(super) fn storage(cluster: &mut ClusterView, rules: &KeepVolumes) -> Result<Storage, Failure> {
     let (volumes, is_forbidden) = match cluster.list_volumes(|volume| rules.concerns(volume)) {
         Err(error) if is_denied(&error) => (Vec::new(), true),
         listed => (listed?, false),

@@ -4,7 +4,7 @@ use gc_core::{HeldCascade, HeldWithData};
 use gc_why::{Diagnosis, Facts, Subject};
 
 use super::diagnose;
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::cluster::connection::Connection;
 use crate::cluster::daemon::Daemon;
 use crate::output::failure::Failure;
@@ -12,7 +12,7 @@ use crate::output::report::Report;
 
 /// Like [`diagnose`]. If the Lease is full, asks gc-daemon too, and warns if holds can still be missing.
 pub(crate) fn diagnose_with_backlog(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     connection: &Connection,
     facts: &mut Facts,
     subjects: &[Subject],
@@ -25,7 +25,7 @@ pub(crate) fn diagnose_with_backlog(
     }
     let named = match &cluster.daemon {
         Some(daemon) => daemon.holds().ok(),
-        None => cluster.tolerating_failures(|| Daemon::reach_quietly(cluster, connection)?.holds().ok()),
+        None => cluster.gaps.tolerate(|| Daemon::reach_quietly(cluster, connection)?.holds().ok()),
     };
     let named = named.filter(|named| !named.is_dry_run).unwrap_or_default();
     let mut is_complete = 0 < named.count && named.count == named.items.len();

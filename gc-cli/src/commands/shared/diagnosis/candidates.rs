@@ -13,7 +13,7 @@ use gc_graph::{Node, OwnerState};
 use gc_threads::lock;
 use gc_why_client::object_id;
 
-use crate::cluster::{Cluster, send_in_parallel};
+use crate::cluster::{ClusterView, send_in_parallel};
 
 const CLAIMS: &str = "persistentvolumeclaims";
 /// From this number of namespaces, one list of the whole cluster is faster.
@@ -32,7 +32,7 @@ impl Candidates {
     /// Lists what can go with `owners`, which need not exist any more. Returns the resources that cannot be listed.
     pub(super) fn list_below(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         mut owners: Vec<ObjectId>,
     ) -> BTreeSet<String> {
         let names =
@@ -68,14 +68,14 @@ impl Candidates {
     }
 
     /// Lists all objects of a namespace but its events, and returns the resources that cannot be listed.
-    pub(super) fn list_namespace(&mut self, cluster: &mut Cluster, namespace: &str) -> BTreeSet<String> {
+    pub(super) fn list_namespace(&mut self, cluster: &mut ClusterView, namespace: &str) -> BTreeSet<String> {
         self.list(cluster, &[namespace.to_owned()].into(), |resource| resource.resource != "events")
     }
 
     /// Lists the metadata of the `wanted` resources, and returns those that cannot be listed.
     pub(super) fn list(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         namespaces: &BTreeSet<String>,
         wanted: impl Fn(&ApiResource) -> bool,
     ) -> BTreeSet<String> {
@@ -83,7 +83,9 @@ impl Candidates {
         let resources = resources.filter(|resource| {
             resource.preferred && resource.can_list && resource.can_delete && wanted(resource)
         });
+        let resources: Vec<ApiResource> = resources.cloned().collect();
         let mut lists: Vec<(&ApiResource, &String)> = resources
+            .iter()
             .flat_map(|resource| namespaces.iter().map(move |namespace| (resource, namespace)))
             .collect();
         lists.retain(|(resource, namespace)| resource.namespaced || namespace.is_empty());
@@ -91,19 +93,17 @@ impl Candidates {
             |(resource, namespace): &(&ApiResource, &String)| (resource.to_string(), (*namespace).clone());
         for list in lists.iter().filter(|(_, namespace)| is_listed(cluster, namespace)) {
             let name = list.0.to_string();
-            if !cluster.forbidden.contains(&name) && !cluster.broken.contains_key(&name) {
+            if !cluster.gaps.missing_resources().contains(&name) {
                 self.0.entry(key(list)).or_insert(true);
             }
         }
         let open = lists.iter().filter(|list| !self.0.contains_key(&key(list))).collect();
+        let client = cluster.client.clone();
         let (inventory, results) = (Mutex::new(&mut cluster.inventory), Mutex::new(&mut self.0));
         send_in_parallel(open, |list @ (resource, namespace): &(&ApiResource, &String)| {
             let source = lock(&inventory).add_resource(resource);
             let is_listed = source.is_some_and(|source| {
-                cluster
-                    .client
-                    .list(resource, namespace, &mut |meta| lock(&inventory).observe(source, &meta))
-                    .is_ok()
+                client.list(resource, namespace, &mut |meta| lock(&inventory).observe(source, &meta)).is_ok()
             });
             lock(&results).insert(key(list), is_listed);
         });
@@ -120,14 +120,14 @@ fn scope(namespace: &str) -> Scope {
     if namespace.is_empty() { Scope::Cluster } else { Scope::Namespace(namespace.into()) }
 }
 
-fn is_listed(cluster: &Cluster, namespace: &str) -> bool {
+fn is_listed(cluster: &ClusterView, namespace: &str) -> bool {
     cluster.listed.contains(&Scope::Cluster) || cluster.listed.contains(&scope(namespace))
 }
 
 /// Completes the chains of owners above the objects that can have data.
-fn list_owners(cluster: &mut Cluster, namespaces: &BTreeSet<String>) {
+fn list_owners(cluster: &mut ClusterView, namespaces: &BTreeSet<String>) {
     // The namespaces in which such an object has at least this many owners, of which one was not seen.
-    let with_unseen_owner = |cluster: &Cluster, owners_min: usize| -> BTreeSet<String> {
+    let with_unseen_owner = |cluster: &ClusterView, owners_min: usize| -> BTreeSet<String> {
         let has_unseen_owner = |node: &Node<'_>| {
             owners_min <= node.named_owners().count()
                 && node.owner_states().any(|(_, state)| !matches!(state, OwnerState::Observed(_)))

@@ -8,34 +8,32 @@ use gc_why::{Collected, Ownership};
 use gc_why_client::object_id;
 
 use super::holders;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView, Gap};
 
 /// `owners` must be in the inventory. A list that fails is part of the answer. It makes the command incomplete only for
 /// Kubernetes' own resources, so that `release` still works while an unrelated API or conversion webhook is down.
-pub(crate) fn collected(cluster: &mut Cluster, owners: &[Uid]) -> Collected {
+pub(crate) fn collected(cluster: &mut ClusterView, owners: &[Uid]) -> Collected {
     holders::forget_report(cluster);
-    let forbidden = cluster.forbidden.clone();
-    let broken = cluster.broken.clone();
+    let before = cluster.gaps.all();
     let listed = cluster.listed.clone();
     if !listed.contains(&gc_core::explain::Scope::Cluster) {
         cluster.list_families(owners);
     }
     let mut collected = predict(cluster, owners);
-    collected.unlisted = cluster.forbidden.iter().chain(cluster.broken.keys()).cloned().collect();
+    collected.unlisted = cluster.gaps.missing_resources();
     if !collected.unlisted.is_empty() {
         // Later questions have to notice these failures themselves.
-        cluster.forbidden = forbidden;
         cluster.listed = listed;
-        for (name, failure) in std::mem::replace(&mut cluster.broken, broken) {
-            if cluster.resource_named(&name).is_some_and(|resource| is_built_in(&resource.group)) {
-                cluster.broken.insert(name, failure);
-            }
-        }
+        cluster.gaps.remove(|gap| match gap {
+            _ if before.contains(gap) => false,
+            Gap::Unlisted(name, _) => !cluster.resource_named(name).is_some_and(|it| is_built_in(&it.group)),
+            _ => gap.is_forbidden(),
+        });
     }
     collected
 }
 
-fn predict(cluster: &Cluster, owners: &[Uid]) -> Collected {
+fn predict(cluster: &ClusterView, owners: &[Uid]) -> Collected {
     let inventory = &cluster.inventory;
     let targets: Vec<_> = owners.iter().map(|uid| (uid.clone(), inventory.policy_of(uid))).collect();
     let deleted = inventory.preview_each(&cluster.kinds, &targets).deleted;
@@ -82,12 +80,12 @@ fn is_terminating(cluster: &Cluster, namespace: &str) -> bool {
     if namespace.is_empty() {
         return false;
     }
-    let object = cluster.tolerating_failures(|| cluster.read_built_in("", "namespaces", "", namespace));
+    let object = cluster.gaps.tolerate(|| cluster.read_built_in("", "namespaces", "", namespace));
     object.is_terminating()
 }
 
 /// Whether `container` is the namespace or the definition of `node`.
-fn contains(cluster: &Cluster, container: Node<'_>, node: Node<'_>) -> bool {
+fn contains(cluster: &ClusterView, container: Node<'_>, node: Node<'_>) -> bool {
     match container.kind() {
         "Namespace" => node.namespace() == container.name(),
         "CustomResourceDefinition" => {

@@ -14,7 +14,7 @@ use super::holders;
 use super::losses::Appraiser;
 use super::requests;
 use crate::cluster::users::find_users;
-use crate::cluster::{Broken, Cluster, send_in_parallel};
+use crate::cluster::{Cluster, ClusterView, Fault, send_in_parallel};
 use crate::output::failure::Failure;
 
 #[derive(Default)]
@@ -30,14 +30,14 @@ pub(crate) fn new_facts(cluster: &Cluster) -> Facts {
 }
 
 /// Runs a function of gc-why until `facts` has all that it needs. Records failed requests in `cluster`.
-pub(crate) fn gather<T>(cluster: &mut Cluster, facts: &mut Facts, diagnose: impl Fn(&Facts) -> T) -> T {
+pub(crate) fn gather<T>(cluster: &mut ClusterView, facts: &mut Facts, diagnose: impl Fn(&Facts) -> T) -> T {
     gather_all(cluster, facts, false, diagnose).0
 }
 
 /// Like [`gather`], but also returns what is missing. With `needs_all`, groups name all their
 /// objects, even if gc-daemon has only counted them.
 pub(super) fn gather_all<T>(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     facts: &mut Facts,
     needs_all: bool,
     diagnose: impl Fn(&Facts) -> T,
@@ -76,7 +76,12 @@ fn owners(cluster: &Cluster, question: &Question) -> Option<Answer> {
     Some(requests::owners(cluster, id, &object))
 }
 
-fn from_inventory(cluster: &mut Cluster, question: &Question, needs_all: bool, gaps: &mut Gaps) -> Answer {
+fn from_inventory(
+    cluster: &mut ClusterView,
+    question: &Question,
+    needs_all: bool,
+    gaps: &mut Gaps,
+) -> Answer {
     match question {
         Question::Terminating => {
             let nodes = cluster.inventory.graph().nodes();
@@ -114,33 +119,30 @@ fn from_inventory(cluster: &mut Cluster, question: &Question, needs_all: bool, g
 }
 
 /// Adds a terminating object to the inventory, unless it is there already.
-fn observe(cluster: &mut Cluster, id: &ObjectId) -> Uid {
+fn observe(cluster: &mut ClusterView, id: &ObjectId) -> Uid {
     let uid = Uid::new(&id.uid);
     if !cluster.inventory.graph().get(&uid).is_some_and(|it| it.is_being_deleted())
         && let Some(resource) = cluster.kinds.resolve(&id.api_version, &id.kind).cloned()
         && let Err(error) = cluster.read(&resource, &id.namespace, &id.name)
         && !matches!(&error, gc_client::Error::Status(status) if status.proves_absent(&resource, &id.name))
     {
-        cluster.note_read_failure(&resource, &error);
+        cluster.gaps.add_unread(&resource, &error);
     }
     uid
 }
 
-fn describe(cluster: &Cluster, targets: &[Uid]) -> Holders {
+fn describe(cluster: &ClusterView, targets: &[Uid]) -> Holders {
     let group = |found: &FoundCause| {
         let mut group = gc_why_client::group(&cluster.inventory, found);
         group.count = holders::count(cluster, found);
         group
     };
-    let broken = cluster.broken.iter().filter_map(|(name, broken)| match broken {
-        Broken::NotFound => None,
-        Broken::Other(reason) => Some((name.clone(), reason.clone())),
-    });
+    let broken = cluster.gaps.unlisted().into_iter().filter(|(_, fault)| *fault != Fault::NotFound);
     let mut holders = Holders::default();
     holders.terminating = targets.len();
     holders.groups = cluster.inventory.causes_by_api_group(targets).iter().map(group).collect();
-    holders.forbidden = cluster.forbidden.iter().cloned().collect();
-    holders.broken = broken.collect();
+    holders.forbidden = cluster.gaps.forbidden().iter().cloned().collect();
+    holders.broken = broken.map(|(name, fault)| (name, fault.to_string())).collect();
     holders.last_gone_seconds = cluster.remaining.last_gone_seconds;
     holders
 }

@@ -6,13 +6,13 @@ use std::collections::BTreeSet;
 use gc_core::explain::{Cause, FoundCause, Remaining};
 use gc_graph::{Node, Uid};
 
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::cluster::users::find_users;
 use crate::output::failure::Failure;
 
 /// Adds the objects that block the deletion of `target` to the inventory. For blockers that are not terminating yet,
 /// gc-daemon reports only a count and a few examples. With `needs_all`, this function lists them from the API server.
-pub(crate) fn find(cluster: &mut Cluster, target: &Uid, needs_all: bool) -> Result<(), Failure> {
+pub(crate) fn find(cluster: &mut ClusterView, target: &Uid, needs_all: bool) -> Result<(), Failure> {
     forget_report(cluster);
     let mut from_daemon = BTreeSet::from([target.clone()]);
     if let Some(daemon) = &cluster.daemon
@@ -48,13 +48,13 @@ pub(crate) fn find(cluster: &mut Cluster, target: &Uid, needs_all: bool) -> Resu
 }
 
 /// A report covers one object. The lists for that object have skipped the resources that its report covered.
-pub(super) fn forget_report(cluster: &mut Cluster) {
+pub(super) fn forget_report(cluster: &mut ClusterView) {
     if !std::mem::take(&mut cluster.remaining).watched.is_empty() {
         cluster.listed.clear();
     }
 }
 
-fn list(cluster: &mut Cluster, target: &Uid) {
+fn list(cluster: &mut ClusterView, target: &Uid) {
     cluster.list_holders(target);
     // The first round can find the claim of a volume, and the second the pods of that claim.
     for _ in 0..2 {
@@ -66,8 +66,8 @@ fn list(cluster: &mut Cluster, target: &Uid) {
 }
 
 /// Counts the objects in `found`, plus those that gc-daemon counted for the same cause but did not name.
-pub(crate) fn count(cluster: &Cluster, found: &FoundCause) -> usize {
-    let Cluster { inventory, remaining, .. } = cluster;
+pub(crate) fn count(cluster: &ClusterView, found: &FoundCause) -> usize {
+    let ClusterView { inventory, remaining, .. } = cluster;
     if let Cause::NotDeleted(finalizer) = found.cause
         && let Some(counted) = remaining.not_deleted.get(finalizer)
     {

@@ -15,7 +15,7 @@ use gc_why_client::object_id;
 use super::candidates::{Candidates, can_have_data};
 use super::holders;
 use super::requests;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView, Gap};
 use crate::commands::shared::loss::{Assessor, Request};
 use crate::output::style::Style;
 use crate::select::helm::{Driver, Release};
@@ -39,9 +39,9 @@ impl Appraiser {
 
     /// A list that fails is part of the answer. It does not make the command incomplete, so that `release` still works
     /// while an unrelated API is down.
-    pub(super) fn answer(&mut self, cluster: &mut Cluster, deletion: &Deletion) -> Losses {
+    pub(super) fn answer(&mut self, cluster: &mut ClusterView, deletion: &Deletion) -> Losses {
         holders::forget_report(cluster);
-        let before = (cluster.forbidden.clone(), cluster.broken.clone());
+        let before = cluster.gaps.all();
         let mut roots = self.roots(cluster, deletion);
         let owners =
             roots.iter().filter_map(|uid| cluster.inventory.graph().get(uid)).map(object_id).collect();
@@ -70,19 +70,16 @@ impl Appraiser {
             answer.losses.extend(losses);
         }
         answer.losses.sort_by(|a, b| (&a.object, &a.destroys).cmp(&(&b.object, &b.destroys)));
-        let failed = cluster
-            .forbidden
-            .difference(&before.0)
-            .chain(cluster.broken.keys().filter(|name| !before.1.contains_key(*name)));
+        let new = cluster.gaps.remove(|gap| gap.missing_resource().is_some() && !before.contains(gap));
+        let failed = new.iter().filter_map(Gap::missing_resource);
         self.unlisted
             .extend(failed.filter(|name| cluster.resource_named(name).is_some_and(can_have_data)).cloned());
-        (cluster.forbidden, cluster.broken) = before;
         answer.unlisted = std::mem::take(&mut self.unlisted).into_iter().collect();
         answer
     }
 
     /// The objects of a missing namespace. The question about their data uses the same lists.
-    pub(super) fn leftovers(&mut self, cluster: &mut Cluster, namespace: &str) -> Leftovers {
+    pub(super) fn leftovers(&mut self, cluster: &mut ClusterView, namespace: &str) -> Leftovers {
         holders::forget_report(cluster);
         let mut leftovers = Leftovers::default();
         leftovers.unlisted = self.candidates.list_namespace(cluster, namespace).into_iter().collect();
@@ -94,8 +91,8 @@ impl Appraiser {
     }
 
     /// The objects at which a deletion begins. Adds them to the inventory.
-    fn roots(&mut self, cluster: &mut Cluster, deletion: &Deletion) -> Vec<Uid> {
-        let terminating = |cluster: &Cluster, is_meant: &dyn Fn(Node<'_>) -> bool| {
+    fn roots(&mut self, cluster: &mut ClusterView, deletion: &Deletion) -> Vec<Uid> {
+        let terminating = |cluster: &ClusterView, is_meant: &dyn Fn(Node<'_>) -> bool| {
             let nodes = cluster.inventory.graph().nodes();
             nodes.filter(|node| node.is_being_deleted() && is_meant(*node)).map(Node::uid).collect()
         };
@@ -142,7 +139,7 @@ impl Appraiser {
     }
 
     /// The UIDs of those objects that exist. An object without a UID is found by its name.
-    fn read(&mut self, cluster: &mut Cluster, objects: &[ObjectId]) -> Vec<Uid> {
+    fn read(&mut self, cluster: &mut ClusterView, objects: &[ObjectId]) -> Vec<Uid> {
         let (known, open): (Vec<&ObjectId>, Vec<_>) = objects.iter().partition(|id| exists(cluster, id));
         let mut uids: Vec<Uid> = known.iter().map(|id| Uid::new(&id.uid)).collect();
         let (open, targets): (Vec<&ObjectId>, Vec<Target>) =
@@ -163,7 +160,7 @@ impl Appraiser {
     }
 
     /// The objects that the garbage collector deletes because one of `owners` is gone.
-    fn dependents_of_gone(&mut self, cluster: &mut Cluster, owners: &[ObjectId]) -> Vec<Uid> {
+    fn dependents_of_gone(&mut self, cluster: &mut ClusterView, owners: &[ObjectId]) -> Vec<Uid> {
         let gone: Vec<&ObjectId> =
             owners.iter().filter(|id| !id.uid.is_empty() && !exists(cluster, id)).collect();
         self.unlisted.extend(self.candidates.list_below(cluster, gone.iter().copied().cloned().collect()));
@@ -175,7 +172,12 @@ impl Appraiser {
         dependents
     }
 
-    fn assess(&mut self, cluster: &mut Cluster, request: &Request, unprotected: &[ObjectId]) -> Vec<Loss> {
+    fn assess(
+        &mut self,
+        cluster: &mut ClusterView,
+        request: &Request,
+        unprotected: &[ObjectId],
+    ) -> Vec<Loss> {
         if request.targets.is_empty() {
             return Vec::new();
         }
@@ -222,7 +224,7 @@ impl Appraiser {
     }
 
     /// The deleted objects that the API server refuses to delete. Only those count that have data or other objects below.
-    fn protected(&mut self, cluster: &Cluster, all: &Assessment) -> Vec<Uid> {
+    fn protected(&mut self, cluster: &ClusterView, all: &Assessment) -> Vec<Uid> {
         if all.losses.is_empty() && all.prunings.is_empty() {
             return Vec::new();
         }
@@ -248,7 +250,7 @@ impl Appraiser {
     }
 }
 
-fn exists(cluster: &Cluster, id: &ObjectId) -> bool {
+fn exists(cluster: &ClusterView, id: &ObjectId) -> bool {
     cluster.inventory.graph().get(&Uid::new(&id.uid)).is_some_and(|node| !node.is_virtual())
 }
 
@@ -260,7 +262,7 @@ fn target(cluster: &Cluster, id: &ObjectId) -> Option<Target> {
 
 /// Removes a finalizer from the inventory's copy of an object. Returns the UID of a volume that then goes without its
 /// disk, because no provisioner holds it any more.
-fn remove_finalizer(cluster: &mut Cluster, id: &ObjectId, finalizer: &str) -> Option<Uid> {
+fn remove_finalizer(cluster: &mut ClusterView, id: &ObjectId, finalizer: &str) -> Option<Uid> {
     let Target { resource, namespace, name } = target(cluster, id)?;
     let mut meta = cluster.client.read(&resource, &namespace, &name).ok()?;
     meta.finalizers.retain(|other| other != finalizer);

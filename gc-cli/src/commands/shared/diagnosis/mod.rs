@@ -16,13 +16,13 @@ pub(crate) use self::backlog::diagnose_with_backlog;
 pub(crate) use self::collected::collected;
 pub(crate) use self::gather::{gather, new_facts};
 use crate::args::Format;
-use crate::cluster::Cluster;
+use crate::cluster::{ClusterView, Gap};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 
 /// Diagnoses all subjects together, so that they share their requests. The results have the order of `subjects`.
 pub(crate) fn diagnose(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     facts: &mut Facts,
     subjects: &[Subject],
     out: &Report<'_>,
@@ -31,13 +31,13 @@ pub(crate) fn diagnose(
     let diagnose = |facts: &Facts| subjects.iter().map(|it| gc_why::diagnose(facts, it, is_wide)).collect();
     let (diagnoses, gaps) =
         gather::gather_all(cluster, facts, is_wide || out.format != Format::Text, diagnose);
-    cluster.forbidden.extend(gaps.forbidden);
+    cluster.gaps.extend(gaps.forbidden.into_iter().map(Gap::Forbidden));
     gaps.failure.map_or(Ok(diagnoses), Err)
 }
 
 /// Finds the controller of each pair of a finalizer and an object that has it.
 pub(crate) fn controllers(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     facts: &mut Facts,
     pairs: &[(&str, ObjectId)],
 ) -> Vec<Controller> {

@@ -22,7 +22,7 @@ pub(super) fn answer(cluster: &Cluster, question: &Question) -> Option<Answer> {
             return Answer::Failed(404, format!("{name} is not served"));
         };
         request(resource).unwrap_or_else(|error| {
-            cluster.note_read_failure(resource, &error);
+            cluster.gaps.add_unread(resource, &error);
             failed(&error)
         })
     };

@@ -7,7 +7,7 @@ use std::io::{self, BufRead};
 
 pub(crate) use self::sender::{DeleteOptions, Sender};
 use crate::args::{Confirmation, DryRun, Format};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 
@@ -19,10 +19,10 @@ pub(crate) trait Change {
     type Result;
 
     /// Describes the plan. It is called only for text output.
-    fn show(&self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure>;
+    fn show(&self, cluster: &ClusterView, out: &mut Report<'_>) -> Result<(), Failure>;
 
     /// Fails if the plan must not be carried out.
-    fn check(&mut self, _: &mut Cluster, _: &mut Report<'_>) -> Result<(), Failure> {
+    fn check(&mut self, _: &mut ClusterView, _: &mut Report<'_>) -> Result<(), Failure> {
         Ok(())
     }
 
@@ -35,21 +35,21 @@ pub(crate) trait Change {
     /// Lets the server check requests. `sender` sends only dry runs.
     fn rehearse(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         sender: &Sender,
         rehearsal: Rehearsal,
         out: &mut Report<'_>,
     ) -> Result<(), Failure>;
 
     /// Saves what it takes to undo the change.
-    fn save(&mut self, _: &mut Cluster, _: &mut Report<'_>) -> Result<(), Failure> {
+    fn save(&mut self, _: &mut ClusterView, _: &mut Report<'_>) -> Result<(), Failure> {
         Ok(())
     }
 
     /// Makes the change. The cluster may have changed while the prompt waited for an answer.
     fn apply(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         sender: &Sender,
         out: &mut Report<'_>,
     ) -> Result<Self::Result, Failure>;
@@ -93,7 +93,7 @@ impl Driver<'_> {
         self,
         change: &mut C,
         confirmation: &Confirmation,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         out: &mut Report<'_>,
     ) -> Result<Option<C::Result>, Failure> {
         let (is_text, nothing) = (out.format == Format::Text, format!("nothing was {}", C::DONE));

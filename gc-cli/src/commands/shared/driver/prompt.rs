@@ -5,6 +5,7 @@ use std::io::{self, BufRead, BufReader, Write};
 
 use crate::args::Format;
 use crate::cluster::Cluster;
+use crate::output::coverage::Coverage;
 use crate::output::report::Report;
 
 /// The terminal of this process, whatever the standard input is.

@@ -11,7 +11,7 @@ use gc_graph::{Uid, group_of};
 use gc_loss::{Answer, Facts, Question};
 use serde_json::{Value, json};
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::save::read_objects;
 use crate::select::helm::{Driver, Release};
 
@@ -24,7 +24,7 @@ enum Source {
 const NOTHING: Source = Source::Known(Ok(Vec::new()));
 
 /// Returns an answer for each question.
-pub(super) fn answer(cluster: &mut Cluster, questions: BTreeSet<Question>) -> Facts {
+pub(super) fn answer(cluster: &mut ClusterView, questions: BTreeSet<Question>) -> Facts {
     let (mut facts, mut reads, mut families) = (Facts::new(), Vec::new(), Vec::new());
     for question in questions {
         let source = match &question {
@@ -58,7 +58,7 @@ pub(super) fn answer(cluster: &mut Cluster, questions: BTreeSet<Question>) -> Fa
     facts
 }
 
-fn source_of_uid(cluster: &Cluster, uid: &Uid) -> Source {
+fn source_of_uid(cluster: &ClusterView, uid: &Uid) -> Source {
     cluster.target_of(uid).map_or(NOTHING, Source::Read)
 }
 
@@ -81,7 +81,7 @@ fn resource_of(cluster: &Cluster, kind: &str, group: &str) -> Option<ApiResource
     resources.find(|resource| resource.preferred && resource.group == group && resource.kind == kind).cloned()
 }
 
-fn volumes(cluster: &mut Cluster) -> Answer {
+fn volumes(cluster: &mut ClusterView) -> Answer {
     let resource =
         cluster.built_in("", "persistentvolumes").ok_or("persistentvolumes are not served")?.clone();
     let mut volumes = Vec::new();
@@ -96,18 +96,18 @@ fn volumes(cluster: &mut Cluster) -> Answer {
 }
 
 /// A failure is not recorded, because it hides no loss: gc-loss lacks only names, or reports a doubt.
-fn objects_of_kind(cluster: &mut Cluster, kind: &str, group: &str) -> Answer {
+fn objects_of_kind(cluster: &mut ClusterView, kind: &str, group: &str) -> Answer {
     let Some(resource) = resource_of(cluster, kind, group) else { return Ok(Vec::new()) };
     let source = cluster.inventory.add_resource(&resource).ok_or("there are too many resources")?;
     let mut objects = Vec::new();
-    let listed = cluster.client.list(&resource, "", &mut |meta| {
+    let listed = cluster.client.clone().list(&resource, "", &mut |meta| {
         cluster.inventory.observe(source, &meta);
         objects.push(json!({"metadata": {"name": meta.name, "uid": meta.uid}}));
     });
     listed.map(|()| objects).map_err(|error| error.to_string())
 }
 
-fn pods_on_node(cluster: &mut Cluster, node: &str) -> Answer {
+fn pods_on_node(cluster: &mut ClusterView, node: &str) -> Answer {
     let Some(resource) = cluster.built_in("", "pods").cloned() else { return Ok(Vec::new()) };
     let mut path = resource.path("", "") + "?fieldSelector=";
     escape_into(&mut path, &format!("spec.nodeName={node}"));
@@ -129,7 +129,7 @@ fn release(cluster: &Cluster, namespace: &str, name: &str) -> Answer {
     Ok(manifests.chain(release.records.iter().cloned()).collect())
 }
 
-fn observed(cluster: &mut Cluster, resource: &ApiResource, read: Result<Vec<Value>, Error>) -> Answer {
+fn observed(cluster: &mut ClusterView, resource: &ApiResource, read: Result<Vec<Value>, Error>) -> Answer {
     let objects = read.map_err(|error| cluster.describe_read_failure(resource, &error))?;
     objects.iter().for_each(|object| cluster.observe_object(resource, object));
     Ok(objects)

@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use gc_api::ObjectExt;
 use gc_graph::Uid;
 
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 
 const TOKEN_TYPE: &str = "kubernetes.io/service-account-token";
 
 /// Pairs each deleted Service with its Endpoints, and each deleted service account with its token Secrets.
-pub(super) fn find(cluster: &Cluster, deleted: &[Uid]) -> Vec<(Uid, Uid)> {
+pub(super) fn find(cluster: &ClusterView, deleted: &[Uid]) -> Vec<(Uid, Uid)> {
     let deleted: BTreeSet<&Uid> = deleted.iter().collect();
     let nodes = |kind| cluster.inventory.graph().nodes_of_kind("v1", kind).filter(|it| !it.is_virtual());
     let deleted_by_name = |kind| -> BTreeMap<(&str, &str), Uid> {

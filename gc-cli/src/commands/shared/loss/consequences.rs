@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use gc_graph::Uid;
 use gc_loss::{Assessment, Loss, Pruning};
 
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 
 pub(crate) struct Consequences {
     /// What happens if the API server deletes everything that it is asked to.
@@ -31,7 +31,7 @@ impl Consequences {
     }
 
     /// The losses of the data in PersistentVolumes.
-    pub(crate) fn of_volumes(&self, cluster: &Cluster) -> Vec<&Loss> {
+    pub(crate) fn of_volumes(&self, cluster: &ClusterView) -> Vec<&Loss> {
         let losses = self.assessment.losses.iter();
         losses.filter(|loss| !loss.claims.is_empty() || is_volume_or_claim(cluster, &loss.object)).collect()
     }
@@ -47,7 +47,7 @@ impl Consequences {
     }
 }
 
-pub(super) fn is_volume_or_claim(cluster: &Cluster, uid: &Uid) -> bool {
+pub(super) fn is_volume_or_claim(cluster: &ClusterView, uid: &Uid) -> bool {
     let node = cluster.inventory.graph().get(uid);
     node.is_some_and(|node| node.api_version() == "v1" && node.kind().starts_with("PersistentVolume"))
 }

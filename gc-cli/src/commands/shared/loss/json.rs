@@ -8,13 +8,13 @@ use serde_json::{Value, json};
 
 use super::consequences::Consequences;
 use super::remedies::commands;
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::output::json;
 use crate::output::style::Style;
 
 impl Consequences {
     /// Adds the fields `destroyed`, `pruned`, `unseen` and `volumes` to `result`.
-    pub(crate) fn add_json(&self, cluster: &Cluster, style: &Style, result: &mut Value) {
+    pub(crate) fn add_json(&self, cluster: &ClusterView, style: &Style, result: &mut Value) {
         let object = |uid: &Uid| cluster.inventory.graph().get(uid).map(json::object);
         let keep = |changes: &[(Uid, Remedy)]| {
             commands(cluster, style, &Vec::from_iter(changes.iter().map(|(uid, remedy)| (uid, *remedy))))
@@ -64,7 +64,7 @@ impl Consequences {
     }
 
     /// The names of the volumes of the deleted claims. Null if no claim is deleted.
-    fn volumes(&self, cluster: &Cluster) -> Value {
+    fn volumes(&self, cluster: &ClusterView) -> Value {
         let (graph, assessment) = (cluster.inventory.graph(), &self.assessment);
         let is_kind = |uid: &Uid, kind| graph.get(uid).is_some_and(|node| node.kind() == kind);
         if !assessment.deleted.iter().any(|uid| is_kind(uid, "PersistentVolumeClaim")) {

@@ -20,7 +20,7 @@ pub(crate) use self::consequences::Consequences;
 pub(crate) use self::print::{loss_names, write_losses};
 pub(crate) use self::remedies::{VolumeAdvice, write_remedies};
 pub(crate) use self::trash::parts_of_trash;
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 pub(crate) use crate::select::request::Request;
 
 /// Assesses one request, and remembers what it has read.
@@ -37,7 +37,7 @@ impl<'a> Assessor<'a> {
 
     /// What the deletion destroys if the API server refuses to delete the `protected` objects. The families of the
     /// targets must be listed.
-    pub(crate) fn assess(&mut self, cluster: &mut Cluster, protected: &[Uid]) -> Assessment {
+    pub(crate) fn assess(&mut self, cluster: &mut ClusterView, protected: &[Uid]) -> Assessment {
         loop {
             let listed = Listed { cluster, assessor: self, protected };
             match gc_loss::assess(&listed, &self.facts, &self.request.options) {
@@ -61,7 +61,7 @@ impl<'a> Assessor<'a> {
     /// Completes an assessment without protected objects. The API server refuses to delete those in `protected`.
     pub(crate) fn consequences(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         all: Assessment,
         protected: &[Uid],
     ) -> Consequences {
@@ -96,7 +96,7 @@ impl<'a> Assessor<'a> {
     }
 
     /// The request with all that controllers add to it.
-    pub(crate) fn deletion<'c>(&'c self, cluster: &'c Cluster, effects: &[Effect]) -> Deletion<'c> {
+    pub(crate) fn deletion<'c>(&'c self, cluster: &'c ClusterView, effects: &[Effect]) -> Deletion<'c> {
         let Request { targets, cascade, at_risk, .. } = self.request;
         let mut deletion = Deletion::new(&cluster.inventory, &cluster.kinds, targets, *cascade);
         deletion.companions.clone_from(&self.companions);
@@ -111,7 +111,7 @@ impl<'a> Assessor<'a> {
 }
 
 struct Listed<'a> {
-    cluster: &'a Cluster,
+    cluster: &'a ClusterView,
     assessor: &'a Assessor<'a>,
     protected: &'a [Uid],
 }

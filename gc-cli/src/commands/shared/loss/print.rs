@@ -10,7 +10,7 @@ use gc_loss::volume::RETAIN_WARNING;
 use gc_loss::{Claim, Class, Loss, Pruning, Rule, Unseen};
 
 use super::consequences::{Consequences, is_volume_or_claim};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::output::report::Report;
 use crate::output::text::{name, node_name, shorten};
 
@@ -19,7 +19,7 @@ const PRUNED_NAMES_MAX: usize = 8;
 
 /// Writes the sections about data, each followed by an empty line. With `is_saved`, the objects can be restored.
 pub(crate) fn write_losses(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     consequences: &Consequences,
     is_saved: bool,
     out: &mut Report<'_>,
@@ -55,7 +55,12 @@ pub(crate) fn write_losses(
     Ok(())
 }
 
-fn write_section(cluster: &Cluster, title: &str, losses: &[&Loss], out: &mut Report<'_>) -> io::Result<()> {
+fn write_section(
+    cluster: &ClusterView,
+    title: &str,
+    losses: &[&Loss],
+    out: &mut Report<'_>,
+) -> io::Result<()> {
     if losses.is_empty() {
         return Ok(());
     }
@@ -78,7 +83,7 @@ fn write_section(cluster: &Cluster, title: &str, losses: &[&Loss], out: &mut Rep
 }
 
 fn write_not_kept(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     consequences: &Consequences,
     losses: &[&Loss],
     out: &mut Report<'_>,
@@ -98,7 +103,7 @@ fn write_not_kept(
 }
 
 fn write_kept(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     consequences: &Consequences,
     losses: &[&Loss],
     out: &mut Report<'_>,
@@ -131,7 +136,7 @@ fn heading(loss: &Loss) -> String {
 }
 
 /// People know their claims, not the names of volumes. So each line begins with a claim.
-fn claim_lines<'a>(cluster: &'a Cluster, loss: &'a Loss) -> impl Iterator<Item = String> + 'a {
+fn claim_lines<'a>(cluster: &'a ClusterView, loss: &'a Loss) -> impl Iterator<Item = String> + 'a {
     let is_of_driver = !is_volume_or_claim(cluster, &loss.object);
     loss.claims.iter().map(move |claim| {
         let size = if claim.size.is_empty() { String::new() } else { format!("{} ", claim.size) };
@@ -144,7 +149,7 @@ fn claim_lines<'a>(cluster: &'a Cluster, loss: &'a Loss) -> impl Iterator<Item =
     })
 }
 
-fn write_pruning(cluster: &Cluster, pruning: &Pruning, out: &mut Report<'_>) -> io::Result<()> {
+fn write_pruning(cluster: &ClusterView, pruning: &Pruning, out: &mut Report<'_>) -> io::Result<()> {
     let holder = object_name(cluster, &pruning.holder);
     out.lines("  ", &format!("With {holder}, {} deletes:", pruning.vendor))?;
     let nodes = pruning.objects.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
@@ -161,7 +166,7 @@ fn write_pruning(cluster: &Cluster, pruning: &Pruning, out: &mut Report<'_>) -> 
 
 /// The finalizers about which nothing is known, and those whose work depends on the user's own code.
 pub(super) fn unseen<'a>(
-    cluster: &'a Cluster,
+    cluster: &'a ClusterView,
     consequences: &'a Consequences,
 ) -> impl Iterator<Item = &'a Unseen> {
     consequences.assessment.unseen.iter().filter(|Unseen { object, finalizer, .. }| {
@@ -172,7 +177,7 @@ pub(super) fn unseen<'a>(
     })
 }
 
-fn write_unseen(cluster: &Cluster, consequences: &Consequences, out: &mut Report<'_>) -> io::Result<()> {
+fn write_unseen(cluster: &ClusterView, consequences: &Consequences, out: &mut Report<'_>) -> io::Result<()> {
     let mut objects: BTreeMap<&str, Vec<Uid>> = BTreeMap::new();
     for Unseen { object, finalizer, .. } in unseen(cluster, consequences) {
         objects.entry(finalizer).or_default().push(object.clone());
@@ -189,7 +194,7 @@ fn write_unseen(cluster: &Cluster, consequences: &Consequences, out: &mut Report
     writeln!(out)
 }
 
-pub(super) fn object_name(cluster: &Cluster, uid: &Uid) -> String {
+pub(super) fn object_name(cluster: &ClusterView, uid: &Uid) -> String {
     cluster.all_names(std::slice::from_ref(uid), &cluster.namespace).concat()
 }
 
@@ -198,7 +203,7 @@ fn claim_name(cluster: &Cluster, claim: &Claim) -> String {
 }
 
 /// The names by which the user knows the data: its claims, or else its object.
-pub(crate) fn loss_names(cluster: &Cluster, loss: &Loss) -> Vec<String> {
+pub(crate) fn loss_names(cluster: &ClusterView, loss: &Loss) -> Vec<String> {
     let claims: Vec<String> = loss.claims.iter().map(|claim| claim_name(cluster, claim)).collect();
     if claims.is_empty() { vec![object_name(cluster, &loss.object)] } else { claims }
 }

@@ -8,7 +8,7 @@ use gc_loss::volume::Volume;
 use gc_loss::{Loss, Pruning, Remedy};
 use gc_why::shell_word;
 
-use crate::cluster::Cluster;
+use crate::cluster::ClusterView;
 use crate::output::report::Report;
 use crate::output::style::Style;
 use crate::output::text::{name, printable};
@@ -32,7 +32,7 @@ enum Topic {
 
 /// Writes a paragraph for each way to keep something, that of the vendor first. Returns whether it has printed a command.
 pub(crate) fn write_remedies(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     losses: &[&Loss],
     prunings: &[&Pruning],
     advice: VolumeAdvice,
@@ -84,7 +84,7 @@ pub(crate) fn write_remedies(
 }
 
 /// One command for each resource and namespace. The objects keep their order.
-pub(super) fn commands(cluster: &Cluster, style: &Style, objects: &[(&Uid, Remedy)]) -> Vec<String> {
+pub(super) fn commands(cluster: &ClusterView, style: &Style, objects: &[(&Uid, Remedy)]) -> Vec<String> {
     let (mut groups, mut seen) = (Vec::<(String, Remedy, Vec<&Uid>)>::new(), BTreeSet::new());
     for (uid, remedy) in objects.iter().filter(|(uid, _)| seen.insert(*uid)) {
         let Some(target) = cluster.target_of(uid) else { continue };
@@ -106,7 +106,7 @@ fn patch_of(remedy: Remedy) -> Option<&'static str> {
 }
 
 /// The command that applies a remedy to objects of one namespace. It names that namespace whatever the context's is.
-fn patch_command(cluster: &Cluster, style: &Style, objects: &[&Uid], remedy: Remedy) -> Option<String> {
+fn patch_command(cluster: &ClusterView, style: &Style, objects: &[&Uid], remedy: Remedy) -> Option<String> {
     let patch = patch_of(remedy)?;
     let nodes: Vec<_> = objects.iter().filter_map(|uid| cluster.inventory.graph().get(uid)).collect();
     let namespace = match nodes.first()?.namespace() {

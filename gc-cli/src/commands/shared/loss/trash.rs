@@ -6,7 +6,7 @@ use gc_graph::Uid;
 use gc_loss::volume::{Doubt, Mark, POLICY_NAME, Reclaim, Volume};
 use gc_loss::{Assessment, has_manifest, matches};
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::volumes::is_release_stopped;
 
 /// The chart names each part of the trash like this, whatever the name of the release.
@@ -22,7 +22,7 @@ pub(super) struct Outlook {
 }
 
 /// The deleted objects that the trash needs.
-pub(crate) fn parts_of_trash(cluster: &Cluster, assessment: &Assessment) -> Vec<Uid> {
+pub(crate) fn parts_of_trash(cluster: &ClusterView, assessment: &Assessment) -> Vec<Uid> {
     let nodes = assessment.deleted.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
     let parts = nodes.filter(|node| matches(PART_NAMES, node.name()));
     parts.filter(|node| !["Event", "PodMonitor"].contains(&node.kind())).map(|node| node.uid()).collect()
@@ -30,7 +30,7 @@ pub(crate) fn parts_of_trash(cluster: &Cluster, assessment: &Assessment) -> Vec<
 
 /// `all` are the volumes that were read, and `targets` the objects that the user has selected.
 pub(super) fn outlook(
-    cluster: &Cluster,
+    cluster: &ClusterView,
     all: &[Volume<'_>],
     targets: &[Uid],
     assessment: &Assessment,
@@ -68,7 +68,7 @@ fn has_policy(cluster: &Cluster) -> bool {
 }
 
 /// Why the mark of a volume promises nothing.
-fn obstacle(cluster: &Cluster, assessment: &Assessment, marked: &Volume<'_>) -> Option<String> {
+fn obstacle(cluster: &ClusterView, assessment: &Assessment, marked: &Volume<'_>) -> Option<String> {
     let parts = cluster.all_names(&parts_of_trash(cluster, assessment), &cluster.namespace);
     if let Some(part) = parts.last() {
         return Some(format!(

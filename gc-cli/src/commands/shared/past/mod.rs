@@ -9,7 +9,7 @@ use gc_undo::{History, Selection, Wanted};
 
 pub(crate) use self::sources::{Sources, open, resources};
 pub(crate) use self::table::table;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::output::failure::Failure;
 use crate::output::style::Style;
 
@@ -20,7 +20,7 @@ pub(crate) fn wanted(cluster: &Cluster, word: &str, name: &str) -> Option<Vec<Wa
 }
 
 /// The deleted objects of a selection, and those that can have taken them along, as far as the server remembers.
-pub(crate) fn search(cluster: &Cluster, selection: Selection, style: &Style) -> Result<History, Failure> {
+pub(crate) fn search(cluster: &ClusterView, selection: Selection, style: &Style) -> Result<History, Failure> {
     let sources = Sources::of_server(cluster)?;
     let mut history = History::new(selection, cluster.now_s());
     complete(&mut history, &sources, cluster, style);
@@ -29,7 +29,7 @@ pub(crate) fn search(cluster: &Cluster, selection: Selection, style: &Style) -> 
     Ok(history)
 }
 
-fn complete(history: &mut History, sources: &Sources, cluster: &Cluster, style: &Style) {
+fn complete(history: &mut History, sources: &Sources, cluster: &ClusterView, style: &Style) {
     while let Some(read) = history.next_read() {
         let answer = sources.answer(cluster, &read, &history.found.records, style);
         history.observe(&read, answer, cluster.now_s());

@@ -15,7 +15,7 @@ use gc_why::shell_word;
 use serde_json::Value;
 
 pub(crate) use self::read::read_objects;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::output::failure::Failure;
 use crate::output::style::Style;
 use crate::output::{json, text};
@@ -119,7 +119,7 @@ pub(crate) fn sibling(path: &Path, suffix: &str, extension: &str) -> PathBuf {
 ///
 /// `path` is a file or a directory; [`place`] has the default. No file is overwritten.
 pub(crate) fn save(
-    cluster: &mut Cluster,
+    cluster: &mut ClusterView,
     objects: &[Uid],
     copies: Vec<Value>,
     path: Option<&Path>,
@@ -190,13 +190,13 @@ fn write_file(
     }
 }
 
-fn direct_dependents(cluster: &Cluster, owners: &BTreeSet<Uid>) -> BTreeSet<Uid> {
+fn direct_dependents(cluster: &ClusterView, owners: &BTreeSet<Uid>) -> BTreeSet<Uid> {
     let owners = owners.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
     owners.flat_map(|owner| owner.dependents()).map(|dependent| dependent.uid()).collect()
 }
 
 /// The objects, sorted by namespace, resource and name.
-fn locate(cluster: &Cluster, objects: &BTreeSet<Uid>) -> Result<(Vec<Uid>, Vec<Target>), Failure> {
+fn locate(cluster: &ClusterView, objects: &BTreeSet<Uid>) -> Result<(Vec<Uid>, Vec<Target>), Failure> {
     let mut located = Vec::new();
     for uid in objects {
         let target = cluster.target_of(uid);

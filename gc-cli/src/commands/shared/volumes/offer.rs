@@ -14,7 +14,7 @@ use serde_json::Value;
 
 use super::{PatchError, disk_loss, patch_volume};
 use crate::args::Confirmation;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
 use crate::output::failure::{Failure, Kind};
 use crate::output::report::Report;
@@ -40,7 +40,7 @@ impl<'a> RetainOffers<'a> {
     /// Offers to retain whole volumes, and returns them as they are afterwards.
     pub(crate) fn offer(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         volumes: Vec<Value>,
         driver: Driver<'_>,
         out: &mut Report<'_>,
@@ -112,7 +112,7 @@ impl Change for Retain {
     const DONE: &'static str = "retained";
     type Result = ();
 
-    fn show(&self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
+    fn show(&self, cluster: &ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
         out.paragraph("These volumes still exist, but their data goes with their claims, or soon after:")?;
         let rows: Vec<Vec<String>> = self.volumes.iter().map(|it| row(cluster, &Volume::new(it))).collect();
         out.table("  ", &rows)?;
@@ -138,7 +138,7 @@ impl Change for Retain {
     /// A patch that fails makes nothing worse, and there is no time to lose.
     fn rehearse(
         &mut self,
-        _: &mut Cluster,
+        _: &mut ClusterView,
         _: &Sender,
         _: Rehearsal,
         _: &mut Report<'_>,
@@ -146,7 +146,12 @@ impl Change for Retain {
         Ok(())
     }
 
-    fn apply(&mut self, cluster: &mut Cluster, sender: &Sender, out: &mut Report<'_>) -> Result<(), Failure> {
+    fn apply(
+        &mut self,
+        cluster: &mut ClusterView,
+        sender: &Sender,
+        out: &mut Report<'_>,
+    ) -> Result<(), Failure> {
         for object in &mut self.volumes {
             let name = Volume::new(object).name.to_owned();
             let shown = format!("persistentvolume/{name}");

@@ -34,6 +34,9 @@ pub(super) struct Reading<'a> {
     failure: Option<Failure>,
 }
 
+/// The problem of files with a frame that the key does not open.
+const UNOPENED: &str = "they are damaged, or encrypted for another key";
+
 impl<'a> Reading<'a> {
     pub(super) fn new(
         key: &'a PrivateKey,
@@ -81,7 +84,7 @@ impl<'a> Reading<'a> {
         let mut lines = Vec::new();
         for frame in &file.frames {
             if self.add_frame(frame, &mut lines).is_none() {
-                problem = Some("they are damaged, or encrypted for another key".into());
+                problem = Some(UNOPENED.into());
             }
         }
         if let Some(problem) = problem {
@@ -134,7 +137,7 @@ impl<'a> Reading<'a> {
                 style.list(names)
             ));
         }
-        if self.problems.keys().any(|problem| problem.contains("another key")) {
+        if self.problems.contains_key(UNOPENED) || self.problems.contains_key(gc_trash_store::OTHER_KEY) {
             sentences.push("To read them with a copy of an earlier key, add --trash-key FILE.".into());
         }
         if let Some(failure) = &self.failure {
