@@ -72,6 +72,7 @@ pub fn run_with_width(
     let wraps = matches!(args.output, Format::Text | Format::Wide);
     let style = Style {
         is_wide: args.output == Format::Wide,
+        is_verbose: args.output == Format::Wide || Some(0) < args.connection.verbosity,
         has_color: terminal.has_color,
         layout: Layout { columns: columns.filter(|_| wraps) },
         program,
@@ -162,9 +163,7 @@ fn answer(
         }
         Command::Delete(flags) => delete::run(cluster, flags, &args.connection, driver, out),
         Command::Restore(flags) => restore::run(cluster, flags, driver, out),
-        Command::Undo(flags) => {
-            Ok(undo::run(cluster, flags, &args.connection, driver, out)? == undo::Outcome::Incomplete)
-        }
+        Command::Undo(flags) => undo::run(cluster, flags, &args.connection, driver, out),
         Command::Deleted(flags) => deleted::run(cluster, flags, &args.connection, out),
         Command::Held(flags) => held::run(cluster, flags, &args.connection, driver, out),
         Command::Ui(flags) => ui::ui(cluster, &args.connection, flags, out).map(|()| false),

@@ -305,10 +305,10 @@ fn x1b_daemon_outside_of_pods_is_named() {
         $ deleted
         > Found no such deletion in the recent past (CLUSTER).
         >
-        > The API server remembers at least the last 3d; an earlier deletion may have expired. The journal of gc-daemon was not read: no running pod of gc-daemon was found, but its Lease is held by an instance on master-1. On that machine, add --daemon=http://127.0.0.1:10262, unless --metrics-bind-address names another address. On any other, first run this in a second terminal: ssh -N -L 10262:127.0.0.1:10262 master-1
+        > The API server remembers at least the last 3d; an earlier deletion may have expired. The journal of gc-daemon was not read: no running pod of gc-daemon was found, but its Lease is held by an instance on master-1. On that machine, add --daemon=http://127.0.0.1:10262, unless --metrics-bind-address names another address. On any other, first run this in a second terminal: `ssh -N -L 10262:127.0.0.1:10262 master-1`
         > exit status 0
         $ why cm/gone
-        > error: configmaps "gone" does not exist in the namespace "shop"; to find out why it was deleted, add --daemon with the address of gc-daemon (no running pod of gc-daemon was found, but its Lease is held by an instance on master-1). On that machine, add --daemon=http://127.0.0.1:10262, unless --metrics-bind-address names another address. On any other, first run this in a second terminal: ssh -N -L 10262:127.0.0.1:10262 master-1
+        > error: configmaps "gone" does not exist in the namespace "shop"; to find out why it was deleted, add --daemon with the address of gc-daemon (no running pod of gc-daemon was found, but its Lease is held by an instance on master-1). On that machine, add --daemon=http://127.0.0.1:10262, unless --metrics-bind-address names another address. On any other, first run this in a second terminal: `ssh -N -L 10262:127.0.0.1:10262 master-1`
         > exit status 1
         ---
         lease kube-system/gc-daemon 600s master-1_0123456789abcdef

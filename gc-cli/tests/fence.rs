@@ -70,7 +70,7 @@ fn x10_terminating_claim_goes_with_its_pod() {
         Skip 1 object
           pod/db-0: a controller makes new ones
 
-        Created 2 objects.
+        Created 2 objects. Restored 1 claim with its old volume.
         exit status 0
     "#]]
     .assert_eq(&site.run(RESTORE));
@@ -117,7 +117,8 @@ fn x10_fence_outlasts_the_command_for_an_operator() {
           Warning: persistentvolume/disk-data: keeps the policy Retain, because persistentvolumeclaim/data is gone, or is not known to stay
 
         Created 0 objects, and updated 1.
-          Warning: persistentvolume/disk-data: keeps the policy Retain, because persistentvolumeclaim/data is gone, or is not known to stay
+
+        Warning: persistentvolume/disk-data: keeps the policy Retain, because persistentvolumeclaim/data is gone, or is not known to stay
         exit status 2
     "#]].assert_eq(&site.run("restore -f DIR/volumes.json --yes"));
     assert_eq!(site.volumes(), "disk-data Retain Released, disk-logs Delete Bound");
@@ -186,7 +187,7 @@ fn x10_terminating_volume_is_saved_and_restored() {
           persistentvolumeclaim/data: bound to persistentvolume/disk-data again
           persistentvolume/disk-data: saved while being deleted
 
-        Created 2 objects.
+        Created 2 objects. Restored 1 claim with its old volume.
           persistentvolumeclaim/data: persistentvolume/disk-data gets its reclaim policy Delete back
         exit status 0
     "#]]

@@ -588,7 +588,8 @@ fn r4_r5_dry_run_offers_no_rescue() {
         NAMESPACE   CAUSE                        OBJECTS   RESOURCES                                           TIME
         shop        database.db.example/orders   4         2 persistentvolumeclaims, 1 configmaps, 1 secrets   TIME
 
-        The cluster's garbage collector deletes the objects. To list them: kubectl gc deleted --kubeconfig=KUBECONFIG
+        The cluster's garbage collector deletes the objects. To list them:
+          kubectl gc deleted --kubeconfig=KUBECONFIG
         exit status 2
     "#]]);
     world.check("held keep db/orders --yes --daemon DAEMON", &expect![[r#"
@@ -722,7 +723,7 @@ fn r5_keep_cannot_save_a_terminating_namespace() {
     world.check("held keep --all --yes", &expect![[r#"
         Keep the dependents of database.db.example/orders in shop: 0 objects
           Too late   configmap/config, persistentvolumeclaim/data-1, persistentvolumeclaim/data-2 and 1 more: being deleted already, or in a namespace or definition that is
-          But        the data of a volume can still be saved while it exists; to see how, run: kubectl gc stuck -n shop --kubeconfig=KUBECONFIG
+          But        the data of a volume can still be saved while it exists; to see how, run: `kubectl gc stuck -n shop --kubeconfig=KUBECONFIG`
         There is nothing to change.
         exit status 2
     "#]]);

@@ -26,6 +26,7 @@ mod rescue;
 mod restore;
 mod returned;
 mod safe_point;
+mod screens;
 mod scripts;
 mod selection;
 mod speed;

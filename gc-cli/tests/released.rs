@@ -24,7 +24,7 @@ fn x10_manifest_gets_its_released_volume() {
           PersistentVolumeClaim   -n shop   data
           persistentvolumeclaim/data: bound to persistentvolume/disk-data again
 
-        Created 1 object.
+        Created 1 object. Restored 1 claim with its old volume.
         exit status 0
     "#]]
     .assert_eq(&restore(&site, &json!({}), "--yes"));
@@ -64,14 +64,13 @@ fn x10_volume_of_a_terminating_claim_can_be_saved() {
     let site =
         Site::new("disk shop/data Delete\nuses pod/db @shop data\ndelete persistentvolumeclaim/data @shop");
     expect![[r#"
-
-        These volumes still exist, but their data goes with their claims, or soon after:
-          persistentvolume/disk-data   of the claim data -n shop
-        A volume that this command retains stays. It gets its policy back once the saved claim is restored and safe.
+        The data of data -n shop goes with its claim, or soon after.
         Create 1 object
           PersistentVolumeClaim   -n shop   data
-          persistentvolumeclaim/data: waits until the old object of this name is deleted, which has the finalizer kubernetes.io/pvc-protection; if that does not end, run: kubectl gc why persistentvolumeclaim/data -n shop --kubeconfig=KUBECONFIG
-          Warning: persistentvolumeclaim/data: gets a new volume without the old data: persistentvolume/disk-data still exists, but its policy destroys it; to keep it, run this at once, before the restore: kubectl patch pv disk-data -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
+          persistentvolumeclaim/data: waits until the old object of this name is deleted, which has the finalizer kubernetes.io/pvc-protection; if that does not end, run:
+            kubectl gc why persistentvolumeclaim/data -n shop --kubeconfig=KUBECONFIG
+          Warning: persistentvolumeclaim/data: gets a new volume without the old data: the old volume still exists, but its policy destroys it; to keep it, run this at once, before the restore:
+            kubectl patch pv disk-data -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
         error: nothing was restored; to go on without a question, add --yes
         exit status 3
     "#]].assert_eq(&restore(&site, &json!({}), ""));

@@ -102,7 +102,7 @@ fn x6_release_wakes_only_a_blocked_set() {
           Effect   it has no other owner, so it stays until somebody deletes it
           Then     if statefulset.apps/db lacks pods, annotate it for a moment, so that it creates them
         persistentvolumeclaim/data-db-0 was changed.
-        Warning: statefulset.apps/db -n shop has not created its pods yet; see kubectl gc why statefulset.apps/db -n shop --kubeconfig=KUBECONFIG
+        Warning: statefulset.apps/db -n shop has not created its pods yet; see `kubectl gc why statefulset.apps/db -n shop --kubeconfig=KUBECONFIG`
         exit status 0
     "#]].assert_eq(&output);
     let set = front.with(|server| server.handle(Timestamp::now(), &Request::get(SET)).value());

@@ -151,7 +151,9 @@ pub fn kubeconfig(front: &Front) -> TempPath {
 /// Like [`run`], but with the input, progress indicator and color setting of `terminal`.
 pub fn run_on(front: &Front, args: &str, terminal: Terminal<'_>) -> (String, String) {
     let file = kubeconfig(front);
-    let args = format!("kubectl-gc --kubeconfig {} {args}", file.display());
+    // These tests are about decisions, so they see the details too. `screens` has what a person sees.
+    let details = if args.starts_with("restore") || args.starts_with("undo") { "-v=1" } else { "" };
+    let args = format!("kubectl-gc --kubeconfig {} {details} {args}", file.display());
     let (mut out, mut err) = (Vec::new(), Vec::new());
     let status = gc_cli::run(
         args.split_whitespace().map(|it| it.replace("''", "").into()),

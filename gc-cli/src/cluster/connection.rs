@@ -85,7 +85,7 @@ pub(crate) struct Connection {
     #[arg(long, global = true, hide = true, value_parser = parse_boolean, optional_value = "true")]
     disable_compression: bool,
     #[arg(short = 'v', long = "v", global = true, hide = true, value_name = "LEVEL")]
-    verbosity: Option<u32>,
+    pub(crate) verbosity: Option<u32>,
     #[arg(long, global = true, hide = true, value_parser = parse_boolean, optional_value = "true")]
     pub(crate) warnings_as_errors: bool,
 
@@ -247,8 +247,8 @@ impl Connection {
     /// Sends the client's warnings to standard error, and more of its log with `-v`.
     pub(crate) fn start_log(&self) {
         let level = match self.verbosity.unwrap_or_default() {
-            0 => LevelFilter::Warn,
-            1..REQUEST_VERBOSITY => LevelFilter::Debug,
+            0 | 1 => LevelFilter::Warn,
+            2..REQUEST_VERBOSITY => LevelFilter::Debug,
             REQUEST_VERBOSITY.. => LevelFilter::Trace,
         };
         let mut logger = env_logger::Builder::new();

@@ -72,7 +72,7 @@ impl ForwardError {
         let ForwardError::OutsidePods { host } = self else { return String::new() };
         format!(
             ". On that machine, add --daemon=http://127.0.0.1:{PORT}, unless --metrics-bind-address names another \
-             address. On any other, first run this in a second terminal: ssh -N -L {PORT}:127.0.0.1:{PORT} {host}"
+             address. On any other, first run this in a second terminal: `ssh -N -L {PORT}:127.0.0.1:{PORT} {host}`"
         )
     }
 }

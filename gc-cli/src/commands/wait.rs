@@ -138,7 +138,7 @@ fn poll(
                 cluster,
                 target,
                 start,
-                &format!("nothing has changed; see {program} why {shown}"),
+                &format!("nothing has changed; see `{program} why {shown}`"),
                 false,
                 out,
             )?;

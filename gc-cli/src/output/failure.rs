@@ -12,6 +12,8 @@ pub(crate) struct Failure {
     message: String,
     source: Option<Box<dyn error::Error + Send + Sync>>,
     hints: Vec<String>,
+    /// The command of the last hint.
+    pub(super) command: Option<Box<str>>,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -31,7 +33,13 @@ pub(crate) enum Kind {
 
 impl Failure {
     pub(crate) fn new(message: impl Into<String>) -> Failure {
-        Failure { kind: Kind::Failed, message: message.into(), source: None, hints: Vec::new() }
+        Failure {
+            kind: Kind::Failed,
+            message: message.into(),
+            source: None,
+            hints: Vec::new(),
+            command: None,
+        }
     }
 
     /// An error whose own message is meant for the user.
@@ -64,6 +72,11 @@ impl Failure {
         self
     }
 
+    /// No other hint may follow.
+    pub(crate) fn hint_to_run(self, hint: &str, command: String) -> Failure {
+        Failure { command: Some(command.into()), ..self.hint(hint) }
+    }
+
     pub(crate) fn hint_if(self, applies: bool, hint: impl Into<String>) -> Failure {
         if applies { self.hint(hint) } else { self }
     }
@@ -73,7 +86,13 @@ impl Failure {
         self.source.as_ref().filter(|_| self.message.is_empty())?.downcast_ref()
     }
 
-    /// The line for the standard error.
+    fn sentence(&self) -> String {
+        let separator = if self.message.is_empty() { "" } else { ": " };
+        let cause = self.source.as_ref().map(|source| format!("{separator}{source}")).unwrap_or_default();
+        self.hints.iter().fold(self.message.clone() + &cause, |sentence, hint| sentence + "; " + hint)
+    }
+
+    /// The line for the standard error, without the command.
     pub(crate) fn line(&self) -> String {
         let hints: String = self.hints.iter().map(|hint| format!("; {hint}")).collect();
         match self.request() {
@@ -83,7 +102,7 @@ impl Failure {
             Some(Error::Transport { request, cause }) => {
                 format!("Unable to connect to the server: {request}: {cause}{hints}")
             }
-            _ => format!("error: {self}"),
+            _ => format!("error: {}", self.sentence()),
         }
     }
 }
@@ -104,11 +123,8 @@ impl From<Error> for Failure {
 
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.message)?;
-        if let Some(source) = &self.source {
-            write!(f, "{}{source}", if self.message.is_empty() { "" } else { ": " })?;
-        }
-        self.hints.iter().try_for_each(|hint| write!(f, "; {hint}"))
+        f.write_str(&self.sentence())?;
+        self.command.iter().try_for_each(|command| write!(f, " `{command}`"))
     }
 }
 

@@ -11,9 +11,8 @@ use crate::output::text::{and_more, printable, write_table};
 const GLUE: &str = "\u{1}";
 /// What stands between two columns.
 const GAP: &str = "   ";
-/// The first words of the commands that a user may paste, and what comes before one in a sentence.
+/// The first words of the commands that a user may paste. Such a line is indented, and is never broken.
 const PROGRAMS: [&str; 4] = ["kubectl ", "helm ", "jq ", "ssh "];
-const INTRODUCTIONS: [&str; 6] = [": ", "  ", "`", "run ", "with ", "see "];
 /// If less is left for the last column of a table, each cell gets lines of its own.
 const LAST_COLUMN_MIN: usize = 24;
 /// How many names are listed if the output does not go to a terminal.
@@ -30,11 +29,14 @@ impl Layout {
     pub(crate) fn fill(self, first: &str, rest: &str, text: &str) -> String {
         let text = printable(text);
         let Some(columns) = self.columns else { return format!("{first}{text}") };
-        // `refill` takes a line for a command only if it is indented.
-        let lines = wrap(&text, columns, first, rest);
-        PROGRAMS
-            .iter()
-            .fold(lines, |lines, program| lines.replace(&format!("\n{program}"), &format!("\n  {program}")))
+        wrap(&text, columns, first, rest)
+    }
+
+    /// A sentence, and the command with which it ends. In a terminal, that gets a line of its own.
+    pub(crate) fn fill_with_command(self, text: &str, command: Option<&str>) -> String {
+        let separator = if self.columns.is_some() { "\n  " } else { " " };
+        self.fill("", "  ", text)
+            + &command.map(|it| format!("{separator}{}", printable(it))).unwrap_or_default()
     }
 
     /// Writes text whose lines all begin with `indent`.
@@ -130,28 +132,13 @@ fn starts_with_program(text: &str) -> bool {
     PROGRAMS.iter().any(|program| text.starts_with(program))
 }
 
-/// Glues the words of each command in a sentence. It ends at punctuation outside of quotes.
+/// Glues the words between two backticks, which is how a sentence quotes a command.
 fn glue_commands(text: &str) -> String {
-    let mut glued = String::new();
-    let mut is_command = false;
-    let mut is_quoted = false;
-    for (at, letter) in text.char_indices() {
-        let (before, rest) = text.split_at(at);
-        if !is_command {
-            is_command =
-                starts_with_program(rest) && INTRODUCTIONS.iter().any(|words| before.ends_with(words));
-        } else if letter == '\'' && !before.ends_with('\\') {
-            is_quoted = !is_quoted;
-        } else if !is_quoted && ["`", ". ", ", ", "; "].iter().any(|end| rest.starts_with(end)) {
-            is_command = false;
-        }
-        if is_command && letter == ' ' {
-            glued += GLUE;
-        } else {
-            glued.push(letter);
-        }
+    let mut parts: Vec<String> = text.split('`').map(String::from).collect();
+    for quoted in parts.iter_mut().skip(1).step_by(2).filter(|part| starts_with_program(part)) {
+        *quoted = quoted.replace(' ', GLUE);
     }
-    glued
+    parts.join("`")
 }
 
 /// A word or a command that is too long stays whole. The terminal continues it on the next row, and copies it as one.

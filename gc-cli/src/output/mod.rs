@@ -2,6 +2,7 @@
 
 pub(crate) mod coverage;
 pub(crate) mod failure;
+pub(crate) mod finding;
 pub(crate) mod graph;
 pub(crate) mod json;
 pub(crate) mod layout;

@@ -7,10 +7,11 @@ use serde_json::{Value, json};
 use crate::args::Format;
 use crate::output::coverage::Coverage;
 use crate::output::failure::{Failure, Kind};
+use crate::output::finding::{Command, Finding, Topic};
 use crate::output::json;
 use crate::output::layout::Layout;
 use crate::output::style::Style;
-use crate::output::text::{and_more, printable};
+use crate::output::text::and_more;
 
 /// The output of a command. Text is written to it, and results for scripts are added with [`Report::add`].
 pub(crate) struct Report<'a> {
@@ -21,8 +22,11 @@ pub(crate) struct Report<'a> {
     out: &'a mut dyn Write,
     err: &'a mut dyn Write,
     text: Vec<u8>,
+    has_printed: bool,
     results: Vec<Value>,
     warnings: Vec<String>,
+    /// What the command ends with.
+    findings: Vec<Finding>,
     /// The errors that did not end the command.
     errors: Vec<Failure>,
     /// The failed requests that the user was last told about.
@@ -40,6 +44,7 @@ impl<'a> Report<'a> {
         Report {
             format,
             has_items: false,
+            has_printed: false,
             style,
             out,
             err,
@@ -47,6 +52,7 @@ impl<'a> Report<'a> {
             results,
             warnings,
             errors,
+            findings: Vec::new(),
             told_failures: None,
         }
     }
@@ -79,19 +85,63 @@ impl<'a> Report<'a> {
 
     /// Tells the user something that they need in any format, and the command that goes with it.
     pub(crate) fn advise(&mut self, text: &str, command: &str) {
-        if self.format != Format::Text {
-            return self.warn(format!("{text} {command}"));
-        }
-        self.tell(text);
-        self.text.extend(format!("  {}\n", printable(command)).bytes());
+        self.empty_line();
+        self.show("", &Finding::new(Topic::Todo, text).with([command.to_owned()]));
     }
 
     /// Tells the user something that they need in any format.
     pub(crate) fn tell(&mut self, text: &str) {
-        if self.format != Format::Text {
-            return self.warn(text.into());
+        self.empty_line();
+        self.show("", &Finding::new(Topic::Note, text));
+    }
+
+    /// Like [`Report::tell`], for something that cannot change the user's next step. Text has it only with `-v`.
+    pub(crate) fn detail(&mut self, text: &str) {
+        if self.style.is_verbose || self.format != Format::Text {
+            self.tell(text);
         }
-        self.text.extend(format!("\n{}\n", self.style.layout.fill("", "", text)).bytes());
+    }
+
+    pub(crate) fn empty_line(&mut self) {
+        let follows_text = if self.text.is_empty() { self.has_printed } else { self.text != b"\n" };
+        if self.format == Format::Text && follows_text {
+            self.text.push(b'\n');
+        }
+    }
+
+    /// Writes a finding that cannot wait for the end.
+    pub(crate) fn show(&mut self, indent: &str, finding: &Finding) {
+        match self.format {
+            Format::Text => self.text.extend(finding.to_lines(indent, self.style.layout).bytes()),
+            _ => self.warn(finding.to_line()),
+        }
+    }
+
+    /// Keeps a finding for the end. Findings with the same text become one.
+    pub(crate) fn conclude(&mut self, finding: Finding) {
+        match self.findings.iter_mut().find(|other| other.text == finding.text) {
+            Some(other) => finding.commands.into_iter().for_each(|it| it.add_to(&mut other.commands)),
+            None => self.findings.push(finding),
+        }
+    }
+
+    /// Keeps a step that is left to the user for the end.
+    pub(crate) fn todo(&mut self, text: &str, command: impl Into<Command>) {
+        self.conclude(Finding::new(Topic::Todo, text).with([command]));
+    }
+
+    /// Returns whether one needs attention.
+    fn show_findings(&mut self) -> bool {
+        let mut findings = std::mem::take(&mut self.findings);
+        findings.sort_by_key(|finding| finding.topic);
+        for paragraph in findings.chunk_by(|first, next| first.topic == next.topic) {
+            self.empty_line();
+            paragraph.iter().for_each(|finding| self.show("", finding));
+        }
+        if let Some(result) = self.results.last_mut().filter(|_| !findings.is_empty()) {
+            result["findings"] = findings.iter().map(Finding::to_json).collect();
+        }
+        findings.iter().any(Finding::needs_attention)
     }
 
     /// Removes the empty lines at the end of the text.
@@ -136,6 +186,7 @@ impl<'a> Report<'a> {
         }
         // All text passes here, so no command has to know the width.
         let text = std::mem::take(&mut self.text);
+        self.has_printed |= !text.is_empty();
         self.out.write_all(self.style.layout.refill(&String::from_utf8_lossy(&text)).as_bytes())?;
         self.out.flush()
     }
@@ -148,6 +199,7 @@ impl<'a> Report<'a> {
             self.fail(failure);
             false
         });
+        let needs_attention = self.show_findings() || needs_attention;
         let has_answer = has_ended && !(self.has_failed() && self.text.is_empty() && self.results.is_empty());
         if self.errors.iter().any(|it| it.kind == Kind::Incomplete) {
             self.told_failures = describe_failures(cluster, self.style);
@@ -194,7 +246,7 @@ impl Write for Report<'_> {
 
 /// Prints an error, and returns its exit status.
 pub(crate) fn print_failure(failure: &Failure, layout: Layout, err: &mut dyn Write) -> u8 {
-    let _ = writeln!(err, "{}", layout.fill("", "  ", &failure.line()));
+    let _ = writeln!(err, "{}", layout.fill_with_command(&failure.line(), failure.command.as_deref()));
     if failure.kind == Kind::Refused { 3 } else { 1 }
 }
 

@@ -10,6 +10,8 @@ const SHOWN_MAX: usize = 3;
 pub(crate) struct Style {
     /// Whether `-o wide` was given. If so, the output names all objects instead of only the first few.
     pub(crate) is_wide: bool,
+    /// Whether `-v` or `-o wide` was given. If so, the text also has what cannot change the user's next step.
+    pub(crate) is_verbose: bool,
     pub(crate) has_color: bool,
     pub(crate) layout: Layout,
     /// The name of this plugin, such as `kubectl gc`.

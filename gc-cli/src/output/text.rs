@@ -66,3 +66,8 @@ pub(crate) fn digest(plan: &str) -> String {
     });
     format!("{hash:016x}")
 }
+
+/// "1 object", or "2 objects".
+pub(crate) fn objects(count: usize) -> String {
+    if count == 1 { "1 object".into() } else { format!("{count} objects") }
+}

@@ -331,14 +331,14 @@ fn namespace_names_its_roles_in_kube_system() {
 }
 
 #[test]
-fn terminating_definition_nearby_comes_first() {
+fn terminating_definition_nearby_ends_the_screen() {
     let widget = json!({"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": "db", "finalizers": ["a.io/b"]}});
     let lab = Lab::new(&format!(
         "{SHOP}\nns/apps\ndefine Widget widgets.example.com\npost /apis/example.com/v1/namespaces/apps/widgets {widget}"
     ));
     lab.at_once("delete crd/widgets.example.com\ndelete service/web @shop");
     let output = lab.says("undo service/web --yes", 0, "undo crd widgets.example.com");
-    assert!(output.find("undo crd").unwrap() < output.find("To bring these back too").unwrap(), "{output}");
+    assert!(output.find("undo crd").unwrap() > output.find("To bring these back too").unwrap(), "{output}");
 }
 
 #[test]
@@ -349,7 +349,7 @@ fn file_of_a_definition_points_to_its_objects() {
     ));
     lab.then("delete crd/widgets.example.com");
     let output = lab.says("undo crd/widgets.example.com", 3, "Saved 1 object");
-    let output = lab.follow(&output, "To continue from it");
+    let output = lab.follow(&output, "To continue at any time");
     let output = lab.follow(&output, "The files have no objects of widgets.example.com");
     assert!(lab.has("widgets.example.com", "a"), "{output}");
 }

@@ -145,13 +145,17 @@ fn no_object_gets_a_dangling_reference() {
         >   Warning: configmap/c: without the owner reference to secret/hidden, which you may not read
         >
         > Created 4 objects.
-        >   Warning: clusterrole.rbac.authorization.k8s.io/e: without the owner reference to ConfigMap "a", which cannot own this object
-        >   Warning: configmap/b: without the owner reference to app.a.io/app, which is neither saved nor in the cluster
-        >   Warning: configmap/a: without the owner reference to configmap/gone, which is neither saved nor in the cluster
-        >   Warning: configmap/c: without the owner reference to secret/hidden, which you may not read
         >
         > Not restored: 1 object
         >   configmap/d: timed out: waits for the deletion of its owner configmap/doomed
+        >
+        > Warning: clusterrole.rbac.authorization.k8s.io/e: without the owner reference to ConfigMap "a", which cannot own this object
+        >
+        > Warning: configmap/b: without the owner reference to app.a.io/app, which is neither saved nor in the cluster
+        >
+        > Warning: configmap/a: without the owner reference to configmap/gone, which is neither saved nor in the cluster
+        >
+        > Warning: configmap/c: without the owner reference to secret/hidden, which you may not read
         > error: cannot restore 1 object; remove the cause, and run the command again
         > exit status 1
         collect
@@ -250,7 +254,8 @@ fn live_objects_are_not_overwritten() {
         >   Warning: configmap/a: differs from the saved object in data.key, and is not overwritten
         >
         > Created 1 object.
-        >   Warning: configmap/a: differs from the saved object in data.key, and is not overwritten
+        >
+        > Warning: configmap/a: differs from the saved object in data.key, and is not overwritten
         >
         > Created again with other data: configmap/a. To save that, and bring the old data back, add --replace.
         > exit status 2
@@ -276,14 +281,16 @@ fn terminating_object_holds_back_only_its_dependents() {
         > Create 3 objects
         >   ConfigMap   -n shop   a, b, c
         >   ConfigMap: saved without field managers; if you use Helm 4 or server-side apply, apply once without changes, or the next apply cannot remove or rename anything
-        >   configmap/a: waits until the old object of this name is deleted, which has the finalizer example.com/hold; if that does not end, run: kubectl gc why configmap/a -n shop --kubeconfig=KUBECONFIG
-        >   Warning: configmap/a: only the object comes back, not what its finalizer example.com/hold may remove outside the cluster; check that it works
+        >   configmap/a: only the object comes back, not what its finalizer example.com/hold may remove outside the cluster; check that it works
+        >   configmap/a: waits until the old object of this name is deleted, which has the finalizer example.com/hold; if that does not end, run:
+        >     kubectl gc why configmap/a -n shop --kubeconfig=KUBECONFIG
         >
         > Created 1 object.
         >
         > Not restored: 2 objects
         >   configmap/b: needs configmap/a, which is not restored
-        >   configmap/a: timed out: waits until the old object of this name is deleted, which has the finalizer example.com/hold; if that does not end, run: kubectl gc why configmap/a -n shop --kubeconfig=KUBECONFIG
+        >   configmap/a: timed out: waits until the old object of this name is deleted, which has the finalizer example.com/hold; if that does not end, run:
+        >     kubectl gc why configmap/a -n shop --kubeconfig=KUBECONFIG
         > error: cannot restore 2 objects; remove the cause, and run the command again
         > exit status 1
         show
@@ -343,7 +350,8 @@ fn fields_of_the_earlier_life_are_dropped() {
         >   Warning: secret/lost: Kubernetes would delete the token, because serviceaccount/gone is gone
         >
         > Created 3 objects, and updated 1.
-        >   Warning: secret/lost: Kubernetes would delete the token, because serviceaccount/gone is gone
+        >
+        > Warning: secret/lost: Kubernetes would delete the token, because serviceaccount/gone is gone
         > exit status 2
         get jobs.batch running /metadata/labels /spec/selector /spec/template
         > {"app":"a"}
@@ -360,6 +368,7 @@ fn fields_of_the_earlier_life_are_dropped() {
         > [{"name":"registry"}]
         $ restore -f DIR/dump.yaml --yes --include-finished -o name
         > job.batch/done
+        > Warning: secret/lost: Kubernetes would delete the token, because serviceaccount/gone is gone
         > exit status 2
     "#]]);
 }
@@ -378,7 +387,7 @@ fn claims_take_only_their_own_retained_volumes() {
         >   StatefulSet             -n shop   db
         >   persistentvolumeclaim/data-db-0: bound to persistentvolume/retained again
         >
-        > Created 2 objects.
+        > Created 2 objects. Restored 1 claim with its old volume.
         > exit status 0
         writes
         > Patch /api/v1/persistentvolumes/retained
@@ -396,11 +405,7 @@ fn claims_take_only_their_own_retained_volumes() {
         saved {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: e}, spec: {volumeName: saved}}
         saved {apiVersion: v1, kind: PersistentVolume, metadata: {name: saved}, spec: {persistentVolumeReclaimPolicy: Retain, claimRef: {namespace: shop, name: e, uid: old}}}
         $ restore -f DIR/dump.yaml --yes
-        >
-        > These volumes still exist, but their data goes with their claims, or soon after:
-        >   persistentvolume/doomed   of the claim c -n shop
-        > A volume that this command retains stays. It gets its policy back once the saved claim is restored and safe.
-        >
+        > The data of c -n shop goes with its claim, or soon after.
         > Retained persistentvolume/doomed.
         > Create 5 objects
         >   PersistentVolume                  saved
@@ -415,13 +420,16 @@ fn claims_take_only_their_own_retained_volumes() {
         > Skip 1 object
         >   Warning: persistentvolume/destroyed: the reclaim policy destroys the data when the claim is deleted
         >
-        > Created 5 objects.
-        >   Warning: persistentvolumeclaim/d: gets a new volume without the old data: persistentvolume/destroyed is gone
-        >   Warning: persistentvolumeclaim/b: gets a new volume without the old data: persistentvolume/taken belongs to the claim other/b
-        >   Warning: persistentvolume/destroyed: the reclaim policy destroys the data when the claim is deleted
+        > Created 5 objects. Restored 2 claims with their old volumes.
         >
         > The retained volumes keep the policy Retain. Once they are bound, this puts their policy back:
         >   kubectl get pv doomed -o yaml --kubeconfig=KUBECONFIG | kubectl gc restore -f - --kubeconfig=KUBECONFIG
+        >
+        > Lost: persistentvolumeclaim/d: gets a new volume without the old data: persistentvolume/destroyed is gone
+        >
+        > Lost: persistentvolumeclaim/b: gets a new volume without the old data: persistentvolume/taken belongs to the claim other/b
+        >
+        > Lost: persistentvolume/destroyed: the reclaim policy destroys the data when the claim is deleted
         > exit status 2
         get persistentvolumes taken /spec/claimRef
         > {"name":"b","namespace":"other","uid":"other"}
@@ -447,6 +455,7 @@ fn flag_turns_the_status_off_and_on() {
         saved {apiVersion: example.com/v1, kind: Widget, metadata: {name: b}, status: {id: 2}}
         $ restore -f DIR/dump.yaml --yes -o name --include-status
         > widget.example.com/b
+        > Warning: widget.example.com/a: differs from the saved object in status.id, and is not overwritten
         > exit status 2
         get widgets.example.com a /status
         > null
@@ -539,7 +548,8 @@ fn change_during_the_question_is_noticed() {
 
         Do you want to restore 1 object in CLUSTER? [y/N] 
         Created 0 objects.
-          Warning: configmap/a: differs from the saved object in data.key, and is not overwritten
+
+        Warning: configmap/a: differs from the saved object in data.key, and is not overwritten
         exit status 2
     "#]]
     .assert_eq(&output);

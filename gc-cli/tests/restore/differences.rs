@@ -20,8 +20,10 @@ fn references_in_templates_get_new_uids_and_other_uids_are_named() {
         >   Warning: statefulset.apps/db: without the owner reference to secret/gone, which is neither saved nor in the cluster (spec.volumeClaimTemplates[0].metadata.ownerReferences)
         >
         > Created 3 objects.
-        >   Warning: widget.example.com/b: has the old UID of widget.example.com/a in metadata.labels.parent, spec.args[0]
-        >   Warning: statefulset.apps/db: without the owner reference to secret/gone, which is neither saved nor in the cluster (spec.volumeClaimTemplates[0].metadata.ownerReferences)
+        >
+        > Warning: widget.example.com/b: has the old UID of widget.example.com/a in metadata.labels.parent, spec.args[0]
+        >
+        > Warning: statefulset.apps/db: without the owner reference to secret/gone, which is neither saved nor in the cluster (spec.volumeClaimTemplates[0].metadata.ownerReferences)
         > exit status 2
         get widgets.example.com a /metadata/uid
         > "7476cf8a-4baa-4dc0-87b3-41d690d7a28a"
@@ -44,10 +46,11 @@ fn template_of_a_survivor_is_named() {
         >   ConfigMap: saved without field managers; if you use Helm 4 or server-side apply, apply once without changes, or the next apply cannot remove or rename anything
         >
         > Already in the cluster: 1 object
-        >   Warning: statefulset.apps/db: has the old UID of configmap/a in spec.volumeClaimTemplates[0].metadata.ownerReferences[0].uid; its new claims can be collected at once, so delete it with kubectl delete --cascade=orphan, and run this command again
+        >   Warning: statefulset.apps/db: has the old UID of configmap/a in spec.volumeClaimTemplates[0].metadata.ownerReferences[0].uid; its new claims can be collected at once, so delete it with `kubectl delete --cascade=orphan`, and run this command again
         >
         > Created 1 object.
-        >   Warning: statefulset.apps/db: has the old UID of configmap/a in spec.volumeClaimTemplates[0].metadata.ownerReferences[0].uid; its new claims can be collected at once, so delete it with kubectl delete --cascade=orphan, and run this command again
+        >
+        > Warning: statefulset.apps/db: has the old UID of configmap/a in spec.volumeClaimTemplates[0].metadata.ownerReferences[0].uid; its new claims can be collected at once, so delete it with `kubectl delete --cascade=orphan`, and run this command again
         > exit status 2
     "#]]);
 }
@@ -64,7 +67,8 @@ fn template_that_names_its_own_object_does_not_wait_for_ever() {
         >
         > Created 1 object.
         >   deployment.apps/web: the cluster has added or updated spec.replicas
-        >   Warning: deployment.apps/web: without the owner reference to deployment.apps/web, which cannot be restored before this object (spec.template.metadata.ownerReferences)
+        >
+        > Warning: deployment.apps/web: without the owner reference to deployment.apps/web, which cannot be restored before this object (spec.template.metadata.ownerReferences)
         > exit status 2
         get deployments.apps web /spec/template/metadata/ownerReferences
         > []
@@ -164,14 +168,17 @@ fn what_a_workload_needs_and_the_cluster_lacks_is_named() {
         >   Service       -n shop   web
         >   StatefulSet   -n shop   db
         >   service/web: gets a new load balancer, whose address may not be 192.0.2.7
+        >   Warning: statefulset.apps/db: starts with new claims, because these are neither saved nor in the cluster: persistentvolumeclaim/data-db-0
         >   Warning: cronjob.batch/backup: needs what is neither saved nor in the cluster: configmap/settings
         >   Warning: deployment.apps/web: needs what is neither saved nor in the cluster: persistentvolumeclaim/files, secret/password, serviceaccount/web
-        >   Warning: statefulset.apps/db: starts with new claims, because these are neither saved nor in the cluster: persistentvolumeclaim/data-db-0
         >
         > Created 4 objects.
-        >   Warning: cronjob.batch/backup: needs what is neither saved nor in the cluster: configmap/settings
-        >   Warning: deployment.apps/web: needs what is neither saved nor in the cluster: persistentvolumeclaim/files, secret/password, serviceaccount/web
-        >   Warning: statefulset.apps/db: starts with new claims, because these are neither saved nor in the cluster: persistentvolumeclaim/data-db-0
+        >
+        > Warning: statefulset.apps/db: starts with new claims, because these are neither saved nor in the cluster: persistentvolumeclaim/data-db-0
+        >
+        > Warning: cronjob.batch/backup: needs what is neither saved nor in the cluster: configmap/settings
+        >
+        > Warning: deployment.apps/web: needs what is neither saved nor in the cluster: persistentvolumeclaim/files, secret/password, serviceaccount/web
         > exit status 2
     "#]]);
 }

@@ -263,12 +263,14 @@ fn x10_finished_orders_do_not_run_again() {
 }
 
 #[test]
-fn x10_only_unknown_finalizers_get_a_warning() {
-    for (finalizer, status) in [("example.com/drop-role", 2), ("batch.kubernetes.io/job-tracking", 0)] {
+fn x10_only_unknown_finalizers_are_named() {
+    for (finalizer, is_named) in
+        [("example.com/drop-role", true), ("batch.kubernetes.io/job-tracking", false)]
+    {
         let mut saved = widget();
         saved["metadata"]["finalizers"] = json!([finalizer]);
         let output = lab("", &[saved]).run(RESTORE);
-        assert!(output.contains(&format!("exit status {status}")), "{output}");
+        assert!(output.contains(finalizer) == is_named && output.contains("exit status 0"), "{output}");
     }
 }
 

@@ -80,7 +80,8 @@ fn labels_select_and_a_stateful_set_brings_its_claims() {
         >   Warning: statefulset.apps/db: needs what is saved, but not selected: secret/password
         >
         > Created 2 objects.
-        >   Warning: statefulset.apps/db: needs what is saved, but not selected: secret/password
+        >
+        > Warning: statefulset.apps/db: needs what is saved, but not selected: secret/password
         > exit status 2
     "#]]);
 }
@@ -137,7 +138,8 @@ fn selection_says_what_else_it_takes() {
         >   job.batch/backup-1: a controller makes new ones
         >
         > Created 2 objects.
-        >   Warning: cronjob.batch/backup: Helm does not know the release without secret/sh.helm.release.v1.a.v10; restore it too
+        >
+        > Warning: cronjob.batch/backup: Helm does not know the release without secret/sh.helm.release.v1.a.v10; restore it too
         > exit status 2
         $ restore -f DIR job backup-1
         > Skip 1 object

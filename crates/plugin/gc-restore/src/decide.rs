@@ -248,10 +248,10 @@ fn wait_for_deletion(key: &Key, old: &Value, options: &Options) -> Remark {
         if !finalizers.is_empty() {
             message += &format!(", which has the finalizer {}", finalizers.join(", "));
         }
-        message +=
-            &format!("; if that does not end, run: {} why {}", options.program, options.arguments(key));
+        return Remark::routine("Terminating", message + "; if that does not end, run")
+            .with_command(format!("{} why {}", options.program, options.arguments(key)));
     }
-    Remark::note("Terminating", message)
+    Remark::routine("Terminating", message)
 }
 
 /// Gives a reference in a template its new UID, waits for its owner, or leaves it out. It cannot be patched in later,
@@ -264,7 +264,7 @@ fn replace_embedded(
     replacements: &mut Replacements,
 ) {
     let old = text(&reference["uid"]).to_owned();
-    let mut remark = match view.owner(reference, Some(owner)) {
+    let remark = match view.owner(reference, Some(owner)) {
         Owner::Ready(new) => {
             replacements.insert(old, Some(new));
             return;
@@ -277,8 +277,7 @@ fn replace_embedded(
         Owner::Undecided(remark) => return decision.wait = decision.wait.take().or(Some(remark)),
         Owner::Dropped(remark) => remark,
     };
-    remark.message = format!("{} ({path})", remark.message);
-    decision.remarks.push(remark);
+    decision.remarks.push(remark.reworded(|text| format!("{text} ({path})")));
     replacements.insert(old, None);
 }
 
@@ -290,11 +289,14 @@ fn remarks_about_creation(archive: &Archive, item: &Item) -> Vec<Remark> {
         || item.key.kind() == JOB && !item.object["status"]["startTime"].is_null();
     let remarks = [
         (item.is_implied, "NamespaceMissing", "not saved, so it gets no labels or annotations"),
-        (item.object.is_terminating(), "WasTerminating", "saved while being deleted"),
         (body::token_account(item).is_some(), "NewToken", "gets a new token"),
         (has_run, "RunsAgain", "runs again from the beginning"),
     ];
-    remarks.into_iter().filter(|it| it.0).map(|(_, reason, message)| Remark::note(reason, message)).collect()
+    let notes =
+        remarks.into_iter().filter(|it| it.0).map(|(_, reason, message)| Remark::note(reason, message));
+    let was_terminating =
+        item.object.is_terminating().then(|| Remark::routine("WasTerminating", "saved while being deleted"));
+    was_terminating.into_iter().chain(notes).collect()
 }
 
 /// Returns the write that has to come before the creation of a claim.

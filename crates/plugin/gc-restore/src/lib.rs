@@ -5,6 +5,7 @@ mod access;
 mod archive;
 mod body;
 mod bookkeeping;
+mod command;
 mod compare;
 mod decide;
 mod deployers;
@@ -44,6 +45,7 @@ mod yaml;
 
 pub use access::Grant;
 pub use body::early_definition;
+pub use command::Command;
 pub use hold::{Hold, waits_for_controller};
 pub use key::Key;
 pub use live::RequestError;

@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::archive::Item;
 use crate::body::LAST_APPLIED;
 use crate::embedded::REFERENCES;
-use crate::key::{Key, SNAPSHOT_CONTENT, STATEFUL_SET, VOLUME};
+use crate::key::{Key, SNAPSHOT_CONTENT, STATEFUL_SET, VOLUME, is_custom};
 use crate::live::Seen;
 use crate::path;
 use crate::plan::Remark;
@@ -37,13 +37,19 @@ pub(crate) fn remarks(view: &View<'_>, item: &Item, object: &Value) -> Vec<Remar
         let paths = Vec::from_iter(paths);
         let advice = match paths.iter().any(|it| it.contains(REFERENCES)) {
             true if item.key.kind() == STATEFUL_SET => {
-                "; its new claims can be collected at once, so delete it with kubectl delete --cascade=orphan, and \
+                "; its new claims can be collected at once, so delete it with `kubectl delete --cascade=orphan`, and \
                  run this command again"
             }
             true => "; what is made from this template can be collected at once",
             false => "",
         };
-        Remark::warning("OldUID", format!("has the old UID of {key} in {}{advice}", path::list(&paths)))
+        // Such as Crossplane's ProviderConfigUsage. Its operator makes one with the new UID, and both go with the owner.
+        let is_operators_record = advice.is_empty()
+            && is_custom(&item.key)
+            && item.controller() == Some(key)
+            && paths.iter().all(|path| !path.starts_with("spec"));
+        let remark = if is_operators_record { Remark::routine } else { Remark::warning };
+        remark("OldUID", format!("has the old UID of {key} in {}{advice}", path::list(&paths)))
     };
     places.into_iter().map(remark).collect()
 }

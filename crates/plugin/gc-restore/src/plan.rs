@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use crate::command::Command;
 use crate::key::Key;
 
 /// The settings of a restore.
@@ -104,14 +105,45 @@ pub struct Remark {
     pub message: String,
     /// Whether something that was saved is not restored, so that the user may have to act.
     pub is_warning: bool,
+    /// Whether it only describes a step of a restore that goes well.
+    pub is_routine: bool,
+    /// The message without its command, and without names that keep it from being said once for many objects.
+    pub summary: String,
+    /// The command with which the message ends.
+    pub command: Option<Command>,
 }
 
 impl Remark {
     pub(crate) fn note(reason: &'static str, message: impl Into<String>) -> Remark {
-        Remark { reason, message: message.into(), is_warning: false }
+        let message = message.into();
+        Remark {
+            reason,
+            summary: message.clone(),
+            message,
+            is_warning: false,
+            is_routine: false,
+            command: None,
+        }
+    }
+
+    pub(crate) fn routine(reason: &'static str, message: impl Into<String>) -> Remark {
+        Remark { is_routine: true, ..Remark::note(reason, message) }
     }
 
     pub(crate) fn warning(reason: &'static str, message: impl Into<String>) -> Remark {
-        Remark { reason, message: message.into(), is_warning: true }
+        Remark { is_warning: true, ..Remark::note(reason, message) }
+    }
+
+    pub(crate) fn in_short(self, summary: impl Into<String>) -> Remark {
+        Remark { summary: summary.into(), ..self }
+    }
+
+    pub(crate) fn with_command(self, command: impl Into<Command>) -> Remark {
+        let command = command.into();
+        Remark { message: format!("{}: {command}", self.message), command: Some(command), ..self }
+    }
+
+    pub(crate) fn reworded(self, reword: impl Fn(&str) -> String) -> Remark {
+        Remark { message: reword(&self.message), summary: reword(&self.summary), ..self }
     }
 }

@@ -7,6 +7,7 @@ use gc_loss::volume::{Phase, Reclaim, Volume, keys};
 use serde_json::Value;
 
 use crate::archive::Item;
+use crate::command::Command;
 use crate::kept::bound_claim;
 use crate::key::{Key, NAMESPACE, VOLUME};
 use crate::object::is_same;
@@ -38,18 +39,17 @@ fn remark(view: &View<'_>, key: &Key, volume: &Value, policy: Reclaim, threat: O
             format!(", because {threat}; when the cause is repaired, and a later sync has kept the claim")
         }
         None if other_marks(view, key, volume).is_empty() => {
-            return Remark::note(
-                POLICY_RESTORED,
-                format!("{key} gets its reclaim policy {} back", policy.as_str()),
-            );
+            let effect = format!("gets its reclaim policy {} back", policy.as_str());
+            return Remark::routine(POLICY_RESTORED, format!("{key} {effect}"))
+                .in_short(format!("the volume {effect}"));
         }
         None => " for another deletion; when that and its operator have finished".into(),
     };
     let Options { program, cluster_flags: flags, .. } = view.options;
-    let message = format!(
-        "{key} keeps the policy Retain{cause}, run: kubectl get {key} -o yaml{flags} | {program} restore -f -{flags}"
-    );
-    Remark::warning(STILL_RETAINED, message)
+    let end = format!("-o yaml{flags} | {program} restore -f -{flags}");
+    Remark::warning(STILL_RETAINED, format!("{key} keeps the policy Retain{cause}, run"))
+        .in_short(format!("the volume keeps the policy Retain{cause}, run"))
+        .with_command(Command::on("kubectl get", key.to_string(), &end))
 }
 
 /// Says what becomes of the policy, if the volume was retained for this saved claim.
@@ -76,8 +76,13 @@ pub(crate) fn of_bound(
     match (other_marks(view, key, volume).leave_on(volume, policy), view.unfinished.or(awaited)) {
         (None, _) => Return::Leave(Some(remark)),
         (Some(_), Some(going)) => {
-            let message = format!("{key} keeps the policy Retain until {going} is gone");
-            Return::Wait(Remark::warning(STILL_RETAINED, message))
+            let end = if going.kind() == VOLUME {
+                "the volumes are restored".into()
+            } else {
+                format!("{going} is gone")
+            };
+            let remark = Remark::note(STILL_RETAINED, format!("{key} keeps the policy Retain until {end}"));
+            Return::Wait(remark.in_short(format!("the volume keeps the policy Retain until {end}")))
         }
         (Some(patch), None) => Return::Patch(patch, remark),
     }

@@ -137,7 +137,7 @@ fn differences(
     }
     if !amended.is_empty() {
         let verb = if is_created { "added or updated" } else { "added" };
-        remarks.push(Remark::note("Amended", format!("the cluster has {verb} {}", path::list(&amended))));
+        remarks.push(Remark::routine("Amended", format!("the cluster has {verb} {}", path::list(&amended))));
     }
     remarks
 }

@@ -22,12 +22,11 @@ pub(crate) fn objection(view: &View<'_>, item: &Item, volumes: &[Value]) -> Opti
     let holder = holders.find(|holder| is_stale(view, holder, volumes))?;
     let message = format!(
         "the saved status of {} may be older than its disks, and after a failover, its operator would erase the newer \
-         data; if you know that there was none, add --include-status, or else run at once: {} undo {}",
-        holder.key,
-        view.options.program,
-        view.options.arguments(&holder.key)
+         data; if you know that there was none, add --include-status, or else run at once",
+        holder.key
     );
-    Some(Remark::warning("StatusStale", message))
+    let command = format!("{} undo {}", view.options.program, view.options.arguments(&holder.key));
+    Some(Remark::warning("StatusStale", message).with_command(command))
 }
 
 fn is_missing(view: &View<'_>, item: &Item) -> bool {

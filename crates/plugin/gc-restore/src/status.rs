@@ -222,7 +222,7 @@ pub(crate) fn remarks(view: &View<'_>, item: &Item) -> Vec<Remark> {
     let mut remarks = Vec::from_iter(outside_loss(view, item));
     match of(view, item) {
         Status::Intact | Status::Due if has_status(item) => {
-            remarks.push(Remark::note(RESTORED, "the status is restored"));
+            remarks.push(Remark::routine(RESTORED, "the status is restored"));
         }
         Status::Unwanted(clause) => {
             let condition = if is_subresource(view, item).is_none() { " if it is a subresource" } else { "" };

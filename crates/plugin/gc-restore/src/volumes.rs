@@ -2,10 +2,12 @@
 
 use gc_api::ObjectExt;
 use gc_api::json::text;
-use gc_loss::volume::{Advice, Doubt, Fate, Phase, Reclaim, Volume};
+use gc_graph::shell_word;
+use gc_loss::volume::{Doubt, Fate, Phase, Reclaim, Volume};
 use serde_json::Value;
 
 use crate::archive::Item;
+use crate::command::Command;
 use crate::key::{CLAIM, Key, VOLUME};
 use crate::live::Seen;
 use crate::plan::{Options, Remark};
@@ -33,8 +35,16 @@ pub(crate) fn claim_of(volume: &Value) -> Option<Key> {
     Some(Key::new(CLAIM, claim.namespace, claim.name))
 }
 
-fn retain_command(volume: &str, options: &Options) -> String {
-    Advice::Retain.command(&[volume]) + &options.cluster_flags
+fn retain_command(volume: &str, flags: &str) -> Command {
+    let patch = shell_word(Volume::RETAIN_PATCH);
+    Command::on("kubectl patch pv", shell_word(volume), &format!("-p {patch}{flags}"))
+}
+
+/// The warning for a claim that does not get its volume, whose key is `key`.
+pub(crate) fn lost(key: &Key, cause: &str) -> Remark {
+    let effect = "gets a new volume without the old data";
+    Remark::warning("VolumeLost", format!("{effect}: {key} {cause}"))
+        .in_short(format!("{effect}: the old volume {cause}"))
 }
 
 /// The warning for a claim that has the volume `used`. `earlier` is a clause that says where its old data is.
@@ -57,50 +67,47 @@ fn belongs_to_earlier_claim(volume: &Volume<'_>, new_claim_uid: &str) -> bool {
 
 /// Decides for a claim that does not exist. `seen` is its volume, whose key is `key`.
 pub(crate) fn binding<'a>(claim: &Item, key: &Key, seen: Seen<'a>, options: &Options) -> Binding<'a> {
-    let lost = |cause: &str| {
-        Binding::Drop(Remark::warning(
-            "VolumeLost",
-            format!("gets a new volume without the old data: {key} {cause}"),
-        ))
-    };
+    let flags = &options.cluster_flags;
     let volume = match seen {
         Seen::Present(volume) => volume,
         Seen::Unknown(_) => {
             let patch = r#"'{"spec":{"claimRef":{"uid":null}}}'"#;
-            let message = format!(
-                "you may not read {key}; the claim stays pending unless the volume still exists and an administrator \
-                 runs: kubectl patch {key} -p {patch}"
-            );
-            return Binding::Keep(Some(Remark::warning("VolumeUnknown", message)));
+            let effect = "unless it was retained, the data is lost with the old claim; if it outlasts that, the new \
+                          claim is pending until an administrator runs";
+            let remark = Remark::warning("VolumeUnknown", format!("you may not read {key}; {effect}"))
+                .in_short(format!("you may not read the volume; {effect}"))
+                .with_command(Command::on("kubectl patch", key.to_string(), &format!("-p {patch}")));
+            return Binding::Keep(Some(remark));
         }
-        Seen::Absent | Seen::Unserved if was_bound(&claim.object) => return lost("is gone"),
+        Seen::Absent | Seen::Unserved if was_bound(&claim.object) => {
+            return Binding::Drop(lost(key, "is gone"));
+        }
         Seen::Absent | Seen::Unserved => return Binding::Keep(None),
     };
     let parsed = Volume::new(volume);
     if let Some(other) = claim_of(volume).filter(|other| *other != claim.key) {
-        return lost(&format!("belongs to the claim {}/{}", other.namespace, other.name));
+        return Binding::Drop(lost(key, &format!("belongs to the claim {}/{}", other.namespace, other.name)));
     }
     if parsed.goes_with_claim() {
-        let command = retain_command(&key.name, options);
-        return lost(&format!(
-            "still exists, but its policy destroys it; to keep it, run this at once, before the restore: {command}"
-        ));
+        let cause =
+            "still exists, but its policy destroys it; to keep it, run this at once, before the restore";
+        return Binding::Drop(lost(key, cause).with_command(retain_command(&key.name, flags)));
     }
     if parsed.is_terminating() && parsed.policy.destroys_data() {
         let message = format!(
             "{key} is terminating, and cannot be bound; retain it, which lets the object go without its disk, and add \
-             the output to the files of this command: {} -o yaml",
-            retain_command(&key.name, options)
+             the output to the files of this command"
         );
-        return Binding::Fail(Remark::warning("VolumeTerminating", message));
+        let command = retain_command(&key.name, &format!("{flags} -o yaml"));
+        return Binding::Fail(Remark::warning("VolumeTerminating", message).with_command(command));
     }
     if parsed.is_terminating() {
         let message = format!(
             "{key} is terminating, and only this object names the disk; save it at once, and add that file to this \
-             command: kubectl get {key} -o yaml{}",
-            options.cluster_flags
+             command"
         );
-        return Binding::Fail(Remark::warning("VolumeTerminating", message));
+        let command = format!("kubectl get {key} -o yaml{flags}");
+        return Binding::Fail(Remark::warning("VolumeTerminating", message).with_command(command));
     }
     let remark = rebinds(key, volume);
     if belongs_to_earlier_claim(&parsed, "") {
@@ -116,18 +123,13 @@ pub(crate) const WIPED: &str = "VolumeWiped";
 pub(crate) fn rebinds(key: &Key, object: &Value) -> Remark {
     let volume = Volume::new(object);
     if !volume.is_exposed_despite_retain() {
-        return Remark::note(REBOUND, format!("bound to {key} again"));
+        return Remark::routine(REBOUND, format!("bound to {key} again"));
     }
-    let message = format!(
-        "bound to {key} again; check its files, because a claim that was created meanwhile may have had the same storage, \
-         and changed or destroyed them"
-    );
+    let advice = "check its files, because a claim that was created meanwhile may have had the same storage, and changed \
+                  or destroyed them";
+    let remark = Remark::note(REBOUND, format!("bound to {key} again; {advice}")).in_short(advice);
     // With a driver that is merely unknown, each restore would count as incomplete.
-    if volume.doubt() == Some(Doubt::Location) {
-        Remark::warning(REBOUND, message)
-    } else {
-        Remark::note(REBOUND, message)
-    }
+    Remark { is_warning: volume.doubt() == Some(Doubt::Location), ..remark }
 }
 
 /// The reason of a claim whose kept volume has to be bound before it gets its policy back.
@@ -176,8 +178,10 @@ pub(crate) fn last_step(
     Some(if volume.phase == Phase::Bound && volume.claim_uid() == Some(live.uid()) {
         LastStep::Revert(policy)
     } else {
-        let message = format!("{key} keeps the policy Retain until it is bound; then run this command again");
-        LastStep::Wait(Remark::warning(UNBOUND, message))
+        let effect = "keeps the policy Retain until it is bound; then run this command again";
+        LastStep::Wait(
+            Remark::note(UNBOUND, format!("{key} {effect}")).in_short(format!("the volume {effect}")),
+        )
     })
 }
 

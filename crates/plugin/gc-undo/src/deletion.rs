@@ -110,11 +110,18 @@ impl<'a> Batch<'a> {
     }
 }
 
+/// The leases of a small, idle cluster take about five seconds for this many writes.
+const OTHER_WRITES_MAX: u64 = 10;
+
 /// Whether `next` was deleted so soon after `last` that one command can have done both.
 fn comes_next(last: &Record, next: &Record, clock: &Clock, now_s: i64) -> bool {
     let earlier = clock.deletion(last, now_s);
     let later = clock.deletion(next, now_s);
-    let is_next_write = next.is_exact() && last.gone_by == next.intact_at && last.gone_by == last.deleted_by;
+    // A tenant's clock is coarse, so the versions have to tell. Other clients write between two requests of kubectl.
+    let between = next.intact_at.zip(last.gone_by).and_then(|(next, last)| next.checked_sub(last));
+    let is_next_write = next.is_exact()
+        && last.gone_by == last.deleted_by
+        && between.is_some_and(|it| it <= OTHER_WRITES_MAX);
     are_close(earlier, later) || is_next_write && later.earliest_s <= earlier.latest_s
 }
 

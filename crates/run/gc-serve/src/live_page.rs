@@ -4,7 +4,7 @@
 
 mod held;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use gc_core::Holder;
 use gc_core::explain::{Relative, Relatives, Stuck, search};
@@ -67,12 +67,38 @@ pub(crate) fn data(path: &str, query: &Query, pages: &Pages, viewer: &Viewer<'_>
         "/ui/deleted" => {
             let may_list = |resource: &str, namespace: &str| viewer.may_list(resource, namespace);
             match pages.sources.journal.deleted_with_volumes(&pages.sources.state, query, &may_list) {
-                Ok(deletions) => Answer::json(&crate::trash::add_kept_until(json!(deletions), pages)),
+                Ok(deletions) => {
+                    let mut deletions = crate::trash::add_kept_until(json!(deletions), pages);
+                    mark_recreated(&mut deletions, pages);
+                    Answer::json(&deletions)
+                }
                 Err(error) => Answer::error(400, &error.to_string()),
             }
         }
         _ => return None,
     })
+}
+
+/// Sets `isRecreated` for the causes and single deletions whose name another object has now.
+fn mark_recreated(deletions: &mut Value, pages: &Pages) {
+    let fields = deletions.as_object_mut().into_iter().flatten();
+    let lists = fields.filter(|(field, _)| ["causes", "others"].contains(&field.as_str()));
+    let mut by_name: BTreeMap<String, Vec<&mut Value>> = BTreeMap::new();
+    for object in lists.filter_map(|(_, list)| list.as_array_mut()).flatten() {
+        by_name.entry(object["name"].as_str().unwrap_or_default().into()).or_default().push(object);
+    }
+    if by_name.is_empty() {
+        return;
+    }
+    for node in lock(&pages.sources.state).graph().nodes().filter(|node| !node.is_virtual()) {
+        for old in by_name.get_mut(node.name()).into_iter().flatten() {
+            let is_same_kind = old["kind"] == node.kind() && old["apiVersion"] == node.api_version();
+            let uid = node.uid().to_string();
+            if is_same_kind && old["namespace"] == node.namespace() && old["uid"] != uid {
+                old["isRecreated"] = true.into();
+            }
+        }
+    }
 }
 
 /// The data that one client may see.

@@ -279,7 +279,7 @@ fn send(
             let namespace = format!("namespace/{}", target.namespace);
             let command = format!("{} why {}{}", style.program, shell_word(&namespace), style.cluster_flags);
             Err(Failure::new(format!("{name} cannot be changed, because its namespace no longer exists"))
-                .hint(format!("creating it again can destroy data, so first run {command}")))
+                .hint_to_run("creating it again can destroy data, so first run", command))
         }
         Err(error) => Err(error.into()),
     }

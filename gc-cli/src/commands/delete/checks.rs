@@ -40,7 +40,7 @@ pub(super) fn check_plan(
              them or their volumes"
         )));
     }
-    check_permissions(cluster, survey, flags)
+    check_permissions(cluster, survey, flags, gaps)
 }
 
 /// Fails if the plan harms objects that it does not delete, other than the `ignored` ones. `price` completes "deleting

@@ -15,7 +15,11 @@ use crate::output::text::shorten;
 
 /// The APIs and resources that were down when the plan was shown, and that the deletion goes on without. Any other
 /// failure stops it, also before a later stage.
-pub(super) struct Gaps(pub(super) BTreeSet<String>);
+pub(super) struct Gaps {
+    pub(super) unavailable: BTreeSet<String>,
+    /// The custom resources that a tenant may not list, and that the plan names before its question.
+    pub(super) forbidden: BTreeSet<String>,
+}
 
 impl Gaps {
     pub(super) fn accept(cluster: &ClusterView, survey: &Survey, flags: &Flags) -> Gaps {
@@ -26,12 +30,25 @@ impl Gaps {
             let version = cluster.resource_named(what).map(|it| it.api_version());
             flags.allow_unlisted || deleted.contains(version.as_ref().unwrap_or(what))
         };
-        Gaps(outages(cluster).into_iter().filter(is_accepted).collect())
+        Gaps {
+            unavailable: outages(cluster).into_iter().filter(is_accepted).collect(),
+            forbidden: BTreeSet::new(),
+        }
+    }
+
+    /// For a user who is asked. A script needs `--allow-unlisted`, and so does the deletion of a namespace.
+    pub(super) fn accept_forbidden(&mut self, cluster: &ClusterView, survey: &Survey) {
+        let is_custom = |name: &String| {
+            cluster.resource_named(name).is_some_and(|it| it.namespaced && !cluster.is_part_of_kubernetes(it))
+        };
+        if is_local(cluster, survey) {
+            self.forbidden = cluster.gaps.forbidden().into_iter().filter(is_custom).collect();
+        }
     }
 
     /// Whether only accepted requests have failed.
     pub(super) fn covers_failures(&self, cluster: &Cluster) -> bool {
-        cluster.gaps.failures().keys().all(|it| self.0.contains(it))
+        cluster.gaps.failures().keys().all(|it| self.unavailable.contains(it))
     }
 
     pub(super) fn check_failures(
@@ -61,17 +78,21 @@ fn outages(cluster: &Cluster) -> BTreeSet<String> {
     cluster.gaps.failures().into_iter().filter(is_outage).map(|(what, _)| what).collect()
 }
 
+fn is_local(cluster: &ClusterView, survey: &Survey) -> bool {
+    let mut nodes = survey.plan.preview.deleted.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
+    nodes.all(|it| !it.namespace().is_empty())
+}
+
 /// Fails if the user may not list something. A tenant passes if only namespaced objects are deleted, and no data can be
 /// hidden.
 pub(super) fn check_permissions(
     cluster: &ClusterView,
     survey: &Survey,
     flags: &Flags,
+    gaps: &Gaps,
 ) -> Result<(), Failure> {
-    let mut nodes = survey.plan.preview.deleted.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
-    let is_local = nodes.all(|it| !it.namespace().is_empty());
-    let forbidden = cluster.gaps.forbidden();
-    let unlisted: Vec<&str> = if is_local {
+    let forbidden = &cluster.gaps.forbidden() - &gaps.forbidden;
+    let unlisted: Vec<&str> = if is_local(cluster, survey) {
         forbidden.iter().map(String::as_str).filter(|name| can_hide_data(cluster, name)).collect()
     } else {
         forbidden.union(&survey.unchecked).map(String::as_str).collect()

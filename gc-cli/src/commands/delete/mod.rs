@@ -97,19 +97,22 @@ pub(crate) fn run(
 ) -> Result<bool, Failure> {
     flags.kubectl.check(flags.confirmation.yes, flags.helm.release.is_some())?;
     let mut plan = Plan::new(cluster, flags, connection, out)?;
+    if driver.can_ask(out) && !flags.confirmation.yes && !flags.allow_unlisted {
+        plan.gaps.accept_forbidden(cluster, &plan.survey);
+    }
     // Each stage discards the inventory.
     let mut result = if out.format == Format::Text { Value::Null } else { plan.to_json(cluster, out.style) };
     let ended = driver.run(&mut plan, &flags.confirmation, cluster, out).map(|end| end.unwrap_or(End::Done));
     let gaps = &plan.gaps;
-    if matches!(ended, Ok(End::Done)) && !gaps.0.is_empty() && gaps.covers_failures(cluster) {
+    if matches!(ended, Ok(End::Done)) && !gaps.unavailable.is_empty() && gaps.covers_failures(cluster) {
         // Accepted failures do not make the exit status 1.
         cluster.gaps.remove(Gap::is_failure);
-        let names = shorten(gaps.0.iter().map(String::as_str).collect(), 10);
+        let names = shorten(gaps.unavailable.iter().map(String::as_str).collect(), 10);
         out.warn(format!("not shown and not saved, because the API server cannot list them: {names}"));
     }
     if out.format != Format::Text {
         plan.add_outcome(&mut result);
-        result["unavailable"] = gaps.0.iter().cloned().collect();
+        result["unavailable"] = gaps.unavailable.iter().cloned().collect();
         result["outcome"] = match &ended {
             Ok(End::Done) if flags.confirmation.dry_run != DryRun::None => "DryRun",
             Ok(End::Done) => "Deleted",

@@ -7,6 +7,7 @@ use gc_uninstall::Delete;
 use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::driver::DeleteOptions;
 use crate::output::text;
+pub(super) use crate::output::text::objects as count;
 
 #[derive(Clone)]
 pub(super) struct Object {
@@ -42,9 +43,4 @@ pub(super) fn requests(
         grace_period_s: grace_period_s.filter(|_| it.is_target),
     };
     batch.iter().filter_map(|it| Some((Object::find(cluster, &it.uid)?, options(it)))).collect()
-}
-
-/// "1 object" or "2 objects".
-pub(super) fn count(objects: usize) -> String {
-    if objects == 1 { "1 object".into() } else { format!("{objects} objects") }
 }

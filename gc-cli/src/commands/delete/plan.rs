@@ -28,7 +28,7 @@ pub(super) struct Plan<'a> {
     flags: &'a Flags,
     connection: &'a Connection,
     selected: Selected,
-    survey: Survey,
+    pub(super) survey: Survey,
     pub(super) gaps: Gaps,
     helm: Option<Helm>,
     /// The objects with data that have to go before a pre-delete hook of Helm runs.
@@ -135,6 +135,9 @@ impl Change for Plan<'_> {
         self.kept_volumes.iter().try_for_each(|kept_volumes| kept_volumes.show(cluster, out))?;
         if let Some(helm) = &self.helm {
             out.paragraph(&format!("The objects of the release go last, with: {}", helm.describe()))?;
+        }
+        if !self.gaps.forbidden.is_empty() {
+            out.paragraph("Dependents that you may not list go too, and are neither shown nor saved.")?;
         }
         if !self.before_hook.is_empty() {
             out.paragraph(&format!(

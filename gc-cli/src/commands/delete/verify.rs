@@ -84,11 +84,10 @@ pub(super) fn check_registrations(
         "the API server will refuse requests, because these still call a deleted Service{}",
         cause.map(|cause| format!(" ({cause})")).unwrap_or_default()
     ))
-    .hint(format!(
-        "check that nothing else needs them, and run: kubectl delete {}{}",
-        names.join(" "),
-        out.style.cluster_flags
-    )))
+    .hint_to_run(
+        "check that nothing else needs them, and run:",
+        format!("kubectl delete {}{}", names.join(" "), out.style.cluster_flags),
+    ))
 }
 
 /// Warns about the `selected` objects that somebody has created again, for example from Git.

@@ -69,10 +69,10 @@ pub(super) fn run(
 
 fn types(cluster: &Cluster, word: &str, name: &str, style: &Style) -> Result<Vec<Wanted>, Failure> {
     past::wanted(cluster, word, name).ok_or_else(|| {
-        Failure::new(format!("the server doesn't have a resource type {word:?}")).hint(format!(
-            "if its definition was deleted, run: {} undo crd{}",
-            style.program, style.cluster_flags
-        ))
+        Failure::new(format!("the server doesn't have a resource type {word:?}")).hint_to_run(
+            "if its definition was deleted, run:",
+            format!("{} undo crd{}", style.program, style.cluster_flags),
+        )
     })
 }
 

@@ -329,6 +329,6 @@ fn volume_advice(cluster: &ClusterView, lost: &[Uid], namespace: &str, style: &S
     let mut nodes = lost.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
     (!namespace.is_empty() && nodes.any(|node| node.kind() == "PersistentVolumeClaim")).then(|| {
         let command = format!("kubectl gc stuck -n {}{}", gc_why::shell_word(namespace), style.cluster_flags);
-        format!("the data of a volume can still be saved while it exists; to see how, run: {command}")
+        format!("the data of a volume can still be saved while it exists; to see how, run: `{command}`")
     })
 }

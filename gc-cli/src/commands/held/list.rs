@@ -131,7 +131,7 @@ fn write_dry_run(
     let flags = printable(&out.style.cluster_flags);
     Ok(writeln!(
         out,
-        "\nThe cluster's garbage collector deletes the objects. To list them: {program} deleted{flags}"
+        "\nThe cluster's garbage collector deletes the objects. To list them:\n  {program} deleted{flags}"
     )?)
 }
 

@@ -12,6 +12,7 @@ use crate::cluster::ClusterView;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::style::Style;
+pub(super) use crate::output::text::objects;
 use crate::output::text::{and_more, printable, write_table};
 
 /// What is held, as in "the dependents of deployment.apps/web in shop".
@@ -19,11 +20,6 @@ pub(super) fn subject(hold: &HeldCascade) -> String {
     let dependents = if hold.cause == CascadeCause::Restored { "" } else { "dependents of " };
     let place = if hold.namespace.is_empty() { "" } else { " in " };
     format!("the {dependents}{}{place}{}", hold.title(), hold.namespace)
-}
-
-/// "1 object" or "2 objects".
-pub(super) fn objects(count: usize) -> String {
-    format!("{count} object{}", if count == 1 { "" } else { "s" })
 }
 
 /// A number that gc-daemon has counted.

@@ -15,6 +15,7 @@ use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::driver::{Change, Rehearsal, Sender};
 use crate::commands::shared::save::read_objects;
 use crate::output::failure::Failure;
+use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 
 /// The user is told what the restore waits for once the pauses are this long.
@@ -82,12 +83,12 @@ impl Plan<'_> {
                     }
                 }
                 Step::Write(writes) => self.write(cluster, sender, writes),
-                Step::Pause(pause, mut waits) => {
+                Step::Pause(pause, waits) => {
                     let needs_kind =
                         waits.iter().flat_map(|it| &it.remarks).any(|it| it.reason == "NotServed");
-                    if LONG_PAUSE <= pause && out.format == Format::Text {
-                        waits.retain(|entry| told.insert((entry.key.clone(), entry.remarks.clone())));
-                        let _ = print::waits(cluster, &waits, out).and_then(|()| out.print(cluster));
+                    if LONG_PAUSE <= pause {
+                        self.explain_waits(cluster, waits, &mut told, out);
+                        let _ = out.print(cluster);
                     }
                     std::thread::sleep(pause);
                     // If discovery fails, the restore goes on with the previous one.
@@ -99,6 +100,38 @@ impl Plan<'_> {
                 }
                 Step::Done(result) => return Progress::Done(result),
             }
+        }
+    }
+
+    /// Says each reason once. What the user has to do comes last, where it stays on the screen.
+    fn explain_waits(
+        &mut self,
+        cluster: &Cluster,
+        mut waits: Vec<Entry>,
+        told: &mut BTreeSet<String>,
+        out: &mut Report<'_>,
+    ) {
+        let heading = format!("Waiting to restore {}", print::count(waits.len()));
+        let stop =
+            self.unmounting.stop("Run in another terminal:").filter(|_| waits.iter().any(print::is_storage));
+        waits.retain(|entry| {
+            entry.remarks.iter().any(|remark| {
+                let ends_by_itself =
+                    matches!(remark.reason, "StillRetained" | "VolumeUnbound" | "StatusSettling");
+                let is_explained = remark.is_routine && stop.is_some() && print::is_storage(entry);
+                !told.contains(&remark.summary) && (out.style.is_verbose || !ends_by_itself && !is_explained)
+            })
+        });
+        told.extend(waits.iter().flat_map(|entry| &entry.remarks).map(|remark| remark.summary.clone()));
+        if !waits.is_empty() && out.format == Format::Text {
+            out.tell(&heading);
+            print::show_remarks(cluster, waits.iter().flat_map(print::remarks), out);
+        }
+        if let Some(stop) = stop.filter(|_| !self.has_asked_to_stop) {
+            self.has_asked_to_stop = true;
+            out.empty_line();
+            out.show("", &stop);
+            out.show("", &Finding::new(Topic::Note, heading + " ..."));
         }
     }
 

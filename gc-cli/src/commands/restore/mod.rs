@@ -36,9 +36,11 @@ use crate::args::values::{OptionalValue, parse_boolean, parse_timeout};
 use crate::args::{Confirmation, DryRun, Format};
 use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::driver::{Change, Driver, show_warnings};
+use crate::commands::shared::mounts::Unmounting;
 use crate::commands::shared::save::{Saved, sibling};
 use crate::commands::shared::volumes::RetainOffers;
 use crate::output::failure::Failure;
+use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::output::style::Style;
 use crate::select::manifests::{self, Manifest};
@@ -159,7 +161,7 @@ fn without_files(cluster: &Cluster, flags: &Flags, style: &Style) -> Failure {
     }
     let command = words.join(" ") + &style.cluster_flags;
     Failure::new("restore needs saved objects in -f FILE")
-        .hint(format!("to take back a recent deletion without a file, run at once: {command}"))
+        .hint_to_run("to take back a recent deletion without a file, run at once:", command)
 }
 
 /// What `undo` has found.
@@ -168,12 +170,13 @@ pub(crate) struct Found<'a> {
     pub(crate) saved: &'a Saved,
     /// The paths of the custom resources that were empty. A restore does not list them a third time.
     pub(crate) unused: BTreeSet<String>,
+    pub(crate) unmounting: &'a Unmounting,
 }
 
 /// Like [`run`], for the objects that `undo` has just saved.
 pub(crate) fn run_saved(
     cluster: &mut ClusterView,
-    Found { mut objects, saved, unused }: Found<'_>,
+    Found { mut objects, saved, unused, unmounting }: Found<'_>,
     settings: &Settings,
     offers: &mut RetainOffers<'_>,
     driver: Driver<'_>,
@@ -183,7 +186,8 @@ pub(crate) fn run_saved(
     let options = settings.options(cluster, out.style);
     let arguments = format!("-f {}", shell_word(&saved.path.display().to_string()));
     let plan = |cluster: &ClusterView| {
-        Plan::new(cluster, objects.clone(), options.clone(), settings, &arguments, &unused).of_undo(saved)
+        Plan::new(cluster, objects.clone(), options.clone(), settings, &arguments, &unused)
+            .of_undo(saved, unmounting.clone())
     };
     carry_out(cluster, plan, offers, driver, out)
 }
@@ -236,6 +240,7 @@ fn carry_out<'a>(
     plan.checked_namespaces = missing_namespaces;
     let (warnings_are_errors, is_empty) = (driver.warnings_are_errors, plan.question().is_none());
     let result = run_to_end(cluster, &mut plan, confirmation, driver, out);
+    advise_restart(&plan, result.as_ref().ok().and_then(Option::as_deref), out);
     safe_point::advise_removing_snapshots(&plan.disks, out);
     let result = result?;
     deployers::advise_remote(&plan.entries, plan.files, out);
@@ -272,11 +277,33 @@ fn run_to_end(
         })?;
     }
     let Some(Progress::Done(result)) = progress else { return Ok(None) };
-    if out.format == Format::Text {
-        print::result(cluster, &plan.entries, &result, out)?;
-    }
+    print::result(cluster, &plan.entries, &result, out);
     safe_point::name_unstarted(cluster, &plan.disks, &result, out);
     Ok(Some(result))
+}
+
+fn is_missing_storage(entry: &Entry) -> bool {
+    entry.action == Action::Fail && print::is_storage(entry)
+}
+
+/// Whoever has stopped an application on our advice needs the command that starts it. If the claims are not back, that
+/// would give it empty ones, so the steps before it come again.
+fn advise_restart(plan: &Plan<'_>, result: Option<&[Entry]>, out: &mut Report<'_>) {
+    let mut steps = Vec::new();
+    if result.map_or(plan.has_asked_to_stop, |entries| !entries.iter().any(is_missing_storage)) {
+        steps.extend(
+            plan.unmounting.restart("Start the application again:").filter(|_| plan.has_asked_to_stop),
+        );
+    } else if let Some(stop) = plan.unmounting.stop("To go on, run:") {
+        let restore = format!("{} restore {}{}", out.style.program, plan.files, out.style.cluster_flags);
+        // Once a claim is back, `stop` would delete it again, with a volume that is no longer retained.
+        let has_begun =
+            result.into_iter().flatten().any(|it| it.action == Action::Create && print::is_storage(it));
+        steps.extend((!has_begun).then_some(stop));
+        steps.push(Finding::new(Topic::Todo, "When the pods have stopped:").with([restore]));
+        steps.extend(plan.unmounting.restart("When the claims are restored:"));
+    }
+    steps.into_iter().for_each(|step| out.conclude(step));
 }
 
 /// The UIDs of the objects that are in no file of the plugin.
@@ -330,11 +357,13 @@ fn conclude(entries: &[Entry], plan: &Plan<'_>, out: &mut Report<'_>) -> bool {
     if 0 < failed {
         let failed = print::count(failed);
         // The API server may forget the objects before a second `undo`, so advise the saved file.
-        let retry = plan.source.map_or("the command again".into(), |saved| saved.undo_command(out.style));
-        out.fail(
-            Failure::new(format!("cannot restore {failed}"))
-                .hint(format!("remove the cause, and run {retry}")),
-        );
+        let failure = Failure::new(format!("cannot restore {failed}"));
+        out.fail(match plan.source {
+            // `advise_restart` has given the command, in its place among the steps.
+            _ if entries.iter().any(is_missing_storage) && plan.unmounting.stop("").is_some() => failure,
+            Some(saved) => failure.hint_to_run("remove the cause, and run", saved.undo_command(out.style)),
+            None => failure.hint("remove the cause, and run the command again"),
+        });
     }
     entries.iter().flat_map(|it| &it.remarks).any(|it| it.is_warning)
 }

@@ -17,9 +17,11 @@ use super::{Settings, advise_keeping, deployers, print, replace, safe_point, sen
 use crate::args::Format;
 use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::driver::{Change, Rehearsal, Sender};
+use crate::commands::shared::mounts::Unmounting;
 use crate::commands::shared::save::Saved;
 use crate::commands::shared::volumes::disk_loss;
 use crate::output::failure::Failure;
+use crate::output::finding::{Finding, Topic};
 use crate::output::json;
 use crate::output::report::Report;
 use crate::output::style::Style;
@@ -43,6 +45,9 @@ pub(super) struct Plan<'a> {
     pub(super) released: Vec<Value>,
     /// The namespaces that were searched for leftover claims before the question.
     pub(super) checked_namespaces: Vec<String>,
+    pub(super) unmounting: Unmounting,
+    /// Whether the user was told to stop the pods of `unmounting`.
+    pub(super) has_asked_to_stop: bool,
     digest: String,
     pub(super) started: Instant,
 }
@@ -111,14 +116,16 @@ impl<'a> Plan<'a> {
             saved_newcomers: None,
             source: None,
             checked_namespaces: Vec::new(),
+            unmounting: Unmounting::default(),
+            has_asked_to_stop: false,
             digest,
             started,
         }
     }
 
     /// `undo` has no `--expect`, because its first steps change this plan.
-    pub(super) fn of_undo(self, source: &'a Saved) -> Plan<'a> {
-        Plan { source: Some(source), digest: String::new(), ..self }
+    pub(super) fn of_undo(self, source: &'a Saved, unmounting: Unmounting) -> Plan<'a> {
+        Plan { source: Some(source), unmounting, digest: String::new(), ..self }
     }
 
     /// Returns whether a custom resource was made again, and has to go before its old disks can return.
@@ -130,13 +137,13 @@ impl<'a> Plan<'a> {
                 "{owner} was made again, and lacks the old data. Pause whatever makes it, such as the sync from Git, \
                  and delete the newer one. This keeps its volumes, saves it, and asks:"
             );
-            out.advise(
+            out.todo(
                 &text,
-                &format!("{program} delete --keep-volumes {}{cluster_flags}", owner.with_namespace()),
+                format!("{program} delete --keep-volumes {}{cluster_flags}", owner.with_namespace()),
             );
         }
         if !owners.is_empty() {
-            out.advise("Then:", &format!("{program} restore {}{cluster_flags}", self.files));
+            out.todo("Then:", format!("{program} restore {}{cluster_flags}", self.files));
         }
         !owners.is_empty()
     }
@@ -157,13 +164,13 @@ impl<'a> Plan<'a> {
             "Created again with other data: {}. To save that, and bring the old data back,",
             out.style.list(&names)
         );
-        match self.source {
-            Some(saved) => {
-                out.advise(&format!("{text} run:"), &format!("{} --replace", saved.undo_command(out.style)));
-            }
-            None if self.settings.replace => out.tell(&format!("{text} run this command again.")),
-            None => out.tell(&format!("{text} add --replace.")),
-        }
+        let advice = match self.source {
+            Some(_) => "run:",
+            None if self.settings.replace => "run this command again.",
+            None => "add --replace.",
+        };
+        let command = self.source.map(|saved| format!("{} --replace", saved.undo_command(out.style)));
+        out.conclude(Finding::new(Topic::Todo, format!("{text} {advice}")).with(command));
         true
     }
 
@@ -182,8 +189,8 @@ impl<'a> Plan<'a> {
             "--replace changes only Secrets, ConfigMaps and claims. To exchange another object, such as {key}, delete \
              the newer one. This shows what goes with it, saves it, and asks:"
         );
-        out.advise(&text, &format!("{program} delete {object}"));
-        out.advise("Then:", &format!("{program} restore {} {object}", self.files));
+        out.todo(&text, format!("{program} delete {object}"));
+        out.todo("Then:", format!("{program} restore {} {object}", self.files));
         true
     }
 
@@ -302,6 +309,11 @@ impl Change for Plan<'_> {
         if !self.newcomers.is_empty() {
             self.saved_newcomers =
                 Some(replace::save(cluster, &self.newcomers, self.settings.save.as_deref(), out)?);
+            self.unmounting.append(Unmounting::plan(
+                cluster,
+                &replace::claims(cluster, &self.newcomers),
+                out.style,
+            ));
         }
         Ok(())
     }
@@ -312,9 +324,6 @@ impl Change for Plan<'_> {
         sender: &Sender,
         out: &mut Report<'_>,
     ) -> Result<Progress, Failure> {
-        if out.format == Format::Text {
-            writeln!(out)?;
-        }
         for newcomer in &self.newcomers {
             self.restore.replaced(&newcomer.key, replace::send(sender, newcomer));
         }

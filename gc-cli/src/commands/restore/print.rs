@@ -6,12 +6,16 @@ use std::io::{self, Write};
 use gc_restore::{Action, Entry, Remark};
 use serde_json::{Value, json};
 
+use crate::args::Format;
 use crate::cluster::Cluster;
+use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
-use crate::output::text::{self, printable, shorten};
+use crate::output::style::Style;
+pub(super) use crate::output::text::objects as count;
+use crate::output::text::{self, shorten};
 
-pub(super) fn count(objects: usize) -> String {
-    if objects == 1 { "1 object".into() } else { format!("{objects} objects") }
+pub(super) fn is_storage(entry: &Entry) -> bool {
+    entry.key.group.is_empty() && matches!(&*entry.key.kind, "PersistentVolumeClaim" | "PersistentVolume")
 }
 
 pub(super) fn plan(cluster: &Cluster, entries: &[Entry], out: &mut Report<'_>) -> io::Result<()> {
@@ -31,7 +35,13 @@ pub(super) fn plan(cluster: &Cluster, entries: &[Entry], out: &mut Report<'_>) -
         if action == Action::Create || action == Action::Keep && out.style.is_wide {
             write_kinds(&chosen, out)?;
         }
-        write_remarks(cluster, chosen.iter().flat_map(|entry| remarks(entry)), out)?;
+        // Only its remarks say what an update does.
+        let shows_all = out.style.is_verbose || action == Action::Update;
+        show_remarks(
+            cluster,
+            chosen.into_iter().flat_map(remarks).filter(|(_, it)| shows_all || !it.is_routine),
+            out,
+        );
         writeln!(out)?;
     }
     out.trim_end();
@@ -40,42 +50,49 @@ pub(super) fn plan(cluster: &Cluster, entries: &[Entry], out: &mut Report<'_>) -
 
 /// Prints what has happened, without the notes that the plan had already. The warnings come again, because the last
 /// lines have to say what is not back.
-pub(super) fn result(
-    cluster: &Cluster,
-    plan: &[Entry],
-    result: &[Entry],
-    out: &mut Report<'_>,
-) -> io::Result<()> {
-    let number = |action| result.iter().filter(|it| it.action == action).count();
-    let updated = match number(Action::Update) {
-        0 => String::new(),
-        updated => format!(", and updated {updated}"),
-    };
-    let unfinished = result.iter().flat_map(remarks).filter(|(_, it)| it.reason == "Unfinished").count();
-    writeln!(out, "Created {}{updated}.", count(number(Action::Create) + unfinished))?;
-    let known: BTreeSet<_> =
-        plan.iter().flat_map(remarks).map(|(entry, remark)| (&entry.key, remark)).collect();
+pub(super) fn result(cluster: &Cluster, plan: &[Entry], result: &[Entry], out: &mut Report<'_>) {
     let (failed, others): (Vec<&Entry>, Vec<&Entry>) =
         result.iter().partition(|it| it.action == Action::Fail);
     let (warnings, mut notes): (Vec<_>, Vec<_>) =
         others.into_iter().flat_map(remarks).partition(|(_, it)| it.is_warning);
-    notes.retain(|(entry, remark)| !known.contains(&(&entry.key, *remark)));
-    write_remarks(cluster, notes.into_iter().chain(warnings), out)?;
+    for finding in findings(cluster, warnings.into_iter(), Topic::Lost, out.style) {
+        out.conclude(finding);
+    }
+    if out.format != Format::Text {
+        return;
+    }
+    out.tell(&headline(result));
+    let known: BTreeSet<_> =
+        plan.iter().flat_map(remarks).map(|(entry, remark)| (&entry.key, remark)).collect();
+    notes.retain(|(entry, it)| {
+        !known.contains(&(&entry.key, *it)) && (out.style.is_verbose || !it.is_routine)
+    });
+    show_remarks(cluster, notes.into_iter(), out);
     if !failed.is_empty() {
-        writeln!(out, "\nNot restored: {}", count(failed.len()))?;
-        write_remarks(cluster, failed.into_iter().flat_map(remarks), out)?;
+        out.tell(&format!("Not restored: {}", count(failed.len())));
+        show_remarks(cluster, failed.into_iter().flat_map(remarks), out);
     }
-    Ok(())
 }
 
-pub(super) fn waits(cluster: &Cluster, entries: &[Entry], out: &mut Report<'_>) -> io::Result<()> {
-    if !entries.is_empty() {
-        writeln!(out, "Waiting to restore {}", count(entries.len()))?;
-    }
-    write_remarks(cluster, entries.iter().flat_map(remarks), out)
+/// Says what is back.
+fn headline(result: &[Entry]) -> String {
+    let has = |entry: &Entry, reason: &str| entry.remarks.iter().any(|it| it.reason == reason);
+    let created =
+        Vec::from_iter(result.iter().filter(|it| it.action == Action::Create || has(it, "Unfinished")));
+    let updated = match result.iter().filter(|it| it.action == Action::Update).count() {
+        0 => String::new(),
+        updated => format!(", and updated {updated}"),
+    };
+    let claims =
+        match created.iter().filter(|it| has(it, "VolumeRebound") && !has(it, "VolumeUnbound")).count() {
+            0 => return format!("Created {}{updated}.", count(created.len())),
+            1 => "1 claim with its old volume".into(),
+            claims => format!("{claims} claims with their old volumes"),
+        };
+    format!("Created {}{updated}. Restored {claims}.", count(created.len()))
 }
 
-fn remarks(entry: &Entry) -> impl Iterator<Item = (&Entry, &Remark)> {
+pub(super) fn remarks(entry: &Entry) -> impl Iterator<Item = (&Entry, &Remark)> {
     entry.remarks.iter().map(move |remark| (entry, remark))
 }
 
@@ -93,56 +110,78 @@ fn write_kinds(entries: &[&Entry], out: &mut Report<'_>) -> io::Result<()> {
     text::write_table(out, "  ", &rows)
 }
 
-/// In the order in which remarks are printed.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Severity {
-    Note,
-    Warning,
-    DataLoss,
-}
-
-impl Severity {
-    fn of(remark: &Remark, action: Action) -> Severity {
-        match remark.reason {
-            // The heading says that these objects have failed.
-            _ if !remark.is_warning || action == Action::Fail => Severity::Note,
-            "VolumeLost" | "VolumeWiped" | "ClaimsMissing" => Severity::DataLoss,
-            _ => Severity::Warning,
-        }
-    }
-}
-
-/// One line for each message, with the objects that it is about. Warnings come last.
-fn write_remarks<'a>(
+/// Prints remarks below a heading. Before the end, nothing is called lost.
+pub(super) fn show_remarks<'a>(
     cluster: &Cluster,
     remarks: impl Iterator<Item = (&'a Entry, &'a Remark)>,
     out: &mut Report<'_>,
-) -> io::Result<()> {
-    let mut reasons: BTreeMap<(Severity, &str), BTreeMap<&str, Vec<String>>> = BTreeMap::new();
+) {
+    for finding in findings(cluster, remarks, Topic::Warning, out.style) {
+        out.show("  ", &finding);
+    }
+}
+
+fn topic(remark: &Remark, action: Action) -> Topic {
+    match remark.reason {
+        // The heading says that these objects have failed.
+        _ if !remark.is_warning || action == Action::Fail => Topic::Note,
+        "VolumeLost" | "VolumeWiped" | "DataDestroyed" => Topic::Lost,
+        _ => Topic::Warning,
+    }
+}
+
+/// The objects that have the same remark.
+#[derive(Default)]
+struct Group {
+    names: Vec<String>,
+    commands: Vec<gc_restore::Command>,
+}
+
+/// One finding for each message, with the objects that it is about. Lost data comes last, and is never cut short.
+fn findings<'a>(
+    cluster: &Cluster,
+    remarks: impl Iterator<Item = (&'a Entry, &'a Remark)>,
+    gravest: Topic,
+    style: &Style,
+) -> Vec<Finding> {
+    let mut reasons: BTreeMap<(Topic, &str), BTreeMap<&str, Group>> = BTreeMap::new();
     for (Entry { key, api_version, action, .. }, remark) in remarks {
-        let name = match is_about_kind(remark.reason) {
+        let is_commonplace =
+            remark.command.is_none() && matches!(remark.reason, "Recreated" | "Terminating" | "Record");
+        let names_kind =
+            is_about_kind(remark.reason) || is_commonplace && *action != Action::Fail && !style.is_verbose;
+        let name = match names_kind {
             true => key.kind.clone(),
             false => text::name(&key.kind, api_version, &key.namespace, &key.name, &cluster.namespace),
         };
-        let messages = reasons.entry((Severity::of(remark, *action), remark.reason)).or_default();
-        let names = messages.entry(&remark.message).or_default();
-        if !(is_about_kind(remark.reason) && names.contains(&name)) {
-            names.push(name);
+        let text =
+            if style.is_verbose && remark.command.is_none() { &remark.message } else { &remark.summary };
+        let group =
+            reasons.entry((topic(remark, *action), remark.reason)).or_default().entry(text).or_default();
+        if !(names_kind && group.names.contains(&name)) {
+            group.names.push(name);
+        }
+        // One `why` is enough for objects that wait for the same finalizer.
+        if remark.reason != "Terminating" || group.commands.is_empty() {
+            group.commands.extend(remark.command.clone());
         }
     }
-    for ((severity, reason), messages) in reasons {
-        let names_max = if is_about_kind(reason) { usize::MAX } else { out.style.shown_max() };
-        let prefix = if severity == Severity::Note { "" } else { "Warning: " };
-        for (message, names) in messages.iter().take(out.style.shown_max()) {
-            let names = shorten(names.iter().map(String::as_str).collect(), names_max);
-            writeln!(out, "  {prefix}{}: {}", printable(&names), printable(message))?;
+    let mut findings = Vec::new();
+    for ((topic, reason), groups) in reasons {
+        let shown_max =
+            if topic == Topic::Lost || is_about_kind(reason) { usize::MAX } else { style.shown_max() };
+        let topic = topic.min(gravest);
+        let hidden: usize = groups.values().skip(shown_max).map(|group| group.names.len()).sum();
+        for (text, Group { names, commands }) in groups.into_iter().take(shown_max) {
+            let names = shorten(names.iter().map(String::as_str).collect(), shown_max);
+            let colon = if commands.is_empty() { "" } else { ":" };
+            findings.push(Finding::new(topic, format!("{names}: {text}{colon}")).with(commands));
         }
-        let hidden: usize = messages.values().skip(out.style.shown_max()).map(Vec::len).sum();
         if 0 < hidden {
-            writeln!(out, "  {prefix}{hidden} more like these; -o wide shows all")?;
+            findings.push(Finding::new(topic, format!("{hidden} more like these; -o wide shows all")));
         }
     }
-    Ok(())
+    findings
 }
 
 /// These remarks concern most objects of a file, so the text names only their kinds.

@@ -1,5 +1,6 @@
 //! `--replace`: shows, saves and sends what [`gc_restore::Restore::newcomers`] has decided.
 
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::path::Path;
 
@@ -13,7 +14,7 @@ use serde_json::Value;
 use super::print::count;
 use crate::cluster::Cluster;
 use crate::commands::shared::driver::{DeleteOptions, Sender};
-use crate::commands::shared::mounts::{Mounted, Unmounting, pods_of};
+use crate::commands::shared::mounts::{Mounted, pods_of};
 use crate::commands::shared::save::{Saved, save_copies};
 use crate::commands::shared::volumes::{PatchError, patch_volume};
 use crate::output::failure::Failure;
@@ -28,7 +29,7 @@ pub(super) fn description(newcomer: &Newcomer) -> &str {
     newcomer.replacement.as_ref().map_or("", |replacement| &replacement.description)
 }
 
-fn claims(cluster: &Cluster, newcomers: &[Newcomer]) -> Vec<Mounted> {
+pub(super) fn claims(cluster: &Cluster, newcomers: &[Newcomer]) -> Vec<Mounted> {
     let keys =
         newcomers.iter().map(|newcomer| &newcomer.key).filter(|key| key.kind == "PersistentVolumeClaim");
     let claims = keys.map(|key| Mounted {
@@ -36,6 +37,7 @@ fn claims(cluster: &Cluster, newcomers: &[Newcomer]) -> Vec<Mounted> {
         claim: key.name.clone(),
         pods: pods_of(cluster, &key.namespace, &key.name),
         volume: None,
+        needs_deletion: false,
     });
     claims.collect()
 }
@@ -49,7 +51,11 @@ pub(super) fn show(cluster: &Cluster, newcomers: &[Newcomer], out: &mut Report<'
     for newcomer in newcomers {
         writeln!(out, "  {}", printable(&format!("{}: {}", name(cluster, newcomer), description(newcomer))))?;
     }
-    Unmounting::plan(cluster, &claims(cluster, newcomers), out.style).advise(out);
+    let pods = claims(cluster, newcomers).into_iter().filter_map(|claim| claim.pods).flatten();
+    let pods: BTreeSet<String> = pods.map(|pod| format!("pod/{}", pod.name())).collect();
+    if !pods.is_empty() {
+        out.lines("  ", &format!("You will have to stop {}.", out.style.list(&pods)))?;
+    }
     Ok(())
 }
 
@@ -66,7 +72,7 @@ pub(super) fn save(
     let command = saved.undo_command(out.style);
     out.advise(&format!("{} To change back:", saved.summary()), &format!("{command} --replace"));
     if !pods.is_empty() {
-        out.advise("To create the stopped pods again afterwards:", &format!("{command} pods"));
+        out.todo("To create the stopped pods again afterwards:", format!("{command} pods"));
     }
     out.print(cluster)?;
     Ok(saved)

@@ -1,9 +1,9 @@
 //! What the user is told about the rescued disks: in the plan, at the safe point, and at the end.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
-use gc_restore::{Entry, Key};
+use gc_restore::{Command, Entry, Key};
 use gc_why::shell_word;
 
 use super::snapshots::{Disk, State};
@@ -63,40 +63,25 @@ pub(super) fn name_unstarted(cluster: &Cluster, disks: &[Disk], result: &[Entry]
             let text = format!(
                 "No pod was seen on the disks of {key} yet, whatever its restored status says. Check that they come:"
             );
-            out.advise(
+            out.todo(
                 &text,
-                &format!("kubectl get pods -n {}{}", shell_word(&first.namespace), out.style.cluster_flags),
+                format!("kubectl get pods -n {}{}", shell_word(&first.namespace), out.style.cluster_flags),
             );
         }
     }
 }
 
 pub(super) fn advise_removing_snapshots(disks: &[Disk], out: &mut Report<'_>) {
-    for is_cut in [false, true] {
-        let taken: Vec<&Disk> = disks.iter().filter(|disk| (disk.state == State::Cut) == is_cut).collect();
-        let mut by_namespace: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-        for disk in &taken {
-            if let Some(name) = &disk.snapshot {
-                by_namespace.entry(&disk.claim().namespace).or_default().push(shell_word(name));
-            }
-        }
-        let text = if !is_cut {
+    for disk in disks {
+        let Some(name) = &disk.snapshot else { continue };
+        let text = if disk.state != State::Cut {
             "Remove the snapshots that were not cut:"
-        } else if taken.iter().flat_map(|disk| &disk.class).any(|class| class["deletionPolicy"] == "Retain") {
+        } else if disk.class.iter().any(|class| class["deletionPolicy"] == "Retain") {
             "When you have checked the data, remove the snapshots, and then the contents that their class retains:"
         } else {
             "When you have checked the data, remove the snapshots:"
         };
-        for (namespace, names) in by_namespace {
-            let flags = &out.style.cluster_flags;
-            out.advise(
-                text,
-                &format!(
-                    "kubectl delete volumesnapshot {} -n {}{flags}",
-                    names.join(" "),
-                    shell_word(namespace)
-                ),
-            );
-        }
+        let end = format!("-n {}{}", shell_word(&disk.claim().namespace), out.style.cluster_flags);
+        out.todo(text, Command::on("kubectl delete volumesnapshot", shell_word(name), &end));
     }
 }

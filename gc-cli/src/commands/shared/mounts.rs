@@ -9,7 +9,7 @@ use gc_why::shell_word;
 use serde_json::Value;
 
 use crate::cluster::Cluster;
-use crate::output::report::Report;
+use crate::output::finding::{Command, Finding, Topic};
 use crate::output::style::Style;
 
 const REPLICAS: &str =
@@ -36,6 +36,8 @@ pub(crate) struct Mounted {
     pub(crate) pods: Option<Vec<Value>>,
     /// Its whole volume. `None` if that is reserved already, so that any new claim of this name gets it.
     pub(crate) volume: Option<Value>,
+    /// Whether only its volume was deleted. That goes only after the claim, which must have been saved.
+    pub(crate) needs_deletion: bool,
 }
 
 /// How the user lets mounted claims go.
@@ -43,14 +45,14 @@ pub(crate) struct Mounted {
 /// A StatefulSet replaces a deleted pod at once, with an empty claim, and the members of a database that stop one after
 /// the other can lose commits. Beside Patroni, two orders were safe: scaling to 0, and reserving the volumes and then
 /// deleting all pods at once. An operator scales up again, so it needs the second.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Unmounting {
     /// What to know before running `commands`.
-    pub(crate) cautions: BTreeSet<String>,
+    cautions: BTreeSet<String>,
     /// In the order in which they must run.
-    pub(crate) commands: Vec<String>,
+    commands: Vec<Command>,
     /// The commands that start the application again, once the claims are back.
-    pub(crate) restarts: Vec<String>,
+    restarts: Vec<Command>,
 }
 
 impl Unmounting {
@@ -66,8 +68,15 @@ impl Unmounting {
 
     fn add_namespace(&mut self, cluster: &Cluster, namespace: &str, claims: &[&Mounted], style: &Style) {
         let end = format!("-n {}{}", shell_word(namespace), style.cluster_flags);
-        let mut deleted = Vec::new();
-        let mut scaled: BTreeMap<usize, Vec<String>> = BTreeMap::new();
+        for Mounted { claim, .. } in claims.iter().filter(|claim| claim.needs_deletion) {
+            self.cautions.insert(
+                "A deleted volume keeps working, and goes only after its claim, which is saved too.".into(),
+            );
+            let end = format!("--cascade=orphan --wait=false {end}");
+            self.commands.push(Command::on("kubectl delete pvc", shell_word(claim), &end));
+        }
+        // These follow all reservations.
+        let mut stops = Vec::new();
         for (set_name, pods) in self.pods_by_set(cluster, claims) {
             let set = set_name.map(|name| cluster.read_built_in("apps", "statefulsets", namespace, name));
             if let Some(set) = &set {
@@ -78,23 +87,22 @@ impl Unmounting {
                     claims.iter().filter(|it| it.pods.iter().flatten().any(|pod| pods.contains(pod.name())));
                 let volumes: Vec<Volume<'_>> = own.flat_map(|it| &it.volume).map(Volume::new).collect();
                 if self.stop_set(set, pods.len(), &volumes, style) == Stop::ScaleDown {
-                    scaled.entry(pods.len()).or_default().push(shell_word(set.name()));
+                    let scale = |replicas: usize| {
+                        Command::on(
+                            "kubectl scale statefulset",
+                            shell_word(set.name()),
+                            &format!("--replicas={replicas} {end}"),
+                        )
+                    };
+                    stops.push(scale(0));
+                    self.restarts.push(scale(pods.len()));
                     continue;
                 }
             }
-            deleted.extend(pods.into_iter().map(shell_word));
+            stops
+                .extend(pods.into_iter().map(|pod| Command::on("kubectl delete pod", shell_word(pod), &end)));
         }
-        if !scaled.is_empty() {
-            let names: Vec<String> = scaled.values().flatten().cloned().collect();
-            self.commands.push(format!("kubectl scale statefulset {} --replicas=0 {end}", names.join(" ")));
-        }
-        for (replicas, names) in scaled {
-            self.restarts
-                .push(format!("kubectl scale statefulset {} --replicas={replicas} {end}", names.join(" ")));
-        }
-        if !deleted.is_empty() {
-            self.commands.push(format!("kubectl delete pod {} {end}", deleted.join(" ")));
-        }
+        self.commands.append(&mut stops);
     }
 
     /// The names of the pods that may be stopped, by the name of their StatefulSet.
@@ -135,14 +143,14 @@ impl Unmounting {
         // Otherwise scaling would stop other pods, or delete other claims.
         let may_scale = set["spec"]["replicas"] == pods
             && set["spec"]["persistentVolumeClaimRetentionPolicy"]["whenScaled"] != "Delete";
-        if may_scale && set.owners().is_empty() && !volumes.is_empty() {
+        if may_scale && !may_be_scaled_up(set) && !volumes.is_empty() {
             return Stop::ScaleDown;
         }
         // A terminating volume cannot be bound again, so a reservation would not help.
         if volumes.iter().any(Volume::is_terminating) {
             let name = set.name();
             self.cautions.insert(if may_scale {
-                format!("Pause the operator of statefulset/{name} first, or it creates empty claims.")
+                format!("Pause whatever manages statefulset/{name} first, or it gets empty claims.")
             } else {
                 format!("statefulset/{name} may create an empty claim, which --replace exchanges.")
             });
@@ -150,21 +158,32 @@ impl Unmounting {
         }
         for volume in volumes {
             let reservation = volume.claim_uid().map(|uid| Advice::Reserve(uid.into()));
-            self.commands.extend(reservation.map(|it| it.command(&[volume.name]) + &style.cluster_flags));
+            self.commands.extend(
+                reservation.map(|it| Command::from(it.command(&[volume.name]) + &style.cluster_flags)),
+            );
         }
         Stop::DeletePods
     }
 
-    pub(crate) fn advise(&self, out: &mut Report<'_>) {
-        for caution in &self.cautions {
-            out.tell(caution);
+    pub(crate) fn append(&mut self, other: Unmounting) {
+        self.cautions.extend(other.cautions);
+        self.commands.extend(other.commands);
+        self.restarts.extend(other.restarts);
+    }
+
+    /// `invitation` leads to the commands.
+    pub(crate) fn stop(&self, invitation: &str) -> Option<Finding> {
+        let mut sentences = Vec::from_iter(self.cautions.iter().map(String::as_str));
+        if !self.commands.is_empty() {
+            sentences.insert(0, "A claim can return only when its pods have stopped.");
+            sentences.push(invitation);
         }
-        for command in &self.commands {
-            out.advise("A claim goes only when its pods have stopped. While this command waits, run in another terminal:", command);
-        }
-        for command in &self.restarts {
-            out.advise("When the claims are restored:", command);
-        }
+        (!sentences.is_empty())
+            .then(|| Finding::new(Topic::Todo, sentences.join(" ")).with(self.commands.clone()))
+    }
+
+    pub(crate) fn restart(&self, text: &str) -> Option<Finding> {
+        (!self.restarts.is_empty()).then(|| Finding::new(Topic::Todo, text).with(self.restarts.clone()))
     }
 }
 
@@ -172,6 +191,14 @@ impl Unmounting {
 enum Stop {
     ScaleDown,
     DeletePods,
+}
+
+/// Zalando's operator and Argo CD set no owner, but their writes show them.
+fn may_be_scaled_up(set: &Value) -> bool {
+    let mut writers =
+        set.items("metadata.managedFields").iter().filter(|it| it["fieldsV1"]["f:spec"].is_object());
+    let runs_once = |manager: &str| manager.starts_with("kubectl") || manager == "helm";
+    !set.owners().is_empty() || writers.any(|writer| !runs_once(writer.text("manager")))
 }
 
 /// A claim that goes as soon as `pod` stops, and that is not among the `safe` ones.

@@ -161,7 +161,7 @@ impl Wakeup {
         let (name, now_s, flags) = (self.name(), cluster.now_s(), &style.cluster_flags);
         format!(
             "{name} may not create its pods until it changes, and cannot be annotated: {error}. Have this run: \
-             kubectl annotate --overwrite {name} {WAKE_ANNOTATION}={now_s}{flags}"
+             `kubectl annotate --overwrite {name} {WAKE_ANNOTATION}={now_s}{flags}`"
         )
     }
 
@@ -169,7 +169,7 @@ impl Wakeup {
         let (name, flags) = (self.name(), &out.style.cluster_flags);
         let created: Vec<String> = self.created(cluster).map(|pod| format!("pod/{pod}")).collect();
         if created.is_empty() {
-            out.warn(format!("{name} has not created its pods yet; see kubectl gc why {name}{flags}"));
+            out.warn(format!("{name} has not created its pods yet; see `kubectl gc why {name}{flags}`"));
         } else if out.format == Format::Text {
             let line = printable(&format!("{name} has created {}.", created.join(", ")));
             // Ignore write errors: the change has been made, whether or not anybody reads on.

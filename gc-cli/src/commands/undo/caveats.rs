@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use crate::cluster::Cluster;
 use crate::commands::shared::past::{Sources, print};
+use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 
 /// Returns those of the sentences that say what may be missing after the restore.
@@ -48,11 +49,15 @@ pub(super) fn tell(
             style.program
         ));
     }
+    // Nothing goes with a claim, Secret or ConfigMap as a rule, so it hardly matters what else the user may not list.
+    let is_leaf =
+        |it: &&Record| ["PersistentVolumeClaim", "Secret", "ConfigMap"].iter().any(|kind| it.is_core(kind));
+    let is_whole = !contents.has_gap() && trash_failure.is_none() && contents.members().iter().all(is_leaf);
     for sentence in gaps.iter().chain(&losses) {
-        out.tell(sentence);
+        if is_whole && losses.is_empty() { out.detail(sentence) } else { out.tell(sentence) }
     }
     if sources.is_some_and(|sources| !sources.server.unused().is_empty()) {
-        out.tell("The search for what was deleted at the same time can miss short-lived custom resources.");
+        out.detail("The search for what was deleted at the same time can miss short-lived custom resources.");
     }
     if !contents.retained_volumes.is_empty() {
         out.tell(&format!(
@@ -67,26 +72,25 @@ pub(super) fn tell(
     if contents.has_gap() { [gaps, losses].concat() } else { losses }
 }
 
-/// A sentence for each release that Helm takes for uninstalled. Ask after the restore: an uninstallation that was under
+/// Names each release that Helm takes for uninstalled. Ask after the restore: an uninstallation that was under
 /// way can have finished meanwhile, and its record is then restored as it was before.
-pub(super) fn uninstalled_releases(cluster: &Cluster, undo: &Undo) -> Vec<String> {
-    let mut sentences = Vec::new();
+pub(super) fn name_uninstalled_releases(cluster: &Cluster, undo: &Undo, out: &mut Report<'_>) {
     for member in undo.contents().members() {
         let Some(release) = &member.release else { continue };
         let object = member.object().unwrap_or_default();
         let Some(revision) = uninstalled_revision(member, &object) else { continue };
         if read_live(cluster, member).is_none_or(|live| is_being_deleted(&live)) {
-            sentences.push(format!(
-                "{}: Helm still takes the release for uninstalled; after the restore, run `helm rollback {} {} -n {}` \
-                 against this cluster.",
-                print::name(member),
+            let text =
+                "Helm still takes the release for uninstalled; after the restore, run against this cluster:";
+            let command = format!(
+                "helm rollback {} {} -n {}",
                 shell_word(release),
                 shell_word(revision),
                 member.id.namespace
-            ));
+            );
+            out.conclude(Finding::new(Topic::Warning, text).with([command]));
         }
     }
-    sentences
 }
 
 /// The object that has the name of a record now, if it can be read.

@@ -29,7 +29,7 @@ pub(super) fn select(
         let Style { program, cluster_flags, .. } = out.style;
         let command = format!("{program} restore -f {}{cluster_flags}", shell_word(&saved.source));
         return Err(Failure::new(format!("{} has saved objects", saved.source))
-            .hint(format!("to create them again, run: {command}")));
+            .hint_to_run("to create them again, run:", command));
     }
     for manifest in all.iter().filter(|manifest| labels.matches(&manifest.object)) {
         // An empty name would select all objects of the kind.

@@ -12,7 +12,6 @@ mod storage;
 mod terminating;
 
 use std::collections::BTreeSet;
-use std::io::Write;
 use std::thread;
 
 use gc_undo::{Answer, Read, Record, Step, Undo};
@@ -20,37 +19,30 @@ use serde_json::Value;
 
 use self::choose::ListedFiles;
 pub(crate) use self::flags::Flags;
-use crate::args::Format;
 use crate::cluster::connection::Connection;
 use crate::cluster::{Cluster, ClusterView};
 use crate::commands::restore;
 use crate::commands::shared::driver::Driver;
+use crate::commands::shared::mounts::Unmounting;
 use crate::commands::shared::past::Sources;
 use crate::commands::shared::past::trash::Trash;
 use crate::commands::shared::save::{Saved, save_copies};
 use crate::commands::shared::volumes::RetainOffers;
 use crate::output::failure::Failure;
+use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::output::style::Style;
 
-/// How an undo has ended, if no error has stopped it.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Outcome {
-    Complete,
-    /// Something may not be back as it was, and the output says what.
-    Incomplete,
-}
-
+/// Returns whether something is not restored as it was saved.
 pub(crate) fn run(
     cluster: &mut ClusterView,
     flags: &Flags,
     connection: &Connection,
     driver: Driver<'_>,
     out: &mut Report<'_>,
-) -> Result<Outcome, Failure> {
+) -> Result<bool, Failure> {
     let confirmation = flags.confirmation();
-    let can_ask =
-        !flags.yes && (driver.input.is_some() || driver.needs_terminal) && out.format == Format::Text;
+    let can_ask = !flags.yes && driver.can_ask(out);
     let command = Command {
         undo: Undo::new(flags.selection(cluster, out)?, can_ask, cluster.now_s()),
         flags,
@@ -66,6 +58,7 @@ pub(crate) fn run(
         superseded: None,
         save_failure: None,
         advised: BTreeSet::new(),
+        unmounting: Unmounting::default(),
     };
     command.run(cluster, out)
 }
@@ -91,10 +84,11 @@ struct Command<'a, 'd> {
     save_failure: Option<Failure>,
     /// The UIDs of the members that [`Command::advise_stopping`] has looked at.
     advised: BTreeSet<String>,
+    unmounting: Unmounting,
 }
 
 impl Command<'_, '_> {
-    fn run(mut self, cluster: &mut ClusterView, out: &mut Report<'_>) -> Result<Outcome, Failure> {
+    fn run(mut self, cluster: &mut ClusterView, out: &mut Report<'_>) -> Result<bool, Failure> {
         loop {
             let step = self.undo.step();
             let is_for_volumes = matches!(step, Step::ReadVolumes | Step::Retain(_) | Step::Save(_));
@@ -125,8 +119,9 @@ impl Command<'_, '_> {
                 Step::OfferNeighbors(objects) => self.offer_neighbors(cluster, objects, out)?,
                 Step::ExplainTerminating => {
                     let members = self.undo.contents().members();
-                    let companions = terminating::explain(cluster, &members, self.undo.volumes(), out);
-                    self.undo.add_live(&companions);
+                    let obstacles = terminating::explain(cluster, &members, self.undo.volumes(), out);
+                    self.undo.add_live(&obstacles.companions);
+                    self.unmounting = Unmounting::plan(cluster, &obstacles.mounted, out.style);
                 }
                 Step::Restore => return self.restore(cluster, out),
                 Step::NotFound => {
@@ -204,19 +199,22 @@ impl Command<'_, '_> {
                 Some(mut early) => early.rewrite(cluster, objects.into_iter()).map(|()| early)?,
                 None => save_copies(cluster, objects.into_iter(), self.flags.settings.save.as_deref())?,
             };
-            let text = format!("{} To continue from it at any time:", saved.summary());
+            let text = format!("{} To continue at any time:", saved.short_summary());
             out.advise(&text, &saved.undo_command(out.style));
             self.saved = Some(saved);
             self.advise_stopping(out);
             return Ok(out.print(cluster)?);
         };
         let earlier_count = saved.count;
+        let had_secrets = saved.has_secrets();
         saved.rewrite(cluster, objects.into_iter())?;
         if let Some(superseded) = self.superseded.take() {
             let _ = std::fs::remove_file(superseded.path);
         }
-        if saved.count != earlier_count {
+        if saved.has_secrets() != had_secrets {
             out.tell(&saved.summary());
+        } else if saved.count != earlier_count {
+            out.detail(&saved.summary());
         }
         self.advise_stopping(out);
         Ok(())
@@ -258,10 +256,13 @@ impl Command<'_, '_> {
         let mut needed: Vec<&Record> = self.undo.contents().members();
         needed.extend(self.undo.neighbors().into_iter().flat_map(|neighbors| &neighbors.members));
         self.offers.name_unneeded(&needed, out);
-        storage::name_endangered(self.undo.endangered(), out);
+        if let Some(finding) = storage::endangered(self.undo.endangered(), out.style) {
+            out.empty_line();
+            out.show("", &finding);
+        }
     }
 
-    fn restore(mut self, cluster: &mut ClusterView, out: &mut Report<'_>) -> Result<Outcome, Failure> {
+    fn restore(mut self, cluster: &mut ClusterView, out: &mut Report<'_>) -> Result<bool, Failure> {
         self.name_left_volumes(out);
         let mut losses = caveats::tell(cluster, &self.undo, self.sources.as_ref(), out);
         if self.flags.has_manifests()
@@ -270,28 +271,23 @@ impl Command<'_, '_> {
             out.tell(&sentence);
             losses.push(sentence);
         }
-        if out.format == Format::Text {
-            writeln!(out)?;
-        }
+        out.empty_line();
         let Some(saved) = &self.saved else { return Err(Failure::new("bug: the objects were not saved")) };
         let objects = self.undo.contents().objects();
         let sources = self.sources.as_ref().filter(|_| self.undo.roots().count() == 1);
         let unused = sources.map(|sources| sources.server.unused()).unwrap_or_default();
-        let found = restore::Found { objects, saved, unused };
+        let found = restore::Found { objects, saved, unused, unmounting: &self.unmounting };
         let driver = self.driver.reborrow();
         let restored =
             restore::run_saved(cluster, found, &self.flags.settings, &mut self.offers, driver, out);
-        // These come last, where a long plan cannot hide them.
-        let uninstalled = caveats::uninstalled_releases(cluster, &self.undo);
-        let repeated = losses.iter().filter(|_| restored.is_ok() && out.format == Format::Text);
-        for sentence in Vec::from_iter(repeated.chain(&uninstalled)) {
-            out.tell(sentence);
+        // The user has needed these for the question, but a long plan has hidden them since.
+        for sentence in losses.into_iter().filter(|_| restored.is_ok()) {
+            out.conclude(Finding::new(Topic::Warning, sentence));
         }
-        let has_caveats = !losses.is_empty() || !uninstalled.is_empty();
+        caveats::name_uninstalled_releases(cluster, &self.undo, out);
         self.forget_returned_neighbors(cluster);
-        let lacks_neighbors = self.name_left_neighbors(out);
-        // The first warning could not wait for the restore, but has scrolled away by now.
-        storage::name_endangered(&storage::still_endangered(cluster, self.undo.endangered()), out);
-        Ok(if restored? || has_caveats || lacks_neighbors { Outcome::Incomplete } else { Outcome::Complete })
+        self.name_left_neighbors(out);
+        storage::conclude(cluster, self.undo.endangered(), out);
+        restored
     }
 }

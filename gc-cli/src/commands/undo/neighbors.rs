@@ -15,6 +15,7 @@ use crate::commands::restore;
 use crate::commands::shared::past::print;
 use crate::commands::shared::save::save_copies;
 use crate::output::failure::Failure;
+use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::output::text::shorten;
 
@@ -56,9 +57,8 @@ impl Command<'_, '_> {
         }
     }
 
-    /// Returns whether objects that belong to the chosen ones stay deleted, although the user has not said so.
-    pub(super) fn name_left_neighbors(&self, out: &mut Report<'_>) -> bool {
-        let Some(neighbors) = self.undo.neighbors() else { return false };
+    pub(super) fn name_left_neighbors(&self, out: &mut Report<'_>) {
+        let Some(neighbors) = self.undo.neighbors() else { return };
         let style = out.style;
         if !neighbors.namespaces.is_empty() {
             let names =
@@ -67,25 +67,24 @@ impl Command<'_, '_> {
                 "Other namespaces were deleted at about the same time: {}. To choose:",
                 style.list(&names)
             );
-            out.advise(&text, &format!("{} undo namespaces{}", style.program, style.cluster_flags));
+            out.todo(&text, format!("{} undo namespaces{}", style.program, style.cluster_flags));
         }
         let Some((saved, file)) = self.saved.as_ref().zip(self.saved_neighbors.as_ref()) else {
-            return false;
+            return;
         };
 
         let mut roots = Vec::from_iter(&neighbors.roots);
         if roots.is_empty() {
-            return false;
+            return;
         }
         roots.sort_by_key(|root| (root.importance(), &root.id));
-        // The objects of a definition expire, and the file does not, so this advice comes first.
         let definitions = roots.iter().filter(|root| root.is_definition());
         let definitions = Vec::from_iter(definitions.map(|definition| shell_word(&definition.id.name)));
         if !definitions.is_empty() {
-            out.advise(
+            out.todo(
                 "Definitions (CRDs) were deleted at about the same time, and their objects may be in no file. To save \
                  those before they expire, run at once:",
-                &format!("{} undo crd {}{}", style.program, definitions.join(" "), style.cluster_flags),
+                format!("{} undo crd {}{}", style.program, definitions.join(" "), style.cluster_flags),
             );
         }
         for deployer in &neighbors.deployers {
@@ -94,16 +93,21 @@ impl Command<'_, '_> {
                  all of that, run at once:",
                 print::name(deployer)
             );
-            out.advise(&text, &print::undo_command(deployer, style));
+            out.todo(&text, print::undo_command(deployer, style));
         }
         let names = Vec::from_iter(roots.iter().map(|root| print::subject(root)));
         let names = shorten(names.iter().map(String::as_str).collect(), style.shown_max().max(NAMES_MAX));
         let [first, second] = [saved, file].map(|saved| shell_word(&saved.path.display().to_string()));
-        out.advise(
-            &format!("{TITLE}: {names}. Some may have been deleted on purpose. {} To bring these back too, or with TYPE/NAME at the end only some:", file.summary()),
-            &format!("{} restore -f {first} -f {second}{}", style.program, style.cluster_flags),
+        let text = format!(
+            "{TITLE}: {names}. Some may have been deleted on purpose. {} To bring these back too, or with TYPE/NAME at \
+             the end only some:",
+            file.short_summary()
         );
-        !self.can_ask && (neighbors.serves_chosen || roots.iter().any(|root| !root.home().is_empty()))
+        let command = format!("{} restore -f {first} -f {second}{}", style.program, style.cluster_flags);
+        let may_belong = neighbors.serves_chosen || roots.iter().any(|root| !root.home().is_empty());
+        // A user who was asked has declined them.
+        let topic = if may_belong && !self.can_ask { Topic::Warning } else { Topic::Note };
+        out.conclude(Finding::new(topic, text).with([command]));
     }
 }
 

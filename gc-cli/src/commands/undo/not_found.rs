@@ -29,7 +29,7 @@ pub(super) fn explain(
             "the whole {} is being deleted, with all that is left in it",
             print::name(namespace)
         ))
-        .hint(format!("to save its objects and volumes, run at once: {command}"));
+        .hint_to_run("to save its objects and volumes, run at once:", command);
     }
     match &existing(cluster, selection)[..] {
         [] => {}

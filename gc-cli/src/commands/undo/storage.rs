@@ -1,12 +1,14 @@
 //! Looks at the volumes before anything else.
 
-use gc_client::ListQuery;
+use gc_client::{Error, ListQuery};
 use gc_loss::volume::{Advice, Volume};
 use gc_undo::{LiveStorage, Selection};
 use serde_json::Value;
 
 use crate::cluster::Cluster;
+use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
+use crate::output::style::Style;
 
 /// What cannot be listed is left out. The steps after the search read the volumes again, and report failures.
 pub(super) fn read(cluster: &Cluster, selection: &Selection) -> LiveStorage {
@@ -30,27 +32,40 @@ fn list_metadata(cluster: &Cluster, resource: &str, namespace: &str) -> Vec<Valu
     objects
 }
 
-/// Leaves out the volumes that were retained since they were read.
-pub(super) fn still_endangered(cluster: &Cluster, volumes: &[Value]) -> Vec<Value> {
-    let is_safe = |volume: &Value| {
-        let resource = cluster.built_in("", "persistentvolumes");
-        let live = resource.and_then(|it| cluster.client.read_object(it, "", Volume::new(volume).name).ok());
-        live.is_some_and(|live| !Volume::new(&live).goes_with_claim())
-    };
-    volumes.iter().filter(|volume| !is_safe(volume)).cloned().collect()
+/// Says what has become of the `volumes` that were in danger when they were read.
+pub(super) fn conclude(cluster: &Cluster, volumes: &[Value], out: &mut Report<'_>) {
+    let Some(resource) = cluster.built_in("", "persistentvolumes") else { return };
+    let mut left = Vec::new();
+    let mut lost = Vec::new();
+    for volume in volumes {
+        match cluster.client.read_object(resource, "", Volume::new(volume).name) {
+            Ok(live) if !Volume::new(&live).goes_with_claim() => {}
+            Err(Error::Status(status)) if status.code == 404 => {
+                lost.extend(Volume::new(volume).claim.map(|claim| claim.to_string()));
+            }
+            _ => left.push(volume.clone()),
+        }
+    }
+    if let Some(finding) = endangered(&left, out.style) {
+        out.conclude(finding);
+    }
+    if !lost.is_empty() {
+        let text = format!("the volume of {} was not retained, and has gone meanwhile.", lost.join(", "));
+        out.conclude(Finding::new(Topic::Lost, text));
+    }
 }
 
-pub(super) fn name_endangered(volumes: &[Value], out: &mut Report<'_>) {
+pub(super) fn endangered(volumes: &[Value], style: &Style) -> Option<Finding> {
     let volumes: Vec<Volume<'_>> = volumes.iter().map(Volume::new).collect();
     if volumes.is_empty() {
-        return;
+        return None;
     }
     let claims: Vec<String> = volumes.iter().filter_map(|volume| Some(volume.claim?.to_string())).collect();
     let names: Vec<&str> = volumes.iter().map(|volume| volume.name).collect();
     let text = format!(
         "These claims are being deleted, and their volumes are not retained: {}. To keep the data, run at \
          once:",
-        out.style.list(&claims)
+        style.list(&claims)
     );
-    out.advise(&text, &(Advice::Retain.command(&names) + &out.style.cluster_flags));
+    Some(Finding::new(Topic::Todo, text).with([Advice::Retain.command(&names) + &style.cluster_flags]))
 }

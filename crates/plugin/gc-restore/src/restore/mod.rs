@@ -379,17 +379,17 @@ impl Restore {
     }
 
     fn result(&self, view: &View<'_>, decisions: Vec<Decision<'_>>) -> Vec<Entry> {
+        let in_vain = |wait: Remark| Remark { is_warning: true, is_routine: false, ..wait };
         let entry = |(index, (decision, history)): (usize, (Decision<'_>, &History))| {
             let needed = decision.needs.first().map(|needed| self.needs(index, *needed));
             let review = review(view, &self.archive.items[index], &decision, history);
             let (action, mut remarks): (Action, Vec<Remark>) = match (decision.action, history.done) {
                 (_, done) if decision.waits_for_binding() => {
                     let done_so_far = history.remarks.iter().filter(|it| !is_about_policy(it)).cloned();
-                    (done.unwrap_or(Action::Keep), done_so_far.chain(decision.wait).collect())
+                    (done.unwrap_or(Action::Keep), done_so_far.chain(decision.wait.map(in_vain)).collect())
                 }
                 (Action::Create | Action::Update, _) => {
-                    let timed_out =
-                        |it: Remark| Remark::warning(it.reason, format!("timed out: {}", it.message));
+                    let timed_out = |it: Remark| in_vain(it).reworded(|text| format!("timed out: {text}"));
                     (Action::Fail, decision.wait.map(timed_out).or(needed).into_iter().collect())
                 }
                 (Action::Keep, Some(done)) if decision.remarks.iter().any(is_about_policy) => {
@@ -403,6 +403,13 @@ impl Restore {
                 (Action::Keep | Action::Skip, Some(done)) => (done, history.remarks.clone()),
                 (action, _) => (action, decision.remarks),
             };
+            // No command saves a volume that has gone since its claim was created.
+            let gone =
+                volume_of(&self.archive.items[index]).filter(|it| matches!(self.live.get(it), Seen::Absent));
+            let advice = remarks.iter_mut().find(|it| it.reason == "VolumeLost" && it.command.is_some());
+            if let Some((volume, advice)) = gone.zip(advice) {
+                *advice = crate::volumes::lost(&volume, "is gone");
+            }
             if action != Action::Fail {
                 remarks.extend(review.into_iter().chain(history.managers_refusal.clone()));
             }

@@ -7,10 +7,17 @@ import { chosenNamespace, get } from "./server.js";
 /// The lengths of an open list. Each "Show more" takes the next one.
 const LIMITS = [10, 200, 2000, 8000];
 const CAUSES_MAX = 10;
+/// More causes are read than shown, because the runs of CronJobs share one row.
+const CAUSES_READ = 200;
 /// /ui/deleted can read the journal's files. The pause after a request is this multiple of its duration, up to a limit.
 const [PAUSE_FACTOR, PAUSE_MAX_MS] = [10, 10000];
 /// The key in `open` for the deletions that are part of no cascade.
 const OTHERS = "others";
+/// The key in `open` for the runs of CronJobs.
+const RUNS = "runs";
+
+/// A CronJob names its Jobs after the minute of their schedule.
+const isRun = ({ resource, name }) => resource === "jobs.batch" && /-[23]\d{7}$/.test(name);
 
 /// Spans the time from the first deletion to the last. One or two bars would say no more than the text.
 function chart({ start, stepSeconds, counts }) {
@@ -55,7 +62,8 @@ function deleted(parameters, version, used) {
 }
 
 /// A name that a shell would not take as one word is replaced by the UID.
-function undo({ resource, namespace, name, uid }) {
+function undo({ resource, namespace, name, uid, isRecreated }) {
+  if (isRecreated) return html("small", {}, "an object of this name exists again");
   const isWord = (text) => /^\w[\w.:-]*$/.test(text);
   const what = isWord(resource) && isWord(name) ? `${resource}/${name}` : isWord(uid) && uid;
   return what ? command(`kubectl gc undo ${what}${isWord(namespace) ? ` -n ${namespace}` : ""}`) : "";
@@ -112,14 +120,19 @@ function render({ error, namespace, count, since, timeline, causes, causeCount, 
   const earlier = note("To find earlier deletions, and take one back, run at once: ", command("kubectl gc undo"));
   if (count + causes.length === 0) return [note(`No deletion was seen${where} since ${since}.`), earlier];
   const newest = () => [objectList(others, true), otherCount > others.length ? note("These are the newest. To find another, search for its name.") : ""];
-  return [
+  const runs = causes.filter(isRun);
+  const shown = causes.filter((cause) => !isRun(cause)).slice(0, CAUSES_MAX);
+  const hidden = causeCount - runs.length - shown.length;
+  const pods = runs.reduce((sum, run) => sum + run.count, 0);
+return [
     html("p", {}, html("strong", {}, plural(count, "object")), `${where} since ${since}`),
     chart(timeline),
     html("table", {},
       html("thead", {}, html("tr", {}, html("th", { scope: "col" }, "Because this was deleted"), html("th", { scope: "col", class: "count" }, "Went with it"))),
-      causes.map(causeRows),
-      causeCount > causes.length ? html("tbody", {}, html("tr", {},
-        html("td", { colspan: 2, class: "note" }, `and ${plural(causeCount - causes.length, "smaller cause")}`))) : "",
+      shown.map(causeRows),
+      runs.length > 0 ? rows(RUNS, "Runs of CronJobs", plural(runs.length, "Job"), pods, () => objectList(runs)) : "",
+      hidden > 0 ? html("tbody", {}, html("tr", {},
+        html("td", { colspan: 2, class: "note" }, `and ${plural(hidden, "smaller cause")}`))) : "",
       otherCount > 0 ? rows(OTHERS, causeCount > 0 ? "Other deletions" : "Single deletions", "not caused by another one", otherCount, newest) : ""),
     earlier,
   ];
@@ -130,7 +143,7 @@ function render({ error, namespace, count, since, timeline, causes, causeCount, 
 export function showDeletions(version, onChange) {
   refresh = onChange;
   const [namespace, used] = [chosenNamespace(), new Map()];
-  const [everywhere, chosen] = ["", namespace].map((namespace) => deleted({ namespace, limit: 0, causes: CAUSES_MAX }, version, used) ?? {});
+  const [everywhere, chosen] = ["", namespace].map((namespace) => deleted({ namespace, limit: 0, causes: CAUSES_READ }, version, used) ?? {});
   const causes = chosen.causes?.map((cause) => {
     const limit = open.get(cause.uid);
     return { ...cause, list: limit && deleted({ because: cause.uid, namespace, limit }, version, used) };

@@ -40,13 +40,14 @@ function judge(status, problems, deletions) {
     status.isDryRun ? [found ? "warning" : "good", `Only observing: ${found || quiet}.`] :
     status.notReady ? ["bad", `Garbage is not collected: ${status.notReady}`] :
     list ? ["warning", `Garbage is collected, but ${list}.`] : ["good", `Garbage is collected, and ${quiet}.`];
-  const { parts, isUrgent } = judgeVolumes(deletions.volumes);
+  const incomplete = gaps && `Incomplete: ${gaps}.`;
+const { parts, isUrgent } = judgeVolumes(deletions.volumes);
   if (parts.length > 0) {
     const rest = level !== "good" ? state : status.isDryRun ? "Only observing." : "";
-    return showVerdict(isUrgent || level === "bad" ? "bad" : "warning", `${sentence(parts)}.`, rest);
+    return showVerdict(isUrgent || level === "bad" ? "bad" : "warning", `${sentence(parts)}.`, [rest, incomplete].filter((part) => part).join(" "));
   }
   const isWell = level === "good" && !status.isDryRun && deletions.volumes;
-  return showVerdict(level, isWell ? `Everything is well. ${state}` : state, gaps && `Incomplete: ${gaps}.`);
+  return showVerdict(level, isWell ? `Everything is well. ${state}` : state, incomplete);
 }
 
 function showAbout({ cluster, version, leader }) {

@@ -78,6 +78,10 @@ impl Driver<'_> {
         Driver { input: self.input.as_mut().map(|input| &mut **input as &mut dyn BufRead), ..*self }
     }
 
+    pub(crate) fn can_ask(&self, out: &Report<'_>) -> bool {
+        (self.input.is_some() || self.needs_terminal) && out.format == Format::Text
+    }
+
     /// Asks a question that is no confirmation. Returns `None` if nobody can be asked.
     pub(crate) fn ask(
         self,

@@ -72,7 +72,7 @@ impl Saved {
     /// Two sentences about the file and its contents.
     pub(crate) fn summary(&self) -> String {
         let path = self.path.display().to_string();
-        let objects = if self.count == 1 { "1 object".into() } else { format!("{} objects", self.count) };
+        let objects = text::objects(self.count);
         let objects = match self.survivors {
             0 => objects,
             1 => format!("{objects}, and 1 that only loses an owner,"),
@@ -87,6 +87,12 @@ impl Saved {
         format!("Saved {objects} in {path}{kept}. The file has {secrets} and no data of volumes.")
     }
 
+    /// Like [`Saved::summary`], if a command with the path follows.
+    pub(crate) fn short_summary(&self) -> String {
+        let secrets = if self.has_secrets() { ", with unencrypted Secrets" } else { "" };
+        format!("Saved {}{secrets}.", text::objects(self.count))
+    }
+
     /// What the user of `delete` has to know about the file, in lines that are safe for a terminal.
     pub(crate) fn notice(&self, style: &Style) -> String {
         // Nothing in the cluster shows for certain whether this run continues another.
@@ -96,7 +102,7 @@ impl Saved {
         let fill = |text: String| style.layout.fill("", "", &text);
         let lines = [
             fill(self.summary()),
-            fill(format!("To undo this run: {undo}")),
+            style.layout.fill_with_command("To undo this run:", Some(&undo)),
             fill(format!(
                 "If earlier runs have deleted a part, add their files too{}.",
                 example.unwrap_or_default()

@@ -17,6 +17,7 @@ use crate::args::Confirmation;
 use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
 use crate::output::failure::{Failure, Kind};
+use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::output::style::Style;
 
@@ -98,7 +99,7 @@ impl<'a> RetainOffers<'a> {
             let text = "The retained volumes keep the policy Retain. Once they are bound, this puts their policy back:";
             let command =
                 format!("kubectl get pv {} -o yaml{flags} | {program} restore -f -{flags}", names.join(" "));
-            out.advise(text, &command);
+            out.todo(text, command);
         }
     }
 }
@@ -113,18 +114,20 @@ impl Change for Retain {
     type Result = ();
 
     fn show(&self, cluster: &ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
-        out.paragraph("These volumes still exist, but their data goes with their claims, or soon after:")?;
-        let rows: Vec<Vec<String>> = self.volumes.iter().map(|it| row(cluster, &Volume::new(it))).collect();
-        out.table("  ", &rows)?;
-        let exposed = self.volumes.iter().map(Volume::new).filter(Volume::is_exposed_despite_retain);
-        let names: Vec<&str> = exposed.map(|volume| volume.name).collect();
-        if !names.is_empty() {
-            out.lines("", &format!("Warning for {}: {}.", names.join(", "), volume::RETAIN_WARNING))?;
+        let volumes: Vec<Volume<'_>> = self.volumes.iter().map(Volume::new).collect();
+        let mut by_fate: BTreeMap<String, Vec<&Volume<'_>>> = BTreeMap::new();
+        for volume in &volumes {
+            by_fate.entry(fate(cluster, volume)).or_default().push(volume);
         }
-        Ok(out.lines(
-            "",
-            "A volume that this command retains stays. It gets its policy back once the saved claim is restored and safe.",
-        )?)
+        out.empty_line();
+        for (fate, volumes) in by_fate {
+            out.lines("", &format!("The data of {}{fate}.", claim_names(volumes)))?;
+        }
+        let exposed = claim_names(volumes.iter().filter(|volume| volume.is_exposed_despite_retain()));
+        if !exposed.is_empty() {
+            out.lines("", &format!("Create no claim in place of {exposed}: {}.", volume::RETAIN_WARNING))?;
+        }
+        Ok(())
     }
 
     fn digest(&self) -> String {
@@ -132,7 +135,7 @@ impl Change for Retain {
     }
 
     fn question(&self) -> Option<String> {
-        Some("retain them now".into())
+        Some(format!("retain {} until the restore", count(self.volumes.len())))
     }
 
     /// A patch that fails makes nothing worse, and there is no time to lose.
@@ -152,33 +155,55 @@ impl Change for Retain {
         sender: &Sender,
         out: &mut Report<'_>,
     ) -> Result<(), Failure> {
+        let mut retained = Vec::new();
         for object in &mut self.volumes {
-            let name = Volume::new(object).name.to_owned();
-            let shown = format!("persistentvolume/{name}");
+            let name = object.name().to_owned();
             let target = Target { resource: Arc::clone(&self.resource), namespace: String::new(), name };
             match retain(cluster, sender, &target, object) {
-                Ok(()) if Volume::new(object).phase == Phase::Released => out.tell(&format!(
-                    "Retained {shown}. Its claim was gone already, so the deletion of its disk may have begun."
-                )),
-                Ok(()) => out.tell(&format!("Retained {shown}.")),
-                Err(error) => out.warn(format!("cannot retain {shown}: {error}")),
+                Ok(()) => retained.push(Volume::new(object)),
+                Err(error) => out.warn(format!("cannot retain persistentvolume/{}: {error}", target.name)),
             }
         }
+        let mut text = match &retained[..] {
+            [] => return Ok(out.print(cluster)?),
+            [volume] => format!("Retained persistentvolume/{}.", volume.name),
+            _ => format!("Retained {}.", count(retained.len())),
+        };
+        let late = claim_names(retained.iter().filter(|volume| volume.phase == Phase::Released));
+        if !late.is_empty() {
+            text += &format!(
+                " For {late}, the claim was gone already, so the deletion of its disk may have begun."
+            );
+        }
+        out.show("", &Finding::new(Topic::Note, text));
         Ok(out.print(cluster)?)
     }
 }
 
-fn row(cluster: &Cluster, volume: &Volume<'_>) -> Vec<String> {
+fn count(volumes: usize) -> String {
+    if volumes == 1 { "1 volume".into() } else { format!("{volumes} volumes") }
+}
+
+/// Names all, because the user agrees to a change of each.
+fn claim_names<'a>(volumes: impl IntoIterator<Item = &'a Volume<'a>>) -> String {
+    let mut by_place: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
+    for volume in volumes {
+        let place = volume.claim.map(|claim| format!(" -n {}", claim.namespace)).unwrap_or_default();
+        by_place.entry(place).or_default().insert(volume.claim.map_or(volume.name, |claim| claim.name));
+    }
+    Vec::from_iter(by_place.into_iter().map(|(place, names)| Vec::from_iter(names).join(", ") + &place))
+        .join("; ")
+}
+
+/// The end of a sentence about the data of a volume.
+fn fate(cluster: &Cluster, volume: &Volume<'_>) -> String {
     let now_s = cluster.now_s();
-    let claim = volume.claim.map(|claim| format!("of the claim {} -n {}", claim.name, claim.namespace));
-    let fate = Some(volume.fate(now_s)).filter(|fate| *fate != Fate::DestroyedWithClaim);
-    vec![
-        format!("persistentvolume/{}", volume.name),
-        claim.unwrap_or_else(|| "of no claim".into()),
+    match volume.fate(now_s) {
         // Without a promise, no request delays the rescue.
-        fate.map(|fate| disk_loss(cluster, volume).map_or(fate.describe(now_s), |loss| loss.to_string()))
-            .unwrap_or_default(),
-    ]
+        Fate::DestroyedWithClaim => " goes with its claim, or soon after".into(),
+        fate => disk_loss(cluster, volume)
+            .map_or(format!(" is {}", fate.describe(now_s)), |loss| format!(": {loss}")),
+    }
 }
 
 /// Replaces `object` with the newest version that the server has shown.

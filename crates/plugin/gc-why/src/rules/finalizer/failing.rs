@@ -29,7 +29,10 @@ pub(crate) fn for_this_object(case: &Case<'_>, finding: &mut Finding) -> Option<
     }
     let since_s = failing_since_s(case);
     let may_pass = failures(case).iter().all(|it| Fault::may_pass(&it.text));
-    if may_pass && !case.is_refused && case.facts.since(since_s) < STALLED_S {
+    // Only a resource that is said to be busy gets longer than a managed database takes to go.
+    let is_busy = failures(case).iter().any(|it| Fault::read(&it.text) == Some(Fault::Occupied));
+    let patience_s = if is_busy { STALLED_S } else { STALLED_S / 2 };
+    if may_pass && !case.is_refused && case.facts.since(since_s) < patience_s {
         finding.note(Evidence::MayPass(since_s));
         finding.advise(Step::WaitForRetry);
         advise(case, finding, &failures(case));

@@ -54,7 +54,9 @@ fn why_not_running(cluster: &Cluster) -> Option<Failure> {
             "kubectl -n {namespace} describe statefulsets,pods -l app.kubernetes.io/name={TRASH_LABEL}"
         );
         return Some(
-            Failure::new("its pod is not running").hint(format!("to see why, run: {look}")).hint(OTHER_WAYS),
+            Failure::new("its pod is not running")
+                .hint(format!("to see why, run: `{look}`"))
+                .hint(OTHER_WAYS),
         );
     }
     let (namespace, name) = DEFAULT_KEY_SECRET.split_once('/')?;

@@ -151,7 +151,7 @@ tenant() {
     k create role secrets --resource secrets --verb get,list,watch,create,patch,delete
     k create rolebinding secrets --role secrets --user tenant
     soon k delete secret key --as tenant
-    gc 0 undo secret/key --yes --as tenant; said "you may not list them"
+    gc 0 undo secret/key --yes --as tenant -v=1; said "you may not list them"
     has_password key
 }
 
@@ -159,7 +159,7 @@ tenant() {
 undo_mounted() {
     gc 0 undo "$1" --yes &
     soon grep -qs "Waiting to restore" output
-    said pod/db
+    grep -q 'pod.db' output || fail "the pod is not named"
     "${@:2}"
     k delete pod db --force --grace-period 0 --wait=false
     wait $!

@@ -56,7 +56,7 @@ pub fn volume_survives_only_if_kept(lab: &mut Lab) -> Result<()> {
         &format!("echo '{}' | kubectl gc restore -n default -f - --yes && {}", objects[2], wait("Bound")),
         0,
     )?;
-    contains(&restored, &["bound to persistentvolume/disk again"])?;
+    contains(&restored, &["1 claim with its old volume"])?;
     ensure(file.exists(), || "WRONG DELETE: a fenced volume has lost its data".into())?;
     lab.run(r#"kubectl patch pv disk -p '{"spec":{"persistentVolumeReclaimPolicy":"Delete"}}'"#, 0)?;
     lab.run("kubectl gc adopt pvc/data --owner cm/database -n default --yes", 0)?;

@@ -1,0 +1,66 @@
+//! Something that the user should know or do, with the commands for it.
+
+pub(crate) use gc_restore::Command;
+use serde_json::{Value, json};
+
+use crate::output::layout::Layout;
+use crate::output::text::printable;
+
+/// In the order in which a command ends. The last lines are those that are still on the screen.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Topic {
+    Note,
+    /// Something may not be as it was.
+    Warning,
+    /// A step that is left to the user, although nothing has gone wrong.
+    Todo,
+    /// Data that has not come back.
+    Lost,
+}
+
+pub(crate) struct Finding {
+    pub(crate) topic: Topic,
+    pub(crate) text: String,
+    /// In the order in which they must run.
+    pub(crate) commands: Vec<Command>,
+}
+
+impl Finding {
+    pub(crate) fn new(topic: Topic, text: impl Into<String>) -> Finding {
+        Finding { topic, text: text.into(), commands: Vec::new() }
+    }
+
+    pub(crate) fn with<C: Into<Command>>(mut self, commands: impl IntoIterator<Item = C>) -> Finding {
+        for command in commands {
+            command.into().add_to(&mut self.commands);
+        }
+        self
+    }
+
+    /// Whether it makes the exit status 2.
+    pub(super) fn needs_attention(&self) -> bool {
+        matches!(self.topic, Topic::Warning | Topic::Lost)
+    }
+
+    pub(super) fn to_lines(&self, indent: &str, layout: Layout) -> String {
+        let label = if self.needs_attention() { format!("{:?}: ", self.topic) } else { String::new() };
+        let mut lines = layout.fill(&format!("{indent}{label}"), indent, &self.text) + "\n";
+        for command in &self.commands {
+            lines += &format!("{indent}  {}\n", printable(&command.to_string()));
+        }
+        lines
+    }
+
+    /// For the standard error, if the standard output is for a script.
+    pub(super) fn to_line(&self) -> String {
+        format!("{} {}", self.text, self.command_lines().join(" && ")).trim_end().into()
+    }
+
+    pub(super) fn to_json(&self) -> Value {
+        json!({"topic": format!("{:?}", self.topic), "text": self.text, "commands": self.command_lines()})
+    }
+
+    fn command_lines(&self) -> Vec<String> {
+        self.commands.iter().map(Command::to_string).collect()
+    }
+}
