@@ -41,9 +41,18 @@ pub const SCENARIOS: &[Scenario] = &[Scenario {
     ..own("reports", run).only_on_rig("it starts its own API server").not_for_reference()
 }];
 
-/// The folders with worlds. Each can have its own operators.
-const SETS: [&str; 9] =
-    ["first", "second", "third", "fourth", "fifth", "sixth", "seventh", "controls", "principles"];
+/// The folders with worlds.
+const SETS: [&str; 9] = [
+    "controller-down",
+    "webhooks-and-apis",
+    "missing-prerequisite",
+    "cleanup-fails",
+    "in-use-or-protected",
+    "forgotten-finalizer",
+    "recreated",
+    "controls",
+    "principles",
+];
 
 /// The pause between the removals of the objects with `goes`.
 const REMOVAL_INTERVAL: Duration = Duration::from_millis(200);
@@ -67,9 +76,7 @@ fn run(world: &mut World<'_>) -> Result<()> {
         files.iter().map(|(name, file)| parse(name, file)).collect::<Result<_>>()?;
     reports.iter_mut().try_for_each(principles::add_bystander)?;
     let programs = Programs::find(flags)?;
-    let folders = SETS.map(|set| format!("{set}/operators"));
-    let operators =
-        read_folders(&root, &[&["operators"], &folders.each_ref().map(String::as_str)[..]].concat())?;
+    let operators = read_folders(&root, &["operators"])?;
     let plugin = Plugin::new(programs.dir().join("kubectl-gc"), Bystanders::among(&operators))?;
     let (count, start) = (operators.len(), Instant::now());
     let mut stage = Stage::start(operators.into_iter().collect())?;
