@@ -28,6 +28,9 @@ jobs:
           - steps: soak
           - steps: bench
           - steps: kind
+          - steps: kine
+          - steps: kubernetes-1-35
+          - steps: kubernetes-1-37
           - steps: mutants
           - steps: deny
     uses: ./.github/workflows/steps.yaml

@@ -58,6 +58,9 @@ pub(super) fn scheduled() -> Vec<Step> {
         .needs(&["tools", "programs"]),
         Step::new("replays", &[&format!("{PROGRAMS} {SUITES} e2e {DAEMON} {CLI} --only public_replays")])
             .needs(&["tools", "programs"]),
+        with_servers("kine", "--storage kine"),
+        with_servers("kubernetes-1-35", "--kubernetes 1.35"),
+        with_servers("kubernetes-1-37", "--kubernetes 1.37"),
         Step::new("all-worlds", &[&format!("{OPTIMIZED_SUITES} simulate --small-worlds all")])
             .needs(&["optimized"]),
         Step::new("soak", &[&format!("{OPTIMIZED_SUITES} soak {OPTIMIZED}")]).needs(&["optimized"]),
@@ -90,4 +93,12 @@ pub(super) fn scheduled() -> Vec<Step> {
         ),
     ];
     steps.map(|step| Step { tier: Tier::Scheduled, ..step }).into()
+}
+
+/// The suites that depend on the API server, with the servers that `flags` choose.
+fn with_servers(name: &'static str, flags: &str) -> Step {
+    let e2e = format!("{PROGRAMS} {SUITES} e2e {DAEMON} {CLI} {flags} --skip public_replays");
+    let conformance = format!("{SUITES} conformance {DAEMON} {flags}");
+    let assumptions = format!("{SUITES} assumptions {flags}");
+    Step::new(name, &[&e2e, &conformance, &assumptions]).needs(&["tools", "programs"])
 }
