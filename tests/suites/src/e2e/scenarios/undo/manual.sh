@@ -1,10 +1,10 @@
 # shellcheck shell=bash disable=SC2154
-# The function of docs/accident.md that saves deleted objects with kubectl alone.
+# The function of docs/without-the-plugin.md that saves deleted objects with kubectl alone.
 
 # Runs it in a new shell, as pasted from the page. The first argument is its exit status.
 save_as_in_manual() {
     local lines status=0
-    lines=$(sed -n '/^save_deleted() ($/,/^)$/p' "$DOCS/accident.md")
+    lines=$(sed -n '/^save_deleted() ($/,/^)$/p' "$DOCS/without-the-plugin.md")
     bash -c "umask 022; $lines; save_deleted ${*:2}" > output 2>&1 || status=$?
     cat output
     ((status == $1)) || fail "the exit status is $status"
