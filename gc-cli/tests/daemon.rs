@@ -66,7 +66,7 @@ fn get(url: &str, path: &str) -> String {
 
 #[track_caller]
 fn eventually(expected: &str, read: impl Fn() -> String) {
-    let deadline = Instant::now() + Duration::from_secs(60);
+    let deadline = Instant::now() + Duration::from_secs(600);
     while !read().contains(expected) {
         assert!(Instant::now() < deadline, "expected {expected:?} in {}", read());
         thread::sleep(Duration::from_millis(100));

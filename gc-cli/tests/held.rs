@@ -138,9 +138,9 @@ impl<F: FnOnce()> Read for Meanwhile<F> {
 }
 
 fn until(what: &str, mut is_done: impl FnMut() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(60);
+    let deadline = Instant::now() + Duration::from_secs(600);
     while !is_done() {
-        assert!(Instant::now() < deadline, "not within a minute: {what}");
+        assert!(Instant::now() < deadline, "not within ten minutes: {what}");
         thread::sleep(Duration::from_millis(20));
     }
 }

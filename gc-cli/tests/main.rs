@@ -3,6 +3,7 @@
 
 mod causes;
 mod change;
+#[cfg(unix)]
 mod daemon;
 mod delete;
 mod deleted;

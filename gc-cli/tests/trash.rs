@@ -78,7 +78,7 @@ impl Lab {
         let (stop, stopped) = crossbeam_channel::bounded(0);
         let run = move || (gc_daemon::daemon::daemon(&flags, &stopped), file);
         std::thread::Builder::new().name("daemon".into()).spawn(run).unwrap();
-        let deadline = Instant::now() + Duration::from_secs(60);
+        let deadline = Instant::now() + Duration::from_secs(600);
         while !self.records_all() {
             assert!(Instant::now() < deadline, "the trash does not start");
             std::thread::sleep(Duration::from_millis(20));

@@ -22,15 +22,63 @@ pub fn quoted(text: &str) -> Cow<'_, str> {
     if text.contains(char::is_whitespace) { format!("{text:?}").into() } else { text.into() }
 }
 
-/// Quotes `text` if a POSIX shell would interpret it.
+/// Quotes `text` if a shell of this system would interpret it: cmd or PowerShell on Windows, and otherwise a POSIX shell.
 pub fn shell_word(text: &str) -> String {
-    let is_plain = text.chars().all(|it| it.is_ascii_alphanumeric() || "-_./:@=,".contains(it));
-    if is_plain && !text.is_empty() { text.to_owned() } else { format!("'{}'", text.replace('\'', r"'\''")) }
+    if cfg!(windows) { windows_word(text) } else { posix_word(text) }
+}
+
+fn is_plain(text: &str, punctuation: &str) -> bool {
+    // At the start of a word, zsh expands `=`, and PowerShell `@`.
+    !text.is_empty()
+        && !text.starts_with(['=', '@'])
+        && text.chars().all(|it| it.is_ascii_alphanumeric() || punctuation.contains(it))
+}
+
+fn posix_word(text: &str) -> String {
+    if is_plain(text, "-_./:@=,") { text.to_owned() } else { format!("'{}'", text.replace('\'', r"'\''")) }
+}
+
+/// cmd and PowerShell share double quotes, but no way to escape within them. A character that one of them would
+/// interpret becomes `?`, so that the command fails instead of running a part of a name.
+fn windows_word(text: &str) -> String {
+    if is_plain(text, "-_./:@=") {
+        return text.to_owned();
+    }
+    // kubectl takes a patch as YAML, which has single quotes, unless it begins with a brace.
+    let is_patch = (text.starts_with("{\"") || text.starts_with("[{\"")) && !text.contains(['\'', '\\']);
+    let text = if is_patch { format!("--- {}", text.replace('"', "'")) } else { text.to_owned() };
+    let mut word = String::from('"');
+    let mut letters = text.chars().peekable();
+    while let Some(letter) = letters.next() {
+        word.push(match (letter, letters.peek()) {
+            // As in the path `\\wsl$\Ubuntu`.
+            ('$', Some('\\')) => letter,
+            ('"' | '“' | '”' | '„' | '`' | '%' | '$', _) => '?',
+            // The end of a directory's path must not escape the quote.
+            ('\\', None) => '/',
+            _ => letter,
+        });
+    }
+    word + "\""
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn words_stay_text_on_windows() {
+        for (text, word) in [
+            ("pod/db-0", "pod/db-0"),
+            (r"Z:\My Files\a.yaml", r#""Z:\My Files\a.yaml""#),
+            (r"\\wsl$\saved\", r#""\\wsl$\saved/""#),
+            ("a=b,c=d", r#""a=b,c=d""#),
+            (r#"{"spec":{"a":null}}"#, r#""--- {'spec':{'a':null}}""#),
+            (r#"a" & $(b) %c%"#, r#""a? & ?(b) ?c?""#),
+        ] {
+            assert_eq!(windows_word(text), word);
+        }
+    }
 
     #[test]
     fn r2b_texts_of_tenants_are_escaped_and_quoted() {

@@ -7,7 +7,7 @@
 pub mod conversation;
 
 pub mod experiment;
-#[cfg(feature = "simulation")]
+#[cfg(all(unix, feature = "simulation"))]
 pub mod fuzz;
 pub mod http;
 pub mod random;

@@ -115,15 +115,16 @@ fn serve(cluster: &Cluster, config: Config, args: &Ui, out: &mut Report<'_>) -> 
 fn open(cluster: &Cluster, url: &str, args: &Ui, out: &mut Report<'_>) -> Result<(), Failure> {
     writeln!(out, "The page is at {url} until you press Ctrl-C.")?;
     out.print(cluster)?;
-    let program = match std::env::consts::OS {
-        "macos" => "open",
-        "windows" => "explorer",
-        _ => "xdg-open",
+    let (program, arguments) = match std::env::consts::OS {
+        "macos" => ("open", vec![url]),
+        // Explorer splits its argument at `=`, and `start` of cmd at `&`.
+        "windows" => ("rundll32", vec!["url.dll,FileProtocolHandler", url]),
+        _ => ("xdg-open", vec![url]),
     };
     if !args.no_browser {
         // Ignore errors: the URL has been printed, so the user can open it by hand.
         let _ = Command::new(program)
-            .arg(url)
+            .args(arguments)
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(Stdio::null())

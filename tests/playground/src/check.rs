@@ -78,6 +78,6 @@ fn run_script(script: &str, directory: &Path) -> Result<Output, Box<dyn Error>> 
     command.env("KUBECONFIG", directory.join("kubeconfig"));
     command.env("PATH", format!("{}:{}", programs().display(), std::env::var("PATH")?));
     // Redirect `HOME`, so that kubectl does not write its cache to the user's home directory.
-    command.env("HOME", directory);
+    command.env("HOME", directory.join(".home"));
     Ok(command.output()?)
 }

@@ -71,7 +71,7 @@ pub(crate) fn binding<'a>(claim: &Item, key: &Key, seen: Seen<'a>, options: &Opt
     let volume = match seen {
         Seen::Present(volume) => volume,
         Seen::Unknown(_) => {
-            let patch = r#"'{"spec":{"claimRef":{"uid":null}}}'"#;
+            let patch = shell_word(r#"{"spec":{"claimRef":{"uid":null}}}"#);
             let effect = "unless it was retained, the data is lost with the old claim; if it outlasts that, the new \
                           claim is pending until an administrator runs";
             let remark = Remark::warning("VolumeUnknown", format!("you may not read {key}; {effect}"))

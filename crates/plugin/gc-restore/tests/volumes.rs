@@ -103,7 +103,7 @@ fn claim_gets_the_only_volume_that_fits() {
     }
     assert_eq!(plan(&[claim("")], &[]), "Create VolumeLost");
     assert_eq!(plan(&[manifest("spec.volumeName=later")], &[]), "Create");
-    let two = [volume(""), volume("metadata.name=other")];
+    let two = [volume(""), volume("metadata.name=other spec.claimRef.uid=earlier")];
     assert_eq!(plan(&[manifest("")], &two), "Fail VolumeAmbiguous");
     assert_eq!(plan(&[claim("")], &two), "Create VolumeRebound");
 }

@@ -3,7 +3,7 @@
 
 mod steps;
 
-use gc_undo::caveats::{Source, destroyed};
+use gc_undo::caveats::Source;
 use gc_undo::search::{first_version, samples};
 use gc_undo::{Clock, Intent, Links, Records, Replay, deletions};
 use serde_json::{Value, json};
@@ -54,10 +54,10 @@ fn circle_of_owners_is_one_deletion() {
 
 #[test]
 fn batch_needs_proof_of_closeness() {
-    let records = replay("10 DELETED Secret/on-purpose\n50 DELETED Secret/a\n55 DELETED Secret/b");
+    let records = replay("10 DELETED Secret/on-purpose\n50 DELETED Secret/a\n70 DELETED Secret/b");
     let mut clock = Clock::default();
     assert_eq!(deletions(&records, &|_| true, &clock, 1_000).len(), 3);
-    [(9, 900), (11, 902), (49, 960), (56, 962)]
+    [(9, 900), (11, 902), (49, 960), (71, 962)]
         .into_iter()
         .for_each(|(version, time_s)| clock.mark(version, Some(time_s)));
     let found = deletions(&records, &|_| true, &clock, 1_000);
@@ -93,7 +93,9 @@ fn argo_verdict_follows_the_application() {
 }
 
 #[test]
+#[expect(deprecated, reason = "a released function")]
 fn cloud_resource_does_not_come_back() {
+    use gc_undo::caveats::destroyed;
     let metadata = json!({"uid": "a", "resourceVersion": "5", "finalizers": ["finalizer.managedresource.crossplane.io"]});
     let mut bucket = json!({"apiVersion": "s3.aws.upbound.io/v1", "kind": "Bucket", "metadata": metadata});
     let mut replay = Replay::default();

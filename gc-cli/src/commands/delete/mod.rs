@@ -68,7 +68,7 @@ pub(crate) struct Flags {
     #[arg(long)]
     allow_unlisted: bool,
     /// Save the objects in this file or directory. The default is the current directory, or ~/.kube/gc in a Git work
-    /// tree or beside manifests. No file is overwritten.
+    /// tree, beside manifests or in the home directory. No file is overwritten.
     #[arg(long, value_name = "FILE")]
     save: Option<PathBuf>,
     /// Do not save the objects before deleting them.

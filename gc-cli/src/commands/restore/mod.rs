@@ -74,7 +74,7 @@ pub(crate) struct Settings {
     #[arg(long)]
     replace: bool,
     /// Save objects in this file or directory. The default is the current directory, or ~/.kube/gc in a Git work
-    /// tree or beside manifests. No file is overwritten.
+    /// tree, beside manifests or in the home directory. No file is overwritten.
     #[arg(long, value_name = "FILE")]
     pub(crate) save: Option<PathBuf>,
     /// Also create the ReplicaSets, ControllerRevisions, Pods and Jobs that a built-in controller would replace. This

@@ -11,6 +11,12 @@ pub(crate) const WHY_MISSING: &str = "either the owner reference has a wrong nam
 /// object. `resource` is a name such as `deployments.apps`.
 pub(crate) fn query(resource: &str, namespace: &str, name: &str) -> String {
     let (plural, group) = resource.split_once('.').unwrap_or((resource, ""));
+    // No quotes carry a program of jq through both cmd and PowerShell.
+    if cfg!(windows) {
+        return format!(
+            "look for the verb delete, with the resource {plural} and the name {name} in objectRef"
+        );
+    }
     let mut tests = vec![format!(".resource == {}", json!(plural))];
     tests.extend((!group.is_empty()).then(|| format!(".apiGroup == {}", json!(group))));
     tests.extend((!namespace.is_empty()).then(|| format!(".namespace == {}", json!(namespace))));

@@ -7,16 +7,24 @@ use std::{env, fs, io};
 
 use crate::select::manifests::is_users_manifest;
 
-/// The search must not delay the saving, even in a large home directory.
+/// The search must not delay the saving, even in a large directory.
 const DEEPER_ENTRIES_MAX: usize = 2_000;
 
 /// The directory to use without `--save`. Empty for the current one.
 pub(super) fn default_directory() -> PathBuf {
-    if env::current_dir().is_ok_and(|current| !is_in_work_tree(&current) && !has_manifests(&current)) {
+    if env::current_dir()
+        .is_ok_and(|current| !is_home(&current) && !is_in_work_tree(&current) && !has_manifests(&current))
+    {
         return PathBuf::new();
     }
     // Deleted objects expire, so a missing or read-only home must not end the command.
     own_directory().unwrap_or_else(|_| env::temp_dir())
+}
+
+/// macOS asks for consent before a program reads Desktop, Documents or Downloads, and the history expires meanwhile.
+fn is_home(directory: &Path) -> bool {
+    let home = env::home_dir().and_then(|home| home.canonicalize().ok());
+    home.is_some_and(|home| directory.canonicalize().is_ok_and(|directory| home == directory))
 }
 
 fn is_in_work_tree(directory: &Path) -> bool {

@@ -116,7 +116,11 @@ impl Lab {
     pub fn shell(&self, line: &str) -> Result<String> {
         let path = format!("{}:{}", self.dir.path().display(), std::env::var("PATH").unwrap_or_default());
         let mut shell = Command::new("sh");
-        shell.args(["-c", line]).current_dir(self.dir.path()).env("PATH", path).env("HOME", self.dir.path());
+        shell
+            .args(["-c", line])
+            .current_dir(self.dir.path())
+            .env("PATH", path)
+            .env("HOME", self.dir.path().join(".home"));
         shell
             .env("KUBECONFIG", self.rig.admin_kubeconfig())
             .env("DAEMON", self.daemon.url.replace("http://", ""));

@@ -93,7 +93,7 @@ impl Site<'_> {
     pub fn command(&self, program: impl AsRef<Path>) -> Command {
         let mut command = Command::new(program.as_ref());
         command.current_dir(self.dir.path()).env("KUBECONFIG", &self.cluster.kubeconfig);
-        command.env("HOME", self.dir.path()).env("KUBERC", "off");
+        command.env("HOME", self.dir.path().join(".home")).env("KUBERC", "off");
         // Helm prefers these variables to the kubeconfig.
         for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("HELM_")) {
             command.env_remove(name);

@@ -44,7 +44,7 @@ impl Lab {
         command.args(arguments.split_whitespace()).current_dir(self.dir.path());
         command
             .env("KUBECONFIG", self.rig.admin_kubeconfig())
-            .env("HOME", self.dir.path())
+            .env("HOME", self.dir.path().join(".home"))
             .env("KUBERC", "off");
         command
     }

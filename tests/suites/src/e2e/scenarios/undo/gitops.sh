@@ -95,12 +95,12 @@ controller_namespace() {
 
 own_files() {
     begin; claim old; write_rows; secret key
-    mkdir -p manifests clone/.git clone/docs empty
+    mkdir -p manifests clone/.git clone/docs empty .home
     k create configmap settings -o yaml > manifests/settings.yaml
-    for place in manifests clone/docs empty; do
+    for place in manifests clone/docs empty .home; do
         (cd "$place" || exit; gc 0 delete secret/key --yes); secret key
     done
-    [[ $(find . -name 'kubectl-gc-*' -printf '%h\n' | LC_ALL=C sort | xargs) == "./.kube/gc ./.kube/gc ./empty" ]] ||
+    [[ $(find . -name 'kubectl-gc-*' -printf '%h\n' | LC_ALL=C sort | xargs) == "./.home/.kube/gc ./.home/.kube/gc ./.home/.kube/gc ./empty" ]] ||
         fail "the files are in other places"
     gc 0 delete secret/key --keep-volumes --yes --save manifests
     gc 0 delete -f manifests --keep-volumes --yes; said "skipped what kubectl gc has saved"

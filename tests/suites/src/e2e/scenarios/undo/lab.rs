@@ -27,13 +27,23 @@ pub struct Lab {
 }
 
 impl Lab {
+    /// The server has its default features, so it answers lists of the past from snapshots of its cache.
     pub fn start(flags: &E2e, script: &'static str) -> Result<Lab> {
+        Lab::start_with(flags, script, false)
+    }
+
+    /// For [`Lab::compact`].
+    pub fn start_for_compaction(flags: &E2e, script: &'static str) -> Result<Lab> {
+        Lab::start_with(flags, script, true)
+    }
+
+    fn start_with(flags: &E2e, script: &'static str, compacts: bool) -> Result<Lab> {
         let (programs, dir) = (Programs::find(flags)?, RunDir::new("gc-undo")?);
         let binaries =
             rig::binaries_of(&flags.suite.servers, &[Program::KubeControllerManager, Program::Provisioner])?;
         // Only the test compacts. A snapshot in the cache would hide that, because the server does not learn of it.
         let mut apiserver_flags = vec!["--etcd-compaction-interval=0".into()];
-        if rig::minor_version(&binaries.version) >= 34 {
+        if compacts && rig::minor_version(&binaries.version) >= 34 {
             apiserver_flags.push("--feature-gates=ListFromCacheSnapshot=false".into());
         }
         let rig = Rig::start_with(
@@ -60,7 +70,10 @@ impl Lab {
             bash.arg("-c")
                 .arg(["exec 2>&1", include_str!("common.sh"), script, case].join("\n"))
                 .current_dir(&dir);
-            bash.env("CASE", case).env("PATH", &path).env("KUBECONFIG", &kubeconfig).env("HOME", &dir);
+            bash.env("CASE", case)
+                .env("PATH", &path)
+                .env("KUBECONFIG", &kubeconfig)
+                .env("HOME", dir.join(".home"));
             bash.env("DEPLOY", workspace().join("deploy"));
             bash.env("DOCS", workspace().join("docs"));
             let output = bash.output().doing(|| "cannot run bash".into())?;

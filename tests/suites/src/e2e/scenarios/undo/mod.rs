@@ -33,18 +33,22 @@ const BESIDE_OPERATORS: [&str; 11] = [
     "own_files",
 ];
 
+const CASES: &str = concat!(
+    include_str!("cases.sh"),
+    include_str!("operators.sh"),
+    include_str!("safe_point.sh"),
+    include_str!("gitops.sh"),
+    include_str!("manual.sh"),
+    include_str!("tenant.sh")
+);
+
 fn undo(world: &mut World<'_>) -> Result<()> {
-    let mut lab = Lab::start(
-        world.flags(),
-        concat!(
-            include_str!("cases.sh"),
-            include_str!("operators.sh"),
-            include_str!("safe_point.sh"),
-            include_str!("gitops.sh"),
-            include_str!("manual.sh"),
-            include_str!("tenant.sh")
-        ),
-    )?;
+    undo_on_default_server(world)?;
+    undo_after_expiry(world)
+}
+
+fn undo_on_default_server(world: &World<'_>) -> Result<()> {
+    let lab = Lab::start(world.flags(), CASES)?;
     let mut cases = vec![
         "namespace",
         "policies",
@@ -59,9 +63,6 @@ fn undo(world: &mut World<'_>) -> Result<()> {
         "destroyed_disk",
         "deleted_volume",
         "made_again",
-        "manual--before",
-        "restart--before",
-        "too_late--before",
     ];
     // These delete cluster-scoped objects, which `undo` would offer to each case that deletes something at that moment.
     let mut later_cases = vec!["definition"];
@@ -78,11 +79,17 @@ fn undo(world: &mut World<'_>) -> Result<()> {
     // These come first, because the role `edit` covers none of the later definitions.
     lab.run(&first_cases)?;
     // A definition that appears during an undo can leave a gap in its search.
-    lab.run(&["define_operators", "define_more_operators", "manual--define"])?;
+    lab.run(&["define_operators", "define_more_operators"])?;
     lab.run(&cases)?;
     lab.run(&BESIDE_OPERATORS)?;
     lab.run(&later_cases)?;
-    lab.run(&["same_bundle"])?;
+    lab.run(&["same_bundle"])
+}
+
+fn undo_after_expiry(world: &World<'_>) -> Result<()> {
+    let mut lab = Lab::start_for_compaction(world.flags(), CASES)?;
+    lab.run(&["manual--define"])?;
+    lab.run(&["manual--before", "restart--before", "too_late--before"])?;
     lab.restart()?;
     lab.run(&["restart--after", "compaction--before", "manual_objects--before"])?;
     lab.compact()?;

@@ -14,7 +14,10 @@ use crate::support::process::{Process, tied};
 
 pub fn trash(world: &mut World<'_>) -> Result<()> {
     let daemon = world.flags().suite.daemon.clone().map_or_else(build_daemon, Ok)?;
-    let mut lab = Lab::start(world.flags(), concat!(include_str!("account.sh"), include_str!("trash.sh")))?;
+    let mut lab = Lab::start_for_compaction(
+        world.flags(),
+        concat!(include_str!("account.sh"), include_str!("trash.sh")),
+    )?;
     lab.run(&["trash_account"])?;
     let mut leader = start(&lab, &daemon, "first", "1h")?;
     lab.run(&["key"])?;

@@ -71,7 +71,9 @@ impl Lab {
         let path = [self.programs.dir().to_owned()].into_iter().chain(std::env::split_paths(&path));
         let mut command: Command = tied("sh");
         command.args(["-c", line]).current_dir(self.dir.path());
-        command.env("PATH", std::env::join_paths(path).doing(|| "PATH".into())?).env("HOME", self.dir.path());
+        command
+            .env("PATH", std::env::join_paths(path).doing(|| "PATH".into())?)
+            .env("HOME", self.dir.path().join(".home"));
         command.env("KUBECONFIG", self.rig.admin_kubeconfig()).env("KUBERC", "off");
         self.commands += 1;
         Process::start(line, command, &self.dir.file(&format!("command-{}.log", self.commands)))
