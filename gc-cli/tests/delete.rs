@@ -365,8 +365,6 @@ fn incomplete_plan_is_not_applied() {
         > Do you want to delete 1 object in CLUSTER? [y/N] 
         > Stage 1: deleting configmap/a
         > Done.
-        >
-        > Not included, because you may not list them: secrets
         > exit status 0
         > Delete /api/v1/namespaces/shop/configmaps/a 200
     "#]]);

@@ -39,7 +39,8 @@ impl Write for &Screen {
 
 impl Read for &Screen {
     fn read(&mut self, mut buffer: &mut [u8]) -> io::Result<usize> {
-        self.write_all(b"y\n")?;
+        assert!(self.text().len() < 20_000, "a question keeps coming: {}", self.text());
+self.write_all(b"y\n")?;
         buffer.write(b"y\n")
     }
 }
@@ -51,10 +52,8 @@ fn databases(names: &[&str], replicas: u64) -> Site {
         for ordinal in 0..replicas {
             site.apply(&format!("disk shop/data-{name}-{ordinal} Delete"));
         }
-        site.apply(&format!(
-            "post {SETS} {}",
-            json!({"metadata": {"name": name}, "spec": {"replicas": replicas}})
-        ));
+        let spec = json!({"replicas": replicas, "volumeClaimTemplates": [{"metadata": {"name": "data"}}]});
+        site.apply(&format!("post {SETS} {}", json!({"metadata": {"name": name}, "spec": spec})));
     }
     site.front.with(run_stateful_sets);
     site
@@ -206,6 +205,38 @@ fn eleven_volumes() {
 }
 
 #[test]
+fn volume_of_one_replica() {
+    let site = databases(&["db"], 2);
+    accident(&site, "delete pv/disk-data-db-1");
+    check(&site, "one-volume", "undo pv/disk-data-db-1", paste);
+    assert_running_on_old_disks(&site, 2);
+}
+
+#[test]
+fn scaling_is_not_advised_if_it_lets_an_unretained_claim_go() {
+    let site = databases(&["db"], 2);
+    accident(&site, "delete persistentvolumeclaim/data-db-0 @shop\ndelete pv/disk-data-db-1");
+    let output = site.run("undo pv/disk-data-db-1 --yes --timeout=0 --save DIR");
+    assert!(output.contains("delete pod db-1 -n") && !output.contains("--replicas=0"), "{output}");
+}
+
+#[test]
+fn later_runs_stop_and_start_the_application() {
+    let site = databases(&["db"], 1);
+    accident(&site, "delete persistentvolumeclaim/data-db-0 @shop");
+    site.run("undo pvc/data-db-0 --yes --timeout=0 --save DIR");
+    for (flags, command) in [("--timeout=0", "--replicas=0"), ("", "--replicas=1")] {
+        let output = site.run(&format!("restore -f DIR --yes {flags}"));
+        site.front.with(|server| {
+            paste(server, output.lines().find(|line| line.contains(command)).expect(&output));
+            run_stateful_sets(server);
+            site.reconcile(server);
+        });
+    }
+    assert_running_on_old_disks(&site, 1);
+}
+
+#[test]
 fn nobody_stops_the_pod() {
     let site = databases(&["db"], 1);
     accident(&site, "delete persistentvolumeclaim/data-db-0 @shop");
@@ -228,7 +259,8 @@ fn tenants_disk_goes_during_the_wait() {
     accident(&site, "delete persistentvolumeclaim/data-db-0 @shop\nforbidden persistentvolumes*");
     check(&site, "tenant", "undo pvc/data-db-0", |server, lines| {
         if lines.contains("Waiting") {
-            paste(server, "  kubectl scale statefulset db --replicas=0");
+            delete(server, "/api/v1/namespaces/shop/pods/db-0");
+            site.reconcile(server);
         }
     });
 }

@@ -31,6 +31,7 @@ pub(crate) struct Report<'a> {
     errors: Vec<Failure>,
     /// The failed requests that the user was last told about.
     told_failures: Option<String>,
+    told_footer: Vec<String>,
 }
 
 impl<'a> Report<'a> {
@@ -54,6 +55,7 @@ impl<'a> Report<'a> {
             errors,
             findings: Vec::new(),
             told_failures: None,
+            told_footer: Vec::new(),
         }
     }
 
@@ -162,6 +164,14 @@ impl<'a> Report<'a> {
         self.errors.push(failure);
     }
 
+    /// The sentences about what was not read, without those that the user has seen.
+    pub(crate) fn new_footer(&mut self, cluster: &dyn Coverage) -> Vec<String> {
+        let mut lines = cluster.footer(self.style);
+        lines.retain(|line| !self.told_footer.contains(line));
+        self.told_footer.extend_from_slice(&lines);
+        lines
+    }
+
     pub(crate) fn has_failed(&self) -> bool {
         !self.errors.is_empty()
     }
@@ -212,7 +222,7 @@ impl<'a> Report<'a> {
             Ok(()) => {}
         }
         if has_answer && !matches!(self.format, Format::Json | Format::Yaml) {
-            for line in cluster.footer(self.style) {
+            for line in self.new_footer(cluster) {
                 let _ = self.style.layout.paragraph(self.err, &line);
             }
         }

@@ -150,11 +150,8 @@ fn no_object_gets_a_dangling_reference() {
         >   configmap/d: timed out: waits for the deletion of its owner configmap/doomed
         >
         > Warning: clusterrole.rbac.authorization.k8s.io/e: without the owner reference to ConfigMap "a", which cannot own this object
-        >
         > Warning: configmap/b: without the owner reference to app.a.io/app, which is neither saved nor in the cluster
-        >
         > Warning: configmap/a: without the owner reference to configmap/gone, which is neither saved nor in the cluster
-        >
         > Warning: configmap/c: without the owner reference to secret/hidden, which you may not read
         > error: cannot restore 1 object; remove the cause, and run the command again
         > exit status 1
@@ -426,9 +423,7 @@ fn claims_take_only_their_own_retained_volumes() {
         >   kubectl get pv doomed -o yaml --kubeconfig=KUBECONFIG | kubectl gc restore -f - --kubeconfig=KUBECONFIG
         >
         > Lost: persistentvolumeclaim/d: gets a new volume without the old data: persistentvolume/destroyed is gone
-        >
         > Lost: persistentvolumeclaim/b: gets a new volume without the old data: persistentvolume/taken belongs to the claim other/b
-        >
         > Lost: persistentvolume/destroyed: the reclaim policy destroys the data when the claim is deleted
         > exit status 2
         get persistentvolumes taken /spec/claimRef
@@ -547,7 +542,7 @@ fn change_during_the_question_is_noticed() {
           ConfigMap   -n shop   a
 
         Do you want to restore 1 object in CLUSTER? [y/N] 
-        Created 0 objects.
+        Created 0 objects. The cluster has made 1 object again.
 
         Warning: configmap/a: differs from the saved object in data.key, and is not overwritten
         exit status 2

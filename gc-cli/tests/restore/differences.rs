@@ -22,7 +22,6 @@ fn references_in_templates_get_new_uids_and_other_uids_are_named() {
         > Created 3 objects.
         >
         > Warning: widget.example.com/b: has the old UID of widget.example.com/a in metadata.labels.parent, spec.args[0]
-        >
         > Warning: statefulset.apps/db: without the owner reference to secret/gone, which is neither saved nor in the cluster (spec.volumeClaimTemplates[0].metadata.ownerReferences)
         > exit status 2
         get widgets.example.com a /metadata/uid
@@ -175,9 +174,7 @@ fn what_a_workload_needs_and_the_cluster_lacks_is_named() {
         > Created 4 objects.
         >
         > Warning: statefulset.apps/db: starts with new claims, because these are neither saved nor in the cluster: persistentvolumeclaim/data-db-0
-        >
         > Warning: cronjob.batch/backup: needs what is neither saved nor in the cluster: configmap/settings
-        >
         > Warning: deployment.apps/web: needs what is neither saved nor in the cluster: persistentvolumeclaim/files, secret/password, serviceaccount/web
         > exit status 2
     "#]]);

@@ -77,7 +77,7 @@ pub(crate) fn of_bound(
         (None, _) => Return::Leave(Some(remark)),
         (Some(_), Some(going)) => {
             let end = if going.kind() == VOLUME {
-                "the volumes are restored".into()
+                "the restore has ended".into()
             } else {
                 format!("{going} is gone")
             };

@@ -10,7 +10,7 @@ use crate::body;
 use crate::compare::{Differences, absent_fields, changed_ids, compare};
 use crate::decide::{Decision, History};
 use crate::embedded;
-use crate::key::{POD, is_custom};
+use crate::key::{Key, POD, is_custom};
 use crate::live::Seen;
 use crate::object::{contains, is_same, remove};
 use crate::plan::{Action, Remark};
@@ -121,6 +121,16 @@ fn differences(
         && !is_named("VolumeLost")
     {
         remarks.push(Remark::warning("VolumeLost", format!("does not have the old data: {volume} is gone")));
+    }
+    let is_hidden = |key: &Key| matches!(view.live.get(key), Seen::Unknown(error) if !error.is_temporary());
+    if let Some(volume) = volume_of(item).filter(is_hidden)
+        && live["spec"]["volumeName"] != volume.name
+    {
+        lost.retain(|field| !matches!(field.as_str(), "spec" | "spec.volumeName"));
+        let message = format!(
+            "was made again without the old data, which is lost unless {volume} was retained; ask an administrator"
+        );
+        remarks.push(Remark::warning("VolumeLost", message));
     }
     if !lost.is_empty() {
         let fields = path::list(&lost);

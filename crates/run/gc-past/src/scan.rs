@@ -8,7 +8,7 @@ use gc_api::ObjectExt;
 use gc_client::MetaRef;
 use gc_threads::lock;
 use gc_undo::search::samples;
-use gc_undo::{Findings, Gap, Record, Records, Replay, is_being_deleted};
+use gc_undo::{Clock, Findings, Gap, Record, Records, Replay, is_being_deleted};
 use serde_json::Value;
 
 use crate::census::{Census, Named};
@@ -46,6 +46,20 @@ struct Watched {
     now: u64,
 }
 
+/// What the watch of a place has shown.
+#[derive(Clone)]
+pub(crate) struct Replayed {
+    records: Records,
+    clock: Clock,
+    /// `None` if the watch has failed.
+    start: Option<u64>,
+    is_silent: bool,
+    /// The number of objects at that time.
+    count: usize,
+    /// The version of the newest of them.
+    written: u64,
+}
+
 impl Past {
     /// The whole objects in `places` that are terminating, or that were deleted within the server's memory.
     pub fn scan(&self, places: Vec<Place<'_>>) -> Findings {
@@ -70,15 +84,8 @@ impl Past {
         let mut census = Census::default();
         let now = self.list_metadata(place, None, &mut |meta| census.add(&meta))?;
 
-        let span =
-            Span { from: census.watch_start(), oldest: self.oldest, written: census.last_write(), now };
-        let mut replay = Replay::default();
-        let mut is_silent = true;
-        let start = self.replay(place, span, &mut |kind, object| {
-            is_silent = false;
-            replay.apply(kind, &object);
-        });
-        let (records, clock) = replay.finish();
+        let Replayed { records, clock, start, is_silent, .. } =
+            self.replay_if_changed(place, &mut census, now);
         found.merge(Findings { records, clock, ..Findings::default() });
 
         let mut watched = Watched { start: start.unwrap_or(now), is_silent, now };
@@ -89,6 +96,31 @@ impl Past {
                 census.has_uid(&record.id.namespace, &record.id.name, &record.uid) == Some(false);
         }
         read.map(|()| watched.start)
+    }
+
+    /// The events of definitions can have many megabytes, and a command can ask for them once for each of its rows.
+    fn replay_if_changed(&self, place: Place<'_>, census: &mut Census, now: u64) -> Replayed {
+        let is_definitions = place.resource.group == "apiextensions.k8s.io" && place.name.is_empty();
+        let count = census.len();
+        let written = census.last_write();
+        // A deletion changes the count, unless a creation has changed the last write.
+        let is_current = |it: &&Replayed| is_definitions && it.count == count && it.written == written;
+        if let Some(earlier) = lock(&self.replayed_definitions).as_ref().filter(is_current) {
+            return earlier.clone();
+        }
+        let span = Span { from: census.watch_start(), oldest: self.oldest, written, now };
+        let mut replay = Replay::default();
+        let mut is_silent = true;
+        let start = self.replay(place, span, &mut |kind, object| {
+            is_silent = false;
+            replay.apply(kind, &object);
+        });
+        let (records, clock) = replay.finish();
+        let replayed = Replayed { records, clock, start, is_silent, count, written };
+        if is_definitions && start.is_some() {
+            *lock(&self.replayed_definitions) = Some(replayed.clone());
+        }
+        replayed
     }
 
     /// Adds the objects whose deletion began before the watch, and has not finished.

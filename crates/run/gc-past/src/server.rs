@@ -76,6 +76,7 @@ pub struct Past {
     /// The paths of the places that had no object just before a deletion.
     pub(crate) empty: Mutex<BTreeSet<String>>,
     pub(crate) unused: Mutex<BTreeSet<String>>,
+    pub(crate) replayed_definitions: Mutex<Option<crate::scan::Replayed>>,
     home: String,
     progress: Box<dyn Fn(usize, usize) + Sync>,
 }
@@ -145,6 +146,7 @@ impl Past {
             has_read_clock: AtomicBool::new(false),
             empty: Mutex::default(),
             unused: Mutex::default(),
+            replayed_definitions: Mutex::default(),
             home: home.into(),
             progress: Box::new(progress),
         })

@@ -131,7 +131,9 @@ impl Plan<'_> {
             self.has_asked_to_stop = true;
             out.empty_line();
             out.show("", &stop);
-            out.show("", &Finding::new(Topic::Note, heading + " ..."));
+            if out.format == Format::Text {
+                out.show("", &Finding::new(Topic::Note, heading + " ..."));
+            }
         }
     }
 

@@ -1,5 +1,6 @@
 //! `kubectl gc restore`: reads the files, and creates their objects again.
 
+mod applications;
 mod choose;
 mod definitions;
 mod deployers;
@@ -40,7 +41,6 @@ use crate::commands::shared::mounts::Unmounting;
 use crate::commands::shared::save::{Saved, sibling};
 use crate::commands::shared::volumes::RetainOffers;
 use crate::output::failure::Failure;
-use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::output::style::Style;
 use crate::select::manifests::{self, Manifest};
@@ -238,9 +238,12 @@ fn carry_out<'a>(
         }
     }
     plan.checked_namespaces = missing_namespaces;
+    if plan.unmounting.is_empty() {
+        plan.unmounting = Unmounting::plan(cluster, &plan.mounted_claims(cluster), out.style);
+    }
     let (warnings_are_errors, is_empty) = (driver.warnings_are_errors, plan.question().is_none());
     let result = run_to_end(cluster, &mut plan, confirmation, driver, out);
-    advise_restart(&plan, result.as_ref().ok().and_then(Option::as_deref), out);
+    plan.advise_restart(cluster, result.as_ref().ok().and_then(Option::as_deref), out);
     safe_point::advise_removing_snapshots(&plan.disks, out);
     let result = result?;
     deployers::advise_remote(&plan.entries, plan.files, out);
@@ -280,30 +283,6 @@ fn run_to_end(
     print::result(cluster, &plan.entries, &result, out);
     safe_point::name_unstarted(cluster, &plan.disks, &result, out);
     Ok(Some(result))
-}
-
-fn is_missing_storage(entry: &Entry) -> bool {
-    entry.action == Action::Fail && print::is_storage(entry)
-}
-
-/// Whoever has stopped an application on our advice needs the command that starts it. If the claims are not back, that
-/// would give it empty ones, so the steps before it come again.
-fn advise_restart(plan: &Plan<'_>, result: Option<&[Entry]>, out: &mut Report<'_>) {
-    let mut steps = Vec::new();
-    if result.map_or(plan.has_asked_to_stop, |entries| !entries.iter().any(is_missing_storage)) {
-        steps.extend(
-            plan.unmounting.restart("Start the application again:").filter(|_| plan.has_asked_to_stop),
-        );
-    } else if let Some(stop) = plan.unmounting.stop("To go on, run:") {
-        let restore = format!("{} restore {}{}", out.style.program, plan.files, out.style.cluster_flags);
-        // Once a claim is back, `stop` would delete it again, with a volume that is no longer retained.
-        let has_begun =
-            result.into_iter().flatten().any(|it| it.action == Action::Create && print::is_storage(it));
-        steps.extend((!has_begun).then_some(stop));
-        steps.push(Finding::new(Topic::Todo, "When the pods have stopped:").with([restore]));
-        steps.extend(plan.unmounting.restart("When the claims are restored:"));
-    }
-    steps.into_iter().for_each(|step| out.conclude(step));
 }
 
 /// The UIDs of the objects that are in no file of the plugin.
@@ -360,7 +339,9 @@ fn conclude(entries: &[Entry], plan: &Plan<'_>, out: &mut Report<'_>) -> bool {
         let failure = Failure::new(format!("cannot restore {failed}"));
         out.fail(match plan.source {
             // `advise_restart` has given the command, in its place among the steps.
-            _ if entries.iter().any(is_missing_storage) && plan.unmounting.stop("").is_some() => failure,
+            _ if entries.iter().any(applications::is_missing_storage) && !plan.unmounting.is_empty() => {
+                failure
+            }
             Some(saved) => failure.hint_to_run("remove the cause, and run", saved.undo_command(out.style)),
             None => failure.hint("remove the cause, and run the command again"),
         });

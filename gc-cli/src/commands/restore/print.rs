@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
-use gc_restore::{Action, Entry, Remark};
+use gc_restore::{Action, Entry, Key, Remark};
 use serde_json::{Value, json};
 
 use crate::args::Format;
@@ -61,7 +61,7 @@ pub(super) fn result(cluster: &Cluster, plan: &[Entry], result: &[Entry], out: &
     if out.format != Format::Text {
         return;
     }
-    out.tell(&headline(result));
+    out.tell(&headline(plan, result));
     let known: BTreeSet<_> =
         plan.iter().flat_map(remarks).map(|(entry, remark)| (&entry.key, remark)).collect();
     notes.retain(|(entry, it)| {
@@ -75,21 +75,33 @@ pub(super) fn result(cluster: &Cluster, plan: &[Entry], result: &[Entry], out: &
 }
 
 /// Says what is back.
-fn headline(result: &[Entry]) -> String {
+fn headline(plan: &[Entry], result: &[Entry]) -> String {
     let has = |entry: &Entry, reason: &str| entry.remarks.iter().any(|it| it.reason == reason);
-    let created =
-        Vec::from_iter(result.iter().filter(|it| it.action == Action::Create || has(it, "Unfinished")));
-    let updated = match result.iter().filter(|it| it.action == Action::Update).count() {
-        0 => String::new(),
-        updated => format!(", and updated {updated}"),
+    let created = result.iter().filter(|it| it.action == Action::Create || has(it, "Unfinished")).count();
+    let mut line = match result.iter().filter(|it| it.action == Action::Update).count() {
+        0 => format!("Created {}.", count(created)),
+        updated => format!("Created {}, and updated {updated}.", count(created)),
     };
-    let claims =
-        match created.iter().filter(|it| has(it, "VolumeRebound") && !has(it, "VolumeUnbound")).count() {
-            0 => return format!("Created {}{updated}.", count(created.len())),
-            1 => "1 claim with its old volume".into(),
-            claims => format!("{claims} claims with their old volumes"),
-        };
-    format!("Created {}{updated}. Restored {claims}.", count(created.len()))
+    let missing: BTreeSet<&Key> =
+        plan.iter().filter(|it| it.action == Action::Create).map(|it| &it.key).collect();
+    let returned = result.iter().filter(|it| it.action == Action::Keep && missing.contains(&it.key)).count();
+    if 0 < returned {
+        line += &format!(" The cluster has made {} again.", count(returned));
+    }
+    // A StatefulSet can create the claim for a reserved volume before the restore does.
+    let rebound: BTreeSet<&Key> =
+        plan.iter().chain(result).filter(|it| has(it, "VolumeRebound")).map(|it| &it.key).collect();
+    let has_old_volume = |entry: &&Entry| {
+        let doubts = ["VolumeUnbound", "VolumeLost", "VolumeDetached", "VolumeWiped", "Differs"];
+        rebound.contains(&entry.key)
+            && entry.action != Action::Fail
+            && !doubts.iter().any(|reason| has(entry, reason))
+    };
+    match result.iter().filter(has_old_volume).count() {
+        0 => line,
+        1 => line + " Restored 1 claim with its old volume.",
+        claims => format!("{line} Restored {claims} claims with their old volumes."),
+    }
 }
 
 pub(super) fn remarks(entry: &Entry) -> impl Iterator<Item = (&Entry, &Remark)> {

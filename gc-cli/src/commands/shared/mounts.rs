@@ -12,6 +12,8 @@ use crate::cluster::Cluster;
 use crate::output::finding::{Command, Finding, Topic};
 use crate::output::style::Style;
 
+const RESERVATION: &str =
+    "Without the patch, a new pod gets an empty disk; after it, the old claim shows as Lost.";
 const REPLICAS: &str =
     "First stop the clients and let the replicas catch up, or the newest writes can be lost.";
 
@@ -53,6 +55,8 @@ pub(crate) struct Unmounting {
     commands: Vec<Command>,
     /// The commands that start the application again, once the claims are back.
     restarts: Vec<Command>,
+    /// The UIDs of the StatefulSets in `restarts`.
+    scaled: BTreeSet<String>,
 }
 
 impl Unmounting {
@@ -86,8 +90,12 @@ impl Unmounting {
                 let own =
                     claims.iter().filter(|it| it.pods.iter().flatten().any(|pod| pods.contains(pod.name())));
                 let volumes: Vec<Volume<'_>> = own.flat_map(|it| &it.volume).map(Volume::new).collect();
-                if self.stop_set(set, pods.len(), &volumes, style) == Stop::ScaleDown {
-                    let scale = |replicas: usize| {
+                // Scaling stops the other pods too. That is worth it only if nothing else prevents an empty claim.
+                let may_stop_all = set["spec"]["replicas"] == pods.len()
+                    || volumes.iter().any(Volume::is_terminating)
+                        && endangers_no_other_claim(cluster, namespace, claims);
+                if self.stop_set(set, may_stop_all, &volumes, style) == Stop::ScaleDown {
+                    let scale = |replicas: u64| {
                         Command::on(
                             "kubectl scale statefulset",
                             shell_word(set.name()),
@@ -95,7 +103,8 @@ impl Unmounting {
                         )
                     };
                     stops.push(scale(0));
-                    self.restarts.push(scale(pods.len()));
+                    self.scaled.insert(set.uid().into());
+                    self.restarts.push(scale(set["spec"]["replicas"].as_u64().unwrap_or(1)));
                     continue;
                 }
             }
@@ -138,17 +147,17 @@ impl Unmounting {
         by_set
     }
 
-    /// Chooses how `pods` pods of a whole StatefulSet stop, and reserves their `volumes` if that is needed.
-    fn stop_set(&mut self, set: &Value, pods: usize, volumes: &[Volume<'_>], style: &Style) -> Stop {
-        // Otherwise scaling would stop other pods, or delete other claims.
-        let may_scale = set["spec"]["replicas"] == pods
+    /// Chooses how the pods of a whole StatefulSet stop, and reserves their `volumes` if that is needed.
+    fn stop_set(&mut self, set: &Value, may_stop_all: bool, volumes: &[Volume<'_>], style: &Style) -> Stop {
+        let may_scale = may_stop_all
+            && Some(0) < set["spec"]["replicas"].as_u64()
             && set["spec"]["persistentVolumeClaimRetentionPolicy"]["whenScaled"] != "Delete";
         if may_scale && !may_be_scaled_up(set) && !volumes.is_empty() {
             return Stop::ScaleDown;
         }
         // A terminating volume cannot be bound again, so a reservation would not help.
         if volumes.iter().any(Volume::is_terminating) {
-            let name = set.name();
+            let name = format!("{} -n {}", set.name(), set.namespace());
             self.cautions.insert(if may_scale {
                 format!("Pause whatever manages statefulset/{name} first, or it gets empty claims.")
             } else {
@@ -157,18 +166,27 @@ impl Unmounting {
             return if may_scale { Stop::ScaleDown } else { Stop::DeletePods };
         }
         for volume in volumes {
-            let reservation = volume.claim_uid().map(|uid| Advice::Reserve(uid.into()));
-            self.commands.extend(
-                reservation.map(|it| Command::from(it.command(&[volume.name]) + &style.cluster_flags)),
-            );
+            let Some(uid) = volume.claim_uid() else { continue };
+            self.cautions.insert(RESERVATION.into());
+            self.commands
+                .push((Advice::Reserve(uid.into()).command(&[volume.name]) + &style.cluster_flags).into());
         }
         Stop::DeletePods
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.cautions.is_empty() && self.commands.is_empty()
+    }
+
+    pub(crate) fn restarts(&self, set: &Value) -> bool {
+        self.scaled.contains(set.uid())
     }
 
     pub(crate) fn append(&mut self, other: Unmounting) {
         self.cautions.extend(other.cautions);
         self.commands.extend(other.commands);
         self.restarts.extend(other.restarts);
+        self.scaled.extend(other.scaled);
     }
 
     /// `invitation` leads to the commands.
@@ -191,6 +209,16 @@ impl Unmounting {
 enum Stop {
     ScaleDown,
     DeletePods,
+}
+
+/// Whether the `safe` claims are known to be the only terminating ones of a namespace.
+fn endangers_no_other_claim(cluster: &Cluster, namespace: &str, safe: &[&Mounted]) -> bool {
+    let Some(resource) = cluster.built_in("", "persistentvolumeclaims") else { return false };
+    let mut has_other = false;
+    let listed = cluster.client.list(resource, namespace, &mut |claim| {
+        has_other |= claim.being_deleted && safe.iter().all(|it| it.claim != claim.name);
+    });
+    listed.is_ok() && !has_other
 }
 
 /// Zalando's operator and Argo CD set no owner, but their writes show them.

@@ -57,6 +57,19 @@ impl Command<'_, '_> {
         }
     }
 
+    /// An operator such as Zalando's gives its StatefulSet no owner, only a label with the name of its object.
+    fn is_left_to_operator(&self, neighbor: &Record) -> bool {
+        let object = neighbor.object().unwrap_or_default();
+        let Some(labels) = object["metadata"]["labels"].as_object() else { return false };
+        let is_named = |Record { id, .. }: &Record| {
+            !gc_api::is_built_in(&id.group)
+                && id.namespace == neighbor.id.namespace
+                && labels.values().any(|it| *it == id.name)
+        };
+        matches!(&*neighbor.id.kind, "StatefulSet" | "Pod")
+            && self.undo.contents().members().into_iter().any(is_named)
+    }
+
     pub(super) fn name_left_neighbors(&self, out: &mut Report<'_>) {
         let Some(neighbors) = self.undo.neighbors() else { return };
         let style = out.style;
@@ -104,7 +117,8 @@ impl Command<'_, '_> {
             file.short_summary()
         );
         let command = format!("{} restore -f {first} -f {second}{}", style.program, style.cluster_flags);
-        let may_belong = neighbors.serves_chosen || roots.iter().any(|root| !root.home().is_empty());
+        let may_belong = neighbors.serves_chosen
+            || roots.iter().any(|root| !root.home().is_empty() && !self.is_left_to_operator(root));
         // A user who was asked has declined them.
         let topic = if may_belong && !self.can_ask { Topic::Warning } else { Topic::Note };
         out.conclude(Finding::new(topic, text).with([command]));

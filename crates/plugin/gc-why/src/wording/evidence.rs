@@ -175,7 +175,7 @@ pub(super) fn rows(view: &View, finding: &Finding, evidence: &Evidence) -> Vec<R
         Evidence::DeletedAtOnce => Reason.says("without the label, the pending deletion deletes it at once"),
         Evidence::Recreates(manager) => Reason.says(format!(
             "a foreground deletion waits until no dependent is left; the garbage collector deletes a new one only \
-             when another one goes, and its creator{} may recreate it",
+             when another one goes or the collector restarts, and its creator{} may recreate it",
             manager.as_ref().map(|it| format!(" (field manager {it})")).unwrap_or_default()
         )),
         Evidence::OwnerElsewhere => Reason.says("an owner reference is only valid within a namespace, so such an owner counts as deleted"),

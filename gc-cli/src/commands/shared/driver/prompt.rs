@@ -5,7 +5,6 @@ use std::io::{self, BufRead, BufReader, Write};
 
 use crate::args::Format;
 use crate::cluster::Cluster;
-use crate::output::coverage::Coverage;
 use crate::output::report::Report;
 
 /// The terminal of this process, whatever the standard input is.
@@ -27,7 +26,7 @@ pub(super) fn ask(
     };
     let Some(input) = input.filter(|_| out.format == Format::Text) else { return Ok(None) };
     // These lines normally follow the output, but the user needs them for the answer.
-    cluster.footer(out.style).iter().try_for_each(|line| out.paragraph(line))?;
+    out.new_footer(cluster).iter().try_for_each(|line| out.paragraph(line))?;
     write!(out, "\n{} ", out.style.layout.fill("", "", question))?;
     out.print(cluster)?;
     let mut answer = String::new();

@@ -47,7 +47,11 @@ impl<'a> RetainOffers<'a> {
         out: &mut Report<'_>,
     ) -> Result<Vec<Value>, Failure> {
         let Some(resource) = cluster.built_in("", "persistentvolumes") else { return Ok(volumes) };
-        let needs_offer = |object: &Value| !self.was_declined(object);
+        // Retained, a volume without a disk would stay for ever. Only the trash leaves time for that request.
+        let has_no_disk = |volume: Volume<'_>| {
+            volume.is_in_trash && disk_loss(cluster, &volume).is_some_and(|it| it.is_certain)
+        };
+        let needs_offer = |object: &Value| !self.was_declined(object) && !has_no_disk(Volume::new(object));
         let (volumes, others): (Vec<_>, Vec<_>) = volumes.into_iter().partition(needs_offer);
         if volumes.is_empty() {
             return Ok(others);

@@ -139,7 +139,7 @@ fn dump_with_history(lab: &Lab, before: &Contents) -> Result<()> {
     let pods = || lab.kubectl("get -n shop pods -l app=web -o name");
     let names = pods()?;
     lab.kubectl("delete -n shop deploy/web sts/db --cascade=foreground --timeout 60s")?;
-    lab.gc("restore -f dump.yaml --yes --include-controlled", 0, "bound to persistentvolume/disk-1 again")?;
+    lab.gc("restore -f dump.yaml --yes --include-controlled", 0, "1 claim with its old volume")?;
     is_restored(lab, before)?;
     ensure(pods()? == names, || "the ReplicaSet has not kept the restored Pods".into())
 }

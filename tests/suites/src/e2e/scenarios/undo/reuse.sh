@@ -48,7 +48,7 @@ marked_blindly--upgraded() {
     soon has_event "$(volume old)" VolumeNotFreed
     soon has_event "$(volume new)" VolumeNoLongerKept
     soon has_metric "gc_volumes_no_longer_kept{storage_class=\"$ns\"}" 1
-    status_says "--keep-volumes-classes='*,$ns'"
+    status_says "$ns"
     gc '[02]' preview delete "$(pv old)"; said "the files stay"
     is "$(pv new)" .metadata.labels.gc-daemon/trash ''
 }

@@ -1,0 +1,127 @@
+//! The applications that have to stop before their claims can return, and to start afterwards.
+
+use std::collections::BTreeSet;
+
+use gc_api::ObjectExt;
+use gc_api::json::Json;
+use gc_restore::{Action, Command, Entry, Key};
+use gc_undo::disks;
+use gc_why::shell_word;
+use serde_json::Value;
+
+use super::plan::Plan;
+use super::print::is_storage;
+use crate::cluster::Cluster;
+use crate::commands::shared::mounts::{Mounted, pods_of};
+use crate::output::finding::{Finding, Topic};
+use crate::output::report::Report;
+
+pub(super) fn is_missing_storage(entry: &Entry) -> bool {
+    entry.action == Action::Fail && is_storage(entry)
+}
+
+fn read_claim(cluster: &Cluster, namespace: &str, name: &str) -> Value {
+    cluster.read_built_in("", "persistentvolumeclaims", namespace, name)
+}
+
+impl Plan<'_> {
+    fn new_claims(&self) -> impl Iterator<Item = &Entry> {
+        self.entries
+            .iter()
+            .filter(|it| it.action == Action::Create && is_storage(it) && !it.key.namespace.is_empty())
+    }
+
+    /// The terminating claims whose pods may stop, because their volumes are seen to be safe.
+    pub(super) fn mounted_claims(&self, cluster: &Cluster) -> Vec<Mounted> {
+        let mut mounted = Vec::new();
+        for Entry { key: Key { namespace, name, .. }, .. } in
+            self.new_claims().filter(|it| !it.uid.is_empty())
+        {
+            let claim = read_claim(cluster, namespace, name);
+            let volume_name = claim.text("spec.volumeName");
+            if !claim.is_terminating() || volume_name.is_empty() {
+                continue;
+            }
+            let volume = cluster.read_built_in("", "persistentvolumes", "", volume_name);
+            let stays_named = !volume.is_terminating() || self.restore.is_saved(&volume.reference());
+            if volume.is_null() || !stays_named || disks::danger(&volume, cluster.now_s()).is_some() {
+                continue;
+            }
+            let mut pods = pods_of(cluster, namespace, name).unwrap_or_default();
+            // A saved pod with a controller goes with the deletion. An unsaved one without would not come back.
+            pods.retain(|pod| pod.controller().is_some() != self.restore.is_saved(&pod.reference()));
+            mounted.push(Mounted {
+                namespace: namespace.clone(),
+                claim: name.clone(),
+                pods: Some(pods),
+                volume: Some(volume),
+                needs_deletion: false,
+            });
+        }
+        mounted
+    }
+
+    /// Whoever has stopped an application on our advice needs the command that starts it. If the claims are not back,
+    /// that would give it empty ones, so the steps before it come again.
+    pub(super) fn advise_restart(&self, cluster: &Cluster, result: Option<&[Entry]>, out: &mut Report<'_>) {
+        let mut steps = Vec::new();
+        if result.map_or(self.has_asked_to_stop, |entries| !entries.iter().any(is_missing_storage)) {
+            steps.extend(
+                self.unmounting.restart("Start the application again:").filter(|_| self.has_asked_to_stop),
+            );
+            self.name_stopped_sets(cluster, out);
+        } else if let Some(stop) = self.unmounting.stop("To go on, run:") {
+            let restore = format!("{} restore {}{}", out.style.program, self.files, out.style.cluster_flags);
+            // Once a claim is back, `stop` would delete it again, with a volume that is no longer retained.
+            let has_begun =
+                result.into_iter().flatten().any(|it| it.action == Action::Create && is_storage(it));
+            steps.extend((!has_begun).then_some(stop));
+            steps.push(Finding::new(Topic::Todo, "When the pods have stopped:").with([restore]));
+            steps.extend(self.unmounting.restart("When the claims are restored:"));
+        }
+        for step in steps {
+            out.conclude(step);
+        }
+    }
+
+    /// The StatefulSets that were scaled down on the advice of an earlier run, or of `why`.
+    fn name_stopped_sets(&self, cluster: &Cluster, out: &mut Report<'_>) {
+        let Some(resource) = cluster.built_in("apps", "statefulsets") else { return };
+        let namespaces: BTreeSet<&str> = self.new_claims().map(|claim| &*claim.key.namespace).collect();
+        let mut stopped = Vec::new();
+        for namespace in namespaces {
+            // The restore is complete without this advice.
+            let _ = cluster.client.list_objects(resource, namespace, &mut |set| {
+                let is_told = self.has_asked_to_stop && self.unmounting.restarts(&set);
+                if set["spec"]["replicas"] == 0 && !is_told && !self.restore.is_saved(&set.reference()) {
+                    stopped.push(set);
+                }
+            });
+        }
+        for set in &stopped {
+            let is_restored = |prefix: &String| {
+                let mut keys = self.new_claims().map(|claim| &claim.key);
+                keys.any(|key| {
+                    key.namespace == set.namespace() && key.name.trim_end_matches(char::is_numeric) == prefix
+                })
+            };
+            let templates = set.items("spec.volumeClaimTemplates").iter();
+            let Some(prefix) = templates.map(|it| format!("{}-{}-", it.name(), set.name())).find(is_restored)
+            else {
+                continue;
+            };
+            let exists = |ordinal: &u64| {
+                read_claim(cluster, set.namespace(), &format!("{prefix}{ordinal}")).is_object()
+            };
+            let first = set["spec"]["ordinals"]["start"].as_u64().unwrap_or(0);
+            let claims = (first..u64::MAX).take_while(exists).count();
+            let end = format!("--replicas={claims} -n {}{}", set.namespace(), out.style.cluster_flags);
+            if 0 < claims {
+                out.todo(
+                    "The application has 0 replicas. To start one for each of its claims:",
+                    Command::on("kubectl scale statefulset", shell_word(set.name()), &end),
+                );
+            }
+        }
+    }
+}
