@@ -50,20 +50,20 @@ pub const BOUNDS: [(Bound, Counts); 4] = [
 
 /// The additional bounds that `cargo xtask simulate --small-worlds` searches.
 pub const MORE_BOUNDS: [(Bound, Counts); 16] = [
-    (custom(held(bound(1, 2, 1))), counts(18, 22_189, 54_424, 169)),
-    (reading(custom(held(bound(1, 2, 1)))), counts(18, 21_529, 52_662, 169)),
+    (custom(held(bound(1, 2, 1))), counts(18, 23_309, 57_576, 169)),
+    (reading(custom(held(bound(1, 2, 1)))), counts(18, 22_649, 55_814, 169)),
     (relisted(held(bound(1, 2, 2))), counts(18, 204_763, 679_876, 1_083)),
     (reading(relisted(held(bound(1, 2, 2)))), counts(18, 205_979, 684_038, 1_083)),
     (bound(2, 1, 2), counts(7, 34_684, 91_427, 275)),
     (reading(bound(2, 1, 2)), counts(7, 35_561, 94_271, 252)),
     (bound(2, 2, 1), counts(40, 46_479, 110_916, 444)),
     (reading(bound(2, 2, 1)), counts(40, 47_304, 113_147, 416)),
-    (custom(bound(2, 1, 2)), counts(7, 118_631, 330_328, 309)),
-    (reading(custom(bound(2, 1, 2))), counts(7, 116_026, 324_542, 279)),
+    (custom(bound(2, 1, 2)), counts(7, 118_663, 330_406, 309)),
+    (reading(custom(bound(2, 1, 2))), counts(7, 116_054, 324_600, 279)),
     (relisted(bound(2, 2, 1)), counts(40, 160_547, 489_039, 1_719)),
     (reading(relisted(bound(2, 2, 1))), counts(40, 164_961, 498_632, 1_662)),
-    (relisted(custom(bound(2, 1, 2))), counts(7, 552_767, 1_910_627, 1_344)),
-    (reading(relisted(custom(bound(2, 1, 2)))), counts(7, 551_340, 1_906_947, 1_248)),
+    (relisted(custom(bound(2, 1, 2))), counts(7, 553_763, 1_913_443, 1_344)),
+    (reading(relisted(custom(bound(2, 1, 2)))), counts(7, 552_336, 1_909_763, 1_248)),
     (bound(3, 2, 1), counts(58, 170_302, 479_241, 872)),
     (reading(bound(3, 2, 1)), counts(58, 173_263, 487_326, 815)),
 ];

@@ -7,6 +7,18 @@ use crate::diagnosis::View;
 use crate::facts::Reason;
 use crate::finding::{Cause, Operation, Task, TaskState, TrashState};
 
+fn trash_title(state: TrashState) -> &'static str {
+    match state {
+        TrashState::Kept(_) | TrashState::Blocked => "In the trash",
+        TrashState::Unreleased => "Not released",
+        TrashState::Reserved => "Kept for a restore",
+        TrashState::InTheWay => "Kept, and perhaps in the way of this claim",
+        TrashState::WithoutDisk => "Only the object is kept",
+        TrashState::Exposed => "Retained",
+        TrashState::Legacy => "Retained by an earlier gc-daemon",
+    }
+}
+
 /// `objects` are the names of the objects that the cause is about.
 pub(super) fn title(view: &View, cause: &Cause, objects: &str) -> String {
     match cause {
@@ -27,15 +39,7 @@ pub(super) fn title(view: &View, cause: &Cause, objects: &str) -> String {
         Cause::Unreclaimed { has_failed: false } => {
             format!("Released, but not deleted by its provisioner: {objects}")
         }
-        Cause::Trash(TrashState::Kept(_) | TrashState::Blocked) => format!("In the trash: {objects}"),
-        Cause::Trash(TrashState::Unreleased) => format!("Not released: {objects}"),
-        Cause::Trash(TrashState::Reserved) => format!("Kept for a restore: {objects}"),
-        Cause::Trash(TrashState::InTheWay) => {
-            format!("Kept, and perhaps in the way of this claim: {objects}")
-        }
-        Cause::Trash(TrashState::WithoutDisk) => format!("Only the object is kept: {objects}"),
-        Cause::Trash(TrashState::Exposed) => format!("Retained: {objects}"),
-        Cause::Trash(TrashState::Legacy) => format!("Retained by an earlier gc-daemon: {objects}"),
+        Cause::Trash(state) => format!("{}: {objects}", trash_title(*state)),
         Cause::InUse => Reason::InUse(String::new()).title(objects),
         Cause::Deadlock(claims) => format!("{objects} and {} wait for each other", view.names(claims, 0)),
         Cause::Containers { have_stopped: false } => Reason::Containers.title(objects),
