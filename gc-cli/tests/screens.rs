@@ -40,7 +40,7 @@ impl Write for &Screen {
 impl Read for &Screen {
     fn read(&mut self, mut buffer: &mut [u8]) -> io::Result<usize> {
         assert!(self.text().len() < 20_000, "a question keeps coming: {}", self.text());
-self.write_all(b"y\n")?;
+        self.write_all(b"y\n")?;
         buffer.write(b"y\n")
     }
 }

@@ -49,6 +49,13 @@ fn orphan(world: &World, owner: &str) {
     world.until("the owner is gone", |world| world.get(&path(owner)).code == 404);
 }
 
+/// On a busy machine, the first sweep can begin before the owner has gone. The second comes a minute later.
+fn complete_a_sweep(world: &World) {
+    orphan(world, "cm/first @ns");
+    let deadline = std::time::Duration::from_secs(180);
+    crate::process::eventually("the record is cleared", deadline, || (record(world) == "{}").then_some(()));
+}
+
 fn has_no_owner(world: &World, object: &str) -> bool {
     let read = world.get(&path(object));
     assert_eq!(read.code, 200, "{object} is lost");
@@ -76,8 +83,7 @@ fn o4_orderly_stop_releases_missed_dependents() {
     let recording = directory.path().to_str().unwrap();
     let mut world = with_unseen_dependent(WATCHES, &["--record", recording]);
     // After this sweep, the next one is a minute away.
-    orphan(&world, "cm/first @ns");
-    world.until("the record is cleared", |world| record(world) == "{}");
+    complete_a_sweep(&world);
     orphan(&world, "cm/owner @ns");
     assert!(!has_no_owner(&world, "thing/unseen @ns"));
 
@@ -181,8 +187,7 @@ fn o4_later_foreground_deletion_spares_missed_dependents() {
 #[test]
 fn o4_stop_waits_for_a_slow_sweep() {
     let mut world = with_unseen_dependent(WATCHES, &[]);
-    orphan(&world, "cm/first @ns");
-    world.until("the record is cleared", |world| record(world) == "{}");
+    complete_a_sweep(&world);
     orphan(&world, "cm/owner @ns");
     world.fault(FaultRule::new("/api/v1/namespaces/ns/secrets?*", Effect::Delay(Duration::from_secs(60))));
 
@@ -196,8 +201,7 @@ fn o4_stop_waits_for_a_slow_sweep() {
 #[test]
 fn o4_spoiled_record_is_swept_at_once() {
     let world = with_unseen_dependent(WATCHES, &[]);
-    orphan(&world, "cm/first @ns");
-    world.until("the record is cleared", |world| record(world) == "{}");
+    complete_a_sweep(&world);
     orphan(&world, "cm/owner @ns");
     world.write(&Request::merge_patch(
         RECORD,
