@@ -52,7 +52,7 @@ fn orphan(world: &World, owner: &str) {
 /// On a busy machine, the first sweep can begin before the owner has gone. The second comes a minute later.
 fn complete_a_sweep(world: &World) {
     orphan(world, "cm/first @ns");
-    let deadline = std::time::Duration::from_secs(180);
+    let deadline = Duration::from_secs(180);
     crate::process::eventually("the record is cleared", deadline, || (record(world) == "{}").then_some(()));
 }
 

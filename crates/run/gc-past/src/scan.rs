@@ -8,12 +8,12 @@ use gc_api::ObjectExt;
 use gc_client::MetaRef;
 use gc_threads::lock;
 use gc_undo::search::samples;
-use gc_undo::{Clock, Findings, Gap, Record, Records, Replay, is_being_deleted};
+use gc_undo::{Findings, Gap, Record, Records, Replay, is_being_deleted};
 use serde_json::Value;
 
 use crate::census::{Census, Named};
 use crate::server::{Past, Place, WATCHES_MAX};
-use crate::watch::Span;
+use crate::watch::{Replayed, Span};
 
 /// How densely the past is listed if no watch covers it, for one name and for a whole resource. Only an object that was
 /// also created in that time can be missed.
@@ -44,20 +44,6 @@ struct Watched {
     start: u64,
     is_silent: bool,
     now: u64,
-}
-
-/// What the watch of a place has shown.
-#[derive(Clone)]
-pub(crate) struct Replayed {
-    records: Records,
-    clock: Clock,
-    /// `None` if the watch has failed.
-    start: Option<u64>,
-    is_silent: bool,
-    /// The number of objects at that time.
-    count: usize,
-    /// The version of the newest of them.
-    written: u64,
 }
 
 impl Past {

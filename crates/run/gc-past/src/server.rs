@@ -11,7 +11,7 @@ use gc_undo::search::{first_version, samples};
 use gc_undo::{Clock, Findings, Gap, Record};
 use serde_json::Value;
 
-use crate::watch::{Span, Watch};
+use crate::watch::{Replayed, Span, Watch};
 
 /// The maximum number of concurrent lists.
 pub(crate) const LISTS_MAX: usize = 16;
@@ -76,7 +76,7 @@ pub struct Past {
     /// The paths of the places that had no object just before a deletion.
     pub(crate) empty: Mutex<BTreeSet<String>>,
     pub(crate) unused: Mutex<BTreeSet<String>>,
-    pub(crate) replayed_definitions: Mutex<Option<crate::scan::Replayed>>,
+    pub(crate) replayed_definitions: Mutex<Option<Replayed>>,
     home: String,
     progress: Box<dyn Fn(usize, usize) + Sync>,
 }

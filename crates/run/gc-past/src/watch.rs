@@ -5,7 +5,7 @@ use std::io::{self, BufReader};
 use std::time::{Duration, Instant};
 
 use gc_client::{ApiResource, Client, Error, ListQuery, oldest_version, watch_error};
-use gc_undo::version_of;
+use gc_undo::{Clock, Records, version_of};
 use serde_json::{Deserializer, Value};
 
 /// The shortest watch that the server allows.
@@ -43,6 +43,20 @@ pub(crate) struct Span {
     pub(crate) written: u64,
     /// The present version.
     pub(crate) now: u64,
+}
+
+/// What the watch of a place has shown.
+#[derive(Clone)]
+pub(crate) struct Replayed {
+    pub(crate) records: Records,
+    pub(crate) clock: Clock,
+    /// `None` if the watch has failed.
+    pub(crate) start: Option<u64>,
+    pub(crate) is_silent: bool,
+    /// The number of objects at that time.
+    pub(crate) count: usize,
+    /// The version of the newest of them.
+    pub(crate) written: u64,
 }
 
 /// How one request has ended.

@@ -3,31 +3,21 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use gc_client::Error;
-use gc_core::Target;
-use gc_restore::{Entry, RequestError, Restore, Step, Write};
+use gc_restore::{Entry, RequestError, Step, Write};
 
-use super::plan::Plan;
+use super::plan::{Plan, Progress};
+use super::read::{read, request_error};
 use super::snapshots::{self, Disk, State};
 use super::{leftovers, print, safe_point, send};
 use crate::args::Format;
 use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::driver::{Change, Rehearsal, Sender};
-use crate::commands::shared::save::read_objects;
 use crate::output::failure::Failure;
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 
 /// The user is told what the restore waits for once the pauses are this long.
 const LONG_PAUSE: Duration = Duration::from_secs(1);
-
-/// How far a restore has come.
-pub(super) enum Progress {
-    /// The next write gives an application the only copy of a disk.
-    AtSafePoint,
-    /// What has become of each object.
-    Done(Vec<Entry>),
-}
 
 /// The part of a plan after its safe point. The user is asked again.
 pub(super) struct Start<'p, 'a>(pub(super) &'p mut Plan<'a>);
@@ -181,33 +171,4 @@ impl Plan<'_> {
 
 fn is_handed_over(disk: &Disk, writes: &[Write]) -> bool {
     disk.state == State::Planned && writes.iter().any(|write| disk.handover.begins_with(write))
-}
-
-pub(super) fn read_all(cluster: &Cluster, restore: &mut Restore) {
-    loop {
-        let targets = restore.unread();
-        if targets.is_empty() {
-            return;
-        }
-        read(cluster, restore, &targets);
-    }
-}
-
-fn read(cluster: &Cluster, restore: &mut Restore, targets: &[Target]) {
-    for (target, read) in targets.iter().zip(read_objects(&cluster.client, targets, |_, object| Some(object)))
-    {
-        restore.observe(target, read.map_err(request_error));
-    }
-}
-
-pub(super) fn request_error(error: Error) -> RequestError {
-    match error {
-        Error::Status(status) if status.message.is_empty() => {
-            RequestError::status(status.code, status.to_string())
-        }
-        Error::Status(status) => RequestError::status(status.code, status.message),
-        // The request was not sent, and never will be.
-        Error::Invalid { cause, .. } => RequestError::status(400, cause),
-        other => RequestError::unanswered(other.to_string()),
-    }
 }

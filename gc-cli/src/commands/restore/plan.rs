@@ -10,7 +10,7 @@ use gc_loss::volume::Volume;
 use gc_restore::{Action, Entry, Key, Newcomer, Options, Restore, claims_of_templates};
 use serde_json::Value;
 
-use super::execute::{Progress, read_all, request_error};
+use super::read::{read_all, request_error};
 use super::safeguards::{Holds, match_releases};
 use super::snapshots::{self, Disk, State};
 use super::{Settings, advise_keeping, deployers, print, replace, safe_point, send, status};
@@ -26,6 +26,14 @@ use crate::output::json;
 use crate::output::report::Report;
 use crate::output::style::Style;
 use crate::output::text::digest;
+
+/// How far a restore has come.
+pub(super) enum Progress {
+    /// The next write gives an application the only copy of a disk.
+    AtSafePoint,
+    /// What has become of each object.
+    Done(Vec<Entry>),
+}
 
 pub(super) struct Plan<'a> {
     pub(super) settings: &'a Settings,

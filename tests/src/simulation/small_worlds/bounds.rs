@@ -73,7 +73,7 @@ pub const LARGE_BOUNDS: [(Bound, Counts); 9] = [
     (held(bound(2, 2, 2)), counts(113, 13_089_958, 44_274_027, 9_970)),
     (reading(held(bound(2, 2, 2))), counts(113, 12_834_059, 43_668_919, 8_470)),
     (reading(held(bound(3, 2, 1))), counts(212, 1_246_545, 3_840_563, 3_877)),
-    (reading(custom(held(bound(3, 2, 1)))), counts(212, 7_607_763, 23_422_540, 4_140)),
+    (reading(custom(held(bound(3, 2, 1)))), counts(212, 7_633_911, 23_503_552, 4_140)),
     (reading(bound(3, 2, 2)), counts(58, 6_984_862, 24_011_940, 5_394)),
     (reading(bound(3, 3, 1)), counts(374, 5_229_934, 16_360_017, 6_341)),
     (reading(relisted(held(bound(2, 2, 1)))), counts(113, 1_074_499, 3_707_274, 6_697)),

@@ -55,8 +55,8 @@
 //! `bounds.rs` has the expected counts of worlds, states and steps. These commands fail if a count changes:
 //!
 //! - `cargo test` tries 22,830 states.
-//! - `cargo xtask simulate --small-worlds` tries 2,626,325 more, in less than a minute.
-//! - `cargo xtask simulate --small-worlds all` tries 55,154,851 more, in several minutes.
+//! - `cargo xtask simulate --small-worlds` tries 2,630,617 more, in less than a minute.
+//! - `cargo xtask simulate --small-worlds all` tries 55,180,999 more, in several minutes.
 //!
 //! The real graph, the real attempts and the simulated API server compute what each component does in a given state.
 //! Each result is computed once and cached, and the search combines the results.

@@ -1,0 +1,37 @@
+//! Reads the objects that a restore asks for.
+
+use gc_client::Error;
+use gc_core::Target;
+use gc_restore::{RequestError, Restore};
+
+use crate::cluster::Cluster;
+use crate::commands::shared::save::read_objects;
+
+pub(super) fn read_all(cluster: &Cluster, restore: &mut Restore) {
+    loop {
+        let targets = restore.unread();
+        if targets.is_empty() {
+            return;
+        }
+        read(cluster, restore, &targets);
+    }
+}
+
+pub(super) fn read(cluster: &Cluster, restore: &mut Restore, targets: &[Target]) {
+    for (target, read) in targets.iter().zip(read_objects(&cluster.client, targets, |_, object| Some(object)))
+    {
+        restore.observe(target, read.map_err(request_error));
+    }
+}
+
+pub(super) fn request_error(error: Error) -> RequestError {
+    match error {
+        Error::Status(status) if status.message.is_empty() => {
+            RequestError::status(status.code, status.to_string())
+        }
+        Error::Status(status) => RequestError::status(status.code, status.message),
+        // The request was not sent, and never will be.
+        Error::Invalid { cause, .. } => RequestError::status(400, cause),
+        other => RequestError::unanswered(other.to_string()),
+    }
+}
