@@ -163,7 +163,8 @@ pub fn run_on(front: &Front, args: &str, terminal: Terminal<'_>) -> (String, Str
     );
     let text = |bytes| {
         let text = String::from_utf8(bytes).unwrap().replace(&front.url().to_string(), "URL");
-        text.replace(&file.display().to_string(), "KUBECONFIG")
+        // A path of Windows is quoted.
+        text.replace(&file.display().to_string(), "KUBECONFIG").replace("=\"KUBECONFIG\"", "=KUBECONFIG")
     };
     let out = text(out).replace("context test, server URL", "CLUSTER");
     (format!("{out}{}exit status {status}\n", text(err)), out)
