@@ -32,7 +32,7 @@ fn r2b_status_quotes_why_a_kind_is_not_listed() {
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "the metric of memory needs /proc")]
+#[cfg(target_os = "linux")] // The metric of memory needs /proc.
 fn r2_metrics_have_kube_controller_managers_names() {
     let world = World::new("cm/parent @ns\nsecret/child @ns owners=[cm/parent]");
     world.delete("cm/parent @ns", "Background");

@@ -163,7 +163,7 @@ pub(crate) fn overwritten(view: &View<'_>, item: &Item, live: &Value) -> Option<
     (!names.is_empty()).then(|| Remark::warning(OVERWRITTEN, message))
 }
 
-/// The warning for an object whose deletion has effects that no restore takes back.
+/// The remark for an object whose deletion has effects that no restore takes back.
 fn outside_loss(view: &View<'_>, item: &Item) -> Option<Remark> {
     // Other rules look at the volumes themselves, and a manifest was never deleted.
     if matches!(item.key.kind(), CLAIM | VOLUME) || item.object.uid().is_empty() {

@@ -110,7 +110,7 @@ impl<'a> Batch<'a> {
     }
 }
 
-/// The leases of a small, idle cluster take about five seconds for this many writes.
+/// Two deletions can count as one command if at most this many other writes came between them.
 const OTHER_WRITES_MAX: u64 = 10;
 
 /// Whether `next` was deleted so soon after `last` that one command can have done both.

@@ -13,9 +13,9 @@ use crate::output::report::describe_failures;
 use crate::output::style::Style;
 use crate::output::text::shorten;
 
-/// The APIs and resources that were down when the plan was shown, and that the deletion goes on without. Any other
-/// failure stops it, also before a later stage.
+/// What the deletion goes on without. Any other failure stops it, also before a later stage.
 pub(super) struct Gaps {
+    /// The APIs and resources that were down when the plan was shown.
     pub(super) unavailable: BTreeSet<String>,
     /// The custom resources that a tenant may not list, and that the plan names before its question.
     pub(super) forbidden: BTreeSet<String>,

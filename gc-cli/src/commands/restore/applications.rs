@@ -11,6 +11,7 @@ use serde_json::Value;
 
 use super::plan::Plan;
 use super::print::is_storage;
+use super::snapshots::State;
 use crate::cluster::Cluster;
 use crate::commands::shared::mounts::{Mounted, pods_of};
 use crate::output::finding::{Finding, Topic};
@@ -48,7 +49,8 @@ impl Plan<'_> {
                 continue;
             }
             let mut pods = pods_of(cluster, namespace, name).unwrap_or_default();
-            // A saved pod with a controller goes with the deletion. An unsaved one without would not come back.
+            // Leaves out two sorts of pods. A saved pod with a controller is being deleted anyway. A pod that is
+            // not saved and has no controller would never come back.
             pods.retain(|pod| pod.controller().is_some() != self.restore.is_saved(&pod.reference()));
             mounted.push(Mounted {
                 namespace: namespace.clone(),
@@ -65,7 +67,7 @@ impl Plan<'_> {
     /// that would give it empty ones, so the steps before it come again.
     pub(super) fn advise_restart(&self, cluster: &Cluster, result: Option<&[Entry]>, out: &mut Report<'_>) {
         let mut steps = Vec::new();
-        if result.map_or(self.has_asked_to_stop, |entries| !entries.iter().any(is_missing_storage)) {
+        if result.is_some_and(|entries| !entries.iter().any(is_missing_storage)) {
             steps.extend(
                 self.unmounting.restart("Start the application again:").filter(|_| self.has_asked_to_stop),
             );
@@ -75,7 +77,9 @@ impl Plan<'_> {
             // Once a claim is back, `stop` would delete it again, with a volume that is no longer retained.
             let has_begun =
                 result.into_iter().flatten().any(|it| it.action == Action::Create && is_storage(it));
-            steps.extend((!has_begun).then_some(stop));
+            // A user who declines at the safe point leaves no result, although claims are back.
+            let was_at_safe_point = self.disks.iter().any(|disk| disk.state != State::Planned);
+            steps.extend((!has_begun && !was_at_safe_point).then_some(stop));
             steps.push(Finding::new(Topic::Todo, "When the pods have stopped:").with([restore]));
             steps.extend(self.unmounting.restart("When the claims are restored:"));
         }

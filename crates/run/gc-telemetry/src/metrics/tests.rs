@@ -79,14 +79,14 @@ fn normalized(page: &str) -> String {
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "the metric of memory needs /proc")]
+#[cfg(target_os = "linux")] // The metric of memory needs /proc.
 fn r2_metrics_in_openmetrics_format() {
     let page = sample_metrics().open_metrics().unwrap();
     expect_file!["../../tests/metrics.openmetrics.txt"].assert_eq(&normalized(&page));
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "the metric of memory needs /proc")]
+#[cfg(target_os = "linux")] // The metric of memory needs /proc.
 fn r2_metrics_in_prometheus_text_format() {
     let page = sample_metrics().prometheus_text().unwrap();
     expect_file!["../../tests/metrics.prometheus.txt"].assert_eq(&normalized(&page));

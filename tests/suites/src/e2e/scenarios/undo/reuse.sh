@@ -49,6 +49,7 @@ marked_blindly--upgraded() {
     soon has_event "$(volume new)" VolumeNoLongerKept
     soon has_metric "gc_volumes_no_longer_kept{storage_class=\"$ns\"}" 1
     status_says "$ns"
+    ! status_says "--keep-volumes-classes='*,$ns'" || fail "the flag is advised, although the storage is reused"
     gc '[02]' preview delete "$(pv old)"; said "the files stay"
     is "$(pv new)" .metadata.labels.gc-daemon/trash ''
 }
