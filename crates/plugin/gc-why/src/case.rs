@@ -162,6 +162,17 @@ impl<'a> Case<'a> {
         about.map(|(message, _)| message).filter(|it| it.is_current).collect()
     }
 
+    /// The object that a message is about, or the first object if it is about all of them.
+    pub(crate) fn subject(&self, message: &Message) -> Option<&Value> {
+        let quoted = self.messages.iter().find(|(other, _)| other == message);
+        let uid = match &message.source {
+            Source::Log { subject_uid, .. } => subject_uid.as_deref(),
+            _ => quoted.and_then(|(_, objects)| objects.first()).map(|id| id.uid.as_str()),
+        };
+        let named = self.end.sample.iter().find(|object| uid == Some(object.uid()));
+        named.or(self.end.sample.first()).copied()
+    }
+
     pub(crate) fn weight(&self) -> Weight {
         heaviest(self.messages(), self.age_s)
     }
@@ -169,7 +180,7 @@ impl<'a> Case<'a> {
     /// When the controller has last shown that it works on the objects, also by a line in its log.
     pub(crate) fn active_s(&self) -> Option<i64> {
         let lines = self.messages().filter_map(|it| match it.source {
-            Source::Log { last_s } => last_s,
+            Source::Log { last_s, .. } => last_s,
             _ => None,
         });
         lines.max().max(self.reacted_s)

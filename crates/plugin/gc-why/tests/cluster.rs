@@ -43,6 +43,8 @@ pub struct Cluster {
     pub forbidden: Vec<&'static str>,
     /// Whether the garbage collector should delete the object that is asked about.
     pub is_garbage: bool,
+    /// A second object that waits for the same reason as the one that is asked about.
+    pub companion: Option<&'static str>,
     /// The status and the message with which a dry run of an update fails. Without them, the user may not send one.
     pub update_error: Option<(u16, &'static str)>,
 }
@@ -174,7 +176,9 @@ impl Cluster {
                 let finalizer = object["metadata"]["finalizers"][0].as_str();
                 let reason = finalizer.map_or(Reason::Containers, |it| Reason::Finalizer(it.into()));
                 let mut holders = Holders::default();
-                holders.groups = vec![Group::new(reason, vec![id.clone()], Vec::new())];
+                let mut objects = vec![id.clone()];
+                objects.extend(self.companion.map(self::id));
+                holders.groups = vec![Group::new(reason, objects, Vec::new())];
                 Answer::Holders(holders)
             }
             Question::Owners(_) => {

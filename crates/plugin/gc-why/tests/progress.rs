@@ -3,7 +3,7 @@
 use expect_test::expect;
 use serde_json::{Value, json};
 
-use crate::cluster::{Cluster, ago};
+use crate::cluster::{Cluster, FINALIZER, ago};
 
 /// The Widget was deleted two hours ago, and its controller has just written to it.
 fn with(fields: Value) -> Cluster {
@@ -140,4 +140,21 @@ fn x1_new_failure_of_an_old_deletion_is_unclear() {
     assert_eq!(with_event("failed to delete: DependencyViolation", 12).verdict().0, "Unknown");
     assert_eq!(with_event("failed to delete: DependencyViolation", 70).verdict().0, "Stuck");
     assert_eq!(with_event("failed to delete: AccessDenied", 12).verdict().0, "Stuck");
+}
+
+/// The advice lets a controller destroy data, so it must not name another object with the same finalizer.
+#[test]
+fn x1_advice_names_the_object_that_the_error_is_about() {
+    let error = "failed to delete: spec.policy Keep prevents the deletion";
+    let deleted = json!({"metadata": {"deletionTimestamp": ago(120), "finalizers": [FINALIZER]}});
+    for name in ["a", "b"] {
+        let line = format!("error: shop/{name}: {error}");
+        let status = json!({"status": {"conditions": [ready(error, 120)]}});
+        let in_status = with(json!({})).put(&format!("Widget shop/{name}"), status);
+        for cluster in [in_status, with_log(&[(100, &line), (3, &line)])] {
+            let cluster = Cluster { companion: Some("Widget shop/b"), ..cluster };
+            let text = cluster.put("Widget shop/b", deleted.clone()).why("Widget shop/a");
+            assert!(text.contains(&format!("kubectl edit widget.acme.io/{name} ")), "{text}");
+        }
+    }
 }

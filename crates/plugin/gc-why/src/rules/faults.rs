@@ -5,10 +5,12 @@ use serde_json::{Value, json};
 
 use super::api::add_if_down;
 use super::{admission, grant};
+use crate::case::Case;
 use crate::controller::service;
 use crate::facts::Facts;
 use crate::finding::{Finding, Program, Step};
 use crate::signs::fault::Fault;
+use crate::signs::message::Message;
 use crate::signs::references::is_remote;
 
 /// Advises on the first of `errors` whose kind is known, and returns that kind. The errors are about `object`.
@@ -18,13 +20,38 @@ pub(super) fn advise<'a>(
     object: &Value,
     errors: impl Iterator<Item = &'a str>,
 ) -> Option<Fault> {
-    let mut faults: Vec<(Fault, &str)> =
-        errors.flat_map(|error| Fault::all(error).into_iter().map(move |it| (it, error))).collect();
+    advise_on_first(facts, finding, errors.map(|text| Error { object, text }))
+}
+
+/// Like [`advise`], for messages that can each be about another object of the case.
+pub(super) fn advise_in_case<'a>(
+    case: &Case<'_>,
+    finding: &mut Finding,
+    messages: impl Iterator<Item = &'a Message>,
+) -> Option<Fault> {
+    let errors =
+        messages.filter_map(|message| Some(Error { object: case.subject(message)?, text: &message.text }));
+    advise_on_first(case.facts, finding, errors)
+}
+
+#[derive(Clone, Copy)]
+struct Error<'a> {
+    object: &'a Value,
+    text: &'a str,
+}
+
+fn advise_on_first<'a>(
+    facts: &Facts,
+    finding: &mut Finding,
+    errors: impl Iterator<Item = Error<'a>>,
+) -> Option<Fault> {
+    let mut faults: Vec<(Fault, Error<'_>)> =
+        errors.flat_map(|error| Fault::all(error.text).into_iter().map(move |it| (it, error))).collect();
     // What the API server says is more exact than what words suggest.
     faults.sort_by_key(|(fault, _)| (!fault.is_exact(), *fault == Fault::Absent));
     faults
         .into_iter()
-        .find(|(fault, error)| add_steps(facts, finding, object, fault, error))
+        .find(|(fault, error)| add_steps(facts, finding, error.object, fault, error.text))
         .map(|(fault, _)| fault)
 }
 

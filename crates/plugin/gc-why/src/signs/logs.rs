@@ -73,7 +73,7 @@ pub(crate) fn general_errors(facts: &Facts, container: &Container, kind: &str) -
             && it.subject_of_kind(kind).is_none()
             && fault::subject(it.raw).is_none()
     });
-    let mut messages = quotes(&lines, &[]);
+    let mut messages = quotes(facts, &lines, &[]);
     messages.retain_mut(|(message, count)| {
         // A cache that cannot be filled logs its error for ever, however little of the log there is.
         let stops_cache = matches!(Fault::read(&message.text), Some(fault) if fault.stops_cache());
@@ -119,7 +119,7 @@ fn select(facts: &Facts, mut lines: Vec<Line<'_>>, objects: &[&Value]) -> Vec<Me
     // can be several lines, and mere information has to be repeated three times.
     let is_casual = failures.iter().all(|it| it.is_casual());
     let is_repeated = match is_casual {
-        true => quotes(failures.iter().copied(), objects).iter().any(|(_, count)| 3 <= *count),
+        true => quotes(facts, failures.iter().copied(), objects).iter().any(|(_, count)| 3 <= *count),
         false => 3 <= failures.len() || first != last,
     };
     let has_failures = !failures.is_empty() && is_current(last) && (is_recent || is_last_word);
@@ -127,9 +127,10 @@ fn select(facts: &Facts, mut lines: Vec<Line<'_>>, objects: &[&Value]) -> Vec<Me
     let is_lasting = (is_last_word && is_older(STALLED_S)) || (is_repeated && is_older(LASTING_S));
     let weight = Weight::new(has_failures && (is_repeated || !is_casual), is_lasting && is_recent);
     let shows_failures = !failures.is_empty() && (weight != Weight::None || objects.is_empty());
-    let shown = if shows_failures { quotes(failures, objects) } else { quotes(&lines, objects) };
+    let shown =
+        if shows_failures { quotes(facts, failures, objects) } else { quotes(facts, &lines, objects) };
     let weigh = |(message, _): (Message, usize)| {
-        let is_current = matches!(message.source, Source::Log { last_s } if is_current(last_s));
+        let is_current = matches!(message.source, Source::Log { last_s, .. } if is_current(last_s));
         Message { weight, is_current, ..message }
     };
     shown.into_iter().map(weigh).collect()
@@ -150,12 +151,16 @@ fn discount_echoes(facts: &Facts, lines: &mut Vec<Line<'_>>) {
 }
 
 /// The last lines that differ in more than numbers, each with the number of such lines.
-fn quotes<'a>(lines: impl IntoIterator<Item = &'a Line<'a>>, objects: &[&Value]) -> Vec<(Message, usize)> {
-    let objects: Vec<(&str, &str)> = objects.iter().map(|it| (it.namespace(), it.name())).collect();
+fn quotes<'a>(
+    facts: &Facts,
+    lines: impl IntoIterator<Item = &'a Line<'a>>,
+    objects: &[&Value],
+) -> Vec<(Message, usize)> {
+    let names: Vec<(&str, &str)> = objects.iter().map(|it| (it.namespace(), it.name())).collect();
     let without_digits = |text: &str| text.replace(|it: char| it.is_ascii_hexdigit(), "");
     let mut quotes: Vec<(Message, usize)> = Vec::new();
     for line in lines {
-        let text = line.quote(&objects);
+        let text = line.quote(&names);
         let earlier = quotes.iter().position(|(it, _)| without_digits(&it.text) == without_digits(&text));
         let (since_s, count) = match earlier.map(|at| quotes.remove(at)) {
             Some((earlier, count)) if earlier.text == text => (earlier.since_s, count + 1),
@@ -163,7 +168,8 @@ fn quotes<'a>(lines: impl IntoIterator<Item = &'a Line<'a>>, objects: &[&Value])
             Some((_, count)) => (line.time_s, count + 1),
             None => (None, 1),
         };
-        let source = Source::Log { last_s: line.time_s };
+        let subject = objects.iter().find(|it| is_about(facts, line, it) || refuses_resource(line, it));
+        let source = Source::Log { last_s: line.time_s, subject_uid: subject.map(|it| it.uid().to_owned()) };
         quotes.push((Message { source, text, weight: Weight::None, since_s, is_current: false }, count));
     }
     quotes.split_off(quotes.len().saturating_sub(QUOTED_MAX))

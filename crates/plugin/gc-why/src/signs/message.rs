@@ -36,6 +36,8 @@ pub(crate) enum Source {
     },
     Log {
         last_s: Option<i64>,
+        /// The object that the line is about.
+        subject_uid: Option<String>,
     },
 }
 

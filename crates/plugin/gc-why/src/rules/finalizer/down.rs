@@ -18,9 +18,9 @@ pub(crate) fn down(case: &Case<'_>, finding: &mut Finding) -> Option<Outlook> {
     let has_role = controller.standing.steps.iter().any(|it| matches!(it, Step::Bind { .. }));
     let is_log_telling =
         controller.state() == State::Crashing || (controller.state() == State::LacksPermission && !has_role);
-    if let Some(first) = case.end.sample.first().filter(|_| is_log_telling) {
+    if is_log_telling {
         let lines = case.messages().filter(|it| matches!(it.source, Source::Log { .. }));
-        faults::advise(facts, finding, first, lines.map(|it| it.text.as_str()));
+        faults::advise_in_case(case, finding, lines);
     }
     finding.advise_all(&controller.standing.steps);
     let closed = case.end.sample.first().and_then(|it| facts.closed_namespace(it.namespace()));

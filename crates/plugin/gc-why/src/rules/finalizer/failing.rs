@@ -113,5 +113,5 @@ fn failures<'a>(case: &'a Case<'_>) -> Vec<&'a Message> {
 }
 
 fn advise(case: &Case<'_>, finding: &mut Finding, errors: &[&Message]) -> Option<Fault> {
-    faults::advise(case.facts, finding, case.end.sample.first()?, errors.iter().map(|it| it.text.as_str()))
+    faults::advise_in_case(case, finding, errors.iter().copied())
 }

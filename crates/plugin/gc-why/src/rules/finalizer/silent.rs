@@ -96,8 +96,7 @@ pub(crate) fn unchanged(case: &Case<'_>, finding: &mut Finding) -> Option<Outloo
             .filter(|it| workload.is_some() && !has_reacted && writers::is_tool(it))
             .map(Evidence::FromManifest),
     );
-    let errors = said.iter().map(|it| it.text.as_str()).filter(|it| is_failure(it));
-    case.end.sample.first().and_then(|first| faults::advise(facts, finding, first, errors));
+    faults::advise_in_case(case, finding, said.iter().copied().filter(|it| is_failure(&it.text)));
     add_dangling(case, finding);
     add_namers(case, finding);
     if is_waiting {
