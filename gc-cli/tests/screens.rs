@@ -237,6 +237,20 @@ fn later_runs_stop_and_start_the_application() {
 }
 
 #[test]
+fn command_that_continues_keeps_the_choices() {
+    let site = databases(&["db"], 1);
+    accident(&site, "delete persistentvolumeclaim/data-db-0 @shop");
+    for (command, choices) in [
+        ("undo pvc/data-db-0 --save DIR", "--replace --no-snapshot"),
+        ("restore -f DIR", "pvc/data-db-0 -n shop --include-status=false"),
+    ] {
+        let output = site.run(&format!("{command} {choices} --yes --timeout=0"));
+        let next = output.lines().skip_while(|line| *line != "When the pods have stopped:").nth(1);
+        assert!(next.is_some_and(|line| line.contains(choices)), "{output}");
+    }
+}
+
+#[test]
 fn nobody_stops_the_pod() {
     let site = databases(&["db"], 1);
     accident(&site, "delete persistentvolumeclaim/data-db-0 @shop");

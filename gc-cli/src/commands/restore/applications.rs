@@ -73,7 +73,7 @@ impl Plan<'_> {
             );
             self.name_stopped_sets(cluster, out);
         } else if let Some(stop) = self.unmounting.stop("To go on, run:") {
-            let restore = format!("{} restore {}{}", out.style.program, self.files, out.style.cluster_flags);
+            let restore = self.arguments.command(out.style);
             // Once a claim is back, `stop` would delete it again, with a volume that is no longer retained.
             let has_begun =
                 result.into_iter().flatten().any(|it| it.action == Action::Create && is_storage(it));

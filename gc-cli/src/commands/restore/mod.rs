@@ -1,5 +1,6 @@
 //! `kubectl gc restore`: reads the files, and creates their objects again.
 
+mod again;
 mod applications;
 mod choose;
 mod definitions;
@@ -29,6 +30,7 @@ use gc_undo::disks::needs_retain_for_restore;
 use gc_why::shell_word;
 use serde_json::Value;
 
+use self::again::Arguments;
 pub(crate) use self::choose::pairs;
 pub(crate) use self::deployers::advise_stopping;
 use self::execute::Start;
@@ -133,9 +135,7 @@ pub(crate) fn run(
     if !words.is_empty() && pairs(&words)?.iter().all(|(_, name)| name.is_some()) {
         options.named = options.selected.clone().unwrap_or_default();
     }
-    let arguments =
-        Vec::from_iter(files.iter().map(|file| format!("-f {}", shell_word(&file.to_string_lossy()))));
-    let arguments = arguments.join(" ") + if flags.recursive { " -R" } else { "" };
+    let arguments = Arguments::of_restore(cluster, &files, &words, flags);
     let objects: Vec<Value> = manifests.into_iter().map(|manifest| manifest.object).collect();
     let plan = |cluster: &ClusterView| {
         Plan::new(cluster, objects.clone(), options.clone(), &flags.settings, &arguments, &BTreeSet::new())
@@ -153,13 +153,7 @@ pub(crate) fn run(
 /// Whoever has no file probably means `undo`, and has no time to lose.
 fn without_files(cluster: &Cluster, flags: &Flags, style: &Style) -> Failure {
     let mut words = vec![format!("{} undo", style.program)];
-    words.extend(flags.words.iter().map(|word| shell_word(word)));
-    if !flags.selector.is_empty() {
-        words.push(format!("-l {}", shell_word(&flags.selector)));
-    }
-    if cluster.is_namespace_given {
-        words.push(format!("-n {}", shell_word(&cluster.namespace)));
-    }
+    words.extend(again::selection(cluster, &flags.words, &flags.selector));
     let command = words.join(" ") + &style.cluster_flags;
     Failure::new("restore needs saved objects in -f FILE")
         .hint_to_run("to take back a recent deletion without a file, run at once:", command)
@@ -185,7 +179,7 @@ pub(crate) fn run_saved(
 ) -> Result<bool, Failure> {
     objects.iter_mut().for_each(gc_restore::file::fill_in_managed_fields);
     let options = settings.options(cluster, out.style);
-    let arguments = format!("-f {}", shell_word(&saved.path.display().to_string()));
+    let arguments = Arguments::of_undo(saved, settings);
     let plan = |cluster: &ClusterView| {
         Plan::new(cluster, objects.clone(), options.clone(), settings, &arguments, &unused)
             .of_undo(saved, unmounting.clone())
@@ -247,7 +241,7 @@ fn carry_out<'a>(
     plan.advise_restart(cluster, result.as_ref().ok().and_then(Option::as_deref), out);
     safe_point::advise_removing_snapshots(&plan.disks, out);
     let result = result?;
-    deployers::advise_remote(&plan.entries, plan.files, out);
+    deployers::advise_remote(&plan.entries, &plan.arguments.files, out);
     let has_new_owner = plan.offer_deleting_owners(out);
     let can_replace = !has_new_owner && plan.offer_replacing(cluster, out);
     let can_delete = has_new_owner || plan.offer_deleting(out);
@@ -275,7 +269,7 @@ fn run_to_end(
             let text =
                 "The claims are back, and nothing runs on them. When you have copied the data, continue";
             match plan.source {
-                Some(saved) => out.advise(&format!("{text}:"), &saved.undo_command(out.style)),
+                Some(_) => out.advise(&format!("{text}:"), &plan.arguments.command(out.style)),
                 None => out.tell(&format!("{text} with the same command.")),
             }
         })?;
@@ -343,7 +337,7 @@ fn conclude(entries: &[Entry], plan: &Plan<'_>, out: &mut Report<'_>) -> bool {
             _ if entries.iter().any(applications::is_missing_storage) && !plan.unmounting.is_empty() => {
                 failure
             }
-            Some(saved) => failure.hint_to_run("remove the cause, and run", saved.undo_command(out.style)),
+            Some(_) => failure.hint_to_run("remove the cause, and run", plan.arguments.command(out.style)),
             None => failure.hint("remove the cause, and run the command again"),
         });
     }

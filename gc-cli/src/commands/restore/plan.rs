@@ -10,6 +10,7 @@ use gc_loss::volume::Volume;
 use gc_restore::{Action, Entry, Key, Newcomer, Options, Restore, claims_of_templates};
 use serde_json::Value;
 
+use super::again::Arguments;
 use super::read::{read_all, request_error};
 use super::safeguards::{Holds, match_releases};
 use super::snapshots::{self, Disk, State};
@@ -37,8 +38,8 @@ pub(super) enum Progress {
 
 pub(super) struct Plan<'a> {
     pub(super) settings: &'a Settings,
-    /// The arguments that name the files, for the commands in advice.
-    pub(super) files: &'a str,
+    /// For the commands in advice.
+    pub(super) arguments: &'a Arguments,
     pub(super) restore: Restore,
     /// The rescued disks that an application gets.
     pub(super) disks: Vec<Disk>,
@@ -66,7 +67,7 @@ impl<'a> Plan<'a> {
         mut objects: Vec<Value>,
         options: Options,
         settings: &'a Settings,
-        files: &'a str,
+        arguments: &'a Arguments,
         unused: &BTreeSet<String>,
     ) -> Plan<'a> {
         let volumes = list_volumes(cluster, &objects).map_err(request_error);
@@ -114,7 +115,7 @@ impl<'a> Plan<'a> {
         });
         Plan {
             settings,
-            files,
+            arguments,
             restore,
             disks,
             holds,
@@ -151,7 +152,7 @@ impl<'a> Plan<'a> {
             );
         }
         if !owners.is_empty() {
-            out.todo("Then:", format!("{program} restore {}{cluster_flags}", self.files));
+            out.todo("Then:", self.arguments.command(out.style));
         }
         !owners.is_empty()
     }
@@ -198,7 +199,7 @@ impl<'a> Plan<'a> {
              the newer one. This shows what goes with it, saves it, and asks:"
         );
         out.todo(&text, format!("{program} delete {object}"));
-        out.todo("Then:", format!("{program} restore {} {object}", self.files));
+        out.todo("Then:", format!("{program} restore {} {object}", self.arguments.files));
         true
     }
 
@@ -260,7 +261,7 @@ impl Change for Plan<'_> {
                 deployers::advise_stopping(deployer, is_saved, out);
             }
         }
-        self.holds.explain(self.files, out);
+        self.holds.explain(self.arguments, out);
         Ok(())
     }
 

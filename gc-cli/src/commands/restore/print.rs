@@ -183,14 +183,16 @@ fn findings<'a>(
         let shown_max =
             if topic == Topic::Lost || is_about_kind(reason) { usize::MAX } else { style.shown_max() };
         let topic = topic.min(gravest);
-        let hidden: usize = groups.values().skip(shown_max).map(|group| group.names.len()).sum();
+        let hidden: Vec<String> =
+            groups.values().skip(shown_max).flat_map(|group| group.names.clone()).collect();
         for (text, Group { names, commands }) in groups.into_iter().take(shown_max) {
             let names = shorten(names.iter().map(String::as_str).collect(), shown_max);
             let colon = if commands.is_empty() { "" } else { ":" };
             findings.push(Finding::new(topic, format!("{names}: {text}{colon}")).with(commands));
         }
-        if 0 < hidden {
-            findings.push(Finding::new(topic, format!("{hidden} more like these; -o wide shows all")));
+        if !hidden.is_empty() {
+            let names = shorten(hidden.iter().map(String::as_str).collect(), 1);
+            findings.push(Finding::new(topic, format!("{names}: like these; -o wide shows all")));
         }
     }
     findings

@@ -10,6 +10,7 @@ use gc_threads::lock;
 use gc_why::shell_word;
 use serde_json::Value;
 
+use super::again::Arguments;
 use crate::cluster::{Cluster, send_in_parallel};
 use crate::output::report::Report;
 
@@ -87,8 +88,7 @@ impl Holds {
         self.holds.iter().any(|hold| hold.object.reference() == *object)
     }
 
-    /// `files` are the arguments that name the files of this restore.
-    pub(super) fn explain(&self, files: &str, out: &mut Report<'_>) {
+    pub(super) fn explain(&self, arguments: &Arguments, out: &mut Report<'_>) {
         let style = out.style;
         if !self.unchecked.is_empty() {
             out.tell(&format!(
@@ -122,8 +122,8 @@ impl Holds {
         if shown < held.len() {
             out.tell(&format!("{} more objects are terminating; -o wide shows all.", held.len() - shown));
         }
-        let restore = format!("{} restore {files}", style.program);
-        out.advise("Then restore the rest:", &format!("{restore}{}", style.cluster_flags));
+        let restore = format!("{} restore {}", style.program, arguments.files);
+        out.advise("Then restore the rest:", &arguments.command(style));
         let unsaved = held[..shown].iter().filter(|hold| !hold.is_saved);
         let more_files = Vec::from_iter(unsaved.map(|hold| format!("-f {}", file_for(hold)))).join(" ");
         if !more_files.is_empty() {

@@ -1,0 +1,72 @@
+//! The command that continues a restore, with the choices that the user has made.
+
+use std::ffi::OsString;
+
+use gc_why::shell_word;
+
+use super::{Flags, Settings};
+use crate::cluster::Cluster;
+use crate::commands::shared::save::Saved;
+use crate::output::style::Style;
+
+/// The arguments of `restore`, quoted for a shell.
+pub(super) struct Arguments {
+    /// Those that name the files.
+    pub(super) files: String,
+    /// Those that say which objects return, and how.
+    choices: Vec<String>,
+}
+
+impl Arguments {
+    pub(super) fn of_restore(
+        cluster: &Cluster,
+        files: &[OsString],
+        words: &[String],
+        flags: &Flags,
+    ) -> Arguments {
+        let mut files =
+            Vec::from_iter(files.iter().map(|file| format!("-f {}", shell_word(&file.to_string_lossy()))));
+        if flags.recursive {
+            files.push("-R".into());
+        }
+        let mut choices = selection(cluster, words, &flags.selector);
+        choices.extend(switches(&flags.settings));
+        Arguments { files: files.join(" "), choices }
+    }
+
+    /// The file has only the chosen objects, so no selection is needed.
+    pub(super) fn of_undo(saved: &Saved, settings: &Settings) -> Arguments {
+        let files = format!("-f {}", shell_word(&saved.path.display().to_string()));
+        Arguments { files, choices: switches(settings) }
+    }
+
+    pub(super) fn command(&self, style: &Style) -> String {
+        let mut words = vec![&*style.program, "restore", &self.files];
+        words.extend(self.choices.iter().map(String::as_str));
+        words.join(" ") + &style.cluster_flags
+    }
+}
+
+pub(super) fn selection(cluster: &Cluster, words: &[String], selector: &str) -> Vec<String> {
+    let mut arguments = Vec::from_iter(words.iter().map(|word| shell_word(word)));
+    if !selector.is_empty() {
+        arguments.push(format!("-l {}", shell_word(selector)));
+    }
+    if cluster.is_namespace_given {
+        arguments.push(format!("-n {}", shell_word(&cluster.namespace)));
+    }
+    arguments
+}
+
+fn switches(settings: &Settings) -> Vec<String> {
+    let all = [
+        settings.replace.then_some("--replace"),
+        settings.include_controlled.then_some("--include-controlled"),
+        settings.include_finished.then_some("--include-finished"),
+        settings
+            .include_status
+            .map(|is_on| if is_on { "--include-status" } else { "--include-status=false" }),
+        settings.no_snapshot.then_some("--no-snapshot"),
+    ];
+    all.into_iter().flatten().map(String::from).collect()
+}
