@@ -1,8 +1,6 @@
 //! Reading manifests: `-f`, `-k` and the files of `lint`.
 
 use std::fs::{self, File};
-use std::io::Write;
-use std::process::{Command, Stdio};
 
 use expect_test::{Expect, expect};
 use serde_json::json;
@@ -280,6 +278,8 @@ fn r7_invalid_manifests_get_one_line() {
 #[cfg(unix)]
 #[test]
 fn x2_standard_input_and_kustomize() {
+    use std::io::Write;
+    use std::process::{Command, Stdio};
     let (front, _) = start("cm/a @shop");
     let config = kubeconfig(&front);
     let directory = Directory::new();
