@@ -393,7 +393,7 @@ fn x1b_deleted_begins_with_claims_and_their_volumes() {
               persistentvolumeclaim/logs     not deleted
                 persistentvolume/pvc-3       terminating since 2026-12-19T22:10:05Z; its reclaim policy is Delete
 
-              Keep the data   kubectl patch pv nfs pvc-3 -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'
+              Keep the data   kubectl patch pv nfs pvc-3 -p "spec: {persistentVolumeReclaimPolicy: Retain}"
 
             Claims and volumes whose data is not at risk: 2
               persistentvolumeclaim/archive   terminating since 2026-12-19T22:10:05Z
@@ -428,7 +428,7 @@ fn x1b_deleted_does_not_guess_hidden_reclaim_policies() {
               persistentvolumeclaim/logs      not deleted
                 persistentvolume/pvc-3        terminating since 2026-12-19T22:10:05Z; its reclaim policy cannot be read
 
-              Keep the data   kubectl patch pv pvc-3 -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'
+              Keep the data   kubectl patch pv pvc-3 -p "spec: {persistentVolumeReclaimPolicy: Retain}"
               Keep the data   kubectl patch pv $(kubectl get pvc archive -n shop) -p PATCH
               Keep the data   kubectl patch pv $(kubectl get pvc orders -n shop) -p PATCH
               Keep the data   kubectl patch pv $(kubectl get pvc pending -n shop) -p PATCH

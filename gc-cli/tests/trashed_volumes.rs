@@ -112,7 +112,7 @@ fn x1_why_frees_only_disks_that_nothing_needs() {
                      and then, because the claim is Lost:
                        kubectl annotate persistentvolumeclaim/restored -n shop pv.kubernetes.io/bind-completed- --kubeconfig=KUBECONFIG
                      to keep the disk for good:
-                       kubectl patch pv awaited -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
+                       kubectl patch pv awaited -p "spec: {persistentVolumeReclaimPolicy: Retain}" --kubeconfig=KUBECONFIG
                      to destroy the disk and its data now:
                        kubectl patch pv awaited --type=json -p '[{"op":"test","path":"/status/phase","value":"Available"},{"op":"remove","path":"/metadata/annotations/gc-daemon~1trash-record"},{"op":"remove","path":"/metadata/labels/gc-daemon~1trash"},{"op":"add","path":"/spec/claimRef/uid","value":"freed"}]' --kubeconfig=KUBECONFIG
 
@@ -125,7 +125,7 @@ fn x1_why_frees_only_disks_that_nothing_needs() {
           Fix        to bring the claim back, with its data:
                        kubectl gc undo 6f9b6dae-6f4c-47a8-aac2-ce17a5794a3b -n shop --kubeconfig=KUBECONFIG
                      to keep the disk for good:
-                       kubectl patch pv first -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
+                       kubectl patch pv first -p "spec: {persistentVolumeReclaimPolicy: Retain}" --kubeconfig=KUBECONFIG
                      to destroy the disk and its data now:
                        kubectl patch pv first --type=json -p '[{"op":"test","path":"/status/phase","value":"Available"},{"op":"remove","path":"/metadata/annotations/gc-daemon~1trash-record"},{"op":"remove","path":"/metadata/labels/gc-daemon~1trash"},{"op":"add","path":"/spec/claimRef/uid","value":"freed"}]' --kubeconfig=KUBECONFIG
 
@@ -135,7 +135,7 @@ fn x1_why_frees_only_disks_that_nothing_needs() {
           Reason   it has the data of the claim shop/data
                    it is not freed while persistentvolume/disk-other names the same disk; to be rid of only this object, retain it and then delete it
           Fix      to keep the disk for good:
-                     kubectl patch pv moved -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
+                     kubectl patch pv moved -p "spec: {persistentVolumeReclaimPolicy: Retain}" --kubeconfig=KUBECONFIG
 
         persistentvolume/second is in the trash. Its data is kept until 2100-01-01T00:00:00Z, and then destroyed.
 
@@ -146,7 +146,7 @@ fn x1_why_frees_only_disks_that_nothing_needs() {
           Fix        to bring the claim back, with its data:
                        kubectl gc undo 7ef1fd0e-d154-4fcd-9f84-10633ef306ac -n shop --kubeconfig=KUBECONFIG
                      to keep the disk for good:
-                       kubectl patch pv second -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
+                       kubectl patch pv second -p "spec: {persistentVolumeReclaimPolicy: Retain}" --kubeconfig=KUBECONFIG
                      to destroy the disk and its data now:
                        kubectl patch pv second --type=json -p '[{"op":"test","path":"/status/phase","value":"Available"},{"op":"remove","path":"/metadata/annotations/gc-daemon~1trash-record"},{"op":"remove","path":"/metadata/labels/gc-daemon~1trash"},{"op":"add","path":"/spec/claimRef/uid","value":"freed"}]' --kubeconfig=KUBECONFIG
 
@@ -207,7 +207,7 @@ fn x1_freeing_without_evidence_has_a_warning() {
           Fix        to bring the claim back, with its data:
                        kubectl gc undo ae843796-30af-49ee-a263-183773ef6508 -n shop --kubeconfig=KUBECONFIG
                      to keep the disk for good:
-                       kubectl patch pv unknown -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
+                       kubectl patch pv unknown -p "spec: {persistentVolumeReclaimPolicy: Retain}" --kubeconfig=KUBECONFIG
                      to destroy the disk and its data now (warning: a newer claim may use the same storage, and would lose its data too; rule that out in the storage system first):
                        kubectl patch pv unknown --type=json -p '[{"op":"test","path":"/status/phase","value":"Available"},{"op":"remove","path":"/metadata/annotations/gc-daemon~1trash-record"},{"op":"remove","path":"/metadata/labels/gc-daemon~1trash"},{"op":"add","path":"/spec/claimRef/uid","value":"freed"}]' --kubeconfig=KUBECONFIG
         exit status 2
@@ -286,6 +286,15 @@ fn x10_disk_goes_with_the_object_of_its_driver() {
         let claim = site.front.with(|server| server.object(CLAIMS, "shop", "data")).unwrap();
         assert_eq!(claim["spec"]["volumeName"], Value::Null);
     }
+}
+
+#[test]
+fn x1_stuck_offers_no_rescue_of_a_destroyed_disk() {
+    let stuck = |world| crate::world::run(&on_longhorn(world, true).front, "stuck").0;
+    let destroyed = stuck("");
+    assert!(destroyed.contains("its data is destroyed") && !destroyed.contains("Keep"), "{destroyed}");
+    let unknown = stuck("forbidden volumes");
+    assert!(unknown.contains("needs its claim back"), "{unknown}");
 }
 
 #[test]

@@ -99,11 +99,11 @@ fn r5b_volumes_that_exist_can_be_retained() {
         "add CLAIM\nadd VOLUME\ngone CLAIM\ndeleting VOLUME",
     ];
     expect![[r#"
-        ClaimTerminating: kubectl patch pv pvc-UID -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'
-        ClaimTerminating: kubectl patch pv $(kubectl get pvc data -n shop -o jsonpath='{.spec.volumeName}') -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'
-        VolumeRemains: kubectl patch pv pvc-UID -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'
-        VolumeTerminating: kubectl patch pv nfs -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'
-        VolumeReclaiming: kubectl patch pv pvc-UID -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'
+        ClaimTerminating: kubectl patch pv pvc-UID -p "spec: {persistentVolumeReclaimPolicy: Retain}"
+        ClaimTerminating: kubectl patch pv $(kubectl get pvc data -n shop -o "jsonpath={.spec.volumeName}") -p "spec: {persistentVolumeReclaimPolicy: Retain}"
+        VolumeRemains: kubectl patch pv pvc-UID -p "spec: {persistentVolumeReclaimPolicy: Retain}"
+        VolumeTerminating: kubectl patch pv nfs -p "spec: {persistentVolumeReclaimPolicy: Retain}"
+        VolumeReclaiming: kubectl patch pv pvc-UID -p "spec: {persistentVolumeReclaimPolicy: Retain}"
     "#]]
     .assert_eq(&scripts.map(command).concat());
 }

@@ -36,7 +36,7 @@ pub(crate) fn claim_of(volume: &Value) -> Option<Key> {
 }
 
 fn retain_command(volume: &str, flags: &str) -> Command {
-    let patch = shell_word(Volume::RETAIN_PATCH);
+    let patch = Volume::QUOTED_RETAIN_PATCH;
     Command::on("kubectl patch pv", shell_word(volume), &format!("-p {patch}{flags}"))
 }
 

@@ -12,6 +12,7 @@ use crate::effect::Effect;
 use crate::facts::{Answer, CLAIMS, Deletion, Facts, Loss, Losses, Question};
 use crate::finding::{Cause, Destruction, Evidence, Finding, Price, Scope, Step, When, with_waiting};
 use crate::rights;
+use crate::rules::trash::disk_loss;
 
 /// Adds the data to a diagnosis. `object` is the one that the user asks about, if there is one.
 pub(crate) fn add(facts: &Facts, mut diagnosis: Diagnosis, object: Option<&Value>) -> Diagnosis {
@@ -56,8 +57,18 @@ pub(crate) fn add(facts: &Facts, mut diagnosis: Diagnosis, object: Option<&Value
             add_price(facts, finding, price, pending);
         }
     }
-    let data = pending.filter(|it| is_worth_naming(it)).map(|it| marking_trash(it.clone(), &in_trash));
-    Diagnosis { data, ..diagnosis }
+    let data = pending.map(|losses| without_destroyed(facts, marking_trash(losses.clone(), &in_trash)));
+    Diagnosis { data: data.filter(is_worth_naming), ..diagnosis }
+}
+
+/// Leaves out the volumes in the trash whose driver has destroyed the disk already. Their causes say so.
+fn without_destroyed(facts: &Facts, mut losses: Losses) -> Losses {
+    let is_destroyed = |id: &ObjectId| {
+        let loss = facts.read(id).ok().and_then(|volume| disk_loss(facts, &Volume::new(volume)));
+        loss.is_some_and(|loss| loss.is_certain)
+    };
+    losses.losses.retain(|loss| !(loss.is_in_trash && is_destroyed(&loss.object)));
+    losses
 }
 
 /// Names what the garbage collector deletes after the objects whose finalizer the finding advises to remove.

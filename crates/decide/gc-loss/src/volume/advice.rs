@@ -137,7 +137,11 @@ impl Advice {
     pub fn command(&self, volumes: &[&str]) -> String {
         let arguments = self.arguments();
         let words = volumes.iter().copied().chain(arguments.iter().map(String::as_str));
-        let words: Vec<String> = words.map(shell_word).collect();
+        let quote = |word| match word {
+            Volume::RETAIN_PATCH => Volume::QUOTED_RETAIN_PATCH.to_owned(),
+            other => shell_word(other),
+        };
+        let words: Vec<String> = words.map(quote).collect();
         format!("kubectl patch pv {}", words.join(" "))
     }
 }

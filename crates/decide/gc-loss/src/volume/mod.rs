@@ -127,6 +127,9 @@ impl Reclaim {
 impl<'a> Volume<'a> {
     /// The merge patch that keeps a volume and its data for good.
     pub const RETAIN_PATCH: &'static str = r#"{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}"#;
+    /// The same as an argument of `kubectl patch -p` that POSIX shells, cmd and PowerShell all read alike. Whoever pastes
+    /// it from a log or an Event can have any of them.
+    pub const QUOTED_RETAIN_PATCH: &'static str = r#""spec: {persistentVolumeReclaimPolicy: Retain}""#;
 
     /// Parses a whole PersistentVolume.
     pub fn new(object: &'a Value) -> Volume<'a> {

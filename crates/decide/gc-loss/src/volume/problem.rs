@@ -100,7 +100,11 @@ impl Problem {
             }
             Problem::DiskLeft => {
                 let disk = volume.disk().map(|disk| format!(" {disk}")).unwrap_or_default();
-                format!("it was deleted, but its provisioner ignores deleted volumes; the disk{disk} stays until you remove it")
+                // Longhorn deletes the volume after it has destroyed the disk.
+                format!(
+                    "it was deleted, but its provisioner ignores deleted volumes; if the disk{disk} still exists, it stays \
+                     until you remove it"
+                )
             }
         }
     }

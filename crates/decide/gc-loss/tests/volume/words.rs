@@ -33,7 +33,7 @@ fn problems_name_their_cause() {
         (waiting_claim(), in_trash(), "VolumeInTrash", "not freed while that claim waits"),
         (waiting_claim(), deleted_at(in_trash(), 0), "VolumeInTrash", "cannot be bound again"),
         (Problem::NoEvidence, in_trash(), "VolumeNotFreed", "storage class gp3 "),
-        (Problem::DiskLeft, in_trash(), "DiskLeftBehind", "the disk vol-1 stays"),
+        (Problem::DiskLeft, in_trash(), "DiskLeftBehind", "if the disk vol-1 still exists"),
     ] {
         assert_eq!(problem.reason(), reason);
         assert!(problem.describe(&Volume::new(&object)).contains(words), "{words}");
@@ -51,6 +51,6 @@ fn overdue_volume_is_not_called_kept() {
 #[test]
 fn command_is_quoted_for_a_shell() {
     assert!(!Advice::Retain.destroys_data());
-    let command = r#"kubectl patch pv a b -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'"#;
+    let command = r#"kubectl patch pv a b -p "spec: {persistentVolumeReclaimPolicy: Retain}""#;
     assert_eq!(Advice::Retain.command(&["a", "b"]), command);
 }

@@ -25,7 +25,7 @@ pub(crate) mod protection;
 pub(crate) mod reclaim;
 mod refused;
 pub(crate) mod stale_claims;
-mod trash;
+pub(crate) mod trash;
 mod unserved;
 
 pub use admission::is_refusal;

@@ -89,7 +89,7 @@ fn correct_for_lost_disk(facts: &Facts, volume: &Volume<'_>, mut finding: Findin
     finding
 }
 
-fn disk_loss(facts: &Facts, volume: &Volume<'_>) -> Option<DiskLoss> {
+pub(crate) fn disk_loss(facts: &Facts, volume: &Volume<'_>) -> Option<DiskLoss> {
     let wanted = DriverObject::deserialize(&volume.object[DRIVER_OBJECT_FIELD]).ok()?;
     let kind = facts.kinds().iter().find(|it| it.group == wanted.group && it.kind == wanted.kind);
     let by_name = format!("metadata.name={}", wanted.name);

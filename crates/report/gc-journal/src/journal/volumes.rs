@@ -100,7 +100,7 @@ pub(super) type Pairs = HashMap<Uid, ClaimAndVolume>;
 /// The command that sets the reclaim policy of `volumes` to `Retain`. The API server allows only names that are safe in
 /// a shell.
 pub fn retain_command(volumes: &str) -> String {
-    format!("kubectl patch pv {volumes} -p '{}'", Volume::RETAIN_PATCH)
+    format!("kubectl patch pv {volumes} -p {}", Volume::QUOTED_RETAIN_PATCH)
 }
 
 impl Journal {
@@ -326,7 +326,7 @@ impl ClaimAndVolume {
                 Some((Coordinate { namespace, name, .. }, Life::Terminating | Life::InDeletedNamespace)),
                 None,
             ) => retain_command(&format!(
-                "$(kubectl get pvc {name} -n {namespace} -o jsonpath='{{.spec.volumeName}}')"
+                "$(kubectl get pvc {name} -n {namespace} -o \"jsonpath={{.spec.volumeName}}\")"
             )),
             _ => String::new(),
         };

@@ -25,12 +25,8 @@ export const path = ({ namespace, name }) => (namespace ? `${namespace}/${name}`
 export const title = (object) => object.claim ? `Volume of ${object.claim}` : `${object.kind || object.resource} ${path(object)}`;
 export const link = (object, text = title(object)) => html("a", { href: `#${encodeURIComponent(object.uid)}` }, text);
 export const note = (...text) => html("p", { class: "note" }, text);
-/// gc-daemon quotes for a POSIX shell. cmd and Windows PowerShell need a patch as YAML in double quotes.
-const forWindows = (line) => line.replace(/ -p '(.*)'$/, (_, patch) => ` -p "--- ${patch.replaceAll('"', "'")}"`);
-
 /// A click selects the whole command.
-export const command = (...text) =>
-  html("code", { class: "command", tabindex: "0" }, navigator.userAgent.includes("Windows") ? forWindows(text.join("")) : text);
+export const command = (...text) => html("code", { class: "command", tabindex: "0" }, text);
 export const withheld = (count) => note(`${number(count)} not shown, because you have no permission.`);
 
 /// A button that looks like a link. Its `id` lets it keep the focus when the page is updated.
