@@ -1,7 +1,7 @@
 //! Serves the simulated API server over HTTP/1.1, for kubectl, curl and gc-client.
 //!
 //! The server listens on the loopback address only, without TLS, and starts one thread for each connection (at most
-//! [`MAX_CONNECTIONS`]). Dropping the [`Front`] closes all connections and joins all threads.
+//! [`MAX_CONNECTIONS`]). Dropping the [`Front`] closes all connections and, on Unix, joins all threads.
 //!
 //! ```
 //! use std::io::{Read, Write};
@@ -169,6 +169,10 @@ fn accept(listener: &TcpListener, shared: &Arc<Shared>) {
                 shared.lock().connections.remove(&id);
             }
         }
+    }
+    // Under Wine, `shutdown` does not end a read that waits, so a thread runs until its client closes the connection.
+    if cfg!(windows) {
+        return;
     }
     for thread in threads {
         // Ignore the result: if the thread panicked, the message was already printed.
