@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154
-# The function of docs/without-the-plugin.md that saves deleted objects with kubectl alone.
+# The commands of docs/without-the-plugin.md, which save disks and deleted objects with kubectl alone.
 
-# Runs it in a new shell, as pasted from the page. The first argument is its exit status.
+# Runs the function in a new shell, as pasted from the page. The first argument is its exit status.
 save_as_in_manual() {
     local lines status=0
     lines=$(sed -n '/^save_deleted() ($/,/^)$/p' "$DOCS/without-the-plugin.md")
@@ -11,7 +11,7 @@ save_as_in_manual() {
     ((status != 0)) || ! grep 'NOT SAVED' output || fail "a resource was not saved"
 }
 
-saved_directory() { sed -n 's/^To restore: kubectl gc restore -f //p' output; }
+saved_directory() { sed -n 's/^To restore: kubectl gc restore -f "\(.*\)"$/\1/p' output; }
 
 manual--define() { define_widgets; }
 
@@ -67,4 +67,20 @@ manual_release() {
     gc 0 restore -f "$(saved_directory)" --yes
     is secret/key .data.password "${password:?}"
     helm -n "$ns" upgrade web chart
+}
+
+# The volume's object goes too, so only the output of the page's first command still names the disk.
+manual_volumes() {
+    begin; claim old; mount_claim
+    k delete pvc/data "$(pv old)" --wait=false
+    local retain
+    retain=$(sed -n "/claimRef.namespace/ { s/^. //; s/shop/$ns/; p; }" "$DOCS/without-the-plugin.md")
+    # Twice, as a worried user would.
+    HOME=$PWD bash -o noclobber -c "${retain:?}; $retain" > /dev/null
+    k delete pod db --force
+    soon gone "$(pv old)"; kept_disk old
+    HOME=$PWD save_as_in_manual 0 "$ns" "/api/v1/namespaces/$ns/persistentvolumeclaims/data"
+    gc 0 restore -f "$(saved_directory)" --yes
+    soon has pvc/data .status.phase Bound
+    is pvc/data .spec.volumeName "$(volume old)"; kept_disk old
 }

@@ -62,6 +62,7 @@ fn undo_on_default_server(world: &World<'_>) -> Result<()> {
         "terminating_namespace",
         "destroyed_disk",
         "deleted_volume",
+        "manual_volumes",
         "made_again",
     ];
     // These delete cluster-scoped objects, which `undo` would offer to each case that deletes something at that moment.
