@@ -1,4 +1,5 @@
 //! Checks that links and names of Rust items in the documentation, and the pages that code and manifests name, exist.
+//! Also checks the quoting of its commands.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -142,4 +143,14 @@ fn pages_for_auditors_name_existing_items() {
         }
     }
     assert!(missing.is_empty(), "the code has no such items: {missing:#?}");
+}
+
+/// An interactive zsh passes a comment as arguments, and cmd and Windows PowerShell break a patch in JSON.
+#[test]
+fn commands_can_be_pasted_into_other_shells() {
+    for (path, page) in text_files().iter().filter(|(path, _)| is_markdown(path)) {
+        for command in page.lines().filter_map(|line| line.trim_start().strip_prefix("$ ")) {
+            assert!(!command.contains(" # ") && !command.contains(" -p '"), "{}: {command}", path.display());
+        }
+    }
 }

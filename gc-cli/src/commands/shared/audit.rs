@@ -13,8 +13,10 @@ pub(crate) fn query(resource: &str, namespace: &str, name: &str) -> String {
     let (plural, group) = resource.split_once('.').unwrap_or((resource, ""));
     // No quotes carry a program of jq through both cmd and PowerShell.
     if cfg!(windows) {
+        let place =
+            if namespace.is_empty() { String::new() } else { format!(" in the namespace {namespace}") };
         return format!(
-            "look for the verb delete, with the resource {plural} and the name {name} in objectRef"
+            "search the API server's audit log for a delete of the resource {plural} with the name {name}{place}"
         );
     }
     let mut tests = vec![format!(".resource == {}", json!(plural))];

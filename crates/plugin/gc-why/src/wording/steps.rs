@@ -18,6 +18,9 @@ use crate::marks::PROTECTION_LABEL;
 use crate::signs::fault::Access;
 use crate::signs::pause::{Mark, Pause};
 
+/// The quote that can stand within a quoted word of the user's shell.
+const INNER_QUOTE: char = if cfg!(windows) { '\'' } else { '"' };
+
 const RETRIES: &str = "the controller retries by itself";
 
 #[expect(clippy::too_many_lines, reason = "one arm for each step")]
@@ -301,7 +304,7 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
         )),
         Step::CheckPreStop { pod, container } => Fix.runs(
             "the hook may hang; to see what it runs",
-            Command::on("get", pod).word("-o").word(&format!("jsonpath={{.spec.containers[?(@.name==\"{container}\")].lifecycle.preStop}}")),
+            Command::on("get", pod).word("-o").word(&format!("jsonpath={{.spec.containers[?(@.name=={INNER_QUOTE}{container}{INNER_QUOTE})].lifecycle.preStop}}")),
         ),
         Step::EndPreStop { pod, container } => Fix.runs(
             "or kill the hook's process, on the node or in this shell, since a shorter grace period does not end it; the \

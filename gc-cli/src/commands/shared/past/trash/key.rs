@@ -30,6 +30,6 @@ pub(super) fn of_file(path: &Path) -> Result<PrivateKey, Failure> {
     PrivateKey::parse(&String::from_utf8_lossy(&bytes)).ok_or_else(|| {
         failure()
             .because(if bytes.is_empty() { "the file is empty" } else { "this is not a key" })
-            .hint("save the output of: `kubectl get secret NAME -o jsonpath={.data.key}`")
+            .hint("save the output of: `kubectl get secret NAME -o \"jsonpath={.data.key}\"`")
     })
 }
