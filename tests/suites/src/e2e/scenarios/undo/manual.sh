@@ -71,10 +71,14 @@ manual_release() {
 
 # The volume's object goes too, so only the output of the page's first command still names the disk.
 manual_volumes() {
-    begin; claim old; mount_claim
-    k delete pvc/data "$(pv old)" --wait=false
     local retain
     retain=$(sed -n "/claimRef.namespace/ { s/^. //; s/shop/$ns/; p; }" "$DOCS/without-the-plugin.md")
+    # An earlier accident has left the file, in the encoding of Windows PowerShell.
+    begin; claim obsolete
+    k get "$(pv obsolete)" -o json | sed 's/$/\r/' | iconv -t UTF-16 > retained-volumes.json
+    k delete pvc/data; destroyed obsolete
+    claim old; mount_claim
+    k delete pvc/data "$(pv old)" --wait=false
     # Twice, as a worried user would.
     HOME=$PWD bash -o noclobber -c "${retain:?}; $retain" > /dev/null
     k delete pod db --force
@@ -83,4 +87,5 @@ manual_volumes() {
     gc 0 restore -f "$(saved_directory)" --yes
     soon has pvc/data .status.phase Bound
     is pvc/data .spec.volumeName "$(volume old)"; kept_disk old
+    absent "$(pv obsolete)"
 }
