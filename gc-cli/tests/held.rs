@@ -2,7 +2,6 @@
 
 use std::ffi::OsString;
 use std::io::{self, BufReader, Read};
-use std::net::TcpListener;
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
@@ -42,7 +41,7 @@ impl World {
     }
 
     fn start_daemon(&mut self, flags: &str) {
-        let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+        let address = gc_fixtures::ports::free_address().unwrap();
         let flags = format!(
             "gc-daemon --controllers=garbage-collector-controller --metrics-bind-address={address} \
              --leader-elect-retry-period=200ms {flags}"
@@ -79,6 +78,7 @@ impl World {
     }
 
     fn annotations(&self) -> Value {
+        assert!(!self.daemon.as_ref().is_some_and(|(_, thread)| thread.is_finished()), "gc-daemon has ended");
         self.send(&Request::get(LEASE))["metadata"]["annotations"].clone()
     }
 

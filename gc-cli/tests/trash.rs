@@ -1,7 +1,6 @@
 //! How the plugin finds and reads the trash. The simulated server has no past, so all objects come from the trash.
 
 use std::fs;
-use std::net::{Ipv4Addr, TcpListener};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
@@ -66,7 +65,7 @@ impl Lab {
 
     /// Runs gc-daemon with the trash until the sender is dropped. Also returns its address.
     fn serve(&self) -> (String, Sender<()>) {
-        let address = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap().local_addr().unwrap().to_string();
+        let address = gc_fixtures::ports::free_address().unwrap().to_string();
         let file = kubeconfig(&self.front);
         let args = format!(
             "gc-daemon --kubeconfig {} --leader-elect=false --metrics-bind-address {address} --trash-dir {} \

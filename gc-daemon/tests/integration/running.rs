@@ -378,7 +378,7 @@ fn keeps_trying(url: &str, connections: &AtomicUsize, expected: &str) {
 
 #[test]
 fn r7_unreachable_server_is_retried() {
-    let free = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap().local_addr().unwrap();
+    let free = gc_fixtures::ports::free_address().unwrap();
     keeps_trying(&format!("http://{free}"), &AtomicUsize::new(0), "GET /api at ADDRESS: connection refused");
 }
 
@@ -438,7 +438,7 @@ fn s4_not_ready_before_the_first_lists() {
 
 #[test]
 fn r7_server_that_starts_later_is_found() {
-    let port = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap().local_addr().unwrap().port();
+    let port = gc_fixtures::ports::free_address().unwrap().port();
     let mut daemon = Daemon::start(&format!("http://127.0.0.1:{port}"), &[]);
     daemon.wait_for_log("discovery failed");
     let front = Front::start_on(server_with_garbage(), port).unwrap();

@@ -1,6 +1,6 @@
 //! R13: the pages on the secure port.
 
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 
 use gc_client::{Client, Config, Options, Request, Writer};
 use gc_tests::sim::{Effect, FaultRule, Method};
@@ -20,7 +20,7 @@ fn client(address: SocketAddr, token: &str) -> Client {
 
 #[test]
 fn r13_dry_run_serves_metrics_to_permitted_users() {
-    let free = TcpListener::bind(("127.0.0.1", 0)).unwrap().local_addr().unwrap();
+    let free = gc_fixtures::ports::free_address().unwrap();
     let flags = ["--dry-run", "--bind-address=127.0.0.1", &format!("--secure-port={}", free.port())];
     let world = World::with("cm/a @ns", &flags, |server| {
         let answers = [
@@ -52,7 +52,7 @@ fn r13_dry_run_serves_metrics_to_permitted_users() {
 
 #[test]
 fn r13_changing_the_verbosity_needs_the_verb_put() {
-    let free = TcpListener::bind(("127.0.0.1", 0)).unwrap().local_addr().unwrap();
+    let free = gc_fixtures::ports::free_address().unwrap();
     let world =
         World::with("", &["--bind-address=127.0.0.1", &format!("--secure-port={}", free.port())], |_| {});
     let ask = |token: &str, is_allowed: bool, method: gc_client::Method, query: &str, body: &str| {
