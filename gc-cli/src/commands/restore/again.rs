@@ -13,8 +13,10 @@ use crate::output::style::Style;
 pub(super) struct Arguments {
     /// Those that name the files.
     pub(super) files: String,
-    /// Those that say which objects return, and how.
-    choices: Vec<String>,
+    /// Those that say which objects return.
+    selection: Vec<String>,
+    /// Those that say how they return.
+    switches: Vec<String>,
 }
 
 impl Arguments {
@@ -29,20 +31,31 @@ impl Arguments {
         if flags.recursive {
             files.push("-R".into());
         }
-        let mut choices = selection(cluster, words, &flags.selector);
-        choices.extend(switches(&flags.settings));
-        Arguments { files: files.join(" "), choices }
+        Arguments {
+            files: files.join(" "),
+            selection: selection(cluster, words, &flags.selector),
+            switches: switches(&flags.settings),
+        }
     }
 
     /// The file has only the chosen objects, so no selection is needed.
     pub(super) fn of_undo(saved: &Saved, settings: &Settings) -> Arguments {
         let files = format!("-f {}", shell_word(&saved.path.display().to_string()));
-        Arguments { files, choices: switches(settings) }
+        Arguments { files, selection: Vec::new(), switches: switches(settings) }
     }
 
     pub(super) fn command(&self, style: &Style) -> String {
+        self.command_with(&self.selection, style)
+    }
+
+    /// For advice that first lets an object go. That object has to return too, although it may not be selected.
+    pub(super) fn command_for_all(&self, style: &Style) -> String {
+        self.command_with(&[], style)
+    }
+
+    fn command_with(&self, selection: &[String], style: &Style) -> String {
         let mut words = vec![&*style.program, "restore", &self.files];
-        words.extend(self.choices.iter().map(String::as_str));
+        words.extend(selection.iter().chain(&self.switches).map(String::as_str));
         words.join(" ") + &style.cluster_flags
     }
 }

@@ -152,7 +152,7 @@ impl<'a> Plan<'a> {
             );
         }
         if !owners.is_empty() {
-            out.todo("Then:", self.arguments.command(out.style));
+            out.todo("Then:", self.arguments.command_for_all(out.style));
         }
         !owners.is_empty()
     }

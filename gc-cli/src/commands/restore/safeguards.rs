@@ -123,7 +123,7 @@ impl Holds {
             out.tell(&format!("{} more objects are terminating; -o wide shows all.", held.len() - shown));
         }
         let restore = format!("{} restore {}", style.program, arguments.files);
-        out.advise("Then restore the rest:", &arguments.command(style));
+        out.advise("Then restore the rest:", &arguments.command_for_all(style));
         let unsaved = held[..shown].iter().filter(|hold| !hold.is_saved);
         let more_files = Vec::from_iter(unsaved.map(|hold| format!("-f {}", file_for(hold)))).join(" ");
         if !more_files.is_empty() {
