@@ -16,6 +16,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
 use super::Mistake;
+use super::obstacles::Obstacles;
 use super::stored_record::Stored;
 use super::truth::{COLLECTOR, Cause, EXPIRER, Truth, USER, Violation, server_ms};
 use crate::random::Random;
@@ -63,6 +64,7 @@ pub(super) struct Link {
     /// The share of the collector's requests into which a fault is injected.
     pub fault_permille: u32,
     pub faults: Random,
+    pub obstacles: Obstacles,
     /// The bug, if any, that is injected into the collector's client to test the simulation's checks.
     pub mistake: Option<Mistake>,
     /// How many requests the collector has sent.
@@ -125,6 +127,7 @@ impl Link {
             watches: BTreeMap::new(),
             now: Duration::ZERO,
             fault_permille: 0,
+            obstacles: Obstacles::default(),
             mistake: None,
             requests: 0,
             late: Vec::new(),
@@ -284,6 +287,7 @@ impl Link {
         cause: &Cause,
         effect: Option<Effect>,
     ) -> Result<Reply, Violation> {
+        let effect = self.obstacles.effect(request, self.now).or(effect);
         let response =
             self.reach_and_handle(&to_wire(request, COLLECTOR, self.mistake), Some(cause), effect)?;
         match reply(request, &response) {

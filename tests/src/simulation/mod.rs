@@ -31,6 +31,8 @@
 //!   earlier, and leaves the record only if none of these dependents could still be deleted.
 //! - It never deletes a dependent of an owner whose Orphan deletion it has completed. After a restart, this applies
 //!   only to references that were written before that deletion began.
+//! - If a deletion with Orphan is not completed, it deletes no dependent that kube-controller-manager would have
+//!   released, and none of an owner that it has last seen orphaning (`truth/kept.rs`).
 //! - It never writes to a malformed object.
 //! - At rest, no garbage is left, except objects whose reference was rewritten (`left_alone.rs`).
 //!
@@ -48,6 +50,12 @@
 //! stops in order, or is suspended and leads again later. Its requests, including writes of the record, can arrive
 //! while the next one leads; but only one instance takes steps at a time. Some leaders are an older build, which
 //! ignores the record. It may delete the missed dependents of recorded owners, and no others.
+//!
+//! # Obstacles
+//!
+//! In one run in four, the writes to some objects are refused, and the API of some owners answers 503. Operators create
+//! dependents and put references back while the owner terminates, and users delete it again or remove its finalizers.
+//! Half of the obstacles outlast the storm, until each deletion with Orphan that they do not block has ended.
 //!
 //! # Jobs
 //!
@@ -112,6 +120,7 @@ mod left_alone;
 mod link;
 mod liveness;
 mod malformed;
+mod obstacles;
 mod reader;
 mod record;
 mod shrink;

@@ -81,13 +81,16 @@ pub(super) fn create_dependent(
 ) -> Result<String, Violation> {
     let namespace = if owner.kind.namespaced { &owner.meta.namespace } else { chance.one_of(&NAMESPACES) };
     let name = chance.one_of(&NAMES);
-    let reference = json!({
-        "apiVersion": owner.kind.preferred(), "kind": owner.kind.kind, "name": owner.meta.name, "uid": owner.meta.uid,
-    });
-    let metadata = json!({"name": name, "ownerReferences": [reference]});
+    let metadata = json!({"name": name, "ownerReferences": [reference_to(owner)]});
     let body = json!({"apiVersion": kind.preferred(), "kind": kind.kind, "metadata": metadata});
     let code = link.ask(Request::post(&kind.path(namespace, ""), &body))?;
     Ok(format!("creates {}/{name} {namespace} for {}: {code}", kind.short, owner.show()))
+}
+
+pub(super) fn reference_to(owner: &Object) -> Value {
+    json!({
+        "apiVersion": owner.kind.preferred(), "kind": owner.kind.kind, "name": owner.meta.name, "uid": owner.meta.uid,
+    })
 }
 
 pub(super) fn change_owners(link: &mut Link, chance: &mut Random) -> Result<String, Violation> {

@@ -213,6 +213,13 @@ impl Collector {
         if let WatchEvent::Listed(objects) | WatchEvent::Applied(objects) = &event {
             objects.for_each(|meta| self.left_alone.note_shown(self.state.graph(), &meta));
         }
+        if let (true, WatchEvent::Deleted(objects)) = (is_valid, &event) {
+            objects.for_each(|meta| {
+                for dependent in self.known_dependents(&Uid::new(meta.uid)) {
+                    link.truth.note_lost_owner(dependent.to_string(), meta.uid.to_owned());
+                }
+            });
+        }
         if let Some(expirer) = &mut self.expirer
             && is_jobs(&self.readers[at].resource)
             && self.builder.monitors().get(monitor).is_some()
@@ -287,6 +294,12 @@ impl Collector {
         self.state.prune_late_dependents();
         self.builder.first_lists_due(link.now, &mut self.out);
         self.carry_out(link)
+    }
+
+    /// The dependents of `owner` that the watches have shown, and that may be written to.
+    fn known_dependents(&self, owner: &Uid) -> Vec<Uid> {
+        let dependents = self.state.graph().get(owner).into_iter().flat_map(|it| it.dependents());
+        dependents.filter(|it| !it.is_malformed()).map(|it| it.uid()).collect()
     }
 
     /// Handles the outcome of an attempt, like a worker of gc-daemon.

@@ -31,6 +31,9 @@ pub(in crate::simulation) struct Job {
     owner: OwnerRead,
     /// In an orphan attempt: the concurrent operations that each remove the owner reference from one dependent.
     releases: Vec<Release>,
+    /// In an orphan attempt: the dependents that were known at its beginning, and whose release it has not tried.
+    skipped: Vec<Uid>,
+    has_failed_release: bool,
 }
 
 /// Whether an attempt reads an owner itself, or waits for another worker's read. As in gc-daemon, workers that need the
@@ -81,6 +84,9 @@ pub(in crate::simulation) fn step(
     let Some(mut job) = collector.workers[number].job.take().or_else(next_job) else {
         return Ok(String::new());
     };
+    if is_orphan && job.since == link.truth.step {
+        job.skipped = collector.known_dependents(&job.uid);
+    }
     let result = if collector.workers.iter().any(|other| job.waits_for(other)) {
         StepResult::Step("waits for another's read".into())
     } else if !job.releases.is_empty() {
@@ -98,6 +104,11 @@ pub(in crate::simulation) fn step(
         }
         StepResult::Done(outcome) => {
             let text = text!(link, "{uid}: {outcome}");
+            if job.has_failed_release {
+                for dependent in &job.skipped {
+                    link.truth.note_skipped(dependent.to_string(), job.uid.to_string(), job.since);
+                }
+            }
             collector.settle(link.now, &job.uid, is_orphan, outcome);
             Ok(text)
         }
@@ -116,7 +127,16 @@ impl Job {
         } else {
             Attempt::Delete(Box::new(DeleteAttempt::new(uid.clone())))
         };
-        Job { uid, since, attempt, traffic: Traffic::None, owner: OwnerRead::None, releases: Vec::new() }
+        Job {
+            uid,
+            since,
+            attempt,
+            traffic: Traffic::None,
+            owner: OwnerRead::None,
+            releases: Vec::new(),
+            skipped: Vec::new(),
+            has_failed_release: false,
+        }
     }
 
     /// The state of each request of the attempt.
@@ -227,6 +247,8 @@ impl Job {
             Step::Done(outcome) => {
                 let text = text!(link, "dependent {uid}: {outcome}");
                 let done = self.releases.swap_remove(at);
+                self.skipped.retain(|uid| uid != done.attempt.uid());
+                self.has_failed_release |= !matches!(outcome, Outcome::Forget(_));
                 if let Attempt::Orphan(attempt) = &mut self.attempt {
                     attempt.released(done.attempt.uid(), outcome);
                 }

@@ -2,6 +2,7 @@
 
 mod faults;
 mod leaders;
+mod operators;
 
 use std::time::Duration;
 
@@ -12,6 +13,7 @@ use super::collector::{Collector, Setup};
 use super::jobs::{self, has_jobs};
 use super::link::{Link, Replica, text};
 use super::malformed::{self, has_malformed};
+use super::obstacles::{Obstacles, has_obstacles};
 use super::traffic::{show_reply, show_request};
 use super::truth::{Check, Truth, Violation};
 use super::ttl::TtlController;
@@ -24,6 +26,8 @@ use crate::sim::{ApiServer, Snapshot};
 const REST_WITHIN: Duration = Duration::from_secs(3_600);
 /// The step limit for finishing all work. It detects endless loops in which no virtual time passes.
 const REST_STEPS_MAX: u64 = 200_000;
+/// How long obstacles outlast the storm at least: longer than the time between two sweeps.
+const OBSTACLES_LAST: Duration = Duration::from_secs(70);
 /// The interval at which an idle collector runs discovery.
 const POLL_INTERVAL: Duration = Duration::from_secs(30);
 /// Two discoveries per minute, with two requests each.
@@ -65,6 +69,8 @@ pub(super) struct World<'t> {
     start_at: Duration,
     /// The random generator that decides which steps change Jobs. `None` in runs without Jobs.
     jobs: Option<Random>,
+    /// The same for the steps of [`operators`]. `None` in runs without obstacles.
+    operators: Option<Random>,
     /// The collector's process is paused (SIGSTOP) until this time. Its in-flight requests still arrive.
     pub paused_until: Duration,
     storm_ended_at: Duration,
@@ -140,6 +146,7 @@ impl<'t> World<'t> {
             backup: None,
             start_at: Duration::ZERO,
             jobs: has_jobs(seed).then(|| Random::apart(seed, 5)),
+            operators: has_obstacles(seed).then(|| Random::apart(seed, 31)),
             paused_until: Duration::ZERO,
             storm_ended_at: Duration::ZERO,
             is_overtaken: false,
@@ -190,6 +197,8 @@ impl<'t> World<'t> {
         }
         self.trace_step("the storm is over", "");
         faults::clear(self);
+        self.run_with_operators()?;
+        self.run_with_obstacles()?;
         self.storm_ended_at = self.link.now;
         self.settle()?;
         let count = users::release_held_objects(&mut self.link)?;
@@ -220,19 +229,58 @@ impl<'t> World<'t> {
         Ok(())
     }
 
+    /// Lets operators and users act on blocked owners. Unlike in the storm, the collector has time for several retries in
+    /// between.
+    fn run_with_operators(&mut self) -> Result<(), Violation> {
+        if self.operators.is_none() {
+            return Ok(());
+        }
+        for _ in 0..operators::CALM_ACTIONS {
+            for _ in 0..self.chance.within(0, operators::CALM_STEPS_MAX) {
+                if !self.is_overtaken {
+                    self.any_move()?;
+                }
+            }
+            if self.has_listed_since_restore() && !self.link.is_away() {
+                self.disturb(|world, chance| operators::act_on_orphaning(&mut world.link, chance))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Runs without other faults until each deletion with Orphan has ended or is blocked, and then removes the obstacles.
+    fn run_with_obstacles(&mut self) -> Result<(), Violation> {
+        let began_at = self.link.now;
+        let last_step = self.link.truth.step + REST_STEPS_MAX;
+        while !self.link.obstacles.is_empty() && !self.is_overtaken {
+            match self.link.obstacles.needlessly_orphaning(&self.link.truth) {
+                _ if last_step < self.link.truth.step => {
+                    return Check::NoRest.fail(self.describe_unfinished_work());
+                }
+                Some(owner) if began_at + REST_WITHIN < self.link.now => {
+                    return Check::FinalizerLeft
+                        .fail(format!("another object's obstacle keeps {}", owner.show()));
+                }
+                None if began_at + OBSTACLES_LAST < self.link.now => break,
+                _ => self.any_move()?,
+            };
+        }
+        self.link.obstacles = Obstacles::default();
+        Ok(())
+    }
+
     fn storm_step(&mut self) -> Result<(), Violation> {
         // Make user actions and faults likely while the collector is paused, so that its state becomes stale.
         let permille = if self.link.now < self.paused_until { 700 } else { self.disturbance_permille };
         let is_of_jobs = self.jobs.as_mut().is_some_and(|jobs| jobs.permille(jobs::STEPS_PERMILLE));
         let is_of_leaders =
             self.leaders.as_mut().is_some_and(|it| it.permille(leaders::steps_permille(&self.link.truth)));
-        if !is_of_jobs && !is_of_leaders && !self.chance.permille(permille) {
+        let is_of_operators =
+            self.operators.as_mut().is_some_and(|it| it.permille(operators::STEPS_PERMILLE));
+        if !is_of_jobs && !is_of_leaders && !is_of_operators && !self.chance.permille(permille) {
             return self.any_move().map(drop);
         }
-        // The collector detects a restore by a decrease in resourceVersion, which new writes could hide. So after a
-        // restore, disturbances wait until every reader has received a page of a list.
-        let mut readers = self.collector.iter().flat_map(|collector| &collector.readers);
-        if !readers.all(|reader| reader.has_listed_since_restore(&self.link)) {
+        if !self.has_listed_since_restore() {
             return self.any_move().map(drop);
         }
         let is_fault = self.chance.permille(self.faults_permille);
@@ -244,12 +292,21 @@ impl<'t> World<'t> {
             self.disturb(|world, chance| jobs::act(&mut world.link, chance))
         } else if is_of_leaders {
             self.disturb(leaders::act)
+        } else if is_of_operators {
+            self.disturb(|world, chance| operators::act(&mut world.link, chance))
         } else if is_fault {
             self.disturb(faults::cause_fault)
         } else {
             self.link.processing = self.attempts().map(|job| job.uid.to_string()).collect();
             self.disturb(|world, chance| users::act(&mut world.link, chance))
         }
+    }
+
+    /// The collector detects a restore by a decrease in resourceVersion, which new writes could hide. So after a
+    /// restore, disturbances wait until every reader has received a page of a list.
+    fn has_listed_since_restore(&self) -> bool {
+        let mut readers = self.collector.iter().flat_map(|collector| &collector.readers);
+        readers.all(|reader| reader.has_listed_since_restore(&self.link))
     }
 
     /// Runs a disturbance (a user action or a fault), unless its number is in [`Options::skip`]. Each disturbance

@@ -25,7 +25,8 @@
 //!
 //! A run with [`MANY`] or more histories fails if one of the situations in [`Feature`] has not occurred.
 //!
-//! The objects of these histories are passive. [`operators`] has the cases in which an operator reacts.
+//! The objects of these histories are passive. Each seed also has a history with [`obstacles`], and [`operators`] counts
+//! the writes while an operator reacts.
 //!
 //! # What is left out
 //!
@@ -55,6 +56,7 @@ mod evidence;
 mod generate;
 mod intended;
 mod model;
+mod obstacles;
 mod operators;
 mod pair;
 mod parse;
@@ -199,7 +201,8 @@ fn compare(
         counts.tally.failed += intended::run(pair)?;
     }
     let mut classes: BTreeMap<Class, Vec<u64>> = BTreeMap::new();
-    for seed in flags.from..flags.from.saturating_add(flags.histories) {
+    let seeds = flags.from..flags.from.saturating_add(flags.histories);
+    for seed in seeds.clone() {
         classes.entry(Class::of(seed)).or_default().push(seed);
     }
     for (class, seeds) in classes {
@@ -215,7 +218,7 @@ fn compare(
         println!("FAILED: {missing:?} has not occurred in any history, so it was not tested");
         counts.tally.add(false);
     }
-    timing::run(pair)
+    timing::run(pair, seeds)
 }
 
 /// A running history.

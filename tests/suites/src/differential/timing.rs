@@ -1,11 +1,13 @@
 //! Cases in which it matters when a collector acts. Both collectors must pass the same checks. The cases mostly wait,
 //! so they run side by side.
 
+use std::ops::Range;
 use std::time::{Duration, Instant};
 
-use gc_client::Propagation::{Background, Foreground, Orphan};
+use gc_client::Propagation::{Foreground, Orphan};
 use serde_json::{Value, json};
 
+use crate::differential::obstacles::Obstacles;
 use crate::differential::pair::Pair;
 use crate::support::api::Api;
 use crate::support::failure::{Result, ensure};
@@ -21,25 +23,27 @@ const CLAIMS: usize = 18;
 /// More than fit into the orphan record.
 const OWNERS: usize = 1_050;
 
-/// Replaces the collectors of `pair` by ones with leader election.
-pub fn run(pair: &mut Pair) -> Result<()> {
+/// Replaces the collectors of `pair` by ones with leader election. The histories with obstacles need that too, and run
+/// during the longest wait.
+pub fn run(pair: &mut Pair, seeds: Range<u64>) -> Result<()> {
+    let apis = [pair.left.api().clone(), pair.right.api().clone()];
+    let obstacles = Obstacles::prepare(&apis, seeds)?;
     let _proxies = [pair.left.restart_behind_proxy()?, pair.right.restart_behind_proxy()?];
-    pair.both(|side| {
-        let api = side.api();
-        let played = in_parallel(2, 2, |index| match index {
-            0 => g7_last_backup_finishes(api),
-            _ => short_cases(api),
-        });
-        played.map_err(|failure| failure.context(side.name))
+    let names = [pair.left.name, pair.right.name];
+    let on_both = |case: fn(&Api) -> Result<()>| {
+        in_parallel(2, 2, |side| case(&apis[side]).map_err(|failure| failure.context(names[side])))
+    };
+    in_parallel(3, 3, |index| match index {
+        0 => on_both(g7_last_backup_finishes),
+        1 => on_both(d19_doomed_claims_never_live_long),
+        _ => {
+            obstacles.run()?;
+            // Some objects are refused for good by now, and must not delay these owners.
+            on_both(o3_orphaning_goes_on_while_an_api_is_down)
+        }
     })?;
     println!("ok the cases about timing");
     Ok(())
-}
-
-fn short_cases(api: &Api) -> Result<()> {
-    d19_doomed_claims_never_live_long(api)?;
-    o2_last_policy_counts(api)?;
-    o3_orphaning_goes_on_while_an_api_is_down(api)
 }
 
 /// An operator's finalizer holds an owned Secret until an owned Job has made a last backup.
@@ -89,30 +93,6 @@ fn d19_doomed_claims_never_live_long(api: &Api) -> Result<()> {
     }
     eprintln!("differential: a doomed claim lived for at most {:.1} s", longest.as_secs_f64());
     Ok(())
-}
-
-/// A Job cannot orphan its pod, so the user deletes it again with Background.
-fn o2_last_policy_counts(api: &Api) -> Result<()> {
-    let namespace = "frozen";
-    api.create_namespace(namespace)?;
-    let job = create_job(api, namespace, &[])?;
-    let mut pod = workloads::pod_body("", &Value::Null);
-    pod["metadata"] =
-        json!({ "name": "work", "ownerReferences": [kinds::reference_to(&kinds::job(), &job, true)] });
-    api.create(&kinds::pod().path(namespace, ""), &pod)?;
-    let pod = kinds::pod().path(namespace, "work");
-    api.create_manifests(include_str!("frozen-pods.yaml"))?;
-    eventually("updates are refused", DEADLINE, || {
-        let is_refused = api.merge_patch(&pod, &json!({})).is_err();
-        Ok(Poll::done_if_ok(ensure(is_refused, || "the patch has succeeded".into())))
-    })?;
-
-    let job = kinds::job().path(namespace, "work");
-    api.delete_with(&job, &json!({}))?;
-    interrupt::sleep(Duration::from_secs(8))?;
-    ensure_terminating(api, &job)?;
-    api.delete(&job, Background)?;
-    eventually("the pod goes with its Job", DEADLINE, || api.is_gone(&pod))
 }
 
 fn o3_orphaning_goes_on_while_an_api_is_down(api: &Api) -> Result<()> {

@@ -2,6 +2,8 @@
 //!
 //! The checks never read the collector's graph, so they also cover objects that are wrongly missing from it.
 
+mod kept;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -112,12 +114,16 @@ impl Cause {
 }
 
 /// An owner reference of a dependent.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 struct Reference {
     /// The step in which the reference was written, and the resourceVersion that this write gave the dependent.
     since: (u64, u64),
     /// Like `since`, for the write that made the reference blocking. `None` if the reference is not blocking.
     blocks_since: Option<(u64, u64)>,
+    /// See [`Truth::note_skipped`].
+    was_skipped: bool,
+    /// See [`Truth::note_lost_owner`].
+    owner_lost: Option<kept::Shown>,
 }
 
 /// An owner whose `orphan` finalizer the collector has removed.
@@ -163,6 +169,8 @@ pub(super) struct Truth {
     orphaning_until: BTreeMap<String, u64>,
     orphaning_since: BTreeMap<String, u64>,
     orphaned: BTreeMap<String, Orphaned>,
+    /// The owners that the collector has seen orphaning, and that were not in foreground deletion afterwards.
+    shown_orphaning: BTreeMap<String, kept::Shown>,
     /// The owner references, keyed by (dependent UID, owner UID).
     references: BTreeMap<(String, String), Reference>,
     /// The newest resourceVersion of each object that the collector has observed since its last start or the last
@@ -227,6 +235,9 @@ impl Truth {
 
     /// Records that the collector has observed the object `uid` at resourceVersion `version`, in a list or watch.
     pub(super) fn note_shown(&mut self, uid: &str, version: &str) {
+        if self.objects.get(uid).is_some_and(|object| object.meta.resource_version == version) {
+            self.note_shown_policy(uid);
+        }
         let version: u64 = version.parse().unwrap_or_default();
         let shown = self.shown.entry(uid.to_owned()).or_default();
         *shown = version.max(*shown);
@@ -353,7 +364,7 @@ impl Truth {
                 self.judge_removal(before, reference, cause)?;
             }
         }
-        Ok(())
+        self.judge_remaining(before, after, cause)
     }
 
     /// Checks that only `orphan` and `foregroundDeletion` were added or removed, and that all other finalizers kept
@@ -393,6 +404,7 @@ impl Truth {
                 let what = format!("{object} was deleted; its owner {orphaned} was deleted with Orphan");
                 return Check::OrphanDeleted.fail(what);
             }
+            self.judge_kept(before, reference, cause)?;
             let owner = self.owner(&before.meta.namespace, reference);
             let is_right = match owner {
                 Owner::Absent | Owner::AbsentUnserved | Owner::Waiting => true,
@@ -491,6 +503,7 @@ impl Truth {
             self.past.push(after.clone());
         }
         if after.is_waiting() {
+            self.shown_orphaning.remove(&after.meta.uid);
             // If a user has switched the policy from Orphan to Foreground, the object's dependents may be deleted
             // again, except for those that a completed Orphan deletion should have released.
             if let Some(orphaned) = self.orphaned.get_mut(&after.meta.uid) {
@@ -504,7 +517,8 @@ impl Truth {
         for reference in &after.meta.owner_references {
             let key = (after.meta.uid.clone(), reference.uid.clone());
             let blocks = after.blocks(&reference.uid);
-            let reference = self.references.entry(key).or_insert(Reference { since: at, blocks_since: None });
+            let reference =
+                self.references.entry(key).or_insert(Reference { since: at, ..Reference::default() });
             reference.blocks_since = blocks.then(|| reference.blocks_since.unwrap_or(at));
         }
         self.places.insert(place(&after), after.meta.uid.clone());
