@@ -66,3 +66,13 @@ fn o4_read_from_an_earlier_term_is_ignored() {
     state.apply_record_event(&RecordEvent::Read { generation, owners: Owners::new() }, &mut Vec::new());
     assert!(state.is_record_unread());
 }
+
+#[test]
+fn o4_repeated_sweeps_delay_no_new_owner() {
+    let mut state = leader(1, None);
+    sweep(&mut state, "widgets");
+    assert_eq!(sweep(&mut state, "widgets"), "61 widgets");
+    let owners = Owners::from([("ns".into(), [Uid::new("new")].into())]);
+    state.apply_record_event(&RecordEvent::Read { generation: 1, owners }, &mut Vec::new());
+    assert_eq!(sweep(&mut state, "widgets"), "62 widgets pods");
+}

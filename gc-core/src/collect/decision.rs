@@ -163,7 +163,14 @@ impl Decision {
 
     /// Counts the next owner as existing, although it cannot be read. Its reference stays and keeps the object alive.
     /// This lets another owner finish orphaning the object, instead of being blocked by the unreadable one (O1).
-    pub(super) fn add_unreadable(&mut self) {
+    ///
+    /// If the owner was last seen absent or in foreground deletion, its reference goes too. That fact is too old for a
+    /// deletion, but the reference would make the orphan garbage as soon as the owner can be read.
+    pub(super) fn add_unreadable(&mut self, state: &State) {
+        let reference = self.live.owner_references.get(self.classes.len());
+        if reference.is_some_and(|it| state.was_last_seen_going(it, self.namespace())) {
+            return self.add(Class::Orphaned, FactSource::Watch, state.now());
+        }
         self.add(Class::Solid, OwnerFact::UNREADABLE.source, OwnerFact::UNREADABLE.since);
         self.has_unreadable_owner = true;
     }

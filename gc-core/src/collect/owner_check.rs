@@ -206,8 +206,8 @@ impl OwnerCheck {
                 Known::NeedsRead(target) => {
                     return Progress::Call(Pending::ReadOwner(decision), Request::Read(target));
                 }
-                Known::KindNotServed | Known::Unresolvable if decision.is_orphaned => {
-                    decision.add_unreadable();
+                Known::KindNotServed | Known::KindMayReturn | Known::Unresolvable if decision.is_orphaned => {
+                    decision.add_unreadable(state);
                 }
                 Known::KindNotServed => {
                     return Progress::Done(state.wait_for_kind(
@@ -241,8 +241,14 @@ impl OwnerCheck {
         let Some(owner) = state.coordinate_in_any_version(reference, namespace) else {
             return retry("the owner's kind has just stopped being served");
         };
-        if decision.is_orphaned && is_unreadable(state, &owner, &reply) {
-            decision.add_unreadable();
+        let keeps_failing = if matches!(reply, Reply::Failed(_)) {
+            decision.is_orphaned && state.owners.record_failed_read(&owner, state.clock.now())
+        } else {
+            state.owners.forget_failed_reads(&owner.uid);
+            false
+        };
+        if keeps_failing || decision.is_orphaned && is_unreadable(state, &owner, &reply) {
+            decision.add_unreadable(state);
             return self.classify(state, decision);
         }
         let class = match reply {
@@ -340,7 +346,8 @@ impl OwnerCheck {
             // This owner is now orphaning its dependents, so its reference will be removed too. Decide again.
             return read_item(decision.item);
         }
-        if reference.is_some_and(|it| is_solid_owner(&reply, &it.uid)) {
+        if let Some(confirmed) = reference.filter(|it| is_solid_owner(&reply, &it.uid)) {
+            state.owners.forget_failed_reads(&Uid::new(&confirmed.uid));
             if self.evidence.has_expired() {
                 return retry(EVIDENCE_EXPIRED);
             }

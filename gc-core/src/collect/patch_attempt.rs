@@ -7,7 +7,6 @@ use gc_graph::{Coordinate, Uid};
 
 use super::patch::{self, Edit, OrphaningOwners};
 use super::step::{forget, require_uid, retry};
-use crate::state::OrphanProgress;
 use crate::{
     ORPHAN_FINALIZER, ObjectMeta, Outcome, OwnerReference, Reply, Request, State, Step, Target, Why,
 };
@@ -155,7 +154,6 @@ impl PatchAttempt {
         }
         if finalizer == ORPHAN_FINALIZER {
             state.owners.record_orphaned(self.object.clone(), &live.resource_version);
-            state.owners.record_progress(&self.object.uid, OrphanProgress::MayBeFinished);
         }
         self.send_patch(json_patch::remove_finalizer(&self.target, live, finalizer))
     }

@@ -119,6 +119,9 @@ struct Entry {
     missed: Vec<Coordinate>,
     /// Whether all dependents that a sweep has found were released.
     has_released: bool,
+    /// How many attempts in a row have released none of `missed`.
+    #[serde(default)]
+    failed_releases: u32,
 }
 
 impl Entry {
@@ -192,7 +195,12 @@ impl OrphanRecord {
     }
 
     /// Drops an owner whose deletion with Orphan no longer applies. Call this before `graph` gets the observation.
-    pub(crate) fn observe(&mut self, seen: &Observation<'_>, graph: &Graph) {
+    pub(crate) fn observe(
+        &mut self,
+        seen: &Observation<'_>,
+        graph: &Graph,
+        had_late_dependents: impl Fn(&Uid) -> bool,
+    ) {
         if self.entries.is_empty() {
             return;
         }
@@ -201,18 +209,14 @@ impl OrphanRecord {
         let is_waiting = seen.being_deleted && seen.has_foreground_finalizer && !seen.has_orphan_finalizer;
         let is_restored = !seen.being_deleted
             && graph.get(&uid).is_some_and(|node| node.is_being_deleted() && !node.has_two_kinds());
-        // Once the finalizer is removed, the dependents count as orphaned, whatever policy the owner gets later.
-        if is_restored || is_waiting && !entry.is_relied_on {
+        // Once the finalizer is removed or a release is put off, the dependents count as orphaned, whatever policy the
+        // owner gets later.
+        if is_restored || is_waiting && !entry.is_relied_on && !had_late_dependents(&uid) {
             self.remove(&uid);
         }
     }
 
-    /// Whether some leader may have removed the owner's finalizer without a search.
-    pub(crate) fn is_relied_on(&self, owner: &Uid) -> bool {
-        self.entries.get(owner).is_some_and(|entry| entry.is_relied_on)
-    }
-
-    pub(crate) fn remove(&mut self, owner: &Uid) {
+    fn remove(&mut self, owner: &Uid) {
         self.needs_write |= self.entries.remove(owner).is_some();
     }
 }

@@ -21,6 +21,9 @@ const BUSY_INTERVAL: Duration = Duration::from_secs(5);
 const SETTLE_TIME: Duration = Duration::from_secs(1);
 /// The maximum number of dependents that one sweep returns, which bounds memory. The next sweep finds the rest.
 const DEPENDENTS_MAX: usize = 5_000;
+/// After this many attempts in vain, whose back-off adds up to more than a second, a stop does not wait for the release
+/// of a dependent. Its owner stays recorded.
+const FAILED_RELEASES_MAX: u32 = 9;
 
 /// The parts of the state on which sweeps depend.
 pub(crate) struct View<'a> {
@@ -51,6 +54,10 @@ impl View<'_> {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Sweeps {
     ended_at: Option<Duration>,
+    /// The end of the last sweep that has listed all kinds. The small sweeps for a dependent that cannot be released
+    /// must not delay those for new owners.
+    #[serde(default)]
+    full_ended_at: Option<Duration>,
     /// The resources that have no dependent of any searched owner. While an API is down, only the others are listed.
     ruled_out: HashSet<Arc<ApiResource>>,
 }
@@ -58,6 +65,7 @@ pub(super) struct Sweeps {
 impl Sweeps {
     pub(super) fn hurry(&mut self) {
         self.ended_at = None;
+        self.full_ended_at = None;
     }
 }
 
@@ -90,6 +98,9 @@ pub struct Sweep {
     resources: HashSet<Arc<ApiResource>>,
     with_dependents: HashSet<Arc<ApiResource>>,
     has_missing_kinds: bool,
+    /// Whether it lists all kinds for some owner.
+    #[serde(default)]
+    is_full: bool,
     dependents_len: usize,
 }
 
@@ -182,12 +193,16 @@ fn can_own(entry: &Entry, resource: &ApiResource) -> bool {
 impl OrphanRecord {
     /// When the next sweep is due. `None` if no owner needs one.
     pub(crate) fn next_sweep(&self, view: &View<'_>) -> Option<Duration> {
-        let needs = self.entries.iter().map(|(uid, entry)| (entry, need(uid, entry, view)));
-        let oldest =
-            needs.clone().filter(|(_, need)| *need != Need::Nothing).map(|(it, _)| it.since).min()?;
-        let unsearched = needs.filter(|(_, need)| *need == Need::All).count();
+        let needing =
+            |wanted| self.entries.iter().filter(move |(uid, entry)| need(uid, entry, view) == wanted);
+        let unsearched = needing(Need::All).count();
+        let (most_urgent, ended_at) = match unsearched {
+            0 => (Need::Remaining, self.sweeps.ended_at),
+            _ => (Need::All, self.sweeps.full_ended_at),
+        };
+        let oldest = needing(most_urgent).map(|(_, entry)| entry.since).min()?;
         let interval = if self.capacity / 4 < unsearched { BUSY_INTERVAL } else { INTERVAL };
-        let allowed_at = self.sweeps.ended_at.map_or(Duration::ZERO, |ended_at| ended_at + interval);
+        let allowed_at = ended_at.map_or(Duration::ZERO, |ended_at| ended_at + interval);
         Some(if self.is_closing { allowed_at } else { allowed_at.max(oldest + SETTLE_TIME) })
     }
 
@@ -228,6 +243,7 @@ impl OrphanRecord {
             resources: resources.into_iter().collect(),
             with_dependents: HashSet::new(),
             has_missing_kinds: 0 < view.watches.missing_kinds_len(),
+            is_full: !unsearched_namespaces.is_empty(),
             dependents_len: 0,
         })
     }
@@ -236,7 +252,12 @@ impl OrphanRecord {
         // The owners that this sweep does not cover cannot wait if the next collector may not get them.
         let is_urgent = self.is_closing || self.access == Access::Unusable;
         let is_overtaken = self.entries.values().any(|entry| sweep.began_at <= entry.since);
-        self.sweeps.ended_at = if is_urgent && is_overtaken { None } else { Some(view.now) };
+        self.sweeps.ended_at = Some(view.now);
+        if is_urgent && is_overtaken {
+            self.sweeps.hurry();
+        } else if sweep.is_full {
+            self.sweeps.full_ended_at = Some(view.now);
+        }
         self.sweeps.ruled_out = &sweep.resources - &sweep.with_dependents;
         for list in &sweep.unfinished {
             self.sweeps.ruled_out.remove(&list.resource);
@@ -248,6 +269,9 @@ impl OrphanRecord {
             let Some(entry) = self.entries.get_mut(uid).filter(|it| it.since < sweep.began_at) else {
                 continue;
             };
+            if entry.missed.len() < swept.dependents.len() {
+                entry.failed_releases = 0;
+            }
             entry.missed.clone_from(&swept.dependents);
             if swept.is_terminating && entry.has_released {
                 // The owner's operator would replace these after each release. They keep the owner in the record.
@@ -296,13 +320,18 @@ impl OrphanRecord {
         self.entries.get(owner).map_or(&[], |entry| &entry.missed)
     }
 
+    /// Whether a dependent is not released yet, and is worth waiting for.
     pub(crate) fn has_missed(&self) -> bool {
-        self.entries.values().any(|entry| !entry.missed.is_empty())
+        self.entries
+            .values()
+            .any(|entry| !entry.missed.is_empty() && entry.failed_releases < FAILED_RELEASES_MAX)
     }
 
-    /// Notes that these dependents of [`OrphanRecord::missed`] were released.
+    /// Notes that an attempt has released these dependents of [`OrphanRecord::missed`], which can be none.
     pub(crate) fn released(&mut self, owner: &Uid, dependents: &HashSet<Uid>) {
         let Some(entry) = self.entries.get_mut(owner) else { return };
+        entry.failed_releases =
+            if dependents.is_empty() { entry.failed_releases.saturating_add(1) } else { 0 };
         entry.missed.retain(|dependent| !dependents.contains(&dependent.uid));
         if entry.missed.is_empty() && !entry.has_released {
             entry.has_released = true;

@@ -12,10 +12,7 @@ impl State {
     /// Applies an object from a list or a watch event.
     pub fn observe(&mut self, seen: &Observation<'_>, effects: &mut Vec<Effect>) {
         self.owners.observe(seen, &self.graph);
-        self.orphan_record.observe(seen, &self.graph);
-        if seen.being_deleted && !seen.has_orphan_finalizer && !seen.is_malformed {
-            self.follow_last_policy(&Uid::new(seen.uid), seen.resource_version.parse().unwrap_or(0));
-        }
+        self.orphan_record.observe(seen, &self.graph, |owner| self.owners.had_late_dependents(owner));
         self.observe_late(seen, effects);
         self.cascades.groups.definitions.observe(seen, seen.being_deleted, &self.graph, self.clock.now());
         self.change(self.clock.received_at(), effects, |graph, effects| graph.observe(seen, effects));
@@ -27,21 +24,11 @@ impl State {
         self.owners.forget_unconfirmed(&uid);
         self.watches.forget(&uid);
         self.late.forget(&uid);
-        // The event has the last stored version, with the finalizer, but nothing can be newer.
-        self.follow_last_policy(&uid, u64::MAX);
         self.terminating.forget(&uid);
         self.scratch.delete(&uid, &self.graph, self.clock.now());
         self.cascades.data_index.delete(seen, &self.options.cascade_limits);
         self.cascades.groups.definitions.observe(seen, true, &self.graph, self.clock.now());
         self.change(self.clock.received_at(), effects, |graph, effects| graph.delete(seen, effects));
-    }
-
-    /// Call this when a watch shows that the finalizer `orphan` no longer holds `owner`. If no collector can have removed
-    /// it, a user has deleted the owner again with another policy, and that one counts (O2).
-    fn follow_last_policy(&mut self, owner: &Uid, version: u64) {
-        if !self.orphan_record.is_relied_on(owner) && self.owners.replace_if_refused(owner, version) {
-            self.orphan_record.remove(owner);
-        }
     }
 
     /// Records the start of a full list of this source.

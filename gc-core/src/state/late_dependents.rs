@@ -93,7 +93,10 @@ impl State {
                 effects.push(Effect::AttemptToDelete(dependent.clone()));
             } else if is_orphaning_in(owner, seen.namespace) {
                 match self.late.of_orphaning.get_mut(&uid) {
-                    Some(late) => _ = late.insert(dependent.clone(), arrival),
+                    Some(late) => {
+                        late.insert(dependent.clone(), arrival);
+                        self.owners.record_late_dependent(&uid);
+                    }
                     None => effects.push(Effect::AttemptToOrphan(uid)),
                 }
             }

@@ -47,6 +47,20 @@ impl State {
         in_graph.max(self.owners.absent_since_in_any_version(owner))
     }
 
+    /// Whether the last fact about an owner, however old, is that it is absent or in foreground deletion.
+    pub(crate) fn was_last_seen_going(&self, reference: &OwnerReference, item_namespace: &str) -> bool {
+        let places = match self.coordinate_in_any_version(reference, item_namespace) {
+            Some(owner) if self.target(&owner).is_none() => Vec::new(),
+            Some(owner) => vec![owner],
+            // The scope of the kind is unknown.
+            None => vec![reference.coordinate_in(item_namespace), reference.coordinate_in("")],
+        };
+        places.iter().any(|owner| match self.observed_at(owner) {
+            Some(node) => node.is_in_foreground_deletion(),
+            None => self.absent_since_in_any_version(owner).is_some(),
+        })
+    }
+
     /// Whether the graph has this owner, and it is orphaning its dependents in `namespace`.
     pub(crate) fn is_orphaning(&self, owner: &Uid, namespace: &str) -> bool {
         self.graph.get(owner).is_some_and(|owner| is_orphaning_in(owner, namespace))

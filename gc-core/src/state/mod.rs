@@ -33,7 +33,6 @@ use late_dependents::LateDependents;
 pub(crate) use lookup::is_orphaning_in;
 pub use options::Options;
 pub(crate) use owner_cache::CONFIRM_DELAY;
-pub(crate) use owner_cache::OrphanProgress;
 use owner_cache::OwnerCache;
 use terminating::Terminating;
 pub use unserved_owners::UnservedOwner;

@@ -16,6 +16,11 @@ const WAITING_OWNERS_MAX: usize = 1_000;
 const ORPHANED_OWNERS_MAX: usize = 5_000;
 /// Size of the cache of absences that wait for a second read to confirm them (D16).
 const UNCONFIRMED_MAX: usize = 10_000;
+/// Size of the cache of owners whose reads fail.
+const FAILING_OWNERS_MAX: usize = 10_000;
+/// How long the reads of another owner are retried before a dependent is released without an answer. A single error
+/// must not hide that this owner is gone.
+const FAILING_READS_RETRIED_FOR: Duration = Duration::from_secs(1);
 
 /// The minimum time between a read that finds no object and the second read that confirms the absence. The delay
 /// gives a lagging watch time to report the deletion.
@@ -31,6 +36,9 @@ pub(crate) struct OwnerCache {
     orphaned: CoordinateCache<Orphaned>,
     /// Objects whose absence a second read must still confirm (D16), with the time of the first read.
     unconfirmed: CoordinateCache<Duration>,
+    /// The other owners of orphaned dependents whose reads fail, with the time of the first failure (O1).
+    #[serde(default = "no_failing_owners")]
+    failing: CoordinateCache<Duration>,
     /// The progress of the checks of each virtual node that has too many coordinates for `absent` (G9). The size is
     /// bounded by that of the graph.
     #[serde(default)]
@@ -41,21 +49,12 @@ pub(crate) struct OwnerCache {
 struct Orphaned {
     /// The latest resourceVersion at which the owner had the Orphan policy. 0 if it is unknown or not a number.
     version: u64,
-    /// Whether the policy was later changed. A restore from a backup can undo this change.
+    /// Whether the policy was later changed to Foreground. A restore from a backup can undo this change.
     is_replaced: bool,
+    /// Whether the release of a late dependent was put off. Only this entry keeps it, so Foreground cannot replace the
+    /// policy any more (O2).
     #[serde(default)]
-    progress: OrphanProgress,
-}
-
-/// How far this process has come with an owner's deletion with Orphan. It only moves forward.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) enum OrphanProgress {
-    #[default]
-    Begun,
-    /// The server has not accepted the release of a dependent, so the finalizer `orphan` has to stay.
-    Refused,
-    /// A request that removes the finalizer may have been sent.
-    MayBeFinished,
+    had_late_dependents: bool,
 }
 
 /// Says that a virtual node is absent at the first `len` of its readable coordinates, in sorted order.
@@ -75,6 +74,7 @@ impl OwnerCache {
             waiting: CoordinateCache::new(WAITING_OWNERS_MAX),
             orphaned: CoordinateCache::new(ORPHANED_OWNERS_MAX),
             unconfirmed: CoordinateCache::new(UNCONFIRMED_MAX),
+            failing: no_failing_owners(),
             absent_prefixes: HashMap::new(),
         }
     }
@@ -118,6 +118,26 @@ impl OwnerCache {
     }
 }
 
+fn no_failing_owners() -> CoordinateCache<Duration> {
+    CoordinateCache::new(FAILING_OWNERS_MAX)
+}
+
+/// Owners that cannot be read.
+impl OwnerCache {
+    /// Records a failed read. Returns whether the reads of this owner have been retried for long enough.
+    pub(crate) fn record_failed_read(&mut self, owner: &Coordinate, now: Duration) -> bool {
+        if let Some(first_failure) = self.failing.get(owner) {
+            return FAILING_READS_RETRIED_FOR <= now.saturating_sub(*first_failure);
+        }
+        self.failing.insert(owner.clone(), now);
+        false
+    }
+
+    pub(crate) fn forget_failed_reads(&mut self, owner: &Uid) {
+        self.failing.remove_uid(owner);
+    }
+}
+
 /// Owners in foreground deletion.
 impl OwnerCache {
     /// Records whether a read at `since` found the owner in foreground deletion.
@@ -148,27 +168,18 @@ impl OwnerCache {
         let version: u64 = resource_version.parse().unwrap_or(0);
         let before = self.orphaned.get(&owner).filter(|before| !before.is_replaced);
         let version = before.map_or(version, |before| before.version.max(version));
-        let progress = before.map(|before| before.progress).unwrap_or_default();
-        self.orphaned.insert(owner, Orphaned { version, is_replaced: false, progress });
+        let had_late_dependents = before.is_some_and(|before| before.had_late_dependents);
+        self.orphaned.insert(owner, Orphaned { version, is_replaced: false, had_late_dependents });
     }
 
-    pub(crate) fn record_progress(&mut self, owner: &Uid, progress: OrphanProgress) {
+    pub(crate) fn record_late_dependent(&mut self, owner: &Uid) {
         for orphaned in self.orphaned.values_mut_of(owner) {
-            orphaned.progress = orphaned.progress.max(progress);
+            orphaned.had_late_dependents = true;
         }
     }
 
-    /// Ends the Orphan policy of an owner that lacks the finalizer at `version`, although its releases were refused.
-    /// Returns whether that is the case.
-    pub(crate) fn replace_if_refused(&mut self, owner: &Uid, version: u64) -> bool {
-        let mut is_replaced = false;
-        for orphaned in self.orphaned.values_mut_of(owner) {
-            if orphaned.progress == OrphanProgress::Refused && orphaned.version < version {
-                orphaned.is_replaced = true;
-                is_replaced = true;
-            }
-        }
-        is_replaced
+    pub(crate) fn had_late_dependents(&self, owner: &Uid) -> bool {
+        self.orphaned.values_of(owner).any(|orphaned| orphaned.had_late_dependents)
     }
 
     pub(crate) fn is_orphaned(&self, owner: &Coordinate) -> bool {
@@ -198,7 +209,7 @@ impl OwnerCache {
             // version that had the Orphan policy. A version that is not a number counts as newer.
             let version = seen.resource_version.parse().unwrap_or(u64::MAX);
             for orphaned in self.orphaned.values_mut_of(&uid) {
-                orphaned.is_replaced |= orphaned.version <= version;
+                orphaned.is_replaced |= orphaned.version <= version && !orphaned.had_late_dependents;
             }
         }
         // If an orphaning owner no longer has a deletion timestamp, it was restored from a backup, so forget its Orphan
@@ -224,10 +235,11 @@ impl OwnerCache {
         self.absent_prefixes.clear();
         self.waiting.clear();
         self.unconfirmed.clear();
+        self.failing.clear();
         if !is_aggregated {
             for orphaned in self.orphaned.values_mut() {
-                *orphaned =
-                    Orphaned { version: 0, is_replaced: false, progress: OrphanProgress::MayBeFinished };
+                orphaned.version = 0;
+                orphaned.is_replaced = false;
             }
         }
     }
@@ -250,10 +262,11 @@ impl OwnerCache {
     #[cfg(any(test, feature = "fixture"))]
     pub(crate) fn print(&self) -> String {
         let orphaned = self.orphaned.sorted_keys(|orphaned| !orphaned.is_replaced);
+        let with_late = self.orphaned.sorted_keys(|orphaned| orphaned.had_late_dependents);
         let [absent, waiting, unconfirmed] =
             [&self.absent, &self.waiting, &self.unconfirmed].map(|cache| cache.sorted_keys(|_| true));
         format!(
-            "absent {absent:?}\norphaned {orphaned:?}\nwaiting {waiting:?}\nunconfirmed {unconfirmed:?}\n"
+            "absent {absent:?}\norphaned {orphaned:?} {with_late:?}\nwaiting {waiting:?}\nunconfirmed {unconfirmed:?}\n"
         )
     }
 }

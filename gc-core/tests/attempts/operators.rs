@@ -67,23 +67,49 @@ const ORPHANING: &str = "both cm/o @ns uid=o rv=1 finalizers=[orphan] deleting
     both cm/d @ns uid=d rv=2 owners=[cm/o#o]";
 
 #[test]
-fn o2_later_policy_counts_after_a_refused_release() {
-    for (reply, is_deleted) in [("403", true), ("503", true), ("429", false)] {
+fn o2_refused_release_leads_to_no_deletion() {
+    for reply in ["403", "503", "429"] {
         let mut world = World::new(&format!("{ORPHANING}\n#1 {reply}"));
         assert!(!matches!(world.orphan("o"), Outcome::Forget(_)));
         world.line("gone cm/o @ns uid=o");
-        assert_eq!(matches!(world.attempt("d"), Outcome::Forget(Why::Deleted(_))), is_deleted, "{reply}");
+        assert_eq!(world.attempt("d"), Outcome::Forget(Why::ReferencesRemoved(1)), "{reply}");
     }
 }
 
 #[test]
-fn o2_later_policy_waits_for_another_finalizer() {
+fn o2_foreground_deletes_no_late_dependent() {
     let mut world = World::new(&format!("{ORPHANING}\n#1 403"));
     world.orphan("o");
-    world.line("both cm/o @ns uid=o rv=3 finalizers=[x] deleting");
-    assert_eq!(world.attempt("d"), Outcome::Forget(Why::OwnerAlive));
-    world.line("gone cm/o @ns uid=o");
-    assert!(matches!(world.attempt("d"), Outcome::Forget(Why::Deleted(_))));
+    world.line("both cm/late @ns uid=l rv=3 owners=[cm/o#o]");
+    world.line("both cm/o @ns uid=o rv=4 finalizers=[foregroundDeletion] deleting");
+    assert_eq!(world.attempt("l"), Outcome::Forget(Why::ReferencesRemoved(1)));
+}
+
+#[test]
+fn o2_unrecorded_owner_releases_late_dependents_despite_refusal() {
+    let mut world = World::new(&format!("{ORPHANING}\n#1 403\n#2 403"));
+    world.orphan("o");
+    world.line("both cm/late @ns uid=l rv=3 owners=[cm/o#o]");
+    assert!(matches!(world.orphan("o"), Outcome::Retry(_)));
+    assert_eq!(world.attempt("l"), Outcome::Forget(Why::NoOwners));
+}
+
+#[test]
+fn o1_failing_owner_keeps_its_reference_unless_gone() {
+    for (last_seen, removed) in [("both", 1), ("gone", 2)] {
+        let mut world = World::new(
+            "both cm/o @ns uid=o finalizers=[orphan] deleting
+            both cm/b @ns uid=b
+            both cm/d @ns uid=d owners=[cm/o#o, cm/b#b]
+            #2 503
+            #4 503",
+        );
+        world.line(&format!("{last_seen} cm/b @ns uid=b"));
+        world.line("later 10");
+        assert!(matches!(world.attempt("d"), Outcome::Retry(_)), "one error is retried");
+        world.line("later 1");
+        assert_eq!(world.attempt("d"), Outcome::Forget(Why::ReferencesRemoved(removed)));
+    }
 }
 
 #[test]

@@ -209,3 +209,20 @@ fn o4_spoiled_record_is_swept_at_once() {
     ));
     world.until("it is released", |world| has_no_owner(world, "thing/unseen @ns"));
 }
+
+#[test]
+fn o2_refused_dependent_and_late_claim_survive_restart() {
+    let mut world = World::with("cm/owner @ns\ncm/frozen @ns owners=[cm/owner]", &ELECTION, |_| {});
+    let frozen = path("cm/frozen @ns");
+    world.fault(FaultRule::new(&frozen, status(403, "Forbidden", "no")).for_method(Method::Patch));
+    world.delete("cm/owner @ns", "Orphan");
+    world.until("the release is refused", |world| 1 < world.count(Method::Patch, &frozen));
+    world.load("pvc/late @ns owners=[cm/owner]");
+    world.delete("cm/owner @ns", "Background");
+    world.until("the claim is released", |world| has_no_owner(world, "pvc/late @ns"));
+
+    world.daemon.terminate();
+    world.no_more_faults();
+    world.restart();
+    world.until("it is released", |world| has_no_owner(world, "cm/frozen @ns"));
+}

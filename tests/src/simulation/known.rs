@@ -150,6 +150,7 @@ const DELETE: &str = "gc-core/src/collect/delete.rs";
 const FOREGROUND: &str = "gc-core/src/collect/foreground.rs";
 const PATCH: &str = "gc-core/src/collect/patch.rs";
 const ORPHAN: &str = "gc-core/src/collect/orphan/owner.rs";
+const RELEASE: &str = "gc-core/src/collect/orphan/release.rs";
 const RECORD: &str = "gc-core/src/orphan_record/mod.rs";
 const SWEEP: &str = "gc-core/src/orphan_record/sweep.rs";
 const OWNER_CACHE: &str = "gc-core/src/state/owner_cache.rs";
@@ -244,7 +245,7 @@ pub const KNOWN: &[Known] = &[
         &[Check::OrphanDeleted],
         &[Edit::Replace {
             file: OWNER_CACHE,
-            old: "self.orphaned.insert(owner, Orphaned { version, is_replaced: false, progress });",
+            old: "self.orphaned.insert(owner, Orphaned { version, is_replaced: false, had_late_dependents });",
             new: "",
         }],
     ),
@@ -284,7 +285,41 @@ pub const KNOWN: &[Known] = &[
             new: "true",
         }],
     ),
-    // gc-daemon really had the next three bugs (S8, O3, S9). See "The simulation" in tests/suites/README.md.
+    // gc-daemon really had the next five bugs (O2, S8, O3, S9). In the first, an owner that goes after a refused release
+    // counts as deleted again with Background. The edits borrow the cache of failed reads to remember the refusal.
+    core(
+        "LastPolicyCounts",
+        1..5_000,
+        &[Check::OrphanDeleted],
+        &[
+            Edit::Insert {
+                file: RELEASE,
+                before: "if let Some(outcome) = unprocessed(reply.as_ref()) {",
+                new: "
+                    if matches!(reply, Some(Reply::Refused(_) | Reply::Invalid(_))) {
+                        state.owners.record_failed_read(&Coordinate { uid: self.owner.clone(), ..Coordinate::default() }, Duration::ZERO);
+                    }",
+            },
+            Edit::Insert {
+                file: CHANGES,
+                before: "self.late.forget(&uid);",
+                new: "
+                    let owner = gc_graph::Coordinate { uid: uid.clone(), ..Default::default() };
+                    if self.owners.record_failed_read(&owner, Duration::MAX) {
+                        let restored = Observation { being_deleted: false, ..*seen };
+                        self.owners.observe(&restored, &self.graph);
+                        self.orphan_record.observe(&restored, &self.graph, |_| false);
+                    }",
+            },
+        ],
+    ),
+    // A second deletion with Foreground deletes the dependents whose release was put off.
+    core(
+        "ForegroundTakesLate",
+        1..30_000,
+        &[Check::OrphanDeleted],
+        &[Edit::Replace { file: OWNER_CACHE, old: "orphaned.had_late_dependents = true;", new: "" }],
+    ),
     client(
         "DefinitionsIgnored",
         Mistake::DefinitionsIgnored,

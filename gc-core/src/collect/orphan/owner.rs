@@ -56,7 +56,9 @@ pub struct OrphanAttempt {
     /// Dependents in the graph that wait for their release.
     to_release: std::vec::IntoIter<Uid>,
     /// The dependents that a sweep has found, and that are being released.
-    missed: HashSet<Uid>,
+    missed: Option<HashSet<Uid>>,
+    /// Whether the attempt has begun to release the late dependents.
+    has_begun_late: bool,
     /// Whether a complete search has begun after the last read of the owner.
     is_searched: bool,
     /// The owner's new resourceVersion, if the search is repeated because the owner has changed.
@@ -102,7 +104,9 @@ impl OrphanAttempt {
         if matches!(outcome, Outcome::Forget(_)) {
             return;
         }
-        self.missed.remove(dependent);
+        if let Some(missed) = &mut self.missed {
+            missed.remove(dependent);
+        }
         // Retries outrank `WaitForKind`, so that one unserved kind does not delay the other dependents.
         let rank = |outcome: &Outcome| match outcome {
             Outcome::WaitForKind { .. } => (0, Duration::ZERO),
@@ -131,8 +135,11 @@ impl OrphanAttempt {
         if !releases.is_empty() {
             return OrphanStep::Release(releases);
         }
-        if !self.missed.is_empty() {
-            state.orphan_record.released(&self.uid, &std::mem::take(&mut self.missed));
+        if let Some(released) = self.missed.take() {
+            state.orphan_record.released(&self.uid, &released);
+        }
+        if let Some(step) = self.release_unprotected(state) {
+            return step;
         }
         if let Some(failure) = self.failure.take() {
             // O2: the finalizer stays until every dependent has been released.
@@ -213,7 +220,24 @@ impl OrphanAttempt {
         let missed = missed.filter(|it| state.is_recorded_as_orphaned(&self.uid, &it.namespace));
         let releases: Vec<_> =
             missed.map(|it| ReleaseAttempt::new(state, it.clone(), self.uid.clone(), false)).collect();
-        self.missed = releases.iter().map(|release| release.uid().clone()).collect();
+        if releases.is_empty() {
+            return None;
+        }
+        self.missed = Some(releases.iter().map(|release| release.uid().clone()).collect());
+        Some(OrphanStep::Release(releases))
+    }
+
+    /// After a failed release, the owner may stay until somebody removes its finalizer. Unless it is recorded, the next
+    /// process would then delete the late dependents, so they cannot wait for the search.
+    fn release_unprotected(&mut self, state: &State) -> Option<OrphanStep> {
+        if self.failure.is_none() || self.has_begun_late || state.orphan_record.is_stored(&self.uid) {
+            return None;
+        }
+        self.has_begun_late = true;
+        let late =
+            self.dependents(state).filter(|it| !it.is_malformed() && state.late.is_late(&self.uid, *it));
+        self.to_release = late.map(Node::uid).collect::<Vec<_>>().into_iter();
+        let releases = self.next_releases(state);
         (!releases.is_empty()).then_some(OrphanStep::Release(releases))
     }
 
@@ -335,6 +359,7 @@ impl OrphanAttempt {
         let late: Vec<Uid> =
             late.map(Node::uid).filter(|uid| !uids.contains(uid) && !is_skipped(uid)).collect();
         self.to_release = late.into_iter();
+        self.has_begun_late = self.is_searched && !is_same_deletion;
         if found.is_empty() {
             return self.next_releases(state);
         }

@@ -10,7 +10,7 @@ use crate::collect::owner_check::is_solid_owner;
 use crate::collect::patch::OrphaningOwners;
 use crate::collect::patch_attempt::{Change, PatchAttempt};
 use crate::collect::step::{EVIDENCE_VOID, forget, retry, unprocessed};
-use crate::state::{OrphanProgress, is_orphaning_in};
+use crate::state::is_orphaning_in;
 use crate::{
     Class, Evidence, HUGE_OBJECT_THRESHOLD, MANY_OWNERS_THRESHOLD, Outcome, OwnerReference, Reply, Request,
     State, Step, Target, Why,
@@ -94,15 +94,6 @@ impl ReleaseAttempt {
             // dependent could later be garbage collected.
             return Step::Done(Outcome::RetryAfter(MALFORMED_RETRY, keeps_owner(&self.dependent)));
         }
-        let is_error = matches!(reply, Some(Reply::Refused(_) | Reply::Invalid(_) | Reply::Failed(_)));
-        let step = self.advance(state, reply);
-        if is_error && matches!(step, Step::Done(Outcome::Retry(_))) && self.is_owner_orphaning(state) {
-            state.owners.record_progress(&self.owner, OrphanProgress::Refused);
-        }
-        step
-    }
-
-    fn advance(&mut self, state: &mut State, reply: Option<Reply>) -> Step {
         match std::mem::replace(&mut self.stage, ReleaseStage::Start) {
             ReleaseStage::Start => self.start(state),
             ReleaseStage::CheckOwners(check) => self.check_owners(state, check, reply),
