@@ -508,3 +508,66 @@ tests:
           the class to --keep-volumes-classes, as in '*,nas'.
   - eval_time: 15m
     alertname: GcDaemonVolumesNoLongerKept
+
+- name: only an observer runs
+  interval: 1m
+  input_series:
+  - series: gc_dry_run_garbage_objects{job="gc-daemon", instance="a"}
+    values: 0 2x15
+  - series: gc_observed_deletions_total{job="gc-daemon", instance="a", cause="owner", type="other"}
+    values: 0x16
+  alert_rule_test:
+  - eval_time: 15m
+    alertname: GcDaemonGarbageStays
+    exp_alerts:
+    - exp_labels: { severity: warning }
+      exp_annotations:
+        summary: Nothing deletes 2 objects whose owners were deleted. gc-daemon only observes; check that a garbage collector runs.
+
+- name: only an observer runs, and somebody deletes a little garbage
+  interval: 1m
+  input_series:
+  - series: gc_dry_run_garbage_objects{job="gc-daemon", instance="a"}
+    values: 100-2x15
+  - series: gc_observed_deletions_total{job="gc-daemon", instance="a", cause="owner", type="other"}
+    values: 0+2x15
+  alert_rule_test:
+  - eval_time: 15m
+    alertname: GcDaemonGarbageStays
+    exp_alerts:
+    - exp_labels: { severity: warning }
+      exp_annotations:
+        summary: Nothing deletes 70 objects whose owners were deleted. gc-daemon only observes; check that a garbage collector runs.
+
+- name: the built-in collector works off a backlog of terminating objects
+  interval: 1m
+  input_series:
+  - series: gc_dry_run_garbage_objects{job="gc-daemon", instance="a"}
+    values: 50000-1200x15
+  - series: gc_observed_deletions_total{job="gc-daemon", instance="a", cause="owner", type="other"}
+    values: 0x15
+  alert_rule_test:
+  - eval_time: 15m
+    alertname: GcDaemonGarbageStays
+
+- name: the built-in collector works, but its backlog grows
+  interval: 1m
+  input_series:
+  - series: gc_dry_run_garbage_objects{job="gc-daemon", instance="a"}
+    values: 1000+500x15
+  - series: gc_observed_deletions_total{job="gc-daemon", instance="a", cause="owner", type="other"}
+    values: 0+1200x15
+  alert_rule_test:
+  - eval_time: 15m
+    alertname: GcDaemonGarbageStays
+
+- name: the built-in collector is away for some minutes
+  interval: 1m
+  input_series:
+  - series: gc_dry_run_garbage_objects{job="gc-daemon", instance="a"}
+    values: 0x8 5x7
+  - series: gc_observed_deletions_total{job="gc-daemon", instance="a", cause="owner", type="other"}
+    values: 0x16
+  alert_rule_test:
+  - eval_time: 15m
+    alertname: GcDaemonGarbageStays

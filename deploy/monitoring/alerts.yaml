@@ -21,6 +21,18 @@ groups:
       severity: warning
     annotations:
       summary: The dry run of gc-daemon does not answer. Deletions are not observed.
+  # `unless` leaves out a backlog that another collector is working off. A few deletions prove nothing, because people
+  # and other controllers delete garbage too.
+  - alert: GcDaemonGarbageStays
+    expr: |
+      max(gc_dry_run_garbage_objects{job="gc-daemon"}) > 0
+      unless min(delta(gc_dry_run_garbage_objects{job="gc-daemon"}[5m])) <= -50
+      unless max(sum by (instance) (increase(gc_observed_deletions_total{job="gc-daemon", cause="owner"}[5m]))) >= 50
+    for: 10m
+    labels:
+      severity: warning
+    annotations:
+      summary: Nothing deletes {{ $value }} objects whose owners were deleted. gc-daemon only observes; check that a garbage collector runs.
   - alert: GcDaemonNoLeader
     expr: max(leader_election_master_status{job="gc-daemon"}) == 0
     for: 2m

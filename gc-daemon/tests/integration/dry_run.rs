@@ -1,6 +1,7 @@
 //! R4: a dry run decides and logs, and changes nothing.
 
 use gc_tests::sim::Method;
+use serde_json::json;
 
 use crate::world::World;
 
@@ -24,4 +25,28 @@ fn r4_dry_run_logs_decisions_and_writes_nothing() {
     world.daemon.wait_for_log_count("would delete configmaps ns/next", 1);
     assert!(Some(4.0) <= world.daemon.metric("gc_dry_run_writes_total"));
     assert_eq!(world.count_where(|request| request.method != Method::Get), 0);
+}
+
+#[test]
+fn r4_dry_run_counts_garbage_while_it_stays() {
+    let objects = "cm/owner @ns
+        cm/heir @ns
+        cm/deleted @ns owners=[cm/owner]
+        cm/terminating @ns owners=[cm/owner] finalizers=[example.com/hold]
+        cm/released @ns owners=[cm/owner]
+        cm/adopted @ns owners=[cm/owner]
+        cm/waiting @ns
+        cm/left @ns owners=[cm/waiting!]";
+    let world = World::with(objects, &["--dry-run"], |_| {});
+    world.delete("cm/owner @ns", "Background");
+    world.delete("cm/waiting @ns", "Foreground");
+    world.until("all garbage counts", |world| world.daemon.metric("gc_dry_run_garbage_objects") == Some(5.0));
+
+    world.delete("cm/deleted @ns", "Background");
+    world.delete("cm/terminating @ns", "Background");
+    world.patch("cm/released @ns", &json!({"metadata": {"ownerReferences": null}}));
+    let heir =
+        json!({"apiVersion": "v1", "kind": "ConfigMap", "name": "heir", "uid": world.uid("cm/heir @ns")});
+    world.patch("cm/adopted @ns", &json!({"metadata": {"ownerReferences": [heir]}}));
+    world.until("one is left", |world| world.daemon.metric("gc_dry_run_garbage_objects") == Some(1.0));
 }

@@ -55,6 +55,7 @@ fn r2_metrics_have_kube_controller_managers_names() {
         gc_config_outdated gauge
         gc_deletes_total counter
         gc_dry_run gauge
+        gc_dry_run_garbage_objects gauge
         gc_dry_run_held_cascades_total counter
         gc_dry_run_writes_total counter
         gc_events_dropped_total counter

@@ -47,6 +47,9 @@ pub(crate) fn report_request(
     }
     if let Some(uid) = watched_deletion {
         metrics.watch_lag.delete_answered(uid, reply == Reply::Deleted, Instant::now());
+        if reply == Reply::DryRun {
+            metrics.count_garbage(uid);
+        }
     }
     if is_of_collector {
         log_request(request, &reply);

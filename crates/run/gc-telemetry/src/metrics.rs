@@ -7,6 +7,7 @@
 //! only object name in a label.
 
 mod clients;
+mod garbage;
 mod observed;
 mod page;
 mod process;
@@ -24,6 +25,7 @@ use std::time::{Duration, Instant};
 
 use gc_client::{Error, RequestCounts};
 use gc_core::{Propagation, Request};
+use gc_graph::Uid;
 use prometheus_client::encoding::{prometheus_text, text};
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -38,6 +40,7 @@ use crate::observed::ObservedDeletions;
 use crate::sources::Sources;
 use crate::volumes::VolumeReports;
 use clients::Clients;
+use garbage::Garbage;
 use observed::ObservedCollector;
 use process::ProcessCollector;
 use queues::QueueCollector;
@@ -88,6 +91,7 @@ pub struct Metrics {
     /// Set to 1 while the `--config` file is invalid, or has changes that need a restart.
     pub config_outdated: Gauge,
     dry_run_holds: Counter,
+    garbage: Garbage,
     health: Arc<Health>,
 }
 
@@ -139,7 +143,9 @@ impl Metrics {
         let (observed, health) = (Arc::<ObservedDeletions>::default(), Arc::clone(&sources.health));
         registry.register_collector(Box::new(ObservedCollector(Arc::clone(&observed))));
         registry.register_collector(Box::new(QueueCollector(sources.clone())));
+        let garbage = Garbage::new(Arc::clone(&sources.state));
         registry.register_collector(Box::new(StateCollector(sources)));
+        registry.register_collector(Box::new(garbage.clone()));
         registry.register_collector(Box::new(ProcessCollector::starting_now()));
         Metrics {
             watch_lag,
@@ -163,6 +169,7 @@ impl Metrics {
             dry_run_writes,
             config_outdated,
             dry_run_holds,
+            garbage,
             health,
         }
     }
@@ -232,6 +239,12 @@ impl Metrics {
         if self.health.is_dry_run() {
             self.dry_run_holds.inc();
         }
+    }
+
+    /// Counts an object that a dry run would have deleted, for as long as it stays garbage. The caller must not hold the
+    /// lock of the state.
+    pub fn count_garbage(&self, uid: &Uid) {
+        self.garbage.add(uid);
     }
 
     /// Records whether this instance holds the Lease named `lease`.
