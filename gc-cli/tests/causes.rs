@@ -561,3 +561,16 @@ fn x1_late_job_is_awaited_and_late_pod_is_a_deadlock() {
         assert_eq!(output.contains("--cascade=background"), kind == "pod", "{output}");
     }
 }
+
+#[test]
+fn x1_expired_lease_is_no_running_collector() {
+    let (front, _) = crate::world::start(
+        "lease kube-system/kube-controller-manager 1s
+         lease kube-system/gc-daemon 150s
+         cm/left @shop owners=[cm/gone#g]",
+    );
+    let output = crate::world::run(&front, "why cm/left").0;
+    for expected in ["may or may not run", "gc-daemon was last renewed", "--controllers"] {
+        assert!(output.contains(expected), "{output}");
+    }
+}

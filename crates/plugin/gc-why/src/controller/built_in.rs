@@ -27,7 +27,7 @@ pub(super) fn standing(
         daemons.retain(|lease| lease.namespace() == DEFAULT_NAMESPACE);
     }
     let own: Vec<&Value> = all.into_iter().filter(|lease| is_own(lease) || daemons.contains(lease)).collect();
-    let all_are = |is_held: bool| own.iter().all(|it| lease::is_held(facts, it) == Some(is_held));
+    let all_are = |is_held: bool| own.iter().all(|it| lease::is_renewed(facts, it) == Some(is_held));
     let is_only_daemon = names.contains(DEFAULT_NAME) && missing.is_none() && own.len() == daemons.len();
     if let Some(standing) = excluded(facts, id).filter(|_| is_only_daemon) {
         return standing;
@@ -38,12 +38,19 @@ pub(super) fn standing(
         // kube-controller-manager still holds its Lease after gc-daemon has replaced its garbage collector.
         _ => (State::Unknown, Proof::but),
     };
+    let has_daemon_stopped = !daemons.is_empty() && !is_any_renewed(facts, &daemons);
+    let is_only_manager_left = has_daemon_stopped && is_any_renewed(facts, &own);
     match (own.iter().map(|it| lease::proof(facts, it)).reduce(join), missing) {
         (Some(proof), _) if state.is_down() => Standing::new(state, proof).advising(Step::StartControlPlane),
+        (Some(proof), _) if is_only_manager_left => Standing::new(state, proof.and(Proof::MayBeTurnedOff)),
         (Some(proof), _) => Standing::new(state, proof),
         (None, Some(missing)) => Standing::new(State::Unknown, Proof::Unread(missing, Unread::Lease)),
         (None, None) => Standing::new(State::Unknown, Proof::NoLease(names)),
     }
+}
+
+fn is_any_renewed(facts: &Facts, leases: &[&Value]) -> bool {
+    leases.iter().any(|it| lease::is_renewed(facts, it) == Some(true))
 }
 
 /// The standing of a gc-daemon whose `--namespaces` does not cover the object.

@@ -45,12 +45,24 @@ pub(super) fn is_held(facts: &Facts, lease: &Value) -> Option<bool> {
     Some(facts.since(lease.time_s("spec.renewTime")?) < EXPIRED_S)
 }
 
+/// Like [`is_held`], but `None` once the Lease has run out by its own duration. Until [`EXPIRED_S`], the reason can also
+/// be that the holder's clock is behind.
+pub(super) fn is_renewed(facts: &Facts, lease: &Value) -> Option<bool> {
+    if !is_held(facts, lease)? {
+        return Some(false);
+    }
+    let duration_s = lease.at("spec.leaseDurationSeconds").as_i64().unwrap_or(EXPIRED_S);
+    let age_s = facts.since(lease.time_s("spec.renewTime")?);
+    // A standby takes over only after the first duration.
+    (age_s <= duration_s.saturating_mul(2)).then_some(true)
+}
+
 pub(super) fn proof(facts: &Facts, lease: &Value) -> Proof {
     Proof::Lease(Lease {
         namespace: lease.namespace().into(),
         name: lease.name().into(),
         holder: holder(lease).into(),
         age_s: lease.time_s("spec.renewTime").map(|it| facts.since(it)),
-        is_held: is_held(facts, lease) == Some(true),
+        is_held: is_renewed(facts, lease) == Some(true),
     })
 }

@@ -89,6 +89,8 @@ pub(crate) enum Proof {
 
     // Kubernetes' own controllers.
     ApiServerAnswers,
+    /// gc-daemon has stopped, and may have replaced this controller of kube-controller-manager.
+    MayBeTurnedOff,
     Lease(Lease),
     /// The names are separated by commas.
     NoLease(&'static str),

@@ -103,6 +103,9 @@ pub(super) fn proof(it: &Proof) -> String {
 
         Proof::ApiServerAnswers => "the API server answers".into(),
         Proof::Lease(it) => lease(it),
+        Proof::MayBeTurnedOff => {
+            "--controllers of kube-controller-manager may turn this controller off".into()
+        }
         Proof::NoLease(names) => format!("there is no Lease {}", names.replace(',', " or ")),
         Proof::DaemonNamespaces(patterns) => {
             format!("gc-daemon runs with --namespaces={}", patterns.join(","))
