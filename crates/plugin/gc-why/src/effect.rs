@@ -188,7 +188,7 @@ impl Effect {
             Step::DeleteUsers { users, .. } => {
                 Destroys(each("delete", users, ""), going(When::UsersDeleted, users))
             }
-            Step::LetPodGo(pod) | Step::Force { pod, .. } => {
+            Step::LetPodGo(pod) | Step::DeletePodWhenDone(pod) | Step::Force { pod, .. } => {
                 Destroys(delete(pod), going(When::PodGone, from_ref(pod)))
             }
             Step::AllowEviction(pods, _) => Destroys(each("patch", pods, ""), going(When::PodGone, pods)),

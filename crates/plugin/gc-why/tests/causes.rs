@@ -151,3 +151,38 @@ fn d19_returning_garbage_shows_the_earlier_event() {
         .put("Event shop/returns", event);
     assert!(cluster.why("Widget shop/a").contains("GarbageReturns: it waits"));
 }
+
+/// The Widget `a` has waited for the pod `work` for five minutes. The pod got its reference so many minutes ago.
+fn with_blocking_pod(reference_minutes: i64) -> Cluster {
+    let reference = json!({
+        "apiVersion": "acme.io/v1", "kind": "Widget", "name": "a", "uid": "uid-Widget-a", "blockOwnerDeletion": true,
+    });
+    let writer =
+        json!({"time": ago(reference_minutes), "fieldsV1": {"f:metadata": {"f:ownerReferences": {}}}});
+    let pod = json!({
+        "metadata": {"creationTimestamp": ago(60), "ownerReferences": [reference], "managedFields": [writer]},
+        "spec": {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]},
+    });
+    Cluster { is_garbage: true, blocker: Some("Pod shop/work"), ..Cluster::default() }
+        .put("Namespace shop", json!({}))
+        .put("Widget shop/a", terminating("foregroundDeletion"))
+        .put("Pod shop/work", pod)
+}
+
+fn terminating(finalizer: &str) -> Value {
+    json!({"metadata": {"deletionTimestamp": ago(5), "finalizers": [finalizer]}})
+}
+
+#[test]
+fn x1_adopted_user_of_terminating_claim_is_stuck() {
+    let claim = terminating("kubernetes.io/pvc-protection");
+    let late = with_blocking_pod(2).put("PersistentVolumeClaim shop/data", claim.clone());
+    expect![[""]].assert_eq(&late.why("Widget shop/a"));
+    assert!(late.why("Pod shop/work").contains("will not be deleted"));
+
+    let in_backlog = with_blocking_pod(60).put("PersistentVolumeClaim shop/data", claim);
+    let with_living_claim = with_blocking_pod(2).put("PersistentVolumeClaim shop/data", json!({}));
+    for cluster in [in_backlog, with_living_claim] {
+        assert!(!cluster.why("Widget shop/a").contains("will not be deleted"));
+    }
+}

@@ -8,7 +8,7 @@ pub const NOW_S: i64 = 1_800_000_000;
 pub const FINALIZER: &str = "acme.io/cleanup";
 
 const KINDS: &str = "v1 Pod, v1 Service, v1 Secret, v1 Event, v1 Node cluster, v1 Namespace cluster, apps/v1 Deployment, \
-    acme.io/v1 Widget, acme.io/v1 Backup, acme.io/v1 Gadget, v1 ServiceAccount, \
+    acme.io/v1 Widget, acme.io/v1 Backup, acme.io/v1 Gadget, v1 ServiceAccount, v1 PersistentVolumeClaim, \
     postgresql.cnpg.io/v1 Cluster, postgresql.cnpg.io/v1 Database, \
     coordination.k8s.io/v1 Lease, discovery.k8s.io/v1 EndpointSlice, policy/v1 PodDisruptionBudget, \
     rbac.authorization.k8s.io/v1 ClusterRole cluster, rbac.authorization.k8s.io/v1 ClusterRoleBinding cluster, \
@@ -45,6 +45,8 @@ pub struct Cluster {
     pub is_garbage: bool,
     /// A second object that waits for the same reason as the one that is asked about.
     pub companion: Option<&'static str>,
+    /// A dependent that nobody has deleted, and for which a foreground deletion waits.
+    pub blocker: Option<&'static str>,
     /// The status and the message with which a dry run of an update fails. Without them, the user may not send one.
     pub update_error: Option<(u16, &'static str)>,
 }
@@ -179,6 +181,10 @@ impl Cluster {
                 let mut objects = vec![id.clone()];
                 objects.extend(self.companion.map(self::id));
                 holders.groups = vec![Group::new(reason, objects, Vec::new())];
+                if let Some(blocker) = self.blocker {
+                    let reason = Reason::NotDeleted("foregroundDeletion".into());
+                    holders.groups = vec![Group::new(reason, vec![self::id(blocker)], vec![id.clone()])];
+                }
                 Answer::Holders(holders)
             }
             Question::Owners(_) => {

@@ -286,7 +286,11 @@ impl Facts {
 
     /// The owner that controls `object`, if it exists.
     pub(crate) fn controlling_owner(&self, object: &Value) -> Option<&Value> {
-        let reference = object.controller()?;
+        self.owner(object, object.controller()?)
+    }
+
+    /// The owner that a reference of `object` names, if it exists.
+    pub(crate) fn owner(&self, object: &Value, reference: &Value) -> Option<&Value> {
         let [api_version, kind, name, uid] =
             ["apiVersion", "kind", "name", "uid"].map(|it| reference.text(it));
         self.read(&ObjectId::new(api_version, kind, object.namespace(), name, uid)).ok()

@@ -169,7 +169,11 @@ fn redact_metadata(metadata: &mut Map<String, Value>, is_secret: bool) {
     for entry in metadata.get_mut("managedFields").and_then(Value::as_array_mut).into_iter().flatten() {
         if let Some(fields) = entry.get_mut("fieldsV1") {
             let finalizers = fields["f:metadata"]["f:finalizers"].clone();
+            let has_owners = fields["f:metadata"].get("f:ownerReferences").is_some();
             *fields = json!({"f:metadata": {"f:finalizers": finalizers}, "f:status": fields.get("f:status").is_some()});
+            if has_owners {
+                fields["f:metadata"]["f:ownerReferences"] = json!({});
+            }
         }
     }
 }

@@ -22,6 +22,8 @@ pub(crate) enum Cause {
     Recreated(ObjectId),
     /// The same, but nothing shows that any of them was deleted before.
     Late(ObjectId),
+    /// A pod has become a dependent during a foreground deletion, and uses these terminating claims.
+    LateUser(Vec<ObjectId>),
     /// The disk of a released volume with the policy Delete is still there.
     Unreclaimed {
         has_failed: bool,

@@ -124,6 +124,8 @@ pub(crate) enum Evidence {
     Overdue(i64),
     Unmounting,
     OwnsItsClaim,
+    /// The pod has got its reference after the deletion of this owner.
+    LateReference(ObjectId),
     Attached {
         node: String,
         lost: Option<LostNode>,

@@ -200,6 +200,7 @@ pub(crate) enum Step {
     LetOwnerGoUnfinished(ObjectId),
     StopWaiting(ObjectId),
     LetPodGo(ObjectId),
+    DeletePodWhenDone(ObjectId),
     RepairTask(ObjectId),
     DeleteJob(ObjectId),
     SkipHooks {

@@ -15,6 +15,7 @@ mod gone;
 mod grant;
 pub(crate) mod hold;
 pub(crate) mod in_use;
+mod late_user;
 mod namesake;
 pub(crate) mod namespace;
 pub(crate) mod not_deleted;
@@ -108,6 +109,7 @@ pub(crate) static RULES: &[Rule] = &[
     Rule::Obstacle(admission::refused_delete),
     Rule::Obstacle(refused::for_daemon),
     Rule::Obstacle(refused::after_conflicts),
+    Rule::Obstacle(late_user::deadlocks),
     Rule::Living(hold::of_lost_owners),
     Rule::Living(reclaim::undeleted_disk),
     Rule::Living(trash::living),

@@ -41,6 +41,9 @@ pub(super) fn title(view: &View, cause: &Cause, objects: &str) -> String {
         }
         Cause::Trash(state) => format!("{}: {objects}", trash_title(*state)),
         Cause::InUse => Reason::InUse(String::new()).title(objects),
+        Cause::LateUser(claims) => {
+            format!("{objects} will not be deleted, and keeps {} in use", view.names(claims, 0))
+        }
         Cause::Deadlock(claims) => format!("{objects} and {} wait for each other", view.names(claims, 0)),
         Cause::Containers { have_stopped: false } => Reason::Containers.title(objects),
         Cause::Containers { have_stopped: true } => {
@@ -128,7 +131,7 @@ pub(super) fn name(cause: &Cause) -> &'static str {
         Cause::NotDeleted | Cause::Unreclaimed { .. } | Cause::Hidden { finalizer: None, .. } => "NotDeleted",
         Cause::Recreated(_) | Cause::Late(_) => "Recreated",
         Cause::Trash(_) => "Trash",
-        Cause::InUse | Cause::Deadlock(_) => "InUse",
+        Cause::InUse | Cause::Deadlock(_) | Cause::LateUser(_) => "InUse",
         Cause::Containers { .. } => "Containers",
         Cause::Nothing => "Nothing",
         Cause::ApiUnavailable(_) | Cause::Unlistable(_) => "MissingApi",

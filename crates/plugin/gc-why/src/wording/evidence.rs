@@ -142,6 +142,11 @@ pub(super) fn rows(view: &View, finding: &Finding, evidence: &Evidence) -> Vec<R
         Evidence::Unmounting => Reason.says(
             "the kubelet removes a pod only after it has unmounted its volumes, and reports a failure only in its own log",
         ),
+        Evidence::LateReference(owner) => Reason.says(format!(
+            "the pod seems to have become a dependent after the deletion of {}; the garbage collector looks at it only \
+             when another dependent goes, the owner changes or the collector restarts, and the claim waits for the pod",
+            view.name(owner)
+        )),
         Evidence::OwnsItsClaim => Reason.says("the pod is deleted in the foreground, and uses a claim that it owns"),
         Evidence::Attached { node, lost: None } => Reason.says(format!("the volume is attached to node {node}")),
         Evidence::Attached { node, lost: Some(lost) } => {

@@ -283,6 +283,7 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
         Step::LetOwnerGo(owner) => on("let the owner go first; its dependents are then deleted for good, also those that are still at work", "delete --cascade=background", owner),
         Step::LetOwnerGoUnfinished(owner) => on("or, if the Job need not finish, let the owner go, which deletes the Job", "delete --cascade=background", owner),
         Step::StopWaiting(owner) => on("or let the object go before its dependents", "delete --cascade=background", owner),
+        Step::DeletePodWhenDone(pod) => on("once its work is done, delete the pod; the claim then goes too", "delete", pod),
         Step::LetPodGo(pod) => on("let the pod go first", "delete --cascade=background", pod),
         Step::RepairTask(task) => on("remove the cause of its failure", "describe", task),
         Step::DeleteJob(job) => on("then delete the Job, so that the next attempt can create it again", "delete", job),
