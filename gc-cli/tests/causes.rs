@@ -531,7 +531,7 @@ fn x1_refused_release_is_named_for_owner_and_dependent() {
         > Finalizer orphan on configmap/owner
         >   Controller   the garbage collector, which may or may not run: there is no Lease kube-system/kube-controller-manager or kube-system/gc-daemon
         >   Waits for    pod/work
-        >   If removed   the dependents are deleted, although they should stay
+        >   If removed   the dependents can be deleted, although they should stay
         > exit status 2
         $ why pod/work
         > pod/work is not being deleted. Its owners are orphaning it, so it stays until somebody deletes it.

@@ -184,7 +184,7 @@ fn x6_release_leaves_finalizers_of_the_garbage_collector() {
     check(&expect![[r#"
         cm/child @shop finalizers=[orphan, example.com/hold] deleting
         $ release cm/child --finalizer orphan
-        > error: only the garbage collector may remove the finalizer orphan; otherwise, the dependents are deleted, although they should stay. Instead, find the dependent that cannot be changed, for example because a webhook or a quota refuses it
+        > error: only the garbage collector may remove the finalizer orphan; otherwise, the dependents can be deleted, although they should stay. Instead, find the dependent that cannot be changed, for example because a webhook or a quota refuses it
         > exit status 3
         > owners [], finalizers ["example.com/hold","orphan"]
         $ release cm/child --finalizer example.com/other

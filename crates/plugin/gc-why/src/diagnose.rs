@@ -179,9 +179,13 @@ fn living(facts: &Facts, object: &Value) -> (Verdict, Vec<Finding>) {
         Cause::Trash(state) => Some(state),
         _ => None,
     });
+    // An obstacle, such as a hold, already explains why garbage stays.
+    let may_be_recorded =
+        is_garbage && findings.is_empty() && orphan_record::may_have_owner_of(facts, object);
     let fate = match is_doomed {
         true => Fate::Doomed,
         false if is_recorded => Fate::Recorded,
+        false if may_be_recorded => Fate::PerhapsRecorded,
         false if reclaim.is_some() => Fate::Reclaimed { is_stuck: reclaim == Some(Outlook::Stuck) },
         false if has(|it| matches!(it, Cause::Task(..))) => Fate::AfterHook,
         false

@@ -75,6 +75,8 @@ pub(crate) enum Fate {
     PartlyOrphaned,
     /// An owner is in the orphan record of gc-daemon.
     Recorded,
+    /// Garbage that cannot be changed, while no orphan record can be read.
+    PerhapsRecorded,
     Garbage,
     Unclear,
 }

@@ -177,7 +177,16 @@ fn terminating(finalizer: &str) -> Value {
 fn x1_adopted_user_of_terminating_claim_is_stuck() {
     let claim = terminating("kubernetes.io/pvc-protection");
     let late = with_blocking_pod(2).put("PersistentVolumeClaim shop/data", claim.clone());
-    expect![[""]].assert_eq(&late.why("Widget shop/a"));
+    expect![[r#"
+        widget.acme.io/a has been terminating for 5m and is stuck. It needs manual action.
+
+        pod/work will not be deleted, and keeps persistentvolumeclaim/data in use
+          Holds      widget.acme.io/a
+          Reason     the pod seems to have become a dependent after the deletion of widget.acme.io/a; the garbage collector looks at it only when another dependent goes, the owner changes or the collector restarts, and the claim waits for the pod
+          Destroys   when the pod is gone: the claim's volume and its data, unless the volume's reclaim policy is Retain
+          Fix        once its work is done, delete the pod; the claim then goes too:
+                       kubectl delete pod/work -n shop
+    "#]].assert_eq(&late.why("Widget shop/a"));
     assert!(late.why("Pod shop/work").contains("will not be deleted"));
 
     let in_backlog = with_blocking_pod(60).put("PersistentVolumeClaim shop/data", claim);
@@ -185,4 +194,27 @@ fn x1_adopted_user_of_terminating_claim_is_stuck() {
     for cluster in [in_backlog, with_living_claim] {
         assert!(!cluster.why("Widget shop/a").contains("will not be deleted"));
     }
+}
+
+#[test]
+fn o4_refused_dependent_of_a_recorded_owner_stays() {
+    let record = json!({"gc-daemon/orphaned-owners": r#"{"shop":["uid-Widget-a"]}"#});
+    let mut cluster = with_blocking_pod(60)
+        .put("Lease kube-system/gc-daemon-orphans", json!({"metadata": {"annotations": record}}));
+    cluster.update_error =
+        Some((422, "ValidatingAdmissionPolicy 'frozen' with binding 'frozen' denied request"));
+    assert!(cluster.why("Widget shop/a").contains("The owner reference cannot be removed from pod/work"));
+
+    let mut cluster = cluster.without("Widget shop/a");
+    expect![[r#"
+        pod/work stays. An owner was deleted with Orphan, so gc-daemon keeps it, and tries to remove the reference until that works. The built-in garbage collector would delete it.
+
+        The owner reference cannot be removed from pod/work, because every change is refused
+          Reason   ValidatingAdmissionPolicy 'frozen' with binding 'frozen' denied request
+          Fix      if the policy need not protect the object that it refuses, exclude that one object; without the whole policy, all deletions that it holds back would finish:
+                     kubectl edit validatingadmissionpolicybinding frozen
+    "#]].assert_eq(&cluster.why("Pod shop/work"));
+
+    cluster.forbidden.push("leases.coordination.k8s.io");
+    assert!(cluster.why("Pod shop/work").contains("deleted with Orphan, it stays"));
 }

@@ -104,6 +104,7 @@ pub(crate) static RULES: &[Rule] = &[
     Rule::Finalizer(silent::unchanged),
     // Objects that nobody has deleted
     Rule::Obstacle(hold::held),
+    Rule::Obstacle(orphan_record::unreleased),
     Rule::Obstacle(protection::by_own_label),
     Rule::Obstacle(protection::by_volume),
     Rule::Obstacle(admission::refused_delete),
