@@ -40,6 +40,7 @@ pub(super) enum FailureKind {
     Closed,
     /// The client or the server does not trust the other's certificate.
     Untrusted,
+    /// An open connection has not answered in time.
     TimedOut,
     Other,
 }
@@ -150,6 +151,8 @@ impl Server {
             // The user's time limit covers the request as a whole, so no other connection is tried.
             ureq::Error::Timeout(ureq::Timeout::Global) => FailureKind::Other,
             _ if crate::tls::connector::is_untrusted(error) => FailureKind::Untrusted,
+            // A connection that cannot be opened says nothing about those that are open.
+            ureq::Error::Timeout(ureq::Timeout::Connect) => FailureKind::Other,
             ureq::Error::Timeout(_) => FailureKind::TimedOut,
             ureq::Error::Io(error) if is_timeout(error) => FailureKind::TimedOut,
             ureq::Error::Io(error) if is_closed(error.kind()) => FailureKind::Closed,

@@ -5,6 +5,7 @@ mod body;
 mod exchange;
 mod message;
 mod outages;
+mod ping;
 pub(crate) mod rate_token;
 pub(crate) mod request_counts;
 pub(crate) mod retry;
@@ -67,6 +68,7 @@ struct Inner {
     gate: Gate,
     session: Session,
     outages: Outages,
+    has_tls: bool,
     watched_namespace: String,
     /// The limit for [`Client::with_response_timeout`].
     response_timeout_max: Duration,
@@ -94,6 +96,7 @@ impl Client {
             gate,
             session,
             outages: Outages::default(),
+            has_tls: !config.tls.is_plain,
             watched_namespace: config.watched_namespace().into(),
             response_timeout_max: response_timeout,
         };
@@ -217,10 +220,7 @@ impl Client {
             let new = self.inner.session.unconnected()?;
             outcome = self.inner.server.exchange(&new, request, &new.agents.probe, within);
             match &outcome {
-                Ok(_) => {
-                    log::warn!("{slow}; a new connection works, so all others are replaced");
-                    self.inner.session.reconnect(&new);
-                }
+                Ok(_) => self.replace_connections(&new, &slow),
                 Err(_) if self.inner.gate.is_closed() => return Err(Error::ShutDown),
                 Err(_) => return Err(slow),
             }
@@ -230,6 +230,11 @@ impl Client {
             // The probe has failed without a timeout. Fall back to `send`, which retries and renews credentials.
             _ => self.send(request),
         }
+    }
+
+    fn replace_connections(&self, new: &Snapshot, cause: &Error) {
+        log::warn!("{cause}; a new connection works, so all others are replaced");
+        self.inner.session.reconnect(new);
     }
 
     /// Aborts all requests and streams. From now on every call returns [`Error::ShutDown`].

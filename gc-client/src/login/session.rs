@@ -32,6 +32,8 @@ const REFRESH_PAUSE: Duration = Duration::from_secs(5);
 
 /// The timeout for opening a connection, unless `Options::response_timeout` is shorter.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+/// The same for pings. It is short, because the next ping waits meanwhile.
+const PING_CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The timeout for sending the headers of a request, and separately for sending its body.
 const SEND_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -56,6 +58,10 @@ const COMMAND_IDLE_STREAMS_MAX: usize = 24;
 /// holds them, because ureq mistakes a full buffer for a closed connection.
 const RESPONSE_HEAD_BYTES_MAX: usize = PLAINTEXT_BYTES - 1;
 
+/// The number of connections for pings. If a balancer chooses at random, a given server gets none of them in 0.4 % of
+/// the cases with two servers, and in 4 % with three.
+pub(crate) const PING_CONNECTIONS: usize = 8;
+
 /// The connection pools.
 pub(crate) struct Agents {
     /// For all requests except lists, watches and probes.
@@ -64,6 +70,10 @@ pub(crate) struct Agents {
     pub(crate) watch: ureq::Agent,
     /// For [`probe`](crate::Client::probe), which needs a connection that no other request uses.
     pub(crate) probe: ureq::Agent,
+    /// For [`ping_connections`](crate::Client::ping_connections). Each keeps one connection.
+    pub(crate) pings: [ureq::Agent; PING_CONNECTIONS],
+    /// For pings that need a new connection.
+    pub(crate) unpooled: ureq::Agent,
     /// The size of each connection's buffer for requests.
     output_bytes: usize,
 }
@@ -71,7 +81,8 @@ pub(crate) struct Agents {
 impl Agents {
     /// Closes every connection; requests on them fail at once.
     fn shut_down(&self) {
-        for agent in [&self.api, &self.list, &self.watch, &self.probe] {
+        let others = [&self.api, &self.list, &self.watch, &self.probe, &self.unpooled];
+        for agent in self.pings.iter().chain(others) {
             agent.clone().shutdown();
         }
     }
@@ -297,41 +308,45 @@ fn build_agents(
         output_bytes,
     };
     let watch_connector = TlsConnector { is_watch: true, ..connector.clone() };
-    let agent = |connector: &TlsConnector, (input_bytes, output_bytes), idle_max| {
-        let asks_for_gzip = config.asks_for_gzip && !connector.is_watch;
-        let config = ureq::Agent::config_builder()
-            .http_status_as_error(false)
-            .max_redirects(0)
-            .max_redirects_will_error(false)
-            .proxy(proxy.clone())
-            .user_agent(&options.user_agent)
-            .accept_encoding(if asks_for_gzip { "gzip".into() } else { AutoHeaderValue::None })
-            .no_delay(true)
-            .timeout_global(config.request_timeout.filter(|_| !connector.is_watch))
-            .timeout_connect(Some(CONNECT_TIMEOUT.min(options.response_timeout)))
-            .timeout_send_request(Some(SEND_TIMEOUT))
-            .timeout_send_body(Some(SEND_TIMEOUT))
-            .timeout_per_write(Some(SEND_TIMEOUT))
-            .max_idle_age(IDLE_TIMEOUT)
-            .max_response_header_size(RESPONSE_HEAD_BYTES_MAX)
-            .input_buffer_size(input_bytes)
-            .output_buffer_size(output_bytes)
-            .max_idle_connections(idle_max)
-            .max_idle_connections_per_host(idle_max);
-        connector::agent(config.build(), connector.clone(), resolver.clone())
-    };
+    let agent =
+        |connector: &TlsConnector, (input_bytes, output_bytes), idle_max, connect_timeout: Duration| {
+            let asks_for_gzip = config.asks_for_gzip && !connector.is_watch;
+            let config = ureq::Agent::config_builder()
+                .http_status_as_error(false)
+                .max_redirects(0)
+                .max_redirects_will_error(false)
+                .proxy(proxy.clone())
+                .user_agent(&options.user_agent)
+                .accept_encoding(if asks_for_gzip { "gzip".into() } else { AutoHeaderValue::None })
+                .no_delay(true)
+                .timeout_global(config.request_timeout.filter(|_| !connector.is_watch))
+                .timeout_connect(Some(connect_timeout.min(options.response_timeout)))
+                .timeout_send_request(Some(SEND_TIMEOUT))
+                .timeout_send_body(Some(SEND_TIMEOUT))
+                .timeout_per_write(Some(SEND_TIMEOUT))
+                .max_idle_age(IDLE_TIMEOUT)
+                .max_response_header_size(RESPONSE_HEAD_BYTES_MAX)
+                .input_buffer_size(input_bytes)
+                .output_buffer_size(output_bytes)
+                .max_idle_connections(idle_max)
+                .max_idle_connections_per_host(idle_max);
+            connector::agent(config.build(), connector.clone(), resolver.clone())
+        };
     // The small socket buffers for lists and watches work only on direct TLS connections. Without TLS or with a proxy,
     // the socket buffers must be large enough for the HTTP headers.
     let is_direct_tls = !config.tls.is_plain && proxy.is_none();
     // The next list or watch soon reuses an idle connection, so a small pool is enough.
     let idle_max = if config.is_command { COMMAND_IDLE_STREAMS_MAX } else { IDLE_STREAMS_MAX };
-    let streams =
-        |connector, bytes| agent(connector, if is_direct_tls { bytes } else { socket_bytes }, idle_max);
+    let streams = |connector, bytes| {
+        agent(connector, if is_direct_tls { bytes } else { socket_bytes }, idle_max, CONNECT_TIMEOUT)
+    };
     Ok(Agents {
-        api: agent(&connector, socket_bytes, options.max_in_flight.max(1)),
+        api: agent(&connector, socket_bytes, options.max_in_flight.max(1), CONNECT_TIMEOUT),
         list: streams(&connector, LIST_SOCKET_BYTES),
         watch: streams(&watch_connector, WATCH_SOCKET_BYTES),
-        probe: agent(&connector, socket_bytes, 1),
+        probe: agent(&connector, socket_bytes, 1, CONNECT_TIMEOUT),
+        pings: std::array::from_fn(|_| agent(&watch_connector, socket_bytes, 1, PING_CONNECT_TIMEOUT)),
+        unpooled: agent(&watch_connector, socket_bytes, 0, PING_CONNECT_TIMEOUT),
         output_bytes,
     })
 }

@@ -39,7 +39,7 @@ fn s3_s4_one_broken_resource_delays_start_by_30_s() {
 #[test]
 fn f4_health_checks_work_without_free_descriptors() {
     let front = Front::start(server_with_garbage()).unwrap();
-    let daemon = Daemon::start_as(limited("-n 118"), &front.url(), &["-v", "4"]);
+    let daemon = Daemon::start_as(limited("-n 127"), &front.url(), &["-v", "4"]);
     daemon.wait_for_log_count("kinds are not watched: ", 1);
     // Some kinds cannot be watched with so few file descriptors. After 30 s, collection starts without them (S4).
     eventually("it collects", Duration::from_secs(60), || {

@@ -19,8 +19,8 @@ const WANTED: u64 = 1 << 17;
 #[cfg(unix)]
 const WANTED_ON_MACOS: u64 = 10_240;
 /// The file descriptors reserved for the standard streams, the plain HTTP server and its connections, lists in
-/// progress, discovery, and the pipes of a credential plugin. Together, these need up to about 40.
-const OTHER_FILES: u64 = 48;
+/// progress, discovery, pings, and the pipes of a credential plugin. Together, these need up to about 50.
+const OTHER_FILES: u64 = 56;
 
 /// Raises the soft limit on open files to what the daemon may need, up to the hard limit.
 #[cfg(unix)]
@@ -74,9 +74,9 @@ mod tests {
 
     #[test]
     fn f4_watches_use_the_remaining_file_descriptors() {
-        assert_eq!(watches_max(256, 46).unwrap(), 130);
-        assert_eq!(watches_max(u64::MAX, 46).unwrap(), usize::MAX - 222);
+        assert_eq!(watches_max(256, 46).unwrap(), 122);
+        assert_eq!(watches_max(u64::MAX, 46).unwrap(), usize::MAX - 230);
         let error = watches_max(64, 46).unwrap_err().to_string();
-        assert!(error.starts_with("102 files are needed before anything can be watched: "), "{error}");
+        assert!(error.starts_with("110 files are needed before anything can be watched: "), "{error}");
     }
 }

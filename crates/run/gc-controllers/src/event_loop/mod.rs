@@ -57,6 +57,8 @@ const FINDINGS_MAX: usize = 1_024;
 const TICK: Duration = Duration::from_secs(1);
 /// How often an orderly stop checks whether the last sweep of the orphan record has ended.
 const CLOSING_TICK: Duration = Duration::from_millis(10);
+/// The time between two pings, which detect a frozen API server behind a load balancer.
+const PING_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Everything that can wake the event loop.
 #[derive(Debug)]
@@ -100,6 +102,7 @@ pub fn run_event_loop(
     let shared = &Arc::new(Shared::new(owned, context.clone(), findings_in));
     let (answers_in, answers) = bounded(1);
     let (questions, received_questions) = bounded(QUESTIONS_MAX);
+    let client = context.client.clone();
     let discovery =
         gc_threads::spawn("discovery", move || discovery::run(&context, &received_questions, &answers_in))?;
     let (context, health) = (&*shared.context, &*shared.health);
@@ -124,6 +127,7 @@ pub fn run_event_loop(
         is_leader: election.is_none(),
         output: Output::default(),
     };
+    let ping = gc_threads::spawn("ping", move || client.ping_connections(PING_INTERVAL))?;
     let leadership_changes = election.map_or_else(never, |election| election.changes.clone());
     health.set_not_ready("waiting for discovery");
     daemon.continue_recording();
@@ -161,7 +165,7 @@ pub fn run_event_loop(
     };
     // Dropping the receivers unblocks the threads that are sending to the loop.
     drop((events, answers, findings));
-    daemon.stop(discovery);
+    daemon.stop([discovery, ping]);
     outcome
 }
 
@@ -362,13 +366,13 @@ impl Loop<'_> {
     }
 
     /// Stops all threads (R6).
-    fn stop(self, discovery: JoinHandle<()>) {
+    fn stop(self, threads: [JoinHandle<()>; 2]) {
         self.health.set_not_ready("stopping");
         self.shared.stop();
         let (other_workers, mut others) = self.controllers.stop();
         let workers = self.workers.threads.into_iter().chain(other_workers).collect();
         drop(self.questions);
-        others.push(discovery);
+        others.extend(threads);
         others.extend(self.orphan_record.map(RecordKeeper::stop).unwrap_or_default());
         others.extend(self.readers.stop());
         self.context.end_stop(workers, others);
