@@ -28,7 +28,7 @@ impl Pinging {
         let client = Scratch::new().client(&authority.cluster(&server.url()), "token: t");
         let watch = client.open_watch("/watch", "", Duration::from_secs(1)).unwrap();
         let pinging = client.clone();
-        thread::spawn(move || pinging.ping_connections(INTERVAL));
+        thread::Builder::new().name("ping".into()).spawn(move || pinging.ping_connections(INTERVAL)).unwrap();
         Pinging { server, client, watch }
     }
 

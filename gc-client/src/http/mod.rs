@@ -227,7 +227,7 @@ impl Client {
         }
         match outcome {
             Ok(response) if response.code < 300 => Ok(response),
-            // The probe has failed without a timeout. Fall back to `send`, which retries and renews credentials.
+            // The probe has failed in another way. Fall back to `send`, which retries and renews credentials.
             _ => self.send(request),
         }
     }

@@ -111,7 +111,7 @@ pub(crate) struct TlsConnector {
     pub(crate) server_host: String,
     /// The kubeconfig's `tls-server-name`, which is sent as SNI and must be in the certificate.
     pub(crate) server_name: Option<ServerName<'static>>,
-    /// Whether the connections carry watches, which are numerous and idle most of the time.
+    /// Whether the connections carry watches or pings, which are numerous and idle most of the time.
     pub(crate) is_watch: bool,
     /// The size of the buffer for requests, which must hold the longest header.
     pub(crate) output_bytes: usize,
