@@ -4,7 +4,8 @@ use super::gate::CHAOS;
 use super::{CLI, DAEMON, OPTIMIZED, OPTIMIZED_SUITES, PROGRAMS, SUITES, Step, Tier, repeat_flag};
 
 /// With those of the gate, these are all chaos scenarios but the ones about fairness.
-const OTHER_CHAOS: [&str; 4] = ["proxy-falls-silent", "proxy-forgets", "token-rotates", "authority-rotates"];
+const OTHER_CHAOS: [&str; 5] =
+    ["proxy-falls-silent", "proxy-forgets", "half-frozen", "token-rotates", "authority-rotates"];
 /// A seed beyond those of the gate.
 const NEW_SEED: &str = "$((10000+RANDOM*32768+RANDOM))";
 

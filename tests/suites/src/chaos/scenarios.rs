@@ -1,8 +1,8 @@
 //! The scenarios, in the order in which they run.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use crate::chaos::plan::Kind;
+use crate::chaos::plan::{KINDS, Kind};
 use crate::chaos::scenario_run::{Fault, Figures, ScenarioRun, Setup, Victim};
 use crate::chaos::{fairness, hostile, restarts, rotation, tenant};
 use crate::support::failure::{Failure, Result};
@@ -47,6 +47,7 @@ pub const ALL: &[Scenario] = &[
         run.note("all connections forgotten");
         Ok(())
     }),
+    long("half-frozen", "every second connection stays open, but forwards nothing any more", half_frozen),
     with_users("token-rotates", "a token is revoked and replaced", rotation::token),
     with_users("certificate-rotates", "the client certificate is replaced", rotation::certificate),
     with_users("authority-rotates", "the server's certificate authority is replaced", rotation::authority),
@@ -129,6 +130,20 @@ fn through_proxy(run: &mut ScenarioRun<'_, '_>) -> Result<()> {
     run.daemon.launcher.kubeconfig = run.setup.proxied_kubeconfig(&run.proxy)?;
     run.daemon.start()?;
     run.wait_random_time(FAULT_DELAY_MAX)
+}
+
+/// As if one of two API servers behind a round-robin balancer froze, and the balancer stopped choosing it.
+fn half_frozen(run: &mut ScenarioRun<'_, '_>) -> Result<()> {
+    const PINGS_CONNECT_WITHIN: Duration = Duration::from_secs(20);
+    through_proxy(run)?;
+    sleep(PINGS_CONNECT_WITHIN)?;
+    run.proxy.forget_half();
+    let frozen_at = Instant::now();
+    for kind in KINDS {
+        run.collects("default", kind)?;
+    }
+    run.note(format!("each kind is collected again after {:.1} s", frozen_at.elapsed().as_secs_f64()));
+    Ok(())
 }
 
 fn proxy_truncates(run: &mut ScenarioRun<'_, '_>) -> Result<()> {

@@ -100,6 +100,13 @@ impl Proxy {
             connection.is_silent.store(true, Ordering::Relaxed);
         }
     }
+
+    /// Like [`Proxy::forget`], for every second connection. The first connection keeps working.
+    pub fn forget_half(&self) {
+        for connection in lock(&self.shared.state).connections.iter().skip(1).step_by(2) {
+            connection.is_silent.store(true, Ordering::Relaxed);
+        }
+    }
 }
 
 impl Drop for Proxy {
