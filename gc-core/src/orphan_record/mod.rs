@@ -199,7 +199,7 @@ impl OrphanRecord {
         &mut self,
         seen: &Observation<'_>,
         graph: &Graph,
-        had_late_dependents: impl Fn(&Uid) -> bool,
+        is_policy_final: impl Fn(&Uid) -> bool,
     ) {
         if self.entries.is_empty() {
             return;
@@ -209,9 +209,9 @@ impl OrphanRecord {
         let is_waiting = seen.being_deleted && seen.has_foreground_finalizer && !seen.has_orphan_finalizer;
         let is_restored = !seen.being_deleted
             && graph.get(&uid).is_some_and(|node| node.is_being_deleted() && !node.has_two_kinds());
-        // Once the finalizer is removed or a release is put off, the dependents count as orphaned, whatever policy the
-        // owner gets later.
-        if is_restored || is_waiting && !entry.is_relied_on && !had_late_dependents(&uid) {
+        // Once the finalizer is removed or a release is left undone, the dependents count as orphaned, whatever policy
+        // the owner gets later.
+        if is_restored || is_waiting && !entry.is_relied_on && !is_policy_final(&uid) {
             self.remove(&uid);
         }
     }

@@ -12,7 +12,7 @@ impl State {
     /// Applies an object from a list or a watch event.
     pub fn observe(&mut self, seen: &Observation<'_>, effects: &mut Vec<Effect>) {
         self.owners.observe(seen, &self.graph);
-        self.orphan_record.observe(seen, &self.graph, |owner| self.owners.had_late_dependents(owner));
+        self.orphan_record.observe(seen, &self.graph, |owner| self.owners.is_policy_final(owner));
         self.observe_late(seen, effects);
         self.cascades.groups.definitions.observe(seen, seen.being_deleted, &self.graph, self.clock.now());
         self.change(self.clock.received_at(), effects, |graph, effects| graph.observe(seen, effects));

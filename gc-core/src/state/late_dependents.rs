@@ -95,7 +95,7 @@ impl State {
                 match self.late.of_orphaning.get_mut(&uid) {
                     Some(late) => {
                         late.insert(dependent.clone(), arrival);
-                        self.owners.record_late_dependent(&uid);
+                        self.owners.make_policy_final(&uid);
                     }
                     None => effects.push(Effect::AttemptToOrphan(uid)),
                 }

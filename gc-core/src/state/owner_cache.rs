@@ -51,10 +51,10 @@ struct Orphaned {
     version: u64,
     /// Whether the policy was later changed to Foreground. A restore from a backup can undo this change.
     is_replaced: bool,
-    /// Whether the release of a late dependent was put off. Only this entry keeps it, so Foreground cannot replace the
-    /// policy any more (O2).
+    /// Whether the release of a dependent has failed or was put off. Only this entry keeps that dependent, so Foreground
+    /// cannot replace the policy any more (O2).
     #[serde(default)]
-    had_late_dependents: bool,
+    is_policy_final: bool,
 }
 
 /// Says that a virtual node is absent at the first `len` of its readable coordinates, in sorted order.
@@ -168,18 +168,18 @@ impl OwnerCache {
         let version: u64 = resource_version.parse().unwrap_or(0);
         let before = self.orphaned.get(&owner).filter(|before| !before.is_replaced);
         let version = before.map_or(version, |before| before.version.max(version));
-        let had_late_dependents = before.is_some_and(|before| before.had_late_dependents);
-        self.orphaned.insert(owner, Orphaned { version, is_replaced: false, had_late_dependents });
+        let is_policy_final = before.is_some_and(|before| before.is_policy_final);
+        self.orphaned.insert(owner, Orphaned { version, is_replaced: false, is_policy_final });
     }
 
-    pub(crate) fn record_late_dependent(&mut self, owner: &Uid) {
+    pub(crate) fn make_policy_final(&mut self, owner: &Uid) {
         for orphaned in self.orphaned.values_mut_of(owner) {
-            orphaned.had_late_dependents = true;
+            orphaned.is_policy_final = true;
         }
     }
 
-    pub(crate) fn had_late_dependents(&self, owner: &Uid) -> bool {
-        self.orphaned.values_of(owner).any(|orphaned| orphaned.had_late_dependents)
+    pub(crate) fn is_policy_final(&self, owner: &Uid) -> bool {
+        self.orphaned.values_of(owner).any(|orphaned| orphaned.is_policy_final)
     }
 
     pub(crate) fn is_orphaned(&self, owner: &Coordinate) -> bool {
@@ -209,7 +209,7 @@ impl OwnerCache {
             // version that had the Orphan policy. A version that is not a number counts as newer.
             let version = seen.resource_version.parse().unwrap_or(u64::MAX);
             for orphaned in self.orphaned.values_mut_of(&uid) {
-                orphaned.is_replaced |= orphaned.version <= version && !orphaned.had_late_dependents;
+                orphaned.is_replaced |= orphaned.version <= version && !orphaned.is_policy_final;
             }
         }
         // If an orphaning owner no longer has a deletion timestamp, it was restored from a backup, so forget its Orphan
@@ -262,11 +262,11 @@ impl OwnerCache {
     #[cfg(any(test, feature = "fixture"))]
     pub(crate) fn print(&self) -> String {
         let orphaned = self.orphaned.sorted_keys(|orphaned| !orphaned.is_replaced);
-        let with_late = self.orphaned.sorted_keys(|orphaned| orphaned.had_late_dependents);
+        let for_good = self.orphaned.sorted_keys(|orphaned| orphaned.is_policy_final);
         let [absent, waiting, unconfirmed] =
             [&self.absent, &self.waiting, &self.unconfirmed].map(|cache| cache.sorted_keys(|_| true));
         format!(
-            "absent {absent:?}\norphaned {orphaned:?} {with_late:?}\nwaiting {waiting:?}\nunconfirmed {unconfirmed:?}\n"
+            "absent {absent:?}\norphaned {orphaned:?} {for_good:?}\nwaiting {waiting:?}\nunconfirmed {unconfirmed:?}\n"
         )
     }
 }

@@ -77,8 +77,17 @@ fn o2_refused_release_leads_to_no_deletion() {
 }
 
 #[test]
-fn o2_foreground_deletes_no_late_dependent() {
+fn o2_foreground_deletes_no_refused_dependent() {
     let mut world = World::new(&format!("{ORPHANING}\n#1 403"));
+    world.orphan("o");
+    world.line("both cm/o @ns uid=o rv=4 finalizers=[foregroundDeletion] deleting");
+    assert_eq!(world.attempt("d"), Outcome::Forget(Why::ReferencesRemoved(1)));
+}
+
+#[test]
+fn o2_foreground_deletes_no_late_dependent() {
+    // Only the read of the owner fails.
+    let mut world = World::new(&format!("{ORPHANING}\n#2 503"));
     world.orphan("o");
     world.line("both cm/late @ns uid=l rv=3 owners=[cm/o#o]");
     world.line("both cm/o @ns uid=o rv=4 finalizers=[foregroundDeletion] deleting");

@@ -363,6 +363,9 @@ fn o2_owner_waits_for_no_unserved_version_without_dependents() {
         orphan o
         > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"1"}} -> 1 v1'
         > - 1: stays; 1 owner references removed; - 2: waits until the kind Widget of example.com/v0 is served
+        > patch widgets.example.com ns/3 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"3"}} -> 415
+        > patch widgets.example.com ns/3 3 v1 test ownerReferences/0/uid=o remove ownerReferences/0 -> 3 v1'
+        > - 3: stays; 1 owner references removed
         > = will be tried again: a dependent was not orphaned: it waits until the kind Widget of example.com/v0 is served
     "#]]);
 }

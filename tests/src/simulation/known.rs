@@ -245,7 +245,7 @@ pub const KNOWN: &[Known] = &[
         &[Check::OrphanDeleted],
         &[Edit::Replace {
             file: OWNER_CACHE,
-            old: "self.orphaned.insert(owner, Orphaned { version, is_replaced: false, had_late_dependents });",
+            old: "self.orphaned.insert(owner, Orphaned { version, is_replaced: false, is_policy_final });",
             new: "",
         }],
     ),
@@ -318,7 +318,7 @@ pub const KNOWN: &[Known] = &[
         "ForegroundTakesLate",
         1..30_000,
         &[Check::OrphanDeleted],
-        &[Edit::Replace { file: OWNER_CACHE, old: "orphaned.had_late_dependents = true;", new: "" }],
+        &[Edit::Replace { file: OWNER_CACHE, old: "orphaned.is_policy_final = true;", new: "" }],
     ),
     client(
         "DefinitionsIgnored",

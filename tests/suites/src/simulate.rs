@@ -130,8 +130,7 @@ fn small_worlds(size: SmallWorlds) -> Result<bool> {
         SmallWorlds::Quick => &MORE_BOUNDS[..],
         SmallWorlds::All => &LARGE_BOUNDS[..],
     };
-    small_worlds::check(bounds).map_err(Failure::new)?;
-    let states: u64 = bounds.iter().map(|(_, counts)| counts.states).sum();
+    let states = small_worlds::check(bounds).map_err(Failure::new)?;
     println!("{states} states of small clusters, and all end well");
     Ok(true)
 }

@@ -131,6 +131,9 @@ impl OrphanAttempt {
     /// Returns the next step. Pass the reply after an `OrphanStep::Call`, and `None` in all other cases.
     pub fn step(&mut self, state: &mut State, now: Duration, reply: Option<Reply>) -> OrphanStep {
         state.begin_step(now, reply.as_ref());
+        if self.failure.is_some() {
+            state.owners.make_policy_final(&self.uid);
+        }
         let releases = self.next_releases(state);
         if !releases.is_empty() {
             return OrphanStep::Release(releases);

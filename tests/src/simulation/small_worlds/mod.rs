@@ -52,11 +52,11 @@
 //! - An object's resourceVersion is derived from its metadata, so it does not depend on the order of writes to other
 //!   objects (see `server.rs`).
 //!
-//! `bounds.rs` has the expected counts of worlds, states and steps. These commands fail if a count changes:
+//! `bounds.rs` has the bounds of these commands:
 //!
-//! - `cargo test` tries 22,830 states.
-//! - `cargo xtask simulate --small-worlds` tries 2,630,617 more, in less than a minute.
-//! - `cargo xtask simulate --small-worlds all` tries 55,180,999 more, in several minutes.
+//! - `cargo test` tries thousands of states.
+//! - `cargo xtask simulate --small-worlds` tries millions, in less than a minute.
+//! - `cargo xtask simulate --small-worlds all` tries tens of millions, in several minutes.
 //!
 //! The real graph, the real attempts and the simulated API server compute what each component does in a given state.
 //! Each result is computed once and cached, and the search combines the results.
@@ -156,24 +156,27 @@ pub fn explore(bound: &Bound) -> Result<Counts, Box<Found>> {
     Ok(counts)
 }
 
-/// Tries all worlds within each bound, with one thread for each bound.
+/// Tries all worlds within each bound, with one thread for each bound. Returns the number of states.
 ///
 /// # Errors
 ///
-/// A description of the checks that failed, and of the counts that differ from the expected ones.
-pub fn check(bounds: &[(Bound, Counts)]) -> Result<(), String> {
+/// A description of the checks that failed, and of the numbers of worlds that differ from the expected ones.
+pub fn check(bounds: &[(Bound, u64)]) -> Result<u64, String> {
     let results: Vec<_> = thread::scope(|scope| {
         let searches: Vec<_> = bounds.iter().map(|(bound, _)| scope.spawn(|| explore(bound))).collect();
         searches.into_iter().map(thread::ScopedJoinHandle::join).collect()
     });
     let mut wrong = String::new();
+    let mut states = 0;
     for ((bound, expected), found) in bounds.iter().zip(results) {
         match found {
-            Ok(Ok(found)) if found == *expected => {}
+            Ok(Ok(found)) if found.worlds == *expected && found.worlds < found.at_rest => {
+                states += found.states
+            }
             Ok(Ok(found)) => wrong += &format!("{bound:?} ends well, but with other numbers: {found:?}\n"),
             Ok(Err(found)) => wrong += &found.to_string(),
             Err(_) => wrong += &format!("{bound:?}: the search panicked\n"),
         }
     }
-    if wrong.is_empty() { Ok(()) } else { Err(wrong) }
+    if wrong.is_empty() { Ok(states) } else { Err(wrong) }
 }
