@@ -24,6 +24,7 @@ mod price;
 mod proof;
 mod released;
 mod rescue;
+mod rescues;
 mod restore;
 mod returned;
 mod safe_point;

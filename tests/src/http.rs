@@ -57,8 +57,11 @@ struct Shared {
     changed: Condvar,
 }
 
+type Hook = Box<dyn FnMut(&mut ApiServer, &Request) + Send>;
+
 struct Inner {
     server: ApiServer,
+    before_request: Option<Hook>,
     connections: BTreeMap<u64, TcpStream>,
     next_connection: u64,
     stopping: bool,
@@ -82,7 +85,13 @@ impl Front {
     pub fn start_on(server: ApiServer, port: u16) -> io::Result<Front> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))?;
         let address = listener.local_addr()?;
-        let inner = Inner { server, connections: BTreeMap::new(), next_connection: 0, stopping: false };
+        let inner = Inner {
+            server,
+            before_request: None,
+            connections: BTreeMap::new(),
+            next_connection: 0,
+            stopping: false,
+        };
         let shared = Arc::new(Shared { inner: Mutex::new(inner), changed: Condvar::new() });
         let for_acceptor = shared.clone();
         let acceptor =
@@ -105,6 +114,11 @@ impl Front {
         let result = act(&mut self.shared.lock().server);
         self.shared.changed.notify_all();
         result
+    }
+
+    /// Calls `hook` before each request from now on, so that a test's controllers do not depend on timing.
+    pub fn before_each_request(&self, hook: impl FnMut(&mut ApiServer, &Request) + Send + 'static) {
+        self.shared.lock().before_request = Some(Box::new(hook));
     }
 
     /// Closes all connections, including watches, like a restart of the server. Clients can reconnect at once.
@@ -231,6 +245,9 @@ impl Connection<'_> {
     fn handle(&self, request: &Request) -> Response {
         let mut inner = self.shared.lock();
         let before = inner.server.resource_version();
+        if let Inner { server, before_request: Some(hook), .. } = &mut *inner {
+            hook(server, request);
+        }
         let response = inner.server.handle(Timestamp::now(), request);
         // Notify only after writes. Reads cause no events, and waking all watch threads would cost more than the read.
         if inner.server.resource_version() != before {

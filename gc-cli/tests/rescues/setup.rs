@@ -1,0 +1,71 @@
+//! What a seed decides before the accident.
+
+use gc_tests::random::Random;
+
+#[derive(Clone, Copy, Debug)]
+pub struct Setup {
+    /// Whether the application is a custom resource, and not a StatefulSet.
+    pub is_custom: bool,
+    pub replicas: usize,
+    /// The replica whose disk is copied over the others when the application starts.
+    pub promotes: Option<usize>,
+    pub wipes_in_finalizer: bool,
+    pub copies_annotations: bool,
+    pub binds_at_first_consumer: bool,
+    pub snapshots: Snapshots,
+    pub snapshots_die_with_volume: bool,
+    pub accident: Accident,
+    /// Whether the first replica's disk is destroyed before anything is restored.
+    pub loses_first_disk: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Snapshots {
+    NoClass,
+    Prompt,
+    /// They have a `creationTime` at once, and their contents later.
+    Late,
+    Failing,
+    /// Two classes of the driver, without a default. The first is that of another storage system.
+    Ambiguous,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Accident {
+    Namespace,
+    Application,
+    /// The same two with `kubectl gc delete --keep-volumes`.
+    KeptNamespace,
+    KeptApplication,
+}
+
+impl Setup {
+    pub fn new(random: &mut Random) -> Setup {
+        use Accident::{Application, KeptApplication, KeptNamespace, Namespace};
+        use Snapshots::{Ambiguous, Failing, Late, NoClass, Prompt};
+        let is_custom = random.below(3) != 0;
+        let replicas = if is_custom { 1 + random.below(3) } else { 2 + random.below(2) };
+        Setup {
+            is_custom,
+            replicas,
+            promotes: *random.pick(&[None, Some(0), Some(0), Some(replicas - 1)]).unwrap(),
+            wipes_in_finalizer: is_custom && random.below(4) == 0,
+            copies_annotations: is_custom && random.below(2) == 0,
+            binds_at_first_consumer: random.below(2) == 0,
+            snapshots: *random
+                .pick(&[NoClass, NoClass, Prompt, Prompt, Late, Late, Failing, Ambiguous])
+                .unwrap(),
+            snapshots_die_with_volume: random.below(2) == 0,
+            accident: *random.pick(&[Namespace, Application, KeptNamespace, KeptApplication]).unwrap(),
+            loses_first_disk: random.below(4) == 0,
+        }
+    }
+
+    pub fn can_take_snapshots(&self) -> bool {
+        matches!(self.snapshots, Snapshots::Prompt | Snapshots::Late)
+    }
+
+    pub fn claims(&self) -> Vec<String> {
+        (0..self.replicas).map(|replica| format!("data-db-{replica}")).collect()
+    }
+}

@@ -1,0 +1,180 @@
+//! Runs `kubectl gc`, interrupts it, and stands in for kubectl in the commands that it prints.
+
+use std::io::{self, Write};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
+
+use gc_cli::Terminal;
+use gc_tests::http::Front;
+use gc_tests::sim::{ApiServer, Effect, FaultRule, Method};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use super::api::{CLAIM, CONTENT, POD, SNAPSHOT, VOLUME};
+use super::setup::{Setup, Snapshots};
+use super::world::World;
+
+pub struct Shell {
+    front: Front,
+    world: Arc<Mutex<World>>,
+    directory: TempDir,
+    pub story: String,
+}
+
+/// Ctrl-C comes after this many writes of a command, and then this many requests.
+#[derive(Clone, Copy, Debug)]
+pub struct Interruption {
+    pub writes: usize,
+    pub requests: usize,
+}
+
+/// The standard error of a command. An interrupted command ends when it next prints.
+struct Screen<'a> {
+    world: &'a Mutex<World>,
+    is_interrupted: &'a AtomicBool,
+}
+
+impl Write for Screen<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        if self.is_interrupted.load(Ordering::SeqCst) {
+            resume_unwind(Box::new("interrupted"));
+        }
+        self.world.lock().unwrap().check.warnings += &String::from_utf8_lossy(bytes);
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+impl Shell {
+    pub fn new(setup: Setup) -> Shell {
+        let front = crate::world::start("").0;
+        let world = Arc::new(Mutex::new(front.with(|server| World::new(setup, server))));
+        Shell { front, world, directory: TempDir::new().unwrap(), story: format!("{setup:?}\n") }
+    }
+
+    /// Lets the controllers react afterwards.
+    pub fn with<T>(&self, act: impl FnOnce(&mut World, &mut ApiServer) -> T) -> T {
+        self.front.with(|server| {
+            let mut world = self.world.lock().unwrap();
+            let result = act(&mut world, server);
+            world.settle(server);
+            result
+        })
+    }
+
+    pub fn folder(&self, name: &str) -> String {
+        let path = self.directory.path().join(name);
+        std::fs::create_dir_all(&path).unwrap();
+        path.display().to_string()
+    }
+
+    /// Returns the output, or `None` if the command was interrupted.
+    pub fn gc(&mut self, arguments: &str, interruption: Option<Interruption>) -> Option<Value> {
+        let kubeconfig = crate::world::kubeconfig(&self.front);
+        let mut line = format!("kubectl-gc {arguments} --yes -o json --kubeconfig {}", kubeconfig.display());
+        if !arguments.contains("--save") {
+            line += &format!(" --save {}", self.folder("later"));
+        }
+        // A busy machine must not make a working snapshot miss the timeout.
+        let is_in_vain = self.with(|world, _| world.setup.snapshots == Snapshots::Failing);
+        line += if is_in_vain { " --timeout 3s" } else { " --timeout 20s" };
+
+        let is_interrupted = self.intercept(interruption);
+        let printed_before = self.with(|world, _| world.check.warnings.len());
+        let mut screen = Screen { world: &self.world, is_interrupted: &is_interrupted };
+        let mut out = Vec::new();
+        let words = line.split_whitespace().map(Into::into);
+        let status =
+            catch_unwind(AssertUnwindSafe(|| gc_cli::run(words, Terminal::default(), &mut out, &mut screen)));
+        let is_interrupted = is_interrupted.load(Ordering::SeqCst);
+        assert!(status.is_ok() || is_interrupted, "{line} has panicked after:\n{}", self.story);
+
+        let output = (!is_interrupted).then(|| serde_json::from_slice(&out).unwrap_or_default());
+        let warnings = self.with(|world, server| {
+            server.faults.clear();
+            world.settle(server);
+            match &output {
+                Some(output) => world.judge_output(server, output),
+                None => world.check.has_unfinished_run = true,
+            }
+            world.pods_linger &= is_interrupted;
+            world.reads.clear();
+            world.resync(server);
+            world.check.warnings[printed_before..].to_owned()
+        });
+        let end = output.as_ref().map_or(format!("{interruption:?}"), Value::to_string);
+        self.story += &format!("$ kubectl gc {arguments}\n{warnings}{end}\n");
+        output
+    }
+
+    /// Lets the world move before each request. From the interruption on, all requests fail.
+    fn intercept(&self, mut interruption: Option<Interruption>) -> Arc<AtomicBool> {
+        let is_interrupted = Arc::new(AtomicBool::new(false));
+        let flag = Arc::clone(&is_interrupted);
+        let world = Arc::clone(&self.world);
+        self.front.before_each_request(move |server, request| {
+            world.lock().unwrap().before_request(server, request);
+            let is_write = request.method != Method::Get && !request.target.contains("dryRun");
+            match &mut interruption {
+                None => {}
+                Some(Interruption { writes: 0, requests: 0 }) => {
+                    flag.store(true, Ordering::SeqCst);
+                    let reason = "BadRequest".into();
+                    let effect =
+                        Effect::Status { code: 400, reason, message: "Ctrl-C".into(), retry_after_s: None };
+                    server.faults.push(FaultRule::new("", effect).times(1));
+                }
+                Some(Interruption { writes: 0, requests }) => *requests -= 1,
+                Some(Interruption { writes, .. }) => *writes -= usize::from(is_write),
+            }
+        });
+        is_interrupted
+    }
+
+    /// Runs a printed command. Returns the output of `kubectl gc`.
+    pub fn paste(&mut self, command: &str) -> Option<Value> {
+        let words = Vec::from_iter(command.split(' ').filter(|word| !word.starts_with("--kubeconfig")));
+        let ["kubectl", verb, rest @ ..] = &words[..] else { panic!("unknown command: {command}") };
+        if *verb == "gc" {
+            return self.gc(&rest.join(" "), None);
+        }
+        self.story += &format!("$ {command}\n");
+        let kind = match rest[0] {
+            "pv" => VOLUME,
+            "pvc" => CLAIM,
+            "pod" | "pods" => POD,
+            "volumesnapshot" => SNAPSHOT,
+            "volumesnapshotcontent" => CONTENT,
+            // The operator stops and starts the pods by itself.
+            _ if *verb == "scale" => return None,
+            _ => panic!("unknown command: {command}"),
+        };
+        let names = Vec::from_iter(rest[1..].iter().take_while(|word| !word.starts_with('-')));
+        if command.contains("| kubectl gc restore") {
+            let items =
+                self.with(|_, server| Vec::from_iter(names.iter().filter_map(|it| kind.get(server, it))));
+            let file = self.folder("pipe") + "/objects.json";
+            std::fs::write(&file, json!({"apiVersion": "v1", "kind": "List", "items": items}).to_string())
+                .unwrap();
+            self.gc(&format!("restore -f {file}"), None);
+        }
+        for name in names {
+            self.with(|_, server| match *verb {
+                "delete" => kind.delete(server, name),
+                "patch" => kind.patch(server, name, &patch_in(command)),
+                _ => assert_eq!(*verb, "get", "{command}"),
+            });
+        }
+        None
+    }
+}
+
+/// The quoted argument of `-p`.
+fn patch_in(command: &str) -> Value {
+    let (_, quoted) = command.split_once(" -p ").unwrap();
+    serde_saphyr::from_str(quoted.split(&quoted[..1]).nth(1).unwrap()).unwrap()
+}

@@ -1,0 +1,112 @@
+//! What exists outside the API server, and the order in which the controllers act.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use gc_api::ObjectExt;
+use gc_tests::sim::{ApiServer, Method, Request, Timestamp};
+
+use super::api::{CLASS, CONTENT, DATABASE, SNAPSHOT};
+use super::check::Check;
+use super::operator::Operator;
+use super::setup::Setup;
+
+/// The contents of a disk or a snapshot.
+pub type Rows = BTreeSet<&'static str>;
+
+/// A command that reads one claim this often is waiting for it. A provisioner is no faster than that here, because
+/// nothing could save a disk from it.
+const READS_WHILE_WAITING: usize = 6;
+
+pub struct World {
+    pub setup: Setup,
+    /// By the name of their volume.
+    pub disks: BTreeMap<String, Rows>,
+    /// By the name of their content.
+    pub copies: BTreeMap<String, Backup>,
+    pub operator: Operator,
+    pub check: Check,
+    /// Whether terminating pods still hold their claims.
+    pub pods_linger: bool,
+    /// How often the running command has read each path.
+    pub reads: BTreeMap<String, usize>,
+    /// The UID of the application before the accident.
+    first_application: String,
+    settled_at: u64,
+}
+
+/// A snapshot in the storage system.
+pub struct Backup {
+    pub disk: String,
+    pub rows: Rows,
+}
+
+impl World {
+    /// The application runs. Only its last replica has the newest rows.
+    pub fn new(setup: Setup, server: &mut ApiServer) -> World {
+        let mut world = World {
+            setup,
+            disks: BTreeMap::new(),
+            copies: BTreeMap::new(),
+            operator: Operator::default(),
+            check: Check::default(),
+            pods_linger: false,
+            reads: BTreeMap::new(),
+            first_application: String::new(),
+            settled_at: 0,
+        };
+        for kind in [DATABASE, SNAPSHOT, CONTENT, CLASS] {
+            kind.define(server);
+        }
+        world.create_snapshot_classes(server);
+        world.install(server);
+        world.settle(server);
+        world.first_application = world.application().get(server, "db").unwrap().uid().into();
+        let mounted = world.mounted_disks(server);
+        assert_eq!(mounted.len(), setup.replicas);
+        for disk in &mounted {
+            world.disks.insert(disk.clone(), ["old rows"].into());
+        }
+        world.disks.insert(mounted[setup.replicas - 1].clone(), ["old rows", "newest rows"].into());
+        world
+    }
+
+    pub fn before_request(&mut self, server: &mut ApiServer, request: &Request) {
+        let path = request.path();
+        let mut is_due = self.settled_at != server.resource_version();
+        if request.method == Method::Get {
+            let reads = self.reads.entry(path.into()).or_default();
+            *reads += 1;
+            if path.contains("/persistentvolumeclaims/") && *reads == READS_WHILE_WAITING {
+                self.pods_linger = false;
+                is_due = true;
+            }
+            is_due |= path.contains("/volumesnapshots/");
+        }
+        if is_due {
+            self.settle(server);
+        }
+    }
+
+    /// Runs all controllers until none writes.
+    pub fn settle(&mut self, server: &mut ApiServer) {
+        loop {
+            self.settled_at = server.resource_version();
+            server.settle(Timestamp::now());
+            self.run_operator(server);
+            self.run_storage(server);
+            self.run_snapshots(server);
+            if self.settled_at == server.resource_version() {
+                return;
+            }
+        }
+    }
+
+    pub fn is_untouched(&self, server: &ApiServer) -> bool {
+        self.application().get(server, "db").is_some_and(|it| it.uid() == self.first_application)
+    }
+
+    /// The rows that have a copy.
+    pub fn rows(&self) -> Rows {
+        self.disks.values().chain(self.copies.values().map(|copy| &copy.rows)).flatten().copied().collect()
+    }
+}
