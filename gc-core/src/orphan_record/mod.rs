@@ -119,7 +119,7 @@ struct Entry {
     missed: Vec<Coordinate>,
     /// Whether all dependents that a sweep has found were released.
     has_released: bool,
-    /// How many attempts in a row have released none of `missed`.
+    /// How many of the owner's attempts have failed to release a dependent.
     #[serde(default)]
     failed_releases: u32,
 }

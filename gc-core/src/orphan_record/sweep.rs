@@ -69,6 +69,13 @@ impl Sweeps {
     }
 }
 
+impl Entry {
+    /// Lets a stop wait for the next attempt, because that may have other dependents to release.
+    fn allow_another_attempt(&mut self) {
+        self.failed_releases = self.failed_releases.min(FAILED_RELEASES_MAX - 1);
+    }
+}
+
 /// What the last sweep has shown about an owner.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct Searched {
@@ -269,9 +276,7 @@ impl OrphanRecord {
             let Some(entry) = self.entries.get_mut(uid).filter(|it| it.since < sweep.began_at) else {
                 continue;
             };
-            if entry.missed.len() < swept.dependents.len() {
-                entry.failed_releases = 0;
-            }
+            entry.allow_another_attempt();
             entry.missed.clone_from(&swept.dependents);
             if swept.is_terminating && entry.has_released {
                 // The owner's operator would replace these after each release. They keep the owner in the record.
@@ -327,11 +332,16 @@ impl OrphanRecord {
             .any(|entry| !entry.missed.is_empty() && entry.failed_releases < FAILED_RELEASES_MAX)
     }
 
-    /// Notes that an attempt has released these dependents of [`OrphanRecord::missed`], which can be none.
+    pub(crate) fn count_failed_release(&mut self, owner: &Uid) {
+        if let Some(entry) = self.entries.get_mut(owner) {
+            entry.failed_releases = entry.failed_releases.saturating_add(1);
+        }
+    }
+
+    /// Notes that these dependents of [`OrphanRecord::missed`] were released.
     pub(crate) fn released(&mut self, owner: &Uid, dependents: &HashSet<Uid>) {
         let Some(entry) = self.entries.get_mut(owner) else { return };
-        entry.failed_releases =
-            if dependents.is_empty() { entry.failed_releases.saturating_add(1) } else { 0 };
+        entry.allow_another_attempt();
         entry.missed.retain(|dependent| !dependents.contains(&dependent.uid));
         if entry.missed.is_empty() && !entry.has_released {
             entry.has_released = true;

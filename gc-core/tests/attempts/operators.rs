@@ -1,6 +1,11 @@
 //! Operators that undo the collector's work, or add dependents while their owner is being deleted.
 
-use gc_core::{Outcome, Why};
+use std::time::Duration;
+
+use gc_core::api::MetaRef;
+use gc_core::orphan_record::{Owners, RecordEvent, SweepList};
+use gc_core::{ApiResource, Outcome, Why};
+use gc_graph::{OwnerReference, Uid};
 
 use super::world::World;
 
@@ -136,4 +141,31 @@ fn o1_refusal_is_not_called_a_conflict() {
     let mut world = World::new(&format!("{ORPHANING}\ngone cm/o @ns uid=o\n#2 422\n#4 422"));
     let outcome = world.attempt("d").to_string();
     assert!(outcome.contains("the server refused the change: the server answered 422"), "{outcome}");
+}
+
+#[test]
+fn o4_stop_waits_for_no_refused_dependent() {
+    let refusals = String::from_iter((1..20).map(|request| format!("\n#{request} 403")));
+    let mut world = World::new(&format!("{ORPHANING}{refusals}"));
+    let owners = Owners::from([("ns".into(), [Uid::new("o")].into())]);
+    let apply = |world: &mut World, event| world.state.apply_record_event(&event, &mut Vec::new());
+    apply(&mut world, RecordEvent::Elected { capacity: 4 });
+    apply(&mut world, RecordEvent::Read { generation: 1, owners });
+    apply(&mut world, RecordEvent::Closing);
+    for _ in 0..10 {
+        assert!(matches!(world.orphan("o"), Outcome::Retry(_)));
+    }
+    world.line("gone cm/o @ns uid=o");
+    world.state.set_now(Duration::from_secs(3_600));
+
+    let mut sweep = world.state.due_sweep().unwrap();
+    let resource = ApiResource { namespaced: true, ..ApiResource::new("", "v1", "configmaps", "ConfigMap") };
+    let owner_references = &[OwnerReference { uid: "o", ..OwnerReference::default() }];
+    let dependent = MetaRef { namespace: "ns", name: "d", uid: "d", owner_references, ..MetaRef::default() };
+    sweep.add(&SweepList { resource: resource.into(), namespace: "ns".into() }, &dependent);
+    apply(&mut world, RecordEvent::Swept(Box::new(sweep)));
+    assert!(!world.state.is_record_settled(), "each sweep gets one attempt");
+    world.orphan("o");
+    assert!(world.state.is_record_settled());
+    assert_eq!(world.state.recorded_len(), 1);
 }

@@ -188,7 +188,7 @@ pub const KNOWN: &[Known] = &[
     // (kubernetes/kubernetes#77081, #89503).
     core(
         "EdgeNotLevel",
-        354..2_000,
+        428..2_000,
         &[Check::ReferenceLeft],
         &[Edit::Replace {
             file: CHANGES,
@@ -277,7 +277,7 @@ pub const KNOWN: &[Known] = &[
     // An owner leaves the record although a list has failed.
     core(
         "FailedSweepClears",
-        186..5_000,
+        239..5_000,
         &[Check::RecordClearedTooEarly],
         &[Edit::Replace {
             file: SWEEP,
@@ -289,7 +289,7 @@ pub const KNOWN: &[Known] = &[
     // counts as deleted again with Background. The edits borrow the cache of failed reads to remember the refusal.
     core(
         "LastPolicyCounts",
-        1..5_000,
+        41..5_000,
         &[Check::OrphanDeleted],
         &[
             Edit::Insert {
@@ -316,17 +316,17 @@ pub const KNOWN: &[Known] = &[
     // A second deletion with Foreground deletes the dependents whose release was put off.
     core(
         "ForegroundTakesLate",
-        1..30_000,
+        418..30_000,
         &[Check::OrphanDeleted],
         &[Edit::Replace { file: OWNER_CACHE, old: "orphaned.is_policy_final = true;", new: "" }],
     ),
     client(
         "DefinitionsIgnored",
         Mistake::DefinitionsIgnored,
-        428..2_000,
+        662..2_000,
         &[Check::OrphanedBeforeShown, Check::ForegroundTooEarly],
     ),
-    client("OrphaningWaitsBriefly", Mistake::OrphaningWaitsBriefly, 75..2_000, &[Check::OrphanedBeforeShown]),
+    client("OrphaningWaitsBriefly", Mistake::OrphaningWaitsBriefly, 121..2_000, &[Check::OrphanedBeforeShown]),
     client("MalformedFailsList", Mistake::MalformedFailsList, 25..2_000, &[Check::NoRest]),
     // After a conflict, the DELETE is repeated with the new version, even if the owner references have changed
     // (kubernetes/kubernetes#114603).
@@ -358,7 +358,7 @@ pub const KNOWN: &[Known] = &[
     // A single 404 is accepted as proof that an object in the graph no longer exists (kubernetes/kubernetes#98471).
     core(
         "DeniedOnce",
-        199..2_000,
+        330..2_000,
         &[Check::FinalizerLeft, Check::OrphanedTooEarly, Check::LiveOwner, Check::ReferenceRemoved],
         &[Edit::Replace { file: REPLIES, old: "self.observed_at(coordinate).is_some()", new: "false" }],
     ),
@@ -381,7 +381,7 @@ pub const KNOWN: &[Known] = &[
     client(
         "Any404IsProof",
         Mistake::Any404IsProof,
-        518..5_000,
+        767..5_000,
         &[Check::LiveOwner, Check::ReferenceLeft, Check::FinalizerLeft],
     ),
     client("ReleaseAfterHalfList", Mistake::ReleaseAfterHalfList, 196..2_000, &[Check::InUseReleased]),
@@ -421,14 +421,14 @@ pub const KNOWN: &[Known] = &[
     // collector's writes, the collector does not repeat them.
     core(
         "RestoreUnnoticed",
-        2_551..30_000,
+        3_410..30_000,
         &[Check::NotCollected, Check::FinalizerLeft, Check::ReferenceLeft, Check::LiveOwner, Check::Graph],
         &[Edit::Replace { file: MONITORS, old: "self.restores <= RESTORES_MAX", new: "false" }],
     ),
     // A resourceVersion decrease is detected only in lists, not in events, bookmarks or probes (S7).
     core(
         "OnlyListsCount",
-        2_551..30_000,
+        2_609..30_000,
         &[Check::NotCollected, Check::FinalizerLeft, Check::ReferenceLeft, Check::LiveOwner, Check::Graph],
         &[
             Edit::Replace { file: MONITORS, old: "self.version = self.version.max(version);", new: "" },

@@ -53,7 +53,7 @@
 //!
 //! # Obstacles
 //!
-//! In one run in four, the writes to some objects are refused, and the API of some owners answers 503. Operators create
+//! In one of four runs without Jobs, the writes to some objects are refused, and the API of some owners answers 503. Operators create
 //! dependents and put references back while the owner terminates, and users delete it again or remove its finalizers.
 //! Half of the obstacles outlast the storm, until each deletion with Orphan that they do not block has ended.
 //!

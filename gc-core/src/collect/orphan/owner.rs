@@ -56,7 +56,7 @@ pub struct OrphanAttempt {
     /// Dependents in the graph that wait for their release.
     to_release: std::vec::IntoIter<Uid>,
     /// The dependents that a sweep has found, and that are being released.
-    missed: Option<HashSet<Uid>>,
+    missed: HashSet<Uid>,
     /// Whether the attempt has begun to release the late dependents.
     has_begun_late: bool,
     /// Whether a complete search has begun after the last read of the owner.
@@ -104,9 +104,7 @@ impl OrphanAttempt {
         if matches!(outcome, Outcome::Forget(_)) {
             return;
         }
-        if let Some(missed) = &mut self.missed {
-            missed.remove(dependent);
-        }
+        self.missed.remove(dependent);
         // Retries outrank `WaitForKind`, so that one unserved kind does not delay the other dependents.
         let rank = |outcome: &Outcome| match outcome {
             Outcome::WaitForKind { .. } => (0, Duration::ZERO),
@@ -138,13 +136,14 @@ impl OrphanAttempt {
         if !releases.is_empty() {
             return OrphanStep::Release(releases);
         }
-        if let Some(released) = self.missed.take() {
-            state.orphan_record.released(&self.uid, &released);
+        if !self.missed.is_empty() {
+            state.orphan_record.released(&self.uid, &std::mem::take(&mut self.missed));
         }
         if let Some(step) = self.release_unprotected(state) {
             return step;
         }
         if let Some(failure) = self.failure.take() {
+            state.orphan_record.count_failed_release(&self.uid);
             // O2: the finalizer stays until every dependent has been released.
             return self.after_failure(state, failure).into();
         }
@@ -223,11 +222,8 @@ impl OrphanAttempt {
         let missed = missed.filter(|it| state.is_recorded_as_orphaned(&self.uid, &it.namespace));
         let releases: Vec<_> =
             missed.map(|it| ReleaseAttempt::new(state, it.clone(), self.uid.clone(), false)).collect();
-        if releases.is_empty() {
-            return None;
-        }
-        self.missed = Some(releases.iter().map(|release| release.uid().clone()).collect());
-        Some(OrphanStep::Release(releases))
+        self.missed = releases.iter().map(|release| release.uid().clone()).collect();
+        (!releases.is_empty()).then_some(OrphanStep::Release(releases))
     }
 
     /// After a failed release, the owner may stay until somebody removes its finalizer. Unless it is recorded, the next
