@@ -37,7 +37,7 @@ fn x10_terminating_claim_goes_with_its_pod() {
 
         KEPT VOLUMES
           The volumes of all claims in shop are set to Retain first. Claims elsewhere, and ephemeral volumes, are not covered.
-          These go, and their data stays:
+          These go, and their disks stay:
             persistentvolumeclaim/data-db-0
           These get their policy back afterwards, if they are still there:
             persistentvolumeclaim/logs
@@ -166,7 +166,7 @@ fn x10_terminating_volume_is_saved_and_restored() {
 
         KEPT VOLUMES
           The volumes of all claims in shop are set to Retain first. Claims elsewhere, and ephemeral volumes, are not covered.
-          These go, and their data stays:
+          These go, and their disks stay:
             persistentvolumeclaim/data
 
         Saved 2 objects in DIR/saved.yaml. The file has no Secrets and no data of volumes.

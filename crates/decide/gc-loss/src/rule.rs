@@ -118,6 +118,15 @@ impl Rule {
         })
     }
 
+    /// A finalizer of a whole object that may erase what is on a mounted disk. `Retain` does not prevent that.
+    pub fn finalizer_that_may_erase(object: &Value) -> Option<&str> {
+        let known = object.finalizers().find(|name| {
+            Rule::of_finalizer(name, object.kind(), object.group())
+                .is_some_and(|rule| rule.class == Class::Database && !rule.unless.holds(object))
+        });
+        known.or_else(|| Rule::unknown_finalizer(object))
+    }
+
     /// All rules, in the order of the table.
     pub fn all() -> impl Iterator<Item = Rule> {
         FINALIZERS.lines().skip(1).filter_map(Rule::parse)

@@ -1,9 +1,10 @@
-//! Where a deletion can cause claims to go. No table of vendors is used.
+//! Where a deletion can cause claims to go, or disks to be erased. A vendor that no table has is covered too.
 
 use std::collections::BTreeSet;
 
-use gc_api::is_built_in;
+use gc_api::{ObjectExt, Reference, is_built_in};
 use gc_graph::{Node, Uid, group_of};
+use gc_loss::Rule;
 use serde_json::Value;
 
 /// What a deletion can affect.
@@ -16,6 +17,8 @@ pub struct Reach {
     pub deleted: BTreeSet<Uid>,
     /// Whether a program other than Kubernetes reacts to it. Nothing shows when such a program has finished.
     pub has_operator: bool,
+    /// The custom resources whose finalizers are yet to run, and may erase a mounted disk.
+    erasers: BTreeSet<Reference>,
 }
 
 /// Whether Kubernetes itself does not define the kinds of this API version.
@@ -32,6 +35,34 @@ impl Reach {
         self.has_operator |= is_custom(node.api_version())
             || node.named_owners().any(|([api_version, ..], _)| is_custom(api_version))
             || !finalizers.iter().all(|name| is_of_kubernetes(name));
+    }
+
+    /// Looks at the finalizers of a whole custom resource that is expected to go.
+    pub fn add_finalizers(&mut self, object: &Value) {
+        if !object.is_terminating() && Rule::finalizer_that_may_erase(object).is_some() {
+            self.erasers.insert(object.reference());
+        }
+    }
+
+    /// The custom resources whose finalizers may erase the disk of a whole claim: those in its namespace or in none, if the
+    /// claim or a pod on it goes too, or has their name in a label. `pods` lists these pods, if that is possible.
+    pub fn erasers_of(&self, claim: &Value, pods: impl FnOnce() -> Option<Vec<Value>>) -> Vec<&Reference> {
+        let mut erasers = Vec::from_iter(&self.erasers);
+        erasers.retain(|eraser| ["", claim.namespace()].contains(&&*eraser.namespace));
+        if erasers.is_empty() {
+            return erasers;
+        }
+        let pods = pods();
+        if pods.as_ref().is_some_and(Vec::is_empty) {
+            return Vec::new();
+        }
+        let users = Vec::from_iter(pods.iter().flatten().chain([claim]));
+        if !users.iter().any(|user| self.deleted.contains(&user.graph_uid())) {
+            erasers.retain(|eraser| {
+                users.iter().flat_map(|it| it.labels()).any(|(_, value)| *value == eraser.name)
+            });
+        }
+        erasers
     }
 
     /// Adds the namespaces that a whole custom resource names in any field such as `namespace` or `targetNamespaces`.

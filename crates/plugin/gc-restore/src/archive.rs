@@ -25,6 +25,8 @@ pub(crate) struct Item {
     /// Whether this is a namespace that saved objects are in, but that was not saved itself, or the claim of a
     /// StatefulSet that needs no restore.
     pub(crate) is_implied: bool,
+    /// Whether the user has made this claim again from another source, so that its saved volume is not needed.
+    pub(crate) has_other_source: bool,
 }
 
 impl Item {
@@ -127,7 +129,15 @@ impl Archive {
             let (is_implied, bare) = (copies.is_empty(), || json!({"apiVersion": "v1", "kind": "Namespace"}));
             let object = merge(copies, &archive.uids).unwrap_or_else(bare);
             let owners = object.owners().iter().map(|it| archive.owner_key(&key, it)).collect();
-            archive.push(Item { key, object, owners, embedded: Vec::new(), deployer: None, is_implied });
+            archive.push(Item {
+                key,
+                object,
+                owners,
+                embedded: Vec::new(),
+                deployer: None,
+                is_implied,
+                has_other_source: false,
+            });
         }
         archive.find_embedded();
         archive

@@ -11,10 +11,7 @@ use crate::key::{
     ACCOUNT, CLAIM, DEFINITION, JOB, Key, POD, SECRET, SERVICE, SNAPSHOT_CONTENT, VOLUME, is_custom,
 };
 use crate::object::{is_empty, remove, set};
-
-/// Marks an object that was created before its owners or without its status. The write that completes the object
-/// removes it, so a later run knows what an interrupted run has left to do.
-pub(crate) const UNFINISHED: &str = "kubectl-gc/restore-unfinished";
+use crate::unfinished::{self, UNFINISHED};
 
 /// Marks a claim that is in no file, and was made from the template of a StatefulSet. It is never sent.
 pub(crate) const FROM_TEMPLATE: &str = "kubectl-gc/from-template";
@@ -22,6 +19,9 @@ pub(crate) const FROM_TEMPLATE: &str = "kubectl-gc/from-template";
 /// Marks the saved copy of a newcomer. That keeps its UID when it is patched, and can still be changed back. It is never
 /// sent.
 pub(crate) const REPLACED: &str = "kubectl-gc/replaced";
+
+/// On the snapshot of a safe point and its content: the name of the volume that stays retained while either exists.
+pub(crate) const GUARDED_VOLUME: &str = "kubectl-gc/volume";
 
 pub(crate) const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
@@ -64,7 +64,7 @@ pub(crate) fn fresh(key: &Key, object: &Value) -> Value {
 pub fn early_definition(saved: &Value) -> Value {
     let mut body = fresh(&Key::new(DEFINITION, "", saved.name()), saved);
     if !saved.owners().is_empty() {
-        set(&mut body, &["metadata", "annotations", UNFINISHED], "true");
+        unfinished::mark(&mut body);
     }
     body
 }

@@ -7,7 +7,7 @@ use gc_loss::volume::{Change, Volume};
 use serde_json::Value;
 
 use crate::archive::{Archive, Item};
-use crate::body::{self, Allocation, UNFINISHED, account_settings, is_plain_default_account};
+use crate::body::{self, Allocation, account_settings, is_plain_default_account};
 use crate::embedded::{self, Embedded, Replacements};
 use crate::key::{ENDPOINTS, JOB, Key, NAMESPACE, SERVICE, is_custom};
 use crate::live::Seen;
@@ -17,6 +17,7 @@ use crate::plan::{Action, Options, Remark};
 use crate::policy::{self, Return, STILL_RETAINED};
 use crate::risk::{awaited_operator, is_stale};
 use crate::status::Status;
+use crate::unfinished::{self, UNFINISHED};
 use crate::view::{Owner, View};
 use crate::volumes::{Binding, LastStep, UNBOUND, binding, last_step, rebinds, volume_of};
 use crate::write::{Method, Write, expects_apply, managers, patch_for, unowned_fields};
@@ -46,8 +47,8 @@ pub(crate) struct History {
     pub(crate) managers_refusal: Option<Remark>,
     /// The warning from the search for a released volume.
     pub(crate) volume_warning: Option<Remark>,
-    /// The warning that a snapshot of its lost disk exists.
-    pub(crate) snapshot_warning: Option<Remark>,
+    /// Says that a snapshot of its disk exists.
+    pub(crate) snapshot_remark: Option<Remark>,
     /// How many writes of its status have succeeded.
     pub(crate) status_writes: u32,
     /// Whether the schema forbids an `observedGeneration` of 0.
@@ -189,9 +190,9 @@ fn missing<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history: &History)
     };
     decision.wait = decision.wait.or_else(|| wait_for_finalizer(view, item));
     decision.needs.extend(view.order.needs[index].iter().filter(|it| !view.is_settled(**it)));
-    // The mark on a claim tells a later run that no operator has had this disk yet.
+    // The mark on a claim tells a later run that no application has had this disk yet.
     let is_unfinished =
-        status::of(view, item) == Status::Due || !view.missing_holders_of(&item.key).is_empty();
+        status::of(view, item) == Status::Due || !view.missing_receivers_of(&item.key).is_empty();
     let mut creation = Creation { is_unfinished, ..Creation::default() };
     for (reference, key) in item.references() {
         match handover::owner(view, item, reference, key) {
@@ -205,7 +206,9 @@ fn missing<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history: &History)
     for embedded in &item.embedded {
         replace_embedded(view, index, embedded, &mut decision, &mut creation.replacements);
     }
-    decision.remarks.extend(status::remarks(view, item).into_iter().chain(kept::unverified_disk(item)));
+    decision
+        .remarks
+        .extend(status::remarks(view, item).into_iter().chain(kept::unverified_disk(view.archive, item)));
     decision.remarks.extend(needs::missing_claims(view, item).into_iter().chain(unowned_fields(item)));
     decision.remarks.extend(history.refused.iter().map(|allocation| match allocation {
         Allocation::ClusterIp => {
@@ -378,11 +381,11 @@ fn existing<'a>(view: &View<'a>, item: &Item, live: &Value, history: &History) -
     if is_same(&item.object, live) {
         add_lost_references(view, item, live, &mut wanted, &mut decision);
     }
-    let is_unfinished = live.annotation(UNFINISHED).is_some();
+    let is_unfinished = unfinished::is_unfinished(live);
     let is_bare = !is_same(&item.object, live) && is_plain_default_account(&item.key, live);
     if is_unfinished {
         add_saved_references(view, item, &mut wanted, &mut decision);
-        decision.needs.extend(view.missing_holders_of(&item.key));
+        decision.needs.extend(view.missing_receivers_of(&item.key));
         decision
             .remarks
             .push(Remark::note(CONTINUED, "an earlier restore was interrupted before it was complete"));
@@ -550,7 +553,7 @@ pub(crate) fn create(view: &View<'_>, index: usize, creation: &Creation, history
         set(&mut body, &["metadata", "ownerReferences"], creation.references.clone());
     }
     if creation.is_unfinished {
-        set(&mut body, &["metadata", "annotations", UNFINISHED], "true");
+        unfinished::mark(&mut body);
     }
     if creation.drops_volume {
         remove(&mut body, "/spec", &["volumeName"]);

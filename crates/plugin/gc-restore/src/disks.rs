@@ -11,6 +11,9 @@ use serde_json::Value;
 use crate::archive::{Archive, Item};
 use crate::key::{CLAIM, Key, STATEFUL_SET, is_custom};
 
+/// How many replicas of a StatefulSet are checked for their claims.
+const REPLICAS_MAX: u64 = 100;
+
 /// The claims of each custom resource that has some: those that it or its dependents own or mount, and those with its
 /// operator's label. They need not be saved.
 pub(crate) fn of_custom_resources(archive: &Archive) -> BTreeMap<Key, BTreeSet<Key>> {
@@ -37,6 +40,41 @@ pub(crate) fn of_custom_resources(archive: &Archive) -> BTreeMap<Key, BTreeSet<K
         }
     }
     disks
+}
+
+/// Adds the StatefulSets with several replicas to the result of [`of_custom_resources`], and the claims of replicas that
+/// are not saved.
+pub(crate) fn of_receivers(
+    archive: &Archive,
+    of_custom: &BTreeMap<Key, BTreeSet<Key>>,
+) -> BTreeMap<Key, BTreeSet<Key>> {
+    let mut receivers = of_custom.clone();
+    for set in archive.items.iter().filter(|item| item.key.kind() == STATEFUL_SET) {
+        let desired = set.object["spec"]["replicas"].as_u64().unwrap_or(1);
+        let running = set.object["status"]["replicas"].as_u64().unwrap_or(desired);
+        let mut claims = claims_of_replicas(set, desired.min(running));
+        claims.extend(own_claims(archive, set));
+        for key in with_owners(archive, set) {
+            if !claims.is_empty() && (is_custom(key) || *key == set.key && 1 < desired) {
+                receivers.entry(key.clone()).or_default().extend(claims.iter().cloned());
+            }
+        }
+    }
+    receivers
+}
+
+/// The names of the claims that the first `replicas` of a StatefulSet have.
+pub(crate) fn claims_of_replicas(set: &Item, replicas: u64) -> BTreeSet<Key> {
+    let spec = &set.object["spec"];
+    let first = spec["ordinals"]["start"].as_u64().unwrap_or(0);
+    let mut claims = BTreeSet::new();
+    for template in items(&spec["volumeClaimTemplates"]) {
+        for ordinal in first..first.saturating_add(replicas.min(REPLICAS_MAX)) {
+            let name = format!("{}-{}-{ordinal}", template.name(), set.key.name);
+            claims.insert(Key::new(CLAIM, &set.key.namespace, &name));
+        }
+    }
+    claims
 }
 
 /// Whether a claim names `holder` in a label of its operator's domain, such as `strimzi.io/cluster`.

@@ -4,14 +4,14 @@ use gc_api::ObjectExt;
 use gc_loss::volume::{Reclaim, Volume, keys};
 use serde_json::Value;
 
-use crate::archive::Item;
+use crate::archive::{Archive, Item};
 use crate::key::{Key, NAMESPACE, VOLUME};
 use crate::live::Live;
 use crate::object::{is_same, remove};
 use crate::plan::Remark;
 use crate::volumes::claim_of;
 
-fn is_precaution(item: &Item) -> bool {
+pub(crate) fn is_precaution(item: &Item) -> bool {
     item.object.annotation(keys::PRECAUTION).is_some()
 }
 
@@ -30,11 +30,14 @@ pub(crate) fn still_terminating(live: &Live, item: &Item) -> Option<Remark> {
         .then(|| Remark::warning("StillTerminating", message))
 }
 
-/// The warning for a volume that is created again. Somebody may have freed its disk.
-pub(crate) fn unverified_disk(item: &Item) -> Option<Remark> {
+/// The warning for a volume that is created again. Somebody may have freed its disk. If its claim is saved, that gets
+/// the warning, and this one is left for scripts.
+pub(crate) fn unverified_disk(archive: &Archive, item: &Item) -> Option<Remark> {
     let message = "has gone since it was saved; if its policy was no longer Retain then, its disk is gone too, and it \
                    has no data";
-    (item.key.kind() == VOLUME && is_precaution(item)).then(|| Remark::warning("DiskUnknown", message))
+    let has_claim = claim_of(&item.object).is_some_and(|claim| archive.find(&claim).is_some());
+    let remark = if has_claim { Remark::routine } else { Remark::warning };
+    (item.key.kind() == VOLUME && is_precaution(item)).then(|| remark("DiskUnknown", message))
 }
 
 /// Removes from a `copy` of a volume what the plugin, or its advice, changes when it sets the policy to Retain and back.

@@ -1,6 +1,6 @@
 //! What was read from the cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -67,7 +67,20 @@ pub(crate) enum StatusWrite {
     Refused(String),
 }
 
+/// A claim that was in the cluster at the time of the plan, and was not terminating.
+pub(crate) struct ListedClaim {
+    pub(crate) claim: Value,
+    /// Null if it has none, or that cannot be read.
+    pub(crate) volume: Value,
+}
+
 pub(crate) struct Live {
+    /// The claims in the namespaces of applications, if they were listed.
+    pub(crate) claims: Option<BTreeMap<Key, ListedClaim>>,
+    /// The names of the volumes on which a safe point depends, or is about to.
+    pub(crate) guarded_volumes: BTreeSet<String>,
+    /// The UIDs of the volumes that this run has last seen with the policy Retain.
+    pub(crate) seen_retained: BTreeSet<String>,
     /// The volumes whose driver has destroyed the disk. They count as absent, so that no claim gets them.
     pub(crate) lost_disks: BTreeMap<Key, DiskLoss>,
     pub(crate) status_writes: BTreeMap<Key, StatusWrite>,
@@ -81,6 +94,9 @@ pub(crate) struct Live {
 impl Live {
     pub(crate) fn new() -> Live {
         Live {
+            claims: None,
+            guarded_volumes: BTreeSet::new(),
+            seen_retained: BTreeSet::new(),
             lost_disks: BTreeMap::new(),
             status_writes: BTreeMap::new(),
             resources: ByKind::new(),

@@ -9,15 +9,13 @@ use gc_uninstall::references::required_by_pods;
 use serde_json::Value;
 
 use crate::archive::{Archive, Item};
-use crate::key::{CLAIM, Key, SECRET, STATEFUL_SET};
+use crate::disks::claims_of_replicas;
+use crate::key::{Key, SECRET, STATEFUL_SET};
 use crate::live::Seen;
 use crate::path;
 use crate::plan::Remark;
 use crate::view::View;
 use crate::write::HELM_RELEASE;
-
-/// How many replicas of a StatefulSet are checked for their claims.
-const REPLICAS_MAX: u64 = 100;
 
 /// The objects whose absence leads to a remark about `item`.
 pub(crate) fn to_read(archive: &Archive, item: &Item) -> impl Iterator<Item = Key> + use<> {
@@ -61,14 +59,10 @@ fn required(item: &Item) -> BTreeSet<Key> {
 
 /// The claims that the replicas of a StatefulSet had when it was saved.
 fn earlier_claims(item: &Item) -> BTreeSet<Key> {
-    let (spec, Key { namespace, name, .. }) = (&item.object["spec"], &item.key);
-    let replicas = item.object["status"]["replicas"].as_u64().filter(|_| item.key.kind() == STATEFUL_SET);
-    let first = spec["ordinals"]["start"].as_u64().unwrap_or(0);
-    let ordinals = first..first.saturating_add(replicas.unwrap_or(0).min(REPLICAS_MAX));
-    let templates = items(&spec["volumeClaimTemplates"]).iter().map(|it| it.name());
-    let names =
-        templates.flat_map(|template| ordinals.clone().map(move |it| format!("{template}-{name}-{it}")));
-    names.map(|name| Key::new(CLAIM, namespace, &name)).collect()
+    match item.object["status"]["replicas"].as_u64() {
+        Some(replicas) if item.key.kind() == STATEFUL_SET => claims_of_replicas(item, replicas),
+        _ => BTreeSet::new(),
+    }
 }
 
 /// Remarks about what `item` needs, and the cluster lacks.

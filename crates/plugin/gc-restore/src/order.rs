@@ -94,6 +94,8 @@ pub(crate) struct Order {
     pub(crate) disks: BTreeMap<Key, BTreeSet<Key>>,
     /// The same custom resources, and those whose StatefulSets have claims that are not saved.
     pub(crate) stateful: BTreeSet<Key>,
+    /// The claims of each custom resource, and of each StatefulSet with several replicas. Some may not exist.
+    pub(crate) receivers: BTreeMap<Key, BTreeSet<Key>>,
 }
 
 impl Order {
@@ -121,7 +123,8 @@ impl Order {
             .filter(|item| !items(&item.object["spec"]["volumeClaimTemplates"]).is_empty());
         let owners = sets.flat_map(|set| disks::with_owners(archive, set)).filter(|key| is_custom(key));
         let stateful = owners.chain(disks.keys()).cloned().collect();
-        let mut order = Order { is_early, needs, circles: BTreeSet::new(), disks, stateful };
+        let receivers = disks::of_receivers(archive, &disks);
+        let mut order = Order { is_early, needs, circles: BTreeSet::new(), disks, stateful, receivers };
         for (index, item) in archive.items.iter().enumerate() {
             for owner in item.embedded.iter().filter_map(|it| archive.find(&it.owner)) {
                 if order.waits_for(archive, owner, index) {

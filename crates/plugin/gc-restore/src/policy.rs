@@ -38,6 +38,14 @@ fn remark(view: &View<'_>, key: &Key, volume: &Value, policy: Reclaim, threat: O
         Some(threat) => {
             format!(", because {threat}; when the cause is repaired, and a later sync has kept the claim")
         }
+        None if view.live.guarded_volumes.contains(&key.name) => {
+            let effect = "keeps the policy Retain until the snapshots of its safe point are cleaned up";
+            // Whoever restores a volume without its claim has asked for nothing but its policy.
+            let has_claim = claim_of(volume).is_some_and(|claim| view.archive.find(&claim).is_some());
+            let remark = if has_claim { Remark::routine } else { Remark::warning };
+            return remark(STILL_RETAINED, format!("{key} {effect}"))
+                .in_short(format!("the volume {effect}"));
+        }
         None if other_marks(view, key, volume).is_empty() => {
             let effect = format!("gets its reclaim policy {} back", policy.as_str());
             return Remark::routine(POLICY_RESTORED, format!("{key} {effect}"))
@@ -68,7 +76,7 @@ pub(crate) fn of_bound(
 ) -> Return {
     let threat = claim.and_then(|claim| threat::to_claim(view, claim, volume));
     let remark = remark(view, key, volume, policy, threat.as_deref());
-    if threat.is_some() {
+    if threat.is_some() || view.live.guarded_volumes.contains(&key.name) {
         return Return::Leave(Some(remark));
     }
     // The restore waits for this volume to go, which it does only after its claim.

@@ -76,6 +76,9 @@ pub(crate) fn search(
     item: &Item,
     volumes: Result<&[Value], &RequestError>,
 ) -> Option<Found> {
+    if item.has_other_source {
+        return None;
+    }
     if let Some(objection) = stale::objection(view, item, volumes.unwrap_or_default()) {
         return Some(Found::Failure(objection));
     }

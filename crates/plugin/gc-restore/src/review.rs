@@ -26,10 +26,11 @@ pub(crate) fn review(
     decision: &Decision<'_>,
     history: &History,
 ) -> Vec<Remark> {
-    let mut remarks = Vec::from_iter(history.volume_warning.iter().chain(&history.snapshot_warning).cloned());
+    let mut remarks = Vec::from_iter(history.volume_warning.iter().chain(&history.snapshot_remark).cloned());
     if !matches!(decision.action, Action::Skip | Action::Fail) {
         remarks.extend(status::refusal(view, item));
         remarks.extend(threat::remark(view, item));
+        remarks.extend(unknown_disk(view, item, decision, history));
     }
     match (decision.action, view.live.object(&item.key)) {
         (Action::Create, _) => {
@@ -59,6 +60,19 @@ pub(crate) fn review(
         _ => {}
     }
     remarks
+}
+
+/// The remark for a claim that this run gives a volume which had to be created again, or offers to.
+fn unknown_disk(view: &View<'_>, claim: &Item, decision: &Decision<'_>, history: &History) -> Option<Remark> {
+    let volume = view.archive.item(&volume_of(claim)?)?;
+    let is_offered = decision.remarks.iter().any(|remark| remark.reason == "VolumeDetached");
+    if !view.is_made_again(volume) || !(decision.is_pending() || history.done.is_some() || is_offered) {
+        return None;
+    }
+    let message =
+        "the old volume had gone, and is only created again from the file, so its disk may be gone too";
+    // Nothing was to delete a volume that is saved as a precaution, so somebody has probably freed it.
+    Some(Remark { is_warning: kept::is_precaution(volume), ..Remark::note("DiskUnknown", message) })
 }
 
 fn differences(

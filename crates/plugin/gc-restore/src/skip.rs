@@ -7,7 +7,7 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::archive::{Archive, Item};
-use crate::body::{is_plain_default_account, token_account};
+use crate::body::{GUARDED_VOLUME, is_plain_default_account, token_account};
 use crate::kept::still_terminating;
 use crate::key::{
     API_SERVICE, CLAIM, DEPLOYMENT, ENDPOINTS, JOB, Key, POD, REPLICA_SET, SECRET, SERVICE, VOLUME, is_custom,
@@ -157,6 +157,8 @@ fn of_its_own(archive: &Archive, live: &Live, item: &Item, options: &Options) ->
         Some(Remark::warning("VolumeLost", loss.to_string()))
     } else if key.kind() == VOLUME && may_have_lost_its_disk(object) {
         Some(Remark::warning("VolumeLost", "the reclaim policy destroys the data when the claim is deleted"))
+    } else if object.annotation(GUARDED_VOLUME).is_some() && key.group == "snapshot.storage.k8s.io" {
+        Some(Remark::note("Snapshot", "an earlier safe point, which cannot be taken again"))
     } else if key.group == "snapshot.storage.k8s.io" && source.is_object() && !has_snapshot {
         Some(Remark::warning("Snapshot", "would take a new snapshot instead of bringing back the old one"))
     } else {

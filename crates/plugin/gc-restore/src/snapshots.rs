@@ -1,27 +1,46 @@
-//! VolumeSnapshots: those that a restore takes at its safe point, and those that have outlived a disk.
+//! VolumeSnapshots: those that the plugin takes at a safe point, and those that have outlived a disk.
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
 use serde_json::{Value, json};
 
 use crate::archive::Item;
+use crate::body::GUARDED_VOLUME;
 use crate::key::{Key, SNAPSHOT_CONTENT, kind_of};
+use crate::object::set;
 use crate::plan::Remark;
+use crate::unfinished::is_unfinished;
 use crate::view::View;
 use crate::volumes::volume_of;
+use crate::write::patch_for;
 
 /// The API group of snapshots.
 pub const GROUP: &str = SNAPSHOT_CONTENT.0;
 /// The only label of a new snapshot. With those of its claim, an operator or a sync could prune it.
 const LABEL: &str = "kubectl-gc/safe-point";
+/// On a snapshot: the UID of its claim, and the saved UID of the application that was to get the disk.
+const TAKEN_FOR: &str = "kubectl-gc/taken-for";
 
-/// The class among `classes` for a whole volume: the default of its driver, or else one that leaves nothing behind.
+/// The classes of the driver of a whole volume.
+pub fn classes_of<'a>(volume: &Value, classes: &'a [Value]) -> Vec<&'a Value> {
+    let driver = &volume["spec"]["csi"]["driver"];
+    classes.iter().filter(|class| driver.is_string() && class["driver"] == *driver).collect()
+}
+
+/// The class among `classes` for a whole volume: the default of its driver, or else its only one. `None` if the
+/// candidates have different parameters, which can name different storage systems.
 pub fn class_for<'a>(volume: &Value, classes: &'a [Value]) -> Option<&'a Value> {
-    let driver = volume["spec"]["csi"]["driver"].as_str()?;
-    classes.iter().filter(|class| class["driver"] == driver).min_by_key(|class| {
-        let is_default = class.annotation("snapshot.storage.kubernetes.io/is-default-class") == Some("true");
-        (!is_default, class["deletionPolicy"] != "Delete", class.name())
-    })
+    let mut candidates = classes_of(volume, classes);
+    if candidates.iter().any(|class| is_default(class)) {
+        candidates.retain(|class| is_default(class));
+    }
+    let chosen =
+        *candidates.iter().min_by_key(|class| (class["deletionPolicy"] != "Delete", class.name()))?;
+    candidates.iter().all(|class| class["parameters"] == chosen["parameters"]).then_some(chosen)
+}
+
+fn is_default(class: &Value) -> bool {
+    class.annotation("snapshot.storage.kubernetes.io/is-default-class") == Some("true")
 }
 
 /// A new VolumeSnapshot of a claim.
@@ -33,17 +52,86 @@ pub fn manifest(claim: &Key, class: &Value) -> Value {
     })
 }
 
-/// Whether later writes to the disk no longer change a snapshot or its content. An upload can take hours longer.
-pub fn is_cut(snapshot: &Value) -> bool {
-    let status = &snapshot["status"];
-    status["readyToUse"] == true || !status["creationTime"].is_null() && status["error"].is_null()
+/// Like [`manifest`], with what a later run needs to know. `claim` is whole and bound.
+pub fn safe_point(claim: &Value, class: &Value, receiver_uid: &str) -> Value {
+    let mut snapshot = manifest(&Key::of(claim), class);
+    let annotations =
+        json!({GUARDED_VOLUME: claim["spec"]["volumeName"], TAKEN_FOR: taken_for(claim, receiver_uid)});
+    set(&mut snapshot, &["metadata", "annotations"], annotations);
+    snapshot
 }
 
-/// The warning for a claim whose disk is lost, if a snapshot of it is among the `live` snapshots and contents.
-pub(crate) fn survivor(view: &View<'_>, claim: &Item, live: &[Value]) -> Option<Remark> {
-    let volume = volume_of(claim).filter(|_| view.is_lost(&claim.key))?;
+fn taken_for(claim: &Value, receiver_uid: &str) -> String {
+    format!("{},{receiver_uid}", claim.uid())
+}
+
+/// Whether an interrupted run has taken this snapshot, and has given the whole `claim` to nobody since.
+pub fn can_continue(snapshot: &Value, claim: &Value, receiver_uid: &str) -> bool {
+    !receiver_uid.is_empty()
+        && snapshot.annotation(TAKEN_FOR) == Some(&taken_for(claim, receiver_uid))
+        && is_unfinished(claim)
+        && !snapshot.is_terminating()
+        && snapshot["status"]["error"].is_null()
+}
+
+/// The merge patch that lets the content of a safe point outlive its namespace. It has both preconditions. `None` if the
+/// content has it already.
+pub fn retain_patch(content: &Value, volume: &str) -> Option<Value> {
+    if content["spec"]["deletionPolicy"] == "Retain" && guarded_volume(content) == Some(volume) {
+        return None;
+    }
+    let mut patch = patch_for(content);
+    set(&mut patch, &["metadata", "labels", LABEL], "true");
+    set(&mut patch, &["metadata", "annotations", GUARDED_VOLUME], volume);
+    set(&mut patch, &["spec", "deletionPolicy"], "Retain");
+    Some(patch)
+}
+
+fn is_safe_point(object: &Value) -> bool {
+    object.label(LABEL).is_some()
+}
+
+/// The name of the volume, if this is the snapshot or the content of a safe point that has not been cleaned up.
+pub fn guarded_volume(object: &Value) -> Option<&str> {
+    if is_safe_point(object) && !object.is_terminating() { object.annotation(GUARDED_VOLUME) } else { None }
+}
+
+/// Whether later writes to the disk no longer change a snapshot or its content. `creationTime` does not show that,
+/// because some drivers set it before the node acts.
+pub fn is_cut(snapshot: &Value) -> bool {
+    snapshot["status"]["readyToUse"] == true
+}
+
+/// Whether somebody has made the `live` claim from another source than the `saved` one.
+pub(crate) fn has_other_source(saved: &Value, live: &Value) -> bool {
+    let source = source_of(live);
+    let volume = live.text("spec.volumeName");
+    let has_saved_volume = !volume.is_empty() && volume == saved.text("spec.volumeName");
+    // A template gives each claim the same source, but it never names a safe point.
+    let is_chosen = source != source_of(saved) || source.starts_with(&format!("{}-safe-", live.name()));
+    !source.is_empty() && is_chosen && !has_saved_volume && live.uid() != saved.uid()
+}
+
+/// The name of the object from which a claim is filled, or an empty text.
+pub(crate) fn source_of(claim: &Value) -> &str {
+    claim["spec"]["dataSourceRef"]["name"].as_str().unwrap_or(claim.text("spec.dataSource.name"))
+}
+
+/// The remark for a claim of whose disk there is a snapshot among the `live` snapshots and contents.
+pub(crate) fn remark(view: &View<'_>, claim: &Item, live: &[Value]) -> Option<Remark> {
+    let volume = volume_of(claim)?;
+    if view.is_lost(&claim.key) || view.archive.item(&volume).is_some_and(|it| view.is_made_again(it)) {
+        return survivor(view, claim, &volume, live);
+    }
+    let is_created = view.restored(&claim.key).is_some_and(|index| !view.is_settled(index));
+    let has_copy = live.iter().any(|object| guarded_volume(object) == Some(&volume.name) && is_cut(object));
+    let message = "if the disk lacks data, go back to its earlier snapshot, as docs/volumes.md describes";
+    (is_created && has_copy).then(|| Remark::note("EarlierSnapshot", message))
+}
+
+fn survivor(view: &View<'_>, claim: &Item, volume: &Key, live: &[Value]) -> Option<Remark> {
     let handle =
-        view.archive.item(&volume).and_then(|saved| saved.object["spec"]["csi"]["volumeHandle"].as_str());
+        view.archive.item(volume).and_then(|saved| saved.object["spec"]["csi"]["volumeHandle"].as_str());
     let saved = view.archive.items.iter().map(|item| &item.object);
     let contents: Vec<&str> = saved
         .chain(live)
@@ -55,12 +143,14 @@ pub(crate) fn survivor(view: &View<'_>, claim: &Item, live: &[Value]) -> Option<
         let is_its_content = kind_of(object) == SNAPSHOT_CONTENT
             && (contents.contains(&object.name())
                 || Some(source) == handle
-                || source.ends_with(&volume.name));
+                || source.ends_with(&volume.name)
+                || guarded_volume(object) == Some(&volume.name));
         (is_its_content || is_snapshot_of(object, &claim.key)) && is_cut(object) && !object.is_terminating()
     });
     let newest = survivors.max_by_key(|object| object.created_s())?;
+    // Some storage systems destroy the snapshots with their disk, and the objects stay as they were.
     let message = format!(
-        "a snapshot of its lost disk survives in {}, from {}; docs/volumes.md says how to create the claim from it",
+        "a snapshot of its disk may have survived in {}, from {}; docs/volumes.md says how to create the claim from it",
         Key::of(newest),
         newest.text("metadata.creationTimestamp")
     );

@@ -6,9 +6,9 @@ use gc_loss::volume::Volume;
 use serde_json::Value;
 
 use crate::archive::Item;
-use crate::body::UNFINISHED;
 use crate::plan::Remark;
 use crate::status::has_status;
+use crate::unfinished::is_unfinished;
 use crate::view::View;
 use crate::volumes::{claim_of, volume_of};
 
@@ -50,7 +50,7 @@ fn was_used_since(view: &View<'_>, claim: &Item) -> bool {
     let volume = volume_of(claim).and_then(|key| view.live.object(&key));
     let last_claim = volume.and_then(|volume| Volume::new(volume).claim_uid());
     // An interrupted restore has made that claim, and has given it to nobody.
-    let is_unused = view.live.object(&claim.key).is_some_and(|live| live.annotation(UNFINISHED).is_some());
+    let is_unused = view.live.object(&claim.key).is_some_and(is_unfinished);
     !is_unused && !view.is_lost(&claim.key) && last_claim.is_some_and(|last| last != claim.object.uid())
 }
 

@@ -7,12 +7,12 @@ use gc_loss::{Class, Rule};
 use serde_json::Value;
 
 use crate::archive::Item;
-use crate::body::UNFINISHED;
 use crate::bookkeeping::{has_bookkeeping, reset_generations};
 use crate::key::{CLAIM, DEFINITION, Key, SERVICE, VOLUME, is_custom};
 use crate::live::{Live, StatusWrite};
 use crate::object::{contains, is_empty, is_same, remove};
 use crate::plan::Remark;
+use crate::unfinished::is_unfinished;
 use crate::view::View;
 use crate::write::PATCH_MANAGER;
 
@@ -47,7 +47,7 @@ pub(crate) fn of<'a>(view: &View<'a>, item: &Item) -> Status<'a> {
         // After an interrupted restore, the operator's status can be hours newer than the saved one.
         (_, Some(live)) => {
             let may_overwrite = is_empty(&live["status"]) || view.options.include_status;
-            if !may_overwrite || live.annotation(UNFINISHED).is_none() {
+            if !may_overwrite || !is_unfinished(live) {
                 return Status::Superseded;
             }
         }
@@ -175,6 +175,14 @@ fn outside_loss(view: &View<'_>, item: &Item) -> Option<Remark> {
         let message =
             format!("only the object comes back, not what its deletion destroys: {}", rule.destroys);
         return Some(Remark::warning("DataDestroyed", message));
+    }
+    if view.has_data(&item.key)
+        && let Some(finalizer) = Rule::finalizer_that_may_erase(&item.object)
+    {
+        let message = format!(
+            "its finalizer {finalizer} may have erased data while the disks were mounted, or outside the cluster; check the data"
+        );
+        return Some(Remark::warning("FinalizerUnknown", message));
     }
     let finalizer = Rule::unknown_finalizer(&item.object)?;
     let message = format!(

@@ -103,10 +103,25 @@ impl<'a> View<'a> {
         holders.filter_map(|(holder, _)| self.archive.item(holder))
     }
 
-    /// Those of [`View::holders_of`] that are yet to be created.
-    pub(crate) fn missing_holders_of(&self, claim: &Key) -> Vec<usize> {
-        let holders = self.holders_of(claim).filter_map(|holder| self.restored(&holder.key));
-        holders.filter(|index| !self.is_settled(*index)).collect()
+    /// The applications that get a claim's disk, and are yet to be created.
+    pub(crate) fn missing_receivers_of(&self, claim: &Key) -> Vec<usize> {
+        let receivers = self.order.receivers.iter().filter(|(_, claims)| claims.contains(claim));
+        let receivers = receivers.filter_map(|(receiver, _)| self.restored(receiver));
+        receivers.filter(|index| !self.is_settled(*index)).collect()
+    }
+
+    /// Whether a saved volume is restored, and this run has not seen its old object. Its disk may have gone with that.
+    pub(crate) fn is_made_again(&self, volume: &Item) -> bool {
+        let uid = volume.object.uid();
+        let is_gone = match self.live.get(&volume.key) {
+            Seen::Present(live) => live.uid() != uid,
+            Seen::Absent => true,
+            Seen::Unserved | Seen::Unknown(_) => false,
+        };
+        is_gone
+            && !uid.is_empty()
+            && self.restored(&volume.key).is_some()
+            && !self.live.seen_retained.contains(uid)
     }
 
     pub(crate) fn is_going(&self, key: &Key) -> bool {

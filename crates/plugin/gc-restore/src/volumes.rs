@@ -23,10 +23,10 @@ pub(crate) enum Binding<'a> {
     Fail(Remark),
 }
 
-/// The volume that a saved claim names.
+/// The volume that a saved claim names, unless the user has chosen other data.
 pub(crate) fn volume_of(item: &Item) -> Option<Key> {
     let name = item.object["spec"]["volumeName"].as_str().filter(|it| !it.is_empty())?;
-    (item.key.kind() == CLAIM).then(|| Key::new(VOLUME, "", name))
+    (item.key.kind() == CLAIM && !item.has_other_source).then(|| Key::new(VOLUME, "", name))
 }
 
 /// The claim that a volume names. It may be gone.

@@ -158,6 +158,9 @@ impl Change for Plan<'_> {
         kept_volumes.iter_mut().try_for_each(KeptVolumes::check)?;
         let price = consent::price_of_including(cluster, &selected.request, survey, flags, out)?;
         checks::check_stranded(cluster, survey, flags, &|_| false, price, out.style)?;
+        if let Some(kept_volumes) = kept_volumes {
+            kept_volumes.exposed.announce(out);
+        }
         self.check_hook(cluster, out.style)
     }
 
@@ -242,7 +245,7 @@ impl Change for Plan<'_> {
             saved,
             unexpected,
         } = self;
-        let start = flags.wait.then(|| Start::read(cluster, survey)).flatten();
+        let mut start = flags.wait.then(|| Start::read(cluster, survey)).flatten();
         let confirmed = Confirmed {
             flags,
             selected,
@@ -262,6 +265,9 @@ impl Change for Plan<'_> {
             .iter_mut()
             .try_for_each(|kept_volumes| kept_volumes.finish(cluster, sender, has_finished, out));
         finished.unwrap_or_else(|failure| out.fail(failure));
+        if let (Some(start), Some(kept_volumes)) = (&mut start, kept_volumes) {
+            start.predicted.extend(kept_volumes.exposed.snapshots());
+        }
         match start.map_or(Ok(None), |start| start.compare(cluster, flags, out)) {
             Ok(found) => *unexpected = found,
             Err(failure) => out.warn(format!("cannot check or save what else has gone: {failure}")),

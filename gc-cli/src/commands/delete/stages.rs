@@ -154,17 +154,25 @@ impl<'a> Execution<'a> {
     }
 
     fn run_stages(&mut self, cluster: &mut ClusterView, out: &mut Report<'_>) -> Result<End, Failure> {
+        // The question may have been open for any time, so the plan is made again after it.
+        let mut is_recent = self.confirmed.flags.confirmation.yes;
         while !self.targets.is_empty() {
-            // The question may have been open for any time, so the plan is made again after it.
-            let is_recent = self.stages == 0 && self.confirmed.flags.confirmation.yes;
             let survey =
                 if is_recent { self.confirmed.survey } else { &self.plan_again(cluster, out.style)? };
+            is_recent = false;
             let Some(stage) = survey.plan.stages.first() else { break };
             if self.stages == 0 && out.format == Format::Text {
                 writeln!(out)?;
             }
             // Before each stage, because a claim may have been bound since the first plan.
             self.retain_volumes(cluster, survey, out)?;
+            if let Some(kept_volumes) = &mut self.kept_volumes
+                && kept_volumes.exposed.is_due()
+            {
+                kept_volumes.exposed.secure(cluster, self.sender, self.confirmed.flags, out)?;
+                // That can take minutes, so the plan is made again.
+                continue;
+            }
             self.stages += 1;
             let (awaited, is_last) = match self.helm.take_if(|_| is_left_to_helm(&cluster.inventory, stage)) {
                 Some(helm) => self.uninstall(cluster, helm, out)?,
@@ -249,12 +257,15 @@ impl<'a> Execution<'a> {
         };
         checks::check_stranded(cluster, &survey, self.confirmed.flags, &has_returned, None, style)?;
         let names = |objects: &[Uid]| cluster.names(objects, style);
-        let losses = new_losses(&survey.consequences.assessment.losses, &self.destructive);
+        let own: Vec<Uid> = self.kept_volumes.iter().flat_map(|it| it.exposed.snapshots()).collect();
+        let mut losses = new_losses(&survey.consequences.assessment.losses, &self.destructive);
+        losses.retain(|loss| !own.contains(&loss.object));
         if !losses.is_empty() {
             let names = consent::names(cluster, &losses, style);
             return Err(Failure::refused(format!("the deletion would now also destroy the data of {names}")));
         }
-        let unapproved = self.approval.unapproved(&cluster.inventory, &survey.plan);
+        let mut unapproved = self.approval.unapproved(&cluster.inventory, &survey.plan);
+        unapproved.retain(|uid| !own.contains(uid));
         if !unapproved.is_empty() {
             return Err(Failure::refused(format!(
                 "the deletion would now also remove objects that were not shown: {}",

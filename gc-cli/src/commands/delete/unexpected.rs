@@ -19,7 +19,7 @@ use crate::output::report::Report;
 pub(super) struct Start {
     version: u64,
     namespaces: BTreeSet<String>,
-    predicted: BTreeSet<Uid>,
+    pub(super) predicted: BTreeSet<Uid>,
 }
 
 impl Start {

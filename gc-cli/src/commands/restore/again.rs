@@ -53,7 +53,7 @@ impl Arguments {
         self.command_with(&[], style)
     }
 
-    fn command_with(&self, selection: &[String], style: &Style) -> String {
+    pub(super) fn command_with(&self, selection: &[String], style: &Style) -> String {
         let mut words = vec![&*style.program, "restore", &self.files];
         words.extend(selection.iter().chain(&self.switches).map(String::as_str));
         words.join(" ") + &style.cluster_flags

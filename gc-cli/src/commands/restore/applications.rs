@@ -11,9 +11,9 @@ use serde_json::Value;
 
 use super::plan::Plan;
 use super::print::is_storage;
-use super::snapshots::State;
 use crate::cluster::Cluster;
 use crate::commands::shared::mounts::{Mounted, pods_of};
+use crate::commands::shared::safe_point::State;
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 

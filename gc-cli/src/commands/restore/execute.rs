@@ -7,11 +7,11 @@ use gc_restore::{Entry, RequestError, Step, Write};
 
 use super::plan::{Plan, Progress};
 use super::read::{read, request_error};
-use super::snapshots::{self, Disk, State};
 use super::{leftovers, print, safe_point, send};
 use crate::args::Format;
 use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::driver::{Change, Rehearsal, Sender};
+use crate::commands::shared::safe_point::{Disk, State, take};
 use crate::output::failure::Failure;
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
@@ -65,7 +65,7 @@ impl Plan<'_> {
         loop {
             match self.restore.step(self.started.elapsed()) {
                 Step::Read(targets) => read(cluster, &mut self.restore, &targets),
-                Step::Write(writes) if self.disks.iter().any(|disk| is_handed_over(disk, &writes)) => {
+                Step::Write(writes) if (0..self.disks.len()).any(|index| self.hands_over(index, &writes)) => {
                     let has_copies = self.secure_disks(cluster, sender, &writes, out);
                     self.restore.resume();
                     if !has_copies {
@@ -150,11 +150,12 @@ impl Plan<'_> {
         out: &mut Report<'_>,
     ) -> bool {
         let mut reached = Vec::new();
-        for (index, disk) in self.disks.iter_mut().enumerate() {
-            if is_handed_over(disk, writes)
+        for index in 0..self.disks.len() {
+            let disk = &self.disks[index];
+            if self.hands_over(index, writes)
                 || disk.state == State::Planned && disk.read_claim(cluster).is_object()
             {
-                disk.state = State::Pending;
+                self.disks[index].state = State::Pending;
                 reached.push(index);
             }
         }
@@ -162,13 +163,15 @@ impl Plan<'_> {
             out.tell("Waiting for the snapshots ...");
             let _ = out.print(cluster);
         }
-        snapshots::take(cluster, sender, &mut self.disks, self.settings.timeout);
+        take(cluster, sender, &mut self.disks, self.settings.timeout);
         let reached: Vec<&Disk> = reached.into_iter().map(|index| &self.disks[index]).collect();
         safe_point::show_risks(&reached, out);
         reached.iter().all(|disk| disk.state == State::Cut)
     }
-}
 
-fn is_handed_over(disk: &Disk, writes: &[Write]) -> bool {
-    disk.state == State::Planned && writes.iter().any(|write| disk.handover.begins_with(write))
+    /// Whether one of the writes gives an application the disk with this index, which has not had its safe point.
+    fn hands_over(&self, index: usize, writes: &[Write]) -> bool {
+        self.disks[index].state == State::Planned
+            && writes.iter().any(|write| self.handovers[index].begins_with(write))
+    }
 }

@@ -5,9 +5,11 @@ mod applications;
 mod choose;
 mod definitions;
 mod deployers;
+mod disks;
 mod execute;
 mod keep;
 mod leftovers;
+mod mixed;
 mod plan;
 mod print;
 mod read;
@@ -15,7 +17,6 @@ mod replace;
 mod safe_point;
 mod safeguards;
 mod send;
-mod snapshots;
 mod status;
 
 use std::collections::BTreeSet;
@@ -239,8 +240,16 @@ fn carry_out<'a>(
     let (warnings_are_errors, is_empty) = (driver.warnings_are_errors, plan.question().is_none());
     let result = run_to_end(cluster, &mut plan, confirmation, driver, out);
     plan.advise_restart(cluster, result.as_ref().ok().and_then(Option::as_deref), out);
-    safe_point::advise_removing_snapshots(&plan.disks, out);
     let result = result?;
+    if confirmation.dry_run == DryRun::None {
+        safe_point::advise_clean_up(
+            cluster,
+            &plan.restore,
+            &plan.disks,
+            result.as_ref().unwrap_or(&plan.entries),
+            out,
+        );
+    }
     deployers::advise_remote(&plan.entries, &plan.arguments.files, out);
     let has_new_owner = plan.offer_deleting_owners(out);
     let can_replace = !has_new_owner && plan.offer_replacing(cluster, out);
@@ -276,7 +285,7 @@ fn run_to_end(
     }
     let Some(Progress::Done(result)) = progress else { return Ok(None) };
     print::result(cluster, &plan.entries, &result, out);
-    safe_point::name_unstarted(cluster, &plan.disks, &result, out);
+    safe_point::name_unstarted(cluster, &plan.handovers, &result, out);
     Ok(Some(result))
 }
 
@@ -328,11 +337,14 @@ fn conclude(entries: &[Entry], plan: &Plan<'_>, out: &mut Report<'_>) -> bool {
         out.add(plan.to_json(entries));
     }
     let failed = entries.iter().filter(|it| it.action == Action::Fail).count();
+    let has_mixed_disks = mixed::advise(&plan.restore, plan.arguments, out);
     if 0 < failed {
         let failed = print::count(failed);
         // The API server may forget the objects before a second `undo`, so advise the saved file.
         let failure = Failure::new(format!("cannot restore {failed}"));
         out.fail(match plan.source {
+            // The same command would hold the application back again.
+            _ if has_mixed_disks => failure,
             // `advise_restart` has given the command, in its place among the steps.
             _ if entries.iter().any(applications::is_missing_storage) && !plan.unmounting.is_empty() => {
                 failure

@@ -7,18 +7,18 @@ use std::time::Instant;
 use gc_api::{ObjectExt, is_built_in};
 use gc_client::Error;
 use gc_loss::volume::Volume;
-use gc_restore::{Action, Entry, Key, Newcomer, Options, Restore, claims_of_templates};
+use gc_restore::{Action, Entry, Handover, Key, Newcomer, Options, Restore, claims_of_templates};
 use serde_json::Value;
 
 use super::again::Arguments;
 use super::read::{read_all, request_error};
 use super::safeguards::{Holds, match_releases};
-use super::snapshots::{self, Disk, State};
-use super::{Settings, advise_keeping, deployers, print, replace, safe_point, send, status};
+use super::{Settings, advise_keeping, deployers, disks, mixed, print, replace, safe_point, send, status};
 use crate::args::Format;
 use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::driver::{Change, Rehearsal, Sender};
 use crate::commands::shared::mounts::Unmounting;
+use crate::commands::shared::safe_point::Disk;
 use crate::commands::shared::save::Saved;
 use crate::commands::shared::volumes::disk_loss;
 use crate::output::failure::Failure;
@@ -42,6 +42,8 @@ pub(super) struct Plan<'a> {
     pub(super) arguments: &'a Arguments,
     pub(super) restore: Restore,
     /// The rescued disks that an application gets.
+    pub(super) handovers: Vec<Handover>,
+    /// The snapshot of each handover.
     pub(super) disks: Vec<Disk>,
     holds: Holds,
     pub(super) entries: Vec<Entry>,
@@ -80,6 +82,7 @@ impl<'a> Plan<'a> {
         let own = objects.iter().map(|object| object.namespace());
         let namespaces =
             own.map(|own| if own.is_empty() { &options.namespace } else { own }.to_owned()).collect();
+        let volume_names = disks::volume_names(objects.iter().chain(volumes.iter().flatten()));
         let started = Instant::now();
         let mut restore = Restore::new(objects, discovery, options);
         deployers::find(cluster, &mut restore);
@@ -97,8 +100,11 @@ impl<'a> Plan<'a> {
         status::check_permissions(cluster, &mut restore);
         let holds = Holds::find(cluster, &mut restore, &namespaces, unused);
         let replaced = newcomers.iter().map(|it| format!("\n{} {:?}", it.object, it.replacement));
-        snapshots::find_survivors(cluster, &mut restore, namespaces.iter());
-        let disks = snapshots::plan(cluster, &restore, !settings.no_snapshot);
+        disks::match_snapshots(cluster, &mut restore, &namespaces, &volume_names);
+        disks::match_claims(cluster, &mut restore, &released);
+        restore.hold_mixed();
+        let handovers = restore.handovers();
+        let disks = disks::plan(cluster, &mut restore, &handovers, !settings.no_snapshot);
         let classes =
             disks.iter().filter_map(|disk| Some(format!("\nsnapshot {}", disk.class.as_ref()?.name())));
         let digest = digest(&(restore.fingerprint() + &String::from_iter(replaced.chain(classes))));
@@ -117,6 +123,7 @@ impl<'a> Plan<'a> {
             settings,
             arguments,
             restore,
+            handovers,
             disks,
             holds,
             released,
@@ -210,7 +217,7 @@ impl<'a> Plan<'a> {
                 self.newcomers.iter().map(|newcomer| json::target(&newcomer.target)).collect();
         }
         if !self.disks.is_empty() {
-            fields["disks"] = self.disks.iter().map(disk_json).collect();
+            fields["disks"] = self.disks.iter().map(Disk::to_json).collect();
         }
         for (field, saved) in [("saved", self.source), ("savedReplaced", self.saved_newcomers.as_ref())] {
             if let Some(saved) = saved {
@@ -221,15 +228,11 @@ impl<'a> Plan<'a> {
     }
 }
 
-fn disk_json(disk: &Disk) -> Value {
-    serde_json::json!({
-        "namespace": disk.claim().namespace, "claim": disk.claim().name,
-        "snapshotClass": disk.class.as_ref().map(Value::name), "snapshot": disk.snapshot, "cut": disk.state == State::Cut,
-    })
-}
-
 fn is_held_back(entry: &Entry) -> bool {
-    entry.remarks.iter().any(|it| matches!(it.reason, "OwnerRecreated" | "DeletionUnderWay" | "StatusStale"))
+    entry
+        .remarks
+        .iter()
+        .any(|it| matches!(it.reason, "OwnerRecreated" | "DeletionUnderWay" | "StatusStale" | "MixedDisks"))
 }
 
 fn entries(restore: &Restore, newcomers: &[Newcomer]) -> Vec<Entry> {
@@ -262,6 +265,7 @@ impl Change for Plan<'_> {
             }
         }
         self.holds.explain(self.arguments, out);
+        mixed::warn_about_named(&self.restore, out);
         Ok(())
     }
 
@@ -354,7 +358,6 @@ fn list_volumes(cluster: &Cluster, objects: &[Value]) -> Result<Vec<Value>, Erro
 }
 
 fn may_have_claims(json: &Value) -> bool {
-    let may_be_operated =
-        !is_built_in(json.group()) && !json.namespace().is_empty() && json["status"].is_object();
+    let may_be_operated = !is_built_in(json.group()) && !json.namespace().is_empty();
     may_be_operated || matches!(json.kind(), "PersistentVolumeClaim" | "StatefulSet")
 }

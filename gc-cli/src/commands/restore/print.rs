@@ -92,7 +92,8 @@ fn headline(plan: &[Entry], result: &[Entry]) -> String {
     let rebound: BTreeSet<&Key> =
         plan.iter().chain(result).filter(|it| has(it, "VolumeRebound")).map(|it| &it.key).collect();
     let has_old_volume = |entry: &&Entry| {
-        let doubts = ["VolumeUnbound", "VolumeLost", "VolumeDetached", "VolumeWiped", "Differs"];
+        let doubts =
+            ["VolumeUnbound", "VolumeLost", "VolumeDetached", "VolumeWiped", "DiskUnknown", "Differs"];
         rebound.contains(&entry.key)
             && entry.action != Action::Fail
             && !doubts.iter().any(|reason| has(entry, reason))

@@ -3,26 +3,29 @@
 use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
-use gc_restore::{Command, Entry, Key};
+use gc_loss::volume::{Phase, Volume, keys};
+use gc_restore::snapshots::guarded_volume;
+use gc_restore::{Action, Command, Entry, Handover, Key, Restore};
 use gc_why::shell_word;
+use serde_json::Value;
 
-use super::snapshots::{Disk, State};
+use super::print::is_storage;
 use crate::cluster::Cluster;
 use crate::commands::shared::mounts::pods_of;
+use crate::commands::shared::safe_point::{
+    Disk, State, ambiguity, claim_names, list_snapshots, removal_commands,
+};
 use crate::commands::shared::volumes::replica_risk;
+use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::output::style::Style;
-
-fn claim_names<'a>(disks: impl IntoIterator<Item = &'a Disk>, style: &Style) -> String {
-    style.list(disks.into_iter().map(|disk| &disk.claim().name))
-}
 
 pub(super) fn show_plan(disks: &[Disk], out: &mut Report<'_>) {
     let classes: BTreeSet<String> =
         disks.iter().filter_map(|disk| Some(disk.class.as_ref()?.name().into())).collect();
     if !classes.is_empty() {
         out.tell(&format!(
-            "Take a snapshot of {} (class {}) before the application starts; --no-snapshot leaves that out.",
+            "Take a snapshot of {} (class {}) before the application starts, and retain it with its volume; --no-snapshot leaves that out.",
             claim_names(disks.iter().filter(|disk| disk.class.is_some()), out.style),
             out.style.list(&classes)
         ));
@@ -31,32 +34,37 @@ pub(super) fn show_plan(disks: &[Disk], out: &mut Report<'_>) {
 
 /// Says what the application can do to the `disks` that have just reached the safe point.
 pub(super) fn show_risks(disks: &[&Disk], out: &mut Report<'_>) {
-    let mut sentences = Vec::new();
-    let mut only_copies = Vec::new();
-    for disk in disks {
-        let State::OnlyCopy(cause) = &disk.state else { continue };
-        if let Some(cause) = cause.as_ref().filter(|_| sentences.is_empty()) {
-            sentences.push(format!("The snapshot of {} has failed: {cause}.", disk.claim().name));
-        }
-        only_copies.push(*disk);
-    }
+    let mut sentences = Vec::from_iter(ambiguity(disks.iter().copied()));
+    let unconfirmed = disks.iter().find_map(|disk| match &disk.state {
+        State::Unconfirmed(cause) => Some(format!("The snapshot of {} is unconfirmed: {cause}.", disk.claim)),
+        _ => None,
+    });
+    let doubt = if unconfirmed.is_some() { "what may be " } else { "" };
+    sentences.extend(unconfirmed);
+    let only_copies = claim_names(disks.iter().copied().filter(|disk| disk.state != State::Cut), out.style);
     if !only_copies.is_empty() {
-        let claims = claim_names(only_copies, out.style);
-        sentences.push(format!("The application is about to get the only copy of the data in {claims}."));
+        sentences.push(format!(
+            "The application is about to get {doubt}the only copy of the data in {only_copies}."
+        ));
     }
-    sentences.extend(replica_risk(disks.iter().map(|disk| &*disk.claim().name)).map(String::from));
+    sentences.extend(replica_risk(disks.iter().map(|disk| &*disk.claim)).map(String::from));
     if !sentences.is_empty() {
         out.tell(&sentences.join(" "));
     }
 }
 
 /// A status that the restore has written says nothing about the application, but its pods do.
-pub(super) fn name_unstarted(cluster: &Cluster, disks: &[Disk], result: &[Entry], out: &mut Report<'_>) {
+pub(super) fn name_unstarted(
+    cluster: &Cluster,
+    handovers: &[Handover],
+    result: &[Entry],
+    out: &mut Report<'_>,
+) {
     let with_status =
         result.iter().filter(|entry| entry.remarks.iter().any(|it| it.reason == "StatusRestored"));
     for Entry { key, .. } in with_status {
-        let own = disks.iter().filter(|disk| disk.handover.receivers.contains(key));
-        let claims: Vec<&Key> = own.map(Disk::claim).collect();
+        let own = handovers.iter().filter(|handover| handover.receivers.contains(key));
+        let claims: Vec<&Key> = own.map(|handover| &handover.claim).collect();
         let is_unused =
             |claim: &&Key| pods_of(cluster, &claim.namespace, &claim.name).is_none_or(|it| it.is_empty());
         if let Some(first) = claims.first().filter(|_| claims.iter().all(is_unused)) {
@@ -71,17 +79,57 @@ pub(super) fn name_unstarted(cluster: &Cluster, disks: &[Disk], result: &[Entry]
     }
 }
 
-pub(super) fn advise_removing_snapshots(disks: &[Disk], out: &mut Report<'_>) {
-    for disk in disks {
-        let Some(name) = &disk.snapshot else { continue };
-        let text = if disk.state != State::Cut {
-            "Remove the snapshots that were not cut:"
-        } else if disk.class.iter().any(|class| class["deletionPolicy"] == "Retain") {
-            "When you have checked the data, remove the snapshots, and then the contents that their class retains:"
-        } else {
-            "When you have checked the data, remove the snapshots:"
-        };
-        let end = format!("-n {}{}", shell_word(&disk.claim().namespace), out.style.cluster_flags);
-        out.todo(text, Command::on("kubectl delete volumesnapshot", shell_word(name), &end));
+/// Prints the commands that end the safe points of this restore's disks, also those that earlier runs have taken.
+pub(super) fn advise_clean_up(
+    cluster: &Cluster,
+    restore: &Restore,
+    disks: &[Disk],
+    result: &[Entry],
+    out: &mut Report<'_>,
+) {
+    // The rescue goes on while a claim is not complete.
+    if result.iter().any(|entry| entry.action == Action::Fail && is_storage(entry)) {
+        return;
     }
+    let planned: Vec<&Disk> = disks.iter().filter(|disk| disk.class.is_some()).collect();
+    let mut volumes = restore.surviving_volumes();
+    volumes.extend(
+        planned.iter().filter(|disk| disk.state == State::Cut).map(|disk| disk.volume.name().to_owned()),
+    );
+    if volumes.is_empty() {
+        return;
+    }
+    let claims = result.iter().filter(|entry| is_storage(entry) && !entry.key.namespace.is_empty());
+    let mut namespaces: BTreeSet<&str> = claims.map(|claim| &*claim.key.namespace).collect();
+    namespaces.extend(planned.iter().map(|disk| &*disk.namespace));
+    let mut snapshots = list_snapshots(cluster, namespaces.into_iter()).objects;
+    snapshots.retain(|object| guarded_volume(object).is_some_and(|name| volumes.contains(name)));
+
+    let mut retained: BTreeSet<&str> = snapshots.iter().filter_map(guarded_volume).collect();
+    retained.extend(planned.iter().map(|disk| disk.volume.name()));
+    retained
+        .retain(|name| gets_policy_back(&cluster.read_built_in("", "persistentvolumes", "", name), result));
+    let effect = match (snapshots.is_empty(), retained.is_empty()) {
+        (true, true) => return,
+        (true, false) => "puts the reclaim policy back",
+        (false, true) => "destroys the snapshots",
+        (false, false) => "destroys the snapshots, and puts the reclaim policy back",
+    };
+    let Style { program, cluster_flags: flags, .. } = out.style;
+    let end = format!("-o yaml{flags} | {program} restore -f -{flags}");
+    let mut commands = removal_commands(&snapshots, out.style);
+    commands.extend(retained.iter().map(|name| Command::on("kubectl get pv", shell_word(name), &end)));
+    out.conclude(
+        Finding::new(Topic::Todo, format!("When you have checked the data, this {effect}:")).with(commands),
+    );
+}
+
+/// Whether the plugin has retained a whole volume that is in use, and no warning gives another reason to keep it so.
+fn gets_policy_back(object: &Value, result: &[Entry]) -> bool {
+    let volume = Volume::new(object);
+    let Some(claim) = volume.claim else { return false };
+    let entries = result.iter().filter(|it| it.key.namespace == claim.namespace && it.key.name == claim.name);
+    let is_threatened =
+        entries.flat_map(|entry| &entry.remarks).any(|it| it.reason == "StillRetained" && it.is_warning);
+    volume.phase == Phase::Bound && object.annotation(keys::EARLIER_POLICY).is_some() && !is_threatened
 }

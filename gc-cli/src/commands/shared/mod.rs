@@ -6,6 +6,7 @@ pub(crate) mod driver;
 pub(crate) mod loss;
 pub(crate) mod mounts;
 pub(crate) mod past;
+pub(crate) mod safe_point;
 pub(crate) mod save;
 pub(crate) mod ttl;
 pub(crate) mod volumes;

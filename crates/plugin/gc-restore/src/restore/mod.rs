@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use gc_api::ObjectExt;
 use gc_core::{ApiResource, Target};
+use gc_loss::volume::Volume;
 use serde_json::Value;
 
 pub use self::safe_point::Handover;
@@ -16,8 +17,9 @@ use crate::body::{self, Allocation, token_account};
 use crate::bookkeeping::OBSERVED_GENERATION;
 use crate::decide::{CONTINUED, Decision, History, NOT_SERVED, create, decide, request, webhook_endpoints};
 use crate::embedded::Replacements;
-use crate::key::{ENDPOINTS, Key, NAMESPACE, SERVICE};
+use crate::key::{ENDPOINTS, Key, NAMESPACE, SERVICE, VOLUME};
 use crate::live::{Live, RequestError, Seen, StatusWrite};
+use crate::mixed::MixedDisks;
 use crate::order::{Order, stage};
 use crate::plan::{Action, Entry, Options, Remark};
 use crate::policy::{POLICY_RESTORED, STILL_RETAINED};
@@ -74,6 +76,8 @@ pub struct Restore {
     sent: BTreeMap<usize, (Action, Vec<Remark>, Replacements)>,
     /// The live objects that were deleting what they have deployed, when they were last read.
     pruning: BTreeSet<Key>,
+    /// The applications that were found to have both empty and rescued disks.
+    mixed: BTreeMap<Key, MixedDisks>,
     /// When the owners were read. `None` while they are being read again.
     owners_read_at: Option<Duration>,
     /// When a write last succeeded. `None` if that was since the last step.
@@ -107,6 +111,7 @@ impl Restore {
             options,
             sent: BTreeMap::new(),
             pruning: BTreeSet::new(),
+            mixed: BTreeMap::new(),
             owners_read_at: Some(Duration::ZERO),
             progress_at: None,
             is_verified: true,
@@ -160,6 +165,15 @@ impl Restore {
         // Any 404 will do, also that for a deleted definition: a restore deletes and overwrites nothing because of it.
         let read = read.or_else(|error| if error.code == 404 { Ok(None) } else { Err(error) });
         let key = key_of(target);
+        if let Ok(Some(volume)) = &read
+            && key.kind() == VOLUME
+        {
+            if Volume::new(volume).policy.destroys_data() {
+                self.live.seen_retained.remove(volume.uid());
+            } else {
+                self.live.seen_retained.insert(volume.uid().into());
+            }
+        }
         if let Ok(object) = &read {
             if object.as_ref().is_some_and(deployers::is_pruning) {
                 self.pruning.insert(key.clone());
@@ -281,6 +295,8 @@ impl Restore {
             return Step::Read(unread);
         }
         self.owners_read_at.get_or_insert(now);
+        // A disk can be lost while the restore waits.
+        self.hold_mixed();
         let idle = now.saturating_sub(*self.progress_at.get_or_insert(now));
         let view = self.view();
         let decisions = self.decisions(&view);

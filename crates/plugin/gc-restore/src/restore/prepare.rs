@@ -2,20 +2,22 @@
 
 use std::collections::BTreeSet;
 
-use gc_api::Reference;
+use gc_api::{ObjectExt, Reference};
 use gc_core::{ApiResource, Target};
 use gc_loss::volume::{DiskLoss, Volume};
 use serde_json::Value;
 
 use super::{Restore, key_of};
 use crate::access::{Access, Grant};
+use crate::body::FROM_TEMPLATE;
 use crate::hold::{self, Hold};
-use crate::key::{Key, is_custom};
+use crate::key::{CLAIM, Key, is_custom};
 use crate::live::{RequestError, StatusWrite};
 use crate::plan::{Action, Remark};
 use crate::released::{self, Found};
 use crate::releases::{self, Release};
 use crate::replace::{Newcomer, newcomer};
+use crate::snapshots::{has_other_source, source_of};
 use crate::status::{self, Status};
 use crate::volumes::volume_of;
 use crate::{deployers, disks, handover};
@@ -51,6 +53,13 @@ impl Restore {
     pub fn is_saved(&self, object: &Reference) -> bool {
         let key = Key::of_reference(object);
         self.archive.find(&key).is_some() || self.archive.unselected.contains(&key)
+    }
+
+    /// Whether a command line can select this object. The claim of a template is restored, but is in no file.
+    pub fn is_in_files(&self, key: &Key) -> bool {
+        let item = self.archive.item(key);
+        item.is_some_and(|it| it.object.annotation(FROM_TEMPLATE).is_none())
+            || self.archive.unselected.contains(key)
     }
 
     /// The custom resources that do not get their old disks, because somebody has made them again without their status.
@@ -92,6 +101,7 @@ impl Restore {
     /// Gives each claim that lacks a volume the one among `volumes` that belonged to a claim of its name. Call it once
     /// with all PersistentVolumes, when nothing is [unread](Restore::unread). Afterwards there can be more to read.
     pub fn match_volumes(&mut self, volumes: Result<&[Value], &RequestError>) {
+        self.respect_other_sources();
         let view = self.view();
         let found: Vec<_> =
             self.archive.items.iter().map(|item| released::search(&view, item, volumes)).collect();
@@ -103,6 +113,28 @@ impl Restore {
                 Some(Found::Failure(remark)) => history.failure = Some(remark),
                 None => {}
             }
+        }
+    }
+
+    /// Leaves a claim alone that the user has made again from a snapshot. Its old volume is neither reserved nor created
+    /// again, because Kubernetes would bind that to the claim and ignore the source.
+    fn respect_other_sources(&mut self) {
+        let view = self.view();
+        let mut skips = Vec::new();
+        for (index, item) in self.archive.items.iter().enumerate() {
+            let Some(live) = self.live.object(&item.key) else { continue };
+            if item.key.kind() != CLAIM || view.is_going(&item.key) || !has_other_source(&item.object, live) {
+                continue;
+            }
+            let message = format!("was made again from {}, and stays as it is", source_of(live));
+            skips.push((index, Remark::note("OtherSource", message)));
+            if let Some(volume) = volume_of(item).and_then(|key| self.archive.find(&key)) {
+                skips.push((volume, Remark::note("OtherSource", "not needed by the new claim")));
+            }
+        }
+        for (index, remark) in skips {
+            self.archive.items[index].has_other_source = true;
+            self.histories[index].skip = Some(remark);
         }
     }
 

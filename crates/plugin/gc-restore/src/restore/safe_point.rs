@@ -1,15 +1,19 @@
 //! The *safe point* of a restore: the claims and Secrets are back, and nothing runs on them yet. After it, a program that
 //! cannot be predicted has the only copy of the data.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::ObjectExt;
+use gc_api::json::Json;
 use serde_json::Value;
 
 use super::Restore;
-use crate::archive::Item;
-use crate::disks::own_claims;
-use crate::key::{Key, STATEFUL_SET};
+use crate::disks::is_labelled_for;
+use crate::key::{Key, VOLUME, is_custom};
+use crate::live::ListedClaim;
+use crate::mixed::{self, MixedDisks};
 use crate::snapshots;
+use crate::unfinished::is_unfinished;
 use crate::view::View;
 use crate::volumes::volume_of;
 use crate::write::{Method, Write};
@@ -24,6 +28,8 @@ pub struct Handover {
     pub volume: Value,
     /// The objects that get the disk as soon as they are created.
     pub receivers: BTreeSet<Key>,
+    /// The saved UID of one of them, which is the same in each run for one deletion.
+    pub receiver_uid: String,
 }
 
 impl Handover {
@@ -34,6 +40,83 @@ impl Handover {
 }
 
 impl Restore {
+    /// The namespaces whose claims [`Restore::match_claims`] needs.
+    pub fn namespaces_of_applications(&self) -> BTreeSet<String> {
+        let created = self.created().into_iter().map(|index| &self.archive.items[index].key);
+        let mut namespaces = BTreeSet::new();
+        for key in created {
+            let claims = self.order.receivers.get(key).into_iter().flatten();
+            namespaces.extend(claims.map(|claim| claim.namespace.clone()));
+            if is_custom(key) && !key.namespace.is_empty() {
+                namespaces.insert(key.namespace.clone());
+            }
+        }
+        namespaces
+    }
+
+    /// Finds the disks that the files lack among the live `claims`. A second `undo` does not save the claims that the
+    /// first one has brought back. `volumes` are as for [`Restore::match_volumes`].
+    pub fn match_claims(&mut self, claims: Vec<Value>, volumes: &[Value]) {
+        let mut listed = BTreeMap::new();
+        for claim in claims.into_iter().filter(|claim| !claim.is_terminating()) {
+            let key = Key::of(&claim);
+            for item in self.archive.items.iter().filter(|it| it.key.namespace == key.namespace) {
+                if is_custom(&item.key) && is_labelled_for(&claim, item) {
+                    self.order.receivers.entry(item.key.clone()).or_default().insert(key.clone());
+                }
+            }
+            let volume = volumes.iter().find(|volume| volume.name() == claim.text("spec.volumeName"));
+            listed.insert(key, ListedClaim { volume: volume.cloned().unwrap_or_default(), claim });
+        }
+        self.live.claims = Some(listed);
+    }
+
+    /// Holds back each application that would get both empty and rescued disks, unless the user has named it. A hold
+    /// lasts for the whole run, because the plan has no safe point for that application.
+    pub fn hold_mixed(&mut self) {
+        if self.order.receivers.is_empty() {
+            return;
+        }
+        let mut found = mixed::find(&self.view());
+        if found.is_empty() {
+            return;
+        }
+        let created = self.created();
+        found.retain(|it| self.archive.find(&it.application).is_some_and(|index| created.contains(&index)));
+        for index in created {
+            self.histories[index].failure = mixed::objection(&found, &self.archive.items[index].key);
+        }
+        self.mixed.extend(found.into_iter().map(|it| (it.application.clone(), it)));
+    }
+
+    /// What [`Restore::hold_mixed`] and the steps have found.
+    pub fn mixed(&self) -> impl Iterator<Item = &MixedDisks> {
+        self.mixed.values()
+    }
+
+    /// Keeps a volume from getting its policy back, because its snapshots may go with it.
+    pub fn guard_volume(&mut self, name: &str) {
+        self.live.guarded_volumes.insert(name.into());
+    }
+
+    /// The names of the saved volumes whose safe points can be cleaned up after this restore. The snapshot of a lost disk
+    /// is its last copy, unless the user has gone back to it.
+    pub fn surviving_volumes(&self) -> BTreeSet<String> {
+        let view = self.view();
+        let mut names = BTreeSet::new();
+        for item in &self.archive.items {
+            let Some(name) = item.object["spec"]["volumeName"].as_str() else { continue };
+            let is_in_use =
+                self.live.object(&item.key).is_some_and(|live| live["spec"]["volumeName"] == name);
+            let is_made_again =
+                self.archive.item(&Key::new(VOLUME, "", name)).is_some_and(|it| view.is_made_again(it));
+            if item.has_other_source || is_in_use && !view.is_lost(&item.key) && !is_made_again {
+                names.insert(name.to_owned());
+            }
+        }
+        names
+    }
+
     /// The disks that the plan hands over. Their claims are created before their receivers, so the safe point is reached
     /// when a step has a write with which a handover [begins](Handover::begins_with). The caller can drop the writes of
     /// that step, take its time, and call [`Restore::resume`].
@@ -41,11 +124,23 @@ impl Restore {
         let view = self.view();
         let mut handovers: Vec<Handover> = Vec::new();
         for receiver in self.created().into_iter().map(|index| &self.archive.items[index]) {
-            for claim in received_claims(&view, receiver) {
-                if let Some(known) = handovers.iter_mut().find(|it| it.claim == claim) {
+            let Some(claims) = self.order.receivers.get(&receiver.key) else { continue };
+            // An application whose claims were never deleted only starts again.
+            let is_rescued =
+                self.mixed.contains_key(&receiver.key) || claims.iter().any(|it| is_rescued(&view, it));
+            if !is_rescued {
+                continue;
+            }
+            for claim in claims {
+                if let Some(known) = handovers.iter_mut().find(|it| it.claim == *claim) {
                     known.receivers.insert(receiver.key.clone());
-                } else if let Some(volume) = rescued_volume(&view, &claim) {
-                    handovers.push(Handover { claim, volume, receivers: [receiver.key.clone()].into() });
+                } else if let Some(volume) = volume_with_data(&view, claim) {
+                    handovers.push(Handover {
+                        claim: claim.clone(),
+                        volume,
+                        receivers: [receiver.key.clone()].into(),
+                        receiver_uid: receiver.object.uid().into(),
+                    });
                 }
             }
         }
@@ -64,27 +159,45 @@ impl Restore {
         self.archive.items.iter().any(|item| view.is_lost(&item.key))
     }
 
-    /// Names the snapshots of lost disks. `live` has the cluster's VolumeSnapshots and VolumeSnapshotContents.
+    /// Names the snapshots of saved disks, and guards the volumes of earlier safe points. `live` has the cluster's
+    /// VolumeSnapshots and VolumeSnapshotContents.
     pub fn match_snapshots(&mut self, live: &[Value]) {
         let view = self.view();
-        let warnings: Vec<_> =
-            self.archive.items.iter().map(|item| snapshots::survivor(&view, item, live)).collect();
-        for (history, warning) in self.histories.iter_mut().zip(warnings) {
-            history.snapshot_warning = warning;
+        let remarks: Vec<_> =
+            self.archive.items.iter().map(|item| snapshots::remark(&view, item, live)).collect();
+        for (history, remark) in self.histories.iter_mut().zip(remarks) {
+            history.snapshot_remark = remark;
+        }
+        for volume in live.iter().filter_map(snapshots::guarded_volume) {
+            self.guard_volume(volume);
         }
     }
 }
 
-fn received_claims(view: &View<'_>, item: &Item) -> Vec<Key> {
-    if item.key.kind() == STATEFUL_SET && Some(1) < item.object["spec"]["replicas"].as_u64() {
-        return own_claims(view.archive, item);
-    }
-    view.order.disks.get(&item.key).into_iter().flatten().cloned().collect()
+fn listed<'a>(view: &View<'a>, claim: &Key) -> Option<&'a ListedClaim> {
+    view.live.claims.as_ref()?.get(claim)
 }
 
-fn rescued_volume(view: &View<'_>, claim: &Key) -> Option<Value> {
-    let key = volume_of(view.archive.item(claim)?)
-        .filter(|_| view.restored(claim).is_some() && !view.is_lost(claim))?;
+/// Whether the claim is saved with its volume, or an interrupted restore has brought it back.
+fn is_rescued(view: &View<'_>, claim: &Key) -> bool {
+    view.archive.item(claim).and_then(volume_of).is_some()
+        || listed(view, claim).is_some_and(|live| {
+            is_unfinished(&live.claim) || view.live.guarded_volumes.contains(live.volume.name())
+        })
+}
+
+/// The whole volume, or null if that cannot be read. `None` if the claim has no data that needs a copy.
+fn volume_with_data(view: &View<'_>, claim: &Key) -> Option<Value> {
+    let saved = view.archive.item(claim);
+    let Some(key) = saved.and_then(volume_of) else {
+        let live = listed(view, claim)?;
+        // The source that the user has chosen is a copy already.
+        let has_copy = saved.is_some_and(|it| it.has_other_source);
+        return (!has_copy && live.claim["spec"]["volumeName"].is_string()).then(|| live.volume.clone());
+    };
+    if view.restored(claim).is_none() || view.is_lost(claim) {
+        return None;
+    }
     let saved = view.archive.item(&key).map(|volume| &volume.object);
     Some(view.live.object(&key).or(saved).cloned().unwrap_or_default())
 }

@@ -1,5 +1,6 @@
 //! `--keep-volumes`: sends the requests of [`gc_fence`].
 
+mod finalizers;
 mod print;
 mod read;
 
@@ -14,6 +15,7 @@ use gc_loss::volume::{Reclaim, Volume};
 use gc_threads::lock;
 use serde_json::{Value, json};
 
+use self::finalizers::Exposed;
 use self::print::{Row, State, name_of};
 pub(super) use self::read::cannot_keep;
 use super::Flags;
@@ -40,6 +42,7 @@ pub(super) struct KeptVolumes {
     rows: BTreeMap<String, Row>,
     /// Why the plan cannot keep the volumes.
     obstacle: Option<Failure>,
+    pub(super) exposed: Exposed,
 }
 
 impl KeptVolumes {
@@ -48,7 +51,14 @@ impl KeptVolumes {
         let rules = KeepVolumes { id, reach: Reach::default() };
         let resumes =
             cluster.list_volumes(|volume| rules.has_marked(volume)).is_ok_and(|found| !found.is_empty());
-        KeptVolumes { rules, is_saved: !flags.no_save, resumes, rows: BTreeMap::new(), obstacle: None }
+        KeptVolumes {
+            rules,
+            is_saved: !flags.no_save,
+            resumes,
+            rows: BTreeMap::new(),
+            obstacle: None,
+            exposed: Exposed::default(),
+        }
     }
 
     pub(super) fn resumes(&self) -> bool {
@@ -61,7 +71,9 @@ impl KeptVolumes {
         let rows = self.extend(cluster, survey).and_then(|()| {
             let storage = read::storage(cluster, &self.rules)?;
             let row = |pair: Pair<'_>| Row::entry(pair.volume, State::planned(&self.rules, pair));
-            Ok(self.pairs(cluster, &storage)?.into_iter().map(row).collect())
+            let pairs = self.pairs(cluster, &storage)?;
+            self.exposed = Exposed::find(cluster, &self.rules.reach, &pairs);
+            Ok(pairs.into_iter().map(row).collect())
         });
         match rows {
             Ok(rows) => self.rows = rows,
@@ -85,7 +97,9 @@ impl KeptVolumes {
         }
         let reach = Mutex::new(reach);
         let reads = read_objects(&cluster.client, &custom, |_, object| {
-            lock(&reach).add_destinations(&object);
+            let mut reach = lock(&reach);
+            reach.add_destinations(&object);
+            reach.add_finalizers(&object);
             Some(())
         });
         let failed =
@@ -153,6 +167,7 @@ impl KeptVolumes {
         has_finished: bool,
         out: &mut Report<'_>,
     ) -> Result<(), Failure> {
+        self.exposed.advise_clean_up(cluster, out);
         if has_finished && (self.resumes || self.rows.values().any(|row| row.state == State::PolicyRestored))
         {
             std::thread::sleep(SETTLE);
@@ -228,7 +243,12 @@ impl KeptVolumes {
     }
 
     pub(super) fn to_json(&self) -> Value {
-        json!({"namespaces": self.rules.reach.namespaces, "volumes": print::json(&self.rows)})
+        let mut fields =
+            json!({"namespaces": self.rules.reach.namespaces, "volumes": print::json(&self.rows)});
+        if let Some(disks) = self.exposed.to_json() {
+            fields["disks"] = disks;
+        }
+        fields
     }
 }
 

@@ -135,7 +135,7 @@ pub(super) fn plan(
     };
     out.lines("  ", &format!("{sentence} Claims elsewhere, and ephemeral volumes, are not covered."))?;
     for (state, heading) in [
-        (State::Kept, "These go, and their data stays:"),
+        (State::Kept, "These go, and their disks stay:"),
         (State::StillRetained, "These stay retained afterwards, because an operator may still delete them:"),
         (State::PolicyRestored, "These get their policy back afterwards, if they are still there:"),
         (State::Unchanged, "These are retained already:"),

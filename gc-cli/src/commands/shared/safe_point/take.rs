@@ -1,89 +1,63 @@
-//! Takes a snapshot of each rescued disk before an application gets it.
+//! Takes the snapshots of a safe point, or continues with those of an interrupted run.
 
 use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use gc_api::ObjectExt;
+use gc_client::Error;
 use gc_core::Target;
-use gc_restore::snapshots::{GROUP, class_for, is_cut, manifest};
-use gc_restore::{Handover, Key, Restore};
+use gc_loss::volume::{Change, Volume};
+use gc_restore::snapshots::{GROUP, can_continue, is_cut, retain_patch, safe_point};
 use serde_json::Value;
 
-use crate::cluster::{Cluster, ClusterView};
+use super::{Disk, State, list};
+use crate::cluster::Cluster;
 use crate::commands::shared::driver::Sender;
+use crate::commands::shared::volumes::{PatchError, patch_volume};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The snapshot controller also reports errors that its next attempt clears, such as conflicts.
 const ERROR_PATIENCE: Duration = Duration::from_secs(15);
 
-/// A rescued disk, and how far its snapshot has come.
-pub(super) struct Disk {
-    pub(super) handover: Handover,
-    /// The whole VolumeSnapshotClass, if the plan has a snapshot.
-    pub(super) class: Option<Value>,
-    /// The name of the VolumeSnapshot, once that is created.
-    pub(super) snapshot: Option<String>,
-    pub(super) state: State,
+/// Why a disk has no safe point yet.
+enum Obstacle {
+    /// It can pass by itself.
+    Wait(String),
+    /// The snapshot's status has this error.
+    Reported(String),
+    Final(String),
 }
 
-#[derive(Clone, PartialEq, Eq)]
-pub(super) enum State {
-    /// Its safe point is yet to come.
-    Planned,
-    /// Its snapshot is being taken.
-    Pending,
-    Cut,
-    /// It has no snapshot. If one was planned, this is the cause.
-    OnlyCopy(Option<String>),
-}
-
-pub(super) fn plan(cluster: &Cluster, restore: &Restore, is_wanted: bool) -> Vec<Disk> {
-    let handovers = restore.handovers();
-    let classes = if is_wanted && !handovers.is_empty() {
-        list(cluster, "volumesnapshotclasses", "")
-    } else {
-        Vec::new()
-    };
-    let disks = handovers.into_iter().map(|handover| {
-        let class = class_for(&handover.volume, &classes).cloned();
-        Disk { handover, class, snapshot: None, state: State::Planned }
-    });
-    disks.collect()
-}
-
-pub(super) fn find_survivors<'a>(
-    cluster: &ClusterView,
-    restore: &mut Restore,
-    namespaces: impl Iterator<Item = &'a String>,
-) {
-    if restore.has_lost_disks() {
-        let mut live = list(cluster, "volumesnapshotcontents", "");
-        live.extend(namespaces.flat_map(|namespace| list(cluster, "volumesnapshots", namespace)));
-        restore.match_snapshots(&live);
+impl From<Error> for Obstacle {
+    fn from(error: Error) -> Obstacle {
+        match &error {
+            Error::Status(status) if matches!(status.code, 400 | 401 | 403 | 422) => {
+                Obstacle::Final(error.to_string())
+            }
+            _ => Obstacle::Wait(error.to_string()),
+        }
     }
-}
-
-fn list(cluster: &Cluster, resource: &str, namespace: &str) -> Vec<Value> {
-    let mut objects = Vec::new();
-    if let Some(resource) = cluster.built_in(GROUP, resource) {
-        cluster
-            .noting(resource, cluster.client.list_objects(resource, namespace, &mut |it| objects.push(it)));
-    }
-    objects
 }
 
 /// Returns when no disk is [pending](State::Pending) any more.
-pub(super) fn take(cluster: &Cluster, sender: &Sender, disks: &mut [Disk], timeout: Duration) {
+pub(crate) fn take(cluster: &Cluster, sender: &Sender, disks: &mut [Disk], timeout: Duration) {
     let started = Instant::now();
+    let mut first_error = None;
     loop {
         for disk in disks.iter_mut().filter(|disk| disk.state == State::Pending) {
-            disk.state = disk.advance(cluster, sender, started.elapsed());
-            if disk.state == State::Pending && timeout <= started.elapsed() {
-                let cause =
-                    if disk.snapshot.is_some() { "it was not cut in time" } else { "the claim is not bound" };
-                disk.state = State::OnlyCopy(Some(cause.into()));
-            }
+            let has_time = started.elapsed() < timeout;
+            disk.state = match advance(cluster, sender, disk) {
+                Ok(state) => state,
+                Err(Obstacle::Wait(_)) if has_time => State::Pending,
+                Err(Obstacle::Reported(cause)) if has_time => {
+                    let since = first_error.get_or_insert_with(Instant::now);
+                    if since.elapsed() < ERROR_PATIENCE { State::Pending } else { State::Unconfirmed(cause) }
+                }
+                Err(Obstacle::Wait(cause) | Obstacle::Reported(cause) | Obstacle::Final(cause)) => {
+                    State::Unconfirmed(cause)
+                }
+            };
         }
         if disks.iter().all(|disk| disk.state != State::Pending) {
             return;
@@ -92,45 +66,81 @@ pub(super) fn take(cluster: &Cluster, sender: &Sender, disks: &mut [Disk], timeo
     }
 }
 
-impl Disk {
-    pub(super) fn claim(&self) -> &Key {
-        &self.handover.claim
+fn advance(cluster: &Cluster, sender: &Sender, disk: &mut Disk) -> Result<State, Obstacle> {
+    let Some(class) = &disk.class else { return Ok(State::OnlyCopy) };
+    let begun = match &disk.snapshot {
+        Some(begun) => begun,
+        None => disk.snapshot.insert(begin(cluster, sender, disk, class)?),
+    };
+    let snapshot = read(cluster, &target(cluster, GROUP, "volumesnapshots", &disk.namespace, begun.name())?)?;
+    // The content is retained before it is ready, because the user may not wait for that.
+    let retained = match snapshot["status"]["boundVolumeSnapshotContentName"].as_str() {
+        Some(content) => retain_content(cluster, sender, content, disk.volume.name()),
+        None => Err(Obstacle::Wait("it has no content".into())),
+    };
+    match snapshot["status"]["error"]["message"].as_str() {
+        _ if is_cut(&snapshot) => retained.map(|()| State::Cut),
+        Some(error) => Err(Obstacle::Reported(error.into())),
+        None => Err(Obstacle::Wait("it was not ready within --timeout".into())),
     }
+}
 
-    /// Null if the claim does not exist, or is the old one that is about to go.
-    pub(super) fn read_claim(&self, cluster: &Cluster) -> Value {
-        let claim =
-            cluster.read_built_in("", "persistentvolumeclaims", &self.claim().namespace, &self.claim().name);
-        if claim.is_terminating() { Value::Null } else { claim }
+/// Returns the snapshot. The volume is retained first, because some storage systems destroy the snapshots with it.
+fn begin(cluster: &Cluster, sender: &Sender, disk: &Disk, class: &Value) -> Result<Value, Obstacle> {
+    let claim = read(cluster, &target(cluster, "", "persistentvolumeclaims", &disk.namespace, &disk.claim)?)?;
+    if claim.is_terminating() || claim["status"]["phase"] != "Bound" {
+        return Err(Obstacle::Wait("the claim is not bound, or is terminating".into()));
     }
+    if claim["spec"]["volumeName"] != disk.volume.name() {
+        return Err(Obstacle::Final("the claim has another volume".into()));
+    }
+    retain_volume(cluster, sender, disk.volume.name())?;
+    let earlier = list(cluster, "volumesnapshots", &disk.namespace).unwrap_or_default();
+    if let Some(snapshot) = earlier.into_iter().find(|it| can_continue(it, &claim, &disk.receiver_uid)) {
+        return Ok(snapshot);
+    }
+    let collection = target(cluster, GROUP, "volumesnapshots", &disk.namespace, "")?;
+    // The name is generated, so a second request could take a second snapshot.
+    let created = sender.create(&collection, &safe_point(&claim, class, &disk.receiver_uid));
+    created.map_err(|error| Obstacle::Final(error.to_string()))
+}
 
-    fn advance(&mut self, cluster: &Cluster, sender: &Sender, waited: Duration) -> State {
-        let Some((class, resource)) = self.class.as_ref().zip(cluster.built_in(GROUP, "volumesnapshots"))
-        else {
-            return State::OnlyCopy(None);
-        };
-        let namespace = self.claim().namespace.clone();
-        if let Some(name) = &self.snapshot {
-            // After a failed read, the next one decides.
-            let snapshot = cluster.client.read_object(resource, &namespace, name).unwrap_or_default();
-            return match snapshot["status"]["error"]["message"].as_str() {
-                _ if is_cut(&snapshot) => State::Cut,
-                Some(error) if ERROR_PATIENCE <= waited => State::OnlyCopy(Some(error.into())),
-                _ => State::Pending,
-            };
-        }
-        let claim = self.read_claim(cluster);
-        if claim["status"]["phase"] != "Bound" {
-            return State::Pending;
-        }
-        if claim["spec"]["volumeName"] != self.handover.volume.name() {
-            return State::OnlyCopy(Some("the claim has another volume".into()));
-        }
-        let target = Target { resource: Arc::new(resource.clone()), namespace, name: String::new() };
-        match sender.create(&target, &manifest(self.claim(), class)) {
-            Ok(created) => self.snapshot = Some(created.name().into()),
-            Err(error) => return State::OnlyCopy(Some(error.to_string())),
-        }
-        State::Pending
+fn retain_volume(cluster: &Cluster, sender: &Sender, name: &str) -> Result<(), Obstacle> {
+    let target = target(cluster, "", "persistentvolumes", "", name)?;
+    let object = read(cluster, &target)?;
+    let volume = Volume::new(&object);
+    if !volume.needs_retain() {
+        return Ok(());
     }
+    match patch_volume(sender, &target, &volume.patch(Change::Retain)) {
+        Ok(_) => Ok(()),
+        Err(PatchError::Stale(error)) => Err(error.into()),
+        Err(error) => Err(Obstacle::Final(format!("cannot retain its volume: {error}"))),
+    }
+}
+
+fn retain_content(cluster: &Cluster, sender: &Sender, name: &str, volume: &str) -> Result<(), Obstacle> {
+    let target = target(cluster, GROUP, "volumesnapshotcontents", "", name)?;
+    let Some(patch) = retain_patch(&read(cluster, &target)?, volume) else { return Ok(()) };
+    match retain_patch(&sender.patch(&target, &patch)?, volume) {
+        None => Ok(()),
+        Some(_) => Err(Obstacle::Final("the server has not stored the policy Retain of its content".into())),
+    }
+}
+
+fn target(
+    cluster: &Cluster,
+    group: &str,
+    resource: &str,
+    namespace: &str,
+    name: &str,
+) -> Result<Target, Obstacle> {
+    let served = cluster
+        .built_in(group, resource)
+        .ok_or_else(|| Obstacle::Final(format!("the server has no {resource}")))?;
+    Ok(Target { resource: Arc::new(served.clone()), namespace: namespace.into(), name: name.into() })
+}
+
+fn read(cluster: &Cluster, target: &Target) -> Result<Value, Error> {
+    cluster.client.read_object(&target.resource, &target.namespace, &target.name)
 }

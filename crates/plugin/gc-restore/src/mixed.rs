@@ -1,0 +1,108 @@
+//! Holds back an application that would get both empty and rescued disks. Replicas follow their primary, even if its
+//! disk is empty.
+
+use std::collections::BTreeSet;
+
+use gc_api::ObjectExt;
+use gc_api::json::Json;
+use gc_loss::volume::Volume;
+
+use crate::archive::Item;
+use crate::kept::is_precaution;
+use crate::key::{Key, POD};
+use crate::plan::Remark;
+use crate::view::View;
+use crate::volumes::{volume_of, wiped};
+
+/// An application that is yet to be created, and of whose disks only some have survived.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct MixedDisks {
+    /// A custom resource, or a StatefulSet with several replicas.
+    pub application: Key,
+    /// The claims that would lack their data, or whose volume has gone unexpectedly.
+    pub empty: BTreeSet<Key>,
+    /// The claims that have theirs.
+    pub rescued: BTreeSet<Key>,
+    /// Whether it starts all the same, because the user has named it.
+    pub is_named: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Disk {
+    Rescued,
+    Empty,
+    /// It has never had lasting data, or nothing is known.
+    Other,
+}
+
+/// A StatefulSet is left out if the result has its custom resource.
+pub(crate) fn find(view: &View<'_>) -> Vec<MixedDisks> {
+    let mut found = Vec::new();
+    for (application, claims) in &view.order.receivers {
+        if view.restored(application).is_none_or(|index| view.is_settled(index)) {
+            continue;
+        }
+        let with = |wanted| claims.iter().filter(|claim| disk(view, claim) == wanted).cloned().collect();
+        found.push(MixedDisks {
+            application: application.clone(),
+            empty: with(Disk::Empty),
+            rescued: with(Disk::Rescued),
+            is_named: view.archive.named.contains(application),
+        });
+    }
+    found.retain(|it| !it.empty.is_empty() && !it.rescued.is_empty());
+    let applications: BTreeSet<Key> = found.iter().map(|it| it.application.clone()).collect();
+    found.retain(|it| {
+        let mut owners =
+            view.archive.item(&it.application).into_iter().flat_map(|item| &item.owners).flatten();
+        !owners.any(|owner| applications.contains(owner))
+    });
+    found
+}
+
+fn disk(view: &View<'_>, claim: &Key) -> Disk {
+    let saved = view.archive.item(claim);
+    if let Some(saved) = saved
+        && let Some(volume) = volume_of(saved)
+    {
+        return saved_disk(view, saved, &volume);
+    }
+    let Some(listed) = &view.live.claims else { return Disk::Other };
+    match (listed.get(claim), saved) {
+        (_, Some(saved)) if saved.has_other_source => Disk::Rescued,
+        (Some(live), _) if live.claim["spec"]["volumeName"].is_string() => Disk::Rescued,
+        (None, None) => Disk::Empty,
+        // A manifest for which no volume was found.
+        (None, Some(saved)) if saved.object.uid().is_empty() => Disk::Empty,
+        _ => Disk::Other,
+    }
+}
+
+fn saved_disk(view: &View<'_>, claim: &Item, key: &Key) -> Disk {
+    if claim.controller().is_some_and(|controller| controller.kind() == POD) {
+        return Disk::Other;
+    }
+    let live = view.live.object(&claim.key).filter(|_| !view.is_going(&claim.key));
+    let has_other_volume = live.is_some_and(|live| !["", &key.name].contains(&live.text("spec.volumeName")));
+    let saved_volume = view.archive.item(key);
+    let loses_data = view.live.object(key).is_some_and(|volume| {
+        live.is_none() && Volume::new(volume).goes_with_claim()
+            || wiped(claim, saved_volume, volume).is_some()
+    });
+    let may_be_freed = saved_volume.is_some_and(|volume| is_precaution(volume) && view.is_made_again(volume));
+    if view.is_lost(&claim.key) || has_other_volume || loses_data || may_be_freed {
+        Disk::Empty
+    } else {
+        Disk::Rescued
+    }
+}
+
+/// Why an item is not created. The claims are held too, or the next sync from Git would start the application on them.
+pub(crate) fn objection(mixed: &[MixedDisks], key: &Key) -> Option<Remark> {
+    let mut held = mixed.iter().filter(|it| !it.is_named);
+    let held =
+        held.find(|it| it.application == *key || it.empty.contains(key) || it.rescued.contains(key))?;
+    let message = format!("held back, because {} would get both empty and rescued disks", held.application);
+    Some(Remark::warning("MixedDisks", message))
+}

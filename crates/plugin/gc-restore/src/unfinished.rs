@@ -1,0 +1,40 @@
+//! The mark of an object that was created before its owners or its application, or without its status. The write that
+//! completes the object removes it, so a later run knows what an interrupted run has left to do.
+
+use gc_api::ObjectExt;
+use gc_api::json::text;
+use serde_json::Value;
+
+use crate::object::set;
+
+pub(crate) const UNFINISHED: &str = "kubectl-gc/restore-unfinished";
+/// The value that builds before version 0.1.0 have written.
+const WITHOUT_NAME: &str = "true";
+
+/// Operators copy annotations to the objects that they make, so the mark names its own object.
+fn value_for(object: &Value) -> String {
+    format!("{}/{}", object.kind(), object.name())
+}
+
+pub(crate) fn mark(body: &mut Value) {
+    let value = value_for(body);
+    set(body, &["metadata", "annotations", UNFINISHED], value);
+}
+
+pub(crate) fn is_unfinished(live: &Value) -> bool {
+    match live.annotation(UNFINISHED) {
+        Some(WITHOUT_NAME) => !is_copied(live),
+        Some(value) => value == value_for(live),
+        None => false,
+    }
+}
+
+/// Whether the field managers show that only other programs have written the mark.
+fn is_copied(live: &Value) -> bool {
+    let field = format!("f:{UNFINISHED}");
+    let entries = live.managers().iter();
+    let writers =
+        entries.filter(|entry| entry["fieldsV1"]["f:metadata"]["f:annotations"][&field].is_object());
+    let writers: Vec<&str> = writers.map(|entry| text(&entry["manager"])).collect();
+    !writers.is_empty() && writers.iter().all(|name| !name.starts_with("kubectl-gc"))
+}

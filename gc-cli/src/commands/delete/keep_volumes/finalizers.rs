@@ -1,0 +1,139 @@
+//! `Retain` keeps a disk, but not what is on it. So a disk gets a safe point before a finalizer runs while it is mounted.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use gc_api::ObjectExt;
+use gc_fence::{Pair, Reach};
+use gc_graph::Uid;
+use gc_restore::snapshots::guarded_volume;
+use serde_json::Value;
+
+use crate::args::Format;
+use crate::cluster::Cluster;
+use crate::commands::delete::Flags;
+use crate::commands::shared::driver::Sender;
+use crate::commands::shared::mounts::pods_of;
+use crate::commands::shared::safe_point::{self, Disk, State, claim_names};
+use crate::output::failure::Failure;
+use crate::output::finding::{Finding, Topic};
+use crate::output::report::Report;
+use crate::output::style::Style;
+
+/// How long the snapshots may take without `--timeout`.
+const SNAPSHOTS_WITHIN: Duration = Duration::from_secs(300);
+
+/// The mounted disks that a finalizer of the deletion may erase.
+#[derive(Default)]
+pub(crate) struct Exposed {
+    disks: Vec<Disk>,
+    /// The custom resources with such a finalizer.
+    erasers: BTreeSet<String>,
+}
+
+impl Exposed {
+    pub(super) fn find(cluster: &Cluster, reach: &Reach, pairs: &[Pair<'_>]) -> Exposed {
+        let mut exposed = Exposed::default();
+        for Pair { volume, claim } in pairs {
+            // No snapshot can be taken of a terminating claim.
+            let Some(claim) = claim.filter(|claim| !claim.is_terminating()) else { continue };
+            let erasers = reach.erasers_of(claim, || pods_of(cluster, claim.namespace(), claim.name()));
+            if !erasers.is_empty() {
+                exposed.erasers.extend(erasers.iter().map(|eraser| eraser.shown(&cluster.namespace)));
+                exposed.disks.push(Disk::new(claim.namespace(), claim.name(), Value::clone(volume)));
+            }
+        }
+        safe_point::choose_classes(cluster, &mut exposed.disks);
+        exposed
+    }
+
+    fn risk<'a>(&self, disks: impl IntoIterator<Item = &'a Disk>, style: &Style) -> String {
+        let erasers = style.list(&self.erasers);
+        format!(
+            "The finalizer of {erasers} may erase the data in {} before the pods stop.",
+            claim_names(disks, style)
+        )
+    }
+
+    /// Before the question, in any format.
+    pub(crate) fn announce(&self, out: &mut Report<'_>) {
+        let (copied, others): (Vec<&Disk>, Vec<&Disk>) =
+            self.disks.iter().partition(|disk| disk.class.is_some());
+        if !copied.is_empty() {
+            out.tell(&format!("{} A snapshot of each is taken first.", self.risk(copied, out.style)));
+        }
+        if !others.is_empty() {
+            let cause = safe_point::ambiguity(&self.disks).unwrap_or_else(|| {
+                "Retain does not prevent that, and no VolumeSnapshotClass was found, so make a backup first.".into()
+            });
+            out.empty_line();
+            out.show("", &Finding::new(Topic::Warning, format!("{} {cause}", self.risk(others, out.style))));
+        }
+    }
+
+    pub(crate) fn is_due(&self) -> bool {
+        self.disks.iter().any(|disk| disk.state == State::Planned)
+    }
+
+    /// Fails if a snapshot of the plan is not confirmed, unless the user accepts losses.
+    pub(crate) fn secure(
+        &mut self,
+        cluster: &Cluster,
+        sender: &Sender,
+        flags: &Flags,
+        out: &mut Report<'_>,
+    ) -> Result<(), Failure> {
+        if out.format == Format::Text && self.disks.iter().any(|disk| disk.class.is_some()) {
+            out.lines("", "Waiting for the snapshots ...")?;
+            out.print(cluster)?;
+        }
+        for disk in &mut self.disks {
+            disk.state = State::Pending;
+        }
+        safe_point::take(cluster, sender, &mut self.disks, flags.timeout.unwrap_or(SNAPSHOTS_WITHIN));
+        for disk in &self.disks {
+            if let State::Unconfirmed(cause) = &disk.state
+                && !flags.allow_data_loss
+            {
+                return Err(Failure::refused(format!("the snapshot of {} is unconfirmed", disk.claim))
+                    .because(cause.as_str())
+                    .hint("to delete without it, add --allow-data-loss"));
+            }
+        }
+        let mut uncopied = self.disks.iter().filter(|disk| disk.state != State::Cut).peekable();
+        if uncopied.peek().is_some() {
+            let claims = claim_names(uncopied, out.style);
+            let text = format!("The disks of {claims} stay, but a finalizer may have erased their data.");
+            out.conclude(Finding::new(Topic::Warning, text));
+        }
+        Ok(())
+    }
+
+    /// The snapshots that this run has taken. They can go with their namespace, because their contents are retained.
+    pub(crate) fn snapshots(&self) -> impl Iterator<Item = Uid> {
+        self.disks.iter().filter_map(|disk| disk.snapshot.as_ref()).map(Value::graph_uid)
+    }
+
+    pub(super) fn advise_clean_up(&self, cluster: &Cluster, out: &mut Report<'_>) {
+        let copied: Vec<&Disk> = self.disks.iter().filter(|disk| disk.snapshot.is_some()).collect();
+        if copied.is_empty() {
+            return;
+        }
+        let namespaces: BTreeSet<&str> = copied.iter().map(|disk| &*disk.namespace).collect();
+        let mut objects = safe_point::list_snapshots(cluster, namespaces.into_iter()).objects;
+        objects.retain(|object| copied.iter().any(|disk| guarded_volume(object) == Some(disk.volume.name())));
+        if !objects.is_empty() {
+            let claims = claim_names(copied, out.style);
+            let text = format!(
+                "The snapshots of {claims} stay. When you no longer need that data, this destroys them:"
+            );
+            out.conclude(
+                Finding::new(Topic::Todo, text).with(safe_point::removal_commands(&objects, out.style)),
+            );
+        }
+    }
+
+    pub(super) fn to_json(&self) -> Option<Value> {
+        (!self.disks.is_empty()).then(|| self.disks.iter().map(Disk::to_json).collect())
+    }
+}

@@ -1,0 +1,58 @@
+//! What the user is told about an application that would get both empty and rescued disks.
+
+use gc_restore::{Key, MixedDisks, Restore};
+use gc_why::shell_word;
+
+use super::again::Arguments;
+use crate::output::finding::{Finding, Topic};
+use crate::output::report::Report;
+use crate::output::style::Style;
+
+fn risk(mixed: &MixedDisks, style: &Style) -> String {
+    format!(
+        "{} can copy an empty disk ({}) over the rescued ones ({}), which erases their data.",
+        mixed.application,
+        style.list(mixed.empty.iter().map(|claim| &claim.name)),
+        style.list(mixed.rescued.iter().map(|claim| &claim.name))
+    )
+}
+
+/// Before the question.
+pub(super) fn warn_about_named(restore: &Restore, out: &mut Report<'_>) {
+    for mixed in restore.mixed().filter(|mixed| mixed.is_named) {
+        out.empty_line();
+        out.show("", &Finding::new(Topic::Warning, risk(mixed, out.style)));
+    }
+}
+
+/// At the end. Returns whether an application is held back.
+pub(super) fn advise(restore: &Restore, arguments: &Arguments, out: &mut Report<'_>) -> bool {
+    let held: Vec<&MixedDisks> = restore.mixed().filter(|mixed| !mixed.is_named).collect();
+    for mixed in &held {
+        let application = &mixed.application;
+        let is_saved = |key: &&Key| restore.is_in_files(key);
+        let rescued: Vec<&Key> = mixed.rescued.iter().filter(is_saved).collect();
+        if !rescued.is_empty() {
+            let text = format!("To get only the rescued claims of {application}, and copy their data first:");
+            out.todo(&text, arguments.command_with(&selection(&rescued), out.style));
+        }
+        // An application does not bring the claims along that only have its label.
+        let all: Vec<&Key> =
+            [application].into_iter().chain(rescued).chain(mixed.empty.iter().filter(is_saved)).collect();
+        let text = format!("{} To take that risk, name it:", risk(mixed, out.style));
+        out.todo(&text, arguments.command_with(&selection(&all), out.style));
+    }
+    !held.is_empty()
+}
+
+fn selection(keys: &[&Key]) -> Vec<String> {
+    let mut words = Vec::from_iter(keys.iter().map(|key| shell_word(&key.to_string())));
+    // `-n` would exclude the objects of other namespaces.
+    if let Some(first) = keys.first()
+        && !first.namespace.is_empty()
+        && keys.iter().all(|key| key.namespace == first.namespace)
+    {
+        words.push(format!("-n {}", shell_word(&first.namespace)));
+    }
+    words
+}

@@ -1,0 +1,130 @@
+//! A *safe point* is a snapshot of a disk that a program is about to change. Its content and its volume are retained, so
+//! it lasts until the user runs the printed clean-up.
+
+mod clean_up;
+mod take;
+
+use gc_api::ObjectExt;
+use gc_client::Error;
+use gc_restore::snapshots::{GROUP, class_for, classes_of};
+use serde_json::{Value, json};
+
+pub(crate) use self::clean_up::removal_commands;
+pub(crate) use self::take::take;
+use crate::cluster::Cluster;
+use crate::output::style::Style;
+
+/// A disk, and how far its snapshot has come.
+pub(crate) struct Disk {
+    pub(crate) namespace: String,
+    pub(crate) claim: String,
+    /// The whole volume. Null if that cannot be read.
+    pub(crate) volume: Value,
+    /// See [`gc_restore::Handover::receiver_uid`]. If it is empty, no earlier snapshot will do.
+    pub(crate) receiver_uid: String,
+    /// The whole VolumeSnapshotClass, if the plan has a snapshot.
+    pub(crate) class: Option<Value>,
+    /// Whether its driver has several classes, and none is the default.
+    has_ambiguous_class: bool,
+    /// The VolumeSnapshot as it was created or found.
+    pub(crate) snapshot: Option<Value>,
+    pub(crate) state: State,
+}
+
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) enum State {
+    /// Its safe point is yet to come.
+    Planned,
+    /// Its snapshot is being taken.
+    Pending,
+    Cut,
+    /// The plan has no snapshot of it.
+    OnlyCopy,
+    /// It is not known to have a snapshot that lasts, for this cause.
+    Unconfirmed(String),
+}
+
+impl Disk {
+    pub(crate) fn new(namespace: &str, claim: &str, volume: Value) -> Disk {
+        Disk {
+            namespace: namespace.into(),
+            claim: claim.into(),
+            volume,
+            receiver_uid: String::new(),
+            class: None,
+            has_ambiguous_class: false,
+            snapshot: None,
+            state: State::Planned,
+        }
+    }
+
+    /// Null if the claim does not exist, or is the old one that is about to go.
+    pub(crate) fn read_claim(&self, cluster: &Cluster) -> Value {
+        let claim = cluster.read_built_in("", "persistentvolumeclaims", &self.namespace, &self.claim);
+        if claim.is_terminating() { Value::Null } else { claim }
+    }
+
+    pub(crate) fn to_json(&self) -> Value {
+        json!({
+            "namespace": self.namespace, "claim": self.claim, "snapshotClass": self.class.as_ref().map(Value::name),
+            "snapshot": self.snapshot.as_ref().map(Value::name), "cut": self.state == State::Cut,
+        })
+    }
+}
+
+/// Plans a snapshot of each disk for which there is a class.
+pub(crate) fn choose_classes(cluster: &Cluster, disks: &mut [Disk]) {
+    if disks.is_empty() {
+        return;
+    }
+    let resource = "volumesnapshotclasses";
+    let classes = cluster.noting(&resource, list(cluster, resource, "")).unwrap_or_default();
+    for disk in disks {
+        disk.class = class_for(&disk.volume, &classes).cloned();
+        disk.has_ambiguous_class = disk.class.is_none() && !classes_of(&disk.volume, &classes).is_empty();
+    }
+}
+
+/// The sentence that says how `disks` could have a snapshot, if only a default class is missing.
+pub(crate) fn ambiguity<'a>(disks: impl IntoIterator<Item = &'a Disk>) -> Option<String> {
+    let disk = disks.into_iter().find(|disk| disk.has_ambiguous_class)?;
+    Some(format!(
+        "No snapshot of {} is taken, because its driver has several VolumeSnapshotClasses. Give only the right one the \
+         annotation snapshot.storage.kubernetes.io/is-default-class=true.",
+        disk.claim
+    ))
+}
+
+pub(crate) fn claim_names<'a>(disks: impl IntoIterator<Item = &'a Disk>, style: &Style) -> String {
+    style.list(disks.into_iter().map(|disk| &disk.claim))
+}
+
+/// The VolumeSnapshots of some namespaces, and all VolumeSnapshotContents, as far as the user may list them.
+pub(crate) struct Listed {
+    pub(crate) objects: Vec<Value>,
+    pub(crate) has_failed: bool,
+}
+
+pub(crate) fn list_snapshots<'a>(cluster: &Cluster, namespaces: impl Iterator<Item = &'a str>) -> Listed {
+    let mut listed = Listed { objects: Vec::new(), has_failed: false };
+    let snapshots = namespaces.map(|namespace| ("volumesnapshots", namespace));
+    for (resource, namespace) in snapshots.chain([("volumesnapshotcontents", "")]) {
+        match list(cluster, resource, namespace) {
+            Ok(objects) => listed.objects.extend(objects),
+            Err(Error::Status(status)) if matches!(status.code, 403 | 404) => {}
+            Err(error) => {
+                cluster.gaps.add_unread(&resource, &error);
+                listed.has_failed = true;
+            }
+        }
+    }
+    listed
+}
+
+fn list(cluster: &Cluster, resource: &str, namespace: &str) -> Result<Vec<Value>, Error> {
+    let mut objects = Vec::new();
+    if let Some(resource) = cluster.built_in(GROUP, resource) {
+        cluster.client.list_objects(resource, namespace, &mut |object| objects.push(object))?;
+    }
+    Ok(objects)
+}
