@@ -125,6 +125,18 @@ impl World {
         is_called_lost.then_some("NotLost")
     }
 
+    /// Doing nothing would keep the invariant too. If all disks have survived, the application has to get them.
+    pub fn judge_first_rescue(&mut self, server: &ApiServer) {
+        let has_obstacle = self.setup.loses_first_disk
+            || self.setup.wipes_in_finalizer
+            || self.check.has_deleted_again
+            || self.check.has_reinstalled;
+        let with_rows = self.mounted_disks(server).iter().filter(|disk| !self.disks[*disk].is_empty()).count();
+        if !has_obstacle && with_rows < self.setup.replicas {
+            self.check.violations.push("NotRescued: a replica lacks its disk".into());
+        }
+    }
+
     /// After the printed clean-up, the application is as before the accident.
     pub fn judge_clean_up(&mut self, server: &ApiServer) {
         for disk in self.mounted_disks(server) {

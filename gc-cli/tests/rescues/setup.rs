@@ -7,6 +7,8 @@ pub struct Setup {
     /// Whether the application is a custom resource, and not a StatefulSet.
     pub is_custom: bool,
     pub replicas: usize,
+    /// Otherwise the claims have only the application's label.
+    pub owns_claims: bool,
     /// The replica whose disk is copied over the others when the application starts.
     pub promotes: Option<usize>,
     pub wipes_in_finalizer: bool,
@@ -58,6 +60,7 @@ impl Setup {
             snapshots_die_with_volume: random.below(2) == 0,
             accident: *random.pick(&[Namespace, Application, KeptNamespace, KeptApplication]).unwrap(),
             loses_first_disk: random.below(4) == 0,
+            owns_claims: is_custom && random.below(3) != 0,
         }
     }
 

@@ -13,7 +13,6 @@ use super::shell::{Interruption, Shell};
 pub struct Ending {
     pub seed: u64,
     pub violations: Vec<String>,
-    pub runs_on_its_data: bool,
     pub story: String,
 }
 
@@ -37,6 +36,7 @@ pub fn play(seed: u64) -> Ending {
         user.reinstall();
     }
     user.insist(&user.rescue.clone());
+    user.shell.with(|world, server| world.judge_first_rescue(server));
     for _ in 0..=user.random.below(2) {
         match user.random.below(7) {
             0 => user.rescue_again(),
@@ -48,10 +48,9 @@ pub fn play(seed: u64) -> Ending {
             }
         }
     }
-    user.shell.with(|world, server| Ending {
+    user.shell.with(|world, _| Ending {
         seed,
         violations: world.check.violations.clone(),
-        runs_on_its_data: world.runs_on_its_data(server),
         story: user.shell.story.clone(),
     })
 }
@@ -61,8 +60,9 @@ impl User {
         let Setup { accident, loses_first_disk, .. } = self.setup;
         let objects = match accident {
             Accident::Namespace | Accident::KeptNamespace => "namespace/shop".to_owned(),
-            _ if self.setup.is_custom => "database/db".into(),
-            _ => format!("statefulset/db pvc/{}", self.setup.claims().join(" pvc/")),
+            _ if self.setup.owns_claims => "database/db".into(),
+            _ if self.setup.is_custom => format!("database/db{}", self.claim_arguments()),
+            _ => format!("statefulset/db{}", self.claim_arguments()),
         };
         let saved = self.shell.folder("accident");
         if matches!(accident, Accident::KeptNamespace | Accident::KeptApplication) {
@@ -89,6 +89,20 @@ impl User {
         self.begin_rescue();
     }
 
+    fn claim_arguments(&self) -> String {
+        self.setup.claims().iter().map(|claim| format!(" pvc/{claim}")).collect()
+    }
+
+    /// At a terminal, `undo` offers the claims that went with the application, but not those that are back.
+    fn without_returned_claims(&self, arguments: &str) -> String {
+        let claims = self.shell.with(|_, server| CLAIM.list(server));
+        let are_back = claims.len() == self.setup.replicas && claims.iter().all(|claim| !claim.is_terminating());
+        if are_back && arguments.starts_with("undo") {
+            return arguments.replace(&self.claim_arguments(), "");
+        }
+        arguments.into()
+    }
+
     fn begin_rescue(&self) {
         self.shell.with(|world, _| world.check.protected = world.rows());
     }
@@ -112,7 +126,7 @@ impl User {
             let interruption =
                 Interruption { writes: self.random.below(20), requests: self.random.below(12) };
             let interrupts = self.random.below(5) < 2;
-            if let Some(output) = self.shell.gc(arguments, interrupts.then_some(interruption)) {
+            if let Some(output) = self.shell.gc(&self.without_returned_claims(arguments), interrupts.then_some(interruption)) {
                 self.output = output;
                 return;
             }
