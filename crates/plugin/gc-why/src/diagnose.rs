@@ -166,7 +166,11 @@ fn living(facts: &Facts, object: &Value) -> (Verdict, Vec<Finding>) {
         note.quote(events::earlier_back_off(facts, &id));
     }
     if is_garbage && findings.iter().all(|it| matches!(it.cause, Cause::UnservedOwner(_))) {
-        note.note(Evidence::Controller(find_controller(facts, FOREGROUND_FINALIZER, &id).identity().into()));
+        let collector = find_controller(facts, FOREGROUND_FINALIZER, &id);
+        note.note(Evidence::Controller(collector.identity().into()));
+        if !collector.state().is_down() {
+            note.advise_all(&collector.standing.steps);
+        }
     }
     let has = |is_it: fn(&Cause) -> bool| findings.iter().any(|it| is_it(&it.cause));
     let reclaim =
@@ -186,6 +190,7 @@ fn living(facts: &Facts, object: &Value) -> (Verdict, Vec<Finding>) {
         true => Fate::Doomed,
         false if is_recorded => Fate::Recorded,
         false if may_be_recorded => Fate::PerhapsRecorded,
+        false if has(|it| matches!(it, Cause::LateUser(_))) => Fate::LateUser,
         false if reclaim.is_some() => Fate::Reclaimed { is_stuck: reclaim == Some(Outlook::Stuck) },
         false if has(|it| matches!(it, Cause::Task(..))) => Fate::AfterHook,
         false

@@ -77,6 +77,8 @@ pub(crate) enum Fate {
     Recorded,
     /// Garbage that cannot be changed, while no orphan record can be read.
     PerhapsRecorded,
+    /// A pod that is garbage, but that the collector does not look at.
+    LateUser,
     Garbage,
     Unclear,
 }

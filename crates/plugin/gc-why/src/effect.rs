@@ -51,6 +51,7 @@ impl Effect {
             | Step::Hint(_)
             | Step::FindProgram
             | Step::FindCopy
+            | Step::CheckDaemon
             | Step::CheckAwaited
             | Step::CheckNamers(_)
             | Step::CheckControllerManager { .. }
@@ -128,6 +129,7 @@ impl Effect {
             Step::TryDeletion(object)
             | Step::LetOwnerGo(object)
             | Step::LetOwnerGoUnfinished(object)
+            | Step::LetRecordedOwnerGo(object)
             | Step::StopWaiting(object)
             | Step::Detach(object) => Unblocks(delete(object)),
             Step::StartControlPlane => Unblocks(vec![Request::new("list", "pods", "kube-system", "")]),

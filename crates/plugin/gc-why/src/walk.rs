@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gc_api::ObjectId;
+use gc_api::{ObjectExt, ObjectId};
 use gc_core::FOREGROUND_FINALIZER;
 use gc_core::explain::{DEFINITION_FINALIZER, NAMESPACE_FINALIZER, Outlook};
 use serde_json::Value;
@@ -271,12 +271,50 @@ fn not_deleted(end: &End<'_>, finalizer: &str) -> Vec<Finding> {
     }
     for cause in causes.iter_mut().filter(|it| !matches!(it.cause, Cause::Recreated(_) | Cause::Late(_))) {
         (cause.holds, cause.since_s) = (plain.holds.clone(), plain.since_s);
+        if is_garbage && let Some(chain) = own_chain(end, cause) {
+            cause.since_s = chain.last().and_then(|top| facts.read(top).ok()?.deleted_s());
+            cause.holds = chain;
+        }
         if matches!(cause.cause, Cause::Protected { .. }) {
             cause.note(Evidence::DeletedAtOnce);
         }
     }
+    // These causes name only objects that were read, and the others may hold other owners.
+    if let Some(last) =
+        causes.iter_mut().rfind(|it| matches!(it.cause, Cause::NotOrphaned | Cause::LateUser(_)))
+    {
+        let mut unread = group.objects.clone();
+        unread.retain(|id| !sample.iter().any(|it| it.uid() == id.uid));
+        if !unread.is_empty() {
+            last.note(Evidence::Unfollowed(unread));
+        }
+    }
     causes.extend(not_deleted::next_obstacle(end));
     causes
+}
+
+/// The chain that the objects of `finding` hold, unless it is that of the group. A group has the dependents of all
+/// owners in a namespace, but only the chain of its first object.
+fn own_chain(End { facts, group, sample, .. }: &End<'_>, finding: &Finding) -> Option<Vec<ObjectId>> {
+    if finding.objects.contains(group.objects.first()?) {
+        return None;
+    }
+    let mut object = *sample.iter().find(|it| finding.objects.contains(&ObjectId::of(it)))?;
+    let mut chain = Vec::new();
+    while chain.len() < CHAIN_MAX {
+        let owners = facts.waiting_owners(object);
+        if let Some(shared) = group.holds.iter().position(|id| owners.iter().any(|it| it.uid() == id.uid)) {
+            chain.extend_from_slice(&group.holds[shared..]);
+            return Some(chain);
+        }
+        let Some(owner) = owners.into_iter().find(|it| !chain.contains(&ObjectId::of(it))) else { break };
+        chain.push(ObjectId::of(owner));
+        object = owner;
+    }
+    let namespace =
+        group.holds.iter().skip_while(|it| !(it.is("", "Namespace") && it.name == object.namespace()));
+    chain.extend(namespace.cloned());
+    Some(chain)
 }
 
 fn api_group(group: &Group) -> &str {

@@ -187,7 +187,8 @@ fn x1_adopted_user_of_terminating_claim_is_stuck() {
           Fix        once its work is done, delete the pod; the claim then goes too:
                        kubectl delete pod/work -n shop
     "#]].assert_eq(&late.why("Widget shop/a"));
-    assert!(late.why("Pod shop/work").contains("will not be deleted"));
+    let of_pod = late.why("Pod shop/work");
+    assert!(of_pod.contains("will not be deleted") && !of_pod.contains("should be deleted"), "{of_pod}");
 
     let in_backlog = with_blocking_pod(60).put("PersistentVolumeClaim shop/data", claim);
     let with_living_claim = with_blocking_pod(2).put("PersistentVolumeClaim shop/data", json!({}));
@@ -217,4 +218,89 @@ fn o4_refused_dependent_of_a_recorded_owner_stays() {
 
     cluster.forbidden.push("leases.coordination.k8s.io");
     assert!(cluster.why("Pod shop/work").contains("deleted with Orphan, it stays"));
+}
+
+fn blocking_reference(widget: &str) -> Value {
+    let uid = format!("uid-Widget-{widget}");
+    json!({"apiVersion": "acme.io/v1", "kind": "Widget", "name": widget, "uid": uid, "blockOwnerDeletion": true})
+}
+
+/// Adds recorded owners `w0`, `w1` and so on to a late pod. Each waits for a refused pod of the same name.
+fn with_recorded_owners(count: i64) -> Cluster {
+    let mut cluster = with_blocking_pod(2)
+        .put("PersistentVolumeClaim shop/data", terminating("kubernetes.io/pvc-protection"));
+    cluster.update_error =
+        Some((422, "ValidatingAdmissionPolicy 'frozen' with binding 'frozen' denied request"));
+    let mut uids = Vec::new();
+    for index in 0..count {
+        let name = format!("w{index}");
+        let owner = json!({"deletionTimestamp": ago(20 + index), "finalizers": ["foregroundDeletion"]});
+        let pod = json!({"ownerReferences": [blocking_reference(&name)]});
+        cluster = cluster
+            .put(&format!("Widget shop/{name}"), json!({"metadata": owner}))
+            .put(&format!("Pod shop/{name}"), json!({"metadata": pod}));
+        uids.push(format!("uid-Widget-{name}"));
+    }
+    let record = json!({"gc-daemon/orphaned-owners": json!({"shop": uids}).to_string()});
+    cluster.put("Lease kube-system/gc-daemon-orphans", json!({"metadata": {"annotations": record}}))
+}
+
+#[test]
+fn x1_each_finding_has_its_own_owner_and_age() {
+    let sibling = json!({"metadata": {"ownerReferences": [blocking_reference("w0")]}});
+    let text = with_recorded_owners(4).put("Pod shop/sibling", sibling).stuck();
+    let lines = text.split_inclusive('\n').filter(|it| it.starts_with("Stuck") || it.contains("Holds"));
+    expect![[r#"
+        Stuck, 23m: The owner reference cannot be removed from pod/w3 -n shop, because every change is refused
+          Holds    widget.acme.io/w3 -n shop
+        Stuck, 22m: The owner reference cannot be removed from pod/w2 -n shop, because every change is refused
+          Holds    widget.acme.io/w2 -n shop
+        Stuck, 21m: The owner reference cannot be removed from pod/w1 -n shop, because every change is refused
+          Holds    widget.acme.io/w1 -n shop
+        Stuck, 20m: The owner reference cannot be removed from pod/sibling -n shop, pod/w0 -n shop, because every change is refused
+          Holds    widget.acme.io/w0 -n shop
+        Stuck, 5m: pod/work -n shop will not be deleted, and keeps persistentvolumeclaim/data -n shop in use
+          Holds      widget.acme.io/a -n shop
+    "#]].assert_eq(&lines.collect::<String>());
+}
+
+#[test]
+fn x1_unread_dependents_are_counted() {
+    let text = with_recorded_owners(12).stuck();
+    expect!["  Read       the search has stopped at pod/w1 -n shop, pod/w11 -n shop, pod/w3 -n shop and 3 more; ask why about these"].assert_eq(text.lines().find(|it| it.contains("and 3 more")).unwrap());
+}
+
+#[test]
+fn o4_background_is_offered_only_if_dependents_stay() {
+    let cluster = Cluster { blocker: Some("Pod shop/w0"), ..with_recorded_owners(1) };
+    expect![[r#"
+        widget.acme.io/w0 has been terminating for 20m and is stuck. It needs manual action.
+
+        The owner reference cannot be removed from pod/w0, because every change is refused
+          Holds    widget.acme.io/w0
+          Reason   ValidatingAdmissionPolicy 'frozen' with binding 'frozen' denied request
+          Fix      if the policy need not protect the object that it refuses, exclude that one object; without the whole policy, all deletions that it holds back would finish:
+                     kubectl edit validatingadmissionpolicybinding frozen
+                   or let the owner go; gc-daemon keeps what it could not release, but the built-in garbage collector would delete that:
+                     kubectl delete --cascade=background widget.acme.io/w0 -n shop
+    "#]].assert_eq(&cluster.why("Widget shop/w0"));
+
+    let references = [blocking_reference("w0"), blocking_reference("a")];
+    let shared = cluster.put("Pod shop/w0", json!({"metadata": {"ownerReferences": references}}));
+    assert!(!shared.why("Widget shop/a").contains("--cascade=background"));
+}
+
+#[test]
+fn x1_expired_lease_advises_checking_the_daemon() {
+    for (minutes, is_expired) in [(0, false), (2, true)] {
+        let spec = json!({"holderIdentity": "one", "leaseDurationSeconds": 15, "renewTime": ago(minutes)});
+        let waiting = with_blocking_pod(60).put("Lease kube-system/gc-daemon", json!({"spec": spec}));
+        let orphaning =
+            Cluster { blocker: None, ..waiting.clone() }.put("Widget shop/a", terminating("orphan"));
+        for text in
+            [waiting.why("Widget shop/a"), waiting.why("Pod shop/work"), orphaning.why("Widget shop/a")]
+        {
+            assert_eq!(text.contains("check that gc-daemon runs"), is_expired, "{text}");
+        }
+    }
 }

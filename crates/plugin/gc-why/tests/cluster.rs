@@ -127,6 +127,11 @@ impl Cluster {
         diagnose(&facts, &subject, false).to_text(Style::default())
     }
 
+    pub fn stuck(&self) -> String {
+        let subject = Subject::Terminating("shop".into());
+        self.gather(|facts| diagnose(facts, &subject, false)).1.to_text(Style::default())
+    }
+
     /// The outlook of the Widget, and the field `controller` of its first cause.
     pub fn verdict(&self) -> (String, String) {
         let json = self.json("Widget shop/a");
@@ -185,6 +190,14 @@ impl Cluster {
                     let reason = Reason::NotDeleted("foregroundDeletion".into());
                     holders.groups = vec![Group::new(reason, vec![self::id(blocker)], vec![id.clone()])];
                 }
+                Answer::Holders(holders)
+            }
+            Question::Terminating => {
+                // All pods block a foreground deletion, and the first one that of the Widget `a`.
+                let pods = all("pods", "shop").iter().map(ObjectId::of).collect();
+                let reason = Reason::NotDeleted("foregroundDeletion".into());
+                let mut holders = Holders::default();
+                holders.groups = vec![Group::new(reason, pods, vec![id("Widget shop/a")])];
                 Answer::Holders(holders)
             }
             Question::Owners(_) => {

@@ -42,7 +42,10 @@ pub(super) fn standing(
     let is_only_manager_left = has_daemon_stopped && is_any_renewed(facts, &own);
     match (own.iter().map(|it| lease::proof(facts, it)).reduce(join), missing) {
         (Some(proof), _) if state.is_down() => Standing::new(state, proof).advising(Step::StartControlPlane),
-        (Some(proof), _) if is_only_manager_left => Standing::new(state, proof.and(Proof::MayBeTurnedOff)),
+        (Some(proof), _) if is_only_manager_left => {
+            Standing::new(state, proof.and(Proof::MayBeTurnedOff)).advising(Step::CheckDaemon)
+        }
+        (Some(proof), _) if has_daemon_stopped => Standing::new(state, proof).advising(Step::CheckDaemon),
         (Some(proof), _) => Standing::new(state, proof),
         (None, Some(missing)) => Standing::new(State::Unknown, Proof::Unread(missing, Unread::Lease)),
         (None, None) => Standing::new(State::Unknown, Proof::NoLease(names)),

@@ -289,6 +289,13 @@ impl Facts {
         self.owner(object, object.controller()?)
     }
 
+    /// The owners whose foreground deletion waits for `object`.
+    pub(crate) fn waiting_owners(&self, object: &Value) -> Vec<&Value> {
+        let blocking = object.owners().iter().filter(|it| it["blockOwnerDeletion"] == true);
+        let owners = blocking.filter_map(|reference| self.owner(object, reference));
+        owners.filter(|it| it.is_terminating() && it.has_finalizer(gc_core::FOREGROUND_FINALIZER)).collect()
+    }
+
     /// The owner that a reference of `object` names, if it exists.
     pub(crate) fn owner(&self, object: &Value, reference: &Value) -> Option<&Value> {
         let [api_version, kind, name, uid] =

@@ -32,6 +32,7 @@ pub(crate) enum Step {
     CheckControllerManager {
         alternative: Option<&'static str>,
     },
+    CheckDaemon,
     ReadControllerManagerLog,
     /// `may_see_some` is true if the user may list a part of the contents.
     AskSomebody {
@@ -198,6 +199,8 @@ pub(crate) enum Step {
     LetOwnerGo(ObjectId),
     /// The same as a last resort, while a Job of this owner runs.
     LetOwnerGoUnfinished(ObjectId),
+    /// The owner is in the orphan record, so its dependents stay.
+    LetRecordedOwnerGo(ObjectId),
     StopWaiting(ObjectId),
     LetPodGo(ObjectId),
     DeletePodWhenDone(ObjectId),

@@ -25,7 +25,7 @@ fn deadlock(facts: &Facts, pod: &Value) -> Option<Finding> {
     if claims.is_empty() || pod.is_terminating() {
         return None;
     }
-    let owner = pod.owners().iter().find_map(|reference| waiting_owner(facts, pod, reference))?;
+    let owner = *facts.waiting_owners(pod).first()?;
     let deleted_s = owner.deleted_s()?;
     // With an older reference, the pod is only in the collector's backlog. A newer pod has a rule of its own.
     if written_s < deleted_s || deleted_s < pod.created_s()? {
@@ -55,13 +55,4 @@ fn terminating_claims(facts: &Facts, pod: &Value) -> Vec<ObjectId> {
     let uses = claims_of(pod).into_iter().filter(|used| !used.is_ephemeral);
     let claims = uses.flat_map(|used| facts.get(CLAIMS, pod.namespace(), &used.claim));
     claims.filter(|it| it.is_terminating() && it.has_finalizer(CLAIM_FINALIZER)).map(ObjectId::of).collect()
-}
-
-/// The owner that `reference` names, if its foreground deletion waits for the pod.
-fn waiting_owner<'a>(facts: &'a Facts, pod: &Value, reference: &Value) -> Option<&'a Value> {
-    if reference["blockOwnerDeletion"] != true {
-        return None;
-    }
-    let owner = facts.owner(pod, reference)?;
-    (owner.is_terminating() && owner.has_finalizer(FOREGROUND_FINALIZER)).then_some(owner)
 }

@@ -28,8 +28,8 @@ pub(crate) fn unexplained(
     let failure = namespace
         .map(|it| it.condition("NamespaceDeletionContentFailure"))
         .filter(|it| it["status"] == "True");
+    finding.advise_all(&controller.standing.steps);
     if controller.state().is_down() {
-        finding.advise_all(&controller.standing.steps);
         finding.prices.extend(Price::starting(finalizer, parent));
         finding.outlook = Outlook::Stuck;
         return finding;

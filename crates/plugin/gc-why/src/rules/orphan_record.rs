@@ -1,7 +1,9 @@
 //! Objects that look like garbage, but that gc-daemon keeps because their owner was deleted with Orphan.
 
-use gc_api::ObjectExt;
+use std::collections::BTreeMap;
+
 use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId};
 use gc_core::lease::{DEFAULT_NAMESPACE, ORPHAN_RECORD_ANNOTATION};
 use gc_core::orphan_record::Owners;
 use serde_json::Value;
@@ -10,13 +12,28 @@ use super::hold::LEASES;
 use super::orphaning;
 use crate::case::Undeleted;
 use crate::facts::Facts;
-use crate::finding::Finding;
+use crate::finding::{Finding, Step};
 
 /// An owner that was deleted with Orphan, and again with Foreground, still waits for the release of its dependents.
 pub(super) fn unreleased(objects: &Undeleted<'_>) -> Vec<Finding> {
     let facts = objects.facts;
-    let mut recorded = objects.sample.iter().filter(|it| objects.is_garbage && has_owner_of(facts, it));
-    Vec::from_iter(recorded.find_map(|it| orphaning::refusal(facts, it)))
+    let mut by_owner: BTreeMap<Option<ObjectId>, Vec<&Value>> = BTreeMap::new();
+    for object in objects.sample.iter().filter(|it| objects.is_garbage && has_owner_of(facts, it)) {
+        let owner = facts.waiting_owners(object).first().map(|it| ObjectId::of(it));
+        by_owner.entry(owner).or_default().push(object);
+    }
+    let mut findings = Vec::new();
+    for (owner, dependents) in by_owner {
+        let Some(mut finding) = orphaning::refusals(facts, &dependents) else { continue };
+        // With a second owner, the one that waits may not be the recorded one, and the dependent may be deleted.
+        if let Some(owner) = owner
+            && dependents.iter().all(|it| it.owners().len() == 1)
+        {
+            finding.advise(Step::LetRecordedOwnerGo(owner));
+        }
+        findings.push(finding);
+    }
+    findings
 }
 
 /// Whether `object` looks like a dependent whose release fails, and no orphan record can confirm or refute that.

@@ -19,7 +19,15 @@ pub(super) fn refused_dependents(case: &Case<'_>, owner: &Value, trail: &mut Tra
     let Some(Answer::Dependents(dependents)) = case.facts.ask(question) else { return };
     let dependents = dependents.iter().map(|(id, _)| id.clone()).collect();
     let sample = case.facts.sample(&Group::new(Reason::Nothing, dependents, Vec::new()));
-    trail.findings.extend(sample.into_iter().find_map(|dependent| refusal(case.facts, dependent)));
+    trail.findings.extend(refusals(case.facts, &sample));
+}
+
+/// Names all `dependents` of one owner that cannot be changed, with the error and the steps for the first.
+pub(super) fn refusals(facts: &Facts, dependents: &[&Value]) -> Option<Finding> {
+    let mut refused = dependents.iter().filter_map(|dependent| refusal(facts, dependent));
+    let mut finding = refused.next()?;
+    finding.objects.extend(refused.flat_map(|it| it.objects));
+    Some(finding)
 }
 
 /// Why the API server refuses to change `dependent`, if it does.

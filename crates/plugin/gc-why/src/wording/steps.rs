@@ -64,6 +64,7 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
             "many controllers keep an object while others refer to it; change these, or see what would go if you deleted them",
             Command::on_each("gc preview delete", &objects[..objects.len().min(10)]),
         ),
+        Step::CheckDaemon => Fix.says("check that gc-daemon runs, because it has not renewed its Lease"),
         Step::CheckControllerManager { alternative: None } => Fix.says("check that kube-controller-manager runs"),
         Step::CheckControllerManager { alternative: Some(name) } => Fix.says(format!(
             "check that kube-controller-manager runs; on an API server for tests, gc-daemon can run the controller {name}{}",
@@ -282,6 +283,7 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
         }
         Step::LetOwnerGo(owner) => on("let the owner go first; its dependents are then deleted for good, also those that are still at work", "delete --cascade=background", owner),
         Step::LetOwnerGoUnfinished(owner) => on("or, if the Job need not finish, let the owner go, which deletes the Job", "delete --cascade=background", owner),
+        Step::LetRecordedOwnerGo(owner) => on("or let the owner go; gc-daemon keeps what it could not release, but the built-in garbage collector would delete that", "delete --cascade=background", owner),
         Step::StopWaiting(owner) => on("or let the object go before its dependents", "delete --cascade=background", owner),
         Step::DeletePodWhenDone(pod) => on("once its work is done, delete the pod; the claim then goes too", "delete", pod),
         Step::LetPodGo(pod) => on("let the pod go first", "delete --cascade=background", pod),

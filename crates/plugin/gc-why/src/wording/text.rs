@@ -89,6 +89,7 @@ impl Diagnosis {
             Fate::PartlyOrphaned => "is not being deleted, but may be deleted later, because only some of its owners are orphaning it.".into(),
             Fate::Recorded => "stays. An owner was deleted with Orphan, so gc-daemon keeps it, and tries to remove the reference until that works. The built-in garbage collector would delete it.".into(),
             Fate::PerhapsRecorded => "has only deleted owners, and every change of it is refused. If gc-daemon collects and an owner was deleted with Orphan, it stays; no orphan record could be read. Otherwise it should be deleted.".into(),
+            Fate::LateUser => "is not being deleted, although its owner waits for it. It needs manual action.".into(),
             Fate::Garbage => "should be deleted, because all of its owners have been deleted.".into(),
             Fate::Unclear => "is not being deleted. It stays while an owner exists, or the garbage collector cannot look one up.".into(),
         }

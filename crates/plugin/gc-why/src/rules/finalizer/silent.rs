@@ -75,6 +75,9 @@ pub(crate) fn unchanged(case: &Case<'_>, finding: &mut Finding) -> Option<Outloo
     if case.finalizer == FOREGROUND_FINALIZER && !case.end.holders.forbidden.is_empty() {
         finding.note(Evidence::HiddenDependents);
     }
+    if controller.standing.steps.contains(&Step::CheckDaemon) {
+        finding.advise(Step::CheckDaemon);
+    }
     if !is_long {
         let is_known = workload.is_some() || controller.entry.is_some();
         finding.advise(if is_known { Step::WaitOrReadLog } else { Step::FindProgram });
