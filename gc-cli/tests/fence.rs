@@ -184,10 +184,11 @@ fn x10_terminating_volume_is_saved_and_restored() {
         Create 2 objects
           PersistentVolume                  disk-data
           PersistentVolumeClaim   -n shop   data
+          persistentvolumeclaim/data: the old volume had gone, and is only created again from the file, so its disk may be gone too
           persistentvolumeclaim/data: bound to persistentvolume/disk-data again
           persistentvolume/disk-data: saved while being deleted
 
-        Created 2 objects. Restored 1 claim with its old volume.
+        Created 2 objects.
           persistentvolumeclaim/data: persistentvolume/disk-data gets its reclaim policy Delete back
         exit status 0
     "#]]

@@ -67,13 +67,31 @@ fn restore_beside_snapshots(flags: &str, status: &Value) -> (String, Rows) {
 }
 
 #[test]
-fn x10_snapshot_is_cut_before_the_operator_starts() {
-    let (output, rows) = restore_beside_snapshots("", &json!({"creationTime": "2026-01-01T00:00:00Z"}));
-    assert_eq!((rows.disk, rows.snapshot), (10, Some(100)), "{output}");
-    assert!(
-        output.contains("kubectl delete volumesnapshot data-safe-") && !output.contains("only copy"),
-        "{output}"
-    );
+fn x10_creation_time_confirms_no_snapshot() {
+    let (output, _) =
+        restore_beside_snapshots("--timeout 3s", &json!({"creationTime": "2026-01-01T00:00:00Z"}));
+    assert!(output.contains("is unconfirmed") && output.contains("only copy"), "{output}");
+}
+
+#[test]
+fn x10_mark_counts_unless_an_operator_copied_it() {
+    for (value, manager, counts) in [
+        ("true", "kubectl-gc-restore", true),
+        ("true", "operator", false),
+        ("ConfigMap/a", "kubectl-gc-restore", true),
+        ("Widget/a", "operator", false),
+    ] {
+        let fields = json!({"f:metadata": {"f:annotations": {"f:kubectl-gc/restore-unfinished": {}}}});
+        let metadata = json!({
+            "name": "a", "annotations": {"kubectl-gc/restore-unfinished": value},
+            "managedFields": [{"manager": manager, "fieldsV1": fields}],
+        });
+        let site =
+            Site::new(&format!("post /api/v1/namespaces/shop/configmaps {}", json!({"metadata": metadata})));
+        site.write("a.json", &json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}}));
+        let output = site.run("restore -f DIR --dry-run");
+        assert_eq!(output.contains("was interrupted"), counts, "{value} of {manager}: {output}");
+    }
 }
 
 #[test]

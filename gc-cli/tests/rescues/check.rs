@@ -131,7 +131,8 @@ impl World {
             || self.setup.wipes_in_finalizer
             || self.check.has_deleted_again
             || self.check.has_reinstalled;
-        let with_rows = self.mounted_disks(server).iter().filter(|disk| !self.disks[*disk].is_empty()).count();
+        let with_rows =
+            self.mounted_disks(server).iter().filter(|disk| !self.disks[*disk].is_empty()).count();
         if !has_obstacle && with_rows < self.setup.replicas {
             self.check.violations.push("NotRescued: a replica lacks its disk".into());
         }

@@ -98,7 +98,8 @@ impl World {
             match CLAIM.get(server, &name) {
                 None => {
                     let owners = if self.setup.owns_claims { &owners } else { &json!([]) };
-                    let metadata = json!({"ownerReferences": owners, "labels": {"unknown.example/cluster": "db"}});
+                    let metadata =
+                        json!({"ownerReferences": owners, "labels": {"unknown.example/cluster": "db"}});
                     CLAIM.create(server, &name, json!({"metadata": metadata, "spec": claim_spec()}));
                 }
                 // The user stops the pods when a command says so.

@@ -96,7 +96,8 @@ impl User {
     /// At a terminal, `undo` offers the claims that went with the application, but not those that are back.
     fn without_returned_claims(&self, arguments: &str) -> String {
         let claims = self.shell.with(|_, server| CLAIM.list(server));
-        let are_back = claims.len() == self.setup.replicas && claims.iter().all(|claim| !claim.is_terminating());
+        let are_back =
+            claims.len() == self.setup.replicas && claims.iter().all(|claim| !claim.is_terminating());
         if are_back && arguments.starts_with("undo") {
             return arguments.replace(&self.claim_arguments(), "");
         }
@@ -126,7 +127,9 @@ impl User {
             let interruption =
                 Interruption { writes: self.random.below(20), requests: self.random.below(12) };
             let interrupts = self.random.below(5) < 2;
-            if let Some(output) = self.shell.gc(&self.without_returned_claims(arguments), interrupts.then_some(interruption)) {
+            if let Some(output) =
+                self.shell.gc(&self.without_returned_claims(arguments), interrupts.then_some(interruption))
+            {
                 self.output = output;
                 return;
             }
