@@ -74,27 +74,6 @@ fn x10_creation_time_confirms_no_snapshot() {
 }
 
 #[test]
-fn x10_mark_counts_unless_an_operator_copied_it() {
-    for (value, manager, counts) in [
-        ("true", "kubectl-gc-restore", true),
-        ("true", "operator", false),
-        ("ConfigMap/a", "kubectl-gc-restore", true),
-        ("Widget/a", "operator", false),
-    ] {
-        let fields = json!({"f:metadata": {"f:annotations": {"f:kubectl-gc/restore-unfinished": {}}}});
-        let metadata = json!({
-            "name": "a", "annotations": {"kubectl-gc/restore-unfinished": value},
-            "managedFields": [{"manager": manager, "fieldsV1": fields}],
-        });
-        let site =
-            Site::new(&format!("post /api/v1/namespaces/shop/configmaps {}", json!({"metadata": metadata})));
-        site.write("a.json", &json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}}));
-        let output = site.run("restore -f DIR --dry-run");
-        assert_eq!(output.contains("was interrupted"), counts, "{value} of {manager}: {output}");
-    }
-}
-
-#[test]
 fn x10_declined_or_failed_snapshot_leaves_the_only_copy() {
     let failure = json!({"error": {"message": "quota exceeded"}});
     let (output, rows) = restore_beside_snapshots("--no-snapshot", &failure);

@@ -14,22 +14,23 @@ mod storage;
 mod user;
 mod world;
 
-use std::ops::Range;
 use std::sync::Mutex;
 
 /// The commands sleep most of the time.
 const THREADS: usize = 64;
 const STACK_BYTES: usize = 4 << 20;
+/// Seeds whose sequences the first ones lack, such as going back, or restoring only the rescued claims.
+const RARE: [u64; 3] = [62, 68, 241];
 
-fn seeds() -> Range<u64> {
-    let Ok(text) = std::env::var("RESCUES") else { return 0..24 };
+fn seeds() -> Vec<u64> {
+    let Ok(text) = std::env::var("RESCUES") else { return (0..20).chain(RARE).collect() };
     let (from, to) = text.split_once("..").expect("RESCUES must be a range, such as 100..200");
-    from.parse().unwrap()..to.parse().unwrap()
+    (from.parse().unwrap()..to.parse().unwrap()).collect()
 }
 
 #[test]
 fn x10_no_rescue_loses_data_unannounced() {
-    let seeds = Vec::from_iter(seeds());
+    let seeds = seeds();
     let endings = Mutex::new(Vec::new());
     gc_threads::for_each_in_parallel(seeds.iter(), THREADS, "rescue", STACK_BYTES, |seed| {
         let ending = user::play(*seed);

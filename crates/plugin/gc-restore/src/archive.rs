@@ -73,6 +73,8 @@ pub(crate) struct Archive {
     pub(crate) chosen: BTreeSet<Key>,
     /// Those of them that are named one by one.
     pub(crate) named: BTreeSet<Key>,
+    /// For a selected claim, the saved application that keeps data in it, if that is not selected.
+    pub(crate) unselected_receivers: BTreeMap<Key, Key>,
     /// The saved objects that a selection leaves out. They are not in `items`.
     pub(crate) unselected: BTreeSet<Key>,
     /// The object that had each UID. Owners that were not saved are included.
@@ -119,6 +121,7 @@ impl Archive {
             items: Vec::new(),
             chosen,
             named,
+            unselected_receivers: BTreeMap::new(),
             unselected: BTreeSet::new(),
             finished: BTreeSet::new(),
             uids,

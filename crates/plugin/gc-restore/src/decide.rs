@@ -191,8 +191,9 @@ fn missing<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history: &History)
     decision.wait = decision.wait.or_else(|| wait_for_finalizer(view, item));
     decision.needs.extend(view.order.needs[index].iter().filter(|it| !view.is_settled(**it)));
     // The mark on a claim tells a later run that no application has had this disk yet.
-    let is_unfinished =
-        status::of(view, item) == Status::Due || !view.missing_receivers_of(&item.key).is_empty();
+    let is_unfinished = status::of(view, item) == Status::Due
+        || !view.missing_receivers_of(&item.key).is_empty()
+        || view.postponed_receiver_of(&item.key).is_some();
     let mut creation = Creation { is_unfinished, ..Creation::default() };
     for (reference, key) in item.references() {
         match handover::owner(view, item, reference, key) {
@@ -388,7 +389,7 @@ fn existing<'a>(view: &View<'a>, item: &Item, live: &Value, history: &History) -
         decision.needs.extend(view.missing_receivers_of(&item.key));
         decision
             .remarks
-            .push(Remark::note(CONTINUED, "an earlier restore was interrupted before it was complete"));
+            .push(Remark::note(CONTINUED, "an earlier restore was interrupted, or left it incomplete"));
         if status::of(view, item) == Status::Due {
             set(&mut patch, &["status"], status::to_write(view, item, history.is_zero_refused));
             return Decision { next: Some(Next::Patch(Method::PatchStatus, patch)), ..decision };
@@ -420,7 +421,7 @@ fn existing<'a>(view: &View<'a>, item: &Item, live: &Value, history: &History) -
         set(&mut patch, &["metadata", "ownerReferences"], wanted);
     }
     let is_last = is_complete && patch == patch_for(live) && history.managers_refusal.is_none();
-    if is_unfinished && is_complete {
+    if is_unfinished && is_complete && view.postponed_receiver_of(&item.key).is_none() {
         set(&mut patch, &["metadata", "annotations", UNFINISHED], Value::Null);
     }
     // Each write can conflict with one of the operator, so the managers alone are worth one only for an apply.

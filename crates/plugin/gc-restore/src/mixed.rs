@@ -9,10 +9,10 @@ use gc_loss::volume::Volume;
 
 use crate::archive::Item;
 use crate::kept::is_precaution;
-use crate::key::{Key, POD};
+use crate::key::{Key, POD, VOLUME};
 use crate::plan::Remark;
 use crate::view::View;
-use crate::volumes::{volume_of, wiped};
+use crate::volumes::{claim_of, volume_of, wiped};
 
 /// An application that is yet to be created, and of whose disks only some have survived.
 #[derive(Clone, Debug)]
@@ -99,7 +99,10 @@ fn saved_disk(view: &View<'_>, claim: &Item, key: &Key) -> Disk {
 }
 
 /// Why an item is not created. The claims are held too, or the next sync from Git would start the application on them.
-pub(crate) fn objection(mixed: &[MixedDisks], key: &Key) -> Option<Remark> {
+pub(crate) fn objection(mixed: &[MixedDisks], item: &Item) -> Option<Remark> {
+    // A volume that is created again is reserved for the name of its claim.
+    let claim = if item.key.kind() == VOLUME { claim_of(&item.object) } else { None };
+    let key = claim.as_ref().unwrap_or(&item.key);
     let mut held = mixed.iter().filter(|it| !it.is_named);
     let held =
         held.find(|it| it.application == *key || it.empty.contains(key) || it.rescued.contains(key))?;

@@ -32,6 +32,10 @@ fn other_marks<'a>(view: &View<'_>, key: &Key, volume: &'a Value) -> Marks<'a> {
     Marks::of(volume).without(&saved.unwrap_or_default())
 }
 
+fn is_postponed(view: &View<'_>, volume: &Value) -> bool {
+    claim_of(volume).is_some_and(|claim| view.postponed_receiver_of(&claim).is_some())
+}
+
 /// `threat` says who may delete the claim again.
 fn remark(view: &View<'_>, key: &Key, volume: &Value, policy: Reclaim, threat: Option<&str>) -> Remark {
     let cause = match threat {
@@ -44,6 +48,11 @@ fn remark(view: &View<'_>, key: &Key, volume: &Value, policy: Reclaim, threat: O
             let has_claim = claim_of(volume).is_some_and(|claim| view.archive.find(&claim).is_some());
             let remark = if has_claim { Remark::routine } else { Remark::warning };
             return remark(STILL_RETAINED, format!("{key} {effect}"))
+                .in_short(format!("the volume {effect}"));
+        }
+        None if is_postponed(view, volume) => {
+            let effect = "keeps the policy Retain until its application is restored";
+            return Remark::note(STILL_RETAINED, format!("{key} {effect}"))
                 .in_short(format!("the volume {effect}"));
         }
         None if other_marks(view, key, volume).is_empty() => {
@@ -76,7 +85,7 @@ pub(crate) fn of_bound(
 ) -> Return {
     let threat = claim.and_then(|claim| threat::to_claim(view, claim, volume));
     let remark = remark(view, key, volume, policy, threat.as_deref());
-    if threat.is_some() || view.live.guarded_volumes.contains(&key.name) {
+    if threat.is_some() || is_postponed(view, volume) || view.live.guarded_volumes.contains(&key.name) {
         return Return::Leave(Some(remark));
     }
     // The restore waits for this volume to go, which it does only after its claim.

@@ -4,13 +4,26 @@ use std::collections::BTreeSet;
 
 use crate::archive::Archive;
 use crate::body::token_account;
-use crate::disks::claims_of;
+use crate::disks::{claims_of, of_custom_resources, of_receivers};
 use crate::key::{ENDPOINTS, Key, SERVICE, STATEFUL_SET};
 use crate::volumes::volume_of;
 
+/// Removes the items that are not restored, and notes which claims come without their application.
+pub(crate) fn keep_selected(archive: &mut Archive) {
+    let receivers = of_receivers(archive, &of_custom_resources(archive));
+    archive.keep(&with_dependents(archive));
+    for (receiver, claims) in receivers {
+        for claim in claims {
+            if archive.find(&receiver).is_none() && archive.find(&claim).is_some() {
+                archive.unselected_receivers.insert(claim, receiver.clone());
+            }
+        }
+    }
+}
+
 /// The chosen items, those that a deletion takes with them, those that hold their data, and those without which they
 /// cannot exist.
-pub(crate) fn with_dependents(archive: &Archive) -> BTreeSet<usize> {
+fn with_dependents(archive: &Archive) -> BTreeSet<usize> {
     let mut followers = vec![Vec::new(); archive.items.len()];
     for (index, item) in archive.items.iter().enumerate() {
         let key = &item.key;

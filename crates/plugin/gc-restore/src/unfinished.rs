@@ -38,3 +38,27 @@ fn is_copied(live: &Value) -> bool {
     let writers: Vec<&str> = writers.map(|entry| text(&entry["manager"])).collect();
     !writers.is_empty() && writers.iter().all(|name| !name.starts_with("kubectl-gc"))
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn x10_mark_counts_unless_an_operator_copied_it() {
+        for (value, manager, counts) in [
+            ("true", "kubectl-gc-restore", true),
+            ("true", "operator", false),
+            ("ConfigMap/a", "kubectl-gc-restore", true),
+            ("Widget/a", "operator", false),
+        ] {
+            let fields = json!({"f:metadata": {"f:annotations": {"f:kubectl-gc/restore-unfinished": {}}}});
+            let managers = json!([{"manager": manager, "fieldsV1": fields}]);
+            let metadata =
+                json!({"name": "a", "annotations": {UNFINISHED: value}, "managedFields": managers});
+            let object = json!({"kind": "ConfigMap", "metadata": metadata});
+            assert_eq!(is_unfinished(&object), counts, "{value} of {manager}");
+        }
+    }
+}

@@ -110,6 +110,12 @@ impl<'a> View<'a> {
         receivers.filter(|index| !self.is_settled(*index)).collect()
     }
 
+    /// The application of a claim, if it is left for a later run. The rescue of the disk is not over until then.
+    pub(crate) fn postponed_receiver_of(&self, claim: &Key) -> Option<&'a Key> {
+        let receiver = self.archive.unselected_receivers.get(claim)?;
+        self.live.object(receiver).is_none_or(Value::is_terminating).then_some(receiver)
+    }
+
     /// Whether a saved volume is restored, and this run has not seen its old object. Its disk may have gone with that.
     pub(crate) fn is_made_again(&self, volume: &Item) -> bool {
         let uid = volume.object.uid();

@@ -24,7 +24,7 @@ use crate::order::{Order, stage};
 use crate::plan::{Action, Entry, Options, Remark};
 use crate::policy::{POLICY_RESTORED, STILL_RETAINED};
 use crate::review::review;
-use crate::selection::with_dependents;
+use crate::selection::keep_selected;
 use crate::skip::is_record;
 use crate::view::View;
 use crate::volumes::{REBOUND, WIPED, volume_of};
@@ -98,7 +98,7 @@ impl Restore {
         let mut archive = Archive::new(objects, resources, &options);
         archive.finished = finished::find(&archive);
         if options.selected.is_some() {
-            archive.keep(&with_dependents(&archive));
+            keep_selected(&mut archive);
         }
         deployers::assign(&mut archive, &[]);
         let mut live = Live::new();
@@ -142,7 +142,7 @@ impl Restore {
 
     /// The objects on which the decisions about other objects depend.
     fn related(&self) -> BTreeSet<Key> {
-        let mut keys = BTreeSet::new();
+        let mut keys: BTreeSet<Key> = self.archive.unselected_receivers.values().cloned().collect();
         for item in &self.archive.items {
             keys.extend(item.owners.iter().flatten().chain(&item.deployer).cloned());
             keys.extend(item.embedded.iter().map(|it| it.owner.clone()));

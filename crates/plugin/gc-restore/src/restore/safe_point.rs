@@ -84,7 +84,7 @@ impl Restore {
         let created = self.created();
         found.retain(|it| self.archive.find(&it.application).is_some_and(|index| created.contains(&index)));
         for index in created {
-            self.histories[index].failure = mixed::objection(&found, &self.archive.items[index].key);
+            self.histories[index].failure = mixed::objection(&found, &self.archive.items[index]);
         }
         self.mixed.extend(found.into_iter().map(|it| (it.application.clone(), it)));
     }
@@ -110,6 +110,7 @@ impl Restore {
                 self.live.object(&item.key).is_some_and(|live| live["spec"]["volumeName"] == name);
             let is_made_again =
                 self.archive.item(&Key::new(VOLUME, "", name)).is_some_and(|it| view.is_made_again(it));
+            let is_in_use = is_in_use && view.postponed_receiver_of(&item.key).is_none();
             if item.has_other_source || is_in_use && !view.is_lost(&item.key) && !is_made_again {
                 names.insert(name.to_owned());
             }
