@@ -20,7 +20,12 @@ pub fn run(flags: &flags::Rig) -> Result<bool> {
     if !flags.run {
         let binaries = binaries_of(
             &flags.servers,
-            &[Program::KubeControllerManager, Program::Kubectl, Program::Provisioner],
+            &[
+                Program::KubeControllerManager,
+                Program::Kubectl,
+                Program::Provisioner,
+                Program::SnapshotController,
+            ],
         )?;
         println!("{}", binaries.dir().display());
     } else if let Some(controllers) = &flags.controllers {

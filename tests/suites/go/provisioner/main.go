@@ -1,9 +1,10 @@
 // A provisioner whose disks are directories. It is built on the library of the real provisioners, which decides when a
 // disk is destroyed.
 //
-// It serves three names. disks.example behaves like a CSI driver: its volumes have a finalizer, so that their disks are
+// It serves four names. disks.example behaves like a CSI driver: its volumes have a finalizer, so that their disks are
 // destroyed even if the object is deleted first. paths.example has none, like many simple provisioners.
 // nfs.csi.k8s.io uses the directory in the parameter subDir, and writes handles as csi-driver-nfs does.
+// snapshots.example is like disks.example, and also takes snapshots.
 package main
 
 import (
@@ -14,6 +15,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	snapshotclient "github.com/kubernetes-csi/external-snapshotter/client/v8/clientset/versioned/typed/volumesnapshot/v1"
 	core "k8s.io/api/core/v1"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
@@ -22,16 +24,22 @@ import (
 )
 
 type directories struct {
-	root   string
-	driver string
+	root      string
+	driver    string
+	snapshots snapshotter
 }
 
-func (d directories) Provision(_ context.Context, options controller.ProvisionOptions) (*core.PersistentVolume, controller.ProvisioningState, error) {
+func (d directories) Provision(ctx context.Context, options controller.ProvisionOptions) (*core.PersistentVolume, controller.ProvisioningState, error) {
 	directory := options.PVName
 	handle := options.PVName
 	if subDir := options.StorageClass.Parameters["subDir"]; subDir != "" {
 		directory = subDir
 		handle = "nas#export#" + subDir + "#" + options.PVName + "#"
+	}
+	if d.driver == snapshotDriver && options.PVC.Spec.DataSource != nil {
+		if err := d.snapshots.populate(ctx, options.PVC, directory); err != nil {
+			return nil, controller.ProvisioningFinished, err
+		}
 	}
 	if err := os.MkdirAll(filepath.Join(d.root, directory), 0o700); err != nil {
 		return nil, controller.ProvisioningFinished, err
@@ -75,10 +83,11 @@ func main() {
 	config.Burst = 1000
 	client := kubernetes.NewForConfigOrDie(config)
 	ctx := context.Background()
-	for driver, hasFinalizer := range map[string]bool{"disks.example": true, "paths.example": false, "nfs.csi.k8s.io": true} {
-		provisioner := directories{root: *root, driver: driver}
+	snapshots := snapshotter{root: *root, client: snapshotclient.NewForConfigOrDie(config)}
+	for driver, hasFinalizer := range map[string]bool{"disks.example": true, "paths.example": false, "nfs.csi.k8s.io": true, snapshotDriver: true} {
+		provisioner := directories{root: *root, driver: driver, snapshots: snapshots}
 		go controller.NewProvisionController(ctx, client, driver, provisioner,
 			controller.AddFinalizer(hasFinalizer), controller.LeaderElection(false)).Run(ctx)
 	}
-	select {}
+	snapshots.run(ctx)
 }

@@ -4,6 +4,7 @@
 //! module proxy, GOFLAGS and other Go settings come from the caller's environment.
 
 use std::fs::{self, File};
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::str::FromStr;
@@ -24,9 +25,18 @@ pub const DEFAULT_RELEASE: &str = "v1.36.3";
 const KUBERNETES: &str = "k8s.io/kubernetes";
 const KINE_VERSION: &str = "v0.17.6";
 const PROVISIONER_LIBRARY: &str = "sigs.k8s.io/sig-storage-lib-external-provisioner/v13@v13.0.0";
+const SNAPSHOTTER: Module<'_> =
+    Module { path: "github.com/kubernetes-csi/external-snapshotter/v8", version: "v8.6.0" };
+const SNAPSHOT_CLIENT: Module<'_> =
+    Module { path: "github.com/kubernetes-csi/external-snapshotter/client/v8", version: SNAPSHOTTER.version };
+const CSI_LIBRARY: Module<'_> =
+    Module { path: "github.com/kubernetes-csi/csi-lib-utils", version: "v0.24.0" };
+/// The only dependency of snapshot-controller and its libraries that Kubernetes does not pin.
+const AUTOMAXPROCS: &str = "go.uber.org/automaxprocs@v1.6.0";
 
 const QUEUE_GO: &str = include_str!("../../../go/queue/main.go");
 const PROVISIONER_GO: &str = include_str!("../../../go/provisioner/main.go");
+const SNAPSHOTS_GO: &str = include_str!("../../../go/provisioner/snapshots.go");
 const E2E_GO: &str = include_str!("../../../go/e2e/main_test.go");
 
 /// The build timeout. A build from scratch takes about ten minutes on two cores.
@@ -77,6 +87,7 @@ pub enum Program {
     E2eTest,
     /// A provisioner whose disks are directories.
     Provisioner,
+    SnapshotController,
 }
 
 impl Program {
@@ -89,7 +100,8 @@ impl Program {
             Program::Kubectl => "kubectl",
             Program::E2eTest => "e2e.test",
             // Raise the number with each change of its source, so that no cached build is used.
-            Program::Provisioner => "provisioner-2",
+            Program::Provisioner => "provisioner-3",
+            Program::SnapshotController => "snapshot-controller",
         }
     }
 
@@ -102,6 +114,9 @@ impl Program {
             Program::Kubectl => "k8s.io/kubernetes/cmd/kubectl",
             Program::E2eTest => "./e2e",
             Program::Provisioner => "./provisioner",
+            Program::SnapshotController => {
+                "github.com/kubernetes-csi/external-snapshotter/v8/cmd/snapshot-controller"
+            }
         }
     }
 }
@@ -147,7 +162,16 @@ impl Binaries {
         let flags = format!("-s -w {}", version_stamp(release)?);
         if program == Program::Provisioner {
             write(&source.join("provisioner/main.go"), PROVISIONER_GO)?;
+            write(&source.join("provisioner/snapshots.go"), SNAPSHOTS_GO)?;
+            SNAPSHOT_CLIENT.add_without_requirements(&source)?;
             output("go mod edit", go(&source, &["mod", "edit", "-require", PROVISIONER_LIBRARY]))?;
+        }
+        if program == Program::SnapshotController {
+            for module in [SNAPSHOTTER, SNAPSHOT_CLIENT, CSI_LIBRARY] {
+                module.add_without_requirements(&source)?;
+            }
+            output("go mod edit", go(&source, &["mod", "edit", "-require", AUTOMAXPROCS]))?;
+            self.copy_snapshot_definitions(&source)?;
         }
         let verb: &[&str] = if program == Program::E2eTest {
             write(&source.join("e2e/main_test.go"), E2E_GO)?;
@@ -162,6 +186,20 @@ impl Binaries {
         fs::rename(&unfinished, &path).doing(|| format!("cannot move the build to {}", path.display()))
     }
 
+    /// The directory with the CRDs of snapshots. It exists when [`Program::SnapshotController`] has been built.
+    pub fn snapshot_definitions(&self) -> PathBuf {
+        self.module(Program::SnapshotController).dir().join("snapshot-definitions")
+    }
+
+    fn copy_snapshot_definitions(&self, source: &Path) -> Result<()> {
+        let originals = SNAPSHOT_CLIENT.download(source)?.join("config/crd");
+        for resource in ["volumesnapshotclasses", "volumesnapshotcontents", "volumesnapshots"] {
+            let name = format!("snapshot.storage.k8s.io_{resource}.yaml");
+            write(&self.snapshot_definitions().join(&name), &read(&originals.join(&name))?)?;
+        }
+        Ok(())
+    }
+
     fn module(&self, program: Program) -> Module<'_> {
         let version = match program {
             Program::Kine => return Module { path: program.package(), version: KINE_VERSION },
@@ -171,7 +209,8 @@ impl Binaries {
             | Program::KubeControllerManager
             | Program::Kubectl
             | Program::E2eTest
-            | Program::Provisioner => DEFAULT_RELEASE,
+            | Program::Provisioner
+            | Program::SnapshotController => DEFAULT_RELEASE,
         };
         Module { path: KUBERNETES, version }
     }
@@ -235,7 +274,7 @@ fn lock() -> Result<File> {
     Ok(lock)
 }
 
-/// A version of a Go module: Kubernetes or kine.
+/// A version of a Go module.
 struct Module<'v> {
     path: &'static str,
     version: &'v str,
@@ -254,18 +293,41 @@ impl Module<'_> {
     fn write_source(&self) -> Result<PathBuf> {
         let source = self.dir().join("src");
         fs::create_dir_all(&source).doing(|| format!("cannot create {}", source.display()))?;
+        let original = self.download(&source)?;
+        write(&source.join("go.mod"), &self.go_mod(&read(&original.join("go.mod"))?))?;
+        write(&source.join("go.sum"), &read(&original.join("go.sum"))?)?;
+        Ok(source)
+    }
+
+    /// Returns the directory of this module in Go's module cache.
+    fn download(&self, source: &Path) -> Result<PathBuf> {
         let module = format!("{}@{}", self.path, self.version);
         eprintln!("rig: fetching {module}");
-        let download = output("go mod download", go(&source, &["mod", "download", "-json", &module]))?;
+        // Inside the wrapper module, a replacement would hide the original.
+        let outside = source.parent().unwrap_or(source);
+        let download = output("go mod download", go(outside, &["mod", "download", "-json", &module]))?;
         let download: Value = serde_json::from_str(&download).doing(|| "go mod download".into())?;
-        let original = Path::new(download["Dir"].text());
-        let read = |name: &str| {
-            let path = original.join(name);
-            fs::read_to_string(&path).doing(|| format!("cannot read {}", path.display()))
-        };
-        write(&source.join("go.mod"), &self.go_mod(&read("go.mod")?))?;
-        write(&source.join("go.sum"), &read("go.sum")?)?;
-        Ok(source)
+        Ok(download["Dir"].text().into())
+    }
+
+    /// Adds the packages of this module to the wrapper module in `source`. Its requirements would upgrade the
+    /// dependencies of Kubernetes, and Go would compile a thousand packages again.
+    fn add_without_requirements(&self, source: &Path) -> Result<()> {
+        let Module { path, version } = self;
+        let original = self.download(source)?;
+        let links = source.join("linked").join(path);
+        fs::remove_dir_all(&links).ok();
+        let go_mod = read(&original.join("go.mod"))?;
+        let language = go_mod.lines().find(|line| line.starts_with("go ")).unwrap_or_default();
+        write(&links.join("go.mod"), &format!("module {path}\n{language}\n"))?;
+        let entries = fs::read_dir(&original).doing(|| format!("cannot list {}", original.display()))?;
+        for entry in entries.flatten().filter(|entry| entry.path().is_dir()) {
+            let link = links.join(entry.file_name());
+            symlink(entry.path(), &link).doing(|| format!("cannot create {}", link.display()))?;
+        }
+        let require = format!("-require={path}@{version}");
+        let replace = format!("-replace={path}=./linked/{path}");
+        output("go mod edit", go(source, &["mod", "edit", &require, &replace])).map(drop)
     }
 
     /// Rewrites `go.mod` to use the published versions of the staging modules, such as client-go, instead of local
@@ -318,6 +380,10 @@ fn run_go(what: &str, command: Command, source: &Path) -> Result<()> {
     ensure(status.success(), || format!("go build of {what} ended with {status}\n{}", process.log_tail()))?;
     eprintln!("rig: built {what} in {} s", start.elapsed().as_secs());
     Ok(())
+}
+
+fn read(path: &Path) -> Result<String> {
+    fs::read_to_string(path).doing(|| format!("cannot read {}", path.display()))
 }
 
 /// Writes a file, and creates its directory if necessary.

@@ -28,7 +28,7 @@ pub use build::{
     Binaries, DEFAULT_RELEASE, Program, Servers, Storage, binaries, binaries_of, minor_version, queue,
 };
 pub use controllers::start_controllers;
-pub use provisioner::start_provisioner;
+pub use provisioner::{start_provisioner, start_snapshot_controller};
 
 /// The permissions of gc-daemon.
 pub const RBAC: &str = include_str!("../../../../../deploy/rbac.yaml");

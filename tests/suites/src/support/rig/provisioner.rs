@@ -13,3 +13,11 @@ pub fn start_provisioner(rig: &Rig, dir: &Path) -> Result<Process> {
     command.arg("--disks").arg(dir.join("disks"));
     Process::start("provisioner", command, &dir.join("provisioner.log"))
 }
+
+/// Starts snapshot-controller, which must have been built. It exits unless its definitions exist within 30 s.
+pub fn start_snapshot_controller(rig: &Rig, dir: &Path) -> Result<Process> {
+    let mut command = tied(rig.binaries().path(Program::SnapshotController));
+    command.arg("--kubeconfig").arg(rig.admin_kubeconfig());
+    command.args(["--kube-api-qps=500", "--kube-api-burst=1000"]);
+    Process::start("snapshot-controller", command, &dir.join("snapshot-controller.log"))
+}

@@ -75,6 +75,7 @@ impl Lab {
                 .env("KUBECONFIG", &kubeconfig)
                 .env("HOME", dir.join(".home"));
             bash.env("DEPLOY", workspace().join("deploy"));
+            bash.env("SNAPSHOT_DEFINITIONS", self.rig.binaries().snapshot_definitions());
             bash.env("DOCS", workspace().join("docs"));
             let output = bash.output().doing(|| "cannot run bash".into())?;
             let text = String::from_utf8_lossy(&output.stdout);

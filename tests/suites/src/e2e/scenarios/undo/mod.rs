@@ -10,6 +10,7 @@ use crate::e2e::scenario::{Scenario, own};
 use crate::e2e::world::World;
 use crate::support::chart::find_helm;
 use crate::support::failure::Result;
+use crate::support::rig::{Program, binaries_of, start_snapshot_controller};
 use crate::support::skip::skip;
 
 pub const SCENARIOS: &[Scenario] = &[
@@ -33,10 +34,15 @@ const BESIDE_OPERATORS: [&str; 11] = [
     "own_files",
 ];
 
+/// Each also has the phase `clean_up`.
+const WITH_SNAPSHOTS: [&str; 5] =
+    ["back_immediate", "back_delayed", "pairs_immediate", "pairs_delayed", "second_rescue"];
+
 const CASES: &str = concat!(
     include_str!("cases.sh"),
     include_str!("operators.sh"),
     include_str!("safe_point.sh"),
+    include_str!("snapshots.sh"),
     include_str!("gitops.sh"),
     include_str!("manual.sh"),
     include_str!("tenant.sh")
@@ -48,6 +54,7 @@ fn undo(world: &mut World<'_>) -> Result<()> {
 }
 
 fn undo_on_default_server(world: &World<'_>) -> Result<()> {
+    binaries_of(&world.flags().suite.servers, &[Program::SnapshotController])?;
     let lab = Lab::start(world.flags(), CASES)?;
     let mut cases = vec![
         "namespace",
@@ -80,11 +87,15 @@ fn undo_on_default_server(world: &World<'_>) -> Result<()> {
     // These come first, because the role `edit` covers none of the later definitions.
     lab.run(&first_cases)?;
     // A definition that appears during an undo can leave a gap in its search.
-    lab.run(&["define_operators", "define_more_operators"])?;
+    lab.run(&["define_operators", "define_more_operators", "define_snapshots"])?;
+    let _snapshot_controller = start_snapshot_controller(&lab.rig, lab.dir.path())?;
     lab.run(&cases)?;
-    lab.run(&BESIDE_OPERATORS)?;
+    lab.run(&[BESIDE_OPERATORS.as_slice(), &WITH_SNAPSHOTS].concat())?;
     lab.run(&later_cases)?;
-    lab.run(&["same_bundle"])
+    lab.run(&["same_bundle"])?;
+    // These come last, because the contents that they delete are cluster-scoped too.
+    let clean_ups = WITH_SNAPSHOTS.map(|case| format!("{case}--clean_up"));
+    lab.run(&clean_ups.each_ref().map(String::as_str))
 }
 
 fn undo_after_expiry(world: &World<'_>) -> Result<()> {
