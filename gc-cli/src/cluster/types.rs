@@ -45,6 +45,12 @@ impl Types {
         Some(members.map(|it| it.resource.to_string()).collect::<Vec<_>>()).filter(|names| !names.is_empty())
     }
 
+    /// The first short name of a kind, such as `pvc`.
+    pub(crate) fn short_name(&self, group: &str, kind: &str) -> Option<&str> {
+        let found = self.0.iter().find(|it| it.resource.group == group && it.resource.kind == kind)?;
+        found.short_names.first().map(String::as_str)
+    }
+
     pub(crate) fn resolve(&self, word: &str) -> Option<Resolved<'_>> {
         // kubectl refuses a short name or a group in upper case. They are accepted here if they mean nothing else.
         self.resolve_as_written(word).or_else(|| self.resolve_as_written(&word.to_lowercase()))

@@ -90,6 +90,7 @@ impl World {
             }
         }
         self.check.violations.extend(untrue);
+        self.judge_marks(server, output);
         self.check.has_unfinished_run |= !output.items("failed").is_empty();
     }
 
@@ -135,6 +136,21 @@ impl World {
             self.mounted_disks(server).iter().filter(|disk| !self.disks[*disk].is_empty()).count();
         if !has_obstacle && with_rows < self.setup.replicas {
             self.check.violations.push("NotRescued: a replica lacks its disk".into());
+        }
+    }
+
+    /// A claim that keeps the mark of an interrupted restore passes for one that no application has used.
+    fn judge_marks(&mut self, server: &ApiServer, output: &Value) {
+        let has_started =
+            output.items("objects").iter().any(|it| it["kind"] == "Database" && it["action"] == "Create");
+        for claim in CLAIM.list(server) {
+            let own = format!("PersistentVolumeClaim/{}", claim.name());
+            if has_started
+                && output.items("failed").is_empty()
+                && claim.annotation("kubectl-gc/restore-unfinished") == Some(&own)
+            {
+                self.check.violations.push(format!("LeftMark: {own}"));
+            }
         }
     }
 

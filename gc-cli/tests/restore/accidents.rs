@@ -201,7 +201,7 @@ fn restore_mixes_no_two_histories_of_a_release() {
     let lab = uninstalled();
     lab.says("undo --helm web --dry-run", 0, "Create 2 objects");
     lab.then(&release_record(1, "Mg=="));
-    lab.says("restore -f DIR --yes", 2, "would mix the two histories");
+    lab.says("restore -f DIR --yes", 0, "would mix the two histories");
     assert!(lab.has("configmaps", "web-settings") && !lab.has("secrets", "sh.helm.release.v1.web.v2"));
 }
 
@@ -377,4 +377,41 @@ fn replica_set_stays_away_with_its_deployment() {
     lab.then(&TICK.replace("first", "last"));
     let output = lab.says("undo namespace/shop --yes", 2, "not selected: deployment.apps/web");
     assert!(!lab.has("replicasets.apps", "web"), "{output}");
+}
+
+#[test]
+fn file_of_delete_lacks_no_objects_of_an_empty_definition() {
+    let lab = Lab::new("ns/shop\ndefine Widget widgets.example.com");
+    lab.says("delete crd/widgets.example.com --yes --save DIR/saved.yaml", 0, "Saved 1 object");
+    let output = lab.says("restore -f DIR/saved.yaml --yes", 0, "Created 1 object");
+    assert!(!output.contains("undo crd"), "{output}");
+}
+
+#[test]
+fn replaced_password_ends_with_the_restart() {
+    let install = |password, address| {
+        let secret = json!({"metadata": {"name": "key"}, "data": {"password": password}});
+        let service = json!({"metadata": {"name": "web"}, "spec": {"clusterIP": address}});
+        format!(
+            "post /api/v1/namespaces/shop/secrets {secret}\npost /api/v1/namespaces/shop/services {service}"
+        )
+    };
+    let pod = json!({"spec": {"containers": [{"envFrom": [{"secretRef": {"name": "key"}}]}]}});
+    let workload = json!({"metadata": {"name": "web"}, "spec": {"template": pod}});
+    let lab = Lab::new(&format!("ns/shop\npost /apis/apps/v1/namespaces/shop/deployments {workload}"));
+    lab.then(&install("MQ==", "10.0.0.1"));
+    lab.then("delete secret/key @shop\ndelete service/web @shop");
+    lab.then(&install("Mg==", "10.0.0.2"));
+    let output = lab.says("undo secret/key service/web --replace --yes", 0, "Restart");
+    let last = output.lines().rfind(|line| line.contains("kubectl")).unwrap();
+    assert!(last.contains("kubectl rollout restart deployment/web -n shop"), "{output}");
+    assert!(!output.contains("gc delete"), "{output}");
+}
+
+#[test]
+fn list_shortens_the_kind_and_keeps_the_name() {
+    let name = "settings-of-the-payment-service-in-staging";
+    let lab = Lab::new(&format!("ns/shop\ndefine Widget widgets.example.com\nwidget/{name} @shop"));
+    lab.then(&format!("delete widget/{name} @shop"));
+    lab.says("undo", 3, &format!(" widget/{name} "));
 }

@@ -217,7 +217,7 @@ fn delete_and_restore(case: &Case) {
         beside_operator(&lab, case, &originals, || lab.run(&format!("{restore} --timeout 10s -o json")));
     log += &output;
     let warnings = warnings(&output);
-    let status = if warnings.values().any(|it| *it) { 2 } else { 0 };
+    let status = if output.contains(r#""warning": true"#) { 2 } else { 0 };
     assert!(log.ends_with(&format!("exit status {status}\n")), "{log}");
     lab.front.with(collect);
     let after = lab.front.with(state);
@@ -241,12 +241,17 @@ fn delete_and_restore(case: &Case) {
     assert!(lab.run(restore).contains("Nothing to do.\n"), "{log}");
 }
 
-/// The name of each object in the JSON that `output` begins with, and whether it has a warning.
+/// The name of each object in the JSON that `output` begins with, and whether it has a warning or is said to differ.
 fn warnings(output: &str) -> BTreeMap<String, bool> {
     let result: Value = serde_json::Deserializer::from_str(output).into_iter().next().unwrap().unwrap();
     let entries = ["objects", "existing"].into_iter().flat_map(|list| result[list].as_array().unwrap());
-    let is_warned =
-        |entry: &Value| entry["remarks"].as_array().unwrap().iter().any(|it| it["warning"] == true);
+    let is_warned = |entry: &Value| {
+        entry["remarks"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .any(|it| it["warning"] == true || it["reason"] == "Differs")
+    };
     entries.map(|it| (it["name"].as_str().unwrap().to_owned(), is_warned(it))).collect()
 }
 

@@ -213,7 +213,7 @@ fn missing<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history: &History)
     decision.remarks.extend(needs::missing_claims(view, item).into_iter().chain(unowned_fields(item)));
     decision.remarks.extend(history.refused.iter().map(|allocation| match allocation {
         Allocation::ClusterIp => {
-            Remark::warning("NewClusterIP", "the saved cluster IP is not available, and is replaced")
+            Remark::note("NewClusterIP", "the saved cluster IP is not available, and is replaced")
         }
         Allocation::NodePorts => {
             Remark::warning("NewNodePorts", "a saved node port is not available; all are replaced")

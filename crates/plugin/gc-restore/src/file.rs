@@ -18,6 +18,14 @@ pub fn header(origin: &str) -> String {
     format!("{MARK}{VERSION}\n# {origin}\n# To create them again: kubectl gc restore -f FILE\n")
 }
 
+/// Ends the `origin` in the header of a file that was written before the deletion, and so has all that went.
+pub const BEFORE_DELETION: &str = ", before the deletion";
+
+/// Whether the header at the start of `text` has [`BEFORE_DELETION`].
+pub fn is_from_before_deletion(text: &str) -> bool {
+    version(text).is_some() && text.lines().nth(1).is_some_and(|line| line.ends_with(BEFORE_DELETION))
+}
+
 /// The version in the first line of `text`, or `None` if another program has written the file.
 pub fn version(text: &str) -> Option<u32> {
     text.lines().next()?.strip_prefix(MARK)?.trim().parse().ok()

@@ -9,7 +9,7 @@ use gc_loss::volume::Volume;
 
 use crate::archive::Item;
 use crate::kept::is_precaution;
-use crate::key::{Key, POD, VOLUME};
+use crate::key::{Key, POD, VOLUME, is_custom};
 use crate::plan::Remark;
 use crate::view::View;
 use crate::volumes::{claim_of, volume_of, wiped};
@@ -48,7 +48,7 @@ pub(crate) fn find(view: &View<'_>) -> Vec<MixedDisks> {
             application: application.clone(),
             empty: with(Disk::Empty),
             rescued: with(Disk::Rescued),
-            is_named: view.archive.named.contains(application),
+            is_named: is_named(view, application, claims),
         });
     }
     found.retain(|it| !it.empty.is_empty() && !it.rescued.is_empty());
@@ -59,6 +59,15 @@ pub(crate) fn find(view: &View<'_>) -> Vec<MixedDisks> {
         !owners.any(|owner| applications.contains(owner))
     });
     found
+}
+
+/// Whoever names a custom resource takes the risk for its StatefulSet too.
+fn is_named(view: &View<'_>, application: &Key, claims: &BTreeSet<Key>) -> bool {
+    let has_these_claims =
+        |key: &Key| view.order.receivers.get(key).is_some_and(|own| !own.is_disjoint(claims));
+    let named = &view.archive.named;
+    named.contains(application)
+        || !is_custom(application) && named.iter().any(|key| is_custom(key) && has_these_claims(key))
 }
 
 fn disk(view: &View<'_>, claim: &Key) -> Disk {

@@ -45,5 +45,5 @@ pub(crate) fn remark(release: &Release) -> Remark {
         "the Helm release {} was installed or changed since, and Helm would mix the two histories",
         release.name
     );
-    Remark::warning("ReleaseChanged", message)
+    Remark::note("ReleaseChanged", message)
 }

@@ -91,7 +91,7 @@ fn of_data(item: &Item, live: &Value, target: &Target) -> Option<Replacement> {
         let description = "cannot be changed, so it is deleted and created again; its dependents stay".into();
         Replacement { patches: Vec::new(), deletes: true, description }
     } else {
-        let description = "gets the saved data; restart the pods that have read the present data".into();
+        let description = "gets the saved data".into();
         Replacement { patches: vec![(target.clone(), patch)], deletes: false, description }
     })
 }

@@ -10,13 +10,13 @@ use crate::body;
 use crate::compare::{Differences, absent_fields, changed_ids, compare};
 use crate::decide::{Decision, History};
 use crate::embedded;
-use crate::key::{Key, POD, is_custom};
+use crate::key::{CLAIM, Key, POD, SECRET, SERVICE, is_custom};
 use crate::live::Seen;
 use crate::object::{contains, is_same, remove};
 use crate::plan::{Action, Remark};
 use crate::status::Status;
 use crate::view::{Owner, View};
-use crate::volumes::volume_of;
+use crate::volumes::{volume_of, was_bound};
 use crate::{bookkeeping, handover, kept, needs, old_uids, path, status, threat};
 
 /// Names the differences, old UIDs and missing configuration of one object, or of the one that is about to be created.
@@ -136,14 +136,14 @@ fn differences(
     {
         remarks.push(Remark::warning("VolumeLost", format!("does not have the old data: {volume} is gone")));
     }
+    remarks.extend(waits_in_vain(view, item, live));
     let is_hidden = |key: &Key| matches!(view.live.get(key), Seen::Unknown(error) if !error.is_temporary());
     if let Some(volume) = volume_of(item).filter(is_hidden)
         && live["spec"]["volumeName"] != volume.name
     {
         lost.retain(|field| !matches!(field.as_str(), "spec" | "spec.volumeName"));
-        let message = format!(
-            "was made again without the old data, which is lost unless {volume} was retained; ask an administrator"
-        );
+        let message =
+            format!("was made again without the old data, which is lost unless {volume} was retained");
         remarks.push(Remark::warning("VolumeLost", message));
     }
     if !lost.is_empty() {
@@ -153,10 +153,13 @@ fn differences(
                 "Changed",
                 format!("created, but the cluster has changed or dropped {fields}"),
             ),
-            false => Remark::warning(
-                "Differs",
-                format!("differs from the saved object in {fields}, and is not overwritten"),
-            ),
+            false => Remark {
+                is_warning: !is_expected_difference(view, item, live, &lost),
+                ..Remark::note(
+                    "Differs",
+                    format!("differs from the saved object in {fields}, and is not overwritten"),
+                )
+            },
         });
     }
     if !amended.is_empty() {
@@ -164,6 +167,28 @@ fn differences(
         remarks.push(Remark::routine("Amended", format!("the cluster has {verb} {}", path::list(&amended))));
     }
     remarks
+}
+
+/// The warning for a claim that was restored by somebody who could not see that its volume is gone.
+fn waits_in_vain(view: &View<'_>, item: &Item, live: &Value) -> Option<Remark> {
+    let volume = volume_of(item)?;
+    let is_waiting = live["spec"]["volumeName"] == volume.name && !was_bound(live);
+    let message = format!(
+        "waits for {volume}, which is gone; for an empty volume, delete the claim and restore it again"
+    );
+    (is_waiting && view.is_lost(&item.key)).then(|| Remark::warning("VolumeLost", message))
+}
+
+/// Whether an object that somebody has made again differs in these `fields` after any installation.
+fn is_expected_difference(view: &View<'_>, item: &Item, live: &Value, fields: &[String]) -> bool {
+    let is_address =
+        |field: &String| field.starts_with("spec.clusterIP") || field.to_lowercase().ends_with("nodeport");
+    let has_data = matches!(item.key.kind(), SECRET | CLAIM) || view.order.disks.contains_key(&item.key);
+    let is_generated = item.controller().is_some() && live.controller().is_some() && !has_data;
+    !is_same(&item.object, live)
+        && (is_generated
+            || live.label("owner") == Some("helm")
+            || item.key.kind() == SERVICE && fields.iter().all(is_address))
 }
 
 /// Whether a saved owner exists, and `live` does not name it.

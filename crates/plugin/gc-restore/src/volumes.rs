@@ -71,12 +71,9 @@ pub(crate) fn binding<'a>(claim: &Item, key: &Key, seen: Seen<'a>, options: &Opt
     let volume = match seen {
         Seen::Present(volume) => volume,
         Seen::Unknown(_) => {
-            let patch = shell_word(r#"{"spec":{"claimRef":{"uid":null}}}"#);
-            let effect = "unless it was retained, the data is lost with the old claim; if it outlasts that, the new \
-                          claim is pending until an administrator runs";
+            let effect = "the new claim stays pending without an administrator";
             let remark = Remark::warning("VolumeUnknown", format!("you may not read {key}; {effect}"))
-                .in_short(format!("you may not read the volume; {effect}"))
-                .with_command(Command::on("kubectl patch", key.to_string(), &format!("-p {patch}")));
+                .in_short(format!("you may not read the volume; {effect}"));
             return Binding::Keep(Some(remark));
         }
         Seen::Absent | Seen::Unserved if was_bound(&claim.object) => {
@@ -211,6 +208,6 @@ pub(crate) fn wiped(claim: &Item, saved: Option<&Item>, live: &Value) -> Option<
     (is_new || is_offered_again).then(|| Remark::warning(WIPED, message))
 }
 
-fn was_bound(claim: &Value) -> bool {
+pub(crate) fn was_bound(claim: &Value) -> bool {
     claim.annotation("pv.kubernetes.io/bind-completed").is_some() || claim["status"]["phase"] == "Bound"
 }

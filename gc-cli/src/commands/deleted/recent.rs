@@ -49,7 +49,7 @@ pub(super) fn run(
     } else if deletions.is_empty() {
         out.lines("", &format!("Found no such deletion in the recent past ({}).", cluster.server))?;
     } else {
-        past::table(&deletions, &history, out)?;
+        past::table(cluster, &deletions, &history, out)?;
         if !(word.is_empty() && flags.because.is_empty()) {
             let members =
                 deletions.iter().flat_map(|deletion| &deletion.members).filter(|member| is_shown(member));

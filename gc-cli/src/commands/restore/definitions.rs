@@ -5,19 +5,20 @@ use std::collections::BTreeSet;
 use gc_api::ObjectExt;
 use gc_graph::group_of;
 use gc_why::shell_word;
-use serde_json::Value;
 
 use crate::cluster::Cluster;
 use crate::output::report::Report;
+use crate::select::manifests::Manifest;
 
 /// The names of the definitions that were saved from a cluster, are not served now, and have no object in `saved`.
-pub(super) fn without_objects(cluster: &Cluster, saved: &[Value]) -> Vec<String> {
+pub(super) fn without_objects(cluster: &Cluster, saved: &[Manifest]) -> Vec<String> {
     let mut kinds = BTreeSet::new();
-    for object in saved {
+    for Manifest { object, .. } in saved {
         kinds.insert([object["apiVersion"].as_str().map(group_of), object["kind"].as_str()]);
     }
     let mut names = Vec::new();
-    for definition in saved.iter().filter(|object| object["kind"] == "CustomResourceDefinition") {
+    let unsure = saved.iter().filter(|manifest| !manifest.has_contents).map(|manifest| &manifest.object);
+    for definition in unsure.filter(|object| object["kind"] == "CustomResourceDefinition") {
         let spec = &definition["spec"];
         let has_objects = kinds.contains(&[spec["group"].as_str(), spec["names"]["kind"].as_str()]);
         if !definition.uid().is_empty() && !has_objects && cluster.resource_named(definition.name()).is_none()

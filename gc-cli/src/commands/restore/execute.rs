@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use gc_api::Target;
 use gc_restore::{Entry, RequestError, Step, Write};
 
 use super::plan::{Plan, Progress};
@@ -136,8 +137,30 @@ impl Plan<'_> {
                 None => allowed.push(write),
             }
         }
+        self.unmark_unsaved_claims(cluster, sender, &allowed);
         for (write, reply) in send::send_all(cluster, allowed, sender) {
             self.restore.written(&write, reply.map_err(request_error));
+        }
+    }
+
+    /// A claim that an interrupted run has marked as unused gets its application with these `writes`. If the files lack
+    /// the claim, no later step removes the mark, and an outdated status would pass for a current one.
+    fn unmark_unsaved_claims(&self, cluster: &Cluster, sender: &Sender, writes: &[Write]) {
+        let Some(resource) = cluster.built_in("", "persistentvolumeclaims") else { return };
+        for (handover, disk) in self.handovers.iter().zip(&self.disks) {
+            if self.restore.is_in_files(&handover.claim)
+                || !writes.iter().any(|write| handover.begins_with(write))
+            {
+                continue;
+            }
+            if let Some(patch) = gc_restore::unmarking(&disk.read_claim(cluster)) {
+                let target = Target {
+                    resource: resource.clone().into(),
+                    namespace: disk.namespace.clone(),
+                    name: disk.claim.clone(),
+                };
+                cluster.noting(resource, sender.patch(&target, &patch));
+            }
         }
     }
 

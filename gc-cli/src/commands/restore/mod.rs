@@ -1,5 +1,6 @@
 //! `kubectl gc restore`: reads the files, and creates their objects again.
 
+mod administrator;
 mod again;
 mod applications;
 mod choose;
@@ -14,6 +15,7 @@ mod plan;
 mod print;
 mod read;
 mod replace;
+mod restart;
 mod safe_point;
 mod safeguards;
 mod send;
@@ -137,12 +139,12 @@ pub(crate) fn run(
         options.named = options.selected.clone().unwrap_or_default();
     }
     let arguments = Arguments::of_restore(cluster, &files, &words, flags);
+    let empty_definitions = definitions::without_objects(cluster, &manifests);
     let objects: Vec<Value> = manifests.into_iter().map(|manifest| manifest.object).collect();
     let plan = |cluster: &ClusterView| {
         Plan::new(cluster, objects.clone(), options.clone(), &flags.settings, &arguments, &BTreeSet::new())
     };
     let mut offers = RetainOffers::new(&flags.confirmation);
-    let empty_definitions = definitions::without_objects(cluster, &objects);
     let has_warning = carry_out(cluster, plan, &mut offers, driver, out)?;
     name_nearby_files(&files, out);
     definitions::advise_undo(&empty_definitions, out);
@@ -253,9 +255,12 @@ fn carry_out<'a>(
     deployers::advise_remote(&plan.entries, &plan.arguments.files, out);
     let has_new_owner = plan.offer_deleting_owners(out);
     let can_replace = !has_new_owner && plan.offer_replacing(cluster, out);
+    let replaced = plan.replaced_data(result.as_deref().unwrap_or_default());
+    restart::advise(cluster, &replaced, out);
     let can_delete = has_new_owner || plan.offer_deleting(out);
     let has_failure = plan.entries.iter().any(|entry| entry.action == Action::Fail);
-    if is_empty && !has_failure && !can_replace && !can_delete && out.format == Format::Text {
+    let is_waiting = !plan.restore.claims_with_hidden_volumes().is_empty();
+    if is_empty && !is_waiting && !has_failure && !can_replace && !can_delete && out.format == Format::Text {
         out.paragraph("Nothing to do.")?;
     }
     if show_warnings(cluster, out) && warnings_are_errors {
@@ -284,7 +289,7 @@ fn run_to_end(
         })?;
     }
     let Some(Progress::Done(result)) = progress else { return Ok(None) };
-    print::result(cluster, &plan.entries, &result, out);
+    print::result(cluster, &plan.entries, &result, &plan.restore.claims_with_hidden_volumes(), out);
     safe_point::name_unstarted(cluster, &plan.handovers, &result, out);
     Ok(Some(result))
 }
@@ -338,13 +343,14 @@ fn conclude(entries: &[Entry], plan: &Plan<'_>, out: &mut Report<'_>) -> bool {
     }
     let failed = entries.iter().filter(|it| it.action == Action::Fail).count();
     let has_mixed_disks = mixed::advise(&plan.restore, plan.arguments, out);
+    let needs_administrator = administrator::hand_over(&plan.restore, plan.arguments, out);
     if 0 < failed {
         let failed = print::count(failed);
         // The API server may forget the objects before a second `undo`, so advise the saved file.
         let failure = Failure::new(format!("cannot restore {failed}"));
         out.fail(match plan.source {
-            // The same command would hold the application back again.
-            _ if has_mixed_disks => failure,
+            // The same command would end in the same way.
+            _ if has_mixed_disks || needs_administrator => failure,
             // `advise_restart` has given the command, in its place among the steps.
             _ if entries.iter().any(applications::is_missing_storage) && !plan.unmounting.is_empty() => {
                 failure

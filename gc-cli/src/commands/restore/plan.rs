@@ -13,7 +13,10 @@ use serde_json::Value;
 use super::again::Arguments;
 use super::read::{read_all, request_error};
 use super::safeguards::{Holds, match_releases};
-use super::{Settings, advise_keeping, deployers, disks, mixed, print, replace, safe_point, send, status};
+use super::{
+    Settings, administrator, advise_keeping, deployers, disks, mixed, print, replace, safe_point, send,
+    status,
+};
 use crate::args::Format;
 use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::driver::{Change, Rehearsal, Sender};
@@ -102,6 +105,7 @@ impl<'a> Plan<'a> {
         let replaced = newcomers.iter().map(|it| format!("\n{} {:?}", it.object, it.replacement));
         disks::match_snapshots(cluster, &mut restore, &namespaces, &volume_names);
         disks::match_claims(cluster, &mut restore, &released);
+        administrator::leave_mounted_claims(cluster, &mut restore);
         restore.hold_mixed();
         let handovers = restore.handovers();
         let disks = disks::plan(cluster, &mut restore, &handovers, !settings.no_snapshot);
@@ -193,12 +197,18 @@ impl<'a> Plan<'a> {
     /// `--replace` handles only data and claims. For other objects that were made again, this gives the two commands
     /// that do the same. Returns whether there is one.
     pub(super) fn offer_deleting(&self, out: &mut Report<'_>) -> bool {
-        let differs = |entry: &&Entry| entry.remarks.iter().any(|remark| remark.reason == "Differs");
+        let differs = |entry: &&Entry| {
+            entry.remarks.iter().any(|remark| remark.reason == "Differs" && remark.is_warning)
+        };
         let is_replaceable =
             |key: &Key| matches!(&*key.kind, "Secret" | "ConfigMap" | "PersistentVolumeClaim");
         let mut others = self.entries.iter().filter(differs).map(|entry| &entry.key);
         let other = others.find(|key| !key.namespace.is_empty() && !is_replaceable(key));
-        let Some(key) = other.filter(|_| self.settings.replace) else { return false };
+        let Some(key) = other else { return false };
+        // Only somebody for whom the flag has done nothing can have meant this object.
+        if !self.settings.replace || !self.newcomers.is_empty() {
+            return false;
+        }
         let Style { program, cluster_flags, .. } = out.style;
         let object = format!("{key} -n {}{cluster_flags}", key.namespace);
         let text = format!(
@@ -208,6 +218,12 @@ impl<'a> Plan<'a> {
         out.todo(&text, format!("{program} delete {object}"));
         out.todo("Then:", format!("{program} restore {} {object}", self.arguments.files));
         true
+    }
+
+    /// The Secrets and ConfigMaps that `--replace` has changed.
+    pub(super) fn replaced_data<'r>(&self, result: &'r [Entry]) -> Vec<&'r Key> {
+        let done = result.iter().filter(|entry| entry.action != Action::Fail && !print::is_storage(entry));
+        done.map(|entry| &entry.key).filter(|key| self.newcomers.iter().any(|it| it.key == **key)).collect()
     }
 
     pub(super) fn to_json(&self, entries: &[Entry]) -> Value {
@@ -254,6 +270,7 @@ impl Change for Plan<'_> {
     fn check(&mut self, _: &mut ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
         if self.source.is_none() {
             advise_keeping(&self.restore.going(), out);
+            administrator::advise_retaining(&self.restore, out);
         }
         for deployer in self.restore.pruning() {
             let reference = deployer.reference();

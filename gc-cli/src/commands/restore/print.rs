@@ -50,12 +50,22 @@ pub(super) fn plan(cluster: &Cluster, entries: &[Entry], out: &mut Report<'_>) -
 
 /// Prints what has happened, without the notes that the plan had already. The warnings come again, because the last
 /// lines have to say what is not back.
-pub(super) fn result(cluster: &Cluster, plan: &[Entry], result: &[Entry], out: &mut Report<'_>) {
+pub(super) fn result(
+    cluster: &Cluster,
+    plan: &[Entry],
+    result: &[Entry],
+    handed_over: &[Key],
+    out: &mut Report<'_>,
+) {
     let (failed, others): (Vec<&Entry>, Vec<&Entry>) =
         result.iter().partition(|it| it.action == Action::Fail);
     let (warnings, mut notes): (Vec<_>, Vec<_>) =
         others.into_iter().flat_map(remarks).partition(|(_, it)| it.is_warning);
-    for finding in findings(cluster, warnings.into_iter(), Topic::Lost, out.style) {
+    // The handover to an administrator says this with its command.
+    let warnings = warnings
+        .into_iter()
+        .filter(|(entry, it)| it.reason != "VolumeUnknown" || !handed_over.contains(&entry.key));
+    for finding in findings(cluster, warnings, Topic::Lost, out.style) {
         out.conclude(finding);
     }
     if out.format != Format::Text {

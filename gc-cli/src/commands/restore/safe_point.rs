@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
+use gc_api::json::Json;
 use gc_loss::volume::{Phase, Volume, keys};
-use gc_restore::snapshots::guarded_volume;
+use gc_restore::snapshots::{guarded_volume, is_cut};
 use gc_restore::{Action, Command, Entry, Handover, Key, Restore};
 use gc_why::shell_word;
 use serde_json::Value;
@@ -87,8 +88,8 @@ pub(super) fn advise_clean_up(
     result: &[Entry],
     out: &mut Report<'_>,
 ) {
-    // The rescue goes on while a claim is not complete.
-    if result.iter().any(|entry| entry.action == Action::Fail && is_storage(entry)) {
+    // The rescue goes on while a claim or its application is not complete.
+    if result.iter().any(|entry| entry.action == Action::Fail) {
         return;
     }
     let planned: Vec<&Disk> = disks.iter().filter(|disk| disk.class.is_some()).collect();
@@ -104,6 +105,8 @@ pub(super) fn advise_clean_up(
     namespaces.extend(planned.iter().map(|disk| &*disk.namespace));
     let mut snapshots = list_snapshots(cluster, namespaces.into_iter()).objects;
     snapshots.retain(|object| guarded_volume(object).is_some_and(|name| volumes.contains(name)));
+
+    name_earlier_snapshots(&snapshots, disks, out);
 
     let mut retained: BTreeSet<&str> = snapshots.iter().filter_map(guarded_volume).collect();
     retained.extend(planned.iter().map(|disk| disk.volume.name()));
@@ -122,6 +125,27 @@ pub(super) fn advise_clean_up(
     out.conclude(
         Finding::new(Topic::Todo, format!("When you have checked the data, this {effect}:")).with(commands),
     );
+}
+
+/// A finalizer can have erased a disk before its latest snapshot, and the clean-up destroys the earlier ones too.
+fn name_earlier_snapshots(snapshots: &[Value], disks: &[Disk], out: &mut Report<'_>) {
+    let latest: Vec<&str> = disks.iter().filter_map(|disk| Some(disk.snapshot.as_ref()?.name())).collect();
+    let mut earlier = Vec::new();
+    for content in
+        snapshots.iter().filter(|object| object.kind() == "VolumeSnapshotContent" && is_cut(object))
+    {
+        let is_handed_over = disks.iter().any(|disk| guarded_volume(content) == Some(disk.volume.name()));
+        if is_handed_over && !latest.contains(&content.text("spec.volumeSnapshotRef.name")) {
+            earlier.push(content.name().to_owned());
+        }
+    }
+    if !earlier.is_empty() {
+        let text = format!(
+            "If data is missing, go back to the earlier snapshots in {}, as docs/volumes.md describes.",
+            out.style.list(&earlier)
+        );
+        out.conclude(Finding::new(Topic::Todo, text));
+    }
 }
 
 /// Whether the plugin has retained a whole volume that is in use, and no warning gives another reason to keep it so.

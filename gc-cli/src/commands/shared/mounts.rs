@@ -72,6 +72,11 @@ impl Unmounting {
 
     fn add_namespace(&mut self, cluster: &Cluster, namespace: &str, claims: &[&Mounted], style: &Style) {
         let end = format!("-n {}{}", shell_word(namespace), style.cluster_flags);
+        // kubectl cannot name a UID. If these commands run again after the restore, the disk has to outlive its new claim.
+        for volume in claims.iter().filter(|claim| claim.needs_deletion).flat_map(|claim| &claim.volume) {
+            let end = format!("-p {}{}", Volume::QUOTED_RETAIN_PATCH, style.cluster_flags);
+            self.commands.push(Command::on("kubectl patch pv", shell_word(volume.name()), &end));
+        }
         for Mounted { claim, .. } in claims.iter().filter(|claim| claim.needs_deletion) {
             self.cautions.insert(
                 "A deleted volume keeps working, and goes only after its claim, which is saved too.".into(),

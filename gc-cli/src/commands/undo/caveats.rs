@@ -1,5 +1,6 @@
 //! Says what does not come back.
 
+use gc_api::is_built_in;
 use gc_undo::caveats::uninstalled_revision;
 use gc_undo::{Record, Undo, is_being_deleted};
 use gc_why::shell_word;
@@ -20,7 +21,7 @@ pub(super) fn tell(
     let style = out.style;
     let contents = undo.contents();
     let trash_failure = sources.and_then(Sources::trash_failure);
-    let mut gaps = print::gaps(cluster, &contents.gaps, sources, style);
+    let mut gaps = print::failures(&contents.gaps, style);
     gaps.extend(contents.omissions.iter().chain(&trash_failure).cloned());
     let mut losses = Vec::new();
     let mut unread = contents.members();
@@ -49,12 +50,15 @@ pub(super) fn tell(
             style.program
         ));
     }
-    // Nothing goes with a claim, Secret or ConfigMap as a rule, so it hardly matters what else the user may not list.
-    let is_leaf =
-        |it: &&Record| ["PersistentVolumeClaim", "Secret", "ConfigMap"].iter().any(|kind| it.is_core(kind));
-    let is_whole = !contents.has_gap() && trash_failure.is_none() && contents.members().iter().all(is_leaf);
+    if let Some(sentence) = print::rights(cluster, &contents.gaps, sources, style) {
+        if contents.members().into_iter().any(can_take_any_kind) {
+            out.tell(&sentence)
+        } else {
+            out.detail(&sentence)
+        }
+    }
     for sentence in gaps.iter().chain(&losses) {
-        if is_whole && losses.is_empty() { out.detail(sentence) } else { out.tell(sentence) }
+        out.tell(sentence);
     }
     if sources.is_some_and(|sources| !sources.server.unused().is_empty()) {
         out.detail("The search for what was deleted at the same time can miss short-lived custom resources.");
@@ -70,6 +74,14 @@ pub(super) fn tell(
         out.advise(&text, &print::undo_command(namespace, style));
     }
     if contents.has_gap() { [gaps, losses].concat() } else { losses }
+}
+
+/// The dependents of other objects are of well-known kinds as a rule, so it hardly matters what the user may not list.
+fn can_take_any_kind(member: &Record) -> bool {
+    member.is_core("Namespace")
+        || member.is_definition()
+        || member.release.is_some()
+        || !is_built_in(&member.id.group)
 }
 
 /// Names each release that Helm takes for uninstalled. Ask after the restore: an uninstallation that was under

@@ -76,7 +76,7 @@ impl Command<'_, '_> {
     pub(super) fn choose(&mut self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
         let rows = self.undo.rows();
         let history = self.undo.history();
-        let shown = if out.format == Format::Text { table(&rows, history, out)? } else { 0 };
+        let shown = if out.format == Format::Text { table(cluster, &rows, history, out)? } else { 0 };
         let mut notes = vec![print::limits(cluster, history, self.sources.as_ref(), out.style).join(" ")];
         notes.extend(self.listed.sentence());
         print::tell_lines(&notes, out)?;

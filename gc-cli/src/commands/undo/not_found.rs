@@ -43,7 +43,7 @@ pub(super) fn explain(
         out.advise(&text, &print::undo_command(record, out.style));
     }
     if suggested.is_empty() || SUGGESTIONS_MAX < suggested.len() {
-        show_others(history, out);
+        show_others(cluster, history, out);
     }
     let mut missing = selection.missing(&[]);
     missing.extend(selection.release.iter().map(|name| format!("the Helm release {name}")));
@@ -71,7 +71,7 @@ pub(super) fn existing(cluster: &Cluster, selection: &Selection) -> Vec<String> 
     names
 }
 
-fn show_others(history: &History, out: &mut Report<'_>) {
+fn show_others(cluster: &Cluster, history: &History, out: &mut Report<'_>) {
     let mut others = history.deletions_of(&|record| !record.is_routine);
     if others.is_empty() {
         return;
@@ -79,7 +79,7 @@ fn show_others(history: &History, out: &mut Report<'_>) {
     sort_by_importance(&mut others);
     if out.format == Format::Text {
         // A write to the report's buffer cannot fail.
-        let _ = table(&others, history, out);
+        let _ = table(cluster, &others, history, out);
     }
     let command = format!("{} undo{}", out.style.program, out.style.cluster_flags);
     out.advise("Other objects were deleted. To save them, and choose among them:", &command);

@@ -56,6 +56,7 @@ pub(crate) fn select(
         source: format!("release {name}"),
         object: object.clone(),
         is_saved: false,
+        has_contents: false,
     };
     let records: Vec<Manifest> = release.records.iter().map(record).collect();
     let (with_policy, others): (Vec<_>, Vec<_>) =

@@ -35,6 +35,8 @@ pub(crate) struct Manifest {
     pub(crate) object: Value,
     /// Whether the plugin has written the file.
     pub(crate) is_saved: bool,
+    /// Whether `delete` has saved it, together with its contents.
+    pub(crate) has_contents: bool,
 }
 
 impl Manifest {
@@ -114,7 +116,7 @@ pub(crate) fn read_text(source: &str, text: &str, prepare: fn(&mut Value)) -> Re
         parse::objects(text.as_bytes(), prepare).map_err(|cause| error(source, &cause.to_string()))?;
     Ok(objects
         .into_iter()
-        .map(|object| Manifest { source: source.to_owned(), object, is_saved: false })
+        .map(|object| Manifest { source: source.to_owned(), object, is_saved: false, has_contents: false })
         .collect())
 }
 
@@ -190,6 +192,7 @@ fn manifests_in(source: &str, bytes: Result<Vec<u8>, InputError>) -> Result<Vec<
     let bytes = bytes.map_err(|cause| error(source, &cause.to_string()))?;
     let (start, _, _) = encoding_rs::UTF_8.decode(&bytes[..bytes.len().min(200)]);
     let version = file::version(&start);
+    let has_contents = file::is_from_before_deletion(&start);
     if let Some(version) = version.filter(|it| file::VERSION < *it) {
         return Err(error(source, &format!("it has the format {version}, which needs a newer kubectl gc")));
     }
@@ -198,7 +201,12 @@ fn manifests_in(source: &str, bytes: Result<Vec<u8>, InputError>) -> Result<Vec<
     objects.iter_mut().filter(|_| version.is_some()).for_each(file::fill_in_managed_fields);
     Ok(objects
         .into_iter()
-        .map(|object| Manifest { source: source.to_owned(), object, is_saved: version.is_some() })
+        .map(|object| Manifest {
+            source: source.to_owned(),
+            object,
+            is_saved: version.is_some(),
+            has_contents,
+        })
         .collect())
 }
 

@@ -171,7 +171,7 @@ pub fn check(bounds: &[(Bound, u64)]) -> Result<u64, String> {
     for ((bound, expected), found) in bounds.iter().zip(results) {
         match found {
             Ok(Ok(found)) if found.worlds == *expected && found.worlds < found.at_rest => {
-                states += found.states
+                states += found.states;
             }
             Ok(Ok(found)) => wrong += &format!("{bound:?} ends well, but with other numbers: {found:?}\n"),
             Ok(Err(found)) => wrong += &found.to_string(),

@@ -12,7 +12,7 @@ use crate::access::{Access, Grant};
 use crate::body::FROM_TEMPLATE;
 use crate::hold::{self, Hold};
 use crate::key::{CLAIM, Key, is_custom};
-use crate::live::{RequestError, StatusWrite};
+use crate::live::{RequestError, Seen, StatusWrite};
 use crate::plan::{Action, Remark};
 use crate::released::{self, Found};
 use crate::releases::{self, Release};
@@ -53,6 +53,31 @@ impl Restore {
     pub fn is_saved(&self, object: &Reference) -> bool {
         let key = Key::of_reference(object);
         self.archive.find(&key).is_some() || self.archive.unselected.contains(&key)
+    }
+
+    /// The saved claims that are not known to be bound to their volume, which the user may not read.
+    pub fn claims_with_hidden_volumes(&self) -> Vec<Key> {
+        let view = self.view();
+        let mut claims = Vec::new();
+        for item in &self.archive.items {
+            let Some(volume) = volume_of(item) else { continue };
+            let is_hidden = matches!(self.live.get(&volume), Seen::Unknown(error) if !error.is_temporary());
+            let is_bound = self.live.object(&item.key).is_some_and(|live| {
+                live["spec"]["volumeName"] == volume.name && live["status"]["phase"] == "Bound"
+            });
+            if is_hidden && view.restored(&item.key).is_some() && (!is_bound || view.is_going(&item.key)) {
+                claims.push(item.key.clone());
+            }
+        }
+        claims
+    }
+
+    /// Gives up one of [`Restore::claims_with_hidden_volumes`], because its pods must go on running for now.
+    pub fn leave_to_administrator(&mut self, claim: &Key) {
+        if let Some(index) = self.archive.find(claim) {
+            let message = "the old claim is still in use, and you may not read its volume";
+            self.histories[index].failure = Some(Remark::warning("VolumeUnknown", message));
+        }
     }
 
     /// Whether a command line can select this object. The claim of a template is restored, but is in no file.
@@ -164,7 +189,10 @@ impl Restore {
         }
         for index in self.created() {
             if Release::of(&self.archive.items[index]).as_ref() == Some(release) {
-                self.histories[index].skip = Some(releases::remark(release));
+                // The newer records are the right ones, so only somebody who wants nothing else misses these.
+                let is_warning =
+                    self.archive.items.iter().all(|item| item.is_implied || Release::of(item).is_some());
+                self.histories[index].skip = Some(Remark { is_warning, ..releases::remark(release) });
             }
         }
     }

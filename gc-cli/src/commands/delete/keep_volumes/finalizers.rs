@@ -125,7 +125,7 @@ impl Exposed {
         if !objects.is_empty() {
             let claims = claim_names(copied, out.style);
             let text = format!(
-                "The snapshots of {claims} stay. When you no longer need that data, this destroys them:"
+                "The snapshots of {claims} stay, and are the only copy if a finalizer has erased the disks. When you no longer need that data, this destroys them:"
             );
             out.conclude(
                 Finding::new(Topic::Todo, text).with(safe_point::removal_commands(&objects, out.style)),

@@ -112,18 +112,39 @@ pub(crate) fn gaps(
     sources: Option<&Sources>,
     style: &Style,
 ) -> Vec<String> {
-    let mut resources: BTreeMap<&Gap, Vec<&str>> = BTreeMap::new();
-    for (resource, gap) in gaps {
-        resources.entry(gap).or_default().push(resource);
-    }
+    rights(cluster, gaps, sources, style).into_iter().chain(failures(gaps, style)).collect()
+}
+
+/// The sentence about what the user may not read.
+pub(crate) fn rights(
+    cluster: &Cluster,
+    gaps: &BTreeMap<String, Gap>,
+    sources: Option<&Sources>,
+    style: &Style,
+) -> Option<String> {
+    let mut resources = by_gap(gaps);
     let mut forbidden = resources.remove(&Gap::Forbidden).unwrap_or_default();
     if sources.is_some_and(Sources::is_trash_hidden) {
         forbidden.push(TRASH);
     }
     let only_at_home = resources.remove(&Gap::OtherNamespaces).unwrap_or_default();
-    let rights = Rights { home: &cluster.namespace, only_at_home, forbidden };
-    let mut sentences = Vec::from_iter(rights.sentence(style).map(|sentence| sentence + "."));
-    for (gap, names) in resources {
+    Rights { home: &cluster.namespace, only_at_home, forbidden }
+        .sentence(style)
+        .map(|sentence| sentence + ".")
+}
+
+fn by_gap(gaps: &BTreeMap<String, Gap>) -> BTreeMap<&Gap, Vec<&str>> {
+    let mut resources: BTreeMap<&Gap, Vec<&str>> = BTreeMap::new();
+    for (resource, gap) in gaps {
+        resources.entry(gap).or_default().push(resource);
+    }
+    resources
+}
+
+/// The sentences about the other gaps.
+pub(crate) fn failures(gaps: &BTreeMap<String, Gap>, style: &Style) -> Vec<String> {
+    let mut sentences = Vec::new();
+    for (gap, names) in by_gap(gaps) {
         let names = resource_names(names, style.shown_max().max(6));
         sentences.push(match gap {
             Gap::Expired => {

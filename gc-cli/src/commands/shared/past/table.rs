@@ -5,24 +5,26 @@ use std::io;
 use gc_undo::{Deletion, History};
 
 use super::print::ago;
+use crate::cluster::Cluster;
 use crate::output::report::Report;
 use crate::output::text::{self, and_more, printable, write_table};
 
 /// Without `-o wide`, the table has this many deletions.
 const ROWS_MAX: usize = 12;
-/// The same for its width, and for that of a namespace.
+/// The same for its width.
 const COLUMNS_MAX: usize = 100;
-const NAMESPACE_COLUMNS_MAX: usize = 20;
-/// A name keeps this many columns even in a narrow terminal.
+/// With less room for the names, the counts are left out.
 const NAME_COLUMNS_MIN: usize = 20;
+/// A name of this length stays whole even if its row wraps.
+const NAME_COLUMNS_KEPT: usize = 50;
 const HEADER: [&str; 7] = ["#", "WHEN", "NAMESPACE", "DELETED", "OBJECTS", "STATE", "UID"];
-const NAMESPACE: usize = 2;
 const DELETED: usize = 3;
 const OBJECTS: usize = 4;
 const UID: usize = 6;
 
 /// Writes the first deletions with their numbers, and returns how many those are.
 pub(crate) fn table(
+    cluster: &Cluster,
     deletions: &[Deletion<'_>],
     history: &History,
     out: &mut Report<'_>,
@@ -31,7 +33,12 @@ pub(crate) fn table(
     let mut rows = vec![HEADER.map(String::from).to_vec()];
     rows.extend((1..).zip(&deletions[..shown]).map(|(number, deletion)| row(number, deletion, history)));
     if !out.style.is_wide {
-        fit(&mut rows, out.style.layout.columns.unwrap_or(COLUMNS_MAX).min(COLUMNS_MAX));
+        let left = fit(&mut rows, out.style.layout.columns.unwrap_or(COLUMNS_MAX).min(COLUMNS_MAX));
+        for (row, deletion) in rows.iter_mut().skip(1).zip(deletions) {
+            if left < row[DELETED].chars().count() {
+                row[DELETED] = abbreviate(&short_name(cluster, deletion), left.max(NAME_COLUMNS_KEPT));
+            }
+        }
     }
     out.separate();
     write_table(out, "", &rows)?;
@@ -74,21 +81,33 @@ fn row(number: usize, deletion: &Deletion<'_>, history: &History) -> Vec<String>
     ]
 }
 
-/// Drops the UIDs, in a narrow terminal also the counts, and shortens the names.
-fn fit(rows: &mut [Vec<String>], columns: usize) {
+/// Shortens the kind, because the user chooses by the name.
+fn short_name(cluster: &Cluster, deletion: &Deletion<'_>) -> String {
+    let headline = deletion.headline();
+    let name = match &headline.release {
+        Some(release) => format!("Helm {release}"),
+        None => {
+            let short = cluster.types.short_name(&headline.id.group, &headline.id.kind);
+            format!("{}/{}", short.unwrap_or(&headline.id.kind).to_lowercase(), headline.id.name)
+        }
+    };
+    match deletion.roots.len() - 1 {
+        0 => printable(&name),
+        more => format!("{} +{more}", printable(&name)),
+    }
+}
+
+/// Drops the UIDs, and in a narrow terminal also the counts. Returns the number of columns that are left for the names.
+fn fit(rows: &mut [Vec<String>], columns: usize) -> usize {
     for row in rows.iter_mut() {
         row.truncate(UID);
-        row[NAMESPACE] = abbreviate(&row[NAMESPACE], NAMESPACE_COLUMNS_MAX);
     }
     if columns < width_without_names(rows) + NAME_COLUMNS_MIN {
         for row in rows.iter_mut() {
             row.remove(OBJECTS);
         }
     }
-    let left = columns.saturating_sub(width_without_names(rows)).max(NAME_COLUMNS_MIN);
-    for row in rows {
-        row[DELETED] = abbreviate(&row[DELETED], left);
-    }
+    columns.saturating_sub(width_without_names(rows))
 }
 
 fn width_without_names(rows: &[Vec<String>]) -> usize {

@@ -155,7 +155,7 @@ pub(crate) fn save(
     let (survivors, precautions) = (documents.len() - count, copied.difference(&deleted).count());
     count += copied.len() - precautions;
     documents.extend(copies.into_iter().map(file::document));
-    let (wanted, path) = write_file(cluster, &documents, path).map_err(not_saved)?;
+    let (wanted, path) = write_file(cluster, &documents, file::BEFORE_DELETION, path).map_err(not_saved)?;
     let earlier = (path != wanted).then_some(wanted);
     Ok(Saved { path, count, survivors, precautions, secrets, earlier })
 }
@@ -170,7 +170,7 @@ pub(crate) fn save_copies(
     let objects =
         objects.inspect(|it| secrets += usize::from(it["apiVersion"] == "v1" && it["kind"] == "Secret"));
     let documents: Vec<String> = objects.map(file::document).collect();
-    let (_, path) = write_file(cluster, &documents, path)
+    let (_, path) = write_file(cluster, &documents, "", path)
         .map_err(|failure| failure.hint("name another file or directory with --save"))?;
     Ok(Saved { path, count: documents.len(), survivors: 0, precautions: 0, secrets, earlier: None })
 }
@@ -179,6 +179,7 @@ pub(crate) fn save_copies(
 fn write_file(
     cluster: &Cluster,
     documents: &[String],
+    occasion: &str,
     path: Option<&Path>,
 ) -> Result<(PathBuf, PathBuf), Failure> {
     let time = json::time(cluster.now_s());
@@ -188,7 +189,7 @@ fn write_file(
         Some(directory) => directory.join(name),
         None => place::default_directory().join(name),
     };
-    let header = file::header(&format!("{time}, {}", cluster.server));
+    let header = file::header(&format!("{time}, {}{occasion}", cluster.server));
     let parts = [&header].into_iter().chain(documents).map(String::as_str);
     match write::write_new(&wanted, parts) {
         Ok(path) => Ok((wanted, path)),

@@ -85,10 +85,13 @@ impl<'a> RetainOffers<'a> {
                 unneeded.iter().filter(|it| it.is_in_trash == is_in_trash).collect();
             let Some(first) = volumes.first() else { continue };
             let names: Vec<&str> = volumes.iter().map(|volume| volume.name).collect();
-            let text = "This command has retained volumes that it does not restore. They stay, and cost money. Once \
-                        their claims are gone, this destroys them with their data";
-            let text = super::before_freeing(text, volumes.iter().any(|volume| volume.may_be_used_again()));
-            out.advise(&text, &(Advice::free(first).command(&names) + &out.style.cluster_flags));
+            let text = format!(
+                "The volumes of {} were retained too, but not chosen. They stay, and cost money. If their owners have \
+                 meant the deletion, this puts the policy back once the claims are gone, which destroys their data",
+                claim_names(volumes.iter().copied())
+            );
+            let text = super::before_freeing(&text, volumes.iter().any(|volume| volume.may_be_used_again()));
+            out.todo(&text, Advice::free(first).command(&names) + &out.style.cluster_flags);
         }
     }
 

@@ -45,7 +45,8 @@ const CASES: &str = concat!(
     include_str!("snapshots.sh"),
     include_str!("gitops.sh"),
     include_str!("manual.sh"),
-    include_str!("tenant.sh")
+    include_str!("tenant.sh"),
+    include_str!("handover.sh")
 );
 
 fn undo(world: &mut World<'_>) -> Result<()> {
@@ -74,7 +75,7 @@ fn undo_on_default_server(world: &World<'_>) -> Result<()> {
     ];
     // These delete cluster-scoped objects, which `undo` would offer to each case that deletes something at that moment.
     let mut later_cases = vec!["definition"];
-    let mut first_cases = vec!["editor_reads", "editor_changes", "editor_page"];
+    let mut first_cases = vec!["editor_reads", "editor_changes", "editor_page", "handed_over"];
     match find_helm() {
         Some(_) => {
             first_cases.push("editor_release");

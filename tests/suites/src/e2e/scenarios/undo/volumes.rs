@@ -10,7 +10,13 @@ pub fn volumes(world: &mut World<'_>) -> Result<()> {
     let daemon = world.flags().suite.daemon.clone().map_or_else(build_daemon, Ok)?;
     let lab = Lab::start(
         world.flags(),
-        concat!(include_str!("account.sh"), include_str!("volumes.sh"), include_str!("reuse.sh")),
+        concat!(
+            include_str!("account.sh"),
+            include_str!("volumes.sh"),
+            include_str!("reuse.sh"),
+            include_str!("tenant.sh"),
+            include_str!("handover.sh")
+        ),
     )?;
     lab.run(&["trash_account", "key", "legacy--before"])?;
 
@@ -18,6 +24,8 @@ pub fn volumes(world: &mut World<'_>) -> Result<()> {
     lab.run(&["no_policy"])?;
     lab.run(&[
         "restored",
+        "handed_over_with_trash",
+        "handed_over_from_trash",
         "reused",
         "retained_directory",
         "with_the_trash",

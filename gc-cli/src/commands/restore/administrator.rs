@@ -1,0 +1,54 @@
+//! What a user who may not read volumes hands over to an administrator.
+
+use gc_api::ObjectExt;
+use gc_loss::volume::Advice;
+use gc_restore::Restore;
+
+use super::again::Arguments;
+use crate::cluster::Cluster;
+use crate::commands::shared::mounts::pods_of;
+use crate::output::finding::{Finding, Topic};
+use crate::output::report::Report;
+
+/// Does not wait for a terminating claim whose pods run on. They keep its disk until the administrator has retained it.
+pub(super) fn leave_mounted_claims(cluster: &Cluster, restore: &mut Restore) {
+    for claim in restore.claims_with_hidden_volumes() {
+        let live = cluster.read_built_in("", "persistentvolumeclaims", &claim.namespace, &claim.name);
+        if !live.is_terminating() {
+            continue;
+        }
+        let pods = pods_of(cluster, &claim.namespace, &claim.name).unwrap_or_default();
+        if pods.iter().any(|pod| !restore.is_saved(&pod.reference())) {
+            restore.leave_to_administrator(&claim);
+        }
+    }
+}
+
+/// The urgent step, for the volumes of terminating claims. `undo` prints it before its plan.
+pub(super) fn advise_retaining(restore: &Restore, out: &mut Report<'_>) {
+    let going = restore.going();
+    let mut claims = restore.claims_with_hidden_volumes();
+    claims.retain(|claim| going.iter().any(|object| object.reference() == claim.reference()));
+    let volumes: Vec<String> = claims.iter().filter_map(|claim| restore.volume_of(claim)).collect();
+    if !volumes.is_empty() {
+        let names: Vec<&str> = volumes.iter().map(String::as_str).collect();
+        let text = "The volumes may go with their claims. Stop no pod before an administrator has run:";
+        out.advise(text, &Advice::Retain.command(&names));
+    }
+}
+
+/// Returns whether a claim is left to the administrator. The command has the file, because the API server forgets the
+/// deletion within minutes. It lacks the flags for the cluster, which have the credentials of this user.
+pub(super) fn hand_over(restore: &Restore, arguments: &Arguments, out: &mut Report<'_>) -> bool {
+    let claims = restore.claims_with_hidden_volumes();
+    if claims.is_empty() {
+        return false;
+    }
+    let text = format!(
+        "Only an administrator can bring back the disk of {}, if it still exists. Hand over the file, and this command:",
+        out.style.list(claims.iter().map(|claim| &claim.name))
+    );
+    let command = format!("{} restore {}", out.style.program, arguments.files);
+    out.conclude(Finding::new(Topic::Warning, text).with([command]));
+    true
+}
