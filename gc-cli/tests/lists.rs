@@ -22,28 +22,16 @@ fn x2_stuck_groups_objects_by_what_holds_them() {
         > Objects that are being deleted: 4
         >
         > Stuck, 3d: Used by pod/db-0 -n shop
-        >   Holds        persistentvolumeclaim/data -n shop
-        >   Fix          if you no longer need what uses it, delete that:
-        >                  kubectl delete pod/db-0 -n shop --kubeconfig=KUBECONFIG
-        >   If removed   the volume can be deleted while a pod uses it, and its data is lost
+        >   Holds   persistentvolumeclaim/data -n shop
         >
         > Unclear, 3d: Finalizer example.com/hold on configmap/a -n shop, configmap/b -n other
         >   Controller   unknown; nothing shows who has added the finalizer, and no workload was found for it
-        >   Fix          find the program that uses this finalizer, and look at its log
-        >                or, if it is gone for good, clean up by hand and remove the finalizer:
-        >                  kubectl gc release configmap/b -n other --finalizer example.com/hold --kubeconfig=KUBECONFIG
-        >                  kubectl gc release configmap/a -n shop --finalizer example.com/hold --kubeconfig=KUBECONFIG
-        >   If removed   whatever the controller would have cleaned up stays
         >
         > Unclear, 3d: Finalizer service.kubernetes.io/load-balancer-cleanup on service/web -n shop
         >   Controller   the cloud controller manager, which may or may not run: no workload is named cloud-controller-manager, but it can run outside of the cluster
         >   Destroys     when the controller finishes: the load balancer, and its address unless that is reserved
-        >   Fix          check the cloud credentials and whether the load balancer is protected from deletion
-        >                if the controller has overlooked the deletion, a change makes it look again:
-        >                  kubectl annotate --overwrite service/web -n shop kubectl-gc/wake=1012 --kubeconfig=KUBECONFIG
-        >                or, if it will never finish, clean up by hand and remove the finalizer:
-        >                  kubectl gc release service/web -n shop --finalizer service.kubernetes.io/load-balancer-cleanup --kubeconfig=KUBECONFIG
-        >   If removed   the load balancer, its address and its firewall rules stay and cost money
+        >
+        > For the fixes, ask why about a terminating object, or add -o wide.
         > exit status 2
     "#]]);
 }
@@ -231,8 +219,8 @@ fn x3_a_list_that_is_not_found_is_named() {
         Unclear, 3d: Not deleted yet: configmap/a -n shop
           Holds        namespace/shop
           Controller   the namespace controller, which may or may not run: there is no Lease kube-system/kube-controller-manager
-          Fix          see whether the API server refuses the deletion; if it does not, delete the object yourself:
-                         kubectl delete --dry-run=server configmap/a -n shop --kubeconfig=KUBECONFIG
+
+        For the fixes, ask why about a terminating object, or add -o wide.
 
         Not included, because the API server cannot list them: widgets.example.com
         exit status 2

@@ -78,6 +78,7 @@ fn x4_json_output_of_lists() {
         >       "controllerState": "Unknown",
         >       "finalizer": "example.com/hold",
         >       "fix": "find the program that uses this finalizer, and look at its log\nor, if it is gone for good, clean up by hand and remove the finalizer: kubectl gc release replicaset.apps/web-1 -n shop --finalizer example.com/hold --kubeconfig=KUBECONFIG",
+        >       "holds": "deployment.apps/web -n shop",
         >       "ifRemoved": "whatever the controller would have cleaned up stays",
         >       "objects": [
         >         {"apiVersion":"apps/v1","kind":"ReplicaSet","name":"web-1","namespace":"shop","uid":"7476cf8a-4baa-4dc0-87b3-41d690d7a28a"}

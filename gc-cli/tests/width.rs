@@ -30,7 +30,7 @@ fn prose_wraps_and_commands_stay_whole() {
         );
         String::from_utf8([out, err].concat()).unwrap()
     };
-    for command in ["why cm/a", "stuck", "restore ns shop"] {
+    for command in ["why cm/a", "stuck -o wide", "restore ns shop"] {
         let piped = run(command, None);
         let narrow = run(command, Some(50));
         check(&narrow, 50);

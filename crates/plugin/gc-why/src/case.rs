@@ -116,7 +116,8 @@ impl<'a> Case<'a> {
         let controller = find_controller(facts, finalizer, &first);
         let mut finding = end.finding(Cause::Finalizer(finalizer.into()));
         finding.note(Evidence::Controller(controller.identity().into()));
-        finding.quote_signs(facts, sample);
+        let is_relevant = |event: &Value| controller.may_have_reported(finalizer, &first, event);
+        finding.quote_signs_if(facts, sample, &is_relevant);
         if let Some(container) = &controller.standing.container {
             finding.quote_log(
                 facts,
@@ -136,7 +137,8 @@ impl<'a> Case<'a> {
             _ => None,
         });
         let deleted_s = sample.first().and_then(|it| it.deleted_s());
-        let event_s = events::about(facts, &first).into_iter().map(events::last_s).max();
+        let event_s =
+            events::about(facts, &first).into_iter().filter(|it| is_relevant(it)).map(events::last_s).max();
         let case = Case {
             messages: messages.collect(),
             reacted_s: controller.written_s.max(event_s).filter(|it| deleted_s < Some(*it)),

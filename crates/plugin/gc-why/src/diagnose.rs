@@ -138,7 +138,8 @@ fn everything(facts: &Facts, namespace: &str) -> (Verdict, Vec<Finding>) {
         walk.everything(holders);
         count = holders.terminating;
     }
-    walk.findings.sort_by_key(|it| it.since_s.unwrap_or(i64::MIN));
+    walk.findings
+        .sort_by_key(|it| (it.evidence.contains(&Evidence::Unexamined), it.since_s.unwrap_or(i64::MIN)));
     (Verdict::Everything { count }, walk.findings)
 }
 

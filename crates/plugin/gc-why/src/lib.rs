@@ -15,6 +15,7 @@ mod rules;
 mod selector;
 mod signs;
 mod snapshot;
+mod split;
 mod time;
 mod vendors;
 mod walk;

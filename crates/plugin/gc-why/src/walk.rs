@@ -10,8 +10,9 @@ use serde_json::Value;
 use crate::case::{Case, End, Trail, Undeleted};
 use crate::controller::find_controller;
 use crate::facts::{Answer, Facts, Group, Holders, Missing, Question, Reason};
-use crate::finding::{Cause, Evidence, Finding};
-use crate::rules::{add_consequences, api, namespace, not_deleted, rules};
+use crate::finding::{Cause, Evidence, Finding, ids};
+use crate::rules::{add_consequences, api, hold, namespace, not_deleted, rules};
+use crate::split::split;
 
 /// The number of terminating objects that are followed from one object.
 const FOLLOWED_MAX: usize = 10;
@@ -53,7 +54,12 @@ impl<'a> Walk<'a> {
             self.last_gone_seconds =
                 self.last_gone_seconds.into_iter().chain(holders.last_gone_seconds).min();
             merged.forbidden.clone_from(&holders.forbidden);
-            for group in self.container(id, holders) {
+            for mut group in self.container(id, holders) {
+                // The chains end at the object that was asked about. A namespace holds its contents directly.
+                group.waiting_owners.remove(&id.uid);
+                if id.is("", "Namespace") {
+                    group.waiting_owners.clear();
+                }
                 let is_same = |it: &&mut Group| {
                     it.reason == group.reason && it.holds == group.holds && api_group(it) == api_group(&group)
                 };
@@ -61,6 +67,7 @@ impl<'a> Walk<'a> {
                     Some(same) => {
                         same.count += group.count;
                         same.objects.extend(group.objects);
+                        same.waiting_owners.extend(group.waiting_owners);
                     }
                     None => merged.groups.push(group),
                 }
@@ -112,44 +119,57 @@ impl<'a> Walk<'a> {
     }
 
     fn end(&mut self, group: &Group, holders: &Holders) {
-        let end = End { facts: self.facts, group, sample: self.facts.sample(group), holders };
+        let facts = self.facts;
+        let end = End { facts, group, sample: facts.sample(group), holders };
+        let split = match &group.reason {
+            Reason::Finalizer(_) | Reason::Containers => split(&end, |single| self.diagnose_alone(single)),
+            Reason::InUse(_) if api_group(group) == "storage.k8s.io" => split(&end, at_end),
+            // The rules for these judge each object themselves.
+            Reason::NotDeleted(_) | Reason::InUse(_) | Reason::Nothing => None,
+        };
+        let Some(split) = split else { return self.explain(&end) };
+        for part in &split.parts {
+            self.explain(&End { facts, group: part, sample: facts.sample(part), holders });
+        }
+        self.add(unexamined(&end, split.unexamined));
+    }
+
+    /// The findings about one object, without those at the end of its trail.
+    fn diagnose_alone(&mut self, end: &End<'_>) -> Vec<Finding> {
+        let mut findings = at_end(end);
+        if let Reason::Finalizer(finalizer) = &end.group.reason
+            && !namespace::are_emptying(end.group)
+        {
+            let is_refused = self.try_updates(end);
+            findings.extend(judge(end, finalizer, is_refused).map(|(_, finding)| finding));
+        }
+        findings
+    }
+
+    fn explain(&mut self, end: &End<'_>) {
+        let End { group, holders, .. } = end;
         match &group.reason {
             Reason::NotDeleted(it) if it == NAMESPACE_FINALIZER && waits_for_pods(group, holders) => {}
-            Reason::NotDeleted(finalizer) => self.add(not_deleted(&end, finalizer)),
+            Reason::NotDeleted(it) if it == FOREGROUND_FINALIZER => {
+                let sample = self.facts.examine(group);
+                self.add(not_deleted(&End { sample, ..*end }, it));
+            }
+            Reason::NotDeleted(finalizer) => self.add(not_deleted(end, finalizer)),
             Reason::Finalizer(finalizer) if !namespace::are_emptying(group) => {
-                self.finalizer(&end, finalizer);
+                self.finalizer(end, finalizer);
             }
             Reason::Nothing => {
                 self.add([Finding { outlook: Outlook::InProgress, ..end.finding(Cause::Nothing) }]);
-                self.add(at_end(&end));
+                self.add(at_end(end));
             }
-            Reason::Finalizer(_) | Reason::InUse(_) | Reason::Containers => self.add(at_end(&end)),
+            Reason::Finalizer(_) | Reason::InUse(_) | Reason::Containers => self.add(at_end(end)),
         }
     }
 
     fn finalizer(&mut self, end: &End<'_>, finalizer: &str) {
         let is_refused = self.try_updates(end);
         self.add(at_end(end));
-        let Some((mut case, mut finding)) = Case::open(end, finalizer, is_refused) else { return };
-        let follow = |object: &&Value| {
-            let mut trail = Trail::default();
-            for check in rules!(Awaited) {
-                check(&case, object, &mut trail);
-                // What waits for the object is not what the object waits for.
-                trail.terminating.retain(|it| !end.group.holds.iter().any(|above| above.uid == it.uid));
-            }
-            (ObjectId::of(object), trail)
-        };
-        case.trails = end.sample.iter().map(follow).collect();
-        finding.evidence.extend(case.trails.iter().flat_map(|(_, it)| it.notes.clone()));
-        let awaited: Vec<ObjectId> = case.trails.iter().flat_map(|(_, it)| it.awaited()).cloned().collect();
-        finding.evidence.extend((!awaited.is_empty()).then_some(Evidence::WaitsFor(awaited)));
-        let namers: Vec<ObjectId> = case.trails.iter().flat_map(|(_, it)| it.namers.clone()).collect();
-        finding.evidence.extend((!namers.is_empty()).then_some(Evidence::NamedBy(namers)));
-        let empty = case.trails.iter().map(|(_, it)| it).find(|it| !it.empty.is_empty() && !it.leads_on());
-        finding.evidence.extend(empty.map(|it| Evidence::NoneLeft(it.empty.clone())));
-        finding.outlook =
-            rules!(Finalizer).find_map(|check| check(&case, &mut finding)).unwrap_or(Outlook::Unknown);
+        let Some((mut case, mut finding)) = judge(end, finalizer, is_refused) else { return };
         add_consequences(&case, &mut finding);
         let (since_s, holds) = (finding.since_s, &end.group.holds);
         // `holds` is the chain of one of the group's objects. The top of the chain is the same for all.
@@ -241,6 +261,49 @@ impl<'a> Walk<'a> {
     }
 }
 
+/// Finds out why the controller has not removed `finalizer`.
+fn judge<'a>(end: &'a End<'a>, finalizer: &'a str, is_refused: bool) -> Option<(Case<'a>, Finding)> {
+    let (mut case, mut finding) = Case::open(end, finalizer, is_refused)?;
+    let follow = |object: &&Value| {
+        let mut trail = Trail::default();
+        for check in rules!(Awaited) {
+            check(&case, object, &mut trail);
+            // What waits for the object is not what the object waits for.
+            trail.terminating.retain(|it| !end.group.holds.iter().any(|above| above.uid == it.uid));
+        }
+        (ObjectId::of(object), trail)
+    };
+    case.trails = end.sample.iter().map(follow).collect();
+    finding.evidence.extend(case.trails.iter().flat_map(|(_, it)| it.notes.clone()));
+    let awaited: Vec<ObjectId> = case.trails.iter().flat_map(|(_, it)| it.awaited()).cloned().collect();
+    finding.evidence.extend((!awaited.is_empty()).then_some(Evidence::WaitsFor(awaited)));
+    let namers: Vec<ObjectId> = case.trails.iter().flat_map(|(_, it)| it.namers.clone()).collect();
+    finding.evidence.extend((!namers.is_empty()).then_some(Evidence::NamedBy(namers)));
+    let empty = case.trails.iter().map(|(_, it)| it).find(|it| !it.empty.is_empty() && !it.leads_on());
+    finding.evidence.extend(empty.map(|it| Evidence::NoneLeft(it.empty.clone())));
+    finding.outlook =
+        rules!(Finalizer).find_map(|check| check(&case, &mut finding)).unwrap_or(Outlook::Unknown);
+    Some((case, finding))
+}
+
+/// Says only what metadata shows about objects of a group that were not read.
+fn unexamined(end: &End<'_>, objects: Vec<ObjectId>) -> Option<Finding> {
+    if objects.is_empty() {
+        return None;
+    }
+    let cause = match &end.group.reason {
+        Reason::Finalizer(finalizer) => Cause::Finalizer(finalizer.clone()),
+        Reason::Containers => Cause::Containers { have_stopped: false },
+        Reason::InUse(_) => Cause::InUse,
+        Reason::NotDeleted(_) => Cause::NotDeleted,
+        Reason::Nothing => Cause::Nothing,
+    };
+    let mut finding = Finding::new(cause, objects);
+    finding.name_holders(end.group);
+    finding.note(Evidence::Unexamined);
+    Some(finding)
+}
+
 fn at_end(end: &End<'_>) -> Vec<Finding> {
     rules!(End).flat_map(|check| check(end)).collect()
 }
@@ -254,67 +317,57 @@ fn not_deleted(end: &End<'_>, finalizer: &str) -> Vec<Finding> {
     let End { facts, group, sample, .. } = end;
     let is_garbage = finalizer == FOREGROUND_FINALIZER;
     let mut causes = obstacles(&Undeleted { facts, objects: &group.objects, sample, is_garbage });
-    let plain = end.finding(Cause::NotDeleted);
-    let Some(parent) = group.holds.first() else { return vec![plain] };
+    let Some(parent) = group.holds.first() else { return vec![end.finding(Cause::NotDeleted)] };
     let controller = find_controller(facts, finalizer, parent);
     if !controller.state().is_down() {
         // A hold for a deleted definition has its own advice.
-        let has_obstacle = !causes.is_empty();
-        causes.extend(
-            at_end(end)
-                .into_iter()
-                .filter(|it| !(has_obstacle && matches!(it.cause, Cause::UnservedOwner(_)))),
-        );
+        let mut found = at_end(end);
+        found.retain(|finding| {
+            let mut objects = finding.objects.iter().flat_map(|id| facts.read(id));
+            !matches!(finding.cause, Cause::UnservedOwner(_))
+                || !objects.any(|it| has_cause(facts, &causes, it))
+        });
+        causes.extend(found);
     }
     if causes.is_empty() {
         return vec![not_deleted::unexplained(end, parent, finalizer, &controller)];
     }
     for cause in causes.iter_mut().filter(|it| !matches!(it.cause, Cause::Recreated(_) | Cause::Late(_))) {
-        (cause.holds, cause.since_s) = (plain.holds.clone(), plain.since_s);
-        if is_garbage && let Some(chain) = own_chain(end, cause) {
-            cause.since_s = chain.last().and_then(|top| facts.read(top).ok()?.deleted_s());
-            cause.holds = chain;
-        }
+        cause.name_holders(group);
+        cause.since_s = cause.holds.last().and_then(|top| facts.read(top).ok()?.deleted_s());
         if matches!(cause.cause, Cause::Protected { .. }) {
             cause.note(Evidence::DeletedAtOnce);
         }
     }
-    // These causes name only objects that were read, and the others may hold other owners.
-    if let Some(last) =
-        causes.iter_mut().rfind(|it| matches!(it.cause, Cause::NotOrphaned | Cause::LateUser(_)))
-    {
-        let mut unread = group.objects.clone();
-        unread.retain(|id| !sample.iter().any(|it| it.uid() == id.uid));
-        if !unread.is_empty() {
-            last.note(Evidence::Unfollowed(unread));
+    // The collector deletes each dependent by itself, so the cause of one says nothing about the others.
+    if is_garbage {
+        let mut sample = sample.clone();
+        sample.retain(|object| !has_cause(facts, &causes, object));
+        if !sample.is_empty() {
+            let rest = group.part(ids(&sample));
+            causes.push(not_deleted::unexplained(
+                &End { group: &rest, sample, ..*end },
+                parent,
+                finalizer,
+                &controller,
+            ));
         }
+        let named = causes.iter().flat_map(|cause| &cause.objects).map(|id| id.uid.as_str());
+        let known: BTreeSet<&str> = named.chain(end.sample.iter().map(|object| object.uid())).collect();
+        let mut unread = group.objects.clone();
+        unread.retain(|id| !known.contains(id.uid.as_str()));
+        causes.extend(unexamined(end, unread));
     }
     causes.extend(not_deleted::next_obstacle(end));
     causes
 }
 
-/// The chain that the objects of `finding` hold, unless it is that of the group. A group has the dependents of all
-/// owners in a namespace, but only the chain of its first object.
-fn own_chain(End { facts, group, sample, .. }: &End<'_>, finding: &Finding) -> Option<Vec<ObjectId>> {
-    if finding.objects.contains(group.objects.first()?) {
-        return None;
-    }
-    let mut object = *sample.iter().find(|it| finding.objects.contains(&ObjectId::of(it)))?;
-    let mut chain = Vec::new();
-    while chain.len() < CHAIN_MAX {
-        let owners = facts.waiting_owners(object);
-        if let Some(shared) = group.holds.iter().position(|id| owners.iter().any(|it| it.uid() == id.uid)) {
-            chain.extend_from_slice(&group.holds[shared..]);
-            return Some(chain);
-        }
-        let Some(owner) = owners.into_iter().find(|it| !chain.contains(&ObjectId::of(it))) else { break };
-        chain.push(ObjectId::of(owner));
-        object = owner;
-    }
-    let namespace =
-        group.holds.iter().skip_while(|it| !(it.is("", "Namespace") && it.name == object.namespace()));
-    chain.extend(namespace.cloned());
-    Some(chain)
+fn has_cause(facts: &Facts, causes: &[Finding], object: &Value) -> bool {
+    causes.iter().any(|finding| match finding.cause {
+        // A hold does not name all objects that it covers.
+        Cause::Held(_) => !hold::of(facts, &[object]).is_empty(),
+        _ => finding.objects.iter().any(|id| id.uid == object.uid()),
+    })
 }
 
 fn api_group(group: &Group) -> &str {

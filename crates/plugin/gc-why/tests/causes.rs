@@ -266,8 +266,12 @@ fn x1_each_finding_has_its_own_owner_and_age() {
 
 #[test]
 fn x1_unread_dependents_are_counted() {
-    let text = with_recorded_owners(12).stuck();
-    expect!["  Read       the search has stopped at pod/w1 -n shop, pod/w11 -n shop, pod/w3 -n shop and 3 more; ask why about these"].assert_eq(text.lines().find(|it| it.contains("and 3 more")).unwrap());
+    let text = with_recorded_owners(40).stuck();
+    expect![[r#"
+        Unclear: Not deleted yet: pod/w1 -n shop, pod/w10 -n shop, pod/w11 -n shop and 29 more
+          Holds   widget.acme.io/w1 -n shop
+                  widget.acme.io/w10 -n shop, widget.acme.io/w11 -n shop, widget.acme.io/w12 -n shop and 28 more
+          Read    none of these objects, so their cause is unknown; ask why about one"#]].assert_eq(text.rsplit("\n\n").nth(1).unwrap());
 }
 
 #[test]

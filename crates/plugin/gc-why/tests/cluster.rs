@@ -198,6 +198,12 @@ impl Cluster {
                 let reason = Reason::NotDeleted("foregroundDeletion".into());
                 let mut holders = Holders::default();
                 holders.groups = vec![Group::new(reason, pods, vec![id("Widget shop/a")])];
+                for pod in all("pods", "shop") {
+                    let owner = pod["metadata"]["ownerReferences"][0]["name"].as_str().unwrap();
+                    holders.groups[0]
+                        .waiting_owners
+                        .insert(ObjectId::of(&pod).uid, id(&format!("Widget shop/{owner}")));
+                }
                 Answer::Holders(holders)
             }
             Question::Owners(_) => {

@@ -77,3 +77,31 @@ fn x1_error_of_a_namesake_gives_no_fix() {
     let answer = logging(&[line], &[3, 2, 1]).put("Widget blog/a", json!({})).why("Widget shop/a");
     assert!(!answer.contains("billing"), "{answer}");
 }
+
+/// A Service with the operator's finalizer, about which `source` reports a missing Gadget.
+fn reported_by(source: &str) -> Cluster {
+    let event = json!({
+        "involvedObject": {"kind": "Service", "name": "web"}, "source": {"component": source}, "type": "Warning",
+        "message": "gadget.acme.io \"billing\" not found", "firstTimestamp": ago(30), "lastTimestamp": ago(2),
+    });
+    let metadata = json!({"deletionTimestamp": ago(30), "finalizers": ["acme.io/cleanup"]});
+    Cluster::with_operator(30)
+        .put("Service shop/web", json!({"metadata": metadata}))
+        .put("Event shop/e", event)
+}
+
+#[test]
+fn x1_event_of_another_program_is_no_cause() {
+    for source in ["service-controller", "kyverno-scan"] {
+        let causes = reported_by(source).json("Service shop/web")["causes"].to_string();
+        assert!(!causes.contains("billing"), "{causes}");
+    }
+}
+
+#[test]
+fn x1_restored_object_is_not_asked_for_again() {
+    let missing = reported_by("acme-operator");
+    assert!(missing.why("Service shop/web").contains("create or restore"));
+    let restored = missing.put("Gadget shop/billing", json!({"metadata": {"creationTimestamp": ago(1)}}));
+    assert!(!restored.why("Service shop/web").contains("create or restore"));
+}

@@ -1,6 +1,7 @@
 //! Answers questions from objects that the caller has listed.
 
-use gc_core::explain::{FoundCause, Inventory};
+use gc_core::FOREGROUND_FINALIZER;
+use gc_core::explain::{Cause, FoundCause, Inventory};
 use gc_graph::{Node, Uid};
 use gc_why::{Answer, Group, ObjectId};
 
@@ -13,7 +14,31 @@ pub fn object_id(node: Node<'_>) -> ObjectId {
 pub fn group(inventory: &Inventory, found: &FoundCause) -> Group {
     let ids =
         |uids: &[Uid]| uids.iter().filter_map(|uid| inventory.graph().get(uid)).map(object_id).collect();
-    Group::new((&found.cause).into(), ids(&found.objects), ids(found.path.get(1..).unwrap_or_default()))
+    let mut group =
+        Group::new((&found.cause).into(), ids(&found.objects), ids(found.path.get(1..).unwrap_or_default()));
+    // The objects of other causes all hold the same claim, namespace or definition.
+    if matches!(
+        found.cause,
+        Cause::Finalizer(_) | Cause::Containers | Cause::NotDeleted(FOREGROUND_FINALIZER)
+    ) {
+        for node in found.objects.iter().filter_map(|uid| inventory.graph().get(uid)) {
+            add_waiting_owners(node, &found.path, &mut group);
+        }
+    }
+    group
+}
+
+fn add_waiting_owners(mut node: Node<'_>, path: &[Uid], group: &mut Group) {
+    loop {
+        let waiting = node.blocked_owners().flatten().filter(|owner| owner.is_in_foreground_deletion());
+        // Of several owners, prefer one that leads to the object that the user asks about.
+        let Some(owner) = waiting.min_by_key(|owner| !path.contains(&owner.uid())) else { return };
+        let known = group.waiting_owners.insert(node.uid().to_string(), object_id(owner));
+        if known.is_some() {
+            return;
+        }
+        node = owner;
+    }
 }
 
 /// The direct dependents of `owner`, sorted.

@@ -36,6 +36,10 @@ pub struct Controller {
     pub(crate) broken_copy: Option<(State, Proof)>,
     /// Whether it runs in a pod of another object. `workloads` then has the operator of that object.
     pub(crate) is_hosted: bool,
+    /// Whether the finalizer belongs to the operator of the object's own kind.
+    is_of_kind: bool,
+    /// The field manager that has added the finalizer.
+    manager: Option<String>,
     workloads: Vec<ObjectId>,
     access: Vec<ObjectId>,
 }
@@ -65,6 +69,34 @@ impl Controller {
     /// The service account of the first workload, with its bindings and roles. The service account has no UID.
     pub fn access(&self) -> &[ObjectId] {
         &self.access
+    }
+
+    /// Whether an event about `object` can tell why `finalizer` stays. Any program can report about any object.
+    pub(crate) fn may_have_reported(&self, finalizer: &str, object: &ObjectId, event: &Value) -> bool {
+        /// These serve their objects whatever the finalizers of other programs wait for.
+        const OF_KUBERNETES: [&str; 8] = [
+            "persistentvolume-controller",
+            "attachdetach-controller",
+            "service-controller",
+            "endpoint-controller",
+            "endpoint-slice-controller",
+            "node-controller",
+            "default-scheduler",
+            "kubelet",
+        ];
+        if object.is("", "PersistentVolumeClaim") && events::is_about_provisioning(event) {
+            return false;
+        }
+        let source = events::source(event);
+        if OF_KUBERNETES.contains(&source) {
+            return finalizer.contains("kubernetes.io/");
+        }
+        // Known controllers report under names as plain as "ingress".
+        if source.is_empty() || self.is_of_kind || self.entry.is_some() {
+            return true;
+        }
+        let mut names = [finalizer].into_iter().chain(self.name.as_deref()).chain(self.manager.as_deref());
+        names.any(|name| name == source || share_word(name, source))
     }
 
     pub(crate) fn may_have_workload(&self) -> bool {
@@ -100,6 +132,8 @@ pub fn find_controller(facts: &Facts, finalizer: &str, id: &ObjectId) -> Control
         candidates: Vec::new(),
         broken_copy: None,
         is_hosted: false,
+        is_of_kind: false,
+        manager: None,
         workloads: Vec::new(),
         access: Vec::new(),
     };
@@ -132,6 +166,8 @@ fn in_cluster(facts: &Facts, finalizer: &str, object: &Value, controller: &mut C
     let kind = facts.kind_of(&id);
     let permissions = kind.and_then(|kind| Permissions::read(facts, kind));
     let judge = Judge { facts, clues: &clues, leases: &leases.all, access: kind.zip(permissions.as_ref()) };
+    controller.is_of_kind = clues.is_of_kind && !is_built_in(id.group());
+    controller.manager.clone_from(&clues.manager);
     controller.written_s = clues.manager.as_ref().and_then(|it| writers::last_write_s(object, it));
     let writing_s = controller.written_s.map(|it| facts.since(it)).filter(|it| *it < LASTING_S);
     let examiner = Examiner { clues: &clues, leases: &leases.all, permissions: permissions.as_ref() };
@@ -231,8 +267,11 @@ fn may_be_reporter(clues: &Clues<'_>, finalizer: &str, source: &str) -> bool {
         return source != "garbage-collector-controller";
     }
     // Most events come from the controller of the kind, and say nothing about the finalizer of another program.
-    let is_named = distinctive(source).any(|word| distinctive(finalizer).any(|other| other == word));
-    is_named || clues.manager.as_deref() == Some(source)
+    share_word(finalizer, source) || clues.manager.as_deref() == Some(source)
+}
+
+fn share_word(first: &str, second: &str) -> bool {
+    distinctive(first).any(|word| distinctive(second).any(|other| other == word))
 }
 
 fn access(workload: &Value, permissions: Option<&Permissions<'_>>) -> Vec<ObjectId> {

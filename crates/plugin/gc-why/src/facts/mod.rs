@@ -52,6 +52,9 @@ pub struct Facts {
     pub(crate) daemon_holds: Vec<HeldWithData>,
     #[serde(skip)]
     pub(crate) has_full_lease: Cell<bool>,
+    /// False for a snapshot that has only the facts about whole groups, and not those about each object.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) covers_each_object: bool,
     /// False for the facts of a snapshot.
     #[serde(skip)]
     is_live: bool,
@@ -79,7 +82,13 @@ impl Facts {
             plural: it.resource.clone(),
             namespaced: it.namespaced,
         });
-        Facts { now: now_s, kinds: kinds.collect(), is_live: true, ..Facts::default() }
+        Facts {
+            now: now_s,
+            kinds: kinds.collect(),
+            is_live: true,
+            covers_each_object: true,
+            ..Facts::default()
+        }
     }
 
     /// Runs `diagnose` until it has no more open questions, and returns its last result. `ask` returns one answer for
@@ -277,6 +286,18 @@ impl Facts {
         let mut sample: Vec<&Value> = group.sampled().filter_map(|it| self.read(it).ok()).collect();
         sample.sort_by_key(|it| it.deleted_s().unwrap_or(i64::MAX));
         sample
+    }
+
+    /// Reads all objects of a small group, and the sample of a large one. The oldest deletion is first.
+    pub(crate) fn examine(&self, group: &Group) -> Vec<&Value> {
+        /// Each object costs about two requests.
+        const EXAMINED_MAX: usize = 30;
+        if !self.covers_each_object || EXAMINED_MAX < group.objects.len() {
+            return self.sample(group);
+        }
+        let mut objects: Vec<&Value> = group.objects.iter().flat_map(|id| self.read(id)).collect();
+        objects.sort_by_key(|object| (object.deleted_s().unwrap_or(i64::MAX), ObjectId::of(object)));
+        objects
     }
 
     /// The namespace of this name, if it is being deleted. Nothing can be created in it.

@@ -110,12 +110,51 @@ pub struct Group {
     pub count: usize,
     /// The object that the first object holds, the object that this one holds, and so on.
     pub holds: Vec<ObjectId>,
+    /// An owner whose foreground deletion waits for an object, by that object's UID. It covers these owners too.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub waiting_owners: BTreeMap<String, ObjectId>,
 }
 
 impl Group {
     /// A group that names all its objects.
     pub fn new(reason: Reason, objects: Vec<ObjectId>, holds: Vec<ObjectId>) -> Group {
-        Group { reason, count: objects.len(), objects, holds }
+        Group { reason, count: objects.len(), objects, holds, waiting_owners: BTreeMap::new() }
+    }
+
+    /// Some of the objects, as a group of their own.
+    pub(crate) fn part(&self, objects: Vec<ObjectId>) -> Group {
+        let holds = objects.first().map(|first| self.chain_of(&first.uid)).unwrap_or_default();
+        let mut part = Group::new(self.reason.clone(), objects, holds);
+        for mut object in &part.objects {
+            while let Some(owner) = self.waiting_owners.get(&object.uid) {
+                let known = part.waiting_owners.insert(object.uid.clone(), owner.clone());
+                if known.is_some() {
+                    break;
+                }
+                object = owner;
+            }
+        }
+        part
+    }
+
+    /// Like `holds`, for any of the objects.
+    pub(crate) fn chain_of(&self, uid: &str) -> Vec<ObjectId> {
+        let mut chain: Vec<ObjectId> = Vec::new();
+        let mut next = self.waiting_owners.get(uid);
+        while let Some(owner) = next.filter(|owner| owner.uid != uid && !chain.contains(owner)) {
+            chain.push(owner.clone());
+            next = self.waiting_owners.get(&owner.uid);
+        }
+        // What follows the owners of the first object, such as a namespace, waits for all objects.
+        let mut below = self.objects.first();
+        for above in &self.holds {
+            let is_owner = below.and_then(|it| self.waiting_owners.get(&it.uid)) == Some(above);
+            if !is_owner && !chain.contains(above) {
+                chain.push(above.clone());
+            }
+            below = Some(above);
+        }
+        chain
     }
 
     /// The objects that are read: up to ten, and one of each kind that is not among them.

@@ -50,6 +50,10 @@ pub(crate) enum Evidence {
     },
     /// Only so many objects were read.
     Sampled(usize),
+    /// None of the objects was read.
+    Unexamined,
+    /// The owners that wait for some of the objects, besides the finding's chain.
+    AlsoHolds(Vec<ObjectId>),
     /// A limit has ended the trail at these objects.
     Unfollowed(Vec<ObjectId>),
     /// An error of the API server or of one of its controllers.

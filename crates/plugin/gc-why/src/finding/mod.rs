@@ -8,6 +8,8 @@ mod request;
 mod standing;
 mod step;
 
+use std::collections::BTreeSet;
+
 pub(crate) use candidate::{Candidate, Resemblance};
 pub(crate) use cause::{Cause, Operation, Task, TaskState, TrashState};
 pub(crate) use evidence::{Comeback, Evidence, HoldSource, Kubelet, LostNode, Removal};
@@ -72,11 +74,22 @@ impl Finding {
         // The objects may have no deletionTimestamp yet, unlike the object that waits for them.
         let top = group.holds.last().and_then(|it| facts.read(it).ok());
         let since_s = facts.sample(group).into_iter().chain(top).filter_map(Value::deleted_s).min();
-        Finding {
-            count: group.count,
-            holds: group.holds.clone(),
-            since_s,
-            ..Finding::new(cause, group.objects.clone())
+        let mut finding =
+            Finding { count: group.count, since_s, ..Finding::new(cause, group.objects.clone()) };
+        finding.name_holders(group);
+        finding
+    }
+
+    /// Names the chain of its first object, and the owners that wait for the others. All are objects of `group`.
+    pub(crate) fn name_holders(&mut self, group: &Group) {
+        self.holds = self.objects.first().map(|first| group.chain_of(&first.uid)).unwrap_or_default();
+        if self.holds.is_empty() {
+            self.holds.clone_from(&group.holds);
+        }
+        let owners = self.objects.iter().filter_map(|id| group.waiting_owners.get(&id.uid));
+        let others: BTreeSet<&ObjectId> = owners.filter(|owner| !self.holds.contains(owner)).collect();
+        if !others.is_empty() {
+            self.note(Evidence::AlsoHolds(others.into_iter().cloned().collect()));
         }
     }
 
@@ -112,12 +125,22 @@ impl Finding {
 
     /// Quotes the status and the events of `sample`, each message once.
     pub(crate) fn quote_signs(&mut self, facts: &Facts, sample: &[&Value]) {
+        self.quote_signs_if(facts, sample, &|_| true);
+    }
+
+    /// Like [`Finding::quote_signs`], with only the events that are relevant.
+    pub(crate) fn quote_signs_if(
+        &mut self,
+        facts: &Facts,
+        sample: &[&Value],
+        is_relevant: &dyn Fn(&Value) -> bool,
+    ) {
+        let of_status = |object: &Value| status::messages(facts, object);
+        let of_events = |object: &Value| events::messages(facts, object, is_relevant);
         let mut found: Vec<(Message, Vec<ObjectId>)> = Vec::new();
-        for read in [status::messages, events::messages] {
+        for read in [&of_status as &dyn Fn(&Value) -> Vec<Message>, &of_events] {
             let start = found.len();
-            for (object, message) in
-                sample.iter().flat_map(|it| read(facts, it).into_iter().map(move |m| (it, m)))
-            {
+            for (object, message) in sample.iter().flat_map(|it| read(it).into_iter().map(move |m| (it, m))) {
                 match found[start..].iter_mut().find(|(it, _)| it.repeats(&message)) {
                     Some((_, objects)) if objects.contains(&ObjectId::of(object)) => {}
                     Some((_, objects)) => objects.push(ObjectId::of(object)),
@@ -133,7 +156,7 @@ impl Finding {
             self.note(Evidence::Message { message, objects });
         }
         let events = sample.first().map(|it| events::about(facts, &ObjectId::of(it))).unwrap_or_default();
-        let warning = events.into_iter().rfind(|it| events::is_warning(it));
+        let warning = events.into_iter().rfind(|it| events::is_warning(it) && is_relevant(it));
         self.evidence.extend(warning.map(|it| Evidence::LastWarning(events::quote(it))));
     }
 

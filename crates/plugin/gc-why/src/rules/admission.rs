@@ -17,6 +17,7 @@ use crate::finding::{
 use crate::marks::PROTECTION_POLICY;
 use crate::selector::selects;
 use crate::signs::fault::{self, Fault};
+use crate::signs::references::is_remote;
 use crate::time::REACTION_S;
 use crate::words::one_line;
 
@@ -178,6 +179,13 @@ pub(super) fn recreation(facts: &Facts, object: &Value, fault: &Fault) -> Option
     // A controller calls what it manages outside of the cluster by the name of its kind, too.
     if object["kind"] == kind.kind.as_str() && (name == object.name() || word == resource) {
         return None;
+    }
+    // An error outlasts its cause. Secrets are never read.
+    if facts.covers_each_object && kind.kind != "Secret" && !is_remote(object) {
+        let missed = facts.read(&kind.object(object.namespace(), &name));
+        if missed.is_ok_and(|it| !it.is_terminating() && object.deleted_s() <= it.created_s()) {
+            return Some(Step::WaitForRetry);
+        }
     }
     let is_closed = kind.namespaced && facts.closed_namespace(object.namespace()).is_some();
     Some(if is_closed { Step::CannotCreate { resource, name } } else { Step::Create { resource, name } })

@@ -35,11 +35,7 @@ pub(super) fn on_lost_node(end: &End<'_>) -> Vec<Finding> {
         .iter()
         .filter(|_| matches!(end.group.reason, Reason::Finalizer(_)))
         .filter(is_running));
-    if lost.is_empty() {
-        Vec::new()
-    } else {
-        explain(end.facts, &Group::new(Reason::Containers, lost, end.group.holds.clone()))
-    }
+    if lost.is_empty() { Vec::new() } else { explain(end.facts, &end.group.part(lost)) }
 }
 
 fn explain(facts: &Facts, group: &Group) -> Vec<Finding> {

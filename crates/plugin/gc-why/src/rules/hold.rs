@@ -52,7 +52,7 @@ pub(super) fn of_lost_owners(Living { facts, object, owners, .. }: &Living<'_>) 
 }
 
 /// The holds that keep the garbage collector from deleting `objects`, which are not terminating.
-fn of(facts: &Facts, objects: &[&Value]) -> Vec<Finding> {
+pub(crate) fn of(facts: &Facts, objects: &[&Value]) -> Vec<Finding> {
     if objects.is_empty() {
         return Vec::new();
     }

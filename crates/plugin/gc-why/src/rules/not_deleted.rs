@@ -65,9 +65,15 @@ pub(crate) fn next_obstacle(End { facts, sample, .. }: &End<'_>) -> Option<Findi
 
 /// Dependents that are younger than the foreground deletion of their owner, anywhere in the chain.
 pub(super) fn recreated(End { facts, group, sample, .. }: &End<'_>) -> Vec<Finding> {
-    let chain: Vec<&Value> = group.holds.iter().filter_map(|it| facts.read(it).ok()).collect();
-    let objects = [&sample[..], &chain].concat();
-    let owners = chain.iter().filter(|it| it.has_finalizer(FOREGROUND_FINALIZER));
+    let mut chains: Vec<ObjectId> = group.holds.clone();
+    for above in sample.iter().flat_map(|object| group.chain_of(object.uid())) {
+        if !chains.contains(&above) {
+            chains.push(above);
+        }
+    }
+    let above: Vec<&Value> = chains.iter().flat_map(|id| facts.read(id)).collect();
+    let objects = [&sample[..], &above].concat();
+    let owners = above.iter().filter(|it| it.has_finalizer(FOREGROUND_FINALIZER));
     owners.filter_map(|owner| younger(facts, owner, &objects)).collect()
 }
 

@@ -12,16 +12,19 @@ use crate::time::REACTION_S;
 
 /// Dependents that their owner waits for in a foreground deletion.
 pub(super) fn blocking(End { facts, group, sample, .. }: &End<'_>) -> Vec<Finding> {
-    let is_foreground = matches!(&group.reason, Reason::NotDeleted(it) if it == FOREGROUND_FINALIZER);
-    let Some(parent) = group.holds.first().filter(|_| is_foreground) else { return Vec::new() };
-    // If the parent has the UID, its kind is the one that was meant.
-    let explain = |object: &&Value| {
-        let found = references(facts, object).iter().map(|(owner, similar)| {
-            finding(facts, object, owner, Some(parent).filter(|it| it.uid == owner.uid).or(similar.as_ref()))
-        });
-        found.collect::<Vec<_>>()
-    };
-    sample.iter().flat_map(explain).collect()
+    if !matches!(&group.reason, Reason::NotDeleted(it) if it == FOREGROUND_FINALIZER) {
+        return Vec::new();
+    }
+    let mut findings = Vec::new();
+    for object in sample {
+        let chain = group.chain_of(object.uid());
+        for (owner, similar) in references(facts, object) {
+            // If the parent has the UID, its kind is the one that was meant.
+            let parent = chain.first().filter(|parent| parent.uid == owner.uid);
+            findings.push(finding(facts, object, owner, parent.or(similar.as_ref())));
+        }
+    }
+    findings
 }
 
 /// The references of an object that look like mistakes.

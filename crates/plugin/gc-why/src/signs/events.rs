@@ -33,9 +33,10 @@ pub(crate) fn about<'a>(facts: &'a Facts, id: &ObjectId) -> Vec<&'a Value> {
 }
 
 /// The warnings about `object`, and the other events since its deletion. The oldest is first.
-pub(crate) fn messages(facts: &Facts, object: &Value) -> Vec<Message> {
+pub(crate) fn messages(facts: &Facts, object: &Value, is_relevant: &dyn Fn(&Value) -> bool) -> Vec<Message> {
     let deleted_s = object.deleted_s().unwrap_or(i64::MAX);
     let mut events = about(facts, &ObjectId::of(object));
+    events.retain(|event| is_relevant(event));
     events.retain(|event| is_warning(event) || deleted_s <= last_s(event));
     let newest_s = events.last().map_or(0, |event| last_s(event));
     let weigh = |event: &Value| {
@@ -111,6 +112,12 @@ fn count(event: &Value) -> i64 {
 
 pub(crate) fn is_warning(event: &Value) -> bool {
     event["type"] == "Warning"
+}
+
+/// Whether an event is about giving a claim its storage. That goes on during a deletion, and never delays it.
+pub(crate) fn is_about_provisioning(event: &Value) -> bool {
+    const WORDS: [&str; 6] = ["Provisioning", "Binding", "WaitFor", "Resiz", "Expand", "VolumeMismatch"];
+    WORDS.iter().any(|word| event.text("reason").contains(word))
 }
 
 /// The program that has reported an event.

@@ -63,6 +63,8 @@ pub(super) fn rows(view: &View, finding: &Finding, evidence: &Evidence) -> Vec<R
         Evidence::LastWarning(_) => return Vec::new(),
         Evidence::Log { container, reading } => log(container, reading),
         Evidence::Sampled(count) => Label::Read.says(format!("{count} of these objects; for another one, ask why about it")),
+        Evidence::Unexamined => Label::Read.says("none of these objects, so their cause is unknown; ask why about one"),
+        Evidence::AlsoHolds(owners) => Label::Holds.says(names(owners)),
         Evidence::Unfollowed(objects) => Label::Read.says(format!("the search has stopped at {}; ask why about these", names(objects))),
         Evidence::Error(error) => Reason.says(error),
         Evidence::Pod(proof) => Reason.says(standing::proof(proof)),

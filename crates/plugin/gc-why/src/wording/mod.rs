@@ -1,5 +1,6 @@
 //! All English and all commands. Nothing here decides anything, and nothing else reads what this writes.
 
+mod brief;
 mod causes;
 mod collected;
 mod command;

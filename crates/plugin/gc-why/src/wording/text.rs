@@ -4,9 +4,9 @@ use gc_core::explain::Outlook;
 use gc_graph::printable;
 
 use super::command::Style;
-use super::data;
 use super::row::{Label, Row};
 use super::section::Section;
+use super::{brief, data};
 use crate::diagnosis::{Diagnosis, Fate, Verdict, View};
 use crate::facts::{Losses, Owners};
 use crate::finding::{Cause, Finding, TrashState};
@@ -29,7 +29,11 @@ impl Diagnosis {
         }
         let mut above: Option<(&Finding, Vec<Row>)> = None;
         for cause in &self.causes {
-            let Section { mut title, mut rows } = Section::new(view, &self.name, cause);
+            let Section { mut title, mut rows } = if self.is_brief(cause) {
+                brief::section(view, cause)
+            } else {
+                Section::new(view, &self.name, cause)
+            };
             if let Some((_, earlier)) =
                 above.replace((cause, rows.clone())).filter(|(it, _)| are_twins(it, cause))
             {
@@ -40,6 +44,9 @@ impl Diagnosis {
                 title = format!("{}{age}: {title}", outlook_in_a_word(cause.outlook));
             }
             text += &format!("\n{}\n{}", highlight(&title, cause.outlook, style), rows_as_text(&rows, style));
+        }
+        if self.causes.iter().any(|cause| self.is_brief(cause)) {
+            text += &format!("\n{}\n", brief::HINT);
         }
         text + &self.notes_to_text(style)
     }
@@ -93,6 +100,10 @@ impl Diagnosis {
             Fate::Garbage => "should be deleted, because all of its owners have been deleted.".into(),
             Fate::Unclear => "is not being deleted. It stays while an owner exists, or the garbage collector cannot look one up.".into(),
         }
+    }
+
+    fn is_brief(&self, cause: &Finding) -> bool {
+        matches!(self.verdict, Verdict::Everything { .. }) && !self.view.is_wide && brief::applies_to(cause)
     }
 
     /// Whether more is lost than Secrets, which nearly every namespace has.

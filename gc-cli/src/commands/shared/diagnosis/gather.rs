@@ -45,9 +45,10 @@ pub(super) fn gather_all<T>(
     let (mut gaps, mut appraiser) = (Gaps::default(), Appraiser::new(needs_all));
     let ask = |questions: &[Question]| {
         let answers = Mutex::new(BTreeMap::new());
-        send_in_parallel(questions.iter().collect(), |question| {
+        let distinct: BTreeSet<Question> = questions.iter().map(as_request).collect();
+        send_in_parallel(distinct.iter().collect(), |question| {
             let answer = requests::answer(cluster, question).or_else(|| owners(cluster, question));
-            lock(&answers).extend(answer.map(|answer| (question, answer)));
+            lock(&answers).extend(answer.map(|answer| (question.clone(), answer)));
         });
         let answer = |question: &Question| {
             if let Question::Losses(deletion) = question {
@@ -56,9 +57,11 @@ pub(super) fn gather_all<T>(
             if let Question::Leftovers(namespace) = question {
                 return Answer::Leftovers(appraiser.leftovers(cluster, namespace));
             }
-            let answer = lock(&answers)
-                .remove(question)
-                .unwrap_or_else(|| from_inventory(cluster, question, needs_all, &mut gaps));
+            let answer = match question {
+                Question::Log { .. } => lock(&answers).get(&as_request(question)).cloned(),
+                _ => lock(&answers).remove(question),
+            };
+            let answer = answer.unwrap_or_else(|| from_inventory(cluster, question, needs_all, &mut gaps));
             if let (Question::List { resource, .. }, Answer::Failed(403, _)) = (question, &answer) {
                 gaps.forbidden.insert(resource.clone());
             }
@@ -67,6 +70,15 @@ pub(super) fn gather_all<T>(
         questions.iter().map(answer).collect()
     };
     (facts.gather(ask, diagnose), gaps)
+}
+
+/// The questions about one log share a request, because gc-why selects the lines.
+fn as_request(question: &Question) -> Question {
+    let mut request = question.clone();
+    if let Question::Log { words, .. } = &mut request {
+        words.clear();
+    }
+    request
 }
 
 fn owners(cluster: &Cluster, question: &Question) -> Option<Answer> {
