@@ -3,6 +3,7 @@
 //! The data names only objects that the client may list (R14b). The state is never locked during an access review.
 
 mod held;
+mod volumes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -67,7 +68,10 @@ pub(crate) fn data(path: &str, query: &Query, pages: &Pages, viewer: &Viewer<'_>
         "/ui/deleted" => {
             let may_list = |resource: &str, namespace: &str| viewer.may_list(resource, namespace);
             match pages.sources.journal.deleted_with_volumes(&pages.sources.state, query, &may_list) {
-                Ok(deletions) => {
+                Ok(mut deletions) => {
+                    if may_list("persistentvolumes", "") {
+                        volumes::match_claims(&mut deletions.volumes, pages);
+                    }
                     let mut deletions = crate::trash::add_kept_until(json!(deletions), pages);
                     mark_recreated(&mut deletions, pages);
                     Answer::json(&deletions)

@@ -15,7 +15,7 @@ use crate::request::{Query, parameter};
 
 /// How many volumes are read for one page, and how long each read may take.
 const VOLUMES_MAX: usize = 20;
-const READ_TIMEOUT: Duration = Duration::from_secs(1);
+pub(crate) const READ_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(crate) fn page(query: &Query, pages: &Pages) -> Answer {
     let Some(directory) = &pages.trash else { return Answer::error(404, "--trash-dir is not set") };

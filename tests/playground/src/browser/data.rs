@@ -5,7 +5,7 @@ use std::thread;
 use std::time::Duration;
 
 use gc_tests::http::Front;
-use gc_tests::sim::{ApiServer, Method, Request, Timestamp};
+use gc_tests::sim::{ApiServer, Effect, FaultRule, Method, Request, Timestamp};
 use serde_json::json;
 
 use super::tab::Tab;
@@ -57,9 +57,9 @@ pub fn run() -> Result<(), Box<dyn Error>> {
         send(Request::new(Method::Delete, &path));
         send(Request::merge_patch(&path, &json!({ "metadata": { "finalizers": null } })));
     }
-    tab.wait_for("verdict", "2 volumes were destroyed and 1 volume can still be saved.")?;
+    tab.wait_for("verdict", "2 volumes were destroyed and 1 claim is being deleted.")?;
     tab.wait_for("gone", "Volume of shop/orders-0destroyed, with its disk")?;
-    tab.wait_for("savable", &format!("kubectl patch pv {} -p", volumes[2]))?;
+    tab.wait_for("savable", "kubectl gc why persistentvolumeclaim/ledger-0 -n shop")?;
     tab.wait_for("savable", "1 held deletion has data")?;
     tab.wait_for("waiting", "PersistentVolumeClaim shop/ledger-0HoldsNamespace shop")?;
     tab.wait_for_count("figure", 1)?;
@@ -89,4 +89,37 @@ fn backlog_hides_nothing(server: &Front, tab: &mut Tab) -> Result<(), Box<dyn Er
     tab.wait_for_count(".holds li", 1)?;
     tab.enter("namespace", "quiet")?;
     tab.wait_for("held", "None in quiet.")
+}
+
+/// An observer knows neither whether Rook runs, nor anything about an owner that it may not read.
+pub fn without_opinion() -> Result<(), Box<dyn Error>> {
+    let world = "cm/monitors @shop finalizers=[cephcluster.ceph.rook.io] deleting
+        pvc/unbound @shop finalizers=[example.com/hold] deleting
+        secret/hidden @shop
+        cm/healthy @shop owners=[secret/hidden]";
+    let mut server = ApiServer::started_at(1, Timestamp::now());
+    server.load(Timestamp::now(), world)?;
+    let forbidden = Effect::Status {
+        code: 403,
+        reason: "Forbidden".into(),
+        message: "forbidden".into(),
+        retry_after_s: None,
+    };
+    server.faults.push(FaultRule::new("*/secrets*", forbidden));
+    let server = Front::start(server)?;
+    let directory = Directory::new("play-browser")?;
+    let collector = Collector::start_with(
+        &server.url(),
+        directory.path(),
+        &["--dry-run", "--gc-ignored-resources=secrets"],
+    )?;
+    let mut tab = Tab::open(directory.path(), &format!("http://127.0.0.1:{}/ui", collector.port))?;
+    tab.wait_for("verdict", "could not be checked")?;
+    tab.wait_for("problems", "None among the objects that are read.")?;
+    tab.wait_for("waiting", "kubectl gc why configmap/monitors -n shop")?;
+    tab.wait_for("savable", "Claim shop/unbound")?;
+    tab.wait_until(
+        "the page has no advice of its own",
+        "!/on purpose|be saved|kubectl patch/.test(document.body.textContent)",
+    )
 }

@@ -16,6 +16,7 @@ pub fn run() -> Result<(), Box<dyn Error>> {
     accident::with_holds()?;
     accident::in_dry_run()?;
     data::run()?;
+    data::without_opinion()?;
     large::run()?;
     println!("The live page works in Chromium. Screenshots: {}", tab::screenshots()?.display());
     Ok(())

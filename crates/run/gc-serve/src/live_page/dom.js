@@ -29,6 +29,13 @@ export const note = (...text) => html("p", { class: "note" }, text);
 export const command = (...text) => html("code", { class: "command", tabindex: "0" }, text);
 export const withheld = (count) => note(`${number(count)} not shown, because you have no permission.`);
 
+/// The command that asks the plugin about an object. There is none if its name would need quotes in a shell.
+export function why({ apiVersion, kind, namespace, name }) {
+  const type = [kind.toLowerCase(), ...apiVersion.split("/").slice(0, -1)].join(".");
+  const isPlain = /^[a-z][\w.-]*$/.test(type) && /^[\w.:-]+$/.test(name) && /^[\w-]*$/.test(namespace);
+  return isPlain ? command(`kubectl gc why ${type}/${name}${namespace && ` -n ${namespace}`}`) : "";
+}
+
 /// A button that looks like a link. Its `id` lets it keep the focus when the page is updated.
 export function button(id, text, onClick, attributes = {}) {
   const node = html("button", { id, type: "button", class: "plain", ...attributes }, text);

@@ -10,7 +10,8 @@ export function showProblems(status) {
     html("p", {}, message, since && ` (since ${time(since)})`));
   const lists = [
     ["cannot be listed or watched", status.failingKinds], ["is not served", status.unservedKinds],
-    ["fails again and again", status.failingObjects],
+    // An observer only reads, so a failure is its own, and says nothing about the object. The first line counts these.
+    ["cannot be processed by gc-daemon", status.isDryRun ? { count: 0 } : status.failingObjects],
     [status.isDryRun ? "would wait to be orphaned" : "waits to be orphaned", status.waitingOrphanedOwners],
     ["is malformed", status.malformedObjects],
   ].filter(([, { count }]) => count > 0);

@@ -1,6 +1,6 @@
-// The objects that are being deleted, with the causes and counts of `kubectl gc stuck`.
+// The objects that are being deleted, by what their metadata shows. Only the plugin reads enough to say why.
 
-import { command, html, link, note, number, plural, show, withheld } from "./dom.js";
+import { html, link, note, number, plural, show, why, withheld } from "./dom.js";
 import { chosenNamespace } from "./server.js";
 
 function age(seconds) {
@@ -13,28 +13,17 @@ function heading({ cause, finalizer, count }) {
   return {
     Finalizer: ["Finalizer ", html("code", {}, finalizer), ` on ${objects}`],
     NotDeleted: `Not deleted yet: ${objects}`,
-    Containers: `Containers of ${plural(count, "pod")} have not stopped`,
+    Containers: `Not removed yet: ${plural(count, "pod")}`,
     Nothing: `Nothing holds ${objects} any more`,
   }[cause];
 }
 
-/// The command for one object. There is none if its name would need quotes in a shell.
-function why({ apiVersion, kind, namespace, name }) {
-  const type = [kind.toLowerCase(), ...apiVersion.split("/").slice(0, -1)].join(".");
-  const isPlain = /^[a-z][\w.-]*$/.test(type) && /^[\w.:-]+$/.test(name) && /^[\w-]*$/.test(namespace);
-  return isPlain ? command(`kubectl gc why ${type}/${name}${namespace && ` -n ${namespace}`}`) : "";
-}
-
-function article({ cause, finalizer, controller, destroys, fix, count, seconds, objects, holds }) {
-  const isPod = cause === "Containers";
+function article({ cause, finalizer, count, seconds, objects, holds }) {
   const links = (objects) => objects.map((object, index) => [index ? ", " : "", link(object)]);
   const rows = [
     ["Objects", [links(objects), count > objects.length ? ` and ${number(count - objects.length)} more` : ""]],
     ["Holds", holds.length > 0 && links(holds)],
-    ["Controller", isPod ? "the kubelet" : controller || (finalizer && "unknown")],
-    ["Destroys", destroys && `when the controller finishes: ${destroys}`],
-    ["Fix", isPod ? "wait for the grace period; then check that the node of the pod runs" : fix],
-    ["Details", why(objects[0])],
+    ["Ask why", why(cause === "NotDeleted" ? holds[0] ?? objects[0] : objects[0])],
   ];
   return html("article", {},
     html("div", { class: "pair" }, html("h3", {}, heading({ cause, finalizer, count })), html("span", {}, seconds)),
@@ -42,11 +31,12 @@ function article({ cause, finalizer, controller, destroys, fix, count, seconds, 
 }
 
 /// What gc-daemon does not see, as a clause. Empty if it sees everything.
-export function unread({ watchedNamespace, ignoredKindCount, failingKinds, notReady }) {
+export function unread({ watchedNamespace, ignoredKindCount, failingKinds, failingObjects, isDryRun, notReady }) {
   const kinds = ignoredKindCount + failingKinds.count;
   return [
     watchedNamespace && `only the namespace ${watchedNamespace} is read`,
     kinds && `${plural(kinds, "kind")} ${kinds === 1 ? "is" : "are"} not read`,
+    isDryRun && failingObjects.count && `${plural(failingObjects.count, "object")} could not be checked`,
     !kinds && notReady && "not everything has been read yet",
   ].filter((part) => part).join(", and ");
 }
