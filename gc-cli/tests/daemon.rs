@@ -15,7 +15,7 @@ use tempfile::{NamedTempFile, TempPath};
 use crate::world::{apply, kubeconfig, run, start};
 
 /// Runs the `kubectl-gc` executable with `PATH` set to `tests/bin`, whose scripts replace kubectl and the browser.
-struct Plugin {
+pub struct Plugin {
     kubeconfig: TempPath,
     /// The file in which the browser of the tests writes its URL.
     opened: TempPath,
@@ -23,7 +23,7 @@ struct Plugin {
 }
 
 impl Plugin {
-    fn new(front: &Front) -> Plugin {
+    pub fn new(front: &Front) -> Plugin {
         Plugin {
             kubeconfig: kubeconfig(front),
             opened: NamedTempFile::new().unwrap().into_temp_path(),
@@ -31,7 +31,7 @@ impl Plugin {
         }
     }
 
-    fn command(&self, args: &str) -> Command {
+    pub fn command(&self, args: &str) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_kubectl-gc"));
         command.args(args.split(' ')).args(["--context=test", "--kubeconfig"]).arg(&self.kubeconfig);
         command.env("PATH", concat!(env!("CARGO_MANIFEST_DIR"), "/tests/bin"));
@@ -40,7 +40,7 @@ impl Plugin {
     }
 
     /// Starts `ui`, waits until its in-process gc-daemon is ready, and returns the URL of that gc-daemon.
-    fn start_ui(&mut self) -> String {
+    pub fn start_ui(&mut self) -> String {
         let ui = self.ui.insert(self.command("ui").stdout(Stdio::piped()).spawn().unwrap());
         let line = BufReader::new(ui.stdout.as_mut().unwrap()).lines().nth(1).unwrap().unwrap();
         let page = line.split(' ').find(|word| word.starts_with("http://")).unwrap();
@@ -59,13 +59,13 @@ impl Drop for Plugin {
     }
 }
 
-fn get(url: &str, path: &str) -> String {
+pub fn get(url: &str, path: &str) -> String {
     let client = Client::new(&Config::plain(url), &Options::default()).unwrap();
     String::from_utf8(client.send_ok(&Request::get(path, "")).unwrap().body).unwrap()
 }
 
 #[track_caller]
-fn eventually(expected: &str, read: impl Fn() -> String) {
+pub fn eventually(expected: &str, read: impl Fn() -> String) {
     let deadline = Instant::now() + Duration::from_secs(600);
     while !read().contains(expected) {
         assert!(Instant::now() < deadline, "expected {expected:?} in {}", read());
@@ -73,7 +73,7 @@ fn eventually(expected: &str, read: impl Fn() -> String) {
     }
 }
 
-fn change(front: &Front, lines: &str) {
+pub fn change(front: &Front, lines: &str) {
     front.with(|server| lines.lines().for_each(|line| apply(server, Timestamp::now(), line.trim())));
 }
 

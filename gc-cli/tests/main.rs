@@ -38,6 +38,8 @@ mod trashed_volumes;
 mod tree;
 mod types;
 mod usage;
+#[cfg(unix)]
+mod views;
 mod volume_patches;
 mod why;
 mod width;

@@ -339,7 +339,7 @@ fn say(server: &mut ApiServer, then: Timestamp, verb: &str, (words, rest): (&[&s
             let event = json!({
                 "metadata": {"generateName": "event-"}, "type": "Warning", "reason": reason,
                 "message": message.join(" "), "lastTimestamp": time,
-                "involvedObject": {"uid": about["metadata"]["uid"]},
+                "involvedObject": {"kind": about["kind"], "name": about["metadata"]["name"], "uid": about["metadata"]["uid"]},
             });
             let namespace = namespace.trim_start_matches('@');
             send(server, then, Method::Post, &format!("/api/v1/namespaces/{namespace}/events"), &event);
