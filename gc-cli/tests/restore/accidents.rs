@@ -382,8 +382,8 @@ fn replica_set_stays_away_with_its_deployment() {
 #[test]
 fn file_of_delete_lacks_no_objects_of_an_empty_definition() {
     let lab = Lab::new("ns/shop\ndefine Widget widgets.example.com");
-    lab.says("delete crd/widgets.example.com --yes --save DIR/saved.yaml", 0, "Saved 1 object");
-    let output = lab.says("restore -f DIR/saved.yaml --yes", 0, "Created 1 object");
+    lab.says("delete crd/widgets.example.com --yes --save DIR", 0, "Saved 1 object");
+    let output = lab.says("restore -f DIR --yes", 0, "Created 1 object");
     assert!(!output.contains("undo crd"), "{output}");
 }
 
@@ -410,8 +410,9 @@ fn replaced_password_ends_with_the_restart() {
 
 #[test]
 fn list_shortens_the_kind_and_keeps_the_name() {
-    let name = "settings-of-the-payment-service-in-staging";
-    let lab = Lab::new(&format!("ns/shop\ndefine Widget widgets.example.com\nwidget/{name} @shop"));
-    lab.then(&format!("delete widget/{name} @shop"));
-    lab.says("undo", 3, &format!(" widget/{name} "));
+    let name = "settings-of-the-payment-service-in-staging-two";
+    let lab = Lab::new(&format!("ns/shop\ndeploy/{name} @shop"));
+    lab.then(&format!("delete deploy/{name} @shop"));
+    let output = lab.says("undo", 3, &format!("/{name} "));
+    assert!(!output.lines().any(|row| row.starts_with('1') && row.contains(".apps")), "{output}");
 }
