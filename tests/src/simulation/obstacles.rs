@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use gc_core::Request;
 
-use super::jobs::has_jobs;
 use super::malformed;
 use super::truth::{Object, Truth};
 use crate::random::Random;
@@ -15,8 +14,8 @@ use crate::sim::Effect;
 const WORLDS_PERMILLE: u32 = 250;
 
 /// Runs with Jobs have none, because the operators would take steps from the few that change Jobs.
-pub(super) fn has_obstacles(seed: u64) -> bool {
-    !has_jobs(seed) && Random::apart(seed, 30).permille(WORLDS_PERMILLE)
+pub(super) fn has_obstacles(seed: u64, has_jobs: bool) -> bool {
+    !has_jobs && Random::apart(seed, 30).permille(WORLDS_PERMILLE)
 }
 
 /// Which of the collector's requests for one object fail.

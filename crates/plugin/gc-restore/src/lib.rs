@@ -57,5 +57,4 @@ pub use released::claims_of_templates;
 pub use releases::Release;
 pub use replace::{Newcomer, Replacement};
 pub use restore::{Handover, Restore, Step};
-pub use unfinished::unmarking;
-pub use write::{FIELD_MANAGER, Method, PATCH_MANAGER, Write};
+pub use write::{FIELD_MANAGER, Method, PATCH_MANAGER, Write, unmarking};

@@ -6,7 +6,6 @@ use gc_api::json::text;
 use serde_json::Value;
 
 use crate::object::set;
-use crate::write::patch_for;
 
 pub(crate) const UNFINISHED: &str = "kubectl-gc/restore-unfinished";
 /// The value that builds before version 0.1.0 have written.
@@ -20,13 +19,6 @@ fn value_for(object: &Value) -> String {
 pub(crate) fn mark(body: &mut Value) {
     let value = value_for(body);
     set(body, &["metadata", "annotations", UNFINISHED], value);
-}
-
-/// The merge patch that removes the mark from this version of `live`. `None` if it has no mark.
-pub fn unmarking(live: &Value) -> Option<Value> {
-    let mut patch = patch_for(live);
-    set(&mut patch, &["metadata", "annotations", UNFINISHED], Value::Null);
-    is_unfinished(live).then_some(patch)
 }
 
 pub(crate) fn is_unfinished(live: &Value) -> bool {

@@ -8,8 +8,9 @@ use serde_json::{Value, json};
 use crate::archive::Item;
 use crate::body::LAST_APPLIED;
 use crate::file::is_applied;
-use crate::object::is_same;
+use crate::object::{is_same, set};
 use crate::plan::Remark;
+use crate::unfinished::{UNFINISHED, is_unfinished};
 
 /// The field manager of the requests that create objects. Patches must use another one: a restore recognizes by this
 /// name that an object still lacks its saved managers.
@@ -61,6 +62,13 @@ impl Write {
             status: None,
         })
     }
+}
+
+/// The merge patch that removes the mark of an unfinished restore from this version of `live`. `None` if it has no mark.
+pub fn unmarking(live: &Value) -> Option<Value> {
+    let mut patch = patch_for(live);
+    set(&mut patch, &["metadata", "annotations", UNFINISHED], Value::Null);
+    is_unfinished(live).then_some(patch)
 }
 
 /// A patch that changes nothing yet, and applies only to this version of `live`.

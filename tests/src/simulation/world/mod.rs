@@ -146,7 +146,7 @@ impl<'t> World<'t> {
             backup: None,
             start_at: Duration::ZERO,
             jobs: has_jobs(seed).then(|| Random::apart(seed, 5)),
-            operators: has_obstacles(seed).then(|| Random::apart(seed, 31)),
+            operators: has_obstacles(seed, has_jobs(seed)).then(|| Random::apart(seed, 31)),
             paused_until: Duration::ZERO,
             storm_ended_at: Duration::ZERO,
             is_overtaken: false,
