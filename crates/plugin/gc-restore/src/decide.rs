@@ -14,12 +14,13 @@ use crate::live::Seen;
 use crate::object::{conflict, is_empty, is_same, remove, set};
 use crate::order::webhook_services;
 use crate::plan::{Action, Options, Remark};
-use crate::policy::{self, Return, STILL_RETAINED};
+use crate::policy::{self, Return};
+use crate::reason::Reason;
 use crate::risk::{awaited_operator, is_stale};
 use crate::status::Status;
 use crate::unfinished::{self, UNFINISHED};
 use crate::view::{Owner, View};
-use crate::volumes::{Binding, LastStep, UNBOUND, binding, last_step, rebinds, volume_of};
+use crate::volumes::{Binding, LastStep, binding, last_step, rebinds, volume_of};
 use crate::write::{Method, Write, expects_apply, managers, patch_for, unowned_fields};
 use crate::{bookkeeping, deployers, handover, kept, needs, status};
 
@@ -125,7 +126,9 @@ impl<'a> Decision<'a> {
 
     /// Whether the claim is complete, and only waits until its kept volume can get its policy back.
     pub(crate) fn waits_for_binding(&self) -> bool {
-        self.wait.as_ref().is_some_and(|wait| [UNBOUND, STILL_RETAINED].contains(&wait.reason))
+        self.wait
+            .as_ref()
+            .is_some_and(|wait| [Reason::VolumeUnbound, Reason::StillRetained].contains(&wait.kind))
     }
 }
 
@@ -144,12 +147,12 @@ pub(crate) fn decide<'a>(view: &View<'a>, index: usize, history: &History) -> De
         Seen::Present(live) if !view.is_going(&item.key) => existing(view, item, live, history),
         Seen::Unknown(_) if view.is_settled(index) => Decision::new(Action::Keep, None),
         Seen::Unknown(error) if !error.is_temporary() => {
-            Decision::failed(Remark::warning("Unreadable", error.message.as_str()))
+            Decision::failed(Remark::warning(Reason::Unreadable, error.message.as_str()))
         }
         // Creating it again could go on for ever.
-        Seen::Present(_) | Seen::Absent if history.done == Some(Action::Create) => {
-            Decision::failed(Remark::warning("DeletedAgain", "created, but somebody has deleted it again"))
-        }
+        Seen::Present(_) | Seen::Absent if history.done == Some(Action::Create) => Decision::failed(
+            Remark::warning(Reason::DeletedAgain, "created, but somebody has deleted it again"),
+        ),
         seen => missing(view, index, seen, history),
     };
     decision.after(history)
@@ -171,7 +174,7 @@ fn missing<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history: &History)
     decision.wait = match seen {
         Seen::Present(old) => wait_for_operator(view, item, old)
             .or_else(|| Some(wait_for_deletion(&item.key, old, view.options))),
-        Seen::Unknown(error) => Some(Remark::note("Unreadable", error.message.as_str())),
+        Seen::Unknown(error) => Some(Remark::note(Reason::Unreadable, error.message.as_str())),
         _ if is_served => None,
         _ => {
             let (kind, version) = (&item.key.kind, item.api_version());
@@ -182,10 +185,10 @@ fn missing<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history: &History)
                     "convert the file"
                 };
                 let message = format!("the server has no kind {kind} in {version}; {advice} first");
-                return Decision::failed(Remark::warning("UnknownKind", message));
+                return Decision::failed(Remark::warning(Reason::UnknownKind, message));
             };
             let message = format!("waits until the server serves {kind} in {version}");
-            view.is_settled(provider).then(|| Remark::note(NOT_SERVED, message))
+            view.is_settled(provider).then(|| Remark::note(Reason::NotServed, message))
         }
     };
     decision.wait = decision.wait.or_else(|| wait_for_finalizer(view, item));
@@ -213,10 +216,10 @@ fn missing<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history: &History)
     decision.remarks.extend(needs::missing_claims(view, item).into_iter().chain(unowned_fields(item)));
     decision.remarks.extend(history.refused.iter().map(|allocation| match allocation {
         Allocation::ClusterIp => {
-            Remark::note("NewClusterIP", "the saved cluster IP is not available, and is replaced")
+            Remark::note(Reason::NewClusterIP, "the saved cluster IP is not available, and is replaced")
         }
         Allocation::NodePorts => {
-            Remark::warning("NewNodePorts", "a saved node port is not available; all are replaced")
+            Remark::warning(Reason::NewNodePorts, "a saved node port is not available; all are replaced")
         }
     }));
     decision.delay = unready_service(view, item);
@@ -233,7 +236,7 @@ fn wait_for_finalizer(view: &View<'_>, item: &Item) -> Option<Remark> {
     let leader = deployers::pruner_of(view.archive, view.live, item)
         .or_else(|| leaders.find(|key| view.live.object(key).is_some_and(Value::is_terminating)))?;
     let message = format!("waits until {} is gone, which could delete it again", leader.with_namespace());
-    Some(Remark::note("DeletionUnderWay", message))
+    Some(Remark::note(Reason::DeletionUnderWay, message))
 }
 
 fn wait_for_operator(view: &View<'_>, item: &Item, old: &Value) -> Option<Remark> {
@@ -241,7 +244,7 @@ fn wait_for_operator(view: &View<'_>, item: &Item, old: &Value) -> Option<Remark
     let message = format!(
         "waits until the operator has deleted the old one; if it is set to keep these, add {leader} to the restore command"
     );
-    Some(Remark::note("DeletionUnderWay", message))
+    Some(Remark::note(Reason::DeletionUnderWay, message))
 }
 
 /// A finalizer can keep the old object for ever, so the remark says where to look.
@@ -252,10 +255,10 @@ fn wait_for_deletion(key: &Key, old: &Value, options: &Options) -> Remark {
         if !finalizers.is_empty() {
             message += &format!(", which has the finalizer {}", finalizers.join(", "));
         }
-        return Remark::routine("Terminating", message + "; if that does not end, run")
+        return Remark::routine(Reason::Terminating, message + "; if that does not end, run")
             .with_command(format!("{} why {}", options.program, options.arguments(key)));
     }
-    Remark::routine("Terminating", message)
+    Remark::routine(Reason::Terminating, message)
 }
 
 /// Gives a reference in a template its new UID, waits for its owner, or leaves it out. It cannot be patched in later,
@@ -274,7 +277,7 @@ fn replace_embedded(
             return;
         }
         Owner::Saved(saved) if view.order.circles.contains(&(index, saved)) => Remark::warning(
-            "OwnerLater",
+            Reason::OwnerLater,
             format!("without the owner reference to {owner}, which cannot be restored before this object"),
         ),
         Owner::Saved(saved) => return decision.needs.push(saved),
@@ -285,21 +288,20 @@ fn replace_embedded(
     replacements.insert(old, None);
 }
 
-/// The reason of an object whose definition exists, but is not established yet.
-pub(crate) const NOT_SERVED: &str = "NotServed";
-
 fn remarks_about_creation(archive: &Archive, item: &Item) -> Vec<Remark> {
     let has_run = archive.finished.contains(&item.key)
         || item.key.kind() == JOB && !item.object["status"]["startTime"].is_null();
     let remarks = [
-        (item.is_implied, "NamespaceMissing", "not saved, so it gets no labels or annotations"),
-        (body::token_account(item).is_some(), "NewToken", "gets a new token"),
-        (has_run, "RunsAgain", "runs again from the beginning"),
+        (item.is_implied, Reason::NamespaceMissing, "not saved, so it gets no labels or annotations"),
+        (body::token_account(item).is_some(), Reason::NewToken, "gets a new token"),
+        (has_run, Reason::RunsAgain, "runs again from the beginning"),
     ];
     let notes =
         remarks.into_iter().filter(|it| it.0).map(|(_, reason, message)| Remark::note(reason, message));
-    let was_terminating =
-        item.object.is_terminating().then(|| Remark::routine("WasTerminating", "saved while being deleted"));
+    let was_terminating = item
+        .object
+        .is_terminating()
+        .then(|| Remark::routine(Reason::WasTerminating, "saved while being deleted"));
     was_terminating.into_iter().chain(notes).collect()
 }
 
@@ -328,11 +330,14 @@ fn bind_volume<'a>(
     if let Seen::Unknown(error) = seen
         && error.is_temporary()
     {
-        decision.wait = Some(Remark::note("Unreadable", format!("cannot read {key}: {}", error.message)));
+        decision.wait =
+            Some(Remark::note(Reason::Unreadable, format!("cannot read {key}: {}", error.message)));
         return None;
     }
     let binding = match view.live.lost_disks.get(&key) {
-        Some(loss) => Binding::Drop(Remark::warning("VolumeLost", format!("gets a new volume; {loss}"))),
+        Some(loss) => {
+            Binding::Drop(Remark::warning(Reason::VolumeLost, format!("gets a new volume; {loss}")))
+        }
         None => binding(item, &key, seen, view.options),
     };
     if let (Seen::Present(volume), Binding::Keep(_) | Binding::Reserve(..)) = (seen, &binding) {
@@ -371,7 +376,7 @@ fn unready_service(view: &View<'_>, item: &Item) -> Option<Remark> {
     let service = Key::new(SERVICE, &unready.namespace, &unready.name);
     let message =
         format!("{service} has no ready Pod yet; until it has one, requests that need the webhook fail");
-    Some(Remark::warning("WebhookNotReady", message))
+    Some(Remark::warning(Reason::WebhookNotReady, message))
 }
 
 /// Decides for an object that exists. It gets only what a restore has left undone, and new UIDs in its references.
@@ -387,9 +392,10 @@ fn existing<'a>(view: &View<'a>, item: &Item, live: &Value, history: &History) -
     if is_unfinished {
         add_saved_references(view, item, &mut wanted, &mut decision);
         decision.needs.extend(view.missing_receivers_of(&item.key));
-        decision
-            .remarks
-            .push(Remark::note(CONTINUED, "an earlier restore was interrupted, or left it incomplete"));
+        decision.remarks.push(Remark::note(
+            Reason::Continued,
+            "an earlier restore was interrupted, or left it incomplete",
+        ));
         if status::of(view, item) == Status::Due {
             set(&mut patch, &["status"], status::to_write(view, item, history.is_zero_refused));
             return Decision { next: Some(Next::Patch(Method::PatchStatus, patch)), ..decision };
@@ -411,10 +417,10 @@ fn existing<'a>(view: &View<'a>, item: &Item, live: &Value, history: &History) -
             .for_each(|(path, value)| set(&mut patch, path, value.clone()));
         decision
             .remarks
-            .push(Remark::note("DefaultAccount", "a controller made it; gets the saved settings"));
+            .push(Remark::note(Reason::DefaultAccount, "a controller made it; gets the saved settings"));
     }
     if view.live.is_settling(&item.key) {
-        decision.wait = Some(Remark::note(status::SETTLING, "its operator gets time to read it"));
+        decision.wait = Some(Remark::note(Reason::StatusSettling, "its operator gets time to read it"));
     }
     let is_complete = decision.needs.is_empty() && decision.wait.is_none();
     if wanted != live.owners() {
@@ -432,7 +438,7 @@ fn existing<'a>(view: &View<'a>, item: &Item, live: &Value, history: &History) -
         // After `--replace`, this only completes a change that was shown.
         if history.done != Some(Action::Update) && !is_unfinished {
             let message = "this plugin has created it, and gives its fields back to their managers";
-            decision.remarks.push(Remark::note(CONTINUED, message));
+            decision.remarks.push(Remark::note(Reason::Continued, message));
         }
     }
     if patch != patch_for(live) {
@@ -464,9 +470,6 @@ fn complete_volume<'a>(view: &View<'a>, item: &Item, live: &Value, decision: &mu
     true
 }
 
-/// The reason of a write that only completes the creation of an object.
-pub(crate) const CONTINUED: &str = "Continued";
-
 /// The references of a live object, with the new UID for each owner that was deleted and is restored.
 fn repaired_references(
     view: &View<'_>,
@@ -487,7 +490,7 @@ fn repaired_references(
                 Owner::Undecided(_) | Owner::Dropped(_) => {}
             }
             let message = format!("not collected yet; its owner reference gets the new UID of {key}");
-            decision.remarks.push(Remark::note("OwnerReplaced", message));
+            decision.remarks.push(Remark::note(Reason::OwnerReplaced, message));
         }
         add_reference(&mut repaired, reference);
     }
@@ -514,7 +517,7 @@ fn add_lost_references(
             Owner::Saved(owner) => decision.needs.push(owner),
             Owner::Undecided(_) | Owner::Dropped(_) => continue,
         }
-        decision.remarks.push(Remark::note("OwnerReturned", format!("gets its owner {key} back")));
+        decision.remarks.push(Remark::note(Reason::OwnerReturned, format!("gets its owner {key} back")));
     }
 }
 

@@ -11,6 +11,7 @@ use crate::archive::{Archive, Item};
 use crate::key::{Key, is_custom};
 use crate::live::Live;
 use crate::plan::Remark;
+use crate::reason::Reason;
 
 /// The deployer that the labels or annotations name. Controllers copy those to their dependents, where they mean nothing.
 pub(crate) fn mark(item: &Item) -> Option<Deployer<'_>> {
@@ -82,5 +83,5 @@ pub(crate) fn remote_objection(archive: &Archive, item: &Item) -> Option<Remark>
     let message = "deploys to another cluster, and would make empty claims and new keys for what was deleted there; \
                    undo there first";
     (was_deleted && prunes_elsewhere(&item.object) && !archive.named.contains(&item.key))
-        .then(|| Remark::warning("OtherCluster", message))
+        .then(|| Remark::warning(Reason::OtherCluster, message))
 }

@@ -8,6 +8,7 @@ use crate::disks::own_claims;
 use crate::key::{CLAIM, Key, POD, SERVICE};
 use crate::live::StatusWrite;
 use crate::plan::Remark;
+use crate::reason::Reason;
 use crate::status::{self, Status};
 use crate::view::{Owner, View};
 
@@ -33,7 +34,7 @@ pub(crate) fn owner(view: &View<'_>, dependent: &Item, reference: &Value, key: O
         "without the owner reference to {}, which lacks its saved status; follow its operator's steps for a recovery",
         saved.key
     );
-    Owner::Dropped(Remark::warning("OwnerWithheld", message))
+    Owner::Dropped(Remark::warning(Reason::OwnerWithheld, message))
 }
 
 fn is_old_disk(view: &View<'_>, item: &Item) -> bool {
@@ -51,7 +52,7 @@ fn lacks_permission(view: &View<'_>, item: &Item) -> Option<Remark> {
     };
     let message = "you may not write its status, without which its operator can destroy the data on its disks; ask an \
                    administrator to restore it, or take that risk with --include-status=false";
-    (*has_live_claims || view.has_data(&item.key)).then(|| Remark::warning("StatusForbidden", message))
+    (*has_live_claims || view.has_data(&item.key)).then(|| Remark::warning(Reason::StatusForbidden, message))
 }
 
 /// Whether a custom resource with old disks exists again without its status, and the user has not accepted that.
@@ -68,7 +69,7 @@ pub(crate) fn has_new_owner(view: &View<'_>, item: &Item) -> Option<Remark> {
         "{} was made again without its status, so its operator could destroy the old data",
         holder.key
     );
-    Some(Remark::warning("OwnerRecreated", message))
+    Some(Remark::warning(Reason::OwnerRecreated, message))
 }
 
 /// Why a pod is not created: it would start on a disk before its operator has decided what that disk is.
@@ -79,5 +80,5 @@ pub(crate) fn pod_skip(view: &View<'_>, item: &Item) -> Option<Remark> {
         !matches!(status::of(view, controller), Status::Intact | Status::Due | Status::Settling);
     let lacks_disk = status::has_status(controller) && claims.iter().any(|claim| view.is_lost(claim));
     (lacks_disk || lacks_status && !claims.is_empty())
-        .then(|| Remark::note("Recreated", "left to its operator"))
+        .then(|| Remark::note(Reason::Recreated, "left to its operator"))
 }

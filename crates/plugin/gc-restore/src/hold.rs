@@ -19,6 +19,7 @@ use crate::mentions::mentions;
 use crate::object::contains;
 use crate::order::webhook_services;
 use crate::plan::Remark;
+use crate::reason::Reason;
 
 /// The finalizers that the control plane removes, and no workload.
 const BUILT_IN: [&str; 6] = [
@@ -147,34 +148,37 @@ pub(crate) fn failures(archive: &Archive, live: &Live, holds: &[Hold]) -> Vec<(u
         holds.iter().flat_map(|hold| &hold.held).filter_map(|it| archive.find(it)).collect();
     let mut failures = Vec::new();
     for &index in &held {
-        failures.push((index, Remark::warning("HeldBack", "held back, because it may finish a deletion")));
+        failures
+            .push((index, Remark::warning(Reason::HeldBack, "held back, because it may finish a deletion")));
     }
     // Nothing will remove their finalizers, so waiting for them would be in vain.
     for hold in holds.iter().filter(|hold| hold.started.is_empty()) {
         let message =
             format!("the old object is still terminating, with the finalizer {}", hold.finalizers.join(", "));
         let index = archive.find(&hold.object);
-        failures.extend(index.map(|index| (index, Remark::warning("StillTerminating", message))));
+        failures.extend(index.map(|index| (index, Remark::warning(Reason::StillTerminating, message))));
         for (index, item) in archive.items.iter().enumerate() {
             let is_owned = item.owners.iter().flatten().any(|owner| *owner == hold.object);
             let is_pruned = pruner_of(archive, live, item) == Some(&hold.object);
             if (is_owned || is_pruned) && !held.contains(&index) {
                 let message =
                     format!("{} is terminating, and could delete it again", hold.object.with_namespace());
-                failures.push((index, Remark::warning("DeletionUnderWay", message)));
+                failures.push((index, Remark::warning(Reason::DeletionUnderWay, message)));
             }
         }
         for container in archive.containers(&hold.object) {
             let message = "the old object stays until the terminating objects in it are gone";
-            failures.push((container, Remark::warning("StillTerminating", message)));
+            failures.push((container, Remark::warning(Reason::StillTerminating, message)));
         }
     }
     // Without its pods, a webhook would refuse requests, even the one that removes the finalizer.
     for (index, item) in archive.items.iter().enumerate() {
         let mut services = webhook_services(archive, item).into_iter().map(|it| &archive.items[it]);
         if services.any(|service| held.iter().any(|it| selects(service, &archive.items[*it]))) {
-            failures
-                .push((index, Remark::warning("HeldBack", "held back with the workload that answers it")));
+            failures.push((
+                index,
+                Remark::warning(Reason::HeldBack, "held back with the workload that answers it"),
+            ));
         }
     }
     failures

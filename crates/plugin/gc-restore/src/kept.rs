@@ -9,6 +9,7 @@ use crate::key::{Key, NAMESPACE, VOLUME};
 use crate::live::Live;
 use crate::object::{is_same, remove};
 use crate::plan::Remark;
+use crate::reason::Reason;
 use crate::volumes::claim_of;
 
 pub(crate) fn is_precaution(item: &Item) -> bool {
@@ -27,7 +28,7 @@ pub(crate) fn still_terminating(live: &Live, item: &Item) -> Option<Remark> {
     let message =
         "was terminating before the deletion, and still exists; run this command again when it is gone";
     (is_precaution(item) && item.object.is_terminating() && is_used)
-        .then(|| Remark::warning("StillTerminating", message))
+        .then(|| Remark::warning(Reason::StillTerminating, message))
 }
 
 /// The warning for a volume that is created again. Somebody may have freed its disk. If its claim is saved, that gets
@@ -37,7 +38,7 @@ pub(crate) fn unverified_disk(archive: &Archive, item: &Item) -> Option<Remark> 
                    has no data";
     let has_claim = claim_of(&item.object).is_some_and(|claim| archive.find(&claim).is_some());
     let remark = if has_claim { Remark::routine } else { Remark::warning };
-    (item.key.kind() == VOLUME && is_precaution(item)).then(|| remark("DiskUnknown", message))
+    (item.key.kind() == VOLUME && is_precaution(item)).then(|| remark(Reason::DiskUnknown, message))
 }
 
 /// Removes from a `copy` of a volume what the plugin, or its advice, changes when it sets the policy to Retain and back.

@@ -11,6 +11,7 @@ use crate::archive::Item;
 use crate::kept::is_precaution;
 use crate::key::{Key, POD, VOLUME, is_custom};
 use crate::plan::Remark;
+use crate::reason::Reason;
 use crate::view::View;
 use crate::volumes::{claim_of, volume_of, wiped};
 
@@ -116,5 +117,5 @@ pub(crate) fn objection(mixed: &[MixedDisks], item: &Item) -> Option<Remark> {
     let held =
         held.find(|it| it.application == *key || it.empty.contains(key) || it.rescued.contains(key))?;
     let message = format!("held back, because {} would get both empty and rescued disks", held.application);
-    Some(Remark::warning("MixedDisks", message))
+    Some(Remark::warning(Reason::MixedDisks, message))
 }

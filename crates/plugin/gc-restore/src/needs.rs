@@ -14,6 +14,7 @@ use crate::key::{Key, SECRET, STATEFUL_SET};
 use crate::live::Seen;
 use crate::path;
 use crate::plan::Remark;
+use crate::reason::Reason;
 use crate::view::View;
 use crate::write::HELM_RELEASE;
 
@@ -71,14 +72,17 @@ pub(crate) fn missing(view: &View<'_>, item: &Item) -> Vec<Remark> {
         absent(view, required(item)).partition(|key| view.archive.unselected.contains(key));
     let cases = [(unsaved, "neither saved nor in the cluster"), (unselected, "saved, but not selected")];
     let remark = |(keys, cause): (Vec<Key>, &str)| {
-        Some(Remark::warning("NeedsMissing", format!("needs what is {cause}: {}", names(keys)?)))
+        Some(Remark::warning(Reason::NeedsMissing, format!("needs what is {cause}: {}", names(keys)?)))
     };
     let pull = names(absent(view, pull_secrets(item))).map(|it| {
-        Remark::note("PullSecretMissing", format!("pulls its images without {it}, which the cluster lacks"))
+        Remark::note(
+            Reason::PullSecretMissing,
+            format!("pulls its images without {it}, which the cluster lacks"),
+        )
     });
     let record = names(absent(view, release_record(view.archive, item).into_iter().collect())).map(|it| {
         Remark::warning(
-            "ReleaseMissing",
+            Reason::ReleaseMissing,
             format!("Helm does not know the release without {it}; restore it too"),
         )
     });
@@ -90,7 +94,7 @@ pub(crate) fn missing_claims(view: &View<'_>, item: &Item) -> Option<Remark> {
     let claims = names(absent(view, earlier_claims(item)))?;
     let message =
         format!("starts with new claims, because these are neither saved nor in the cluster: {claims}");
-    Some(Remark::warning("ClaimsMissing", message))
+    Some(Remark::warning(Reason::ClaimsMissing, message))
 }
 
 fn absent(view: &View<'_>, keys: BTreeSet<Key>) -> impl Iterator<Item = Key> {

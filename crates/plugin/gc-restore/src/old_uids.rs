@@ -14,6 +14,7 @@ use crate::key::{Key, SNAPSHOT_CONTENT, STATEFUL_SET, VOLUME, is_custom};
 use crate::live::Seen;
 use crate::path;
 use crate::plan::Remark;
+use crate::reason::Reason;
 use crate::view::View;
 
 const UUID_LENGTH: usize = 36;
@@ -49,7 +50,7 @@ pub(crate) fn remarks(view: &View<'_>, item: &Item, object: &Value) -> Vec<Remar
             && item.controller() == Some(key)
             && paths.iter().all(|path| !path.starts_with("spec"));
         let remark = if is_operators_record { Remark::routine } else { Remark::warning };
-        remark("OldUID", format!("has the old UID of {key} in {}{advice}", path::list(&paths)))
+        remark(Reason::OldUID, format!("has the old UID of {key} in {}{advice}", path::list(&paths)))
     };
     places.into_iter().map(remark).collect()
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use crate::command::Command;
 use crate::key::Key;
+use crate::reason::Reason;
 
 /// The settings of a restore.
 #[derive(Clone, Debug)]
@@ -101,6 +102,8 @@ pub struct Entry {
 pub struct Remark {
     /// A word for scripts, such as `OwnerMissing`.
     pub reason: &'static str,
+    /// The same as a type.
+    pub kind: Reason,
     /// A sentence that fits one object as well as several. It can contain any text from the file or the server.
     pub message: String,
     /// Whether something that was saved is not restored, so that the user may have to act.
@@ -114,10 +117,11 @@ pub struct Remark {
 }
 
 impl Remark {
-    pub(crate) fn note(reason: &'static str, message: impl Into<String>) -> Remark {
+    pub(crate) fn note(reason: Reason, message: impl Into<String>) -> Remark {
         let message = message.into();
         Remark {
-            reason,
+            reason: reason.as_str(),
+            kind: reason,
             summary: message.clone(),
             message,
             is_warning: false,
@@ -126,11 +130,11 @@ impl Remark {
         }
     }
 
-    pub(crate) fn routine(reason: &'static str, message: impl Into<String>) -> Remark {
+    pub(crate) fn routine(reason: Reason, message: impl Into<String>) -> Remark {
         Remark { is_routine: true, ..Remark::note(reason, message) }
     }
 
-    pub(crate) fn warning(reason: &'static str, message: impl Into<String>) -> Remark {
+    pub(crate) fn warning(reason: Reason, message: impl Into<String>) -> Remark {
         Remark { is_warning: true, ..Remark::note(reason, message) }
     }
 

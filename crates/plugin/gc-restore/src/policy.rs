@@ -12,12 +12,10 @@ use crate::kept::bound_claim;
 use crate::key::{Key, NAMESPACE, VOLUME};
 use crate::object::is_same;
 use crate::plan::{Options, Remark};
+use crate::reason::Reason;
 use crate::threat;
 use crate::view::View;
 use crate::volumes::claim_of;
-
-pub(crate) const POLICY_RESTORED: &str = "PolicyRestored";
-pub(crate) const STILL_RETAINED: &str = "StillRetained";
 
 /// The next step for a kept volume.
 pub(crate) enum Return {
@@ -47,24 +45,24 @@ fn remark(view: &View<'_>, key: &Key, volume: &Value, policy: Reclaim, threat: O
             // Whoever restores a volume without its claim has asked for nothing but its policy.
             let has_claim = claim_of(volume).is_some_and(|claim| view.archive.find(&claim).is_some());
             let remark = if has_claim { Remark::routine } else { Remark::warning };
-            return remark(STILL_RETAINED, format!("{key} {effect}"))
+            return remark(Reason::StillRetained, format!("{key} {effect}"))
                 .in_short(format!("the volume {effect}"));
         }
         None if is_postponed(view, volume) => {
             let effect = "keeps the policy Retain until its application is restored";
-            return Remark::note(STILL_RETAINED, format!("{key} {effect}"))
+            return Remark::note(Reason::StillRetained, format!("{key} {effect}"))
                 .in_short(format!("the volume {effect}"));
         }
         None if other_marks(view, key, volume).is_empty() => {
             let effect = format!("gets its reclaim policy {} back", policy.as_str());
-            return Remark::routine(POLICY_RESTORED, format!("{key} {effect}"))
+            return Remark::routine(Reason::PolicyRestored, format!("{key} {effect}"))
                 .in_short(format!("the volume {effect}"));
         }
         None => " for another deletion; when that and its operator have finished".into(),
     };
     let Options { program, cluster_flags: flags, .. } = view.options;
     let end = format!("-o yaml{flags} | {program} restore -f -{flags}");
-    Remark::warning(STILL_RETAINED, format!("{key} keeps the policy Retain{cause}, run"))
+    Remark::warning(Reason::StillRetained, format!("{key} keeps the policy Retain{cause}, run"))
         .in_short(format!("the volume keeps the policy Retain{cause}, run"))
         .with_command(Command::on("kubectl get", key.to_string(), &end))
 }
@@ -98,7 +96,8 @@ pub(crate) fn of_bound(
             } else {
                 format!("{going} is gone")
             };
-            let remark = Remark::note(STILL_RETAINED, format!("{key} keeps the policy Retain until {end}"));
+            let remark =
+                Remark::note(Reason::StillRetained, format!("{key} keeps the policy Retain until {end}"));
             Return::Wait(remark.in_short(format!("the volume keeps the policy Retain until {end}")))
         }
         (Some(patch), None) => Return::Patch(patch, remark),
@@ -125,5 +124,5 @@ pub(crate) fn of_lone_volume(view: &View<'_>, item: &Item) -> Option<Return> {
         return Some(of_bound(view, None, &item.key, volume, policy));
     }
     let message = format!("keeps the policy Retain, because {key} is gone, or is not known to stay");
-    Some(Return::Leave(Some(Remark::warning(STILL_RETAINED, message))))
+    Some(Return::Leave(Some(Remark::warning(Reason::StillRetained, message))))
 }

@@ -12,6 +12,7 @@ use crate::key::{CLAIM, Key, STATEFUL_SET, kind_of};
 use crate::live::{RequestError, Seen};
 use crate::object::set;
 use crate::plan::Remark;
+use crate::reason::Reason;
 use crate::stale;
 use crate::view::View;
 use crate::volumes::{claim_of, detached, volume_of, wiped};
@@ -134,7 +135,7 @@ pub(crate) fn search(
                 set(&mut manifest, &["spec", "volumeName"], "NAME");
                 message += &format!(", and add that to the files: {manifest}");
             }
-            Some(Found::Failure(Remark::warning("VolumeAmbiguous", message)))
+            Some(Found::Failure(Remark::warning(Reason::VolumeAmbiguous, message)))
         }
     }
 }
@@ -152,19 +153,19 @@ fn other_saved_volumes(view: &View<'_>, claim: &Item, volumes: &[Value]) -> Opti
          with --replace",
         names.join(", ")
     );
-    (!names.is_empty()).then(|| Remark::warning("OtherVolume", message))
+    (!names.is_empty()).then(|| Remark::warning(Reason::OtherVolume, message))
 }
 
 fn unlisted(error: &RequestError) -> Found {
     if error.is_temporary() {
         return Found::Failure(Remark::warning(
-            "Unreadable",
+            Reason::Unreadable,
             format!("cannot look for its volume: {}", error.message),
         ));
     }
     let message = "may get an empty volume, because you may not look for a released one; if it had data, ask an \
                    administrator to run this command instead";
-    Found::Warning(Remark::warning("VolumeUnknown", message))
+    Found::Warning(Remark::warning(Reason::VolumeUnknown, message))
 }
 
 /// Kubernetes leaves a claim pending if it asks for more than the volume that it names can give.
@@ -193,7 +194,7 @@ fn bind(item: &Item, live: Option<&Value>, volume: &Value, now_s: i64) -> Found 
         "a claim of this name had {}, which has another {what}; change the claim to match",
         describe(volume, now_s)
     );
-    Found::Failure(Remark::warning("VolumeMismatch", message))
+    Found::Failure(Remark::warning(Reason::VolumeMismatch, message))
 }
 
 /// The name of a volume, with what helps to choose among several.

@@ -6,6 +6,7 @@ use serde_json::Value;
 use crate::archive::{Archive, Item};
 use crate::object::is_same;
 use crate::plan::Remark;
+use crate::reason::Reason;
 
 /// Where Helm keeps the records of one release.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -45,5 +46,5 @@ pub(crate) fn remark(release: &Release) -> Remark {
         "the Helm release {} was installed or changed since, and Helm would mix the two histories",
         release.name
     );
-    Remark::note("ReleaseChanged", message)
+    Remark::note(Reason::ReleaseChanged, message)
 }

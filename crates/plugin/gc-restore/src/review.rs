@@ -14,6 +14,7 @@ use crate::key::{CLAIM, Key, POD, SECRET, SERVICE, is_custom};
 use crate::live::Seen;
 use crate::object::{contains, is_same, remove};
 use crate::plan::{Action, Remark};
+use crate::reason::Reason;
 use crate::status::Status;
 use crate::view::{Owner, View};
 use crate::volumes::{volume_of, was_bound};
@@ -65,14 +66,14 @@ pub(crate) fn review(
 /// The remark for a claim that this run gives a volume which had to be created again, or offers to.
 fn unknown_disk(view: &View<'_>, claim: &Item, decision: &Decision<'_>, history: &History) -> Option<Remark> {
     let volume = view.archive.item(&volume_of(claim)?)?;
-    let is_offered = decision.remarks.iter().any(|remark| remark.reason == "VolumeDetached");
+    let is_offered = decision.remarks.iter().any(|remark| remark.kind == Reason::VolumeDetached);
     if !view.is_made_again(volume) || !(decision.is_pending() || history.done.is_some() || is_offered) {
         return None;
     }
     let message =
         "the old volume had gone, and is only created again from the file, so its disk may be gone too";
     // Nothing was to delete a volume that is saved as a precaution, so somebody has probably freed it.
-    Some(Remark { is_warning: kept::is_precaution(volume), ..Remark::note("DiskUnknown", message) })
+    Some(Remark { is_warning: kept::is_precaution(volume), ..Remark::note(Reason::DiskUnknown, message) })
 }
 
 fn differences(
@@ -82,13 +83,13 @@ fn differences(
     decision: &Decision<'_>,
     history: &History,
 ) -> Vec<Remark> {
-    let is_named = |reason| history.remarks.iter().chain(&decision.remarks).any(|it| it.reason == reason);
+    let is_named = |reason| history.remarks.iter().chain(&decision.remarks).any(|it| it.kind == reason);
     let mut saved = item.object.clone();
     embedded::replace(&mut saved, &history.replacements);
     let mut live_body = live.clone();
     for object in [&mut saved, &mut live_body] {
         history.refused.iter().for_each(|allocation| allocation.remove_from(object));
-        if is_named("VolumeLost") || is_named("VolumeDetached") {
+        if is_named(Reason::VolumeLost) || is_named(Reason::VolumeDetached) {
             remove(object, "/spec", &["volumeName"]);
         }
         kept::remove_own_changes(item, live, object);
@@ -125,16 +126,19 @@ fn differences(
             if is_expected && !fields.is_empty() {
                 lost.extend(fields);
             } else if !is_created && !contains(&live["status"], status) {
-                remarks.push(Remark::note("OtherStatus", "does not have the saved status"));
+                remarks.push(Remark::note(Reason::OtherStatus, "does not have the saved status"));
             }
         }
     }
     if let Some(volume) = volume_of(item)
         .filter(|key| matches!(view.live.get(key), Seen::Absent) && view.restored(key).is_none())
         && live["spec"]["volumeName"] != volume.name
-        && !is_named("VolumeLost")
+        && !is_named(Reason::VolumeLost)
     {
-        remarks.push(Remark::warning("VolumeLost", format!("does not have the old data: {volume} is gone")));
+        remarks.push(Remark::warning(
+            Reason::VolumeLost,
+            format!("does not have the old data: {volume} is gone"),
+        ));
     }
     remarks.extend(waits_in_vain(view, item, live));
     let is_hidden = |key: &Key| matches!(view.live.get(key), Seen::Unknown(error) if !error.is_temporary());
@@ -144,19 +148,19 @@ fn differences(
         lost.retain(|field| !matches!(field.as_str(), "spec" | "spec.volumeName"));
         let message =
             format!("was made again without the old data, which is lost unless {volume} was retained");
-        remarks.push(Remark::warning("VolumeLost", message));
+        remarks.push(Remark::warning(Reason::VolumeLost, message));
     }
     if !lost.is_empty() {
         let fields = path::list(&lost);
         remarks.push(match is_created {
             true => Remark::warning(
-                "Changed",
+                Reason::Changed,
                 format!("created, but the cluster has changed or dropped {fields}"),
             ),
             false => Remark {
                 is_warning: !is_expected_difference(view, item, live, &lost),
                 ..Remark::note(
-                    "Differs",
+                    Reason::Differs,
                     format!("differs from the saved object in {fields}, and is not overwritten"),
                 )
             },
@@ -164,7 +168,10 @@ fn differences(
     }
     if !amended.is_empty() {
         let verb = if is_created { "added or updated" } else { "added" };
-        remarks.push(Remark::routine("Amended", format!("the cluster has {verb} {}", path::list(&amended))));
+        remarks.push(Remark::routine(
+            Reason::Amended,
+            format!("the cluster has {verb} {}", path::list(&amended)),
+        ));
     }
     remarks
 }
@@ -176,7 +183,7 @@ fn waits_in_vain(view: &View<'_>, item: &Item, live: &Value) -> Option<Remark> {
     let message = format!(
         "waits for {volume}, which is gone; for an empty volume, delete the claim and restore it again"
     );
-    (is_waiting && view.is_lost(&item.key)).then(|| Remark::warning("VolumeLost", message))
+    (is_waiting && view.is_lost(&item.key)).then(|| Remark::warning(Reason::VolumeLost, message))
 }
 
 /// Whether an object that somebody has made again differs in these `fields` after any installation.

@@ -16,6 +16,7 @@ use crate::live::{Live, Seen};
 use crate::object::is_same;
 use crate::order::{REVISION, is_made_by};
 use crate::plan::{Options, Remark};
+use crate::reason::Reason;
 
 const HISTORY: &str = "an earlier revision, which no controller makes again; to keep it for kubectl rollout undo, \
                        restore with --include-controlled";
@@ -40,8 +41,10 @@ pub(crate) fn skips(
             ""
         };
         let recreated = || match is_recreated {
-            true if is_earlier_revision(item, &latest_revisions) => Some(Remark::note("History", HISTORY)),
-            true => Some(Remark::note("Recreated", format!("a controller makes new ones{advice}"))),
+            true if is_earlier_revision(item, &latest_revisions) => {
+                Some(Remark::note(Reason::History, HISTORY))
+            }
+            true => Some(Remark::note(Reason::Recreated, format!("a controller makes new ones{advice}"))),
             false => None,
         };
         still_terminating(live, item)
@@ -68,7 +71,7 @@ pub(crate) fn skips(
             };
             if skips[index].is_none() && !stays(item) && item.owners.iter().flatten().all(is_left_out) {
                 let message = format!("owned by a {} that is skipped", archive.items[owner].key.kind);
-                skips[index] = Some(Remark::note("OwnerSkipped", message));
+                skips[index] = Some(Remark::note(Reason::OwnerSkipped, message));
                 skipped.push(index);
             }
         }
@@ -145,26 +148,32 @@ fn of_its_own(archive: &Archive, live: &Live, item: &Item, options: &Options) ->
     let has_snapshot = !(source["snapshotHandle"].is_null() && source["volumeSnapshotContentName"].is_null());
     let account = token_account(item).filter(|it| archive.find(it).is_none());
     if is_record(live, key) {
-        Some(Remark::note("Record", "only a record of the past"))
+        Some(Remark::note(Reason::Record, "only a record of the past"))
     } else if is_automatic(archive, live, item) {
-        Some(Remark::note("Recreated", "a controller makes new ones"))
+        Some(Remark::note(Reason::Recreated, "a controller makes new ones"))
     } else if archive.finished.contains(key) && !options.include_finished {
         Some(finished(key))
     } else if key.kind() == POD && item.controller().is_some_and(|it| it.kind() == JOB) {
         // A Job does not adopt Pods that have the UID of another Job in their labels.
-        Some(Remark::note("Recreated", "a restored Job makes new ones"))
+        Some(Remark::note(Reason::Recreated, "a restored Job makes new ones"))
     } else if let Some(loss) = live.lost_disks.get(key) {
-        Some(Remark::warning("VolumeLost", loss.to_string()))
+        Some(Remark::warning(Reason::VolumeLost, loss.to_string()))
     } else if key.kind() == VOLUME && may_have_lost_its_disk(object) {
-        Some(Remark::warning("VolumeLost", "the reclaim policy destroys the data when the claim is deleted"))
+        Some(Remark::warning(
+            Reason::VolumeLost,
+            "the reclaim policy destroys the data when the claim is deleted",
+        ))
     } else if object.annotation(GUARDED_VOLUME).is_some() && key.group == "snapshot.storage.k8s.io" {
-        Some(Remark::note("Snapshot", "an earlier safe point, which cannot be taken again"))
+        Some(Remark::note(Reason::Snapshot, "an earlier safe point, which cannot be taken again"))
     } else if key.group == "snapshot.storage.k8s.io" && source.is_object() && !has_snapshot {
-        Some(Remark::warning("Snapshot", "would take a new snapshot instead of bringing back the old one"))
+        Some(Remark::warning(
+            Reason::Snapshot,
+            "would take a new snapshot instead of bringing back the old one",
+        ))
     } else {
         let account = account.filter(|it| matches!(live.get(it), Seen::Absent))?;
         Some(Remark::warning(
-            "AccountMissing",
+            Reason::AccountMissing,
             format!("Kubernetes would delete the token, because {account} is gone"),
         ))
     }
@@ -201,9 +210,9 @@ fn finished(key: &Key) -> Remark {
     if key.kind.contains("Backup") {
         let message =
             "finished backups; only the files have these records now, and --include-finished runs them again";
-        return Remark::note("Finished", message);
+        return Remark::note(Reason::Finished, message);
     }
-    Remark::note("Finished", "finished; to run them again, add --include-finished")
+    Remark::note(Reason::Finished, "finished; to run them again, add --include-finished")
 }
 
 /// Whether `item` can be the result of a finished order, and so is needed without it.

@@ -9,6 +9,7 @@ use crate::body::GUARDED_VOLUME;
 use crate::key::{Key, SNAPSHOT_CONTENT, kind_of};
 use crate::object::set;
 use crate::plan::Remark;
+use crate::reason::Reason;
 use crate::unfinished::is_unfinished;
 use crate::view::View;
 use crate::volumes::volume_of;
@@ -126,7 +127,7 @@ pub(crate) fn remark(view: &View<'_>, claim: &Item, live: &[Value]) -> Option<Re
     let is_created = view.restored(&claim.key).is_some_and(|index| !view.is_settled(index));
     let has_copy = live.iter().any(|object| guarded_volume(object) == Some(&volume.name) && is_cut(object));
     let message = "if the disk lacks data, go back to its earlier snapshot, as docs/volumes.md describes";
-    (is_created && has_copy).then(|| Remark::note("EarlierSnapshot", message))
+    (is_created && has_copy).then(|| Remark::note(Reason::EarlierSnapshot, message))
 }
 
 fn survivor(view: &View<'_>, claim: &Item, volume: &Key, live: &[Value]) -> Option<Remark> {
@@ -154,7 +155,7 @@ fn survivor(view: &View<'_>, claim: &Item, volume: &Key, live: &[Value]) -> Opti
         Key::of(newest),
         newest.text("metadata.creationTimestamp")
     );
-    Some(Remark::warning("SnapshotSurvives", message))
+    Some(Remark::warning(Reason::SnapshotSurvives, message))
 }
 
 fn is_snapshot_of(object: &Value, claim: &Key) -> bool {

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use crate::archive::Item;
 use crate::plan::Remark;
+use crate::reason::Reason;
 use crate::status::has_status;
 use crate::unfinished::is_unfinished;
 use crate::view::View;
@@ -26,7 +27,7 @@ pub(crate) fn objection(view: &View<'_>, item: &Item, volumes: &[Value]) -> Opti
         holder.key
     );
     let command = format!("{} undo {}", view.options.program, view.options.arguments(&holder.key));
-    Some(Remark::warning("StatusStale", message).with_command(command))
+    Some(Remark::warning(Reason::StatusStale, message).with_command(command))
 }
 
 fn is_missing(view: &View<'_>, item: &Item) -> bool {

@@ -12,6 +12,7 @@ use crate::key::{CLAIM, DEFINITION, Key, SERVICE, VOLUME, is_custom};
 use crate::live::{Live, StatusWrite};
 use crate::object::{contains, is_empty, is_same, remove};
 use crate::plan::Remark;
+use crate::reason::Reason;
 use crate::unfinished::is_unfinished;
 use crate::view::View;
 use crate::write::PATCH_MANAGER;
@@ -160,7 +161,7 @@ pub(crate) fn overwritten(view: &View<'_>, item: &Item, live: &Value) -> Option<
         "its operator has removed {} from the restored status, and may repeat its setup over the data; check the data",
         names.join(", ")
     );
-    (!names.is_empty()).then(|| Remark::warning(OVERWRITTEN, message))
+    (!names.is_empty()).then(|| Remark::warning(Reason::StatusOverwritten, message))
 }
 
 /// The remark for an object whose deletion has effects that no restore takes back.
@@ -174,7 +175,7 @@ fn outside_loss(view: &View<'_>, item: &Item) -> Option<Remark> {
     if let Some(rule) = Rule::in_force(&item.object).find(|rule| rule.class.is_data() && !is_on_disks(rule)) {
         let message =
             format!("only the object comes back, not what its deletion destroys: {}", rule.destroys);
-        return Some(Remark::warning("DataDestroyed", message));
+        return Some(Remark::warning(Reason::DataDestroyed, message));
     }
     if view.has_data(&item.key)
         && let Some(finalizer) = Rule::finalizer_that_may_erase(&item.object)
@@ -182,13 +183,13 @@ fn outside_loss(view: &View<'_>, item: &Item) -> Option<Remark> {
         let message = format!(
             "its finalizer {finalizer} may have erased data while the disks were mounted, or outside the cluster; check the data"
         );
-        return Some(Remark::warning("FinalizerUnknown", message));
+        return Some(Remark::warning(Reason::FinalizerUnknown, message));
     }
     let finalizer = Rule::unknown_finalizer(&item.object)?;
     let message = format!(
         "only the object comes back, not what its finalizer {finalizer} may remove outside the cluster; check that it works"
     );
-    Some(Remark::note("FinalizerUnknown", message))
+    Some(Remark::note(Reason::FinalizerUnknown, message))
 }
 
 /// The definition in the cluster that says whether the status of `item` is a subresource.
@@ -207,22 +208,11 @@ fn is_subresource(view: &View<'_>, item: &Item) -> Option<bool> {
     Some(version["subresources"]["status"].is_object())
 }
 
-/// The reason of an object that is created without its saved status.
-const DROPPED: &str = "StatusDropped";
-/// The reason of one that gets it.
-pub(crate) const RESTORED: &str = "StatusRestored";
-/// The reason of one that cannot get it.
-pub(crate) const REFUSED: &str = "StatusRefused";
-/// The reason of one that has lost a part of it again.
-pub(crate) const OVERWRITTEN: &str = "StatusOverwritten";
-/// The reason of the wait in [`Status::Settling`].
-pub(crate) const SETTLING: &str = "StatusSettling";
-
 /// The warning for an object whose status cannot be written.
 pub(crate) fn refusal(view: &View<'_>, item: &Item) -> Option<Remark> {
     let Status::Refused(cause) = of(view, item) else { return None };
     let message = format!("lacks its saved status, in which its operator may keep state: {cause}");
-    Some(Remark::warning(REFUSED, message))
+    Some(Remark::warning(Reason::StatusRefused, message))
 }
 
 /// The remarks about an object that is created.
@@ -230,33 +220,36 @@ pub(crate) fn remarks(view: &View<'_>, item: &Item) -> Vec<Remark> {
     let mut remarks = Vec::from_iter(outside_loss(view, item));
     match of(view, item) {
         Status::Intact | Status::Due if has_status(item) => {
-            remarks.push(Remark::routine(RESTORED, "the status is restored"));
+            remarks.push(Remark::routine(Reason::StatusRestored, "the status is restored"));
         }
         Status::Unwanted(clause) => {
             let condition = if is_subresource(view, item).is_none() { " if it is a subresource" } else { "" };
-            remarks.push(Remark::note(DROPPED, format!("the status is left out{condition}, {clause}")));
+            remarks.push(Remark::note(
+                Reason::StatusDropped,
+                format!("the status is left out{condition}, {clause}"),
+            ));
         }
         _ => {}
     }
     if is_custom(&item.key) && has_lost_data(item) && !keeps_bookkeeping(view, item) {
         let message = "what its finalizer has deleted does not come back, and its operator sets it up anew; if the \
                        finalizer did not run, that can overwrite the old data, which --include-status prevents";
-        remarks.push(Remark::warning("SetUpAgain", message));
+        remarks.push(Remark::warning(Reason::SetUpAgain, message));
     } else if has_bookkeeping(&item.object) {
         remarks.push(if keeps_bookkeeping(view, item) {
             let message = "the operator takes it for set up, and does not make again what it has deleted";
-            Remark::note("BookkeepingRestored", message)
+            Remark::note(Reason::BookkeepingRestored, message)
         } else {
             let message = "the operator's record of its work is left out, so it sets the object up again; \
                            --include-status prevents that";
-            Remark::note("BookkeepingDropped", message)
+            Remark::note(Reason::BookkeepingDropped, message)
         });
     }
     let ingress = items(&item.object["status"]["loadBalancer"]["ingress"]).first();
     if let Some(ingress) = ingress.filter(|_| item.key.kind() == SERVICE) {
         let address = text(ingress.get("hostname").unwrap_or(&ingress["ip"]));
         let message = format!("gets a new load balancer, whose address may not be {address}");
-        remarks.push(Remark::note("NewLoadBalancer", message));
+        remarks.push(Remark::note(Reason::NewLoadBalancer, message));
     }
     remarks
 }

@@ -14,9 +14,8 @@ use crate::key::{Key, is_custom};
 use crate::live::Seen;
 use crate::object::is_same;
 use crate::plan::Remark;
+use crate::reason::Reason;
 use crate::view::View;
-
-const REASON: &str = "MayBeDeletedAgain";
 
 /// Says who may delete a claim again, or an object that takes the claim along.
 pub(crate) fn to_claim(view: &View<'_>, claim: &Item, volume: &Value) -> Option<String> {
@@ -63,23 +62,24 @@ pub(crate) fn remark(view: &View<'_>, item: &Item) -> Option<Remark> {
             "its controller {controller} deletes it again, with all that it deploys, unless it still generates it; \
              pausing the sync does not prevent that"
         );
-        return Some(Remark::warning(REASON, message));
+        return Some(Remark::warning(Reason::MayBeDeletedAgain, message));
     }
     let mark = mark(item)?;
     match item.deployer.as_ref().map(|key| view.live.get(key)) {
         Some(Seen::Present(deployer)) => {
             let verdict = mark.verdict(&item.object, std::slice::from_ref(deployer));
             if mark.may_prune(&item.object, deployer) {
-                return Some(Remark::warning(REASON, verdict));
+                return Some(Remark::warning(Reason::MayBeDeletedAgain, verdict));
             }
             // A restored deployer may not have made its list yet.
             let saved = view.archive.item(item.deployer.as_ref()?);
-            saved.is_none().then(|| Remark::note("Deployed", verdict))
+            saved.is_none().then(|| Remark::note(Reason::Deployed, verdict))
         }
         Some(Seen::Absent | Seen::Unserved) => None,
-        Some(Seen::Unknown(_)) | None => {
-            Some(Remark::note(REASON, Deployer::of(&item.object)?.verdict(&item.object, &[])))
-        }
+        Some(Seen::Unknown(_)) | None => Some(Remark::note(
+            Reason::MayBeDeletedAgain,
+            Deployer::of(&item.object)?.verdict(&item.object, &[]),
+        )),
     }
 }
 

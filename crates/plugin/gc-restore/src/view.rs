@@ -13,6 +13,7 @@ use crate::live::{Live, Seen};
 use crate::object::{is_empty, set};
 use crate::order::Order;
 use crate::plan::{Options, Remark};
+use crate::reason::Reason;
 use crate::risk::endangered;
 use crate::skip::skips;
 use crate::volumes::{is_volume_gone, volume_of};
@@ -77,7 +78,7 @@ impl<'a> View<'a> {
         if self.live.object(&claim.key).is_some_and(|live| live["spec"]["volumeName"] == volume.name) {
             message += ", once you have deleted the present one, which waits for that volume, and its pods";
         }
-        (!is_empty(&controller.object["status"])).then(|| Remark::warning("VolumeLost", message))
+        (!is_empty(&controller.object["status"])).then(|| Remark::warning(Reason::VolumeLost, message))
     }
 
     /// Whether the saved copy can be older than the deletion, and the files can lack its dependents.
@@ -162,37 +163,40 @@ impl<'a> View<'a> {
         };
         let Some(key) = key else {
             let (kind, name) = (text(&reference["kind"]), text(&reference["name"]));
-            return dropped("OwnerInvalid", format!("{kind} {name:?}, which cannot own this object"));
+            return dropped(Reason::OwnerInvalid, format!("{kind} {name:?}, which cannot own this object"));
         };
         let saved = self.archive.find(key).filter(|index| !self.archive.items[*index].is_implied);
         match (self.live.get(key), saved) {
             (_, Some(index)) if self.skips[index].is_some() && self.archive.finished.contains(key) => {
                 Owner::Dropped(Remark::note(
-                    "OwnerSkipped",
+                    Reason::OwnerSkipped,
                     format!("without its owner {key}, which has finished"),
                 ))
             }
             (_, Some(index)) if self.skips[index].is_some() => {
-                dropped("OwnerSkipped", format!("{key}, which is skipped"))
+                dropped(Reason::OwnerSkipped, format!("{key}, which is skipped"))
             }
             (Seen::Present(owner), _) if !self.is_at_risk(key) => {
                 Owner::Ready(self.pointing_to(key, owner, reference))
             }
             (_, Some(index)) => Owner::Saved(index),
             (Seen::Present(_), None) => Owner::Undecided(Remark::note(
-                "OwnerTerminating",
+                Reason::OwnerTerminating,
                 format!("waits for the deletion of its owner {key}"),
             )),
             (Seen::Unknown(error), None) if error.is_temporary() => Owner::Undecided(Remark::note(
-                "Unreadable",
+                Reason::Unreadable,
                 format!("cannot read the owner {key}: {}", error.message),
             )),
-            (Seen::Unknown(_), None) => dropped("OwnerUnknown", format!("{key}, which you may not read")),
-            (Seen::Absent | Seen::Unserved, None) if self.archive.unselected.contains(key) => {
-                dropped("OwnerMissing", format!("{key}, which is saved, but not selected; select it too"))
+            (Seen::Unknown(_), None) => {
+                dropped(Reason::OwnerUnknown, format!("{key}, which you may not read"))
             }
+            (Seen::Absent | Seen::Unserved, None) if self.archive.unselected.contains(key) => dropped(
+                Reason::OwnerMissing,
+                format!("{key}, which is saved, but not selected; select it too"),
+            ),
             (Seen::Absent | Seen::Unserved, None) => {
-                dropped("OwnerMissing", format!("{key}, which is neither saved nor in the cluster"))
+                dropped(Reason::OwnerMissing, format!("{key}, which is neither saved nor in the cluster"))
             }
         }
     }

@@ -11,6 +11,7 @@ use crate::command::Command;
 use crate::key::{CLAIM, Key, VOLUME};
 use crate::live::Seen;
 use crate::plan::{Options, Remark};
+use crate::reason::Reason;
 
 pub(crate) enum Binding<'a> {
     /// The claim keeps the name of its volume.
@@ -43,13 +44,13 @@ fn retain_command(volume: &str, flags: &str) -> Command {
 /// The warning for a claim that does not get its volume, whose key is `key`.
 pub(crate) fn lost(key: &Key, cause: &str) -> Remark {
     let effect = "gets a new volume without the old data";
-    Remark::warning("VolumeLost", format!("{effect}: {key} {cause}"))
+    Remark::warning(Reason::VolumeLost, format!("{effect}: {key} {cause}"))
         .in_short(format!("{effect}: the old volume {cause}"))
 }
 
 /// The warning for a claim that has the volume `used`. `earlier` is a clause that says where its old data is.
 pub(crate) fn detached(used: &str, earlier: &str) -> Remark {
-    Remark::warning("VolumeDetached", format!("uses persistentvolume/{used}, but {earlier}"))
+    Remark::warning(Reason::VolumeDetached, format!("uses persistentvolume/{used}, but {earlier}"))
 }
 
 /// A clause to append to the name of a volume whose data expires. Empty for other volumes.
@@ -72,7 +73,7 @@ pub(crate) fn binding<'a>(claim: &Item, key: &Key, seen: Seen<'a>, options: &Opt
         Seen::Present(volume) => volume,
         Seen::Unknown(_) => {
             let effect = "the new claim stays pending without an administrator";
-            let remark = Remark::warning("VolumeUnknown", format!("you may not read {key}; {effect}"))
+            let remark = Remark::warning(Reason::VolumeUnknown, format!("you may not read {key}; {effect}"))
                 .in_short(format!("you may not read the volume; {effect}"));
             return Binding::Keep(Some(remark));
         }
@@ -96,7 +97,7 @@ pub(crate) fn binding<'a>(claim: &Item, key: &Key, seen: Seen<'a>, options: &Opt
              the output to the files of this command"
         );
         let command = retain_command(&key.name, &format!("{flags} -o yaml"));
-        return Binding::Fail(Remark::warning("VolumeTerminating", message).with_command(command));
+        return Binding::Fail(Remark::warning(Reason::VolumeTerminating, message).with_command(command));
     }
     if parsed.is_terminating() {
         let message = format!(
@@ -104,7 +105,7 @@ pub(crate) fn binding<'a>(claim: &Item, key: &Key, seen: Seen<'a>, options: &Opt
              command"
         );
         let command = format!("kubectl get {key} -o yaml{flags}");
-        return Binding::Fail(Remark::warning("VolumeTerminating", message).with_command(command));
+        return Binding::Fail(Remark::warning(Reason::VolumeTerminating, message).with_command(command));
     }
     let remark = rebinds(key, volume);
     if belongs_to_earlier_claim(&parsed, "") {
@@ -114,23 +115,18 @@ pub(crate) fn binding<'a>(claim: &Item, key: &Key, seen: Seen<'a>, options: &Opt
     }
 }
 
-pub(crate) const REBOUND: &str = "VolumeRebound";
-pub(crate) const WIPED: &str = "VolumeWiped";
-
 pub(crate) fn rebinds(key: &Key, object: &Value) -> Remark {
     let volume = Volume::new(object);
     if !volume.is_exposed_despite_retain() {
-        return Remark::routine(REBOUND, format!("bound to {key} again"));
+        return Remark::routine(Reason::VolumeRebound, format!("bound to {key} again"));
     }
     let advice = "check its files, because a claim that was created meanwhile may have had the same storage, and changed \
                   or destroyed them";
-    let remark = Remark::note(REBOUND, format!("bound to {key} again; {advice}")).in_short(advice);
+    let remark =
+        Remark::note(Reason::VolumeRebound, format!("bound to {key} again; {advice}")).in_short(advice);
     // With a driver that is merely unknown, each restore would count as incomplete.
     Remark { is_warning: volume.doubt() == Some(Doubt::Location), ..remark }
 }
-
-/// The reason of a claim whose kept volume has to be bound before it gets its policy back.
-pub(crate) const UNBOUND: &str = "VolumeUnbound";
 
 /// What is left to do for the saved volume of a claim that exists.
 pub(crate) enum LastStep {
@@ -177,7 +173,8 @@ pub(crate) fn last_step(
     } else {
         let effect = "keeps the policy Retain until it is bound; then run this command again";
         LastStep::Wait(
-            Remark::note(UNBOUND, format!("{key} {effect}")).in_short(format!("the volume {effect}")),
+            Remark::note(Reason::VolumeUnbound, format!("{key} {effect}"))
+                .in_short(format!("the volume {effect}")),
         )
     })
 }
@@ -205,7 +202,7 @@ pub(crate) fn wiped(claim: &Item, saved: Option<&Item>, live: &Value) -> Option<
         "probably lacks the old data: persistentvolume/{} has the old name, but was reclaimed and offered again",
         volume.name
     );
-    (is_new || is_offered_again).then(|| Remark::warning(WIPED, message))
+    (is_new || is_offered_again).then(|| Remark::warning(Reason::VolumeWiped, message))
 }
 
 pub(crate) fn was_bound(claim: &Value) -> bool {

@@ -10,6 +10,7 @@ use crate::body::LAST_APPLIED;
 use crate::file::is_applied;
 use crate::object::{is_same, set};
 use crate::plan::Remark;
+use crate::reason::Reason;
 use crate::unfinished::{UNFINISHED, is_unfinished};
 
 /// The field manager of the requests that create objects. Patches must use another one: a restore recognizes by this
@@ -129,7 +130,7 @@ pub(crate) fn unowned_fields(item: &Item) -> Option<Remark> {
     let may_be_applied = item.object.annotation(LAST_APPLIED).is_none() && item.controller().is_none();
     let message = "saved without field managers; if you use Helm 4 or server-side apply, apply once without changes, \
                    or the next apply cannot remove or rename anything";
-    (is_hidden && may_be_applied).then(|| Remark::note("FieldsUnowned", message))
+    (is_hidden && may_be_applied).then(|| Remark::note(Reason::FieldsUnowned, message))
 }
 
 /// An entry names each owner reference by its UID.

@@ -74,7 +74,7 @@ fn plan_with(saved: &[Value], live: &[Value], code: u16) -> String {
         let reasons = entry
             .remarks
             .iter()
-            .filter(|it| it.reason != "FieldsUnowned")
+            .filter(|it| it.kind != gc_restore::Reason::FieldsUnowned)
             .map(|it| format!(" {}", it.reason));
         format!("{:?}{}", entry.action, String::from_iter(reasons))
     });

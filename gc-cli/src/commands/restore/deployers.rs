@@ -2,7 +2,7 @@
 
 use gc_api::{ObjectExt, Reference};
 use gc_loss::{pruned_by, pruning_finalizer};
-use gc_restore::{Entry, Restore};
+use gc_restore::{Entry, Reason, Restore};
 use gc_why::shell_word;
 use serde_json::Value;
 
@@ -50,7 +50,8 @@ pub(crate) fn advise_stopping(json: &Value, is_saved: bool, out: &mut Report<'_>
 
 /// Says how to go on with the deployers of other clusters. `files` are the arguments that name the files.
 pub(super) fn advise_remote(entries: &[Entry], files: &str, out: &mut Report<'_>) {
-    let remote = entries.iter().filter(|entry| entry.remarks.iter().any(|it| it.reason == "OtherCluster"));
+    let remote =
+        entries.iter().filter(|entry| entry.remarks.iter().any(|it| it.kind == Reason::OtherCluster));
     let names: Vec<String> = remote.map(|entry| entry.key.to_string()).collect();
     if names.is_empty() {
         return;

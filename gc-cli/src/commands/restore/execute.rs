@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use gc_api::Target;
-use gc_restore::{Entry, RequestError, Step, Write};
+use gc_restore::{Entry, Reason, RequestError, Step, Write};
 
 use super::plan::{Plan, Progress};
 use super::read::{read, request_error};
@@ -76,7 +76,7 @@ impl Plan<'_> {
                 Step::Write(writes) => self.write(cluster, sender, writes),
                 Step::Pause(pause, waits) => {
                     let needs_kind =
-                        waits.iter().flat_map(|it| &it.remarks).any(|it| it.reason == "NotServed");
+                        waits.iter().flat_map(|it| &it.remarks).any(|it| it.kind == Reason::NotServed);
                     if LONG_PAUSE <= pause {
                         self.explain_waits(cluster, waits, &mut told, out);
                         let _ = out.print(cluster);
@@ -107,8 +107,10 @@ impl Plan<'_> {
             self.unmounting.stop("Run in another terminal:").filter(|_| waits.iter().any(print::is_storage));
         waits.retain(|entry| {
             entry.remarks.iter().any(|remark| {
-                let ends_by_itself =
-                    matches!(remark.reason, "StillRetained" | "VolumeUnbound" | "StatusSettling");
+                let ends_by_itself = matches!(
+                    remark.kind,
+                    Reason::StillRetained | Reason::VolumeUnbound | Reason::StatusSettling
+                );
                 let is_explained = remark.is_routine && stop.is_some() && print::is_storage(entry);
                 !told.contains(&remark.summary) && (out.style.is_verbose || !ends_by_itself && !is_explained)
             })

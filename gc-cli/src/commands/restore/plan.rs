@@ -7,7 +7,7 @@ use std::time::Instant;
 use gc_api::{ObjectExt, is_built_in};
 use gc_client::Error;
 use gc_loss::volume::Volume;
-use gc_restore::{Action, Entry, Handover, Key, Newcomer, Options, Restore, claims_of_templates};
+use gc_restore::{Action, Entry, Handover, Key, Newcomer, Options, Reason, Restore, claims_of_templates};
 use serde_json::Value;
 
 use super::again::Arguments;
@@ -198,7 +198,7 @@ impl<'a> Plan<'a> {
     /// that do the same. Returns whether there is one.
     pub(super) fn offer_deleting(&self, out: &mut Report<'_>) -> bool {
         let differs = |entry: &&Entry| {
-            entry.remarks.iter().any(|remark| remark.reason == "Differs" && remark.is_warning)
+            entry.remarks.iter().any(|remark| remark.kind == Reason::Differs && remark.is_warning)
         };
         let is_replaceable =
             |key: &Key| matches!(&*key.kind, "Secret" | "ConfigMap" | "PersistentVolumeClaim");
@@ -245,10 +245,12 @@ impl<'a> Plan<'a> {
 }
 
 fn is_held_back(entry: &Entry) -> bool {
-    entry
-        .remarks
-        .iter()
-        .any(|it| matches!(it.reason, "OwnerRecreated" | "DeletionUnderWay" | "StatusStale" | "MixedDisks"))
+    entry.remarks.iter().any(|it| {
+        matches!(
+            it.kind,
+            Reason::OwnerRecreated | Reason::DeletionUnderWay | Reason::StatusStale | Reason::MixedDisks
+        )
+    })
 }
 
 fn entries(restore: &Restore, newcomers: &[Newcomer]) -> Vec<Entry> {

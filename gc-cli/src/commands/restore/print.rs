@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
-use gc_restore::{Action, Entry, Key, Remark};
+use gc_restore::{Action, Entry, Key, Reason, Remark};
 use serde_json::{Value, json};
 
 use crate::args::Format;
@@ -64,7 +64,7 @@ pub(super) fn result(
     // The handover to an administrator says this with its command.
     let warnings = warnings
         .into_iter()
-        .filter(|(entry, it)| it.reason != "VolumeUnknown" || !handed_over.contains(&entry.key));
+        .filter(|(entry, it)| it.kind != Reason::VolumeUnknown || !handed_over.contains(&entry.key));
     for finding in findings(cluster, warnings, Topic::Lost, out.style) {
         out.conclude(finding);
     }
@@ -86,8 +86,9 @@ pub(super) fn result(
 
 /// Says what is back.
 fn headline(plan: &[Entry], result: &[Entry]) -> String {
-    let has = |entry: &Entry, reason: &str| entry.remarks.iter().any(|it| it.reason == reason);
-    let created = result.iter().filter(|it| it.action == Action::Create || has(it, "Unfinished")).count();
+    let has = |entry: &Entry, reason: Reason| entry.remarks.iter().any(|it| it.kind == reason);
+    let created =
+        result.iter().filter(|it| it.action == Action::Create || has(it, Reason::Unfinished)).count();
     let mut line = match result.iter().filter(|it| it.action == Action::Update).count() {
         0 => format!("Created {}.", count(created)),
         updated => format!("Created {}, and updated {updated}.", count(created)),
@@ -100,13 +101,19 @@ fn headline(plan: &[Entry], result: &[Entry]) -> String {
     }
     // A StatefulSet can create the claim for a reserved volume before the restore does.
     let rebound: BTreeSet<&Key> =
-        plan.iter().chain(result).filter(|it| has(it, "VolumeRebound")).map(|it| &it.key).collect();
+        plan.iter().chain(result).filter(|it| has(it, Reason::VolumeRebound)).map(|it| &it.key).collect();
     let has_old_volume = |entry: &&Entry| {
-        let doubts =
-            ["VolumeUnbound", "VolumeLost", "VolumeDetached", "VolumeWiped", "DiskUnknown", "Differs"];
+        let doubts = [
+            Reason::VolumeUnbound,
+            Reason::VolumeLost,
+            Reason::VolumeDetached,
+            Reason::VolumeWiped,
+            Reason::DiskUnknown,
+            Reason::Differs,
+        ];
         rebound.contains(&entry.key)
             && entry.action != Action::Fail
-            && !doubts.iter().any(|reason| has(entry, reason))
+            && !doubts.iter().any(|reason| has(entry, *reason))
     };
     match result.iter().filter(has_old_volume).count() {
         0 => line,
@@ -145,10 +152,10 @@ pub(super) fn show_remarks<'a>(
 }
 
 fn topic(remark: &Remark, action: Action) -> Topic {
-    match remark.reason {
+    match remark.kind {
         // The heading says that these objects have failed.
         _ if !remark.is_warning || action == Action::Fail => Topic::Note,
-        "VolumeLost" | "VolumeWiped" | "DataDestroyed" => Topic::Lost,
+        reason if reason.is_loss() => Topic::Lost,
         _ => Topic::Warning,
     }
 }
@@ -167,12 +174,12 @@ fn findings<'a>(
     gravest: Topic,
     style: &Style,
 ) -> Vec<Finding> {
-    let mut reasons: BTreeMap<(Topic, &str), BTreeMap<&str, Group>> = BTreeMap::new();
+    let mut reasons: BTreeMap<(Topic, Reason), BTreeMap<&str, Group>> = BTreeMap::new();
     for (Entry { key, api_version, action, .. }, remark) in remarks {
-        let is_commonplace =
-            remark.command.is_none() && matches!(remark.reason, "Recreated" | "Terminating" | "Record");
+        let is_commonplace = remark.command.is_none()
+            && matches!(remark.kind, Reason::Recreated | Reason::Terminating | Reason::Record);
         let names_kind =
-            is_about_kind(remark.reason) || is_commonplace && *action != Action::Fail && !style.is_verbose;
+            is_about_kind(remark.kind) || is_commonplace && *action != Action::Fail && !style.is_verbose;
         let name = match names_kind {
             true => key.kind.clone(),
             false => text::name(&key.kind, api_version, &key.namespace, &key.name, &cluster.namespace),
@@ -180,12 +187,12 @@ fn findings<'a>(
         let text =
             if style.is_verbose && remark.command.is_none() { &remark.message } else { &remark.summary };
         let group =
-            reasons.entry((topic(remark, *action), remark.reason)).or_default().entry(text).or_default();
+            reasons.entry((topic(remark, *action), remark.kind)).or_default().entry(text).or_default();
         if !(names_kind && group.names.contains(&name)) {
             group.names.push(name);
         }
         // One `why` is enough for objects that wait for the same finalizer.
-        if remark.reason != "Terminating" || group.commands.is_empty() {
+        if remark.kind != Reason::Terminating || group.commands.is_empty() {
             group.commands.extend(remark.command.clone());
         }
     }
@@ -210,8 +217,8 @@ fn findings<'a>(
 }
 
 /// These remarks concern most objects of a file, so the text names only their kinds.
-fn is_about_kind(reason: &str) -> bool {
-    matches!(reason, "StatusDropped" | "StatusRestored" | "FieldsUnowned")
+fn is_about_kind(reason: Reason) -> bool {
+    matches!(reason, Reason::StatusDropped | Reason::StatusRestored | Reason::FieldsUnowned)
 }
 
 /// `objects` has what is created or updated, as in the output of the other commands that change objects.

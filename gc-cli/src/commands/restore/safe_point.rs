@@ -6,7 +6,7 @@ use gc_api::ObjectExt;
 use gc_api::json::Json;
 use gc_loss::volume::{Phase, Volume, keys};
 use gc_restore::snapshots::{guarded_volume, is_cut};
-use gc_restore::{Action, Command, Entry, Handover, Key, Restore};
+use gc_restore::{Action, Command, Entry, Handover, Key, Reason, Restore};
 use gc_why::shell_word;
 use serde_json::Value;
 
@@ -62,7 +62,7 @@ pub(super) fn name_unstarted(
     out: &mut Report<'_>,
 ) {
     let with_status =
-        result.iter().filter(|entry| entry.remarks.iter().any(|it| it.reason == "StatusRestored"));
+        result.iter().filter(|entry| entry.remarks.iter().any(|it| it.kind == Reason::StatusRestored));
     for Entry { key, .. } in with_status {
         let own = handovers.iter().filter(|handover| handover.receivers.contains(key));
         let claims: Vec<&Key> = own.map(|handover| &handover.claim).collect();
@@ -154,6 +154,6 @@ fn gets_policy_back(object: &Value, result: &[Entry]) -> bool {
     let Some(claim) = volume.claim else { return false };
     let entries = result.iter().filter(|it| it.key.namespace == claim.namespace && it.key.name == claim.name);
     let is_threatened =
-        entries.flat_map(|entry| &entry.remarks).any(|it| it.reason == "StillRetained" && it.is_warning);
+        entries.flat_map(|entry| &entry.remarks).any(|it| it.kind == Reason::StillRetained && it.is_warning);
     volume.phase == Phase::Bound && object.annotation(keys::EARLIER_POLICY).is_some() && !is_threatened
 }

@@ -15,19 +15,19 @@ pub use self::safe_point::Handover;
 use crate::archive::Archive;
 use crate::body::{self, Allocation, token_account};
 use crate::bookkeeping::OBSERVED_GENERATION;
-use crate::decide::{CONTINUED, Decision, History, NOT_SERVED, create, decide, request, webhook_endpoints};
+use crate::decide::{Decision, History, create, decide, request, webhook_endpoints};
 use crate::embedded::Replacements;
 use crate::key::{ENDPOINTS, Key, NAMESPACE, SERVICE, VOLUME};
 use crate::live::{Live, RequestError, Seen, StatusWrite};
 use crate::mixed::MixedDisks;
 use crate::order::{Order, stage};
 use crate::plan::{Action, Entry, Options, Remark};
-use crate::policy::{POLICY_RESTORED, STILL_RETAINED};
+use crate::reason::Reason;
 use crate::review::review;
 use crate::selection::keep_selected;
 use crate::skip::is_record;
 use crate::view::View;
-use crate::volumes::{REBOUND, WIPED, volume_of};
+use crate::volumes::volume_of;
 use crate::write::{Method, Write, expects_apply};
 use crate::{deployers, finished, kept, needs, status};
 
@@ -49,8 +49,11 @@ const PAUSE_MAX: Duration = Duration::from_secs(2);
 const PATCHES_MAX: u32 = 8;
 
 /// The reason of a warning, and that of a note which it makes untrue.
-const CONTRADICTIONS: [(&str, &str); 3] =
-    [(WIPED, REBOUND), (status::OVERWRITTEN, status::RESTORED), (status::REFUSED, status::RESTORED)];
+const CONTRADICTIONS: [(Reason, Reason); 3] = [
+    (Reason::VolumeWiped, Reason::VolumeRebound),
+    (Reason::StatusOverwritten, Reason::StatusRestored),
+    (Reason::StatusRefused, Reason::StatusRestored),
+];
 
 /// What the caller does next.
 #[derive(Debug)]
@@ -222,15 +225,15 @@ impl Restore {
     fn needs(&self, index: usize, needed: usize) -> Remark {
         let message = format!("needs {}, which is not restored", self.archive.items[needed].key);
         match self.histories[index].done {
-            Some(Action::Create) => Remark::warning("Unfinished", format!("created, but {message}")),
-            _ => Remark::warning("NeedsOther", message),
+            Some(Action::Create) => Remark::warning(Reason::Unfinished, format!("created, but {message}")),
+            _ => Remark::warning(Reason::NeedsOther, message),
         }
     }
 
     fn entry(&self, index: usize, action: Action, mut remarks: Vec<Remark>) -> Option<Entry> {
         for (warning, outdated) in CONTRADICTIONS {
-            if remarks.iter().any(|remark| remark.reason == warning) {
-                remarks.retain(|remark| remark.reason != outdated);
+            if remarks.iter().any(|remark| remark.kind == warning) {
+                remarks.retain(|remark| remark.kind != outdated);
             }
         }
         let item = &self.archive.items[index];
@@ -352,8 +355,9 @@ impl Restore {
         let is_ready =
             |it: &Decision<'_>| it.next.is_some() && !(it.delay.is_some() && is_patient(WEBHOOK_WAIT_MAX));
         let holds_back = |it: &Decision<'_>| {
-            let reason = it.wait.as_ref().map(|wait| wait.reason);
-            reason == Some(status::SETTLING) || reason == Some(NOT_SERVED) && is_patient(DEFINITION_WAIT_MAX)
+            let reason = it.wait.as_ref().map(|wait| wait.kind);
+            reason == Some(Reason::StatusSettling)
+                || reason == Some(Reason::NotServed) && is_patient(DEFINITION_WAIT_MAX)
         };
         let stages = || self.archive.items.iter().map(stage).zip(decisions).enumerate();
         let first =
@@ -422,7 +426,7 @@ impl Restore {
             // No command saves a volume that has gone since its claim was created.
             let gone =
                 volume_of(&self.archive.items[index]).filter(|it| matches!(self.live.get(it), Seen::Absent));
-            let advice = remarks.iter_mut().find(|it| it.reason == "VolumeLost" && it.command.is_some());
+            let advice = remarks.iter_mut().find(|it| it.kind == Reason::VolumeLost && it.command.is_some());
             if let Some((volume, advice)) = gone.zip(advice) {
                 *advice = crate::volumes::lost(&volume, "is gone");
             }
@@ -496,7 +500,7 @@ impl Restore {
                 history.is_zero_refused = true;
             }
             (409, _) | (404, Method::Patch) => count_patch(history, &error.message),
-            _ if error.is_temporary() => history.setback = Some(Remark::note("Refused", error.message)),
+            _ if error.is_temporary() => history.setback = Some(Remark::note(Reason::Refused, error.message)),
             (_, Method::PatchStatus) => {
                 self.live.status_writes.insert(key, StatusWrite::Refused(error.message));
             }
@@ -504,15 +508,15 @@ impl Restore {
             (_, Method::Patch) if write.body["metadata"]["managedFields"].is_array() => {
                 let message = format!("a server-side apply will need --force-conflicts: {}", error.message);
                 let remark = if expects_apply(&item.object) { Remark::warning } else { Remark::note };
-                history.managers_refusal = Some(remark("FieldsKept", message));
+                history.managers_refusal = Some(remark(Reason::FieldsKept, message));
             }
-            _ => history.failure = Some(Remark::warning("Refused", error.message)),
+            _ => history.failure = Some(Remark::warning(Reason::Refused, error.message)),
         }
     }
 }
 
 fn is_about_policy(remark: &Remark) -> bool {
-    [POLICY_RESTORED, STILL_RETAINED].contains(&remark.reason)
+    [Reason::PolicyRestored, Reason::StillRetained].contains(&remark.kind)
 }
 
 fn record(history: &mut History, action: Action, mut remarks: Vec<Remark>) {
@@ -523,7 +527,9 @@ fn record(history: &mut History, action: Action, mut remarks: Vec<Remark>) {
         history.remarks.retain(|it| !is_about_policy(it));
     }
     let done = history.done.map_or(action, |done| done.min(action));
-    remarks.retain(|it| !(history.remarks.contains(it) || done == Action::Create && it.reason == CONTINUED));
+    remarks.retain(|it| {
+        !(history.remarks.contains(it) || done == Action::Create && it.kind == Reason::Continued)
+    });
     history.remarks.extend(remarks);
     history.done = Some(done);
 }
@@ -531,7 +537,7 @@ fn record(history: &mut History, action: Action, mut remarks: Vec<Remark>) {
 fn count_patch(history: &mut History, message: &str) {
     history.patches += 1;
     if PATCHES_MAX <= history.patches {
-        history.setback = Some(Remark::note("Conflict", message));
+        history.setback = Some(Remark::note(Reason::Conflict, message));
     }
 }
 

@@ -14,6 +14,7 @@ use crate::hold::{self, Hold};
 use crate::key::{CLAIM, Key, is_custom};
 use crate::live::{RequestError, Seen, StatusWrite};
 use crate::plan::{Action, Remark};
+use crate::reason::Reason;
 use crate::released::{self, Found};
 use crate::releases::{self, Release};
 use crate::replace::{Newcomer, newcomer};
@@ -76,7 +77,7 @@ impl Restore {
     pub fn leave_to_administrator(&mut self, claim: &Key) {
         if let Some(index) = self.archive.find(claim) {
             let message = "the old claim is still in use, and you may not read its volume";
-            self.histories[index].failure = Some(Remark::warning("VolumeUnknown", message));
+            self.histories[index].failure = Some(Remark::warning(Reason::VolumeUnknown, message));
         }
     }
 
@@ -152,9 +153,9 @@ impl Restore {
                 continue;
             }
             let message = format!("was made again from {}, and stays as it is", source_of(live));
-            skips.push((index, Remark::note("OtherSource", message)));
+            skips.push((index, Remark::note(Reason::OtherSource, message)));
             if let Some(volume) = volume_of(item).and_then(|key| self.archive.find(&key)) {
-                skips.push((volume, Remark::note("OtherSource", "not needed by the new claim")));
+                skips.push((volume, Remark::note(Reason::OtherSource, "not needed by the new claim")));
             }
         }
         for (index, remark) in skips {
@@ -171,7 +172,9 @@ impl Restore {
             let saved = self.archive.item(&key).map(|volume| &volume.object);
             match self.live.object(&key).or(saved).and_then(|volume| loss_of(&Volume::new(volume))) {
                 Some(loss) if loss.is_certain => _ = self.live.lost_disks.insert(key, loss),
-                Some(loss) => history.volume_warning = Some(Remark::warning("DiskUnknown", loss.to_string())),
+                Some(loss) => {
+                    history.volume_warning = Some(Remark::warning(Reason::DiskUnknown, loss.to_string()));
+                }
                 None => {}
             }
         }
@@ -271,7 +274,8 @@ impl Restore {
         match result {
             Ok(()) => history.done = Some(Action::Update),
             Err(cause) => {
-                history.failure = Some(Remark::warning("NotReplaced", format!("not replaced: {cause}")));
+                history.failure =
+                    Some(Remark::warning(Reason::NotReplaced, format!("not replaced: {cause}")));
             }
         }
     }
