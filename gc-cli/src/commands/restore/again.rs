@@ -26,15 +26,26 @@ impl Arguments {
         words: &[String],
         flags: &Flags,
     ) -> Arguments {
+        // Without `..`, a new flag does not compile until somebody decides whether it is repeated.
+        let Flags {
+            // The caller has sorted these two into `files` and `words`.
+            words: _,
+            filename: _,
+            recursive,
+            selector,
+            settings,
+            // The next run has another plan, which needs its own consent.
+            confirmation: _,
+        } = flags;
         let mut files =
             Vec::from_iter(files.iter().map(|file| format!("-f {}", shell_word(&file.to_string_lossy()))));
-        if flags.recursive {
+        if *recursive {
             files.push("-R".into());
         }
         Arguments {
             files: files.join(" "),
-            selection: selection(cluster, words, &flags.selector),
-            switches: switches(&flags.settings),
+            selection: selection(cluster, words, selector),
+            switches: switches(settings),
         }
     }
 
@@ -72,14 +83,23 @@ pub(super) fn selection(cluster: &Cluster, words: &[String], selector: &str) -> 
 }
 
 fn switches(settings: &Settings) -> Vec<String> {
+    // Without `..`, for the same reason as in `Arguments::of_restore`.
+    let Settings {
+        replace,
+        include_controlled,
+        include_finished,
+        include_status,
+        no_snapshot,
+        // Neither changes what is restored.
+        save: _,
+        timeout: _,
+    } = *settings;
     let all = [
-        settings.replace.then_some("--replace"),
-        settings.include_controlled.then_some("--include-controlled"),
-        settings.include_finished.then_some("--include-finished"),
-        settings
-            .include_status
-            .map(|is_on| if is_on { "--include-status" } else { "--include-status=false" }),
-        settings.no_snapshot.then_some("--no-snapshot"),
+        replace.then_some("--replace"),
+        include_controlled.then_some("--include-controlled"),
+        include_finished.then_some("--include-finished"),
+        include_status.map(|is_on| if is_on { "--include-status" } else { "--include-status=false" }),
+        no_snapshot.then_some("--no-snapshot"),
     ];
     all.into_iter().flatten().map(String::from).collect()
 }
