@@ -75,8 +75,7 @@ pub fn run_with_width(
         is_verbose: args.output == Format::Wide || Some(0) < args.connection.verbosity,
         has_color: terminal.has_color,
         layout: Layout { columns: columns.filter(|_| wraps) },
-        program,
-        cluster_flags: args.connection.cluster_flags(),
+        renderer: args.connection.renderer(&program),
     };
     execute(&args, &style, terminal, out, err)
         .unwrap_or_else(|failure| report::print_failure(&failure, style.layout, err))
@@ -97,7 +96,8 @@ fn execute(
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> Result<u8, Failure> {
-    let (command, program) = (&args.command, &style.program);
+    let command = &args.command;
+    let program = style.program();
     let format = if args.output == Format::Wide { Format::Text } else { args.output };
     if matches!(format, Format::Dot | Format::Mermaid) && !matches!(command, Command::Tree { .. }) {
         return Err(Failure::new(format!("only {program} tree can draw a graph"))
@@ -129,7 +129,7 @@ fn answer(
     driver: Driver<'_>,
     out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
-    let program = &out.style.program;
+    let program = out.style.program();
     match &args.command {
         Command::Why(flags) => why::why(cluster, flags, &args.connection, out),
         Command::Tree { objects } => tree::tree(cluster, objects, out).map(|()| false),

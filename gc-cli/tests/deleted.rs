@@ -429,9 +429,9 @@ fn x1b_deleted_does_not_guess_hidden_reclaim_policies() {
                 persistentvolume/pvc-3        terminating since 2026-12-19T22:10:05Z; its reclaim policy cannot be read
 
               Keep the data   kubectl patch pv pvc-3 -p "spec: {persistentVolumeReclaimPolicy: Retain}"
-              Keep the data   kubectl patch pv $(kubectl get pvc archive -n shop) -p PATCH
-              Keep the data   kubectl patch pv $(kubectl get pvc orders -n shop) -p PATCH
-              Keep the data   kubectl patch pv $(kubectl get pvc pending -n shop) -p PATCH
+              Keep the data   kubectl patch pv $(kubectl get pvc archive -n shop -o "jsonpath={.spec.volumeName}") -p "spec: {persistentVolumeReclaimPolicy: Retain}"
+              Keep the data   kubectl patch pv $(kubectl get pvc orders -n shop -o "jsonpath={.spec.volumeName}") -p "spec: {persistentVolumeReclaimPolicy: Retain}"
+              Keep the data   kubectl patch pv $(kubectl get pvc pending -n shop -o "jsonpath={.spec.volumeName}") -p "spec: {persistentVolumeReclaimPolicy: Retain}"
 
             2 more claims and volumes are not named above; select fewer with -n or --since.
             exit status 0

@@ -24,7 +24,7 @@ pub struct Mutants {
 }
 
 /// The crates in which a bug can delete the wrong object or leave garbage behind, with their folders.
-const CRATES: [(&str, &str); 19] = [
+const CRATES: [(&str, &str); 20] = [
     ("gc-queue", "gc-queue"),
     ("gc-api", "crates/decide/gc-api"),
     ("gc-election", "crates/decide/gc-election"),
@@ -34,6 +34,7 @@ const CRATES: [(&str, &str); 19] = [
     ("gc-protection", "crates/decide/gc-in-use"),
     ("gc-edit", "crates/plugin/gc-edit"),
     ("gc-held", "crates/plugin/gc-held"),
+    ("gc-print", "crates/plugin/gc-print"),
     ("gc-fence", "crates/plugin/gc-fence"),
     ("gc-uninstall", "crates/plugin/gc-uninstall"),
     ("gc-restore", "crates/plugin/gc-restore"),

@@ -8,6 +8,7 @@ use std::time::Duration;
 use clap::Args;
 use clap::builder::{OsStringValueParser, TypedValueParser};
 use gc_client::{Config, KubectlFlags};
+use gc_print::Renderer;
 use log::{Level, LevelFilter};
 
 use crate::args::values::{OptionalValue, parse_boolean, parse_timeout};
@@ -155,8 +156,8 @@ impl Connection {
         format!("{context}, server {}{}", config.server(), user.collect::<String>())
     }
 
-    /// The flags that select the cluster, each after a space and quoted for a shell. They contain no secrets.
-    pub(crate) fn cluster_flags(&self) -> String {
+    /// Writes commands that go to the same cluster. Their flags contain no secrets.
+    pub(crate) fn renderer(&self, program: &str) -> Renderer {
         let kubeconfig = self.kubeconfig.as_ref().map(|file| file.display().to_string());
         let flags = [
             ("kubeconfig", &kubeconfig),
@@ -164,11 +165,11 @@ impl Connection {
             ("cluster", &self.cluster),
             ("server", &self.server),
         ];
-        let word = |(flag, value): (&str, &Option<String>)| {
-            let value = value.as_deref().filter(|value| !value.is_empty())?;
-            Some(format!(" --{flag}={}", gc_why::shell_word(value)))
-        };
-        flags.into_iter().filter_map(word).collect()
+        let mut renderer = Renderer::new(program);
+        for (name, value) in flags {
+            renderer = renderer.with_flag(name, value.as_deref().unwrap_or_default());
+        }
+        renderer
     }
 
     /// The values of `--daemon-namespace` and `--daemon-lease`. Each is empty if it is not given.

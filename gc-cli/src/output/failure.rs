@@ -1,8 +1,11 @@
 //! Errors, printed as kubectl prints them.
 
+use crate::output::style::Style;
+
 use std::{error, fmt, io};
 
 use gc_client::{CONNECTION_REFUSED, Error};
+use gc_print::Command;
 
 /// What has failed, the error that has caused it, and what the user can do.
 #[derive(Debug)]
@@ -13,7 +16,7 @@ pub(crate) struct Failure {
     source: Option<Box<dyn error::Error + Send + Sync>>,
     hints: Vec<String>,
     /// The command of the last hint.
-    pub(super) command: Option<Box<str>>,
+    pub(super) command: Option<Box<Command>>,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -73,7 +76,9 @@ impl Failure {
     }
 
     /// No other hint may follow.
-    pub(crate) fn hint_to_run(self, hint: &str, command: String) -> Failure {
+    pub(crate) fn hint_to_run(self, hint: &str, command: Command, style: &Style) -> Failure {
+        // `Display` has no style, and must not name a command for another cluster.
+        let command = command.pinned_to(&style.renderer);
         Failure { command: Some(command.into()), ..self.hint(hint) }
     }
 

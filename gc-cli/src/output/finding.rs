@@ -1,6 +1,6 @@
 //! Something that the user should know or do, with the commands for it.
 
-pub(crate) use gc_restore::Command;
+use gc_print::{Command, Renderer};
 use serde_json::{Value, json};
 
 use crate::output::layout::Layout;
@@ -30,9 +30,9 @@ impl Finding {
         Finding { topic, text: text.into(), commands: Vec::new() }
     }
 
-    pub(crate) fn with<C: Into<Command>>(mut self, commands: impl IntoIterator<Item = C>) -> Finding {
+    pub(crate) fn with(mut self, commands: impl IntoIterator<Item = Command>) -> Finding {
         for command in commands {
-            command.into().add_to(&mut self.commands);
+            command.add_to(&mut self.commands);
         }
         self
     }
@@ -42,25 +42,25 @@ impl Finding {
         matches!(self.topic, Topic::Warning | Topic::Lost)
     }
 
-    pub(super) fn to_lines(&self, indent: &str, layout: Layout) -> String {
+    pub(super) fn to_lines(&self, indent: &str, layout: Layout, renderer: &Renderer) -> String {
         let label = if self.needs_attention() { format!("{:?}: ", self.topic) } else { String::new() };
         let mut lines = layout.fill(&format!("{indent}{label}"), indent, &self.text) + "\n";
         for command in &self.commands {
-            lines += &format!("{indent}  {}\n", printable(&command.to_string()));
+            lines += &format!("{indent}  {}\n", printable(&renderer.line(command)));
         }
         lines
     }
 
     /// For the standard error, if the standard output is for a script.
-    pub(super) fn to_line(&self) -> String {
-        format!("{} {}", self.text, self.command_lines().join(" && ")).trim_end().into()
+    pub(super) fn to_line(&self, renderer: &Renderer) -> String {
+        format!("{} {}", self.text, self.command_lines(renderer).join(" && ")).trim_end().into()
     }
 
-    pub(super) fn to_json(&self) -> Value {
-        json!({"topic": format!("{:?}", self.topic), "text": self.text, "commands": self.command_lines()})
+    pub(super) fn to_json(&self, renderer: &Renderer) -> Value {
+        json!({"topic": format!("{:?}", self.topic), "text": self.text, "commands": self.command_lines(renderer)})
     }
 
-    fn command_lines(&self) -> Vec<String> {
-        self.commands.iter().map(Command::to_string).collect()
+    fn command_lines(&self, renderer: &Renderer) -> Vec<String> {
+        self.commands.iter().map(|command| renderer.line(command)).collect()
     }
 }

@@ -2,12 +2,13 @@
 
 use std::io::{self, ErrorKind, Write};
 
+use gc_print::Command;
 use serde_json::{Value, json};
 
 use crate::args::Format;
 use crate::output::coverage::Coverage;
 use crate::output::failure::{Failure, Kind};
-use crate::output::finding::{Command, Finding, Topic};
+use crate::output::finding::{Finding, Topic};
 use crate::output::json;
 use crate::output::layout::Layout;
 use crate::output::style::Style;
@@ -86,9 +87,9 @@ impl<'a> Report<'a> {
     }
 
     /// Tells the user something that they need in any format, and the command that goes with it.
-    pub(crate) fn advise(&mut self, text: &str, command: &str) {
+    pub(crate) fn advise(&mut self, text: &str, command: Command) {
         self.empty_line();
-        self.show("", &Finding::new(Topic::Todo, text).with([command.to_owned()]));
+        self.show("", &Finding::new(Topic::Todo, text).with([command]));
     }
 
     /// Tells the user something that they need in any format.
@@ -114,8 +115,10 @@ impl<'a> Report<'a> {
     /// Writes a finding that cannot wait for the end.
     pub(crate) fn show(&mut self, indent: &str, finding: &Finding) {
         match self.format {
-            Format::Text => self.text.extend(finding.to_lines(indent, self.style.layout).bytes()),
-            _ => self.warn(finding.to_line()),
+            Format::Text => {
+                self.text.extend(finding.to_lines(indent, self.style.layout, &self.style.renderer).bytes())
+            }
+            _ => self.warn(finding.to_line(&self.style.renderer)),
         }
     }
 
@@ -128,7 +131,7 @@ impl<'a> Report<'a> {
     }
 
     /// Keeps a step that is left to the user for the end.
-    pub(crate) fn todo(&mut self, text: &str, command: impl Into<Command>) {
+    pub(crate) fn todo(&mut self, text: &str, command: Command) {
         self.conclude(Finding::new(Topic::Todo, text).with([command]));
     }
 
@@ -141,7 +144,7 @@ impl<'a> Report<'a> {
             paragraph.iter().for_each(|finding| self.show("", finding));
         }
         if let Some(result) = self.results.last_mut().filter(|_| !findings.is_empty()) {
-            result["findings"] = findings.iter().map(Finding::to_json).collect();
+            result["findings"] = findings.iter().map(|it| it.to_json(&self.style.renderer)).collect();
         }
         findings.iter().any(Finding::needs_attention)
     }
@@ -256,7 +259,12 @@ impl Write for Report<'_> {
 
 /// Prints an error, and returns its exit status.
 pub(crate) fn print_failure(failure: &Failure, layout: Layout, err: &mut dyn Write) -> u8 {
-    let _ = writeln!(err, "{}", layout.fill_with_command(&failure.line(), failure.command.as_deref()));
+    let _ = writeln!(
+        err,
+        "{}",
+        layout
+            .fill_with_command(&failure.line(), failure.command.as_ref().map(ToString::to_string).as_deref())
+    );
     if failure.kind == Kind::Refused { 3 } else { 1 }
 }
 

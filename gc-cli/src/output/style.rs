@@ -1,5 +1,7 @@
 //! How the user wants text to look, and how commands are written for them to paste.
 
+use gc_print::Renderer;
+
 use crate::output::layout::Layout;
 use crate::output::text::shorten;
 
@@ -14,13 +16,15 @@ pub(crate) struct Style {
     pub(crate) is_verbose: bool,
     pub(crate) has_color: bool,
     pub(crate) layout: Layout,
-    /// The name of this plugin, such as `kubectl gc`.
-    pub(crate) program: String,
-    /// The end of a command that the user may paste, so that it goes to the same cluster.
-    pub(crate) cluster_flags: String,
+    pub(crate) renderer: Renderer,
 }
 
 impl Style {
+    /// The name of this plugin, such as `kubectl gc`.
+    pub(crate) fn program(&self) -> &str {
+        self.renderer.plugin()
+    }
+
     pub(crate) fn shown_max(&self) -> usize {
         if self.is_wide { usize::MAX } else { SHOWN_MAX }
     }
@@ -31,6 +35,6 @@ impl Style {
     }
 
     pub(crate) fn for_diagnosis(&self) -> gc_why::Style<'_> {
-        gc_why::Style { has_color: self.has_color, cluster_flags: &self.cluster_flags }
+        gc_why::Style { has_color: self.has_color, cluster_flags: self.renderer.quoted_flags() }
     }
 }

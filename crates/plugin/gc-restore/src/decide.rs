@@ -4,6 +4,7 @@
 use gc_api::ObjectExt;
 use gc_api::json::{items, text};
 use gc_loss::volume::{Change, Volume};
+use gc_print::Command;
 use serde_json::Value;
 
 use crate::archive::{Archive, Item};
@@ -256,7 +257,7 @@ fn wait_for_deletion(key: &Key, old: &Value, options: &Options) -> Remark {
             message += &format!(", which has the finalizer {}", finalizers.join(", "));
         }
         return Remark::routine(Reason::Terminating, message + "; if that does not end, run")
-            .with_command(format!("{} why {}", options.program, options.arguments(key)));
+            .with_command(options.pin(Command::plugin("why").object(&key.reference())));
     }
     Remark::routine(Reason::Terminating, message)
 }

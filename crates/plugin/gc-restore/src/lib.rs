@@ -5,7 +5,6 @@ mod access;
 mod archive;
 mod body;
 mod bookkeeping;
-mod command;
 mod compare;
 mod decide;
 mod deployers;
@@ -48,7 +47,7 @@ mod yaml;
 
 pub use access::Grant;
 pub use body::early_definition;
-pub use command::Command;
+pub use gc_print::Command;
 pub use hold::{Hold, waits_for_controller};
 pub use key::Key;
 pub use live::RequestError;

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::command::Command;
+use gc_print::{Command, Renderer};
+
 use crate::key::Key;
 use crate::reason::Reason;
 
@@ -58,9 +59,9 @@ impl Default for Options {
 }
 
 impl Options {
-    /// The arguments that name an object in a command.
-    pub(crate) fn arguments(&self, key: &Key) -> String {
-        key.with_namespace() + &self.cluster_flags
+    /// The message of a remark ends with its command, so the command needs its cluster before it is printed.
+    pub(crate) fn pin(&self, command: Command) -> Command {
+        command.pinned_to(&Renderer::new(&self.program).with_quoted_flags(&self.cluster_flags))
     }
 }
 
@@ -142,8 +143,7 @@ impl Remark {
         Remark { summary: summary.into(), ..self }
     }
 
-    pub(crate) fn with_command(self, command: impl Into<Command>) -> Remark {
-        let command = command.into();
+    pub(crate) fn with_command(self, command: Command) -> Remark {
         Remark { message: format!("{}: {command}", self.message), command: Some(command), ..self }
     }
 

@@ -4,14 +4,14 @@
 use gc_api::ObjectExt;
 use gc_fence::Marks;
 use gc_loss::volume::{Phase, Reclaim, Volume, keys};
+use gc_print::Command;
 use serde_json::Value;
 
 use crate::archive::Item;
-use crate::command::Command;
 use crate::kept::bound_claim;
 use crate::key::{Key, NAMESPACE, VOLUME};
 use crate::object::is_same;
-use crate::plan::{Options, Remark};
+use crate::plan::Remark;
 use crate::reason::Reason;
 use crate::threat;
 use crate::view::View;
@@ -60,11 +60,10 @@ fn remark(view: &View<'_>, key: &Key, volume: &Value, policy: Reclaim, threat: O
         }
         None => " for another deletion; when that and its operator have finished".into(),
     };
-    let Options { program, cluster_flags: flags, .. } = view.options;
-    let end = format!("-o yaml{flags} | {program} restore -f -{flags}");
+    let command = Command::kubectl("get").mergeable(&key.reference().type_and_name()).piped_to_restore();
     Remark::warning(Reason::StillRetained, format!("{key} keeps the policy Retain{cause}, run"))
         .in_short(format!("the volume keeps the policy Retain{cause}, run"))
-        .with_command(Command::on("kubectl get", key.to_string(), &end))
+        .with_command(view.options.pin(command))
 }
 
 /// Says what becomes of the policy, if the volume was retained for this saved claim.

@@ -3,6 +3,7 @@
 
 use gc_api::ObjectExt;
 use gc_loss::volume::Volume;
+use gc_print::Command;
 use serde_json::Value;
 
 use crate::archive::Item;
@@ -26,7 +27,7 @@ pub(crate) fn objection(view: &View<'_>, item: &Item, volumes: &[Value]) -> Opti
          data; if you know that there was none, add --include-status, or else run at once",
         holder.key
     );
-    let command = format!("{} undo {}", view.options.program, view.options.arguments(&holder.key));
+    let command = view.options.pin(Command::plugin("undo").object(&holder.key.reference()));
     Some(Remark::warning(Reason::StatusStale, message).with_command(command))
 }
 

@@ -2,12 +2,11 @@
 
 use gc_api::ObjectExt;
 use gc_api::json::text;
-use gc_graph::shell_word;
-use gc_loss::volume::{Doubt, Fate, Phase, Reclaim, Volume};
+use gc_loss::volume::{Advice, Doubt, Fate, Phase, Reclaim, Volume};
+use gc_print::Command;
 use serde_json::Value;
 
 use crate::archive::Item;
-use crate::command::Command;
 use crate::key::{CLAIM, Key, VOLUME};
 use crate::live::Seen;
 use crate::plan::{Options, Remark};
@@ -36,9 +35,8 @@ pub(crate) fn claim_of(volume: &Value) -> Option<Key> {
     Some(Key::new(CLAIM, claim.namespace, claim.name))
 }
 
-fn retain_command(volume: &str, flags: &str) -> Command {
-    let patch = Volume::QUOTED_RETAIN_PATCH;
-    Command::on("kubectl patch pv", shell_word(volume), &format!("-p {patch}{flags}"))
+fn retain_command(volume: &str) -> Command {
+    Command::kubectl("patch pv").mergeable(volume).volume_patch(&Advice::Retain)
 }
 
 /// The warning for a claim that does not get its volume, whose key is `key`.
@@ -68,7 +66,6 @@ fn belongs_to_earlier_claim(volume: &Volume<'_>, new_claim_uid: &str) -> bool {
 
 /// Decides for a claim that does not exist. `seen` is its volume, whose key is `key`.
 pub(crate) fn binding<'a>(claim: &Item, key: &Key, seen: Seen<'a>, options: &Options) -> Binding<'a> {
-    let flags = &options.cluster_flags;
     let volume = match seen {
         Seen::Present(volume) => volume,
         Seen::Unknown(_) => {
@@ -89,14 +86,14 @@ pub(crate) fn binding<'a>(claim: &Item, key: &Key, seen: Seen<'a>, options: &Opt
     if parsed.goes_with_claim() {
         let cause =
             "still exists, but its policy destroys it; to keep it, run this at once, before the restore";
-        return Binding::Drop(lost(key, cause).with_command(retain_command(&key.name, flags)));
+        return Binding::Drop(lost(key, cause).with_command(options.pin(retain_command(&key.name))));
     }
     if parsed.is_terminating() && parsed.policy.destroys_data() {
         let message = format!(
             "{key} is terminating, and cannot be bound; retain it, which lets the object go without its disk, and add \
              the output to the files of this command"
         );
-        let command = retain_command(&key.name, &format!("{flags} -o yaml"));
+        let command = options.pin(retain_command(&key.name).select_cluster().words(["-o", "yaml"]));
         return Binding::Fail(Remark::warning(Reason::VolumeTerminating, message).with_command(command));
     }
     if parsed.is_terminating() {
@@ -104,7 +101,7 @@ pub(crate) fn binding<'a>(claim: &Item, key: &Key, seen: Seen<'a>, options: &Opt
             "{key} is terminating, and only this object names the disk; save it at once, and add that file to this \
              command"
         );
-        let command = format!("kubectl get {key} -o yaml{flags}");
+        let command = options.pin(Command::kubectl("get").object(&key.reference()).words(["-o", "yaml"]));
         return Binding::Fail(Remark::warning(Reason::VolumeTerminating, message).with_command(command));
     }
     let remark = rebinds(key, volume);

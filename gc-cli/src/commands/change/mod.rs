@@ -8,7 +8,8 @@ use gc_api::{ObjectId, ServedBy};
 use gc_client::Error;
 use gc_core::Target;
 use gc_graph::Uid;
-use gc_why::{Collected, Cost, shell_word};
+use gc_print::Command;
+use gc_why::{Collected, Cost};
 use serde_json::{Value, json};
 
 use self::plan::{Edit, Plan, Planner};
@@ -277,9 +278,9 @@ fn send(
             let name = cluster.target_name(target);
             // Creating the namespace can destroy data, which `why` names before it gives that command.
             let namespace = format!("namespace/{}", target.namespace);
-            let command = format!("{} why {}{}", style.program, shell_word(&namespace), style.cluster_flags);
+            let command = Command::plugin("why").word(&namespace);
             Err(Failure::new(format!("{name} cannot be changed, because its namespace no longer exists"))
-                .hint_to_run("creating it again can destroy data, so first run", command))
+                .hint_to_run("creating it again can destroy data, so first run", command, style))
         }
         Err(error) => Err(error.into()),
     }

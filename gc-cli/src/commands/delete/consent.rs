@@ -5,6 +5,7 @@ use std::io::Write;
 
 use gc_loss::volume::{Advice, Volume};
 use gc_loss::{Loss, Pruning, Remedy};
+use gc_print::Command;
 use gc_uninstall::checks::includable;
 
 use super::Flags;
@@ -58,7 +59,7 @@ fn advise_administrator(cluster: &ClusterView, losses: &[&Loss], out: &mut Repor
     });
     let volumes: Vec<&str> = unread.flat_map(|loss| &loss.claims).map(|claim| &*claim.volume).collect();
     if !volumes.is_empty() {
-        out.advise("To keep the data of the volumes, have an administrator run this before you add --allow-data-loss:", &(Advice::Retain.command(&volumes) + &out.style.cluster_flags));
+        out.advise("To keep the data of the volumes, have an administrator run this before you add --allow-data-loss:", Command::patch_volumes(&volumes, &Advice::Retain));
     }
 }
 

@@ -1,10 +1,11 @@
 //! Runs the user's `helm`, against the same cluster as this command.
 
 use std::ffi::OsString;
-use std::process::{Command, Stdio};
+use std::process::{self, Stdio};
 use std::time::Duration;
 
 use gc_core::Propagation;
+use gc_print::Command;
 use jiff::Timestamp;
 use serde_json::Value;
 
@@ -40,9 +41,9 @@ impl Helm {
         helm.check_revision().map(|()| helm)
     }
 
-    /// The command for the user's eyes.
-    pub(crate) fn describe(&self) -> String {
-        format!("helm uninstall {} -n {}", self.name, self.namespace)
+    /// What [`Helm::uninstall`] does, as the user would type it.
+    pub(crate) fn command(&self) -> Command {
+        Command::helm("uninstall").word(&self.name).namespace(&self.namespace)
     }
 
     /// Returns what Helm has printed.
@@ -64,23 +65,19 @@ impl Helm {
     }
 
     /// Says how to go on, or back, after `helm uninstall` has failed. `undo` restores the saved objects.
-    pub(crate) fn advise_after_failure(&self, has_hooks: bool, undo: Option<String>, out: &mut Report<'_>) {
+    pub(crate) fn advise_after_failure(&self, has_hooks: bool, undo: Option<Command>, out: &mut Report<'_>) {
         let Helm { name, namespace, revision, .. } = self;
-        let flags = out
-            .style
-            .cluster_flags
-            .replace(" --context=", " --kube-context=")
-            .replace(" --server=", " --kube-apiserver=");
         if has_hooks {
             let text = "Helm has failed. To go on, repair the cause, and run this command again. If a hook cannot be \
                         repaired, this deletes what the plan above shows, without any backup that the hook would make:";
-            out.advise(text, &format!("{} --no-hooks{flags}", self.describe()));
+            out.advise(text, self.command().word("--no-hooks"));
         }
         if let Some(undo) = undo {
-            out.advise("To go back instead, first restore what is gone:", &undo);
+            out.advise("To go back instead, first restore what is gone:", undo);
         }
         let text = "If the release is to stay, and helm status shows it as uninstalling, this makes it usable again:";
-        out.advise(text, &format!("helm rollback {name} {revision} -n {namespace} --no-hooks{flags}"));
+        let rollback = Command::helm("rollback").word(name).word(&revision.to_string());
+        out.advise(text, rollback.namespace(namespace).word("--no-hooks"));
     }
 
     fn check_revision(&self) -> Result<(), Failure> {
@@ -98,7 +95,7 @@ impl Helm {
     }
 
     fn run(&self, verb: &str, flags: &[String]) -> Result<String, Failure> {
-        let mut command = Command::new("helm");
+        let mut command = process::Command::new("helm");
         command.arg(verb).args(flags).arg(format!("--namespace={}", self.namespace)).args(["--", &self.name]);
         let output = command.envs(self.environment.iter().cloned()).stdin(Stdio::null()).output();
         let output = output.map_err(|cause| {

@@ -134,7 +134,7 @@ impl Change for Plan<'_> {
         }
         self.kept_volumes.iter().try_for_each(|kept_volumes| kept_volumes.show(cluster, out))?;
         if let Some(helm) = &self.helm {
-            out.paragraph(&format!("The objects of the release go last, with: {}", helm.describe()))?;
+            out.paragraph(&format!("The objects of the release go last, with: {}", helm.command()))?;
         }
         if !self.gaps.forbidden.is_empty() {
             out.paragraph("Dependents that you may not list go too, and are neither shown nor saved.")?;

@@ -225,12 +225,12 @@ impl<'a> Execution<'a> {
         helm: &Helm,
         out: &mut Report<'_>,
     ) -> Result<(Vec<Object>, bool), Failure> {
-        self.tell(cluster, &format!("Stage {}: {}", self.stages, helm.describe()), out);
+        self.tell(cluster, &format!("Stage {}: {}", self.stages, helm.command()), out);
         let Confirmed { flags, selected: Selected { release, .. }, saved, .. } = self.confirmed;
         let output = helm.uninstall(flags.cascade, self.time_left()).inspect_err(|failure| {
             if failure.kind != Kind::Refused {
                 let has_hooks = release.iter().any(|it| !it.release.hooks.is_empty());
-                helm.advise_after_failure(has_hooks, saved.map(|it| it.undo_command(out.style)), out);
+                helm.advise_after_failure(has_hooks, saved.map(|it| it.undo_command()), out);
             }
         })?;
         output.lines().filter(|line| !line.trim().is_empty()).for_each(|line| self.tell(cluster, line, out));

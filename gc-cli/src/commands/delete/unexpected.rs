@@ -70,7 +70,7 @@ impl Start {
                 "{} To undo everything, give both files to one restore. For these alone:",
                 saved.summary()
             );
-            out.advise(&text, &saved.undo_command(out.style));
+            out.advise(&text, saved.undo_command());
             fields["saved"] = saved.to_json();
         }
         Ok(Some(fields))

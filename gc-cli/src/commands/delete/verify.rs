@@ -4,7 +4,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use gc_api::ObjectExt;
+use gc_api::Reference;
 use gc_core::Target;
+use gc_print::Command;
 
 use super::object::Object;
 use super::registrations::{Registrations, Sweep};
@@ -79,15 +81,15 @@ pub(super) fn check_registrations(
             Err(Failure::new("cannot check for webhooks that were left behind").because(cause))
         });
     }
-    let names: Vec<String> = last.broken.iter().map(|object| object.name(cluster)).collect();
+    let mut command = Command::kubectl("delete");
+    for Target { resource, namespace, name } in last.broken.iter().map(|object| &object.target) {
+        command = command.object(&Reference::new(&resource.group, &resource.kind, namespace, name));
+    }
     Err(Failure::new(format!(
         "the API server will refuse requests, because these still call a deleted Service{}",
         cause.map(|cause| format!(" ({cause})")).unwrap_or_default()
     ))
-    .hint_to_run(
-        "check that nothing else needs them, and run:",
-        format!("kubectl delete {}{}", names.join(" "), out.style.cluster_flags),
-    ))
+    .hint_to_run("check that nothing else needs them, and run:", command, out.style))
 }
 
 /// Warns about the `selected` objects that somebody has created again, for example from Git.

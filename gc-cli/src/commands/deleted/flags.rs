@@ -1,13 +1,12 @@
 //! The arguments of `kubectl gc deleted`, and the query parameters that they stand for.
 
-use gc_why::shell_word;
+use gc_print::Command;
 
 use crate::args::since::{Since, parse_since};
 use crate::args::values::is_uid;
 use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
 use crate::output::failure::Failure;
-use crate::output::style::Style;
 
 const DEFAULT_SINCE: &str = "1h";
 
@@ -85,8 +84,7 @@ impl Flags {
     }
 
     /// The start of a command that asks the same gc-daemon about the same period.
-    pub(super) fn repeated(&self, connection: &Connection, style: &Style) -> String {
-        let program = &style.program;
+    pub(super) fn repeated(&self, connection: &Connection) -> Command {
         let since = Some(&self.since.text).filter(|it| *it != DEFAULT_SINCE);
         let flags = [
             ("since", since),
@@ -94,12 +92,13 @@ impl Flags {
             ("daemon-namespace", connection.daemon_namespace.as_ref()),
             ("daemon-lease", connection.daemon_lease.as_ref()),
         ];
-        let flag = |(name, value): (&str, Option<&String>)| Some(format!(" --{name}={}", shell_word(value?)));
-        format!(
-            "{program} deleted{}{}",
-            style.cluster_flags,
-            flags.into_iter().filter_map(flag).collect::<String>()
-        )
+        let mut command = Command::plugin("deleted").select_cluster();
+        for (name, value) in flags {
+            if let Some(value) = value {
+                command = command.flag(name, value);
+            }
+        }
+        command
     }
 }
 

@@ -48,7 +48,7 @@ pub(crate) fn run(
     let gaps = gaps::describe(&deletions, !flags.because.is_empty());
     let volumes = risk::assess(cluster, std::mem::take(&mut deletions.volumes.items), out.style);
     if out.format == Format::Text {
-        let command = flags.repeated(connection, out.style);
+        let command = flags.repeated(connection).pinned_to(&out.style.renderer);
         text::write(cluster, flags, &command, &deletions, &volumes, &gaps, out)?;
     } else {
         gaps.iter().for_each(|gap| out.warn(gap.clone()));

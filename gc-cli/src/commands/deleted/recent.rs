@@ -1,5 +1,6 @@
 //! `kubectl gc deleted` without gc-daemon: what the API server still remembers.
 
+use gc_print::Command;
 use gc_undo::{Deletion, History, Links, Record, Selection, Wanted};
 use serde_json::{Value, json};
 
@@ -58,10 +59,8 @@ pub(super) fn run(
             out.paragraph("The objects:")?;
             out.table("  ", &rows)?;
         }
-        let place =
-            if shown.namespace.is_empty() { String::new() } else { format!(" -n {}", shown.namespace) };
-        let command = format!("{} undo{place}{}", out.style.program, out.style.cluster_flags);
-        out.advise("To save the objects before they expire, and take a deletion back:", &command);
+        let command = Command::plugin("undo").namespace(&shown.namespace);
+        out.advise("To save the objects before they expire, and take a deletion back:", command);
     }
     out.tell(&gaps.join(" "));
     Ok(())
@@ -71,7 +70,8 @@ fn types(cluster: &Cluster, word: &str, name: &str, style: &Style) -> Result<Vec
     past::wanted(cluster, word, name).ok_or_else(|| {
         Failure::new(format!("the server doesn't have a resource type {word:?}")).hint_to_run(
             "if its definition was deleted, run:",
-            format!("{} undo crd{}", style.program, style.cluster_flags),
+            Command::plugin("undo crd"),
+            style,
         )
     })
 }

@@ -2,10 +2,11 @@
 //! reads their claims and reclaim policies.
 
 use gc_api::ObjectExt;
-use gc_core::journal::{DeletedVolume, Fate, retain_command};
+use gc_core::journal::{DeletedVolume, Fate};
 use gc_graph::{Coordinate, Uid};
+use gc_loss::volume::Advice;
 use gc_loss::{Reclaim, bound_claim, volume};
-use gc_why::shell_word;
+use gc_print::Command;
 use serde::Serialize;
 use serde_json::Value;
 
@@ -66,15 +67,8 @@ pub(super) fn assess(cluster: &Cluster, items: Vec<DeletedVolume>, style: &Style
             risk = Risk::Gone;
         }
         let promise = volume.map(|it| it.fate).filter(|fate| fate.until().is_some() && loss.is_none());
-        item.retain_command = match &item.volume {
-            _ if risk != Risk::CanBeSaved => String::new(),
-            Some(volume) => retain_all(style, [volume]),
-            None => {
-                ["kubectl patch pv", "kubectl get pvc"].iter().fold(item.retain_command, |command, start| {
-                    command.replacen(start, &format!("{start}{}", style.cluster_flags), 1)
-                })
-            }
-        };
+        let command = if risk == Risk::CanBeSaved { retain(&item) } else { None };
+        item.retain_command = command.map(|it| style.renderer.line(&it)).unwrap_or_default();
         Assessed {
             item,
             risk,
@@ -88,9 +82,20 @@ pub(super) fn assess(cluster: &Cluster, items: Vec<DeletedVolume>, style: &Style
 }
 
 /// The command that sets the policy `Retain` on all `volumes`.
-pub(super) fn retain_all<'a>(style: &Style, volumes: impl IntoIterator<Item = &'a Coordinate>) -> String {
-    let names: Vec<String> = volumes.into_iter().map(|volume| shell_word(&volume.name)).collect();
-    retain_command(&names.join(" ")) + &style.cluster_flags
+pub(super) fn retain_all<'a>(volumes: impl IntoIterator<Item = &'a Coordinate>) -> Command {
+    let names: Vec<&str> = volumes.into_iter().map(|volume| volume.name.as_str()).collect();
+    Command::patch_volumes(&names, &Advice::Retain)
+}
+
+/// The same for one item. If its volume is unknown, the command reads the name from the claim.
+pub(super) fn retain(item: &DeletedVolume) -> Option<Command> {
+    if let Some(volume) = &item.volume {
+        return Some(retain_all([volume]));
+    }
+    let claim = item.claim.as_ref()?;
+    let get = Command::kubectl("get pvc").select_cluster().word(&claim.name).namespace(&claim.namespace);
+    let name = get.word("-o").portable("jsonpath={.spec.volumeName}");
+    Some(Command::kubectl("patch pv").select_cluster().output_of(name).volume_patch(&Advice::Retain))
 }
 
 /// Corrects `item` by the volumes that exist: a volume need not be named after its claim.

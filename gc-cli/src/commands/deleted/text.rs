@@ -6,7 +6,7 @@ use std::io::{self, Write};
 
 use gc_core::journal::{DeletedObject, Deletions, ReasonName};
 use gc_graph::{group_of, quoted};
-use gc_why::shell_word;
+use gc_print::Command;
 use jiff::Timestamp;
 
 use super::risk::Assessed;
@@ -33,7 +33,7 @@ struct Group<'a> {
 
 struct Printer<'a> {
     /// The start of a command that asks about the same period.
-    command: &'a str,
+    command: &'a Command,
     /// The namespace of `-n`, or empty.
     namespace: &'a str,
     since: Timestamp,
@@ -47,7 +47,7 @@ struct Printer<'a> {
 pub(super) fn write(
     cluster: &Cluster,
     flags: &Flags,
-    command: &str,
+    command: &Command,
     deletions: &Deletions,
     volumes: &[Assessed],
     gaps: &[String],
@@ -184,7 +184,7 @@ impl Printer<'_> {
             notes.push(["Earlier".into(), format!("it began before this period; add --since={time:.0}")]);
         }
         if is_partial || !self.lists_all {
-            notes.push(["List all".into(), self.command_for(root)]);
+            notes.push(["List all".into(), self.command_for(root).to_string()]);
         }
         if !root.was_observed {
             notes.push(["Reason".into(), audit::WHY_MISSING.into()]);
@@ -197,13 +197,10 @@ impl Printer<'_> {
     }
 
     /// The command that lists everything that `root` took along.
-    fn command_for(&self, root: &DeletedObject) -> String {
+    fn command_for(&self, root: &DeletedObject) -> Command {
         let because =
             if root.name.is_empty() { root.uid.clone() } else { format!("{}/{}", type_of(root), root.name) };
-        let namespace = &root.namespace;
-        let namespace =
-            if namespace.is_empty() { String::new() } else { format!(" -n {}", shell_word(namespace)) };
-        format!("{} --because {}{namespace}", self.command, shell_word(&because))
+        self.command.clone().words(["--because", &because]).namespace(&root.namespace)
     }
 
     fn write_others(&self, others: &[&DeletedObject], is_all: bool, out: &mut dyn Write) -> io::Result<()> {

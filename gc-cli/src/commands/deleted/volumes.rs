@@ -6,7 +6,7 @@ use gc_core::journal::{DeletedVolume, Fate};
 use gc_graph::Coordinate;
 use gc_loss::volume::RETAIN_WARNING;
 
-use super::risk::{Assessed, Risk, retain_all};
+use super::risk::{Assessed, Risk, retain, retain_all};
 use crate::cluster::Cluster;
 use crate::output::report::Report;
 use crate::output::text::{self, write_table};
@@ -63,9 +63,12 @@ pub(super) fn write(
 fn write_commands(section: &[&Assessed], out: &mut Report<'_>) -> io::Result<()> {
     let items = section.iter().map(|assessed| &assessed.item);
     let mut known = items.clone().filter_map(|item| item.volume.as_ref()).peekable();
-    let for_known = known.peek().is_some().then(|| retain_all(out.style, known));
-    let for_unknown = items.filter(|item| item.volume.is_none()).map(|item| item.retain_command.clone());
-    let rows = for_known.into_iter().chain(for_unknown).map(|command| vec!["Keep the data".into(), command]);
+    let for_known = known.peek().is_some().then(|| retain_all(known));
+    let for_unknown = items.filter(|item| item.volume.is_none()).filter_map(retain);
+    let rows = for_known
+        .into_iter()
+        .chain(for_unknown)
+        .map(|command| vec!["Keep the data".into(), out.style.renderer.line(&command)]);
     writeln!(out)?;
     write_table(out, "  ", &rows.collect::<Vec<_>>())
 }

@@ -169,7 +169,7 @@ impl Change for Plan<'_> {
         sender: &Sender,
         out: &mut Report<'_>,
     ) -> Result<(), Failure> {
-        let program = &out.style.program;
+        let program = out.style.program();
         self.holds.read_again(cluster)?;
         if let Some(part) = self.parts.iter().find(|it| self.holds.get(&it.hold.key).is_none()) {
             let subject = subject(&part.hold);

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use gc_core::cascades::HoldOrder;
 use gc_core::{CascadeCause, DataAtStake, HeldCascade, HeldWithData};
 use gc_graph::{Coordinate, group_of};
-use gc_why::shell_word;
 
 use super::Selection;
 use super::lease::Lease;
@@ -32,7 +31,7 @@ pub(super) struct Holds {
     /// A Lease of another installation that holds deletions too.
     other_lease: Option<Lease>,
     /// The flags with which the user has selected the installation, for commands that are printed.
-    pub(super) flags: String,
+    pub(super) flags: Vec<(&'static str, String)>,
 }
 
 impl Holds {
@@ -85,10 +84,10 @@ impl Holds {
         }?;
         let is_other = |other: &Lease| holds.lease.as_ref().is_none_or(|lease| lease.target != other.target);
         holds.other_lease = others.into_iter().find(is_other);
-        let given = [("namespace", given_namespace), ("lease", given_name)]
+        let given = [("daemon-namespace", given_namespace), ("daemon-lease", given_name)]
             .into_iter()
             .filter(|(_, value)| !value.is_empty());
-        holds.flags = given.map(|(flag, value)| format!(" --daemon-{flag}={}", shell_word(value))).collect();
+        holds.flags = given.map(|(flag, value)| (flag, value.to_owned())).collect();
         Ok(holds)
     }
 
@@ -128,7 +127,7 @@ impl Holds {
             daemon,
             data,
             other_lease: None,
-            flags: String::new(),
+            flags: Vec::new(),
         })
     }
 

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use gc_core::{HeldCascade, Target};
 use gc_graph::{Coordinate, Uid};
 use gc_held::{Edit, Listing, Rescue};
+use gc_print::Command;
 use serde_json::{Value, json};
 
 use super::cascade::{self, loss_of_namespace};
@@ -218,7 +219,7 @@ impl Change for Plan<'_> {
         sender: &Sender,
         out: &mut Report<'_>,
     ) -> Result<bool, Failure> {
-        let program = &out.style.program;
+        let program = out.style.program();
         let selected: Vec<HeldCascade> = self.parts.iter().map(|it| it.hold.clone()).collect();
         let savable: Vec<HeldCascade> =
             selected.iter().filter(|it| it.release().is_some()).cloned().collect();
@@ -328,7 +329,7 @@ fn find_successors(
 fn volume_advice(cluster: &ClusterView, lost: &[Uid], namespace: &str, style: &Style) -> Option<String> {
     let mut nodes = lost.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
     (!namespace.is_empty() && nodes.any(|node| node.kind() == "PersistentVolumeClaim")).then(|| {
-        let command = format!("kubectl gc stuck -n {}{}", gc_why::shell_word(namespace), style.cluster_flags);
+        let command = style.renderer.line(&Command::plugin("stuck").namespace(namespace));
         format!("the data of a volume can still be saved while it exists; to see how, run: `{command}`")
     })
 }

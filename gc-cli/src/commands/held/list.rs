@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::io::Write;
 
 use gc_core::{CascadeCause, HeldCascade};
+use gc_print::Command;
 use serde_json::{Value, json};
 
 use super::cascade::loss_of_namespace;
@@ -21,12 +22,7 @@ const DATA_SHOWN_MAX: usize = 10;
 const NO_LIMIT: &str = "has no --cascade-limit, so it does not check what a limit would hold";
 
 /// Returns whether a deletion is held or would have been held.
-pub(super) fn list(
-    cluster: &Cluster,
-    program: &str,
-    holds: &Holds,
-    out: &mut Report<'_>,
-) -> Result<bool, Failure> {
+pub(super) fn list(cluster: &Cluster, holds: &Holds, out: &mut Report<'_>) -> Result<bool, Failure> {
     let held: Vec<&HeldCascade> = holds.held.iter().filter(|it| is_relevant(cluster, it)).collect();
     let missed: Vec<_> = holds.would_have_held.iter().filter(|(_, it)| is_relevant(cluster, it)).collect();
     warn(cluster, holds, out);
@@ -37,11 +33,11 @@ pub(super) fn list(
     match out.format {
         Format::Text => {
             if !held.is_empty() || !holds.is_dry_run {
-                write_held(program, holds, &held, out)?;
+                write_held(holds, &held, out)?;
             }
             if holds.is_dry_run {
                 out.separate();
-                write_dry_run(program, holds, &missed, out)?;
+                write_dry_run(holds, &missed, out)?;
             }
             write_setting(holds, held.iter().copied().chain(missed.iter().map(|(_, hold)| hold)), out)?;
         }
@@ -82,12 +78,7 @@ fn warn(cluster: &Cluster, holds: &Holds, out: &mut Report<'_>) {
     holds.gap().into_iter().for_each(|it| out.warn(it));
 }
 
-fn write_held(
-    program: &str,
-    holds: &Holds,
-    held: &[&HeldCascade],
-    out: &mut Report<'_>,
-) -> Result<(), Failure> {
+fn write_held(holds: &Holds, held: &[&HeldCascade], out: &mut Report<'_>) -> Result<(), Failure> {
     if held.is_empty() {
         return Ok(writeln!(
             out,
@@ -106,13 +97,18 @@ fn write_held(
         [only] if only.release().is_some() => &only.key,
         _ => "KEY",
     };
-    let flags = printable(&format!("{}{}", holds.flags, out.style.cluster_flags));
-    writeln!(out, "\nTo keep the objects:  {program} held keep {key}{flags}")?;
-    Ok(writeln!(out, "To delete them:       {program} held confirm {key}{flags}")?)
+    let keep = out.style.renderer.line(&held_command("keep", key, holds));
+    let confirm = out.style.renderer.line(&held_command("confirm", key, holds));
+    writeln!(out, "\nTo keep the objects:  {}", printable(&keep))?;
+    Ok(writeln!(out, "To delete them:       {}", printable(&confirm))?)
+}
+
+fn held_command(action: &str, key: &str, holds: &Holds) -> Command {
+    let command = Command::plugin("held").words([action, key]);
+    holds.flags.iter().fold(command, |command, (name, value)| command.flag(name, value))
 }
 
 fn write_dry_run(
-    program: &str,
     holds: &Holds,
     missed: &[&(String, HeldCascade)],
     out: &mut Report<'_>,
@@ -128,11 +124,8 @@ fn write_dry_run(
     let rows: Vec<_> = missed.iter().map(|(time, it)| (time.as_str(), it)).collect();
     write_rows("TIME", &rows, out)?;
     write_data(holds, missed.iter().map(|(_, hold)| hold), out)?;
-    let flags = printable(&out.style.cluster_flags);
-    Ok(writeln!(
-        out,
-        "\nThe cluster's garbage collector deletes the objects. To list them:\n  {program} deleted{flags}"
-    )?)
+    let command = printable(&out.style.renderer.line(&Command::plugin("deleted")));
+    Ok(writeln!(out, "\nThe cluster's garbage collector deletes the objects. To list them:\n  {command}")?)
 }
 
 /// Writes the table. Each hold comes with its text for the column `last`. The Lease does not name resources.

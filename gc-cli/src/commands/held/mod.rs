@@ -73,9 +73,9 @@ pub(crate) fn run(
     driver: Driver<'_>,
     out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
-    let program = &out.style.program;
+    let program = out.style.program();
     let mut holds = Holds::find(cluster, connection, flags.daemon.as_deref().filter(|url| !url.is_empty()))?;
-    let Some(action) = &flags.action else { return list::list(cluster, program, &holds, out) };
+    let Some(action) = &flags.action else { return list::list(cluster, &holds, out) };
     let (Action::Keep { selection, .. } | Action::Confirm { selection, .. }) = action;
     let unlisted = match action {
         Action::Keep { .. } => unlisted::find(cluster, &holds, &selection.words),

@@ -2,6 +2,7 @@
 
 use gc_api::ObjectExt;
 use gc_loss::volume::Advice;
+use gc_print::Command;
 use gc_restore::Restore;
 
 use super::again::Arguments;
@@ -33,7 +34,7 @@ pub(super) fn advise_retaining(restore: &Restore, out: &mut Report<'_>) {
     if !volumes.is_empty() {
         let names: Vec<&str> = volumes.iter().map(String::as_str).collect();
         let text = "The volumes may go with their claims. Stop no pod before an administrator has run:";
-        out.advise(text, &Advice::Retain.command(&names));
+        out.advise(text, Command::patch_volumes(&names, &Advice::Retain).for_other_user());
     }
 }
 
@@ -48,7 +49,7 @@ pub(super) fn hand_over(restore: &Restore, arguments: &Arguments, out: &mut Repo
         "Only an administrator can bring back the disk of {}, if it still exists. Hand over the file, and this command:",
         out.style.list(claims.iter().map(|claim| &claim.name))
     );
-    let command = format!("{} restore {}", out.style.program, arguments.files);
+    let command = arguments.files_only().for_other_user();
     out.conclude(Finding::new(Topic::Warning, text).with([command]));
     true
 }

@@ -2,17 +2,16 @@
 
 use std::ffi::OsString;
 
-use gc_why::shell_word;
+use gc_print::Command;
 
 use super::{Flags, Settings};
 use crate::cluster::Cluster;
 use crate::commands::shared::save::Saved;
-use crate::output::style::Style;
 
-/// The arguments of `restore`, quoted for a shell.
+/// The arguments of `restore`.
 pub(super) struct Arguments {
-    /// Those that name the files.
-    pub(super) files: String,
+    /// The command with only those that name the files.
+    files: Command,
     /// Those that say which objects return.
     selection: Vec<String>,
     /// Those that say how they return.
@@ -37,13 +36,15 @@ impl Arguments {
             // The next run has another plan, which needs its own consent.
             confirmation: _,
         } = flags;
-        let mut files =
-            Vec::from_iter(files.iter().map(|file| format!("-f {}", shell_word(&file.to_string_lossy()))));
+        let mut command = Command::plugin("restore");
+        for file in files {
+            command = command.word("-f").word(&file.to_string_lossy());
+        }
         if *recursive {
-            files.push("-R".into());
+            command = command.word("-R");
         }
         Arguments {
-            files: files.join(" "),
+            files: command,
             selection: selection(cluster, words, selector),
             switches: switches(settings),
         }
@@ -51,33 +52,36 @@ impl Arguments {
 
     /// The file has only the chosen objects, so no selection is needed.
     pub(super) fn of_undo(saved: &Saved, settings: &Settings) -> Arguments {
-        let files = format!("-f {}", shell_word(&saved.path.display().to_string()));
+        let files = saved.undo_command();
         Arguments { files, selection: Vec::new(), switches: switches(settings) }
     }
 
-    pub(super) fn command(&self, style: &Style) -> String {
-        self.command_with(&self.selection, style)
+    pub(super) fn command(&self) -> Command {
+        self.command_with(&self.selection)
     }
 
     /// For advice that first lets an object go. That object has to return too, although it may not be selected.
-    pub(super) fn command_for_all(&self, style: &Style) -> String {
-        self.command_with(&[], style)
+    pub(super) fn command_for_all(&self) -> Command {
+        self.command_with(&[])
     }
 
-    pub(super) fn command_with(&self, selection: &[String], style: &Style) -> String {
-        let mut words = vec![&*style.program, "restore", &self.files];
-        words.extend(selection.iter().chain(&self.switches).map(String::as_str));
-        words.join(" ") + &style.cluster_flags
+    pub(super) fn command_with(&self, selection: &[String]) -> Command {
+        self.files_only().words(selection).words(&self.switches)
+    }
+
+    /// The start of a command that restores other objects of the same files.
+    pub(super) fn files_only(&self) -> Command {
+        self.files.clone()
     }
 }
 
 pub(super) fn selection(cluster: &Cluster, words: &[String], selector: &str) -> Vec<String> {
-    let mut arguments = Vec::from_iter(words.iter().map(|word| shell_word(word)));
+    let mut arguments = words.to_vec();
     if !selector.is_empty() {
-        arguments.push(format!("-l {}", shell_word(selector)));
+        arguments.extend(["-l".into(), selector.into()]);
     }
     if cluster.is_namespace_given {
-        arguments.push(format!("-n {}", shell_word(&cluster.namespace)));
+        arguments.extend(["-n".into(), cluster.namespace.clone()]);
     }
     arguments
 }

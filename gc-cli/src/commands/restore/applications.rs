@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
-use gc_restore::{Action, Command, Entry, Key};
+use gc_print::Command;
+use gc_restore::{Action, Entry, Key};
 use gc_undo::disks;
-use gc_why::shell_word;
 use serde_json::Value;
 
 use super::plan::Plan;
@@ -73,7 +73,7 @@ impl Plan<'_> {
             );
             self.name_stopped_sets(cluster, out);
         } else if let Some(stop) = self.unmounting.stop("To go on, run:") {
-            let restore = self.arguments.command(out.style);
+            let restore = self.arguments.command();
             // Once a claim is back, `stop` would delete it again, with a volume that is no longer retained.
             let has_begun =
                 result.into_iter().flatten().any(|it| it.action == Action::Create && is_storage(it));
@@ -119,11 +119,11 @@ impl Plan<'_> {
             };
             let first = set["spec"]["ordinals"]["start"].as_u64().unwrap_or(0);
             let claims = (first..u64::MAX).take_while(exists).count();
-            let end = format!("--replicas={claims} -n {}{}", set.namespace(), out.style.cluster_flags);
+            let scale = Command::kubectl("scale statefulset").mergeable(set.name());
             if 0 < claims {
                 out.todo(
                     "The application has 0 replicas. To start one for each of its claims:",
-                    Command::on("kubectl scale statefulset", shell_word(set.name()), &end),
+                    scale.flag("replicas", &claims.to_string()).namespace(set.namespace()),
                 );
             }
         }

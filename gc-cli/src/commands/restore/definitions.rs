@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
 use gc_graph::group_of;
-use gc_why::shell_word;
+use gc_print::Command;
 
 use crate::cluster::Cluster;
 use crate::output::report::Report;
@@ -34,12 +34,11 @@ pub(super) fn advise_undo(names: &[String], out: &mut Report<'_>) {
         return;
     }
     let style = out.style;
-    let words: Vec<String> = names.iter().map(|name| shell_word(name)).collect();
     out.advise(
         &format!(
             "The files have no objects of {}. If it had any, and was deleted in the last minutes, run at once:",
             style.list(names)
         ),
-        &format!("{} undo crd {}{}", style.program, words.join(" "), style.cluster_flags),
+        Command::plugin("undo crd").words(names),
     );
 }

@@ -2,13 +2,12 @@
 
 use gc_api::{ObjectExt, Reference};
 use gc_loss::{pruned_by, pruning_finalizer};
+use gc_print::Command;
 use gc_restore::{Entry, Reason, Restore};
-use gc_why::shell_word;
 use serde_json::Value;
 
 use crate::cluster::Cluster;
 use crate::output::report::Report;
-use crate::output::style::Style;
 use crate::output::text;
 
 pub(super) fn find(cluster: &Cluster, restore: &mut Restore) {
@@ -34,31 +33,30 @@ pub(crate) fn advise_stopping(json: &Value, is_saved: bool, out: &mut Report<'_>
     if let (_, Some(_release)) = pruned_by(json) {
         return;
     }
-    let Style { program, cluster_flags, .. } = out.style;
     let name = text::name(json.kind(), json.api_version(), json.namespace(), json.name(), "");
     let start =
         format!("{name} is terminating, and deletes what it has deployed. That can still be stopped.");
-    let release = format!("{program} release --finalizer {} {name}{cluster_flags}", shell_word(finalizer));
+    let release = Command::plugin("release --finalizer").word(finalizer).object(&json.reference());
     if is_saved {
-        out.advise(&format!("{start} To keep what it has not deleted yet, run at once:"), &release);
+        out.advise(&format!("{start} To keep what it has not deleted yet, run at once:"), release);
     } else {
         let text = format!("{start} To save it with all that it has deployed, run at once:");
-        out.advise(&text, &format!("{program} undo {name}{cluster_flags}"));
-        out.advise("Once it is saved, this keeps what it has not deleted yet:", &release);
+        out.advise(&text, Command::plugin("undo").object(&json.reference()));
+        out.advise("Once it is saved, this keeps what it has not deleted yet:", release);
     }
 }
 
-/// Says how to go on with the deployers of other clusters. `files` are the arguments that name the files.
-pub(super) fn advise_remote(entries: &[Entry], files: &str, out: &mut Report<'_>) {
+/// Says how to go on with the deployers of other clusters. `restore` names the files.
+pub(super) fn advise_remote(entries: &[Entry], restore: Command, out: &mut Report<'_>) {
     let remote =
         entries.iter().filter(|entry| entry.remarks.iter().any(|it| it.kind == Reason::OtherCluster));
-    let names: Vec<String> = remote.map(|entry| entry.key.to_string()).collect();
+    let names: Vec<String> = remote.map(|entry| entry.key.reference().type_and_name()).collect();
     if names.is_empty() {
         return;
     }
-    let Style { program, cluster_flags, .. } = out.style;
+    let program = out.style.program();
     out.advise(
         &format!("Run {program} undo at once in the other cluster, with its --context. When nothing is missing there:"),
-        &format!("{program} restore {files} {}{cluster_flags}", names.join(" ")),
+        restore.words(names),
     );
 }

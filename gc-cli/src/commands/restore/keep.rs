@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use gc_api::ObjectExt;
 use gc_loss::Rule;
-use gc_why::shell_word;
+use gc_print::Command;
 use serde_json::Value;
 
 use crate::output::report::Report;
@@ -15,7 +15,7 @@ pub(crate) fn advise_keeping(objects: &[Value], out: &mut Report<'_>) {
     let mut groups: BTreeMap<[&str; 2], Vec<String>> = BTreeMap::new();
     for object in objects {
         for rule in Rule::in_force(object).filter(|rule| rule.class.is_data() && !rule.keep.is_empty()) {
-            let name = object.reference().shown(object.namespace());
+            let name = object.reference().type_and_name();
             groups.entry([rule.keep, object.namespace()]).or_default().push(name);
         }
     }
@@ -24,12 +24,6 @@ pub(crate) fn advise_keeping(objects: &[Value], out: &mut Report<'_>) {
             "The data of {} may not be destroyed yet. To keep it, run at once:",
             out.style.list(&names)
         );
-        let place =
-            if namespace.is_empty() { String::new() } else { format!(" -n {}", shell_word(namespace)) };
-        let flags = &out.style.cluster_flags;
-        out.advise(
-            &text,
-            &format!("kubectl patch {}{place} --type=merge -p {}{flags}", names.join(" "), shell_word(patch)),
-        );
+        out.advise(&text, Command::kubectl("patch").words(names).namespace(namespace).merge_patch(patch));
     }
 }

@@ -4,8 +4,8 @@ use gc_api::ObjectExt;
 use gc_client::Error;
 use gc_core::Target;
 use gc_loss::volume::{Advice, Phase, Volume};
+use gc_print::Command;
 use gc_restore::{Action, Entry, Method, Write};
-use gc_why::shell_word;
 use serde_json::Value;
 
 use crate::cluster::Cluster;
@@ -111,7 +111,7 @@ pub(super) fn advise_retaining(volumes: &[Value], out: &mut Report<'_>) {
          goes with its data as soon as its namespace exists again. To keep the data, first run:",
         claim_names(volumes).join(", ")
     );
-    out.advise(&text, &(Advice::Retain.command(&names) + &out.style.cluster_flags));
+    out.advise(&text, Command::patch_volumes(&names, &Advice::Retain));
 }
 
 /// The refusal to create a namespace before the volumes of its leftover claims are retained.
@@ -182,8 +182,8 @@ fn check_claims(
          go, create the namespace yourself, and restore again:",
         claims.join(", ")
     );
-    let command = format!("kubectl create namespace {}{}", shell_word(namespace), out.style.cluster_flags);
-    out.advise(&text, &command);
+    let command = Command::kubectl("create namespace").word(namespace);
+    out.advise(&text, command);
     let message = format!("nothing was restored, because the volumes cannot be read: {volumes_error}");
     Err(Failure::refused(message))
 }

@@ -1,7 +1,6 @@
 //! What the user is told about an application that would get both empty and rescued disks.
 
 use gc_restore::{Key, MixedDisks, Restore};
-use gc_why::shell_word;
 
 use super::again::Arguments;
 use crate::output::finding::{Finding, Topic};
@@ -34,25 +33,25 @@ pub(super) fn advise(restore: &Restore, arguments: &Arguments, out: &mut Report<
         let rescued: Vec<&Key> = mixed.rescued.iter().filter(is_saved).collect();
         if !rescued.is_empty() {
             let text = format!("To get only the rescued claims of {application}, and copy their data first:");
-            out.todo(&text, arguments.command_with(&selection(&rescued), out.style));
+            out.todo(&text, arguments.command_with(&selection(&rescued)));
         }
         // An application does not bring the claims along that only have its label.
         let all: Vec<&Key> =
             [application].into_iter().chain(rescued).chain(mixed.empty.iter().filter(is_saved)).collect();
         let text = format!("{} To take that risk, name it:", risk(mixed, out.style));
-        out.todo(&text, arguments.command_with(&selection(&all), out.style));
+        out.todo(&text, arguments.command_with(&selection(&all)));
     }
     !held.is_empty()
 }
 
 fn selection(keys: &[&Key]) -> Vec<String> {
-    let mut words = Vec::from_iter(keys.iter().map(|key| shell_word(&key.to_string())));
+    let mut words = Vec::from_iter(keys.iter().map(|key| key.reference().type_and_name()));
     // `-n` would exclude the objects of other namespaces.
     if let Some(first) = keys.first()
         && !first.namespace.is_empty()
         && keys.iter().all(|key| key.namespace == first.namespace)
     {
-        words.push(format!("-n {}", shell_word(&first.namespace)));
+        words.extend(["-n".into(), first.namespace.clone()]);
     }
     words
 }

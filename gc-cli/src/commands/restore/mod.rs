@@ -28,6 +28,7 @@ use std::time::Duration;
 
 use gc_api::{ObjectExt, Reference};
 use gc_loss::volume::Volume;
+use gc_print::Command;
 use gc_restore::{Action, Entry, Options, Restore};
 use gc_undo::disks::needs_retain_for_restore;
 use gc_why::shell_word;
@@ -108,8 +109,8 @@ impl Settings {
     fn options(&self, cluster: &Cluster, style: &Style) -> Options {
         let mut options = Options::default();
         options.namespace.clone_from(&cluster.namespace);
-        options.cluster_flags.clone_from(&style.cluster_flags);
-        options.program.clone_from(&style.program);
+        options.cluster_flags = style.renderer.quoted_flags().into();
+        options.program = style.program().into();
         options.include_controlled = self.include_controlled;
         options.include_finished = self.include_finished;
         options.include_status = self.include_status == Some(true);
@@ -155,11 +156,12 @@ pub(crate) fn run(
 
 /// Whoever has no file probably means `undo`, and has no time to lose.
 fn without_files(cluster: &Cluster, flags: &Flags, style: &Style) -> Failure {
-    let mut words = vec![format!("{} undo", style.program)];
-    words.extend(again::selection(cluster, &flags.words, &flags.selector));
-    let command = words.join(" ") + &style.cluster_flags;
-    Failure::new("restore needs saved objects in -f FILE")
-        .hint_to_run("to take back a recent deletion without a file, run at once:", command)
+    let command = Command::plugin("undo").words(again::selection(cluster, &flags.words, &flags.selector));
+    Failure::new("restore needs saved objects in -f FILE").hint_to_run(
+        "to take back a recent deletion without a file, run at once:",
+        command,
+        style,
+    )
 }
 
 /// What `undo` has found.
@@ -237,7 +239,7 @@ fn carry_out<'a>(
     }
     plan.checked_namespaces = missing_namespaces;
     if plan.unmounting.is_empty() {
-        plan.unmounting = Unmounting::plan(cluster, &plan.mounted_claims(cluster), out.style);
+        plan.unmounting = Unmounting::plan(cluster, &plan.mounted_claims(cluster));
     }
     let (warnings_are_errors, is_empty) = (driver.warnings_are_errors, plan.question().is_none());
     let result = run_to_end(cluster, &mut plan, confirmation, driver, out);
@@ -252,7 +254,7 @@ fn carry_out<'a>(
             out,
         );
     }
-    deployers::advise_remote(&plan.entries, &plan.arguments.files, out);
+    deployers::advise_remote(&plan.entries, plan.arguments.files_only(), out);
     let has_new_owner = plan.offer_deleting_owners(out);
     let can_replace = !has_new_owner && plan.offer_replacing(cluster, out);
     let replaced = plan.replaced_data(result.as_deref().unwrap_or_default());
@@ -283,7 +285,7 @@ fn run_to_end(
             let text =
                 "The claims are back, and nothing runs on them. When you have copied the data, continue";
             match plan.source {
-                Some(_) => out.advise(&format!("{text}:"), &plan.arguments.command(out.style)),
+                Some(_) => out.advise(&format!("{text}:"), plan.arguments.command()),
                 None => out.tell(&format!("{text} with the same command.")),
             }
         })?;
@@ -355,7 +357,7 @@ fn conclude(entries: &[Entry], plan: &Plan<'_>, out: &mut Report<'_>) -> bool {
             _ if entries.iter().any(applications::is_missing_storage) && !plan.unmounting.is_empty() => {
                 failure
             }
-            Some(_) => failure.hint_to_run("remove the cause, and run", plan.arguments.command(out.style)),
+            Some(_) => failure.hint_to_run("remove the cause, and run", plan.arguments.command(), out.style),
             None => failure.hint("remove the cause, and run the command again"),
         });
     }

@@ -7,6 +7,7 @@ use std::time::Instant;
 use gc_api::{ObjectExt, is_built_in};
 use gc_client::Error;
 use gc_loss::volume::Volume;
+use gc_print::Command;
 use gc_restore::{Action, Entry, Handover, Key, Newcomer, Options, Reason, Restore, claims_of_templates};
 use serde_json::Value;
 
@@ -28,7 +29,6 @@ use crate::output::failure::Failure;
 use crate::output::finding::{Finding, Topic};
 use crate::output::json;
 use crate::output::report::Report;
-use crate::output::style::Style;
 use crate::output::text::digest;
 
 /// How far a restore has come.
@@ -150,20 +150,16 @@ impl<'a> Plan<'a> {
 
     /// Returns whether a custom resource was made again, and has to go before its old disks can return.
     pub(super) fn offer_deleting_owners(&self, out: &mut Report<'_>) -> bool {
-        let Style { program, cluster_flags, .. } = out.style;
         let owners = self.restore.recreated_owners();
         for owner in &owners {
             let text = format!(
                 "{owner} was made again, and lacks the old data. Pause whatever makes it, such as the sync from Git, \
                  and delete the newer one. This keeps its volumes, saves it, and asks:"
             );
-            out.todo(
-                &text,
-                format!("{program} delete --keep-volumes {}{cluster_flags}", owner.with_namespace()),
-            );
+            out.todo(&text, Command::plugin("delete --keep-volumes").object(&owner.reference()));
         }
         if !owners.is_empty() {
-            out.todo("Then:", self.arguments.command_for_all(out.style));
+            out.todo("Then:", self.arguments.command_for_all());
         }
         !owners.is_empty()
     }
@@ -189,7 +185,7 @@ impl<'a> Plan<'a> {
             None if self.settings.replace => "run this command again.",
             None => "add --replace.",
         };
-        let command = self.source.map(|saved| format!("{} --replace", saved.undo_command(out.style)));
+        let command = self.source.map(|saved| saved.undo_command().select_cluster().word("--replace"));
         out.conclude(Finding::new(Topic::Todo, format!("{text} {advice}")).with(command));
         true
     }
@@ -209,14 +205,13 @@ impl<'a> Plan<'a> {
         if !self.settings.replace || !self.newcomers.is_empty() {
             return false;
         }
-        let Style { program, cluster_flags, .. } = out.style;
-        let object = format!("{key} -n {}{cluster_flags}", key.namespace);
+        let object = key.reference();
         let text = format!(
             "--replace changes only Secrets, ConfigMaps and claims. To exchange another object, such as {key}, delete \
              the newer one. This shows what goes with it, saves it, and asks:"
         );
-        out.todo(&text, format!("{program} delete {object}"));
-        out.todo("Then:", format!("{program} restore {} {object}", self.arguments.files));
+        out.todo(&text, Command::plugin("delete").object(&object));
+        out.todo("Then:", self.arguments.files_only().object(&object));
         true
     }
 
@@ -341,11 +336,7 @@ impl Change for Plan<'_> {
         if !self.newcomers.is_empty() {
             self.saved_newcomers =
                 Some(replace::save(cluster, &self.newcomers, self.settings.save.as_deref(), out)?);
-            self.unmounting.append(Unmounting::plan(
-                cluster,
-                &replace::claims(cluster, &self.newcomers),
-                out.style,
-            ));
+            self.unmounting.append(Unmounting::plan(cluster, &replace::claims(cluster, &self.newcomers)));
         }
         Ok(())
     }

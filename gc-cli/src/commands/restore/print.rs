@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
+use gc_print::Command;
 use gc_restore::{Action, Entry, Key, Reason, Remark};
 use serde_json::{Value, json};
 
@@ -164,7 +165,7 @@ fn topic(remark: &Remark, action: Action) -> Topic {
 #[derive(Default)]
 struct Group {
     names: Vec<String>,
-    commands: Vec<gc_restore::Command>,
+    commands: Vec<Command>,
 }
 
 /// One finding for each message, with the objects that it is about. Lost data comes last, and is never cut short.

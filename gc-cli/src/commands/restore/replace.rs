@@ -69,10 +69,10 @@ pub(super) fn save(
     let pods: Vec<Value> = pods.filter(|pod| pod.controller().is_none()).collect();
     let saved =
         save_copies(cluster, newcomers.iter().map(|it| it.object.clone()).chain(pods.iter().cloned()), path)?;
-    let command = saved.undo_command(out.style);
-    out.advise(&format!("{} To change back:", saved.summary()), &format!("{command} --replace"));
+    let command = saved.undo_command().select_cluster();
+    out.advise(&format!("{} To change back:", saved.summary()), command.clone().word("--replace"));
     if !pods.is_empty() {
-        out.todo("To create the stopped pods again afterwards:", format!("{command} pods"));
+        out.todo("To create the stopped pods again afterwards:", command.word("pods"));
     }
     out.print(cluster)?;
     Ok(saved)

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
-use gc_restore::{Command, Key};
+use gc_print::Command;
+use gc_restore::Key;
 use gc_uninstall::references::used_by_pods;
-use gc_why::shell_word;
 use serde_json::Value;
 
 use crate::cluster::Cluster;
@@ -29,8 +29,7 @@ pub(super) fn advise(cluster: &Cluster, replaced: &[&Key], out: &mut Report<'_>)
     text += if workloads.is_empty() { "." } else { ":" };
     let commands = workloads.iter().map(|workload| {
         let name = format!("{}/{}", workload.kind().to_lowercase(), workload.name());
-        let end = format!("-n {}{}", shell_word(workload.namespace()), out.style.cluster_flags);
-        Command::on("kubectl rollout restart", shell_word(&name), &end)
+        Command::kubectl("rollout restart").mergeable(&name).namespace(workload.namespace())
     });
     out.conclude(Finding::new(Topic::Todo, text).with(commands));
 }

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use gc_api::ObjectExt;
 use gc_api::json::Json;
 use gc_loss::volume::{Phase, Volume, keys};
+use gc_print::Command;
 use gc_restore::snapshots::{guarded_volume, is_cut};
-use gc_restore::{Action, Command, Entry, Handover, Key, Reason, Restore};
-use gc_why::shell_word;
+use gc_restore::{Action, Entry, Handover, Key, Reason, Restore};
 use serde_json::Value;
 
 use super::print::is_storage;
@@ -19,7 +19,6 @@ use crate::commands::shared::safe_point::{
 use crate::commands::shared::volumes::replica_risk;
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
-use crate::output::style::Style;
 
 pub(super) fn show_plan(disks: &[Disk], out: &mut Report<'_>) {
     let classes: BTreeSet<String> =
@@ -72,10 +71,7 @@ pub(super) fn name_unstarted(
             let text = format!(
                 "No pod was seen on the disks of {key} yet, whatever its restored status says. Check that they come:"
             );
-            out.todo(
-                &text,
-                format!("kubectl get pods -n {}{}", shell_word(&first.namespace), out.style.cluster_flags),
-            );
+            out.todo(&text, Command::kubectl("get pods").namespace(&first.namespace));
         }
     }
 }
@@ -118,10 +114,9 @@ pub(super) fn advise_clean_up(
         (false, true) => "destroys the snapshots",
         (false, false) => "destroys the snapshots, and puts the reclaim policy back",
     };
-    let Style { program, cluster_flags: flags, .. } = out.style;
-    let end = format!("-o yaml{flags} | {program} restore -f -{flags}");
-    let mut commands = removal_commands(&snapshots, out.style);
-    commands.extend(retained.iter().map(|name| Command::on("kubectl get pv", shell_word(name), &end)));
+    let mut commands = removal_commands(&snapshots);
+    commands
+        .extend(retained.iter().map(|name| Command::kubectl("get pv").mergeable(name).piped_to_restore()));
     out.conclude(
         Finding::new(Topic::Todo, format!("When you have checked the data, this {effect}:")).with(commands),
     );

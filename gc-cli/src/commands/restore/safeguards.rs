@@ -5,9 +5,9 @@ use std::sync::Mutex;
 
 use gc_api::{ObjectExt, Reference};
 use gc_client::{ApiResource, Error};
+use gc_print::Command;
 use gc_restore::{Grant, Hold, Key, Restore, waits_for_controller};
 use gc_threads::lock;
-use gc_why::shell_word;
 use serde_json::Value;
 
 use super::again::Arguments;
@@ -122,30 +122,25 @@ impl Holds {
         if shown < held.len() {
             out.tell(&format!("{} more objects are terminating; -o wide shows all.", held.len() - shown));
         }
-        let restore = format!("{} restore {}", style.program, arguments.files);
-        out.advise("Then restore the rest:", &arguments.command_for_all(style));
+        out.advise("Then restore the rest:", arguments.command_for_all());
         let unsaved = held[..shown].iter().filter(|hold| !hold.is_saved);
-        let more_files = Vec::from_iter(unsaved.map(|hold| format!("-f {}", file_for(hold)))).join(" ");
+        let more_files = Vec::from_iter(unsaved.flat_map(|hold| ["-f".into(), file_for(hold)]));
         if !more_files.is_empty() {
-            out.advise(
-                "Or, with what you have let go:",
-                &format!("{restore} {more_files}{}", style.cluster_flags),
-            );
+            out.advise("Or, with what you have let go:", arguments.files_only().words(more_files));
         }
         if held.iter().all(|hold| hold.obstacle.is_some()) {
             return;
         }
-        let words = Vec::from_iter(controllers.iter().map(ToString::to_string));
+        let words = controllers.iter().map(|key| key.reference().type_and_name());
         out.advise(
             "Or, if these deletions are meant to finish, restore what is held back by naming it:",
-            &format!("{restore} {}{}", words.join(" "), style.cluster_flags),
+            arguments.files_only().words(words),
         );
     }
 }
 
 fn explain_hold(hold: &Hold, out: &mut Report<'_>) {
-    let style = out.style;
-    let object = format!("{}{}", hold.object.with_namespace(), style.cluster_flags);
+    let object = hold.object.reference();
     out.tell(&danger(hold));
     if let Some(obstacle) = &hold.obstacle {
         out.tell(&format!("The restore does not wait for it, because {obstacle}."));
@@ -153,18 +148,22 @@ fn explain_hold(hold: &Hold, out: &mut Report<'_>) {
     if !hold.is_saved {
         out.advise(
             "It is no part of this restore, and goes without its finalizers. To save it:",
-            &format!("kubectl get {object} -o yaml > {}", file_for(hold)),
+            Command::kubectl("get")
+                .object(&object)
+                .select_cluster()
+                .words(["-o", "yaml"])
+                .writing_to(&file_for(hold)),
         );
     }
     for finalizer in &hold.finalizers {
-        let command = format!("{} release --finalizer {} {object}", style.program, shell_word(finalizer));
-        out.advise("To let it go without that clean-up, after seeing which dependents go with it:", &command);
+        let command = Command::plugin("release --finalizer").word(finalizer).object(&object);
+        out.advise("To let it go without that clean-up, after seeing which dependents go with it:", command);
     }
 }
 
 /// Where the user saves an object that the files lack. `kubectl delete -f .` would read a file that ends in `.yaml`.
 fn file_for(Hold { object, .. }: &Hold) -> String {
-    shell_word(&format!("{}-{}-{}.saved", object.kind.to_lowercase(), object.namespace, object.name))
+    format!("{}-{}-{}.saved", object.kind.to_lowercase(), object.namespace, object.name)
 }
 
 fn danger(hold: &Hold) -> String {

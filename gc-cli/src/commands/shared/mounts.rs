@@ -5,12 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use gc_api::json::Json;
 use gc_api::{ObjectExt, claims_of};
 use gc_loss::volume::{Advice, Volume};
-use gc_why::shell_word;
+use gc_print::Command;
 use serde_json::Value;
 
 use crate::cluster::Cluster;
-use crate::output::finding::{Command, Finding, Topic};
-use crate::output::style::Style;
+use crate::output::finding::{Finding, Topic};
 
 const RESERVATION: &str =
     "Without the patch, a new pod gets an empty disk; after it, the old claim shows as Lost.";
@@ -60,29 +59,28 @@ pub(crate) struct Unmounting {
 }
 
 impl Unmounting {
-    pub(crate) fn plan(cluster: &Cluster, claims: &[Mounted], style: &Style) -> Unmounting {
+    pub(crate) fn plan(cluster: &Cluster, claims: &[Mounted]) -> Unmounting {
         let mut plan = Unmounting::default();
         let namespaces: BTreeSet<&str> = claims.iter().map(|claim| &*claim.namespace).collect();
         for namespace in namespaces {
             let here: Vec<&Mounted> = claims.iter().filter(|claim| claim.namespace == namespace).collect();
-            plan.add_namespace(cluster, namespace, &here, style);
+            plan.add_namespace(cluster, namespace, &here);
         }
         plan
     }
 
-    fn add_namespace(&mut self, cluster: &Cluster, namespace: &str, claims: &[&Mounted], style: &Style) {
-        let end = format!("-n {}{}", shell_word(namespace), style.cluster_flags);
+    fn add_namespace(&mut self, cluster: &Cluster, namespace: &str, claims: &[&Mounted]) {
         // kubectl cannot name a UID. If these commands run again after the restore, the disk has to outlive its new claim.
         for volume in claims.iter().filter(|claim| claim.needs_deletion).flat_map(|claim| &claim.volume) {
-            let end = format!("-p {}{}", Volume::QUOTED_RETAIN_PATCH, style.cluster_flags);
-            self.commands.push(Command::on("kubectl patch pv", shell_word(volume.name()), &end));
+            let patch = Command::kubectl("patch pv").mergeable(volume.name());
+            self.commands.push(patch.volume_patch(&Advice::Retain));
         }
         for Mounted { claim, .. } in claims.iter().filter(|claim| claim.needs_deletion) {
             self.cautions.insert(
                 "A deleted volume keeps working, and goes only after its claim, which is saved too.".into(),
             );
-            let end = format!("--cascade=orphan --wait=false {end}");
-            self.commands.push(Command::on("kubectl delete pvc", shell_word(claim), &end));
+            let delete = Command::kubectl("delete pvc").mergeable(claim);
+            self.commands.push(delete.words(["--cascade=orphan", "--wait=false"]).namespace(namespace));
         }
         // These follow all reservations.
         let mut stops = Vec::new();
@@ -99,13 +97,12 @@ impl Unmounting {
                 let may_stop_all = set["spec"]["replicas"] == pods.len()
                     || volumes.iter().any(Volume::is_terminating)
                         && endangers_no_other_claim(cluster, namespace, claims);
-                if self.stop_set(set, may_stop_all, &volumes, style) == Stop::ScaleDown {
+                if self.stop_set(set, may_stop_all, &volumes) == Stop::ScaleDown {
                     let scale = |replicas: u64| {
-                        Command::on(
-                            "kubectl scale statefulset",
-                            shell_word(set.name()),
-                            &format!("--replicas={replicas} {end}"),
-                        )
+                        Command::kubectl("scale statefulset")
+                            .mergeable(set.name())
+                            .flag("replicas", &replicas.to_string())
+                            .namespace(namespace)
                     };
                     stops.push(scale(0));
                     self.scaled.insert(set.uid().into());
@@ -113,8 +110,9 @@ impl Unmounting {
                     continue;
                 }
             }
-            stops
-                .extend(pods.into_iter().map(|pod| Command::on("kubectl delete pod", shell_word(pod), &end)));
+            for pod in pods {
+                stops.push(Command::kubectl("delete pod").mergeable(pod).namespace(namespace));
+            }
         }
         self.commands.append(&mut stops);
     }
@@ -153,7 +151,7 @@ impl Unmounting {
     }
 
     /// Chooses how the pods of a whole StatefulSet stop, and reserves their `volumes` if that is needed.
-    fn stop_set(&mut self, set: &Value, may_stop_all: bool, volumes: &[Volume<'_>], style: &Style) -> Stop {
+    fn stop_set(&mut self, set: &Value, may_stop_all: bool, volumes: &[Volume<'_>]) -> Stop {
         let may_scale = may_stop_all
             && Some(0) < set["spec"]["replicas"].as_u64()
             && set["spec"]["persistentVolumeClaimRetentionPolicy"]["whenScaled"] != "Delete";
@@ -173,8 +171,7 @@ impl Unmounting {
         for volume in volumes {
             let Some(uid) = volume.claim_uid() else { continue };
             self.cautions.insert(RESERVATION.into());
-            self.commands
-                .push((Advice::Reserve(uid.into()).command(&[volume.name]) + &style.cluster_flags).into());
+            self.commands.push(Command::patch_volumes(&[volume.name], &Advice::Reserve(uid.into())));
         }
         Stop::DeletePods
     }

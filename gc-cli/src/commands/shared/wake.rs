@@ -6,11 +6,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use gc_api::ObjectExt;
+use gc_api::Reference;
 use gc_api::stateful_set::{WAKE_ANNOTATION, deletes_scaled_claims};
 use gc_client::{Error, OwnerReference};
 use gc_core::Target;
 use gc_edit::wake;
-use gc_why::shell_word;
+use gc_print::Command;
 use serde_json::Value;
 
 use crate::args::Format;
@@ -152,24 +153,31 @@ impl Wakeup {
     }
 
     /// The name with `-n`, as in a command.
+    fn reference(&self) -> Reference {
+        Reference::new("apps", "StatefulSet", &self.target.namespace, &self.target.name)
+    }
+
     fn name(&self) -> String {
-        let name = shell_word(&format!("statefulset.apps/{}", self.target.name));
-        format!("{name} -n {}", self.target.namespace)
+        self.reference().shown("")
     }
 
     fn manual_step(&self, cluster: &Cluster, error: &str, style: &Style) -> String {
-        let (name, now_s, flags) = (self.name(), cluster.now_s(), &style.cluster_flags);
+        let name = self.name();
+        let annotation = format!("{WAKE_ANNOTATION}={}", cluster.now_s());
+        let command = Command::kubectl("annotate --overwrite").object(&self.reference()).word(&annotation);
+        let line = style.renderer.line(&command);
         format!(
             "{name} may not create its pods until it changes, and cannot be annotated: {error}. Have this run: \
-             `kubectl annotate --overwrite {name} {WAKE_ANNOTATION}={now_s}{flags}`"
+             `{line}`"
         )
     }
 
     fn report(&self, cluster: &Cluster, out: &mut Report<'_>) {
-        let (name, flags) = (self.name(), &out.style.cluster_flags);
+        let name = self.name();
         let created: Vec<String> = self.created(cluster).map(|pod| format!("pod/{pod}")).collect();
         if created.is_empty() {
-            out.warn(format!("{name} has not created its pods yet; see `kubectl gc why {name}{flags}`"));
+            let why = out.style.renderer.line(&Command::plugin("why").object(&self.reference()));
+            out.warn(format!("{name} has not created its pods yet; see `{why}`"));
         } else if out.format == Format::Text {
             let line = printable(&format!("{name} has created {}.", created.join(", ")));
             // Ignore write errors: the change has been made, whether or not anybody reads on.

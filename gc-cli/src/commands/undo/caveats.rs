@@ -1,9 +1,9 @@
 //! Says what does not come back.
 
 use gc_api::is_built_in;
+use gc_print::Command;
 use gc_undo::caveats::uninstalled_revision;
 use gc_undo::{Record, Undo, is_being_deleted};
-use gc_why::shell_word;
 use serde_json::Value;
 
 use crate::cluster::Cluster;
@@ -47,14 +47,14 @@ pub(super) fn tell(
     if contents.lacks_orphans {
         losses.push(format!(
             "It is too late to read the owner references that the Orphan policy has removed. {} adopt sets them again.",
-            style.program
+            style.program()
         ));
     }
     if let Some(sentence) = print::rights(cluster, &contents.gaps, sources, style) {
         if contents.members().into_iter().any(can_take_any_kind) {
-            out.tell(&sentence)
+            out.tell(&sentence);
         } else {
-            out.detail(&sentence)
+            out.detail(&sentence);
         }
     }
     for sentence in gaps.iter().chain(&losses) {
@@ -71,7 +71,7 @@ pub(super) fn tell(
     }
     for namespace in contents.namespaces.values() {
         let text = format!("The whole {} was deleted. To bring all of it back:", print::name(namespace));
-        out.advise(&text, &print::undo_command(namespace, style));
+        out.advise(&text, print::undo_command(namespace));
     }
     if contents.has_gap() { [gaps, losses].concat() } else { losses }
 }
@@ -94,12 +94,8 @@ pub(super) fn name_uninstalled_releases(cluster: &Cluster, undo: &Undo, out: &mu
         if read_live(cluster, member).is_none_or(|live| is_being_deleted(&live)) {
             let text =
                 "Helm still takes the release for uninstalled; after the restore, run against this cluster:";
-            let command = format!(
-                "helm rollback {} {} -n {}",
-                shell_word(release),
-                shell_word(revision),
-                member.id.namespace
-            );
+            let command =
+                Command::helm("rollback").word(release).word(revision).namespace(&member.id.namespace);
             out.conclude(Finding::new(Topic::Warning, text).with([command]));
         }
     }

@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use gc_print::Command;
 use gc_undo::{Deletion, History, Intent, ListFiles, NoChoice, Record, Selection, parse_choice};
 
-use super::{Command, not_found};
+use super::{Session, not_found};
 use crate::args::Format;
 use crate::cluster::Cluster;
 use crate::commands::shared::past::{print, table};
@@ -72,7 +73,7 @@ fn new_directory(wanted: &Path) -> Result<PathBuf, Failure> {
     Ok(directory)
 }
 
-impl Command<'_, '_> {
+impl Session<'_, '_> {
     pub(super) fn choose(&mut self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
         let rows = self.undo.rows();
         let history = self.undo.history();
@@ -146,16 +147,12 @@ fn deleted_twice(history: &History) -> Failure {
 
 fn ambiguous(selection: &Selection, rows: &[Deletion<'_>], out: &mut Report<'_>) -> Failure {
     if let Some(first) = rows.first() {
-        let arguments = format!("{} --yes{}", first.headline().uid, out.style.cluster_flags);
         let text = format!(
             "To take back {}, and be told what went at the same time:",
             print::subject(first.headline())
         );
-        let place = match &*first.headline().id.namespace {
-            "" => String::new(),
-            namespace => format!("-n {namespace} "),
-        };
-        out.advise(&text, &format!("{} undo {place}{arguments}", out.style.program));
+        let undo = Command::plugin("undo").namespace(&first.headline().id.namespace);
+        out.advise(&text, undo.word(&first.headline().uid).word("--yes"));
     }
     let has_since = selection.since_s.is_some();
     Failure::refused("nothing was restored, because the arguments do not say which deletion is meant")

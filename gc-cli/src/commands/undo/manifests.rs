@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use gc_api::{ObjectExt, Reference};
 use gc_client::ApiResource;
+use gc_print::Command;
 use gc_undo::{Selection, Undo, Wanted};
-use gc_why::shell_word;
 
 use super::not_found::existing;
 use crate::args::SelectorFlags;
@@ -26,10 +26,12 @@ pub(super) fn select(
     let labels = parse_labels(&flags.selector)?;
     let all = manifests::read(flags, out)?;
     if let Some(saved) = all.first().filter(|_| all.iter().all(|manifest| manifest.is_saved)) {
-        let Style { program, cluster_flags, .. } = out.style;
-        let command = format!("{program} restore -f {}{cluster_flags}", shell_word(&saved.source));
-        return Err(Failure::new(format!("{} has saved objects", saved.source))
-            .hint_to_run("to create them again, run:", command));
+        let command = Command::plugin("restore -f").word(&saved.source);
+        return Err(Failure::new(format!("{} has saved objects", saved.source)).hint_to_run(
+            "to create them again, run:",
+            command,
+            out.style,
+        ));
     }
     for manifest in all.iter().filter(|manifest| labels.matches(&manifest.object)) {
         // An empty name would select all objects of the kind.

@@ -43,7 +43,7 @@ pub(crate) fn run(
 ) -> Result<bool, Failure> {
     let confirmation = flags.confirmation();
     let can_ask = !flags.yes && driver.can_ask(out);
-    let command = Command {
+    let session = Session {
         undo: Undo::new(flags.selection(cluster, out)?, can_ask, cluster.now_s()),
         flags,
         connection,
@@ -60,11 +60,11 @@ pub(crate) fn run(
         advised: BTreeSet::new(),
         unmounting: Unmounting::default(),
     };
-    command.run(cluster, out)
+    session.run(cluster, out)
 }
 
 /// What the steps share, apart from the cluster and the output.
-struct Command<'a, 'd> {
+struct Session<'a, 'd> {
     undo: Undo,
     flags: &'a Flags,
     connection: &'a Connection,
@@ -82,12 +82,12 @@ struct Command<'a, 'd> {
     superseded: Option<Saved>,
     /// Ends the command, but only after the volumes were offered. The disks cannot wait for another run.
     save_failure: Option<Failure>,
-    /// The UIDs of the members that [`Command::advise_stopping`] has looked at.
+    /// The UIDs of the members that [`Session::advise_stopping`] has looked at.
     advised: BTreeSet<String>,
     unmounting: Unmounting,
 }
 
-impl Command<'_, '_> {
+impl Session<'_, '_> {
     fn run(mut self, cluster: &mut ClusterView, out: &mut Report<'_>) -> Result<bool, Failure> {
         loop {
             let step = self.undo.step();
@@ -121,7 +121,7 @@ impl Command<'_, '_> {
                     let members = self.undo.contents().members();
                     let obstacles = terminating::explain(cluster, &members, self.undo.volumes(), out);
                     self.undo.add_live(&obstacles.companions);
-                    self.unmounting = Unmounting::plan(cluster, &obstacles.mounted, out.style);
+                    self.unmounting = Unmounting::plan(cluster, &obstacles.mounted);
                 }
                 Step::Restore => return self.restore(cluster, out),
                 Step::NotFound => {
@@ -146,7 +146,7 @@ impl Command<'_, '_> {
                 if let Some(early) = &self.early {
                     out.advise(
                         &format!("{} It lacks what went with the object. To restore it:", early.summary()),
-                        &early.undo_command(out.style),
+                        early.undo_command(),
                     );
                 }
             })?,
@@ -200,7 +200,7 @@ impl Command<'_, '_> {
                 None => save_copies(cluster, objects.into_iter(), self.flags.settings.save.as_deref())?,
             };
             let text = format!("{} To continue at any time:", saved.short_summary());
-            out.advise(&text, &saved.undo_command(out.style));
+            out.advise(&text, saved.undo_command());
             self.saved = Some(saved);
             self.advise_stopping(out);
             return Ok(out.print(cluster)?);

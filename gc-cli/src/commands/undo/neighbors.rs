@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::io;
 
 use gc_api::ObjectExt;
+use gc_print::Command;
 use gc_undo::Record;
-use gc_why::shell_word;
 use serde_json::Value;
 
-use super::Command;
+use super::Session;
 use super::caveats::read_live;
 use crate::cluster::Cluster;
 use crate::commands::restore;
@@ -23,7 +23,7 @@ const TITLE: &str = "Deleted at about the same time, but not selected";
 /// A sentence names this many of the neighbors.
 const NAMES_MAX: usize = 8;
 
-impl Command<'_, '_> {
+impl Session<'_, '_> {
     pub(super) fn offer_neighbors(
         &mut self,
         cluster: &Cluster,
@@ -80,7 +80,7 @@ impl Command<'_, '_> {
                 "Other namespaces were deleted at about the same time: {}. To choose:",
                 style.list(&names)
             );
-            out.todo(&text, format!("{} undo namespaces{}", style.program, style.cluster_flags));
+            out.todo(&text, Command::plugin("undo namespaces"));
         }
         let Some((saved, file)) = self.saved.as_ref().zip(self.saved_neighbors.as_ref()) else {
             return;
@@ -92,12 +92,12 @@ impl Command<'_, '_> {
         }
         roots.sort_by_key(|root| (root.importance(), &root.id));
         let definitions = roots.iter().filter(|root| root.is_definition());
-        let definitions = Vec::from_iter(definitions.map(|definition| shell_word(&definition.id.name)));
+        let definitions = Vec::from_iter(definitions.map(|definition| &definition.id.name));
         if !definitions.is_empty() {
             out.todo(
                 "Definitions (CRDs) were deleted at about the same time, and their objects may be in no file. To save \
                  those before they expire, run at once:",
-                format!("{} undo crd {}{}", style.program, definitions.join(" "), style.cluster_flags),
+                Command::plugin("undo crd").words(definitions),
             );
         }
         for deployer in &neighbors.deployers {
@@ -106,17 +106,16 @@ impl Command<'_, '_> {
                  all of that, run at once:",
                 print::name(deployer)
             );
-            out.todo(&text, print::undo_command(deployer, style));
+            out.todo(&text, print::undo_command(deployer));
         }
         let names = Vec::from_iter(roots.iter().map(|root| print::subject(root)));
         let names = shorten(names.iter().map(String::as_str).collect(), style.shown_max().max(NAMES_MAX));
-        let [first, second] = [saved, file].map(|saved| shell_word(&saved.path.display().to_string()));
         let text = format!(
             "{TITLE}: {names}. Some may have been deleted on purpose. {} To bring these back too, or with TYPE/NAME at \
              the end only some:",
             file.short_summary()
         );
-        let command = format!("{} restore -f {first} -f {second}{}", style.program, style.cluster_flags);
+        let command = saved.undo_command().word("-f").word(&file.path.to_string_lossy());
         let may_belong = neighbors.serves_chosen
             || roots.iter().any(|root| !root.home().is_empty() && !self.is_left_to_operator(root));
         // A user who was asked has declined them.

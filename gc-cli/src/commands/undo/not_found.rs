@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use gc_print::Command;
 use gc_undo::{Gap, History, Record, Selection, sort_by_importance, suggestions};
 
 use crate::args::Format;
@@ -24,12 +25,12 @@ pub(super) fn explain(
     let is_closing =
         |it: &&Record| it.is_core("Namespace") && it.id.name == selection.namespace && it.is_terminating();
     if let Some(namespace) = history.found.records.values().find(is_closing) {
-        let command = print::undo_command(namespace, out.style);
+        let command = print::undo_command(namespace);
         return Failure::new(format!(
             "the whole {} is being deleted, with all that is left in it",
             print::name(namespace)
         ))
-        .hint_to_run("to save its objects and volumes, run at once:", command);
+        .hint_to_run("to save its objects and volumes, run at once:", command, out.style);
     }
     match &existing(cluster, selection)[..] {
         [] => {}
@@ -40,7 +41,7 @@ pub(super) fn explain(
     for record in suggested.iter().take(SUGGESTIONS_MAX) {
         let when = print::ago(history.period(record), history.now_s);
         let text = format!("{} was deleted {when}. To take that back:", print::subject(record));
-        out.advise(&text, &print::undo_command(record, out.style));
+        out.advise(&text, print::undo_command(record));
     }
     if suggested.is_empty() || SUGGESTIONS_MAX < suggested.len() {
         show_others(cluster, history, out);
@@ -81,8 +82,8 @@ fn show_others(cluster: &Cluster, history: &History, out: &mut Report<'_>) {
         // A write to the report's buffer cannot fail.
         let _ = table(cluster, &others, history, out);
     }
-    let command = format!("{} undo{}", out.style.program, out.style.cluster_flags);
-    out.advise("Other objects were deleted. To save them, and choose among them:", &command);
+    let command = Command::plugin("undo");
+    out.advise("Other objects were deleted. To save them, and choose among them:", command);
 }
 
 /// `missing` names what was asked for, and may be empty.

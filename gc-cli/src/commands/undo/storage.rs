@@ -2,6 +2,7 @@
 
 use gc_client::{Error, ListQuery};
 use gc_loss::volume::{Advice, Volume};
+use gc_print::Command;
 use gc_undo::{LiveStorage, Selection};
 use serde_json::Value;
 
@@ -67,5 +68,5 @@ pub(super) fn endangered(volumes: &[Value], style: &Style) -> Option<Finding> {
          once:",
         style.list(&claims)
     );
-    Some(Finding::new(Topic::Todo, text).with([Advice::Retain.command(&names) + &style.cluster_flags]))
+    Some(Finding::new(Topic::Todo, text).with([Command::patch_volumes(&names, &Advice::Retain)]))
 }

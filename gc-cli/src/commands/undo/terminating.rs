@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use gc_api::ObjectExt;
 use gc_loss::volume::{Advice, ClaimRef, Volume};
+use gc_print::Command;
 use gc_undo::{Record, disks};
 use serde_json::Value;
 
@@ -70,7 +71,7 @@ fn ask_administrator(mut claims: Vec<&Record>, out: &mut Report<'_>) {
             "The volume of {} cannot be read, and may go with it. Do not stop its pods before an administrator has run:",
             print::names(claims, out.style)
         );
-        out.advise(&text, &Advice::Retain.command(&volumes));
+        out.advise(&text, Command::patch_volumes(&volumes, &Advice::Retain).for_other_user());
     }
 }
 

@@ -146,7 +146,7 @@ fn advise_freeing(diagnoses: &[Diagnosis], out: &mut Report<'_>) {
     if let Some(command) = command.filter(|_| out.format == Format::Text) {
         out.advise(
             "To destroy the data of all volumes above that nothing needs, now and without gc-daemon:",
-            &command,
+            command.into(),
         );
     }
 }

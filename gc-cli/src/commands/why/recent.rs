@@ -51,10 +51,7 @@ pub(super) fn why_it_was_deleted(
     )
     .ok()?;
     if !root.is_routine {
-        out.advise(
-            "To take that back, before the API server forgets it:",
-            &print::undo_command(root, out.style),
-        );
+        out.advise("To take that back, before the API server forgets it:", print::undo_command(root));
     }
     Some(())
 }

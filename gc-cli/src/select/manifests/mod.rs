@@ -97,7 +97,7 @@ pub(crate) fn read(flags: &SelectorFlags, out: &mut Report<'_>) -> Result<Vec<Ma
     if !skipped.is_empty() {
         out.warn(format!(
             "skipped what {} has saved: {}; move such files away from your manifests, because kubectl reads them",
-            out.style.program,
+            out.style.program(),
             out.style.list(&skipped)
         ));
     }

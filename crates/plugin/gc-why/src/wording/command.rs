@@ -5,6 +5,7 @@ use std::borrow::Borrow;
 use gc_api::ObjectId;
 pub use gc_graph::shell_word;
 use gc_loss::volume::Advice;
+use gc_print::Renderer;
 
 /// How to print a diagnosis.
 #[derive(Clone, Copy, Debug, Default)]
@@ -15,34 +16,23 @@ pub struct Style<'a> {
     pub cluster_flags: &'a str,
 }
 
-/// A command without the flags that select the cluster, and the program that `kubectl exec` runs, which follows them.
+/// Builds the commands of a diagnosis.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Command(String, &'static str);
+pub(super) struct Command(gc_print::Command);
 
 impl Command {
     /// `words` is fixed text. Text from the cluster goes through [`Command::word`].
     pub(super) fn new(words: &'static str) -> Command {
-        Command(format!("kubectl {words}"), "")
+        Command(gc_print::Command::kubectl(words))
     }
 
     pub(super) fn helm(words: &'static str) -> Command {
-        Command(format!("helm {words}"), "")
+        Command(gc_print::Command::helm(words))
     }
 
     /// The whole command. `cluster_flags` are those of kubectl.
     pub(super) fn line(&self, cluster_flags: &str) -> String {
-        if !self.0.starts_with("helm ") {
-            return format!(
-                "{}{cluster_flags}{}{}",
-                self.0,
-                if self.1.is_empty() { "" } else { " -- " },
-                self.1
-            );
-        }
-        let flags = cluster_flags
-            .replace(" --context=", " --kube-context=")
-            .replace(" --server=", " --kube-apiserver=");
-        format!("{}{flags}", self.0)
+        Renderer::default().with_quoted_flags(cluster_flags).line(&self.0)
     }
 
     /// A command about one object.
@@ -61,11 +51,11 @@ impl Command {
 
     /// Appends one argument, in quotes if the shell would interpret it.
     pub(super) fn word(self, word: &str) -> Command {
-        Command(format!("{} {}", self.0, shell_word(word)), self.1)
+        Command(self.0.word(word))
     }
 
     pub(super) fn running(self, program: &'static str) -> Command {
-        Command(self.0, program)
+        Command(self.0.running(program))
     }
 
     pub(super) fn namespace(self, namespace: &str) -> Command {
@@ -79,7 +69,7 @@ impl Command {
 
     pub(super) fn on_volumes(volumes: &[&ObjectId], advice: &Advice) -> Command {
         let names: Vec<&str> = volumes.iter().map(|volume| volume.name.as_str()).collect();
-        Command(advice.command(&names), "")
+        Command(gc_print::Command::patch_volumes(&names, advice))
     }
 
     /// Appends a JSON merge patch.

@@ -127,9 +127,7 @@ impl Exposed {
             let text = format!(
                 "The snapshots of {claims} stay, and are the only copy if a finalizer has erased the disks. When you no longer need that data, this destroys them:"
             );
-            out.conclude(
-                Finding::new(Topic::Todo, text).with(safe_point::removal_commands(&objects, out.style)),
-            );
+            out.conclude(Finding::new(Topic::Todo, text).with(safe_point::removal_commands(&objects)));
         }
     }
 

@@ -8,7 +8,7 @@ use gc_api::json::text;
 use gc_fence::{KeepVolumes, Outcome, Pair, Reach, Storage};
 use gc_graph::Uid;
 use gc_loss::volume::{Advice, Reclaim, Volume};
-use gc_why::shell_word;
+use gc_print::Command;
 use serde_json::{Value, json};
 
 use crate::args::Format;
@@ -16,7 +16,6 @@ use crate::cluster::Cluster;
 use crate::commands::shared::volumes::{before_freeing, replica_risk};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
-use crate::output::style::Style;
 use crate::output::text::name;
 
 /// What becomes, or has become, of a volume. The names are in the JSON output.
@@ -181,12 +180,8 @@ pub(super) fn result(
     has_finished: bool,
     out: &mut Report<'_>,
 ) -> io::Result<()> {
-    let style @ Style { program, cluster_flags: flags, .. } = out.style;
+    let style = out.style;
     let names = |state| Some(claims(cluster, rows, state)).filter(|names| !names.is_empty());
-    let volumes = |is_meant: &dyn Fn(&Row) -> bool| {
-        Vec::from_iter(rows.iter().filter(|(_, row)| is_meant(row)).map(|(name, _)| shell_word(name)))
-            .join(" ")
-    };
     warnings(cluster, rows, out);
     if !has_finished {
         if rows.values().any(|row| row.policy.is_some()) {
@@ -211,7 +206,7 @@ pub(super) fn result(
             let text = before_freeing(&text, rows.values().any(|row| is_freed(row) && row.may_be_used_again));
             let freed: Vec<&str> =
                 rows.iter().filter(|(_, row)| is_freed(row)).map(|(name, _)| name.as_str()).collect();
-            out.advise(&text, &(Advice::FreeReleased(policy).command(&freed) + flags));
+            out.advise(&text, Command::patch_volumes(&freed, &Advice::FreeReleased(policy)));
         }
     }
     if let Some(names) = names(State::StillRetained) {
@@ -221,11 +216,8 @@ pub(super) fn result(
              is left:",
             style.list(&names)
         );
-        let volumes = volumes(&|row| row.state == State::StillRetained);
-        out.advise(
-            &text,
-            &format!("kubectl get pv {volumes} -o yaml{flags} | {program} restore -f -{flags}"),
-        );
+        let volumes = rows.iter().filter(|(_, row)| row.state == State::StillRetained).map(|(name, _)| name);
+        out.advise(&text, Command::kubectl("get pv").words(volumes).piped_to_restore());
     }
     Ok(())
 }

@@ -17,7 +17,7 @@ impl Consequences {
     pub(crate) fn add_json(&self, cluster: &ClusterView, style: &Style, result: &mut Value) {
         let object = |uid: &Uid| cluster.inventory.graph().get(uid).map(json::object);
         let keep = |changes: &[(Uid, Remedy)]| {
-            commands(cluster, style, &Vec::from_iter(changes.iter().map(|(uid, remedy)| (uid, *remedy))))
+            command_lines(cluster, style, &Vec::from_iter(changes.iter().map(|(uid, remedy)| (uid, *remedy))))
         };
         let claim =
             |claim: &Claim| json!({"namespace": claim.namespace, "name": claim.name, "volume": claim.volume});
@@ -30,7 +30,7 @@ impl Consequences {
                 "doubt": loss.doubt,
                 "isSelected": loss.is_selected,
                 "isProtected": self.spared.contains(&loss.object),
-                "keep": commands(cluster, style, &Vec::from_iter(loss.remedies())),
+                "keep": command_lines(cluster, style, &Vec::from_iter(loss.remedies())),
             });
             if let Some(time) = self.kept_until.get(&loss.object) {
                 fields["keptUntil"] = time.as_str().into();
@@ -88,4 +88,8 @@ impl Consequences {
         let kept: BTreeSet<&str> = kept.chain(spared.into_iter().map(|(_, name)| name)).collect();
         json!({"destroyed": destroyed, "kept": &kept - &destroyed})
     }
+}
+
+fn command_lines(cluster: &ClusterView, style: &Style, objects: &[(&Uid, Remedy)]) -> Vec<String> {
+    commands(cluster, objects).iter().map(|command| style.renderer.line(command)).collect()
 }

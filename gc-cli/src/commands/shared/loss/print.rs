@@ -111,7 +111,7 @@ fn write_kept(
     if losses.is_empty() {
         return Ok(());
     }
-    writeln!(out, "DESTROYED LATER, unless {} undo takes the deletion back", out.style.program)?;
+    writeln!(out, "DESTROYED LATER, unless {} undo takes the deletion back", out.style.program())?;
     let mut lines = BTreeSet::new();
     for loss in losses {
         let Some(time) = consequences.kept_until.get(&loss.object) else { continue };

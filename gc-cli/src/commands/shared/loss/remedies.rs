@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
-use gc_graph::Uid;
+use gc_api::Reference;
+use gc_graph::{Uid, group_of};
 use gc_loss::volume::Volume;
 use gc_loss::{Loss, Pruning, Remedy};
-use gc_why::shell_word;
+use gc_print::Command;
 
 use crate::cluster::ClusterView;
 use crate::output::report::Report;
-use crate::output::style::Style;
-use crate::output::text::{name, printable};
+use crate::output::text::printable;
 
 /// How the user keeps volumes.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -59,7 +59,7 @@ pub(crate) fn write_remedies(
     }
     let mut has_commands = false;
     for ((topic, title), objects) in groups {
-        let commands = commands(cluster, out.style, &objects);
+        let commands = commands(cluster, &objects);
         if topic == Topic::Volumes && advice == VolumeAdvice::Flag {
             out.paragraph("To keep the data of the volumes for a restore, add --keep-volumes.")?;
             continue;
@@ -69,7 +69,9 @@ pub(crate) fn write_remedies(
         }
         has_commands = true;
         out.paragraph(&title)?;
-        commands.iter().try_for_each(|command| writeln!(out, "  {}", printable(command)))?;
+        commands
+            .iter()
+            .try_for_each(|command| writeln!(out, "  {}", printable(&out.style.renderer.line(command))))?;
         let is_here = |pruning: &&&Pruning| {
             topic == Topic::Workloads
                 && pruning.keep.iter().any(|(holder, remedy)| objects.contains(&(holder, *remedy)))
@@ -84,7 +86,7 @@ pub(crate) fn write_remedies(
 }
 
 /// One command for each resource and namespace. The objects keep their order.
-pub(super) fn commands(cluster: &ClusterView, style: &Style, objects: &[(&Uid, Remedy)]) -> Vec<String> {
+pub(super) fn commands(cluster: &ClusterView, objects: &[(&Uid, Remedy)]) -> Vec<Command> {
     let (mut groups, mut seen) = (Vec::<(String, Remedy, Vec<&Uid>)>::new(), BTreeSet::new());
     for (uid, remedy) in objects.iter().filter(|(uid, _)| seen.insert(*uid)) {
         let Some(target) = cluster.target_of(uid) else { continue };
@@ -94,7 +96,7 @@ pub(super) fn commands(cluster: &ClusterView, style: &Style, objects: &[(&Uid, R
             None => groups.push((path, *remedy, vec![uid])),
         }
     }
-    groups.iter().filter_map(|(_, remedy, uids)| patch_command(cluster, style, uids, *remedy)).collect()
+    groups.iter().filter_map(|(_, remedy, uids)| patch_command(cluster, uids, *remedy)).collect()
 }
 
 fn patch_of(remedy: Remedy) -> Option<&'static str> {
@@ -106,19 +108,13 @@ fn patch_of(remedy: Remedy) -> Option<&'static str> {
 }
 
 /// The command that applies a remedy to objects of one namespace. It names that namespace whatever the context's is.
-fn patch_command(cluster: &ClusterView, style: &Style, objects: &[&Uid], remedy: Remedy) -> Option<String> {
+fn patch_command(cluster: &ClusterView, objects: &[&Uid], remedy: Remedy) -> Option<Command> {
     let patch = patch_of(remedy)?;
     let nodes: Vec<_> = objects.iter().filter_map(|uid| cluster.inventory.graph().get(uid)).collect();
-    let namespace = match nodes.first()?.namespace() {
-        "" => String::new(),
-        namespace => format!(" -n {}", shell_word(namespace)),
-    };
-    let names: Vec<String> =
-        nodes.iter().map(|node| name(node.kind(), node.api_version(), "", node.name(), "")).collect();
-    let names = names.join(" ");
-    Some(format!(
-        "kubectl patch {names}{namespace} --type=merge -p {}{}",
-        shell_word(patch),
-        style.cluster_flags
-    ))
+    let namespace = nodes.first()?.namespace();
+    let references = nodes
+        .iter()
+        .map(|node| Reference::new(group_of(node.api_version()), node.kind(), namespace, node.name()));
+    let names = references.map(|reference| reference.type_and_name());
+    Some(Command::kubectl("patch").words(names).namespace(namespace).merge_patch(patch))
 }

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::io;
 
 use gc_core::explain::age;
+use gc_print::Command;
 use gc_undo::{Deletion, Gap, History, Period, Record};
-use gc_why::shell_word;
 use serde_json::{Value, json};
 
 use super::sources::Sources;
@@ -43,12 +43,11 @@ pub(crate) fn title(deletion: &Deletion<'_>) -> String {
 }
 
 /// The command that takes the deletion of one object back.
-pub(crate) fn undo_command(record: &Record, style: &Style) -> String {
-    let what = match &record.release {
-        Some(release) => format!("--helm {} -n {}", shell_word(release), record.id.namespace),
-        None => name(record),
-    };
-    format!("{} undo {what}{}", style.program, style.cluster_flags)
+pub(crate) fn undo_command(record: &Record) -> Command {
+    match &record.release {
+        Some(release) => Command::plugin("undo --helm").word(release).namespace(&record.id.namespace),
+        None => Command::plugin("undo").object(&record.id),
+    }
 }
 
 pub(crate) fn ago(Period { earliest_s, latest_s }: Period, now_s: i64) -> String {

@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use gc_api::ObjectExt;
 use gc_core::Target;
 use gc_graph::Uid;
+use gc_print::Command;
 use gc_restore::file;
 use gc_why::shell_word;
 use serde_json::Value;
@@ -35,13 +36,8 @@ pub(crate) struct Saved {
 }
 
 impl Saved {
-    pub(crate) fn undo_command(&self, style: &Style) -> String {
-        format!(
-            "{} restore -f {}{}",
-            style.program,
-            shell_word(&self.path.display().to_string()),
-            style.cluster_flags
-        )
+    pub(crate) fn undo_command(&self) -> Command {
+        Command::plugin("restore -f").word(&self.path.to_string_lossy())
     }
 
     /// The path of a file that belongs to this one, such as `saved-nearby.yaml` for `saved.yaml`.
@@ -98,7 +94,7 @@ impl Saved {
         // Nothing in the cluster shows for certain whether this run continues another.
         let example =
             self.earlier.as_ref().map(|it| format!(", such as -f {}", shell_word(&it.display().to_string())));
-        let undo = self.undo_command(style);
+        let undo = style.renderer.line(&self.undo_command());
         let fill = |text: String| style.layout.fill("", "", &text);
         let lines = [
             fill(self.summary()),

@@ -7,9 +7,9 @@ use gc_api::ObjectExt;
 use gc_client::ApiResource;
 use gc_core::Target;
 use gc_loss::volume::{self, Advice, Fate, Phase, Volume};
+use gc_print::Command;
 use gc_undo::Record;
 use gc_undo::disks::Storage;
-use gc_why::shell_word;
 use serde_json::Value;
 
 use super::{PatchError, disk_loss, patch_volume};
@@ -19,7 +19,6 @@ use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
 use crate::output::failure::{Failure, Kind};
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
-use crate::output::style::Style;
 
 /// The volume controller changes a volume when its claim goes, so a patch can meet a conflict.
 const ATTEMPTS_MAX: usize = 5;
@@ -91,7 +90,7 @@ impl<'a> RetainOffers<'a> {
                 claim_names(volumes.iter().copied())
             );
             let text = super::before_freeing(&text, volumes.iter().any(|volume| volume.may_be_used_again()));
-            out.todo(&text, Advice::free(first).command(&names) + &out.style.cluster_flags);
+            out.todo(&text, Command::patch_volumes(&names, &Advice::free(first)));
         }
     }
 
@@ -100,12 +99,10 @@ impl<'a> RetainOffers<'a> {
     pub(crate) fn name_still_retained(&self, saved_uids: &BTreeSet<String>, out: &mut Report<'_>) {
         let is_saved = |volume: &Volume<'_>| volume.claim_uid().is_some_and(|uid| saved_uids.contains(uid));
         let volumes = self.retained.values().map(Volume::new).filter(|volume| !is_saved(volume));
-        let names: Vec<String> = volumes.map(|volume| shell_word(volume.name)).collect();
+        let names: Vec<&str> = volumes.map(|volume| volume.name).collect();
         if !names.is_empty() {
-            let Style { program, cluster_flags: flags, .. } = out.style;
             let text = "The retained volumes keep the policy Retain. Once they are bound, this puts their policy back:";
-            let command =
-                format!("kubectl get pv {} -o yaml{flags} | {program} restore -f -{flags}", names.join(" "));
+            let command = Command::kubectl("get pv").words(names).piped_to_restore();
             out.todo(text, command);
         }
     }

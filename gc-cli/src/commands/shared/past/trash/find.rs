@@ -4,6 +4,7 @@ use std::process::Stdio;
 
 use gc_api::ObjectExt;
 use gc_client::Error;
+use gc_print::Command;
 
 use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
@@ -50,9 +51,8 @@ pub(super) fn find(cluster: &Cluster, connection: &Connection) -> Result<Option<
 /// Looks for the parts of a trash that are there while no pod of it runs.
 fn why_not_running(cluster: &Cluster) -> Option<Failure> {
     if let Some(namespace) = namespace_of_stateful_set(cluster) {
-        let look = format!(
-            "kubectl -n {namespace} describe statefulsets,pods -l app.kubernetes.io/name={TRASH_LABEL}"
-        );
+        let label = format!("app.kubernetes.io/name={TRASH_LABEL}");
+        let look = Command::kubectl("-n").words([&namespace, "describe", "statefulsets,pods", "-l", &label]);
         return Some(
             Failure::new("its pod is not running")
                 .hint(format!("to see why, run: `{look}`"))

@@ -1,0 +1,3 @@
+//! Tests of gc-print.
+
+mod commands;
