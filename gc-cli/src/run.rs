@@ -5,6 +5,7 @@ use std::io::{BufRead, Write};
 use std::path::Path;
 
 use clap::FromArgMatches;
+use gc_print::Layout;
 
 use crate::args::{Format, Preview, advice};
 use crate::cluster::{Cluster, ClusterView};
@@ -16,7 +17,6 @@ use crate::commands::{
     tree, ui, undo, wait, why,
 };
 use crate::output::failure::Failure;
-use crate::output::layout::Layout;
 use crate::output::progress::Progress;
 use crate::output::report;
 use crate::output::report::Report;
@@ -78,7 +78,7 @@ pub fn run_with_width(
         renderer: args.connection.renderer(&program),
     };
     execute(&args, &style, terminal, out, err)
-        .unwrap_or_else(|failure| report::print_failure(&failure, style.layout, err))
+        .unwrap_or_else(|failure| report::print_failure(&failure, &style, err))
 }
 
 /// Derives the kubectl command from the executable's name, for example `kubectl cascade` from `kubectl-cascade.exe`

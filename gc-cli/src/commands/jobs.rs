@@ -1,6 +1,5 @@
 //! `kubectl gc jobs`: finished jobs, and when their TTL deletes them.
 
-use std::io::Write;
 use std::ops::ControlFlow;
 
 use gc_client::{Fields, MetaRef};
@@ -15,7 +14,7 @@ use crate::cluster::ClusterView;
 use crate::output::failure::Failure;
 use crate::output::json;
 use crate::output::report::Report;
-use crate::output::text::{name, write_table};
+use crate::output::text::name;
 
 /// A job is overdue if it still exists this long after its TTL expired.
 const OVERDUE_S: i64 = 60;
@@ -60,11 +59,11 @@ pub(crate) fn jobs(cluster: &mut ClusterView, out: &mut Report<'_>) -> Result<bo
         return Ok(is_overdue);
     }
     if jobs.is_empty() {
-        writeln!(out, "There are no finished jobs{}.", cluster.confinement())?;
+        out.lines("", &format!("There are no finished jobs{}.", cluster.confinement()));
     } else {
         let mut rows = vec![["JOB", "END", "FINISHED", "DELETED"].map(str::to_owned).to_vec()];
         rows.extend(jobs.into_iter().map(|job| job.into_row(now_s)));
-        write_table(out, "", &rows)?;
+        out.table("", &rows);
     }
     Ok(is_overdue)
 }

@@ -1,7 +1,6 @@
 //! `kubectl gc lint`: mistakes in owner references, in a cluster or in manifests that are not applied yet.
 
 use std::ffi::OsString;
-use std::io::Write;
 use std::path::Path;
 
 use gc_client::{ApiResource, ObjectMeta, OwnerReference};
@@ -14,7 +13,7 @@ use crate::cluster::{Cluster, ClusterView};
 use crate::output::failure::Failure;
 use crate::output::json;
 use crate::output::report::Report;
-use crate::output::text::{name, node_name, write_table};
+use crate::output::text::{name, node_name};
 use crate::select::manifests::{self, Manifest};
 use crate::select::selector::{self, select};
 
@@ -81,7 +80,7 @@ pub(crate) fn lint(
         return Ok(!found.is_empty());
     }
     if found.is_empty() {
-        writeln!(out, "No mistakes were found{}.", cluster.confinement())?;
+        out.lines("", &format!("No mistakes were found{}.", cluster.confinement()));
     } else {
         let mut rows = vec![["CODE", "OBJECT", "PROBLEM", "FILE"].map(str::to_owned).to_vec()];
         rows.extend(found.iter().map(|(file, problem, object, _)| {
@@ -90,7 +89,7 @@ pub(crate) fn lint(
         if !has_files {
             rows.iter_mut().for_each(|row| row.truncate(3));
         }
-        write_table(out, "", &rows)?;
+        out.table("", &rows);
     }
     Ok(!found.is_empty())
 }

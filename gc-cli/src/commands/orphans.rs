@@ -1,7 +1,6 @@
 //! `kubectl gc orphans`: finds objects with an owner that is missing, invalid or in foreground deletion.
 
 use std::collections::BTreeMap;
-use std::io::Write;
 
 use gc_graph::{OwnerState, Uid};
 use serde_json::{Value, json};
@@ -12,7 +11,7 @@ use crate::commands::lint::{Problem, reference_problem};
 use crate::output::failure::Failure;
 use crate::output::json;
 use crate::output::report::Report;
-use crate::output::text::{name, write_table};
+use crate::output::text::name;
 
 /// Prints each owner that is missing, invalid or in foreground deletion, with its dependents. Returns whether there are
 /// any.
@@ -41,13 +40,13 @@ pub(crate) fn orphans(cluster: &mut ClusterView, out: &mut Report<'_>) -> Result
         return Ok(!found.is_empty());
     }
     if found.is_empty() {
-        writeln!(out, "No missing owners were found{}.", cluster.confinement())?;
+        out.lines("", &format!("No missing owners were found{}.", cluster.confinement()));
     } else {
         let mut rows = vec![["OWNER", "PROBLEM", "DEPENDENTS"].map(str::to_owned).to_vec()];
         rows.extend(found.iter().map(|((owner, problem), uids)| {
             vec![owner.clone(), problem.clone(), out.style.list(&cluster.all_names(uids, ""))]
         }));
-        write_table(out, "", &rows)?;
+        out.table("", &rows);
     }
     Ok(!found.is_empty())
 }

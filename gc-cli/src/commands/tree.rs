@@ -1,7 +1,6 @@
 //! `kubectl gc tree`: the owners above an object and the dependents below it.
 
 use std::collections::BTreeSet;
-use std::io::Write;
 
 use gc_api::ObjectExt;
 use gc_core::explain::{Inventory, ObjectHistory, age};
@@ -14,7 +13,7 @@ use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::row::Row;
 use crate::output::style::Style;
-use crate::output::text::{and_more, node_name, write_table};
+use crate::output::text::{and_more, node_name};
 use crate::output::{graph, json};
 use crate::select::selector::select;
 
@@ -58,9 +57,9 @@ pub(crate) fn tree(
         covered.extend(descendants(node).into_iter().chain([node]).map(Node::uid));
     }
     match out.format {
-        Format::Dot | Format::Mermaid => graph::write(&rows, out.format, out)?,
+        format @ (Format::Dot | Format::Mermaid) => out.verbatim(|out| graph::write(&rows, format, out))?,
         _ if rows.is_empty() => {}
-        _ => write_rows(cluster, rows, out)?,
+        _ => write_rows(cluster, rows, out),
     }
     Ok(())
 }
@@ -110,7 +109,7 @@ fn read_ancestors(cluster: &mut ClusterView, objects: &[Uid]) {
 }
 
 /// Prints the tree as a table, with the status and the age of each object.
-fn write_rows(cluster: &ClusterView, rows: Vec<Row>, out: &mut dyn Write) -> Result<(), Failure> {
+fn write_rows(cluster: &ClusterView, rows: Vec<Row>, out: &mut Report<'_>) {
     /// The maximum number of objects whose status is read. More reads would dominate the command's run time.
     const READS_MAX: usize = 200;
     let shown: BTreeSet<Uid> = rows.iter().take(READS_MAX).map(|row| row.uid.clone()).collect();
@@ -121,8 +120,7 @@ fn write_rows(cluster: &ClusterView, rows: Vec<Row>, out: &mut dyn Write) -> Res
             objects.get(&uid).map(|object| status_and_age(object, cluster.now_s())).unwrap_or_default();
         vec![format!("{prefix}{text}"), status, age]
     }));
-    write_table(out, "", &table)?;
-    Ok(())
+    out.table("", &table);
 }
 
 /// Returns the STATUS and AGE columns for `object`. To work for many kinds, the status uses only the deletionTimestamp,

@@ -2,7 +2,6 @@
 //! runs its own gc-daemon in-process, in dry-run mode (X8).
 
 use std::ffi::OsString;
-use std::io::Write;
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::process::{Command, Stdio};
 use std::thread;
@@ -18,7 +17,6 @@ use crate::cluster::{Cluster, ClusterView, daemon};
 use crate::output::coverage::Coverage;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
-use crate::output::text::printable;
 
 /// Opens the web UI. Blocks until the user interrupts the program, or until `kubectl port-forward` or the in-process
 /// gc-daemon fails.
@@ -31,13 +29,13 @@ pub(crate) fn ui(
     let config = connection.config()?;
     match PortForward::start(cluster, connection, args.port) {
         Ok(mut forward) => {
-            writeln!(out, "Forwarding to {}.", printable(&forward.pod))?;
+            out.lines("", &format!("Forwarding to {}.", forward.pod));
             open(cluster, &(forward.url.clone() + &page(cluster, &config)), args, out)?;
             forward.wait();
             Err(Failure::new(format!("lost the connection to {}", forward.pod)).hint("run the command again"))
         }
         Err(reason) => {
-            writeln!(out, "Watching the cluster from this machine: {}.", printable(&reason.to_string()))?;
+            out.lines("", &format!("Watching the cluster from this machine: {reason}."));
             let config = fit_to_permissions(cluster, config, out)?;
             serve(cluster, config, args, out)
         }
@@ -65,7 +63,7 @@ fn fit_to_permissions(
     }
     cluster.list_all()?;
     for line in cluster.footer(out.style) {
-        out.lines("", &line)?;
+        out.lines("", &line);
     }
     if cluster.searched_namespace().is_empty() && cluster.gaps.only_at_home().is_empty() {
         return Ok(config);
@@ -113,7 +111,7 @@ fn serve(cluster: &Cluster, config: Config, args: &Ui, out: &mut Report<'_>) -> 
 }
 
 fn open(cluster: &Cluster, url: &str, args: &Ui, out: &mut Report<'_>) -> Result<(), Failure> {
-    writeln!(out, "The page is at {url} until you press Ctrl-C.")?;
+    out.lines("", &format!("The page is at {url} until you press Ctrl-C."));
     out.print(cluster)?;
     let (program, arguments) = match std::env::consts::OS {
         "macos" => ("open", vec![url]),

@@ -1,6 +1,6 @@
 //! `kubectl gc wait`: waits until objects are deleted, and prints a line whenever their blockers change.
 
-use std::io::{self, Write};
+use std::io;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -9,6 +9,7 @@ use gc_client::Error;
 use gc_core::Target;
 use gc_core::explain::age;
 use gc_graph::Uid;
+use gc_print::Block;
 use serde_json::json;
 
 use crate::args::{Format, Objects, SelectorFlags};
@@ -17,7 +18,7 @@ use crate::output::failure::Failure;
 use crate::output::json::{self, Document};
 use crate::output::report::{Report, describe_failures};
 use crate::output::style::Style;
-use crate::output::text::{and_more, contents_namespace, printable};
+use crate::output::text::{and_more, contents_namespace};
 use crate::select::selector::{Selection, manifest_filter, select};
 
 /// The initial polling interval. It doubles after each poll, up to `PAUSE_MAX`, because polls can be expensive: waiting
@@ -175,12 +176,15 @@ fn write(
     }
     let elapsed = i64::try_from(start.elapsed().as_secs()).unwrap_or(i64::MAX);
     match out.format {
-        Format::Text => writeln!(out, "{:<8}{}", age(elapsed), printable(text)),
-        Format::Name if is_gone => writeln!(out, "{}", printable(&cluster.target_name(target))),
-        Format::Json => writeln!(out, "{}", Document::new(cluster, change).to_line()?),
-        Format::Yaml => write!(out, "---\n{}", Document::new(cluster, change).to_yaml()?),
-        _ => Ok(()),
+        Format::Text => out.hanging(&format!("{:<8}", age(elapsed)), &" ".repeat(8), text),
+        Format::Name if is_gone => out.lines("", &cluster.target_name(target)),
+        Format::Json => out.push(Block::Verbatim(Document::new(cluster, change).to_line()? + "\n")),
+        Format::Yaml => {
+            out.push(Block::Verbatim(format!("---\n{}", Document::new(cluster, change).to_yaml()?)));
+        }
+        _ => {}
     }
+    Ok(())
 }
 
 /// Describes what blocks the deletion of a terminating object.

@@ -1,10 +1,7 @@
 //! Something that the user should know or do, with the commands for it.
 
-use gc_print::{Command, Renderer};
+use gc_print::{Block, Command, Document, Renderer};
 use serde_json::{Value, json};
-
-use crate::output::layout::Layout;
-use crate::output::text::printable;
 
 /// In the order in which a command ends. The last lines are those that are still on the screen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -42,13 +39,14 @@ impl Finding {
         matches!(self.topic, Topic::Warning | Topic::Lost)
     }
 
-    pub(super) fn to_lines(&self, indent: &str, layout: Layout, renderer: &Renderer) -> String {
+    pub(super) fn to_document(&self, indent: &str) -> Document {
         let label = if self.needs_attention() { format!("{:?}: ", self.topic) } else { String::new() };
-        let mut lines = layout.fill(&format!("{indent}{label}"), indent, &self.text) + "\n";
+        let mut document = Document::default();
+        document.paragraph(&format!("{indent}{label}"), indent, &self.text);
         for command in &self.commands {
-            lines += &format!("{indent}  {}\n", printable(&renderer.line(command)));
+            document.push(Block::Command(format!("{indent}  "), command.clone()));
         }
-        lines
+        document
     }
 
     /// For the standard error, if the standard output is for a script.

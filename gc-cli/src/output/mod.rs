@@ -5,7 +5,6 @@ pub(crate) mod failure;
 pub(crate) mod finding;
 pub(crate) mod graph;
 pub(crate) mod json;
-pub(crate) mod layout;
 pub(crate) mod progress;
 pub(crate) mod report;
 pub(crate) mod rights;

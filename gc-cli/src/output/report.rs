@@ -2,7 +2,7 @@
 
 use std::io::{self, ErrorKind, Write};
 
-use gc_print::Command;
+use gc_print::{Block, Cell, Command, Document};
 use serde_json::{Value, json};
 
 use crate::args::Format;
@@ -10,11 +10,10 @@ use crate::output::coverage::Coverage;
 use crate::output::failure::{Failure, Kind};
 use crate::output::finding::{Finding, Topic};
 use crate::output::json;
-use crate::output::layout::Layout;
 use crate::output::style::Style;
 use crate::output::text::and_more;
 
-/// The output of a command. Text is written to it, and results for scripts are added with [`Report::add`].
+/// The output of a command. It holds paragraphs, tables and commands, and the results of [`Report::add`].
 pub(crate) struct Report<'a> {
     pub(crate) format: Format,
     /// Whether the results form one document with the field `items`, however many there are.
@@ -22,7 +21,7 @@ pub(crate) struct Report<'a> {
     pub(crate) style: &'a Style,
     out: &'a mut dyn Write,
     err: &'a mut dyn Write,
-    text: Vec<u8>,
+    text: Document,
     has_printed: bool,
     results: Vec<Value>,
     warnings: Vec<String>,
@@ -68,22 +67,63 @@ impl<'a> Report<'a> {
     /// Separates the text about the next object from earlier text.
     pub(crate) fn separate(&mut self) {
         if !self.text.is_empty() {
-            self.text.push(b'\n');
+            self.blank();
         }
     }
 
+    pub(crate) fn push(&mut self, block: Block) {
+        self.text.push(block);
+    }
+
+    pub(crate) fn append(&mut self, document: Document) {
+        self.text.append(document);
+    }
+
+    /// Writes an empty line, even at the start.
+    pub(crate) fn blank(&mut self) {
+        self.push(Block::EmptyLine);
+    }
+
     /// Writes text after an empty line.
-    pub(crate) fn paragraph(&mut self, text: &str) -> io::Result<()> {
-        self.style.layout.paragraph(&mut self.text, text)
+    pub(crate) fn paragraph(&mut self, text: &str) {
+        self.blank();
+        self.hanging("", "  ", text);
     }
 
     /// Writes text whose lines all begin with `indent`.
-    pub(crate) fn lines(&mut self, indent: &str, text: &str) -> io::Result<()> {
-        self.style.layout.lines(&mut self.text, indent, text)
+    pub(crate) fn lines(&mut self, indent: &str, text: &str) {
+        self.hanging(indent, indent, text);
     }
 
-    pub(crate) fn table(&mut self, indent: &str, rows: &[Vec<String>]) -> io::Result<()> {
-        self.style.layout.table(&mut self.text, indent, rows)
+    /// Writes text whose first line begins with `first`, and the others with `rest`.
+    pub(crate) fn hanging(&mut self, first: &str, rest: &str, text: &str) {
+        self.text.paragraph(first, rest, text);
+    }
+
+    /// Writes a command after an indentation or a label.
+    pub(crate) fn command(&mut self, start: &str, command: Command) {
+        self.push(Block::Command(start.into(), command));
+    }
+
+    /// Writes a [`Block::Table`] without commands.
+    pub(crate) fn table(&mut self, indent: &'static str, rows: &[Vec<String>]) {
+        self.push(Block::Table(indent, cells(rows)));
+    }
+
+    /// Writes a [`Block::Listing`].
+    pub(crate) fn listing(&mut self, indent: &'static str, rows: &[Vec<String>]) {
+        self.push(Block::Listing(indent, cells(rows)));
+    }
+
+    /// Adds output for programs, which is neither escaped nor broken into lines.
+    pub(crate) fn verbatim(
+        &mut self,
+        write: impl FnOnce(&mut dyn Write) -> io::Result<()>,
+    ) -> io::Result<()> {
+        let mut bytes = Vec::new();
+        write(&mut bytes)?;
+        self.push(Block::Verbatim(String::from_utf8_lossy(&bytes).into_owned()));
+        Ok(())
     }
 
     /// Tells the user something that they need in any format, and the command that goes with it.
@@ -106,18 +146,20 @@ impl<'a> Report<'a> {
     }
 
     pub(crate) fn empty_line(&mut self) {
-        let follows_text = if self.text.is_empty() { self.has_printed } else { self.text != b"\n" };
+        let follows_text = match self.text.blocks() {
+            [] => self.has_printed,
+            [Block::EmptyLine] => false,
+            _ => true,
+        };
         if self.format == Format::Text && follows_text {
-            self.text.push(b'\n');
+            self.blank();
         }
     }
 
     /// Writes a finding that cannot wait for the end.
     pub(crate) fn show(&mut self, indent: &str, finding: &Finding) {
         match self.format {
-            Format::Text => {
-                self.text.extend(finding.to_lines(indent, self.style.layout, &self.style.renderer).bytes())
-            }
+            Format::Text => self.append(finding.to_document(indent)),
             _ => self.warn(finding.to_line(&self.style.renderer)),
         }
     }
@@ -151,9 +193,7 @@ impl<'a> Report<'a> {
 
     /// Removes the empty lines at the end of the text.
     pub(crate) fn trim_end(&mut self) {
-        while self.text.ends_with(b"\n\n") {
-            self.text.pop();
-        }
+        self.text.trim_end();
     }
 
     pub(crate) fn warn(&mut self, warning: String) {
@@ -200,7 +240,7 @@ impl<'a> Report<'a> {
         // All text passes here, so no command has to know the width.
         let text = std::mem::take(&mut self.text);
         self.has_printed |= !text.is_empty();
-        self.out.write_all(self.style.layout.refill(&String::from_utf8_lossy(&text)).as_bytes())?;
+        self.out.write_all(self.style.layout.render(&text, &self.style.renderer).as_bytes())?;
         self.out.flush()
     }
 
@@ -226,11 +266,11 @@ impl<'a> Report<'a> {
         }
         if has_answer && !matches!(self.format, Format::Json | Format::Yaml) {
             for line in self.new_footer(cluster) {
-                let _ = self.style.layout.paragraph(self.err, &line);
+                let _ = writeln!(self.err, "\n{}", self.style.layout.fill("", "  ", &line));
             }
         }
         // An error (1) takes precedence over a refusal (3).
-        match self.errors.iter().map(|failure| print_failure(failure, self.style.layout, self.err)).min() {
+        match self.errors.iter().map(|failure| print_failure(failure, self.style, self.err)).min() {
             Some(status) => status,
             None if needs_attention => 2,
             None => u8::from(!cluster.failures().is_empty()),
@@ -242,29 +282,25 @@ impl<'a> Report<'a> {
         if self.has_items && self.format != Format::Text {
             results = vec![json!({"items": results})];
         }
-        results.into_iter().try_for_each(|fields| json::write(cluster, self.format, fields, &mut self.text))
+        let format = self.format;
+        results
+            .into_iter()
+            .try_for_each(|fields| self.verbatim(|out| json::write(cluster, format, fields, out)))
     }
 }
 
-impl Write for Report<'_> {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.text.write(bytes)
-    }
-
-    /// Does nothing: only [`Report::print`] knows what has to precede the text.
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
+fn cells(rows: &[Vec<String>]) -> Vec<Vec<Cell>> {
+    rows.iter().map(|row| row.iter().cloned().map(Cell::Text).collect()).collect()
 }
 
 /// Prints an error, and returns its exit status.
-pub(crate) fn print_failure(failure: &Failure, layout: Layout, err: &mut dyn Write) -> u8 {
-    let _ = writeln!(
-        err,
-        "{}",
-        layout
-            .fill_with_command(&failure.line(), failure.command.as_ref().map(ToString::to_string).as_deref())
-    );
+pub(crate) fn print_failure(failure: &Failure, style: &Style, err: &mut dyn Write) -> u8 {
+    let mut document = Document::default();
+    match failure.command.as_deref() {
+        Some(command) => document.push(Block::Instruction(failure.line(), command.clone())),
+        None => document.paragraph("", "  ", &failure.line()),
+    }
+    let _ = err.write_all(style.layout.render(&document, &style.renderer).as_bytes());
     if failure.kind == Kind::Refused { 3 } else { 1 }
 }
 

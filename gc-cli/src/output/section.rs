@@ -1,9 +1,6 @@
 //! The rows that describe a planned change.
 
-use std::io::Write;
-
-use crate::output::failure::Failure;
-use crate::output::text::write_table;
+use crate::output::report::Report;
 
 /// The heading of a row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,9 +15,8 @@ impl Label {
 }
 
 /// Prints the rows as an indented table.
-pub(crate) fn write_rows(rows: &[(Label, String)], out: &mut dyn Write) -> Result<(), Failure> {
+pub(crate) fn write_rows(rows: &[(Label, String)], out: &mut Report<'_>) {
     let rows: Vec<Vec<String>> =
         rows.iter().map(|(label, text)| vec![label.0.to_owned(), text.clone()]).collect();
-    write_table(out, "  ", &rows)?;
-    Ok(())
+    out.table("  ", &rows);
 }

@@ -1,8 +1,7 @@
 //! How the user wants text to look, and how commands are written for them to paste.
 
-use gc_print::Renderer;
+use gc_print::{Layout, Renderer};
 
-use crate::output::layout::Layout;
 use crate::output::text::shorten;
 
 /// How many names a list has without `-o wide`.

@@ -1,12 +1,13 @@
-//! Formats object names, lists of names and tables for text output, and computes the digests for `--expect`.
-
-use std::io::{self, Write};
+//! Formats object names and lists of names for text output, and computes the digests for `--expect`.
 
 use gc_api::Reference;
 pub(crate) use gc_api::and_more;
 use gc_core::Target;
 pub(crate) use gc_graph::printable;
 use gc_graph::{Node, group_of};
+
+/// How many names are listed if the output does not go to a terminal.
+const NAMES_IN_PIPE: usize = 3;
 
 /// The name of an object as kubectl prints it, for example `deployment.apps/web`. If the object is not in
 /// `shown_namespace`, `-n NAMESPACE` is appended, so that the name can be pasted into a command.
@@ -39,23 +40,12 @@ pub(crate) fn shorten(mut names: Vec<&str>, shown_max: usize) -> String {
     and_more(names.join(", "), hidden)
 }
 
-/// Writes rows with aligned columns, three spaces apart like kubectl. Each line begins with `indent`.
-pub(crate) fn write_table(out: &mut dyn Write, indent: &str, rows: &[Vec<String>]) -> io::Result<()> {
-    let rows: Vec<Vec<String>> =
-        rows.iter().map(|row| row.iter().map(|it| printable(it)).collect()).collect();
-    let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
-    let width = |column: usize| {
-        rows.iter().filter_map(|row| Some(row.get(column)?.chars().count())).max().unwrap_or(0)
-    };
-    let widths: Vec<usize> = (0..columns).map(width).collect();
-    for row in &rows {
-        let mut line = indent.to_owned();
-        for (cell, width) in row.iter().zip(&widths) {
-            line.push_str(&format!("{cell:width$}   "));
-        }
-        writeln!(out, "{}", line.trim_end())?;
-    }
-    Ok(())
+/// Joins as many names as fit into `width` columns, but at least one, as in "a, b and 5 more".
+pub(crate) fn fit(names: &[String], width: Option<usize>) -> String {
+    let joined = |count: usize| and_more(names[..count].join(", "), names.len() - count);
+    let Some(width) = width else { return joined(names.len().min(NAMES_IN_PIPE)) };
+    let count = (1..=names.len().min(width)).rev().find(|count| joined(*count).chars().count() <= width);
+    joined(count.unwrap_or(names.len().min(1)))
 }
 
 /// Hashes the description of a plan for `--expect`. FNV-1a gives the same result on all machines, so a digest from one

@@ -2,9 +2,14 @@
 #![forbid(unsafe_code)]
 
 mod command;
+mod document;
 mod flags;
+mod layout;
 mod render;
 mod volumes;
+mod wrap;
 
 pub use command::Command;
+pub use document::{Block, Cell, Color, Document};
 pub use flags::Renderer;
+pub use layout::Layout;

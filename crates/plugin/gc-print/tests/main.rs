@@ -1,3 +1,4 @@
 //! Tests of gc-print.
 
 mod commands;
+mod layout;

@@ -40,4 +40,4 @@ pub use rules::protection::{
     protected_objects,
 };
 pub use snapshot::Snapshot;
-pub use wording::{Style, free_all, shell_word};
+pub use wording::{Style, command_to_free_all, free_all, shell_word};

@@ -2,8 +2,6 @@
 
 pub(crate) mod plan;
 
-use std::io::Write;
-
 use gc_api::{ObjectId, ServedBy};
 use gc_client::Error;
 use gc_core::Target;
@@ -23,7 +21,7 @@ use crate::output::json;
 use crate::output::report::{Report, describe_failures};
 use crate::output::section::write_rows;
 use crate::output::style::Style;
-use crate::output::text::{digest, printable};
+use crate::output::text::digest;
 use crate::select::selector::{Selected, select};
 
 /// If any object cannot be changed, none is.
@@ -80,19 +78,20 @@ impl<'a> Change for Edits<'a> {
 
     fn show(&self, cluster: &ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
         if let Some(cost) = &self.cost {
-            writeln!(out, "{}", cost.to_text(out.style.for_diagnosis()))?;
+            out.append(cost.to_document(out.style.for_diagnosis()));
+            out.blank();
         }
         for (_, plan) in self.plans {
-            writeln!(out, "{}", printable(&plan.title))?;
-            write_rows(&plan.rows, out)?;
+            out.lines("", &plan.title);
+            write_rows(&plan.rows, out);
         }
         if !self.collected.is_empty() {
             let text = self.collected.describe(cluster.shown_namespace(), out.style.is_wide);
-            writeln!(out, "Then {}.", printable(&text))?;
+            out.lines("", &format!("Then {text}."));
         }
-        if let Some(command) = self.collected.keep_command(out.style.for_diagnosis()) {
-            writeln!(out, "To keep a dependent, first remove its owner reference, for example:")?;
-            writeln!(out, "  {}", printable(&command))?;
+        if let Some(command) = self.collected.command_to_keep() {
+            out.lines("", "To keep a dependent, first remove its owner reference, for example:");
+            out.command("  ", command);
         }
         Ok(())
     }
@@ -241,7 +240,7 @@ fn apply<'p>(
             applied.push(plan);
             if out.format == Format::Text {
                 // Ignore write errors: the user has confirmed all changes, whether or not anybody reads on.
-                let _ = writeln!(out, "{} was changed.", printable(&cluster.target_name(target)));
+                out.lines("", &format!("{} was changed.", cluster.target_name(target)));
                 let _ = out.print(cluster);
             }
             continue;

@@ -1,7 +1,6 @@
 //! Refuses to destroy what the user has not selected, and says how to keep it.
 
 use std::collections::BTreeSet;
-use std::io::Write;
 
 use gc_loss::volume::{Advice, Volume};
 use gc_loss::{Loss, Pruning, Remedy};
@@ -34,7 +33,7 @@ pub(super) fn check(
     if out.format == Format::Text {
         let all: Vec<&Pruning> = survey.consequences.assessment.prunings.iter().collect();
         let helpful = if losses.iter().any(|loss| loss.is_pruned) { &all } else { &prunings };
-        has_commands = write_remedies(cluster, &losses, helpful, VolumeAdvice::Flag, out)?;
+        has_commands = write_remedies(cluster, &losses, helpful, VolumeAdvice::Flag, out);
     }
     advise_administrator(cluster, &losses, out);
     let is_certain = !prunings.is_empty() || losses.iter().any(|loss| loss.doubt.is_none());
@@ -112,11 +111,11 @@ pub(super) fn price_of_including(
         return Ok(None);
     }
     if out.format == Format::Text {
-        out.paragraph("If the stranded objects are deleted too:")?;
-        writeln!(out)?;
-        write_losses(cluster, &consequences, !flags.no_save, out)?;
+        out.paragraph("If the stranded objects are deleted too:");
+        out.blank();
+        write_losses(cluster, &consequences, !flags.no_save, out);
         out.trim_end();
-        write_remedies(cluster, &losses, &prunings, VolumeAdvice::Flag, out)?;
+        write_remedies(cluster, &losses, &prunings, VolumeAdvice::Flag, out);
     }
     Ok(Some(describe(cluster, &losses, &prunings, out.style)))
 }

@@ -1,7 +1,5 @@
 //! The plan of a deletion, as the driver steps it.
 
-use std::io::Write;
-
 use gc_graph::Uid;
 use serde_json::Value;
 
@@ -130,14 +128,16 @@ impl Change for Plan<'_> {
 
     fn show(&self, cluster: &ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
         if !self.is_empty() {
-            self.description(cluster, out.style).write(out)?;
+            self.description(cluster, out.style).write(out);
         }
-        self.kept_volumes.iter().try_for_each(|kept_volumes| kept_volumes.show(cluster, out))?;
+        if let Some(kept_volumes) = &self.kept_volumes {
+            kept_volumes.show(cluster, out);
+        }
         if let Some(helm) = &self.helm {
-            out.paragraph(&format!("The objects of the release go last, with: {}", helm.command()))?;
+            out.paragraph(&format!("The objects of the release go last, with: {}", helm.command()));
         }
         if !self.gaps.forbidden.is_empty() {
-            out.paragraph("Dependents that you may not list go too, and are neither shown nor saved.")?;
+            out.paragraph("Dependents that you may not list go too, and are neither shown nor saved.");
         }
         if !self.before_hook.is_empty() {
             out.paragraph(&format!(
@@ -145,7 +145,7 @@ impl Change for Plan<'_> {
                  that is a backup, it will not have their data: {}",
                 out.style.list(self.selected.pre_delete_hooks()),
                 cluster.all_names(&self.before_hook, &cluster.namespace).join(", ")
-            ))?;
+            ));
         }
         Ok(())
     }
@@ -214,14 +214,20 @@ impl Change for Plan<'_> {
             .transpose()?
             .unwrap_or_default();
         let saved = self.saved.insert(save(cluster, &objects, copies, self.flags.save.as_deref())?);
-        let mut notice = saved.notice(out.style);
+        let mut notice = saved.notice();
         if !consequences.destructive().is_empty() {
-            notice += "\nA restore brings back the objects, but not what is destroyed for good.";
+            notice.paragraph(
+                "",
+                "",
+                "A restore brings back the objects, but not what is destroyed for good.",
+            );
         }
         if out.format == Format::Text {
-            writeln!(out, "\n{notice}")?;
+            out.blank();
+            out.append(notice);
         } else {
-            notice.lines().for_each(|line| out.warn(line.to_owned()));
+            let text = out.style.layout.render(&notice, &out.style.renderer);
+            text.lines().for_each(|line| out.warn(line.to_owned()));
         }
         Ok(out.print(cluster)?)
     }

@@ -1,7 +1,6 @@
 //! Carries out a confirmed plan. Each stage is the first stage of a new plan, made from new lists.
 
 use std::collections::BTreeSet;
-use std::io::Write;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -162,7 +161,7 @@ impl<'a> Execution<'a> {
             is_recent = false;
             let Some(stage) = survey.plan.stages.first() else { break };
             if self.stages == 0 && out.format == Format::Text {
-                writeln!(out)?;
+                out.blank();
             }
             // Before each stage, because a claim may have been bound since the first plan.
             self.retain_volumes(cluster, survey, out)?;
@@ -400,7 +399,10 @@ impl<'a> Execution<'a> {
         self.tell(cluster, line, out);
         let answers = answers.iter().filter(|it| !it.is_empty());
         if out.format == Format::Text {
-            answers.clone().try_for_each(|it| write!(out, "\n{}", it.to_text(out.style.for_diagnosis())))?;
+            for answer in answers.clone() {
+                out.blank();
+                out.append(answer.to_document(out.style.for_diagnosis()));
+            }
         }
         Ok(End::Stuck(answers.map(|it| it.to_json(out.style.for_diagnosis())).collect()))
     }
@@ -410,11 +412,7 @@ impl<'a> Execution<'a> {
     fn tell(&self, cluster: &Cluster, line: &str, out: &mut Report<'_>) {
         if out.format == Format::Text {
             let elapsed = i64::try_from(self.start.elapsed().as_secs()).unwrap_or(i64::MAX);
-            let _ = writeln!(
-                out,
-                "{}",
-                out.style.layout.fill(&format!("{:<8}", age(elapsed)), "          ", line)
-            );
+            out.hanging(&format!("{:<8}", age(elapsed)), "          ", line);
         }
         let _ = out.print(cluster);
     }

@@ -48,8 +48,8 @@ pub(crate) fn run(
     let gaps = gaps::describe(&deletions, !flags.because.is_empty());
     let volumes = risk::assess(cluster, std::mem::take(&mut deletions.volumes.items), out.style);
     if out.format == Format::Text {
-        let command = flags.repeated(connection).pinned_to(&out.style.renderer);
-        text::write(cluster, flags, &command, &deletions, &volumes, &gaps, out)?;
+        let command = flags.repeated(connection);
+        text::write(cluster, flags, &command, &deletions, &volumes, &gaps, out);
     } else {
         gaps.iter().for_each(|gap| out.warn(gap.clone()));
         let volume_count: usize = deletions.volumes.counts.values().sum();

@@ -48,16 +48,16 @@ pub(super) fn run(
         let since = time(since_s);
         out.add(json!({"since": since, "gaps": gaps, "volumes": [], "volumeCount": 0, "rootCauses": causes, "objects": objects}));
     } else if deletions.is_empty() {
-        out.lines("", &format!("Found no such deletion in the recent past ({}).", cluster.server))?;
+        out.lines("", &format!("Found no such deletion in the recent past ({}).", cluster.server));
     } else {
-        past::table(cluster, &deletions, &history, out)?;
+        past::table(cluster, &deletions, &history, out);
         if !(word.is_empty() && flags.because.is_empty()) {
             let members =
                 deletions.iter().flat_map(|deletion| &deletion.members).filter(|member| is_shown(member));
             let mut rows: Vec<Vec<String>> = members.map(|member| vec![print::name(member)]).collect();
             rows.sort_unstable();
-            out.paragraph("The objects:")?;
-            out.table("  ", &rows)?;
+            out.paragraph("The objects:");
+            out.listing("  ", &rows);
         }
         let command = Command::plugin("undo").namespace(&shown.namespace);
         out.advise("To save the objects before they expire, and take a deletion back:", command);

@@ -2,11 +2,10 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::io::{self, Write};
 
 use gc_core::journal::{DeletedObject, Deletions, ReasonName};
 use gc_graph::{group_of, quoted};
-use gc_print::Command;
+use gc_print::{Block, Cell, Command};
 use jiff::Timestamp;
 
 use super::risk::Assessed;
@@ -14,7 +13,7 @@ use super::{Flags, volumes};
 use crate::cluster::Cluster;
 use crate::commands::shared::audit;
 use crate::output::report::Report;
-use crate::output::text::{self, and_more, printable, write_table};
+use crate::output::text::{self, and_more};
 
 /// How many causes, and how many other deletions, the overview shows.
 const SHOWN_MAX: usize = 10;
@@ -52,7 +51,7 @@ pub(super) fn write(
     volumes: &[Assessed],
     gaps: &[String],
     out: &mut Report<'_>,
-) -> io::Result<()> {
+) {
     let is_about_one = !flags.because.is_empty() || !flags.type_and_name().1.is_empty();
     let lists_all = out.style.is_wide || is_about_one || !flags.words.is_empty();
     let printer = Printer {
@@ -63,15 +62,17 @@ pub(super) fn write(
         is_by_type: !flags.words.is_empty(),
         is_by_cause: !flags.because.is_empty(),
     };
-    line(out, &printer.heading(deletions))?;
+    out.lines("", &printer.heading(deletions));
     for type_name in flags.unserved_types(cluster).iter().filter(|_| deletions.objects.is_empty()) {
-        line(
-            out,
+        out.lines(
+            "",
             &format!("The type {type_name:?} is not served. If it was, write its kind or its plural."),
-        )?;
+        );
     }
-    gaps.iter().try_for_each(|gap| line(out, gap))?;
-    volumes::write(cluster, volumes, deletions.volumes.counts.values().sum(), lists_all, out)?;
+    for gap in gaps {
+        out.lines("", gap);
+    }
+    volumes::write(cluster, volumes, deletions.volumes.counts.values().sum(), lists_all, out);
 
     let (mut groups, mut others) = group(cluster, deletions);
     if is_about_one {
@@ -83,13 +84,16 @@ pub(super) fn write(
         }));
     }
     let shown = if lists_all { groups.len() } else { groups.len().min(SHOWN_MAX) };
-    groups.iter().take(shown).try_for_each(|group| printer.write_group(group, out))?;
+    for group in groups.iter().take(shown) {
+        printer.write_group(group, out);
+    }
     if shown < groups.len() {
         let objects: usize = groups.iter().skip(shown).map(|group| group.objects.len()).sum();
         let causes = counted(groups.len() - shown, "smaller cause");
-        writeln!(out, "\n{causes} took {} along; -o wide shows them.", counted(objects, "object"))?;
+        out.blank();
+        out.lines("", &format!("{causes} took {} along; -o wide shows them.", counted(objects, "object")));
     }
-    printer.write_others(&others, groups.is_empty(), out)
+    printer.write_others(&others, groups.is_empty(), out);
 }
 
 /// Returns the groups, largest first, and the objects that belong to none.
@@ -134,7 +138,7 @@ impl Printer<'_> {
         format!("gc-daemon knows of {objects}{place} since {:.0}.{advice}", self.since)
     }
 
-    fn write_group(&self, group: &Group<'_>, out: &mut dyn Write) -> io::Result<()> {
+    fn write_group(&self, group: &Group<'_>, out: &mut Report<'_>) {
         let Group { root, objects, lost, is_selected } = group;
         let spans_namespaces = root.namespace.is_empty() && root.resource != "namespaces";
         let is_partial = self.is_by_type
@@ -160,8 +164,8 @@ impl Printer<'_> {
                 counted(objects.len(), if is_partial { "matching object" } else { "object" })
             );
         }
-        writeln!(out)?;
-        line(out, &heading)?;
+        out.blank();
+        out.lines("", &heading);
         let contents = if root.resource == "namespaces" { &root.name } else { &root.namespace };
         let shown_namespace = if contents.is_empty() { self.namespace } else { contents };
         let rows = if self.lists_all {
@@ -170,30 +174,33 @@ impl Printer<'_> {
             type_rows(objects, shown_namespace)
         };
         if !objects.is_empty() {
-            write_table(out, "  ", &rows)?;
-            writeln!(out)?;
+            out.table("  ", &rows);
+            out.blank();
         }
         let mut notes = Vec::new();
         if 0 < *lost {
-            notes.push([
+            notes.push(vec![
                 "Missing".into(),
-                format!("at least {} that the journal has dropped", counted(*lost, "more object")),
+                format!("at least {} that the journal has dropped", counted(*lost, "more object")).into(),
             ]);
         }
         if time < self.since {
-            notes.push(["Earlier".into(), format!("it began before this period; add --since={time:.0}")]);
+            notes.push(vec![
+                "Earlier".into(),
+                format!("it began before this period; add --since={time:.0}").into(),
+            ]);
         }
         if is_partial || !self.lists_all {
-            notes.push(["List all".into(), self.command_for(root).to_string()]);
+            notes.push(vec!["List all".into(), Cell::Command(self.command_for(root))]);
         }
         if !root.was_observed {
-            notes.push(["Reason".into(), audit::WHY_MISSING.into()]);
+            notes.push(vec!["Reason".into(), audit::WHY_MISSING.into()]);
         }
         if root.reason != ReasonName::Expired && !root.resource.is_empty() {
             let label = if root.was_observed { "Who did it" } else { "If deleted" };
-            notes.push([label.into(), audit::query(&root.resource, &root.namespace, &root.name)]);
+            notes.push(vec![label.into(), audit::query(&root.resource, &root.namespace, &root.name)]);
         }
-        write_table(out, "  ", &notes.into_iter().map(Vec::from).collect::<Vec<_>>())
+        out.push(Block::Table("  ", notes));
     }
 
     /// The command that lists everything that `root` took along.
@@ -203,9 +210,9 @@ impl Printer<'_> {
         self.command.clone().words(["--because", &because]).namespace(&root.namespace)
     }
 
-    fn write_others(&self, others: &[&DeletedObject], is_all: bool, out: &mut dyn Write) -> io::Result<()> {
+    fn write_others(&self, others: &[&DeletedObject], is_all: bool, out: &mut Report<'_>) {
         if others.is_empty() {
-            return Ok(());
+            return;
         }
         let hidden = if self.lists_all { 0 } else { others.len().saturating_sub(SHOWN_MAX) };
         let count = counted(others.len(), if is_all { "deletion" } else { "other deletion" });
@@ -214,10 +221,12 @@ impl Printer<'_> {
         } else {
             format!("; these are the newest {SHOWN_MAX}, and -o wide shows all")
         };
-        writeln!(out, "\n{count}, not caused by another one{end}:")?;
-        write_table(out, "  ", &object_rows(others.get(hidden..).unwrap_or_default(), self.namespace))?;
-        writeln!(out)?;
-        write_table(out, "  ", &[vec!["Who did it".into(), format!("{} TYPE/NAME", self.command)]])
+        out.blank();
+        out.lines("", &format!("{count}, not caused by another one{end}:"));
+        out.table("  ", &object_rows(others.get(hidden..).unwrap_or_default(), self.namespace));
+        out.blank();
+        let command = Cell::Command(self.command.clone().word("TYPE/NAME"));
+        out.push(Block::Table("  ", vec![vec!["Who did it".into(), command]]));
     }
 }
 
@@ -285,8 +294,4 @@ fn counted(count: usize, noun: &str) -> String {
         1 => format!("1 {noun}"),
         _ => format!("{count} {noun}s"),
     }
-}
-
-fn line(out: &mut dyn Write, text: &str) -> io::Result<()> {
-    writeln!(out, "{}", printable(text))
 }

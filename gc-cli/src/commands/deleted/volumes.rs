@@ -1,15 +1,14 @@
 //! The first sections of `kubectl gc deleted`: each deleted claim, with its volume below it.
 
-use std::io::{self, Write};
-
 use gc_core::journal::{DeletedVolume, Fate};
 use gc_graph::Coordinate;
 use gc_loss::volume::RETAIN_WARNING;
+use gc_print::{Block, Cell};
 
 use super::risk::{Assessed, Risk, retain, retain_all};
 use crate::cluster::Cluster;
 use crate::output::report::Report;
-use crate::output::text::{self, write_table};
+use crate::output::text::{self};
 
 /// How many claims each section of the overview shows.
 const SHOWN_MAX: usize = 10;
@@ -21,7 +20,7 @@ pub(super) fn write(
     count: usize,
     lists_all: bool,
     out: &mut Report<'_>,
-) -> io::Result<()> {
+) {
     let sections = [
         (Risk::Gone, "Claims and volumes that are gone"),
         (Risk::CanBeSaved, "Volumes that can still be saved"),
@@ -33,34 +32,35 @@ pub(super) fn write(
             continue;
         }
         let shown = if lists_all { section.len() } else { section.len().min(SHOWN_MAX) };
-        writeln!(out, "\n{heading}: {}", section.len())?;
+        out.blank();
+        out.lines("", &format!("{heading}: {}", section.len()));
         let rows =
             section.iter().take(shown).flat_map(|assessed| rows(assessed, cluster.searched_namespace()));
-        write_table(out, "  ", &rows.collect::<Vec<_>>())?;
+        out.table("  ", &rows.collect::<Vec<_>>());
         if shown < section.len() {
-            writeln!(out, " {}; -o wide shows them.", text::and_more("", section.len() - shown))?;
+            out.lines(" ", &format!("{}; -o wide shows them.", text::and_more("", section.len() - shown)));
         }
         if risk == Risk::CanBeSaved {
-            write_commands(&section, out)?;
+            write_commands(&section, out);
         }
         let exposed = section.iter().filter(|assessed| assessed.is_exposed_despite_retain);
         let names: Vec<String> =
             exposed.filter_map(|it| it.item.volume.as_ref()).map(|it| it.name.clone()).collect();
         if !names.is_empty() {
-            out.lines("  ", &format!("Warning for {}: {RETAIN_WARNING}.", out.style.list(&names)))?;
+            out.lines("  ", &format!("Warning for {}: {RETAIN_WARNING}.", out.style.list(&names)));
         }
     }
     if all.len() < count {
         let more = count - all.len();
-        writeln!(
-            out,
-            "\n{more} more claims and volumes are not named above; select fewer with -n or --since."
-        )?;
+        out.blank();
+        out.lines(
+            "",
+            &format!("{more} more claims and volumes are not named above; select fewer with -n or --since."),
+        );
     }
-    Ok(())
 }
 
-fn write_commands(section: &[&Assessed], out: &mut Report<'_>) -> io::Result<()> {
+fn write_commands(section: &[&Assessed], out: &mut Report<'_>) {
     let items = section.iter().map(|assessed| &assessed.item);
     let mut known = items.clone().filter_map(|item| item.volume.as_ref()).peekable();
     let for_known = known.peek().is_some().then(|| retain_all(known));
@@ -68,9 +68,9 @@ fn write_commands(section: &[&Assessed], out: &mut Report<'_>) -> io::Result<()>
     let rows = for_known
         .into_iter()
         .chain(for_unknown)
-        .map(|command| vec!["Keep the data".into(), out.style.renderer.line(&command)]);
-    writeln!(out)?;
-    write_table(out, "  ", &rows.collect::<Vec<_>>())
+        .map(|command| vec!["Keep the data".into(), Cell::Command(command)]);
+    out.blank();
+    out.push(Block::Table("  ", rows.collect()));
 }
 
 fn rows(Assessed { item, risk, reclaim_policy, expiry, .. }: &Assessed, namespace: &str) -> Vec<Vec<String>> {

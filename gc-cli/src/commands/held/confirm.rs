@@ -124,10 +124,11 @@ impl Change for Plan<'_> {
     type Result = ();
 
     fn show(&self, cluster: &ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
-        self.data.show(cluster, out)?;
+        self.data.show(cluster, out);
         self.parts.iter().try_for_each(|part| {
             let title = format!("Delete {}: {}", subject(&part.hold), counted_objects(part.deleted_count()));
-            text::write_plan(&title, &rows(cluster, part, self.holds.data(&part.hold), out.style), out)
+            text::write_plan(&title, &rows(cluster, part, self.holds.data(&part.hold), out.style), out);
+            Ok(())
         })
     }
 

@@ -1,7 +1,6 @@
 //! What a confirmation destroys. The answer is that of `preview delete`, completed by what only gc-daemon can see.
 
 use std::collections::BTreeSet;
-use std::io::Write;
 
 use gc_core::{DataAtStake, Propagation};
 use gc_graph::Uid;
@@ -10,10 +9,8 @@ use serde_json::Value;
 use super::text::rows_by_resource;
 use crate::cluster::ClusterView;
 use crate::commands::shared::loss::{Assessor, Consequences, Request, write_losses};
-use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::style::Style;
-use crate::output::text::write_table;
 
 pub(super) struct Data {
     consequences: Consequences,
@@ -32,15 +29,14 @@ impl Data {
     }
 
     /// Writes the sections that precede the plans.
-    pub(super) fn show(&self, cluster: &ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
-        write_losses(cluster, &self.consequences, false, out)?;
+    pub(super) fn show(&self, cluster: &ClusterView, out: &mut Report<'_>) {
+        write_losses(cluster, &self.consequences, false, out);
         if !self.others.is_empty() {
-            writeln!(out, "ALSO DELETED, BUT NOT COUNTED")?;
+            out.lines("", "ALSO DELETED, BUT NOT COUNTED");
             let rows = rows_by_resource(cluster, "", &self.others, "", out.style);
-            write_table(out, "  ", &Vec::from_iter(rows.into_iter().map(|mut row| row.split_off(1))))?;
+            out.table("  ", &Vec::from_iter(rows.into_iter().map(|mut row| row.split_off(1))));
         }
         out.trim_end();
-        Ok(())
     }
 
     /// The objects with data, for the digest of the plan.

@@ -1,7 +1,6 @@
 //! The setting that exempts a kind of owner whose deletions are held again and again.
 
 use std::collections::BTreeMap;
-use std::io::{self, Write};
 
 use gc_client::NamespaceFilter;
 use gc_core::cascades::HoldOrder;
@@ -18,7 +17,7 @@ pub(super) fn write_setting<'a>(
     holds: &Holds,
     listed: impl Iterator<Item = &'a HeldCascade>,
     out: &mut Report<'_>,
-) -> io::Result<()> {
+) {
     let mut by_kind: BTreeMap<String, Vec<&str>> = BTreeMap::new();
     let exempt = exempt_namespaces(holds);
     for hold in listed
@@ -33,12 +32,12 @@ pub(super) fn write_setting<'a>(
     by_kind
         .retain(|kind, namespaces| HoldOrder::MANY <= namespaces.len() && ExemptOwner::parse(kind).is_some());
     if by_kind.is_empty() {
-        return Ok(());
+        return;
     }
     let current = holds.daemon_flag("scratch-owners");
     let mut owners: Vec<String> = match current.as_deref() {
         // This gc-daemon is older than the flag.
-        Some("") => return Ok(()),
+        Some("") => return,
         Some(list) => {
             list.split(',').map(str::trim).filter(|kind| *kind != "none").map(String::from).collect()
         }
@@ -46,7 +45,7 @@ pub(super) fn write_setting<'a>(
     };
     by_kind.retain(|kind, _| !owners.iter().any(|exempt| exempt.eq_ignore_ascii_case(kind)));
     let Some((kind, namespaces)) = by_kind.into_iter().max_by_key(|(_, namespaces)| namespaces.len()) else {
-        return Ok(());
+        return;
     };
     let mut text = format!(
         "{} of these owners have the kind {kind}. If such deletions are routine, exempt them in gc-daemon's --config, or \
@@ -56,34 +55,30 @@ pub(super) fn write_setting<'a>(
     if current.is_none() {
         text += " If you have such a list already, add only the last entry to it.";
     }
-    out.paragraph(&text)?;
-    write_namespace(exempt, namespaces, out)?;
+    out.paragraph(&text);
+    write_namespace(exempt, namespaces, out);
     let scale_down = if kind == "Pod" {
         ", not even the claims that a StatefulSet gives to its pods when it scales down"
     } else {
         ""
     };
-    out.paragraph(&format!("If nothing that this kind owns is worth keeping in any namespace{scale_down}:"))?;
+    out.paragraph(&format!("If nothing that this kind owns is worth keeping in any namespace{scale_down}:"));
     owners.push(kind);
-    writeln!(out, "  scratch-owners: {}", owners.join(","))
+    out.lines("  ", &format!("scratch-owners: {}", owners.join(",")));
 }
 
 /// Writes the setting for the namespace that most of `namespaces` name. Production can have owners of the same kind.
-fn write_namespace(
-    mut exempt: Vec<String>,
-    mut namespaces: Vec<&str>,
-    out: &mut Report<'_>,
-) -> io::Result<()> {
+fn write_namespace(mut exempt: Vec<String>, mut namespaces: Vec<&str>, out: &mut Report<'_>) {
     namespaces.sort_unstable();
     let majority = namespaces.chunk_by(|a, b| a == b).find(|same| namespaces.len() < 2 * same.len());
     let Some(namespace) =
         majority.and_then(<[_]>::first).filter(|name| !name.is_empty()).map(|name| printable(name))
     else {
-        return Ok(());
+        return;
     };
-    out.paragraph(&format!("If nothing in the namespace {namespace} is worth keeping:"))?;
+    out.paragraph(&format!("If nothing in the namespace {namespace} is worth keeping:"));
     exempt.push(namespace);
-    writeln!(out, "  scratch-namespaces: {}", exempt.join(","))
+    out.lines("  ", &format!("scratch-namespaces: {}", exempt.join(",")));
 }
 
 fn exempt_namespaces(holds: &Holds) -> Vec<String> {

@@ -186,7 +186,8 @@ impl Change for Plan<'_> {
     fn show(&self, cluster: &ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
         self.parts.iter().zip(&self.wakeups).try_for_each(|(part, wakeups)| {
             let title = format!("Keep {}: {}", subject(&part.hold), text::objects(part.kept.len()));
-            text::write_plan(&title, &self.rows(cluster, part, wakeups, out.style), out)
+            text::write_plan(&title, &self.rows(cluster, part, wakeups, out.style), out);
+            Ok(())
         })
     }
 

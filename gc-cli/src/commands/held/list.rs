@@ -1,7 +1,6 @@
 //! `kubectl gc held` without an action: the table of held deletions.
 
 use std::collections::BTreeSet;
-use std::io::Write;
 
 use gc_core::{CascadeCause, HeldCascade};
 use gc_print::Command;
@@ -15,7 +14,6 @@ use crate::args::Format;
 use crate::cluster::Cluster;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
-use crate::output::text::{printable, write_table};
 
 /// For how many holds the data is named without `-o wide`.
 const DATA_SHOWN_MAX: usize = 10;
@@ -33,19 +31,21 @@ pub(super) fn list(cluster: &Cluster, holds: &Holds, out: &mut Report<'_>) -> Re
     match out.format {
         Format::Text => {
             if !held.is_empty() || !holds.is_dry_run {
-                write_held(holds, &held, out)?;
+                write_held(holds, &held, out);
             }
             if holds.is_dry_run {
                 out.separate();
-                write_dry_run(holds, &missed, out)?;
+                write_dry_run(holds, &missed, out);
             }
-            write_setting(holds, held.iter().copied().chain(missed.iter().map(|(_, hold)| hold)), out)?;
+            write_setting(holds, held.iter().copied().chain(missed.iter().map(|(_, hold)| hold)), out);
         }
         // Like `kubectl get -o name`, this is meant for the arguments of another command.
         Format::Name => {
             holds.left_out(cluster).into_iter().for_each(|it| out.warn(it));
             let usable = held.iter().filter(|it| it.release().is_some() && is_in_scope(cluster, it));
-            usable.into_iter().try_for_each(|it| writeln!(out, "{}", it.key))?;
+            for it in usable {
+                out.lines("", &it.key);
+            }
         }
         _ => {
             let with_time = |(time, hold): &&(String, HeldCascade)| {
@@ -78,29 +78,28 @@ fn warn(cluster: &Cluster, holds: &Holds, out: &mut Report<'_>) {
     holds.gap().into_iter().for_each(|it| out.warn(it));
 }
 
-fn write_held(holds: &Holds, held: &[&HeldCascade], out: &mut Report<'_>) -> Result<(), Failure> {
+fn write_held(holds: &Holds, held: &[&HeldCascade], out: &mut Report<'_>) {
     if held.is_empty() {
-        return Ok(writeln!(
-            out,
-            "{}",
+        out.lines(
+            "",
             if holds.gap().is_some() {
                 "None is listed, but the list is incomplete."
             } else {
                 "No deletion is held."
-            }
-        )?);
+            },
+        );
+        return;
     }
     let rows: Vec<_> = held.iter().map(|it| (it.key.as_str(), *it)).collect();
-    write_rows("KEY", &rows, out)?;
-    write_data(holds, held.iter().copied(), out)?;
+    write_rows("KEY", &rows, out);
+    write_data(holds, held.iter().copied(), out);
     let key = match held {
         [only] if only.release().is_some() => &only.key,
         _ => "KEY",
     };
-    let keep = out.style.renderer.line(&held_command("keep", key, holds));
-    let confirm = out.style.renderer.line(&held_command("confirm", key, holds));
-    writeln!(out, "\nTo keep the objects:  {}", printable(&keep))?;
-    Ok(writeln!(out, "To delete them:       {}", printable(&confirm))?)
+    out.blank();
+    out.command("To keep the objects:  ", held_command("keep", key, holds));
+    out.command("To delete them:       ", held_command("confirm", key, holds));
 }
 
 fn held_command(action: &str, key: &str, holds: &Holds) -> Command {
@@ -108,28 +107,28 @@ fn held_command(action: &str, key: &str, holds: &Holds) -> Command {
     holds.flags.iter().fold(command, |command, (name, value)| command.flag(name, value))
 }
 
-fn write_dry_run(
-    holds: &Holds,
-    missed: &[&(String, HeldCascade)],
-    out: &mut Report<'_>,
-) -> Result<(), Failure> {
-    write!(out, "gc-daemon runs with --dry-run and holds nothing.")?;
+fn write_dry_run(holds: &Holds, missed: &[&(String, HeldCascade)], out: &mut Report<'_>) {
+    let start = "gc-daemon runs with --dry-run and holds nothing.";
     if missed.is_empty() && holds.has_no_limit() {
-        return Ok(writeln!(out, " It {NO_LIMIT}.")?);
+        out.lines("", &format!("{start} It {NO_LIMIT}."));
+        return;
     }
     if missed.is_empty() {
-        return Ok(writeln!(out, " Since its start, it has seen no deletion that it would have held.")?);
+        out.lines("", &format!("{start} Since its start, it has seen no deletion that it would have held."));
+        return;
     }
-    writeln!(out, " It would have held these deletions:\n")?;
+    out.lines("", &format!("{start} It would have held these deletions:"));
+    out.blank();
     let rows: Vec<_> = missed.iter().map(|(time, it)| (time.as_str(), it)).collect();
-    write_rows("TIME", &rows, out)?;
-    write_data(holds, missed.iter().map(|(_, hold)| hold), out)?;
-    let command = printable(&out.style.renderer.line(&Command::plugin("deleted")));
-    Ok(writeln!(out, "\nThe cluster's garbage collector deletes the objects. To list them:\n  {command}")?)
+    write_rows("TIME", &rows, out);
+    write_data(holds, missed.iter().map(|(_, hold)| hold), out);
+    out.blank();
+    out.lines("", "The cluster's garbage collector deletes the objects. To list them:");
+    out.command("  ", Command::plugin("deleted"));
 }
 
 /// Writes the table. Each hold comes with its text for the column `last`. The Lease does not name resources.
-fn write_rows(last: &str, holds: &[(&str, &HeldCascade)], out: &mut Report<'_>) -> Result<(), Failure> {
+fn write_rows(last: &str, holds: &[(&str, &HeldCascade)], out: &mut Report<'_>) {
     let mut rows = vec![["NAMESPACE", "CAUSE", "OBJECTS", "RESOURCES", last].map(str::to_owned).to_vec()];
     rows.extend(holds.iter().map(|(last, it)| {
         let resources = resources(&it.size, out.style.is_wide);
@@ -138,23 +137,22 @@ fn write_rows(last: &str, holds: &[(&str, &HeldCascade)], out: &mut Report<'_>) 
     if holds.iter().all(|(_, it)| it.size.by_resource.is_empty()) {
         rows.iter_mut().for_each(|row| _ = row.remove(3));
     }
-    Ok(write_table(out, "", &rows)?)
+    out.table("", &rows);
 }
 
-fn write_data<'a>(
-    holds: &Holds,
-    listed: impl Iterator<Item = &'a HeldCascade>,
-    out: &mut Report<'_>,
-) -> Result<(), Failure> {
+fn write_data<'a>(holds: &Holds, listed: impl Iterator<Item = &'a HeldCascade>, out: &mut Report<'_>) {
     let mut with_data = listed.filter(|hold| !holds.data(hold).is_empty());
     for hold in with_data.by_ref().take(if out.style.is_wide { usize::MAX } else { DATA_SHOWN_MAX }) {
-        writeln!(out, "\nData at stake in {}:", printable(&subject(hold)))?;
-        holds.data(hold).iter().try_for_each(|entry| writeln!(out, "  {}", printable(&entry.to_string())))?;
+        out.blank();
+        out.lines("", &format!("Data at stake in {}:", subject(hold)));
+        for entry in holds.data(hold) {
+            out.lines("  ", &entry.to_string());
+        }
     }
     if let more @ 1.. = with_data.count() {
-        writeln!(out, "\nData is at stake in {more} more; -o wide names it.")?;
+        out.blank();
+        out.lines("", &format!("Data is at stake in {more} more; -o wide names it."));
     }
-    Ok(())
 }
 
 fn to_json(holds: &Holds, hold: &HeldCascade) -> Value {

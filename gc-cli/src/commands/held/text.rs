@@ -1,7 +1,6 @@
 //! The parts of the output that the listing, `keep` and `confirm` share.
 
 use std::collections::BTreeMap;
-use std::io::Write;
 
 use gc_core::{CASCADE_LIMIT_MAX, CascadeCause, CascadeSize, HeldCascade};
 use gc_graph::Uid;
@@ -9,11 +8,10 @@ use serde_json::Value;
 
 use crate::args::Format;
 use crate::cluster::ClusterView;
-use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::style::Style;
+use crate::output::text::and_more;
 pub(super) use crate::output::text::objects;
-use crate::output::text::{and_more, printable, write_table};
 
 /// What is held, as in "the dependents of deployment.apps/web in shop".
 pub(super) fn subject(hold: &HeldCascade) -> String {
@@ -59,18 +57,16 @@ pub(super) fn rows_by_resource(
 }
 
 /// Writes the plan for one held deletion.
-pub(super) fn write_plan(title: &str, rows: &[Vec<String>], out: &mut Report<'_>) -> Result<(), Failure> {
+pub(super) fn write_plan(title: &str, rows: &[Vec<String>], out: &mut Report<'_>) {
     out.separate();
-    writeln!(out, "{}", printable(title))?;
-    write_table(out, "  ", rows)?;
-    Ok(())
+    out.lines("", title);
+    out.table("  ", rows);
 }
 
-/// Writes a line of text output. A write error is ignored, because the change has been made whether or not anybody
-/// reads on.
+/// Writes a line of text output.
 pub(super) fn say(out: &mut Report<'_>, line: &str) {
     if out.format == Format::Text {
-        let _ = writeln!(out, "{}", printable(line));
+        out.lines("", line);
     }
 }
 

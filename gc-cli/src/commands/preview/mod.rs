@@ -64,7 +64,7 @@ pub(crate) fn preview(
     if out.format != Format::Text {
         out.add(description.to_json());
     } else if !request.targets.is_empty() {
-        description.write(out)?;
+        description.write(out);
     }
     Ok(is_refused || survey.needs_attention())
 }

@@ -1,7 +1,6 @@
 //! Describes the plan of a deletion, in text and in JSON.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, Write};
 
 use gc_graph::Uid;
 use gc_uninstall::{Reason, Stage, StageKind, Stranded};
@@ -89,10 +88,10 @@ impl<'a> Description<'a> {
         result
     }
 
-    pub(crate) fn write(&self, out: &mut Report<'_>) -> io::Result<()> {
+    pub(crate) fn write(&self, out: &mut Report<'_>) {
         let Survey { plan, consequences, targets, unchecked, .. } = self.survey;
-        write_losses(self.cluster, consequences, self.audience == Audience::Delete { is_saved: true }, out)?;
-        table::write(self.cluster, &plan.preview.deleted, targets, out)?;
+        write_losses(self.cluster, consequences, self.audience == Audience::Delete { is_saved: true }, out);
+        table::write(self.cluster, &plan.preview.deleted, targets, out);
         for (objects, sentence) in [
             (&plan.preview.released, "These objects stay, and lose an owner reference"),
             (
@@ -109,19 +108,21 @@ impl<'a> Description<'a> {
             ),
         ] {
             if !objects.is_empty() {
-                out.paragraph(&format!("{sentence}: {}", self.names(objects)))?;
+                out.paragraph(&format!("{sentence}: {}", self.names(objects)));
             }
         }
-        self.write_held(out)?;
-        self.write_protected(out)?;
-        plan.stranded.iter().try_for_each(|it| self.write_stranded(it, out))?;
+        self.write_held(out);
+        self.write_protected(out);
+        for it in &plan.stranded {
+            self.write_stranded(it, out);
+        }
         if !unchecked.is_empty() {
             let names = shorten(unchecked.iter().map(String::as_str).collect(), 3);
             let sentence =
                 "Objects elsewhere may need what is deleted. You may not list these in the whole cluster";
-            out.paragraph(&format!("{sentence}: {names}"))?;
+            out.paragraph(&format!("{sentence}: {names}"));
         }
-        self.write_stages(out)?;
+        self.write_stages(out);
         if self.audience == Audience::Preview {
             let losses = consequences
                 .assessment
@@ -130,15 +131,14 @@ impl<'a> Description<'a> {
                 .filter(|loss| !consequences.spared.contains(&loss.object));
             let (losses, prunings): (Vec<_>, Vec<_>) =
                 (losses.collect(), consequences.assessment.prunings.iter().collect());
-            write_remedies(self.cluster, &losses, &prunings, VolumeAdvice::Patch, out)?;
+            write_remedies(self.cluster, &losses, &prunings, VolumeAdvice::Patch, out);
         }
-        Ok(())
     }
 
-    fn write_held(&self, out: &mut Report<'_>) -> io::Result<()> {
+    fn write_held(&self, out: &mut Report<'_>) {
         let held = &self.survey.held;
         if held.is_empty() {
-            return Ok(());
+            return;
         }
         let mut rows = vec![row(["WAITS FOR FINALIZER", "COUNT", "CONTROLLER"])];
         let mut counts: BTreeMap<(&str, String), usize> = BTreeMap::new();
@@ -156,23 +156,25 @@ impl<'a> Description<'a> {
                 .iter()
                 .map(|((finalizer, controller), count)| row([finalizer, &count.to_string(), controller])),
         );
-        writeln!(out)?;
-        out.table("", &rows)?;
+        out.blank();
+        out.listing("", &rows);
         let destroying = held.iter().filter(|it| it.is_replaceable);
         let lines: BTreeSet<String> = destroying
             .map(|it| format!("With {}, a finalizer removes {}.", self.names(&it.objects), it.destroys))
             .collect();
-        lines.iter().try_for_each(|line| out.paragraph(line))
+        for line in &lines {
+            out.paragraph(line);
+        }
     }
 
-    fn write_protected(&self, out: &mut Report<'_>) -> io::Result<()> {
+    fn write_protected(&self, out: &mut Report<'_>) {
         let Survey { plan, protected, .. } = self.survey;
         if protected.is_empty() {
-            return Ok(());
+            return;
         }
-        out.paragraph(&format!("Protected by the label {PROTECTION_LABEL}=true: {}", self.names(protected)))?;
+        out.paragraph(&format!("Protected by the label {PROTECTION_LABEL}=true: {}", self.names(protected)));
         if self.audience != Audience::Preview {
-            return Ok(());
+            return;
         }
         let effect = "the admission policy refuses to delete them, and a deleted namespace that has them stays terminating";
         let mut rows = vec![row(["Effect", effect])];
@@ -183,10 +185,10 @@ impl<'a> Description<'a> {
                 format!("the deletion of their definition bypasses the policy for {}", self.names(&exposed));
             rows.push(row(["But", &text]));
         }
-        out.table("  ", &rows)
+        out.listing("  ", &rows);
     }
 
-    fn write_stranded(&self, stranded: &Stranded, out: &mut Report<'_>) -> io::Result<()> {
+    fn write_stranded(&self, stranded: &Stranded, out: &mut Report<'_>) {
         let Stranded { reason, provider, objects, lost, is_circular, .. } = stranded;
         let (needs, effect) = match reason {
             Reason::Finalizer(finalizer) => (
@@ -205,24 +207,24 @@ impl<'a> Description<'a> {
             _ => (format!("{provider}, their API server"), "they cannot be read or deleted"),
         };
         let title = if *is_circular { "Stranded in any order" } else { "Stranded" };
-        out.paragraph(&format!("{title}: {}", self.names(objects)))?;
+        out.paragraph(&format!("{title}: {}", self.names(objects)));
         let rows = [row(["Need", &needs]), row(["Deleted", &self.names(lost)]), row(["Effect", effect])];
-        out.table("  ", &rows)
+        out.listing("  ", &rows);
     }
 
-    fn write_stages(&self, out: &mut Report<'_>) -> io::Result<()> {
+    fn write_stages(&self, out: &mut Report<'_>) {
         let Survey { plan, held, .. } = self.survey;
         if plan.stages.len() < 2 {
-            return Ok(());
+            return;
         }
         if self.audience == Audience::Preview {
             if held.iter().any(|it| it.is_controller_deleted) || !plan.leaving.is_empty() {
                 out.paragraph(
                     "Without the word preview, this command deletes the objects before the programs that \
                      they need.",
-                )?;
+                );
             }
-            return Ok(());
+            return;
         }
         let mut rows = vec![row(["STAGE", "WHAT", "COUNT", "OBJECTS"])];
         rows.extend(plan.stages.iter().zip(1_usize..).map(|(stage, number)| {
@@ -233,8 +235,8 @@ impl<'a> Description<'a> {
             };
             row([&number.to_string(), what, &stage.awaited.len().to_string(), &self.summary(&stage.awaited)])
         }));
-        writeln!(out)?;
-        out.table("", &rows)
+        out.blank();
+        out.listing("", &rows);
     }
 
     /// The kinds of the objects. With `-o wide`, their names.

@@ -1,26 +1,20 @@
 //! The table of deleted objects: one row for each kind.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self};
 
 use gc_api::Derived;
 use gc_graph::{Node, Uid, group_of, quoted};
 
 use crate::cluster::ClusterView;
-use crate::output::layout::fit;
 use crate::output::report::Report;
+use crate::output::text::fit;
 
 /// Kinds whose deletion can destroy more than the object itself. They are printed first, in this order.
 const DANGEROUS: [&str; 4] =
     ["PersistentVolumeClaim", "PersistentVolume", "Namespace", "CustomResourceDefinition"];
 
 /// Objects that Kubernetes derives from others get a row only with `-o wide`, or if they are among the `targets`.
-pub(super) fn write(
-    cluster: &ClusterView,
-    deleted: &[Uid],
-    targets: &BTreeSet<Uid>,
-    out: &mut Report<'_>,
-) -> io::Result<()> {
+pub(super) fn write(cluster: &ClusterView, deleted: &[Uid], targets: &BTreeSet<Uid>, out: &mut Report<'_>) {
     let nodes = deleted.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
     let is_hidden =
         |node: &Node<'_>| !out.style.is_wide && is_derived(*node) && !targets.contains(&node.uid());
@@ -46,12 +40,12 @@ pub(super) fn write(
         names.sort_unstable();
         row[2] = if out.style.is_wide { names.join(", ") } else { fit(&names, width) };
     }
-    out.table("", &rows)?;
+    out.listing("", &rows);
     if hidden.is_empty() {
-        return Ok(());
+        return;
     }
     let line = format!("and {} that Kubernetes derives from these; -o wide shows all", hidden.len());
-    out.lines("", &line)
+    out.lines("", &line);
 }
 
 fn is_derived(node: Node<'_>) -> bool {

@@ -263,7 +263,7 @@ fn carry_out<'a>(
     let has_failure = plan.entries.iter().any(|entry| entry.action == Action::Fail);
     let is_waiting = !plan.restore.claims_with_hidden_volumes().is_empty();
     if is_empty && !is_waiting && !has_failure && !can_replace && !can_delete && out.format == Format::Text {
-        out.paragraph("Nothing to do.")?;
+        out.paragraph("Nothing to do.");
     }
     if show_warnings(cluster, out) && warnings_are_errors {
         out.fail(Failure::new("the server has sent warnings, and --warnings-as-errors is set"));

@@ -1,7 +1,6 @@
 //! Makes the plan of a restore.
 
 use std::collections::BTreeSet;
-use std::io::Write;
 use std::time::Instant;
 
 use gc_api::{ObjectExt, is_built_in};
@@ -259,9 +258,10 @@ impl Change for Plan<'_> {
     type Result = Progress;
 
     fn show(&self, cluster: &ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
-        print::plan(cluster, &self.entries, out)?;
+        print::plan(cluster, &self.entries, out);
         safe_point::show_plan(&self.disks, out);
-        Ok(replace::show(cluster, &self.newcomers, out)?)
+        replace::show(cluster, &self.newcomers, out);
+        Ok(())
     }
 
     fn check(&mut self, _: &mut ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
@@ -326,8 +326,10 @@ impl Change for Plan<'_> {
         };
         let changed: Vec<Entry> = self.entries.iter().filter(is_new).cloned().collect();
         if !changed.is_empty() && out.format == Format::Text {
-            writeln!(out, "\nThe server's check has changed this part of the plan:\n")?;
-            print::plan(cluster, &changed, out)?;
+            out.blank();
+            out.lines("", "The server's check has changed this part of the plan:");
+            out.blank();
+            print::plan(cluster, &changed, out);
         }
         Ok(())
     }

@@ -1,7 +1,6 @@
 //! Prints the plan and the result of a restore.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, Write};
 
 use gc_print::Command;
 use gc_restore::{Action, Entry, Key, Reason, Remark};
@@ -19,7 +18,7 @@ pub(super) fn is_storage(entry: &Entry) -> bool {
     entry.key.group.is_empty() && matches!(&*entry.key.kind, "PersistentVolumeClaim" | "PersistentVolume")
 }
 
-pub(super) fn plan(cluster: &Cluster, entries: &[Entry], out: &mut Report<'_>) -> io::Result<()> {
+pub(super) fn plan(cluster: &Cluster, entries: &[Entry], out: &mut Report<'_>) {
     let titles = [
         (Action::Create, "Create"),
         (Action::Update, "Update"),
@@ -32,9 +31,9 @@ pub(super) fn plan(cluster: &Cluster, entries: &[Entry], out: &mut Report<'_>) -
         if chosen.is_empty() {
             continue;
         }
-        writeln!(out, "{title} {}", count(chosen.len()))?;
+        out.lines("", &format!("{title} {}", count(chosen.len())));
         if action == Action::Create || action == Action::Keep && out.style.is_wide {
-            write_kinds(&chosen, out)?;
+            write_kinds(&chosen, out);
         }
         // Only its remarks say what an update does.
         let shows_all = out.style.is_verbose || action == Action::Update;
@@ -43,10 +42,9 @@ pub(super) fn plan(cluster: &Cluster, entries: &[Entry], out: &mut Report<'_>) -
             chosen.into_iter().flat_map(remarks).filter(|(_, it)| shows_all || !it.is_routine),
             out,
         );
-        writeln!(out)?;
+        out.blank();
     }
     out.trim_end();
-    Ok(())
 }
 
 /// Prints what has happened, without the notes that the plan had already. The warnings come again, because the last
@@ -128,7 +126,7 @@ pub(super) fn remarks(entry: &Entry) -> impl Iterator<Item = (&Entry, &Remark)> 
 }
 
 /// One row for each kind in each namespace.
-fn write_kinds(entries: &[&Entry], out: &mut Report<'_>) -> io::Result<()> {
+fn write_kinds(entries: &[&Entry], out: &mut Report<'_>) {
     let mut groups: BTreeMap<[&str; 3], Vec<&str>> = BTreeMap::new();
     for Entry { key, .. } in entries {
         groups.entry([&key.namespace, &key.kind, &key.group]).or_default().push(&key.name);
@@ -138,7 +136,7 @@ fn write_kinds(entries: &[&Entry], out: &mut Report<'_>) -> io::Result<()> {
         vec![kind.to_owned(), place, shorten(names, out.style.shown_max())]
     });
     let rows: Vec<_> = rows.collect();
-    text::write_table(out, "  ", &rows)
+    out.table("  ", &rows);
 }
 
 /// Prints remarks below a heading. Before the end, nothing is called lost.

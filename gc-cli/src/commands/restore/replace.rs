@@ -1,7 +1,6 @@
 //! `--replace`: shows, saves and sends what [`gc_restore::Restore::newcomers`] has decided.
 
 use std::collections::BTreeSet;
-use std::io::{self, Write};
 use std::path::Path;
 
 use gc_api::ObjectExt;
@@ -19,7 +18,7 @@ use crate::commands::shared::save::{Saved, save_copies};
 use crate::commands::shared::volumes::{PatchError, patch_volume};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
-use crate::output::text::{self, printable};
+use crate::output::text::{self};
 
 pub(super) fn name(cluster: &Cluster, Newcomer { key, .. }: &Newcomer) -> String {
     text::name(&key.kind, "v1", &key.namespace, &key.name, &cluster.namespace)
@@ -42,21 +41,20 @@ pub(super) fn claims(cluster: &Cluster, newcomers: &[Newcomer]) -> Vec<Mounted> 
     claims.collect()
 }
 
-pub(super) fn show(cluster: &Cluster, newcomers: &[Newcomer], out: &mut Report<'_>) -> io::Result<()> {
+pub(super) fn show(cluster: &Cluster, newcomers: &[Newcomer], out: &mut Report<'_>) {
     if newcomers.is_empty() {
-        return Ok(());
+        return;
     }
     out.separate();
-    writeln!(out, "Save and replace {}", count(newcomers.len()))?;
+    out.lines("", &format!("Save and replace {}", count(newcomers.len())));
     for newcomer in newcomers {
-        writeln!(out, "  {}", printable(&format!("{}: {}", name(cluster, newcomer), description(newcomer))))?;
+        out.lines("  ", &format!("{}: {}", name(cluster, newcomer), description(newcomer)));
     }
     let pods = claims(cluster, newcomers).into_iter().filter_map(|claim| claim.pods).flatten();
     let pods: BTreeSet<String> = pods.map(|pod| format!("pod/{}", pod.name())).collect();
     if !pods.is_empty() {
-        out.lines("  ", &format!("You will have to stop {}.", out.style.list(&pods)))?;
+        out.lines("  ", &format!("You will have to stop {}.", out.style.list(&pods)));
     }
-    Ok(())
 }
 
 pub(super) fn save(

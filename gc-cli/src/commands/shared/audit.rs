@@ -1,6 +1,6 @@
 //! The command that finds a deletion in the API server's audit log.
 
-use gc_why::shell_word;
+use gc_print::{Cell, Command};
 use serde_json::json;
 
 /// Why an owner can be missing although the journal has no deletion of it.
@@ -9,15 +9,15 @@ pub(crate) const WHY_MISSING: &str = "either the owner reference has a wrong nam
 
 /// A jq command that prints the time, the user, the client and the status of each request that could have deleted an
 /// object. `resource` is a name such as `deployments.apps`.
-pub(crate) fn query(resource: &str, namespace: &str, name: &str) -> String {
+pub(crate) fn query(resource: &str, namespace: &str, name: &str) -> Cell {
     let (plural, group) = resource.split_once('.').unwrap_or((resource, ""));
     // No quotes carry a program of jq through both cmd and PowerShell.
     if cfg!(windows) {
         let place =
             if namespace.is_empty() { String::new() } else { format!(" in the namespace {namespace}") };
-        return format!(
+        return Cell::Text(format!(
             "search the API server's audit log for a delete of the resource {plural} with the name {name}{place}"
-        );
+        ));
     }
     let mut tests = vec![format!(".resource == {}", json!(plural))];
     tests.extend((!group.is_empty()).then(|| format!(".apiGroup == {}", json!(group))));
@@ -35,5 +35,5 @@ pub(crate) fn query(resource: &str, namespace: &str, name: &str) -> String {
     };
     let fields = ".requestReceivedTimestamp, .user.username, .userAgent, .responseStatus.code";
     let program = format!("select({verb}) | select(.objectRef | {}) | [{fields}]", tests.join(" and "));
-    format!("jq -c {} audit.log", shell_word(&program))
+    Cell::Command(Command::local("jq -c").word(&program).word("audit.log"))
 }

@@ -1,7 +1,6 @@
 //! Sends the requests of [`gc_edit::wake`], which makes a StatefulSet create its pods after their claims were kept.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::Write;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -19,7 +18,6 @@ use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::driver::Sender;
 use crate::output::report::Report;
 use crate::output::style::Style;
-use crate::output::text::printable;
 
 /// How often a patch is tried if the controller keeps changing the status.
 const TRIES_MAX: usize = 5;
@@ -179,9 +177,8 @@ impl Wakeup {
             let why = out.style.renderer.line(&Command::plugin("why").object(&self.reference()));
             out.warn(format!("{name} has not created its pods yet; see `{why}`"));
         } else if out.format == Format::Text {
-            let line = printable(&format!("{name} has created {}.", created.join(", ")));
-            // Ignore write errors: the change has been made, whether or not anybody reads on.
-            let _ = writeln!(out, "{line}");
+            let line = format!("{name} has created {}.", created.join(", "));
+            out.lines("", &line);
         }
     }
 }

@@ -77,10 +77,10 @@ impl Session<'_, '_> {
     pub(super) fn choose(&mut self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
         let rows = self.undo.rows();
         let history = self.undo.history();
-        let shown = if out.format == Format::Text { table(cluster, &rows, history, out)? } else { 0 };
+        let shown = if out.format == Format::Text { table(cluster, &rows, history, out) } else { 0 };
         let mut notes = vec![print::limits(cluster, history, self.sources.as_ref(), out.style).join(" ")];
         notes.extend(self.listed.sentence());
-        print::tell_lines(&notes, out)?;
+        print::tell_lines(&notes, out);
         if !self.can_ask && self.flags.has_manifests() {
             return Err(deleted_twice(history));
         }
@@ -93,24 +93,20 @@ impl Session<'_, '_> {
                 Ok(positions) => break positions,
                 Err(NoChoice::Quit) => return Err(Failure::refused("nothing was restored")),
                 Err(NoChoice::SameName) => {
-                    out.lines("", "Two of these have the same name, and only one can come back.")?;
+                    out.lines("", "Two of these have the same name, and only one can come back.");
                 }
                 Err(_) => {
-                    out.lines("", &format!("The numbers go from 1 to {shown}. An empty line quits."))?;
+                    out.lines("", &format!("The numbers go from 1 to {shown}. An empty line quits."));
                 }
             }
         };
         self.undo.choose(&positions, shown);
-        self.announce(cluster, &positions, out)
+        self.announce(cluster, &positions, out);
+        Ok(())
     }
 
     /// If only some of the named objects were not found, the others are still saved and restored.
-    pub(super) fn announce(
-        &self,
-        cluster: &Cluster,
-        positions: &[usize],
-        out: &mut Report<'_>,
-    ) -> Result<(), Failure> {
+    pub(super) fn announce(&self, cluster: &Cluster, positions: &[usize], out: &mut Report<'_>) {
         let rows = self.undo.rows();
         let history = self.undo.history();
         let members: Vec<&Record> = rows.iter().flat_map(|row| &row.members).copied().collect();
@@ -123,10 +119,9 @@ impl Session<'_, '_> {
             out.separate();
             for row in positions.iter().filter_map(|position| rows.get(*position)) {
                 let when = print::ago(row.period, history.now_s);
-                out.lines("", &format!("Deleted {when}: {}", print::title(row)))?;
+                out.lines("", &format!("Deleted {when}: {}", print::title(row)));
             }
         }
-        Ok(())
     }
 }
 

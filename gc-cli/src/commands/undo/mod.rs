@@ -113,7 +113,7 @@ impl Session<'_, '_> {
                     }
                 }
                 Step::Choose => self.choose(cluster, out).inspect_err(|_| self.name_left_volumes(out))?,
-                Step::Announce(positions) => self.announce(cluster, &positions, out)?,
+                Step::Announce(positions) => self.announce(cluster, &positions, out),
                 Step::Save(objects) => self.save_failure = self.save(cluster, objects, out).err(),
                 Step::CreateDefinitions(objects) => self.create_definitions(cluster, objects, out)?,
                 Step::OfferNeighbors(objects) => self.offer_neighbors(cluster, objects, out)?,

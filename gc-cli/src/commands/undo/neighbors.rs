@@ -1,7 +1,6 @@
 //! Offers what was deleted at about the same time as the chosen objects.
 
 use std::collections::BTreeMap;
-use std::io;
 
 use gc_api::ObjectExt;
 use gc_print::Command;
@@ -37,8 +36,8 @@ impl Session<'_, '_> {
         // In the file of the chosen objects, `restore -f` would create them against the user's answer.
         let file = save_copies(cluster, objects.into_iter(), Some(&saved.sibling("nearby", "yaml")))?;
         if self.can_ask {
-            out.paragraph(&format!("{TITLE}:"))?;
-            write_kinds(&neighbors.roots, out)?;
+            out.paragraph(&format!("{TITLE}:"));
+            write_kinds(&neighbors.roots, out);
             let answer = self.driver.reborrow().ask(cluster, "Do you want these back too? [y/N]", out)?;
             if matches!(answer.as_deref(), Some("y" | "Y" | "yes" | "all")) {
                 self.undo.accept_neighbors();
@@ -132,7 +131,7 @@ fn has_returned(cluster: &Cluster, record: &Record) -> bool {
 }
 
 /// One row for each kind in each namespace.
-fn write_kinds(roots: &[Record], out: &mut Report<'_>) -> io::Result<()> {
+fn write_kinds(roots: &[Record], out: &mut Report<'_>) {
     let mut groups: BTreeMap<[&str; 2], Vec<&str>> = BTreeMap::new();
     for Record { id, release, .. } in roots {
         let kind = if release.is_some() { "Helm release" } else { &id.kind };
@@ -143,5 +142,5 @@ fn write_kinds(roots: &[Record], out: &mut Report<'_>) -> io::Result<()> {
         let place = if namespace.is_empty() { String::new() } else { format!("-n {namespace}") };
         rows.push(vec![kind.to_owned(), place, shorten(names, out.style.shown_max())]);
     }
-    out.table("  ", &rows)
+    out.listing("  ", &rows);
 }

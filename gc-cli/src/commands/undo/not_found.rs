@@ -79,8 +79,7 @@ fn show_others(cluster: &Cluster, history: &History, out: &mut Report<'_>) {
     }
     sort_by_importance(&mut others);
     if out.format == Format::Text {
-        // A write to the report's buffer cannot fail.
-        let _ = table(cluster, &others, history, out);
+        table(cluster, &others, history, out);
     }
     let command = Command::plugin("undo");
     out.advise("Other objects were deleted. To save them, and choose among them:", command);

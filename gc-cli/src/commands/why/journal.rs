@@ -1,9 +1,8 @@
 //! `kubectl gc why` for an object that does not exist any more: asks gc-daemon's journal why it was deleted (X1b).
 
-use std::io::Write;
-
 use gc_core::Target;
 use gc_core::journal::{ActionName, DELETED_OBJECTS_MAX, DeletionRecord, Deletions, ReasonName, Record};
+use gc_print::Block;
 use serde_json::json;
 
 use crate::args::Format;
@@ -14,7 +13,7 @@ use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::audit::{self, WHY_MISSING};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
-use crate::output::text::{self, printable, write_table};
+use crate::output::text::{self, printable};
 
 /// How far back the journal is searched for an object of a type that is not served: a week.
 const UNSERVED_WITHIN_S: u64 = 7 * 86_400;
@@ -65,7 +64,8 @@ pub(crate) fn why_it_was_deleted(
              and those from before its start only if it has a journal file"
         )));
     };
-    report(cluster, record, out)
+    report(cluster, record, out);
+    Ok(())
 }
 
 /// Explains the deletion of an object whose type is no longer served. `words` are `TYPE/NAME` or `TYPE NAME`. Returns
@@ -75,7 +75,7 @@ pub(crate) fn why_unserved(
     words: &[String],
     connection: &Connection,
     out: &mut Report<'_>,
-) -> Option<Result<(), Failure>> {
+) -> Option<()> {
     let (type_name, name) = match words {
         [word] => word.split_once('/')?,
         [type_name, name] => (type_name.as_str(), name.as_str()),
@@ -91,7 +91,8 @@ pub(crate) fn why_unserved(
         let newest = found.objects.iter().rfind(|it| ["", &cluster.namespace].contains(&&*it.namespace))?;
         daemon.get(&daemon::path("/debug/journal", &[("uid", &newest.uid)])).ok()
     })?;
-    Some(report(cluster, deletion_among(&records)?, out))
+    report(cluster, deletion_among(&records)?, out);
+    Some(())
 }
 
 /// One line about an earlier object with the name of `target`, whose UID is `uid` and which was created at `created_s`.
@@ -162,13 +163,12 @@ fn deletion_among(records: &[Record]) -> Option<&Record> {
     Some(records.iter().find(is_own).or_else(first_observed).unwrap_or(newest))
 }
 
-fn report(cluster: &Cluster, record: &Record, out: &mut Report<'_>) -> Result<(), Failure> {
+fn report(cluster: &Cluster, record: &Record, out: &mut Report<'_>) {
     out.separate();
     match out.format {
-        Format::Text => write(cluster, record, out)?,
+        Format::Text => write(cluster, record, out),
         _ => out.add(json!({ "deletion": record })),
     }
-    Ok(())
 }
 
 fn name_of(cause: &DeletionRecord) -> String {
@@ -188,7 +188,7 @@ fn is_deletion(record: &Record) -> bool {
     }
 }
 
-fn write(cluster: &Cluster, record: &Record, out: &mut dyn Write) -> Result<(), Failure> {
+fn write(cluster: &Cluster, record: &Record, out: &mut Report<'_>) {
     let name = |api_version: &str, kind: &str, name: &str| text::name(kind, api_version, "", name, "");
     let object = match cluster.resource_named(&record.resource) {
         Some(resource) => name(&resource.api_version(), &resource.kind, &record.name),
@@ -206,26 +206,27 @@ fn write(cluster: &Cluster, record: &Record, out: &mut dyn Write) -> Result<(), 
         (None, _) if owners.is_empty() => format!(" {by_others}"),
         (None, _) => format!(" {by_others}. Its owner was {owners}"),
     };
-    writeln!(out, "{}", printable(&format!("{object} was deleted at {}{why}.", record.time)))?;
-    let Some(first) = record.causes.last() else { return Ok(()) };
+    out.lines("", &format!("{object} was deleted at {}{why}.", record.time));
+    let Some(first) = record.causes.last() else { return };
     let deletions = record.causes.iter().rev().filter(|cause| cause.was_observed);
     let deletions = deletions.map(|cause| vec![cause.time.clone(), name_of(cause)]);
     let heading = vec!["TIME".to_owned(), "DELETED".to_owned()];
     let rows = std::iter::once(heading).chain(deletions).chain([vec![record.time.clone(), object]]);
-    writeln!(out)?;
-    write_table(out, "", &rows.collect::<Vec<_>>())?;
+    out.blank();
+    out.table("", &rows.collect::<Vec<_>>());
     let (first_name, time) = (name_of(first), &first.time);
     let advice = if first.was_observed {
         format!("A user or a controller deleted {first_name}. The API server's audit log at {time} says who.")
     } else {
         format!("The journal has no deletion of {first_name}: {WHY_MISSING}.")
     };
-    writeln!(out, "\n{}", printable(&advice))?;
+    out.blank();
+    out.lines("", &advice);
     if let Some(resource) =
         cluster.kinds.resolve(&first.api_version, &first.kind).filter(|_| first.was_observed)
     {
         let namespace = if resource.namespaced { record.namespace.as_str() } else { "" };
-        writeln!(out, "  {}", printable(&audit::query(&resource.to_string(), namespace, &first.name)))?;
+        let query = audit::query(&resource.to_string(), namespace, &first.name);
+        out.push(Block::Table("  ", vec![vec![query]]));
     }
-    Ok(())
 }

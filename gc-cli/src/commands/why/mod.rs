@@ -5,7 +5,6 @@ mod print;
 mod recent;
 pub(crate) mod snapshot;
 
-use std::io::Write;
 use std::path::PathBuf;
 
 use gc_api::ObjectId;
@@ -72,7 +71,7 @@ pub(crate) fn why(
             if failure.kind == Kind::Failed && failure.request().is_none() && flags.snapshot.is_none() =>
         {
             let told = journal::why_unserved(cluster, &flags.objects.words, connection, out);
-            return told.unwrap_or(Err(failure)).map(|()| false);
+            return told.ok_or(failure).map(|()| false);
         }
         Err(failure) => (vec![unconvertible(cluster, &failure).ok_or(failure)?], Vec::new()),
     };
@@ -85,9 +84,10 @@ pub(crate) fn why(
     let diagnoses = diagnose_with_backlog(cluster, connection, &mut facts, &subjects, out)?;
     let (found, gone) = diagnoses.split_at(diagnoses.len() - missing.len());
     for (index, diagnosis) in found.iter().enumerate() {
-        print(diagnosis, out.style.for_diagnosis(), out)?;
+        print(diagnosis, out.style.for_diagnosis(), out);
         if let Some(Some(line)) = notes.get(index) {
-            writeln!(out, "\n{line}")?;
+            out.blank();
+            out.lines("", line);
         }
     }
     advise_freeing(found, out);
@@ -107,10 +107,10 @@ pub(crate) fn why(
             ),
         };
         if told.is_err() || (diagnosis.has_cause() && out.format == Format::Text) {
-            print(diagnosis, out.style.for_diagnosis(), out)?;
+            print(diagnosis, out.style.for_diagnosis(), out);
         } else if out.format == Format::Text {
             // An event often says who has deleted the object, as for an evicted pod.
-            write!(out, "{}", diagnosis.notes_to_text(out.style.for_diagnosis()))?;
+            out.append(diagnosis.notes_to_document());
         }
         told.err().filter(|_| !diagnosis.has_cause()).into_iter().for_each(|it| out.fail(it));
     }
@@ -133,20 +133,22 @@ pub(crate) fn stuck(
     let diagnoses = diagnose_with_backlog(cluster, connection, &mut facts, &[subject], out)?;
     let needs_attention = diagnoses.iter().any(Diagnosis::needs_attention);
     if is_partial && !needs_attention && out.format == Format::Text {
-        out.lines("", &format!("No object that you can see{} is being deleted.", cluster.confinement()))?;
+        out.lines("", &format!("No object that you can see{} is being deleted.", cluster.confinement()));
     } else {
-        diagnoses.iter().try_for_each(|it| print(it, out.style.for_diagnosis(), out))?;
+        for it in &diagnoses {
+            print(it, out.style.for_diagnosis(), out);
+        }
     }
     Ok(needs_attention)
 }
 
 /// After an uninstall, nothing frees the volumes in the trash but a person.
 fn advise_freeing(diagnoses: &[Diagnosis], out: &mut Report<'_>) {
-    let command = gc_why::free_all(diagnoses, out.style.for_diagnosis());
+    let command = gc_why::command_to_free_all(diagnoses);
     if let Some(command) = command.filter(|_| out.format == Format::Text) {
         out.advise(
             "To destroy the data of all volumes above that nothing needs, now and without gc-daemon:",
-            command.into(),
+            command,
         );
     }
 }

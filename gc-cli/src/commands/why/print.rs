@@ -1,22 +1,18 @@
 //! Adds a diagnosis to the output.
 
-use std::io::Write;
-
 use gc_why::{Diagnosis, Style};
 
 use crate::args::Format;
-use crate::output::failure::Failure;
 use crate::output::report::Report;
 
-pub(crate) fn print(diagnosis: &Diagnosis, style: Style<'_>, out: &mut Report<'_>) -> Result<(), Failure> {
+pub(crate) fn print(diagnosis: &Diagnosis, style: Style<'_>, out: &mut Report<'_>) {
     if diagnosis.is_empty() {
-        return Ok(());
+        return;
     }
     if out.format == Format::Text {
         out.separate();
-        write!(out, "{}", diagnosis.to_text(style))?;
+        out.append(diagnosis.to_document(style));
     } else {
         out.add(diagnosis.to_json(style));
     }
-    Ok(())
 }

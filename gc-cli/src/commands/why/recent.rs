@@ -48,8 +48,7 @@ pub(super) fn why_it_was_deleted(
             "{} was deleted {when}. {cause} The API server's audit log says who did it.",
             print::name(record)
         ),
-    )
-    .ok()?;
+    );
     if !root.is_routine {
         out.advise("To take that back, before the API server forgets it:", print::undo_command(root));
     }

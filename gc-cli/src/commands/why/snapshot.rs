@@ -61,7 +61,7 @@ pub(crate) fn replay(path: &Path, mut out: Report<'_>) -> Result<u8, Failure> {
     }
     out.has_items = snapshot.selects_many;
     for (subject, diagnosis) in snapshot.subjects.iter().zip(&diagnoses) {
-        print(diagnosis, out.style.for_diagnosis(), &mut out)?;
+        print(diagnosis, out.style.for_diagnosis(), &mut out);
         if let (Subject::Gone(_, name), false) = (subject, diagnosis.has_cause()) {
             out.fail(Failure::new(format!("{name} did not exist, and the snapshot does not say why")));
         }

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use gc_api::ObjectId;
+use gc_print::Command;
 
-use super::command::{Command, Style};
+use super::command::{self, Style};
 use super::names::shorten;
 use super::row::{Label, Row};
 use crate::diagnosis::View;
@@ -47,8 +48,13 @@ impl Collected {
     }
 
     /// The command that keeps one of the dependents, if one can be kept.
+    pub fn command_to_keep(&self) -> Option<Command> {
+        self.keepable.as_deref().map(release)
+    }
+
+    /// The same as a line for a shell.
     pub fn keep_command(&self, style: Style<'_>) -> Option<String> {
-        self.keepable.as_ref().map(|it| release(it).line(style.cluster_flags))
+        self.command_to_keep().map(|command| style.line(&command))
     }
 }
 
@@ -64,7 +70,7 @@ pub(super) fn rows(view: &View, collected: &Collected) -> Vec<Row> {
 }
 
 fn release(Ownership { dependent, owner }: &Ownership) -> Command {
-    Command::on("gc release", dependent).word("--owner").word(&owner.reference().type_and_name())
+    command::on("gc release", dependent).word("--owner").word(&owner.reference().type_and_name())
 }
 
 fn describe_wait(WaitingOwner { object, finalizers }: &WaitingOwner, namespace: &str) -> String {

@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectId;
 use gc_loss::volume::Volume;
+use gc_print::Command;
 use serde_json::{Value, json};
 
-use super::command::{Command, Style};
+use super::command::{self, Style};
 use super::names::{reference_json, shorten};
 use super::row::{Label, Row};
 use crate::diagnosis::View;
@@ -63,7 +64,7 @@ pub(super) fn of_price(view: &View, when: &When, destruction: &Destruction) -> V
         }
         Destruction::OtherDeletions => {
             return vec![
-                Label::Destroys.runs(format!("{when}; to see their data"), Command::new("gc stuck")),
+                Label::Destroys.runs(format!("{when}; to see their data"), Command::kubectl("gc stuck")),
             ];
         }
         Destruction::NamedAbove => format!("{when}: data that is named above"),
@@ -134,7 +135,7 @@ fn remedies(view: &View, losses: &[&Loss]) -> Vec<Row> {
         losses.iter().filter(|it| it.is_in_trash).map(|it| &it.object).collect();
     if !in_trash.is_empty() {
         let text = "a deleted volume in the trash needs its claim back first; for the steps";
-        rows.push(Label::Keep.runs(text, Command::on_each("gc why", &Vec::from_iter(in_trash))));
+        rows.push(Label::Keep.runs(text, command::on_each("gc why", &Vec::from_iter(in_trash))));
     }
     let mut add =
         |text: &str, objects: &BTreeSet<ObjectId>, command: Command| {
@@ -146,14 +147,14 @@ fn remedies(view: &View, losses: &[&Loss]) -> Vec<Row> {
         };
     if !volumes.is_empty() {
         let text = "to keep the data, first retain the volumes, also in Git if they come from there";
-        add(text, &volumes, Command::patch(&Vec::from_iter(&volumes), Volume::RETAIN_PATCH));
+        add(text, &volumes, command::patch(&Vec::from_iter(&volumes), Volume::RETAIN_PATCH));
     }
     for ((keep, _), objects) in &patched {
         let text = "to keep what the controller would delete, first run";
-        add(text, objects, Command::patch(&Vec::from_iter(objects), keep));
+        add(text, objects, command::patch(&Vec::from_iter(objects), keep));
     }
     for secrets in secrets.values() {
-        let command = Command::on_each("get -o yaml", &Vec::from_iter(secrets));
+        let command = command::on_each("get -o yaml", &Vec::from_iter(secrets));
         add("to keep the Secrets, first save the output of", secrets, command);
     }
     rows
@@ -168,7 +169,7 @@ fn of_unlisted(unlisted: &[String]) -> String {
 /// The same fields as in `kubectl gc preview delete`.
 pub(super) fn as_json(losses: &[Loss], style: Style<'_>) -> Value {
     let claim = |(claim, volume): &(ObjectId, String)| json!({"namespace": claim.namespace, "name": claim.name, "volume": volume});
-    let keep = |loss: &Loss| Command::patch(&[&loss.object], &loss.keep).line(style.cluster_flags);
+    let keep = |loss: &Loss| style.line(&command::patch(&[&loss.object], &loss.keep));
     let fields = |loss: &Loss| {
         json!({
             "object": reference_json(&loss.object),

@@ -3,8 +3,9 @@
 use gc_api::ObjectId;
 use gc_core::CASCADE_LIMIT_MAX;
 use gc_core::explain::age;
+use gc_print::Command;
 
-use super::command::Command;
+use super::command;
 use super::names::{only, shorten};
 use super::row::Label::{self, Controller, Reason};
 use super::row::Row;
@@ -247,7 +248,7 @@ pub(super) fn quote(view: &View, Message { source, text, since_s, .. }: &Message
 }
 
 fn log(Container { namespace, pod, name, is_previous }: &Container, reading: &Reading) -> Row {
-    let command = Command::new("logs").word(pod).namespace(namespace).word("-c").word(name);
+    let command = Command::kubectl("logs").word(pod).namespace(namespace).word("-c").word(name);
     let text = match reading {
         Reading::Read => "for the whole log",
         Reading::Silent => "its last lines do not name the object; for the whole log",
@@ -314,7 +315,7 @@ fn comeback(view: &View, comeback: &Comeback) -> Row {
             );
             if !is_deleted {
                 let text = format!("{text}; change or delete that instead, but first see what goes with it");
-                return Label::ComesBack.runs(text, Command::on("gc preview delete", owner));
+                return Label::ComesBack.runs(text, command::on("gc preview delete", owner));
             }
             text
         }

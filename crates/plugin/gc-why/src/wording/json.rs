@@ -65,7 +65,7 @@ impl Diagnosis {
         for rows in rows.chunk_by(|a, b| a.label == b.label) {
             let Some(Row { label, .. }) = rows.first() else { continue };
             let texts = rows.iter().map(|row| match &row.command {
-                Some(command) => format!("{}: {}", row.text, command.line(style.cluster_flags)),
+                Some(command) => format!("{}: {}", row.text, style.line(command)),
                 None => row.text.clone(),
             });
             fields[label.names().1] = match label {
@@ -74,7 +74,7 @@ impl Diagnosis {
             };
         }
         let commands: Vec<String> =
-            rows.iter().filter_map(|it| Some(it.command.as_ref()?.line(style.cluster_flags))).collect();
+            rows.iter().filter_map(|it| Some(style.line(it.command.as_ref()?))).collect();
         if !commands.is_empty() {
             fields["commands"] = commands.into();
         }

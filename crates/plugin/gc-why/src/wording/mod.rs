@@ -16,4 +16,4 @@ mod text;
 mod volumes;
 
 pub use command::{Style, shell_word};
-pub use volumes::free_all;
+pub use volumes::{command_to_free_all, free_all};

@@ -1,6 +1,7 @@
 //! One labelled line of an answer.
 
-use super::command::Command;
+use gc_print::Command;
+
 use super::names::only;
 use crate::finding::Request;
 

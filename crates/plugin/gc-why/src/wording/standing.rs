@@ -2,8 +2,8 @@
 
 use gc_api::ObjectId;
 use gc_core::explain::{Health, age};
+use gc_print::Command;
 
-use super::command::Command;
 use super::names::only;
 use super::row::{Label, Row};
 use crate::controller::Controller;
@@ -64,7 +64,7 @@ pub(super) fn candidates(view: &View, candidates: &[Candidate]) -> Vec<Row> {
             Resemblance::Role => "only a guess, from a role that names the resource",
             Resemblance::Copy => "another copy of the controller may be the one for this object",
         };
-        let command = Command::new("logs").word(&it.type_and_name()).namespace(it.namespace());
+        let command = Command::kubectl("logs").word(&it.type_and_name()).namespace(it.namespace());
         Label::Candidate
             .runs(format!("{reason}; see whether its log names the object"), command.word("--all-containers"))
     };

@@ -5,9 +5,10 @@ use gc_api::json::format_time;
 use gc_api::stateful_set::WAKE_ANNOTATION;
 use gc_core::Propagation;
 use gc_loss::volume::REUSE_WARNING;
+use gc_print::Command;
 use serde_json::json;
 
-use super::command::{Command, shell_word};
+use super::command::{self, shell_word};
 use super::names::only;
 use super::row::Label::Fix;
 use super::row::Row;
@@ -25,7 +26,7 @@ const RETRIES: &str = "the controller retries by itself";
 
 #[expect(clippy::too_many_lines, reason = "one arm for each step")]
 pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
-    let on = |text: &str, words: &'static str, object: &ObjectId| Fix.runs(text, Command::on(words, object));
+    let on = |text: &str, words: &'static str, object: &ObjectId| Fix.runs(text, command::on(words, object));
     vec![match step {
         Step::Wait => Fix.says("wait"),
         Step::WaitOrReadLog => Fix.says("wait, or look at the controller's log"),
@@ -41,19 +42,19 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
             on("wait; if nothing changes, see whether the API server refuses the deletion", "delete --dry-run=server", object)
         }
 
-        Step::ChangeVolume(volume, advice) => Fix.runs(advice.purpose(), Command::on_volumes(&[volume], advice)),
+        Step::ChangeVolume(volume, advice) => Fix.runs(advice.purpose(), command::on_volumes(&[volume], advice)),
         Step::FreeAtRisk(volume, advice) => {
-            Fix.runs(format!("{} (warning: {REUSE_WARNING})", advice.purpose()), Command::on_volumes(&[volume], advice))
+            Fix.runs(format!("{} (warning: {REUSE_WARNING})", advice.purpose()), command::on_volumes(&[volume], advice))
         }
         Step::AskAboutVolumes(volumes) => Fix.runs(
             "to see whose data that is, and how to free it",
-            volumes.iter().fold(Command::new("gc why pv"), |command, volume| command.word(&volume.name)),
+            volumes.iter().fold(Command::kubectl("gc why pv"), |command, volume| command.word(&volume.name)),
         ),
 
-        Step::Undo(claim) => Fix.runs("to bring the claim back, with its data", Command::new("gc undo").word(&claim.uid).namespace(&claim.namespace)),
+        Step::Undo(claim) => Fix.runs("to bring the claim back, with its data", Command::kubectl("gc undo").word(&claim.uid).namespace(&claim.namespace)),
         Step::BindAgain(claim) => Fix.runs(
             "and then, because the claim is Lost",
-            Command::on("annotate", claim).word("pv.kubernetes.io/bind-completed-"),
+            command::on("annotate", claim).word("pv.kubernetes.io/bind-completed-"),
         ),
 
         Step::Hint(text) => Fix.says(*text),
@@ -62,7 +63,7 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
         Step::CheckAwaited => Fix.says("find out whether what the controller waits for still exists, and why it does not finish"),
         Step::CheckNamers(objects) => Fix.runs(
             "many controllers keep an object while others refer to it; change these, or see what would go if you deleted them",
-            Command::on_each("gc preview delete", &objects[..objects.len().min(10)]),
+            command::on_each("gc preview delete", &objects[..objects.len().min(10)]),
         ),
         Step::CheckDaemon => Fix.says("check that gc-daemon runs, because it has not renewed its Lease"),
         Step::CheckControllerManager { alternative: None } => Fix.says("check that kube-controller-manager runs"),
@@ -72,12 +73,12 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
         )),
         Step::ReadControllerManagerLog => Fix.runs(
             "look for the namespace in the log of kube-controller-manager; if a provider manages it, ask the provider",
-            Command::new("logs -n kube-system -l component=kube-controller-manager --tail=1000"),
+            Command::kubectl("logs -n kube-system -l component=kube-controller-manager --tail=1000"),
         ),
         Step::AskSomebody { namespace, may_see_some } => Fix.says(format!(
             "{} to run {}",
             if *may_see_some { "you may not list all of its contents; ask somebody who may" } else { "ask somebody who may list them" },
-            Command::on("gc why", namespace).line("")
+            command::on("gc why", namespace)
         )),
         Step::AskAgain => Fix.says("ask again when they are terminating"),
         Step::AskAbout(object) => on("if you mean that one, ask with its API group", "gc why", object),
@@ -86,7 +87,7 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
             on("see whether the API server refuses the deletion; if it does not, delete the object yourself", "delete --dry-run=server", object)
         }
 
-        Step::ScaleUp(workload) => Fix.runs("scale it up", Command::on("scale", workload).word("--replicas=1")),
+        Step::ScaleUp(workload) => Fix.runs("scale it up", command::on("scale", workload).word("--replicas=1")),
         Step::FindPod(workload) => on("find out why it has no pod", "describe", workload),
         Step::Schedule(pod) => on("give its pod a node that accepts it", "describe", pod),
         Step::LetStart(pod) => on("correct what keeps its pod from starting", "describe", pod),
@@ -97,7 +98,7 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
         Step::Start => Fix.says("start it"),
         Step::StartControlPlane => Fix.runs(
             "start it; if a provider manages the control plane, ask the provider",
-            Command::new("get pods -n kube-system"),
+            Command::kubectl("get pods -n kube-system"),
         ),
         Step::Install { name, closed, may_run_outside } => Fix.says(format!(
             "{}install {} again; it then finishes the deletion{}{}",
@@ -124,7 +125,7 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
                 "" => ("bind the role that has its name; it then holds in all namespaces", "create clusterrolebinding"),
                 _ => ("bind the role that has its name", "create rolebinding"),
             };
-            let command = Command::new(words).word(&format!("{role}-for-{account}")).namespace(namespace);
+            let command = Command::kubectl(words).word(&format!("{role}-for-{account}")).namespace(namespace);
             Fix.runs(text, command.word(&format!("--clusterrole={role}")).word(&format!("--serviceaccount={home}:{account}")))
         }
         Step::Grant { access, name, is_closed } => return grant(access, name.as_deref(), *is_closed),
@@ -188,10 +189,10 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
         Step::RemoveRefusal => Fix.says("remove the cause of the refusal, and ask again if the object stays"),
         Step::CreateNamespace(name) => Fix.runs(
             "create the namespace again; all deletions in it then go on, and workloads that were left in it can start pods",
-            Command::new("create namespace").word(name),
+            Command::kubectl("create namespace").word(name),
         ),
         Step::AskAboutContents(namespace) => {
-            Fix.runs("then see whether a deletion in it is still stuck", Command::new("gc stuck").namespace(namespace))
+            Fix.runs("then see whether a deletion in it is still stuck", Command::kubectl("gc stuck").namespace(namespace))
         }
         Step::CorrectUpdateError => Fix.says("ask again; if the error stays, remove its cause before any other step"),
         Step::Obey => Fix.says("do what the refusal asks for"),
@@ -214,19 +215,19 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
                  rule afterwards",
                 view.name(object)
             ),
-            Command::new("patch validatingadmissionpolicybinding")
+            Command::kubectl("patch validatingadmissionpolicybinding")
                 .word(binding)
-                .merging(&json!({"spec": {"matchResources": {"excludeResourceRules": rules}}})),
+                .merge_patch(&json!({"spec": {"matchResources": {"excludeResourceRules": rules}}}).to_string()),
         ),
         Step::EditBinding(binding) => Fix.runs(
             "if the policy need not protect the object that it refuses, exclude that one object; without the whole \
              policy, all deletions that it holds back would finish",
-            Command::new("edit validatingadmissionpolicybinding").word(binding),
+            Command::kubectl("edit validatingadmissionpolicybinding").word(binding),
         ),
         Step::AskAboutProtected(None) => Fix.says(format!("the controller wants to delete an object with the label {PROTECTION_LABEL}=true; ask why about that object")),
         Step::AskAboutProtected(Some(object)) => Fix.runs(
             "the controller wants to delete a protected object, and does so when its label is removed; to see what is lost then",
-            Command::on("gc preview delete", object),
+            command::on("gc preview delete", object),
         ),
         Step::EditObject { object, is_second: false } => on("correct the fields that the reason names", "edit", object),
         Step::EditObject { object, is_second: true } => on("or, if the reason is about a value that you can correct, do that", "edit", object),
@@ -237,7 +238,7 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
         ),
         Step::FindWebhook => Fix.runs(
             "repair the program behind the webhook; if it was uninstalled, delete its configuration, which is one of these",
-            Command::new("get validatingwebhookconfigurations,mutatingwebhookconfigurations"),
+            Command::kubectl("get validatingwebhookconfigurations,mutatingwebhookconfigurations"),
         ),
         Step::CheckWebhook(configuration) => on(
             "check the webhook's certificate and caBundle, and that the API server can reach its port",
@@ -247,28 +248,28 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
         Step::DeleteWebhooks { configurations, is_gone } => {
             let when = if *is_gone { "if it was uninstalled on purpose" } else { "if you no longer need the webhook" };
             let text = format!("{when}, delete its configuration; nothing checks or changes these objects any more then");
-            Fix.runs(text, Command::on_each("delete", configurations))
+            Fix.runs(text, command::on_each("delete", configurations))
         }
         Step::RepairApi(name) => Fix.runs(
             "repair the program that serves the API, or the API server's connection to it",
-            Command::new("describe apiservice").word(name),
+            Command::kubectl("describe apiservice").word(name),
         ),
         Step::DeleteApi(name) => Fix.runs(
             "if it was uninstalled on purpose, remove the API; whatever uses it stops working",
-            Command::new("delete apiservice").word(name),
+            Command::kubectl("delete apiservice").word(name),
         ),
         Step::RepairConversion => Fix.says("repair the program that converts them, or the caBundle in the definition"),
         Step::EndConversion(resource) => Fix.runs(
             "only if all objects of this kind in the cluster should go, turn the conversion off; a change can then lose \
              fields that differ between versions",
-            Command::new("patch customresourcedefinition")
+            Command::kubectl("patch customresourcedefinition")
                 .word(resource)
-                .merging(&json!({"spec": {"conversion": {"strategy": "None", "webhook": null}}})),
+                .merge_patch(&json!({"spec": {"conversion": {"strategy": "None", "webhook": null}}}).to_string()),
         ),
 
         Step::StopOwner { owner, .. } => Fix.runs(
             format!("stop {}, whose pods come back if you delete them", view.name(owner)),
-            Command::on("scale", owner).word("--replicas=0"),
+            command::on("scale", owner).word("--replicas=0"),
         ),
         Step::ChangeOwner { owner, user } => {
             on(&format!("change or delete {}, which would create {} again", view.name(owner), view.name(user)), "describe", owner)
@@ -279,7 +280,7 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
                 false => "if you no longer need what uses it, delete that",
             };
             // `kubectl gc delete` shows what goes with an object, and asks first.
-            Fix.runs(text, Command::on_each(if users.iter().all(|it| it.is("", "Pod")) { "delete" } else { "gc delete" }, users))
+            Fix.runs(text, command::on_each(if users.iter().all(|it| it.is("", "Pod")) { "delete" } else { "gc delete" }, users))
         }
         Step::LetOwnerGo(owner) => on("let the owner go first; its dependents are then deleted for good, also those that are still at work", "delete --cascade=background", owner),
         Step::LetOwnerGoUnfinished(owner) => on("or, if the Job need not finish, let the owner go, which deletes the Job", "delete --cascade=background", owner),
@@ -307,18 +308,18 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
         )),
         Step::CheckPreStop { pod, container } => Fix.runs(
             "the hook may hang; to see what it runs",
-            Command::on("get", pod).word("-o").word(&format!("jsonpath={{.spec.containers[?(@.name=={INNER_QUOTE}{container}{INNER_QUOTE})].lifecycle.preStop}}")),
+            command::on("get", pod).word("-o").word(&format!("jsonpath={{.spec.containers[?(@.name=={INNER_QUOTE}{container}{INNER_QUOTE})].lifecycle.preStop}}")),
         ),
         Step::EndPreStop { pod, container } => Fix.runs(
             "or kill the hook's process, on the node or in this shell, since a shorter grace period does not end it; the \
              program then stops, and loses what the hook has not handed over or saved",
-            Command::on("exec -it", pod).word("-c").word(container).running("sh"),
+            command::on("exec -it", pod).word("-c").word(container).running("sh"),
         ),
         Step::KillContainers(node) => Fix.says(format!(
             "or kill its containers on {node}, for example with crictl stop; they lose what they have not saved"
         )),
         Step::Force { pod, has_finalizers, containers } => {
-            let force = Command::on("delete --force --grace-period=0", pod);
+            let force = command::on("delete --force --grace-period=0", pod);
             let text = match containers {
                 Containers::Stopped => "or force the deletion",
                 Containers::Running => "or, only if its containers may keep running for now, remove just the object",
@@ -328,43 +329,43 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
             Fix.runs(text, if *has_finalizers { force.word("--wait=false") } else { force })
         }
         Step::CheckNodeCleanUp => Fix.says("kube-controller-manager cleans up after a deleted node within minutes; check that it runs"),
-        Step::BringNodeBack(node) => Fix.runs("bring the node back, or start its kubelet", Command::new("describe node").word(node)),
+        Step::BringNodeBack(node) => Fix.runs("bring the node back, or start its kubelet", Command::kubectl("describe node").word(node)),
         Step::TaintNode(node) => Fix.runs(
             "or, only if the machine is switched off, let Kubernetes remove all its pods and detach their volumes",
-            Command::new("taint node").word(node).word("node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"),
+            Command::kubectl("taint node").word(node).word("node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"),
         ),
         Step::Detach(attachment) => on("or, if the machine no longer exists, let the driver detach the volume", "delete", attachment),
         Step::FindMounts(node) => Fix.runs(
             "it is detached when no pod on that node mounts it any more",
-            Command::new("get pods -A").word(&format!("--field-selector=spec.nodeName={node}")),
+            Command::kubectl("get pods -A").word(&format!("--field-selector=spec.nodeName={node}")),
         ),
         Step::RepairBudgetPods(pod, namespace) => Fix.runs(
             "wait for the other pods of the budget, or repair those that are not ready",
-            pod.as_ref().map_or_else(|| Command::new("get pods").namespace(namespace), |it| Command::on("describe", it)),
+            pod.as_ref().map_or_else(|| Command::kubectl("get pods").namespace(namespace), |it| command::on("describe", it)),
         ),
         Step::AddReplica(owner, replicas) => Fix.runs(
             "add a replica, so that one can be evicted",
-            Command::on("scale", owner).word(&format!("--replicas={replicas}")),
+            command::on("scale", owner).word(&format!("--replicas={replicas}")),
         ),
         Step::RelaxBudget { budget, is_second } => {
             on(&format!("{}if its application may be interrupted, relax the budget", only(*is_second, "or, ")), "edit", budget)
         }
         Step::AllowEviction(pods, key) => Fix.runs(
             "wait until it has finished; if it may be interrupted, remove the annotation",
-            Command::on_each("annotate", pods).word(&format!("{key}-")),
+            command::on_each("annotate", pods).word(&format!("{key}-")),
         ),
 
         Step::Unprotect { labelled, is_volume } => Fix.runs(
             format!("only if {} should really be deleted, remove the label", if *is_volume { "the claim" } else { "it" }),
-            Command::on_each("label", labelled).word(&format!("{PROTECTION_LABEL}-")),
+            command::on_each("label", labelled).word(&format!("{PROTECTION_LABEL}-")),
         ),
         Step::ProtectVolume(volume) => Fix.runs(
             "the label of a claim does not cover its volume; label that too",
-            Command::on("label --overwrite", volume).word(&format!("{PROTECTION_LABEL}=true")),
+            command::on("label --overwrite", volume).word(&format!("{PROTECTION_LABEL}=true")),
         ),
         Step::Disown { object, owner_uid } => Fix.runs(
             "or, to keep it when its owner goes, remove the reference to that owner",
-            Command::on("gc release", object).word("--owner").word(owner_uid),
+            command::on("gc release", object).word("--owner").word(owner_uid),
         ),
         Step::ReachDaemon => Fix.says(
             "these commands need access to gc-daemon's Lease, so you may have to ask an administrator; if the Lease is \
@@ -386,12 +387,12 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
             let patch = json!([step("test", "uid", uid), step("replace", "apiVersion", &meant.api_version), step("replace", "kind", &meant.kind)]);
             Fix.runs(
                 "correct the reference, also in the manifest or program that has written it",
-                Command::on("patch", object).word("--type=json").word("-p").word(&patch.to_string()),
+                command::on("patch", object).word("--type=json").word("-p").word(&patch.to_string()),
             )
         }
         Step::ReleaseClaim { claim, pod } => Fix.runs(
             "to start the pods with their data, release the claims",
-            Command::on("gc release", claim).word("--owner").word(&format!("pod/{pod}")),
+            command::on("gc release", claim).word("--owner").word(&format!("pod/{pod}")),
         ),
         Step::ConfirmClaims(hold, _) => Fix.runs("or, to start them without their data, confirm the hold", decide("gc held confirm", hold)),
         Step::Wake { set, version, after_deletion: false } => {
@@ -404,7 +405,7 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
 
         Step::Release { objects, finalizer, resort: it, is_partial } => Fix.runs(
             format!("{}{}", resort(*it), only(*is_partial, "; ask again for the other objects")),
-            Command::on_each("gc release", objects).word("--finalizer").word(finalizer),
+            command::on_each("gc release", objects).word("--finalizer").word(finalizer),
         ),
         Step::ReleaseOtherFirst(other) => Fix.says(format!("keep this finalizer; the controller waits for the removal of {other}")),
         Step::Finalize { is_foreign: true } => {
@@ -418,7 +419,7 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
 
 fn decide(words: &'static str, HoldName { key, lease: (namespace, name) }: &HoldName) -> Command {
     let flags = [("namespace", namespace), ("lease", name)].into_iter().filter(|(_, it)| !it.is_empty());
-    flags.fold(Command::new(words).word(key), |command, (flag, it)| {
+    flags.fold(Command::kubectl(words).word(key), |command, (flag, it)| {
         command.word(&format!("--daemon-{flag}={it}"))
     })
 }
@@ -481,7 +482,11 @@ fn permit(access: &Access, serves_others: bool, is_closed: bool) -> Row {
 }
 
 fn can_i(Access { user, verb, resource, namespace }: &Access) -> Command {
-    Command::new("auth can-i").word(verb).word(resource).namespace(namespace).word(&format!("--as={user}"))
+    Command::kubectl("auth can-i")
+        .word(verb)
+        .word(resource)
+        .namespace(namespace)
+        .word(&format!("--as={user}"))
 }
 
 fn grant(
@@ -515,7 +520,7 @@ fn grant(
         "grant the service account {account} the permission to {verb} {resource}{}{place}{loss}",
         object.map(|it| format!(" {it:?}")).unwrap_or_default()
     );
-    let create = |words: &'static str| Command::new(words).word(&name).namespace(namespace);
+    let create = |words: &'static str| Command::kubectl(words).word(&name).namespace(namespace);
     let role = create(role).word(&format!("--verb={verbs}")).word(&format!("--resource={resource}"));
     vec![
         Fix.runs(
@@ -531,12 +536,14 @@ fn grant(
 
 pub(super) fn unpause(Pause { on, mark, .. }: &Pause) -> Command {
     match mark {
-        Mark::Annotation(key, _) => Command::on("annotate", on).word(&format!("{key}-")),
-        Mark::Label(key, _) => Command::on("label", on).word(&format!("{key}-")),
-        Mark::Field(field) => Command::on("patch", on).merging(&json!({"spec": {*field: false}})),
+        Mark::Annotation(key, _) => command::on("annotate", on).word(&format!("{key}-")),
+        Mark::Label(key, _) => command::on("label", on).word(&format!("{key}-")),
+        Mark::Field(field) => {
+            command::on("patch", on).merge_patch(&json!({"spec": {*field: false}}).to_string())
+        }
     }
 }
 
 fn wake(object: &ObjectId, version: &str) -> Command {
-    Command::on("annotate --overwrite", object).word(&format!("{WAKE_ANNOTATION}={version}"))
+    command::on("annotate --overwrite", object).word(&format!("{WAKE_ANNOTATION}={version}"))
 }

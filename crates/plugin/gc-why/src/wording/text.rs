@@ -1,7 +1,7 @@
 //! An answer as text for a terminal.
 
 use gc_core::explain::Outlook;
-use gc_graph::printable;
+use gc_print::{Block, Cell, Color, Document, Layout};
 
 use super::command::Style;
 use super::row::{Label, Row};
@@ -15,17 +15,27 @@ use crate::price::Cost;
 impl Diagnosis {
     /// The text for a terminal. Characters that are not printable are escaped.
     pub fn to_text(&self, style: Style<'_>) -> String {
-        let (view, is_everything) = (&self.view, matches!(self.verdict, Verdict::Everything { .. }));
-        let mut text = self.first_line(style) + "\n";
+        render(&self.to_document(style), style)
+    }
+
+    /// The same before it has a width, and before its commands have the flags for the cluster.
+    pub fn to_document(&self, style: Style<'_>) -> Document {
+        let view = &self.view;
+        let is_everything = matches!(self.verdict, Verdict::Everything { .. });
+        let mut document = Document::default();
+        document.push(self.first_line(style));
         if let Verdict::Living { owners: Owners { owners, .. }, .. } = &self.verdict
             && !owners.is_empty()
         {
-            let rows = owners.iter().map(|(id, _, state)| (id.shown(""), state.clone()));
-            text += &format!("\n{}", table("", [("OWNER".into(), "STATE".into())].into_iter().chain(rows)));
+            let mut rows = vec![vec!["OWNER".into(), "STATE".into()]];
+            rows.extend(owners.iter().map(|(id, _, state)| vec![id.shown("").into(), state.clone().into()]));
+            document.push(Block::EmptyLine);
+            document.push(Block::Table("", rows));
         }
         if let Some(losses) = &self.data {
             let when = if is_everything { "if these deletions finish" } else { "if this deletion finishes" };
-            text += &format!("\n{}", data_as_text(view, when, losses, style));
+            document.push(Block::EmptyLine);
+            document.append(lost_data(view, when, losses, style));
         }
         let mut above: Option<(&Finding, Vec<Row>)> = None;
         for cause in &self.causes {
@@ -43,26 +53,37 @@ impl Diagnosis {
                 let age = cause.since_s.map(|it| format!(", {}", view.age(it))).unwrap_or_default();
                 title = format!("{}{age}: {title}", outlook_in_a_word(cause.outlook));
             }
-            text += &format!("\n{}\n{}", highlight(&title, cause.outlook, style), rows_as_text(&rows, style));
+            document.push(Block::EmptyLine);
+            document.push(highlight(&title, cause.outlook, style));
+            document.push(table(&rows));
         }
         if self.causes.iter().any(|cause| self.is_brief(cause)) {
-            text += &format!("\n{}\n", brief::HINT);
+            document.push(Block::EmptyLine);
+            document.paragraph("", "", brief::HINT);
         }
-        text + &self.notes_to_text(style)
+        document.append(self.notes_to_document());
+        document
     }
 
     /// Only the end of [`Diagnosis::to_text`], with what is no cause, such as the last events about a deleted object.
     pub fn notes_to_text(&self, style: Style<'_>) -> String {
-        let mut text = String::new();
-        for Section { title, rows } in self.notes.iter().map(|it| Section::new(&self.view, &self.name, it)) {
-            text += &format!("\n{}\n{}", printable(&title), rows_as_text(&rows, style));
-        }
-        text
+        render(&self.notes_to_document(), style)
     }
 
-    fn first_line(&self, style: Style<'_>) -> String {
+    /// The same end of [`Diagnosis::to_document`].
+    pub fn notes_to_document(&self) -> Document {
+        let mut document = Document::default();
+        for Section { title, rows } in self.notes.iter().map(|it| Section::new(&self.view, &self.name, it)) {
+            document.push(Block::EmptyLine);
+            document.push(Block::Heading(title, None));
+            document.push(table(&rows));
+        }
+        document
+    }
+
+    fn first_line(&self, style: Style<'_>) -> Block {
         let name = &self.name;
-        printable(&match &self.verdict {
+        let line = match &self.verdict {
             Verdict::Terminating { since_s, outlook } => {
                 let (age, words) = (self.view.age(*since_s), words(*outlook, self.destroys_data()));
                 return highlight(&format!("{name} has been terminating for {age}{words}"), *outlook, style);
@@ -74,7 +95,8 @@ impl Diagnosis {
             Verdict::Unconvertible => format!("The {} cannot be read.", self.object.kind),
             Verdict::Unread { .. } => format!("{name} cannot be read."),
             Verdict::Everything { count } => format!("Objects that are being deleted: {count}"),
-        })
+        };
+        Block::Heading(line, None)
     }
 
     fn fate(&self, fate: Fate, stays_until: &str) -> String {
@@ -118,7 +140,12 @@ impl Diagnosis {
 impl Cost {
     /// The text for a terminal.
     pub fn to_text(&self, style: Style<'_>) -> String {
-        data_as_text(&self.view, "after this change", &self.losses, style)
+        render(&self.to_document(style), style)
+    }
+
+    /// The same before it has a width.
+    pub fn to_document(&self, style: Style<'_>) -> Document {
+        lost_data(&self.view, "after this change", &self.losses, style)
     }
 }
 
@@ -168,44 +195,43 @@ fn words(outlook: Outlook, destroys_data: bool) -> &'static str {
 }
 
 /// Formats `line` in bold and in the color of `outlook`. Colors can be off, so the words must not rely on them.
-fn highlight(line: &str, outlook: Outlook, style: Style<'_>) -> String {
+fn highlight(line: &str, outlook: Outlook, style: Style<'_>) -> Block {
     let color = match outlook {
-        Outlook::InProgress | Outlook::Waiting => 32,
-        Outlook::Unknown => 33,
-        Outlook::Stuck => 31,
+        Outlook::InProgress | Outlook::Waiting => Color::Green,
+        Outlook::Unknown => Color::Yellow,
+        Outlook::Stuck => Color::Red,
     };
-    if style.has_color { format!("\x1b[1;{color}m{}\x1b[0m", printable(line)) } else { printable(line) }
+    Block::Heading(line.into(), style.has_color.then_some(color))
 }
 
-fn data_as_text(view: &View, when: &str, losses: &Losses, style: Style<'_>) -> String {
+fn lost_data(view: &View, when: &str, losses: &Losses, style: Style<'_>) -> Document {
     let mut rows = data::of_deletion(view, losses);
     rows.sort_by_key(|it| it.label);
-    format!(
-        "{}\n{}",
-        highlight(&format!("Data that is lost {when}"), Outlook::Stuck, style),
-        rows_as_text(&rows, style)
-    )
+    let mut document = Document::default();
+    document.push(highlight(&format!("Data that is lost {when}"), Outlook::Stuck, style));
+    document.push(table(&rows));
+    document
 }
 
 /// A command has a line of its own, so that it can be pasted.
-fn rows_as_text(rows: &[Row], style: Style<'_>) -> String {
-    let mut lines: Vec<(String, String)> = Vec::new();
-    let (mut last, mut last_text) = (None, None);
-    for Row { label, text, command } in rows {
-        let heading = if last.replace(*label) == Some(*label) { "" } else { label.names().0 };
+fn table(rows: &[Row]) -> Block {
+    let mut lines: Vec<Vec<Cell>> = Vec::new();
+    let mut above: Option<&Row> = None;
+    for row @ Row { label, text, command } in rows {
+        let heading = if above.is_some_and(|above| above.label == *label) { "" } else { label.names().0 };
         // Several commands can do what one text says.
-        if last_text.replace(text) != Some(text) {
-            lines.push((heading.into(), if command.is_some() { format!("{text}:") } else { text.clone() }));
+        if above.is_none_or(|above| above.text != *text) {
+            let colon = if command.is_some() { ":" } else { "" };
+            lines.push(vec![heading.into(), format!("{text}{colon}").into()]);
         }
-        lines.extend(command.iter().map(|it| (String::new(), format!("  {}", it.line(style.cluster_flags)))));
+        if let Some(command) = command {
+            lines.push(vec!["".into(), Cell::IndentedCommand(command.clone())]);
+        }
+        above = Some(row);
     }
-    table("  ", lines.into_iter())
+    Block::Table("  ", lines)
 }
 
-/// Two columns, three spaces apart as in kubectl.
-fn table(indent: &str, rows: impl Iterator<Item = (String, String)>) -> String {
-    let rows: Vec<(String, String)> =
-        rows.map(|(left, right)| (printable(&left), printable(&right))).collect();
-    let width = rows.iter().map(|it| it.0.chars().count()).max().unwrap_or_default();
-    rows.iter().map(|(left, right)| format!("{indent}{left:width$}   {right}\n")).collect()
+fn render(document: &Document, style: Style<'_>) -> String {
+    Layout::default().render(document, &style.renderer())
 }

@@ -2,14 +2,15 @@
 
 use gc_api::ObjectId;
 use gc_loss::volume::Advice;
+use gc_print::Command;
 
-use super::command::{Command, Style};
+use super::command::{self, Style};
 use crate::diagnosis::Diagnosis;
 use crate::finding::Step;
 
 /// The command that frees each volume in the trash for which these answers give such a command, and which no claim
 /// waits for. `None` unless there are several.
-pub fn free_all(diagnoses: &[Diagnosis], style: Style<'_>) -> Option<String> {
+pub fn command_to_free_all(diagnoses: &[Diagnosis]) -> Option<Command> {
     let mut volumes: Vec<&ObjectId> = Vec::new();
     for finding in diagnoses.iter().flat_map(|diagnosis| diagnosis.causes.iter().chain(&diagnosis.notes)) {
         let is_awaited =
@@ -22,5 +23,10 @@ pub fn free_all(diagnoses: &[Diagnosis], style: Style<'_>) -> Option<String> {
     }
     volumes.sort_unstable();
     volumes.dedup();
-    (1 < volumes.len()).then(|| Command::on_volumes(&volumes, &Advice::Free).line(style.cluster_flags))
+    (1 < volumes.len()).then(|| command::on_volumes(&volumes, &Advice::Free))
+}
+
+/// [`command_to_free_all`] as a line for a shell.
+pub fn free_all(diagnoses: &[Diagnosis], style: Style<'_>) -> Option<String> {
+    command_to_free_all(diagnoses).map(|command| style.line(&command))
 }

@@ -84,7 +84,7 @@ impl Exposed {
         out: &mut Report<'_>,
     ) -> Result<(), Failure> {
         if out.format == Format::Text && self.disks.iter().any(|disk| disk.class.is_some()) {
-            out.lines("", "Waiting for the snapshots ...")?;
+            out.lines("", "Waiting for the snapshots ...");
             out.print(cluster)?;
         }
         for disk in &mut self.disks {

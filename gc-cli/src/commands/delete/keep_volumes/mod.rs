@@ -179,7 +179,8 @@ impl KeptVolumes {
                 .because(failure)
                 .hint("run the command again"));
         }
-        Ok(print::result(cluster, &self.rows, has_finished, out)?)
+        print::result(cluster, &self.rows, has_finished, out);
+        Ok(())
     }
 
     fn put_policies_back(
@@ -230,16 +231,15 @@ impl KeptVolumes {
         Ok(())
     }
 
-    pub(super) fn show(&self, cluster: &ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
+    pub(super) fn show(&self, cluster: &ClusterView, out: &mut Report<'_>) {
         if self.rules.reach.deleted.is_empty() {
             if self.resumes {
                 let text = "The objects are gone, but an earlier run of this command has left volumes set to Retain.";
-                out.lines("", text)?;
+                out.lines("", text);
             }
         } else if self.obstacle.is_none() {
-            print::plan(cluster, &self.rules.reach, &self.rows, out)?;
+            print::plan(cluster, &self.rules.reach, &self.rows, out);
         }
-        Ok(())
     }
 
     pub(super) fn to_json(&self) -> Value {

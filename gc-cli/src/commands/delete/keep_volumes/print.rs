@@ -1,7 +1,6 @@
 //! Describes the volumes before and after the deletion.
 
 use std::collections::BTreeMap;
-use std::io;
 
 use gc_api::ObjectExt;
 use gc_api::json::text;
@@ -119,20 +118,15 @@ fn claims(cluster: &Cluster, rows: &BTreeMap<String, Row>, state: State) -> Vec<
     names
 }
 
-pub(super) fn plan(
-    cluster: &Cluster,
-    reach: &Reach,
-    rows: &BTreeMap<String, Row>,
-    out: &mut Report<'_>,
-) -> io::Result<()> {
-    out.paragraph("KEPT VOLUMES")?;
+pub(super) fn plan(cluster: &Cluster, reach: &Reach, rows: &BTreeMap<String, Row>, out: &mut Report<'_>) {
+    out.paragraph("KEPT VOLUMES");
     let namespaces = out.style.list(&reach.namespaces);
     let sentence = match (reach.namespaces.len(), rows.len()) {
         (0, _) => "The deletion affects no namespace.".into(),
         (_, 0) => format!("No claim in {namespaces} has a volume to keep."),
         _ => format!("The volumes of all claims in {namespaces} are set to Retain first."),
     };
-    out.lines("  ", &format!("{sentence} Claims elsewhere, and ephemeral volumes, are not covered."))?;
+    out.lines("  ", &format!("{sentence} Claims elsewhere, and ephemeral volumes, are not covered."));
     for (state, heading) in [
         (State::Kept, "These go, and their disks stay:"),
         (State::StillRetained, "These stay retained afterwards, because an operator may still delete them:"),
@@ -141,14 +135,13 @@ pub(super) fn plan(
     ] {
         let names = claims(cluster, rows, state);
         if !names.is_empty() {
-            out.lines("  ", heading)?;
-            out.lines("    ", &if state == State::Kept { names.join(", ") } else { out.style.list(&names) })?;
+            out.lines("  ", heading);
+            out.lines("    ", &if state == State::Kept { names.join(", ") } else { out.style.list(&names) });
         }
     }
     if let Some(risk) = replica_risk(claims(cluster, rows, State::Kept).iter().map(String::as_str)) {
-        out.lines("  ", &format!("Stop the clients first, and let the replicas catch up. {risk}"))?;
+        out.lines("  ", &format!("Stop the clients first, and let the replicas catch up. {risk}"));
     }
-    Ok(())
 }
 
 /// Warns about what has gone unexpectedly.
@@ -179,7 +172,7 @@ pub(super) fn result(
     rows: &BTreeMap<String, Row>,
     has_finished: bool,
     out: &mut Report<'_>,
-) -> io::Result<()> {
+) {
     let style = out.style;
     let names = |state| Some(claims(cluster, rows, state)).filter(|names| !names.is_empty());
     warnings(cluster, rows, out);
@@ -189,10 +182,10 @@ pub(super) fn result(
                         command again, or restore the saved file";
             out.warn(text.into());
         }
-        return Ok(());
+        return;
     }
     if let Some(names) = names(State::PolicyRestored).filter(|_| out.format == Format::Text) {
-        out.paragraph(&format!("Put the reclaim policy back for {}.", style.list(&names)))?;
+        out.paragraph(&format!("Put the reclaim policy back for {}.", style.list(&names)));
     }
     for policy in [Reclaim::Delete, Reclaim::Recycle] {
         let is_freed = |row: &Row| row.state == State::Kept && row.policy == Some(policy);
@@ -219,7 +212,6 @@ pub(super) fn result(
         let volumes = rows.iter().filter(|(_, row)| row.state == State::StillRetained).map(|(name, _)| name);
         out.advise(&text, Command::kubectl("get pv").words(volumes).piped_to_restore());
     }
-    Ok(())
 }
 
 pub(super) fn json(rows: &BTreeMap<String, Row>) -> Value {

@@ -125,7 +125,7 @@ impl Driver<'_> {
             if is_text && !digest.is_empty() {
                 out.paragraph(&format!(
                     "To make exactly this change, replace --dry-run with --expect {digest}"
-                ))?;
+                ));
             }
             return Ok(None);
         }

@@ -1,7 +1,9 @@
 //! Asks the user a question.
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, Write};
+use std::io::{self, BufRead, BufReader};
+
+use gc_print::Block;
 
 use crate::args::Format;
 use crate::cluster::Cluster;
@@ -26,8 +28,11 @@ pub(super) fn ask(
     };
     let Some(input) = input.filter(|_| out.format == Format::Text) else { return Ok(None) };
     // These lines normally follow the output, but the user needs them for the answer.
-    out.new_footer(cluster).iter().try_for_each(|line| out.paragraph(line))?;
-    write!(out, "\n{} ", out.style.layout.fill("", "", question))?;
+    for line in &out.new_footer(cluster) {
+        out.paragraph(line);
+    }
+    out.blank();
+    out.push(Block::Question(question.into()));
     out.print(cluster)?;
     let mut answer = String::new();
     // A read error counts as "no".

@@ -1,7 +1,6 @@
 //! Names what a deletion destroys. Data is never shortened to "and 5 more".
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, Write};
 
 use gc_api::is_built_in;
 use gc_core::explain::FinalizerEntry;
@@ -23,63 +22,61 @@ pub(crate) fn write_losses(
     consequences: &Consequences,
     is_saved: bool,
     out: &mut Report<'_>,
-) -> io::Result<()> {
+) {
     let Consequences { assessment, spared, .. } = consequences;
     let (protected, lost): (Vec<&Loss>, Vec<_>) =
         assessment.losses.iter().partition(|loss| spared.contains(&loss.object));
     let (saved, lost): (Vec<_>, Vec<_>) = lost.into_iter().partition(|loss| is_saved && loss.is_in_object);
     let (kept, lost): (Vec<_>, Vec<_>) =
         lost.into_iter().partition(|loss| consequences.kept_until.contains_key(&loss.object));
-    write_section(cluster, "DESTROYED FOR GOOD", &lost, out)?;
-    write_not_kept(cluster, consequences, &lost, out)?;
-    write_kept(cluster, consequences, &kept, out)?;
-    write_section(cluster, "DESTROYED IF THE PROTECTION LABEL IS REMOVED", &protected, out)?;
-    write_section(cluster, "LOST WITHOUT THE SAVED FILE", &saved, out)?;
+    write_section(cluster, "DESTROYED FOR GOOD", &lost, out);
+    write_not_kept(cluster, consequences, &lost, out);
+    write_kept(cluster, consequences, &kept, out);
+    write_section(cluster, "DESTROYED IF THE PROTECTION LABEL IS REMOVED", &protected, out);
+    write_section(cluster, "LOST WITHOUT THE SAVED FILE", &saved, out);
     if !assessment.prunings.is_empty() {
-        writeln!(out, "PRUNED")?;
-        assessment.prunings.iter().try_for_each(|pruning| write_pruning(cluster, pruning, out))?;
-        writeln!(out)?;
+        out.lines("", "PRUNED");
+        for pruning in &assessment.prunings {
+            write_pruning(cluster, pruning, out);
+        }
+        out.blank();
     }
-    write_unseen(cluster, consequences, out)?;
+    write_unseen(cluster, consequences, out);
     if !assessment.retained.is_empty() {
         let names = cluster.names(&assessment.retained, out.style);
         let sentence = format!("The data of these volumes stays, because their policy is Retain: {names}");
-        writeln!(out, "{}\n", out.style.layout.fill("", "  ", &sentence))?;
+        out.hanging("", "  ", &sentence);
+        out.blank();
     }
     if !consequences.exposed.is_empty() {
         let names = out.style.list(&consequences.exposed);
         let sentence =
             format!("Warning: {RETAIN_WARNING}. To be safe, copy the files of these volumes: {names}");
-        writeln!(out, "{}\n", out.style.layout.fill("", "  ", &sentence))?;
+        out.hanging("", "  ", &sentence);
+        out.blank();
     }
-    Ok(())
 }
 
-fn write_section(
-    cluster: &ClusterView,
-    title: &str,
-    losses: &[&Loss],
-    out: &mut Report<'_>,
-) -> io::Result<()> {
+fn write_section(cluster: &ClusterView, title: &str, losses: &[&Loss], out: &mut Report<'_>) {
     if losses.is_empty() {
-        return Ok(());
+        return;
     }
     let mut groups: BTreeMap<(Class, String), Vec<&Loss>> = BTreeMap::new();
     losses.iter().for_each(|loss| groups.entry((loss.class, heading(loss))).or_default().push(loss));
-    writeln!(out, "{title}")?;
+    out.lines("", title);
     for ((_, heading), losses) in groups {
-        out.lines("  ", &heading)?;
+        out.lines("  ", &heading);
         let (of_claims, others): (Vec<_>, Vec<_>) =
             losses.into_iter().partition(|loss| !loss.claims.is_empty());
         let mut lines: BTreeSet<String> =
             of_claims.into_iter().flat_map(|loss| claim_lines(cluster, loss)).collect();
         let names: BTreeSet<String> = others.iter().map(|loss| object_name(cluster, &loss.object)).collect();
         lines.extend((!names.is_empty()).then(|| Vec::from_iter(names).join(", ")));
-        lines
-            .iter()
-            .try_for_each(|line| writeln!(out, "{}", out.style.layout.fill("    ", "      ", line)))?;
+        for line in &lines {
+            out.hanging("    ", "      ", line);
+        }
     }
-    writeln!(out)
+    out.blank();
 }
 
 fn write_not_kept(
@@ -87,7 +84,7 @@ fn write_not_kept(
     consequences: &Consequences,
     losses: &[&Loss],
     out: &mut Report<'_>,
-) -> io::Result<()> {
+) {
     let mut names_by_reason: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
     for loss in losses {
         if let Some(reason) = consequences.not_kept.get(&loss.object) {
@@ -97,21 +94,16 @@ fn write_not_kept(
     for (reason, names) in names_by_reason {
         let names = out.style.list(&Vec::from_iter(names));
         let sentence = format!("Do not count on the trash for {names}: {reason}.");
-        writeln!(out, "{}\n", out.style.layout.fill("", "  ", &sentence))?;
+        out.hanging("", "  ", &sentence);
+        out.blank();
     }
-    Ok(())
 }
 
-fn write_kept(
-    cluster: &ClusterView,
-    consequences: &Consequences,
-    losses: &[&Loss],
-    out: &mut Report<'_>,
-) -> io::Result<()> {
+fn write_kept(cluster: &ClusterView, consequences: &Consequences, losses: &[&Loss], out: &mut Report<'_>) {
     if losses.is_empty() {
-        return Ok(());
+        return;
     }
-    writeln!(out, "DESTROYED LATER, unless {} undo takes the deletion back", out.style.program())?;
+    out.lines("", &format!("DESTROYED LATER, unless {} undo takes the deletion back", out.style.program()));
     let mut lines = BTreeSet::new();
     for loss in losses {
         let Some(time) = consequences.kept_until.get(&loss.object) else { continue };
@@ -121,8 +113,10 @@ fn write_kept(
         }
         lines.extend(claim_lines(cluster, loss).map(|claim| format!("{claim}, kept until {time}")));
     }
-    lines.iter().try_for_each(|line| out.lines("  ", line))?;
-    writeln!(out)
+    for line in &lines {
+        out.lines("  ", line);
+    }
+    out.blank();
 }
 
 fn heading(loss: &Loss) -> String {
@@ -149,9 +143,9 @@ fn claim_lines<'a>(cluster: &'a ClusterView, loss: &'a Loss) -> impl Iterator<It
     })
 }
 
-fn write_pruning(cluster: &ClusterView, pruning: &Pruning, out: &mut Report<'_>) -> io::Result<()> {
+fn write_pruning(cluster: &ClusterView, pruning: &Pruning, out: &mut Report<'_>) {
     let holder = object_name(cluster, &pruning.holder);
-    out.lines("  ", &format!("With {holder}, {} deletes:", pruning.vendor))?;
+    out.lines("  ", &format!("With {holder}, {} deletes:", pruning.vendor));
     let nodes = pruning.objects.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
     // Custom resources come early too, because they can have inventories and data of their own.
     let is_plain = |node: Node<'_>| match group_of(node.api_version()) {
@@ -161,7 +155,7 @@ fn write_pruning(cluster: &ClusterView, pruning: &Pruning, out: &mut Report<'_>)
     let names: BTreeSet<(bool, String)> =
         nodes.map(|node| (is_plain(node), node_name(node, &cluster.namespace))).collect();
     let shown = if out.style.is_wide { usize::MAX } else { PRUNED_NAMES_MAX };
-    out.lines("    ", &shorten(names.iter().map(|(_, name)| name.as_str()).collect(), shown))
+    out.lines("    ", &shorten(names.iter().map(|(_, name)| name.as_str()).collect(), shown));
 }
 
 /// The finalizers about which nothing is known, and those whose work depends on the user's own code.
@@ -177,21 +171,21 @@ pub(super) fn unseen<'a>(
     })
 }
 
-fn write_unseen(cluster: &ClusterView, consequences: &Consequences, out: &mut Report<'_>) -> io::Result<()> {
+fn write_unseen(cluster: &ClusterView, consequences: &Consequences, out: &mut Report<'_>) {
     let mut objects: BTreeMap<&str, Vec<Uid>> = BTreeMap::new();
     for Unseen { object, finalizer, .. } in unseen(cluster, consequences) {
         objects.entry(finalizer).or_default().push(object.clone());
     }
     if objects.is_empty() {
-        return Ok(());
+        return;
     }
-    writeln!(out, "NOT KNOWN")?;
+    out.lines("", "NOT KNOWN");
     for (finalizer, objects) in objects {
         let line =
             format!("What the finalizer {finalizer} destroys with {}", cluster.names(&objects, out.style));
-        writeln!(out, "{}", out.style.layout.fill("  ", "    ", &line))?;
+        out.hanging("  ", "    ", &line);
     }
-    writeln!(out)
+    out.blank();
 }
 
 pub(super) fn object_name(cluster: &ClusterView, uid: &Uid) -> String {

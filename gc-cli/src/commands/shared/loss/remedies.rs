@@ -1,7 +1,6 @@
 //! Says how to delete and still keep data or workloads.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, Write};
 
 use gc_api::Reference;
 use gc_graph::{Uid, group_of};
@@ -11,7 +10,6 @@ use gc_print::Command;
 
 use crate::cluster::ClusterView;
 use crate::output::report::Report;
-use crate::output::text::printable;
 
 /// How the user keeps volumes.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -37,7 +35,7 @@ pub(crate) fn write_remedies(
     prunings: &[&Pruning],
     advice: VolumeAdvice,
     out: &mut Report<'_>,
-) -> io::Result<bool> {
+) -> bool {
     let mut groups: BTreeMap<(Topic, String), Vec<(&Uid, Remedy)>> = BTreeMap::new();
     for Pruning { vendor, keep, .. } in prunings {
         let title = format!("To keep what {vendor} has deployed, run this first:");
@@ -61,17 +59,17 @@ pub(crate) fn write_remedies(
     for ((topic, title), objects) in groups {
         let commands = commands(cluster, &objects);
         if topic == Topic::Volumes && advice == VolumeAdvice::Flag {
-            out.paragraph("To keep the data of the volumes for a restore, add --keep-volumes.")?;
+            out.paragraph("To keep the data of the volumes for a restore, add --keep-volumes.");
             continue;
         }
         if commands.is_empty() {
             continue;
         }
         has_commands = true;
-        out.paragraph(&title)?;
-        commands
-            .iter()
-            .try_for_each(|command| writeln!(out, "  {}", printable(&out.style.renderer.line(command))))?;
+        out.paragraph(&title);
+        for command in commands {
+            out.command("  ", command);
+        }
         let is_here = |pruning: &&&Pruning| {
             topic == Topic::Workloads
                 && pruning.keep.iter().any(|(holder, remedy)| objects.contains(&(holder, *remedy)))
@@ -80,9 +78,9 @@ pub(crate) fn write_remedies(
             prunings.iter().filter(is_here).map(|pruning| pruning.advice).collect::<BTreeSet<_>>(),
         );
         notes.insert(0, "If Git or a controller manages these objects, make the change there too.");
-        out.lines("", notes.join(" ").trim_end())?;
+        out.lines("", notes.join(" ").trim_end());
     }
-    Ok(has_commands)
+    has_commands
 }
 
 /// One command for each resource and namespace. The objects keep their order.

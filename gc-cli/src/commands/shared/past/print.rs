@@ -1,7 +1,6 @@
 //! Words what was found in the past. Only names and times are printed, never the contents of an object.
 
 use std::collections::BTreeMap;
-use std::io;
 
 use gc_core::explain::age;
 use gc_print::Command;
@@ -93,15 +92,14 @@ pub(crate) fn limits(
 }
 
 /// Tells the user several things, without empty lines between them.
-pub(crate) fn tell_lines(lines: &[String], out: &mut Report<'_>) -> io::Result<()> {
+pub(crate) fn tell_lines(lines: &[String], out: &mut Report<'_>) {
     for (position, line) in lines.iter().enumerate() {
         if position == 0 || out.format != Format::Text {
             out.tell(line);
         } else {
-            out.lines("", line)?;
+            out.lines("", line);
         }
     }
-    Ok(())
 }
 
 /// One sentence for each reason why objects may be missing.

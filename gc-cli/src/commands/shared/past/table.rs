@@ -1,13 +1,11 @@
 //! The table of deletions. With its notes and a question, it fits on one screen.
 
-use std::io;
-
 use gc_undo::{Deletion, History};
 
 use super::print::ago;
 use crate::cluster::Cluster;
 use crate::output::report::Report;
-use crate::output::text::{self, and_more, printable, write_table};
+use crate::output::text::{self, and_more, printable};
 
 /// Without `-o wide`, the table has this many deletions.
 const ROWS_MAX: usize = 12;
@@ -28,7 +26,7 @@ pub(crate) fn table(
     deletions: &[Deletion<'_>],
     history: &History,
     out: &mut Report<'_>,
-) -> io::Result<usize> {
+) -> usize {
     let shown = if out.style.is_wide { deletions.len() } else { deletions.len().min(ROWS_MAX) };
     let mut rows = vec![HEADER.map(String::from).to_vec()];
     rows.extend((1..).zip(&deletions[..shown]).map(|(number, deletion)| row(number, deletion, history)));
@@ -41,14 +39,11 @@ pub(crate) fn table(
         }
     }
     out.separate();
-    write_table(out, "", &rows)?;
+    out.table("", &rows);
     if shown < deletions.len() {
-        out.lines(
-            "",
-            &format!("{} more are left out; add -n, a type, or -o wide.", deletions.len() - shown),
-        )?;
+        out.lines("", &format!("{} more are left out; add -n, a type, or -o wide.", deletions.len() - shown));
     }
-    Ok(shown)
+    shown
 }
 
 fn row(number: usize, deletion: &Deletion<'_>, history: &History) -> Vec<String> {

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use gc_api::ObjectExt;
 use gc_core::Target;
 use gc_graph::Uid;
-use gc_print::Command;
+use gc_print::{Block, Command, Document};
 use gc_restore::file;
 use gc_why::shell_word;
 use serde_json::Value;
@@ -18,7 +18,6 @@ use serde_json::Value;
 pub(crate) use self::read::read_objects;
 use crate::cluster::{Cluster, ClusterView};
 use crate::output::failure::Failure;
-use crate::output::style::Style;
 use crate::output::{json, text};
 
 /// A file that is complete on disk.
@@ -89,22 +88,21 @@ impl Saved {
         format!("Saved {}{secrets}.", text::objects(self.count))
     }
 
-    /// What the user of `delete` has to know about the file, in lines that are safe for a terminal.
-    pub(crate) fn notice(&self, style: &Style) -> String {
+    /// What the user of `delete` has to know about the file.
+    pub(crate) fn notice(&self) -> Document {
         // Nothing in the cluster shows for certain whether this run continues another.
         let example =
             self.earlier.as_ref().map(|it| format!(", such as -f {}", shell_word(&it.display().to_string())));
-        let undo = style.renderer.line(&self.undo_command());
-        let fill = |text: String| style.layout.fill("", "", &text);
-        let lines = [
-            fill(self.summary()),
-            style.layout.fill_with_command("To undo this run:", Some(&undo)),
-            fill(format!(
-                "If earlier runs have deleted a part, add their files too{}.",
-                example.unwrap_or_default()
-            )),
-        ];
-        lines.join("\n")
+        let example = example.unwrap_or_default();
+        let mut notice = Document::default();
+        notice.paragraph("", "", &self.summary());
+        notice.push(Block::Instruction("To undo this run:".into(), self.undo_command()));
+        notice.paragraph(
+            "",
+            "",
+            &format!("If earlier runs have deleted a part, add their files too{example}."),
+        );
+        notice
     }
 }
 

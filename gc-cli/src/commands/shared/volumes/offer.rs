@@ -125,11 +125,11 @@ impl Change for Retain {
         }
         out.empty_line();
         for (fate, volumes) in by_fate {
-            out.lines("", &format!("The data of {}{fate}.", claim_names(volumes)))?;
+            out.lines("", &format!("The data of {}{fate}.", claim_names(volumes)));
         }
         let exposed = claim_names(volumes.iter().filter(|volume| volume.is_exposed_despite_retain()));
         if !exposed.is_empty() {
-            out.lines("", &format!("Create no claim in place of {exposed}: {}.", volume::RETAIN_WARNING))?;
+            out.lines("", &format!("Create no claim in place of {exposed}: {}.", volume::RETAIN_WARNING));
         }
         Ok(())
     }
