@@ -5,7 +5,7 @@ use std::io::{BufRead, Write};
 use std::path::Path;
 
 use clap::FromArgMatches;
-use gc_print::Layout;
+use gc_print::{Layout, Renderer};
 
 use crate::args::{Format, Preview, advice};
 use crate::cluster::{Cluster, ClusterView};
@@ -75,7 +75,7 @@ pub fn run_with_width(
         is_verbose: args.output == Format::Wide || Some(0) < args.connection.verbosity,
         has_color: terminal.has_color,
         layout: Layout { columns: columns.filter(|_| wraps) },
-        renderer: args.connection.renderer(&program),
+        renderer: args.connection.select_cluster(Renderer::new(&program)),
     };
     execute(&args, &style, terminal, out, err)
         .unwrap_or_else(|failure| report::print_failure(&failure, &style, err))

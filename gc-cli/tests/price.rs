@@ -424,6 +424,12 @@ fn x1_hook_advice_names_job_and_release_data() {
     .assert_eq(&data_rows(&world(&stored), "why secret/record"));
     let damaged = data_rows(&world("AAAA"), "why secret/record");
     assert!(damaged.contains("cannot be listed: those of the release web"), "{damaged}");
+
+    // Helm has no --cluster, and must not fall back to the current context.
+    let (front, _) = start(&world(&stored));
+    let (output, _) = run(&front, "why secret/record --cluster=test");
+    let helm = output.lines().find(|line| line.contains("helm uninstall --no-hooks")).expect(&output);
+    assert!(helm.ends_with(" --kube-context=CONTEXT_OF_CLUSTER_test"), "{helm}");
 }
 
 #[test]

@@ -150,7 +150,8 @@ fn x10_trash_that_cannot_be_reached_is_named() {
     change(&format!("post /apis/apps/v1/namespaces/kube-system/statefulsets {set}"));
     assert_says(
         &lab.undo("secret/a"),
-        "its pod is not running; to see why, run: `kubectl -n kube-system describe",
+        "its pod is not running; to see why, run: `kubectl -n kube-system describe statefulsets,pods \
+         -l app.kubernetes.io/name=gc-daemon-trash --kubeconfig=",
     );
     change("forbidden pods");
     assert_says(&lab.undo("secret/a"), "Ask an administrator whether this cluster has a trash");

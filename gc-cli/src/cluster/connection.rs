@@ -156,8 +156,8 @@ impl Connection {
         format!("{context}, server {}{}", config.server(), user.collect::<String>())
     }
 
-    /// Writes commands that go to the same cluster. Their flags contain no secrets.
-    pub(crate) fn renderer(&self, program: &str) -> Renderer {
+    /// Adds the flags that send a printed command to the same cluster. They contain no secrets.
+    pub(crate) fn select_cluster(&self, mut renderer: Renderer) -> Renderer {
         let kubeconfig = self.kubeconfig.as_ref().map(|file| file.display().to_string());
         let flags = [
             ("kubeconfig", &kubeconfig),
@@ -165,7 +165,6 @@ impl Connection {
             ("cluster", &self.cluster),
             ("server", &self.server),
         ];
-        let mut renderer = Renderer::new(program);
         for (name, value) in flags {
             renderer = renderer.with_flag(name, value.as_deref().unwrap_or_default());
         }

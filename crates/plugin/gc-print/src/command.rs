@@ -16,6 +16,7 @@ pub struct Command {
     /// What [`Argument::Objects`] stands for.
     pub(crate) objects: BTreeSet<Argument>,
     pub(crate) end: Option<End>,
+    pub(crate) is_for_other_user: bool,
     pub(crate) pinned: Option<Box<Renderer>>,
 }
 
@@ -171,7 +172,7 @@ impl Command {
 
     /// Leaves out the flags for the cluster, because somebody with another kubeconfig runs the command.
     pub fn for_other_user(self) -> Command {
-        self.pinned_to(&Renderer::default())
+        Command { is_for_other_user: true, ..self }
     }
 
     /// Adds this command to `commands`, or only its objects to one that does the same with others.
@@ -183,10 +184,11 @@ impl Command {
     }
 
     fn differs_only_in_objects(&self, other: &Command) -> bool {
-        let Command { program, arguments, objects: _, end, pinned } = self;
+        let Command { program, arguments, objects: _, end, is_for_other_user, pinned } = self;
         *program == other.program
             && *arguments == other.arguments
             && *end == other.end
+            && *is_for_other_user == other.is_for_other_user
             && *pinned == other.pinned
     }
 }

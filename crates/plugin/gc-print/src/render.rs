@@ -10,7 +10,10 @@ use crate::flags::Renderer;
 impl Renderer {
     /// The line that the user can paste. Characters that are not printable are not escaped yet.
     pub fn line(&self, command: &Command) -> String {
-        let renderer = command.pinned.as_deref().unwrap_or(self);
+        let mut renderer = command.pinned.as_deref().unwrap_or(self).clone();
+        if command.is_for_other_user {
+            renderer = Renderer::new(renderer.plugin());
+        }
         let mut words = vec![renderer.program(command.program).to_owned()];
         words.extend(command.arguments.iter().map(|argument| renderer.argument(command, argument)));
         if !command.arguments.contains(&Argument::ClusterFlags) {

@@ -17,7 +17,7 @@ fn each_program_gets_the_cluster() {
         ),
         (get.clone().writing_to("a"), "kubectl get pv --context=prod > a"),
         (get.clone().select_cluster().flag("a", "b"), "kubectl get pv --context=prod --a=b"),
-        (get.clone().for_other_user(), "kubectl get pv"),
+        (Command::plugin("undo").for_other_user(), "kubectl cascade undo"),
         (Command::local("echo").output_of(get), "echo $(kubectl get pv --context=prod)"),
         (Command::kubectl("exec a").running("sh"), "kubectl exec a --context=prod -- sh"),
     ];

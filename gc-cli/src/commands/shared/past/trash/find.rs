@@ -4,7 +4,7 @@ use std::process::Stdio;
 
 use gc_api::ObjectExt;
 use gc_client::Error;
-use gc_print::Command;
+use gc_print::{Command, Renderer};
 
 use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
@@ -40,7 +40,7 @@ pub(super) fn find(cluster: &Cluster, connection: &Connection) -> Result<Option<
     }
     match not_found {
         ForwardError::PodsNotServed => Ok(None),
-        ForwardError::NotRunning { .. } => why_not_running(cluster).map_or(Ok(None), Err),
+        ForwardError::NotRunning { .. } => why_not_running(cluster, connection).map_or(Ok(None), Err),
         ForwardError::Search(Error::Status(status)) if status.code == 403 => {
             Err(Failure::hidden("you may not list the pods in which it would run"))
         }
@@ -49,10 +49,11 @@ pub(super) fn find(cluster: &Cluster, connection: &Connection) -> Result<Option<
 }
 
 /// Looks for the parts of a trash that are there while no pod of it runs.
-fn why_not_running(cluster: &Cluster) -> Option<Failure> {
+fn why_not_running(cluster: &Cluster, connection: &Connection) -> Option<Failure> {
     if let Some(namespace) = namespace_of_stateful_set(cluster) {
         let label = format!("app.kubernetes.io/name={TRASH_LABEL}");
         let look = Command::kubectl("-n").words([&namespace, "describe", "statefulsets,pods", "-l", &label]);
+        let look = connection.select_cluster(Renderer::default()).line(&look);
         return Some(
             Failure::new("its pod is not running")
                 .hint(format!("to see why, run: `{look}`"))
