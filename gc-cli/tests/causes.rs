@@ -181,13 +181,12 @@ fn x1_load_balancer_without_permission() {
         >
         > Finalizer ingress.k8s.aws/resources on ingress.networking.k8s.io/web
         >   Controller   the AWS Load Balancer Controller, which runs: deployment.apps/aws-load-balancer-controller -n kube-system is ready
-        >   Reason       nothing shows that the controller has reacted to the deletion
+        >   Event        FailedDeployModel: AccessDenied: not authorized to perform elasticloadbalancing:DeleteLoadBalancer (30m ago)
         >   Log          you may not read the log; somebody who may can run:
         >                  kubectl logs aws-load-balancer-controller-0 -n kube-system -c manager --kubeconfig=KUBECONFIG
         >   Destroys     when the controller finishes: the load balancer with its DNS name, target groups and security groups
-        >   Fix          look at its log; if it has overlooked the deletion, a new pod looks at all objects again:
-        >                  kubectl rollout restart deployment.apps/aws-load-balancer-controller -n kube-system --kubeconfig=KUBECONFIG
-        >                or, if its version no longer uses this finalizer, remove the finalizer:
+        >   Fix          correct the credentials that the controller uses, or give them the permission that the error names; the controller retries by itself
+        >                if the error cannot be corrected, clean up by hand and remove the finalizer:
         >                  kubectl gc release ingress.networking.k8s.io/web -n shop --finalizer ingress.k8s.aws/resources --kubeconfig=KUBECONFIG
         >   If removed   the load balancer and its security groups stay and cost money
         > exit status 2
@@ -279,6 +278,7 @@ fn x1_snapshot_that_was_never_ready() {
         >
         > Finalizer snapshot.storage.kubernetes.io/volumesnapshot-bound-protection on volumesnapshot.snapshot.storage.k8s.io/daily
         >   Controller   snapshot-controller, which is gone: no workload is named snapshot-controller, and the Lease kube-system/snapshot-controller-leader was last renewed 2d ago
+        >   Event        SnapshotContentMissing: VolumeSnapshotContent is missing (30m ago)
         >   Fix          install snapshot-controller again; it then finishes the deletion
         >                or, if it is gone for good, clean up by hand and remove the finalizer:
         >                  kubectl gc release volumesnapshot.snapshot.storage.k8s.io/daily -n shop --finalizer snapshot.storage.kubernetes.io/volumesnapshot-bound-protection --kubeconfig=KUBECONFIG

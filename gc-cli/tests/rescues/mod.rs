@@ -20,7 +20,7 @@ use std::sync::Mutex;
 const THREADS: usize = 64;
 const STACK_BYTES: usize = 4 << 20;
 /// Seeds whose sequences the first ones lack, such as going back, or restoring only the rescued claims.
-const RARE: [u64; 3] = [62, 68, 241];
+const RARE: [u64; 5] = [62, 68, 241, 11_700, 11_818];
 
 fn seeds() -> Vec<u64> {
     let Ok(text) = std::env::var("RESCUES") else { return (0..20).chain(RARE).collect() };

@@ -182,6 +182,11 @@ impl User {
                     self.output = output;
                 }
             }
+            if advice.contains("only the rescued claims") && self.random.below(2) == 0 {
+                // This command knows nothing of the application.
+                self.insist(&format!("undo pvc/data-db-1 --save {}", self.shell.folder("claim")));
+                return self.start_over();
+            }
             if is_clean_up {
                 self.shell.with(|world, server| {
                     world.judge_clean_up(server);

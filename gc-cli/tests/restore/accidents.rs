@@ -412,7 +412,19 @@ fn replaced_password_ends_with_the_restart() {
 fn list_shortens_the_kind_and_keeps_the_name() {
     let name = "settings-of-the-payment-service-in-staging-two";
     let lab = Lab::new(&format!("ns/shop\ndeploy/{name} @shop"));
-    lab.then(&format!("delete deploy/{name} @shop"));
+    lab.then(&format!("delete deployments.apps/{name} @shop"));
     let output = lab.says("undo", 3, &format!("/{name} "));
     assert!(!output.lines().any(|row| row.starts_with('1') && row.contains(".apps")), "{output}");
+}
+
+#[test]
+fn restart_is_no_difference() {
+    let install = |metadata| {
+        let workload = json!({"metadata": {"name": "web"}, "spec": {"template": {"metadata": metadata}}});
+        format!("post /apis/apps/v1/namespaces/shop/deployments {workload}")
+    };
+    let lab = Lab::new(&format!("ns/shop\n{}", install(json!({}))));
+    lab.then("delete deployments.apps/web @shop");
+    lab.then(&install(json!({"annotations": {"kubectl.kubernetes.io/restartedAt": "2027-01-01T00:00:00Z"}})));
+    lab.says("undo deployment/web --replace --yes", 0, "Nothing to do");
 }

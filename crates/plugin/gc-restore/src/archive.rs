@@ -27,6 +27,8 @@ pub(crate) struct Item {
     pub(crate) is_implied: bool,
     /// Whether the user has made this claim again from another source, so that its saved volume is not needed.
     pub(crate) has_other_source: bool,
+    /// Whether its own volume is gone, and it gets that of another claim of its name, which may be empty.
+    pub(crate) has_substitute_volume: bool,
 }
 
 impl Item {
@@ -140,6 +142,7 @@ impl Archive {
                 deployer: None,
                 is_implied,
                 has_other_source: false,
+                has_substitute_volume: false,
             });
         }
         archive.find_embedded();

@@ -11,7 +11,7 @@ use crate::key::{
     ACCOUNT, CLAIM, DEFINITION, JOB, Key, POD, SECRET, SERVICE, SNAPSHOT_CONTENT, VOLUME, is_custom,
 };
 use crate::object::{is_empty, remove, set};
-use crate::unfinished::{self, UNFINISHED};
+use crate::unfinished::{self, RECEIVER, UNFINISHED};
 
 /// Marks a claim that is in no file, and was made from the template of a StatefulSet. It is never sent.
 pub(crate) const FROM_TEMPLATE: &str = "kubectl-gc/from-template";
@@ -51,7 +51,11 @@ pub(crate) fn fresh(key: &Key, object: &Value) -> Value {
     if !finalizers.is_empty() {
         set(&mut body, &["metadata", "finalizers"], finalizers);
     }
-    remove(&mut body, "/metadata/annotations", &[UNFINISHED, REPLACED, FROM_TEMPLATE, keys::PRECAUTION]);
+    remove(
+        &mut body,
+        "/metadata/annotations",
+        &[UNFINISHED, RECEIVER, REPLACED, FROM_TEMPLATE, keys::PRECAUTION],
+    );
     // For a custom resource without the subresource, `status` is ordinary data. With it, the server drops the field.
     if !is_custom(key) {
         remove(&mut body, "", &["status"]);

@@ -19,7 +19,7 @@ use crate::policy::{self, Return};
 use crate::reason::Reason;
 use crate::risk::{awaited_operator, is_stale};
 use crate::status::Status;
-use crate::unfinished::{self, UNFINISHED};
+use crate::unfinished;
 use crate::view::{Owner, View};
 use crate::volumes::{Binding, LastStep, binding, last_step, rebinds, volume_of};
 use crate::write::{Method, Write, expects_apply, managers, patch_for, unowned_fields};
@@ -429,7 +429,7 @@ fn existing<'a>(view: &View<'a>, item: &Item, live: &Value, history: &History) -
     }
     let is_last = is_complete && patch == patch_for(live) && history.managers_refusal.is_none();
     if is_unfinished && is_complete && view.postponed_receiver_of(&item.key).is_none() {
-        set(&mut patch, &["metadata", "annotations", UNFINISHED], Value::Null);
+        unfinished::unmark(&mut patch, live);
     }
     // Each write can conflict with one of the operator, so the managers alone are worth one only for an apply.
     let is_worth_a_write =
@@ -559,6 +559,11 @@ pub(crate) fn create(view: &View<'_>, index: usize, creation: &Creation, history
     }
     if creation.is_unfinished {
         unfinished::mark(&mut body);
+        let missing =
+            view.missing_receivers_of(&item.key).first().map(|index| &view.archive.items[*index].key);
+        if let Some(receiver) = missing.or(view.postponed_receiver_of(&item.key)) {
+            unfinished::name_receiver(&mut body, receiver);
+        }
     }
     if creation.drops_volume {
         remove(&mut body, "/spec", &["volumeName"]);

@@ -101,7 +101,12 @@ fn saved_disk(view: &View<'_>, claim: &Item, key: &Key) -> Disk {
             || wiped(claim, saved_volume, volume).is_some()
     });
     let may_be_freed = saved_volume.is_some_and(|volume| is_precaution(volume) && view.is_made_again(volume));
-    if view.is_lost(&claim.key) || has_other_volume || loses_data || may_be_freed {
+    if view.is_lost(&claim.key)
+        || has_other_volume
+        || claim.has_substitute_volume
+        || loses_data
+        || may_be_freed
+    {
         Disk::Empty
     } else {
         Disk::Rescued

@@ -15,12 +15,14 @@ use crate::plan::Remark;
 use crate::reason::Reason;
 use crate::stale;
 use crate::view::View;
-use crate::volumes::{claim_of, detached, volume_of, wiped};
+use crate::volumes::{claim_of, detached, volume_of, was_bound, wiped};
 
 /// The result of the search for one claim.
 pub(crate) enum Found {
     /// The claim to restore, with the name of its volume.
     Claim(Value),
+    /// The same, but the volume is not the saved one.
+    Substitute(Value, Remark),
     /// The claim is in no file, exists, and has the only volume of its name.
     Needless,
     Warning(Remark),
@@ -188,7 +190,17 @@ fn bind(item: &Item, live: Option<&Value>, volume: &Value, now_s: i64) -> Found 
         ("volume mode", (wants["volumeMode"] == "Block") != (has["volumeMode"] == "Block")),
     ];
     let Some((what, _)) = conflicts.into_iter().find(|(_, differs)| *differs) else {
-        return Found::Claim(claim);
+        let is_of_other_claim =
+            was_bound(&item.object) && Volume::new(volume).claim_uid() != Some(item.object.uid());
+        let Some(saved) = volume_of(item).filter(|saved| is_of_other_claim && saved.name != volume.name())
+        else {
+            return Found::Claim(claim);
+        };
+        let message = format!(
+            "may lack the old data: {saved} is gone, and it gets {}, which another claim of this name had",
+            describe(volume, now_s)
+        );
+        return Found::Substitute(claim, Remark::warning(Reason::OtherVolume, message));
     };
     let message = format!(
         "a claim of this name had {}, which has another {what}; change the claim to match",

@@ -102,6 +102,8 @@ fn differences(
             }
         }
     }
+    forget_restart(&mut saved);
+    forget_restart(&mut live_body);
     let Differences { mut lost, mut amended, added_metadata } =
         compare(&item.key, &saved, &live_body, !item.object.uid().is_empty());
     let is_created = history.done == Some(Action::Create);
@@ -196,6 +198,15 @@ fn is_expected_difference(view: &View<'_>, item: &Item, live: &Value, fields: &[
         && (is_generated
             || live.label("owner") == Some("helm")
             || item.key.kind() == SERVICE && fields.iter().all(is_address))
+}
+
+/// Removes what `kubectl rollout restart` writes, which is no difference that anybody wants back.
+fn forget_restart(body: &mut Value) {
+    remove(body, "/spec/template/metadata/annotations", &["kubectl.kubernetes.io/restartedAt"]);
+    if body["spec"]["template"]["metadata"]["annotations"].as_object().is_some_and(serde_json::Map::is_empty)
+    {
+        remove(body, "/spec/template/metadata", &["annotations"]);
+    }
 }
 
 /// Whether a saved owner exists, and `live` does not name it.

@@ -177,7 +177,10 @@ fn outside_loss(view: &View<'_>, item: &Item) -> Option<Remark> {
             format!("only the object comes back, not what its deletion destroys: {}", rule.destroys);
         return Some(Remark::warning(Reason::DataDestroyed, message));
     }
-    if view.has_data(&item.key)
+    // The files of a second `undo` lack the claims that are back.
+    let gets_disk =
+        view.order.receivers.get(&item.key).into_iter().flatten().any(|claim| !view.is_lost(claim));
+    if (view.has_data(&item.key) || gets_disk && is_custom(&item.key))
         && let Some(finalizer) = Rule::finalizer_that_may_erase(&item.object)
     {
         let message = format!(

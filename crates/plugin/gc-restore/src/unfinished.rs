@@ -5,9 +5,13 @@ use gc_api::ObjectExt;
 use gc_api::json::text;
 use serde_json::Value;
 
+use crate::key::Key;
 use crate::object::set;
 
 pub(crate) const UNFINISHED: &str = "kubectl-gc/restore-unfinished";
+/// On a marked claim: the application that it waits for, as `GROUP/KIND/NAMESPACE/NAME`. The files of a later run can
+/// lack that application.
+pub(crate) const RECEIVER: &str = "kubectl-gc/restore-for";
 /// The value that builds before version 0.1.0 have written.
 const WITHOUT_NAME: &str = "true";
 
@@ -19,6 +23,24 @@ fn value_for(object: &Value) -> String {
 pub(crate) fn mark(body: &mut Value) {
     let value = value_for(body);
     set(body, &["metadata", "annotations", UNFINISHED], value);
+}
+
+pub(crate) fn name_receiver(body: &mut Value, Key { group, kind, namespace, name }: &Key) {
+    set(body, &["metadata", "annotations", RECEIVER], format!("{group}/{kind}/{namespace}/{name}"));
+}
+
+pub(crate) fn receiver_of(live: &Value) -> Option<Key> {
+    let parts: Vec<&str> = live.annotation(RECEIVER)?.split('/').collect();
+    let [group, kind, namespace, name] = parts[..] else { return None };
+    is_unfinished(live).then(|| Key::new((group, kind), namespace, name))
+}
+
+pub(crate) fn unmark(patch: &mut Value, live: &Value) {
+    for annotation in [UNFINISHED, RECEIVER] {
+        if live.annotation(annotation).is_some() {
+            set(patch, &["metadata", "annotations", annotation], Value::Null);
+        }
+    }
 }
 
 pub(crate) fn is_unfinished(live: &Value) -> bool {

@@ -8,10 +8,10 @@ use serde_json::{Value, json};
 use crate::archive::Item;
 use crate::body::LAST_APPLIED;
 use crate::file::is_applied;
-use crate::object::{is_same, set};
+use crate::object::is_same;
 use crate::plan::Remark;
 use crate::reason::Reason;
-use crate::unfinished::{UNFINISHED, is_unfinished};
+use crate::unfinished::{is_unfinished, unmark};
 
 /// The field manager of the requests that create objects. Patches must use another one: a restore recognizes by this
 /// name that an object still lacks its saved managers.
@@ -68,7 +68,7 @@ impl Write {
 /// The merge patch that removes the mark of an unfinished restore from this version of `live`. `None` if it has no mark.
 pub fn unmarking(live: &Value) -> Option<Value> {
     let mut patch = patch_for(live);
-    set(&mut patch, &["metadata", "annotations", UNFINISHED], Value::Null);
+    unmark(&mut patch, live);
     is_unfinished(live).then_some(patch)
 }
 

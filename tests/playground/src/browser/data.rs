@@ -48,7 +48,7 @@ pub fn run() -> Result<(), Box<dyn Error>> {
     send(Request::new(Method::Delete, "/apis/apps/v1/namespaces/billing/deployments/postgres"));
     send(Request::new(Method::Delete, "/api/v1/namespaces/shop"));
     tab.wait_for("savable", "Volume of shop/ledger-0claim is terminating")?;
-    tab.wait_for("savable", "Volume of shop/orders-1claim is gone, volume exists")?;
+    tab.wait_for("savable", "Volume of shop/orders-1claim was deleted, volume exists")?;
     // The provisioner's part: it destroys the disk, deletes the volume, and removes its finalizer. The pauses give the
     // chart more than one bar.
     for volume in &volumes[..2] {

@@ -26,6 +26,7 @@ use crate::reason::Reason;
 use crate::review::review;
 use crate::selection::keep_selected;
 use crate::skip::is_record;
+use crate::unfinished::receiver_of;
 use crate::view::View;
 use crate::volumes::volume_of;
 use crate::write::{Method, Write, expects_apply};
@@ -168,6 +169,13 @@ impl Restore {
         // Any 404 will do, also that for a deleted definition: a restore deletes and overwrites nothing because of it.
         let read = read.or_else(|error| if error.code == 404 { Ok(None) } else { Err(error) });
         let key = key_of(target);
+        if let Ok(Some(claim)) = &read
+            && let Some(receiver) = receiver_of(claim)
+            && self.archive.find(&key).is_some()
+            && self.archive.find(&receiver).is_none()
+        {
+            self.archive.unselected_receivers.entry(key.clone()).or_insert(receiver);
+        }
         if let Ok(Some(volume)) = &read
             && key.kind() == VOLUME
         {

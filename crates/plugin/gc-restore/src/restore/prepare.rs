@@ -134,6 +134,11 @@ impl Restore {
         for ((item, history), found) in self.archive.items.iter_mut().zip(&mut self.histories).zip(found) {
             match found {
                 Some(Found::Claim(claim)) => item.object = claim,
+                Some(Found::Substitute(claim, warning)) => {
+                    item.object = claim;
+                    item.has_substitute_volume = true;
+                    history.volume_warning = Some(warning);
+                }
                 Some(Found::Needless) => item.is_implied = true,
                 Some(Found::Warning(remark)) => history.volume_warning = Some(remark),
                 Some(Found::Failure(remark)) => history.failure = Some(remark),

@@ -16,7 +16,7 @@ const fates = {
   namespaceTerminating: "namespace is terminating",
   volumeTerminating: "volume is terminating",
   volumeReclaiming: "claim is gone, volume is terminating",
-  volumeRemains: "claim is gone, volume exists",
+  volumeRemains: "claim was deleted, volume exists",
   destroyed: "destroyed, with its disk",
   volumeDeleted: "volume is gone, state of its disk is unknown",
   claimDeleted: "claim is gone",

@@ -84,7 +84,7 @@ pub(crate) fn limits(
     if !history.sampled.is_empty() && trash.is_none() {
         let names = resource_names(history.sampled.iter().map(String::as_str).collect(), style.shown_max());
         sentences.push(format!(
-            "Its watches lack a part of that time for {names}, so short-lived ones can be missing."
+            "The server's watches lack a part of that time for {names}, so short-lived ones can be missing."
         ));
     }
     sentences.extend(gaps(cluster, &history.found.gaps, sources, style));
