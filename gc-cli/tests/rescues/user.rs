@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::api::{CLAIM, NAMESPACE, POD, SNAPSHOT};
 use super::operator::claim_spec;
-use super::setup::{Accident, Setup};
+use super::setup::{Accident, Setup, Snapshots};
 use super::shell::{Interruption, Shell};
 
 pub struct Ending {
@@ -36,6 +36,7 @@ pub fn play(seed: u64) -> Ending {
         user.reinstall();
     }
     user.insist(&user.rescue.clone());
+    user.continue_after_timeout();
     user.shell.with(|world, server| world.judge_first_rescue(server));
     for _ in 0..=user.random.below(2) {
         match user.random.below(7) {
@@ -136,6 +137,14 @@ impl User {
             if !arguments.starts_with("delete") && self.random.below(6) == 0 {
                 self.start_over();
             }
+        }
+    }
+
+    /// With failing snapshots, the timeout is so short that a busy machine can miss it.
+    fn continue_after_timeout(&mut self) {
+        let mut remarks = self.output.items("failed").iter().flat_map(|entry| entry.items("remarks"));
+        if self.setup.snapshots == Snapshots::Failing && remarks.any(|it| it["reason"] == "Terminating") {
+            self.insist(&self.restore_command());
         }
     }
 
