@@ -109,7 +109,7 @@ fn align(indent: &str, rows: &[Vec<Cell>], renderer: &Renderer) -> Vec<Row> {
     let widths = column_widths(&texts);
     let mut aligned = Vec::new();
     for (cells, mut texts) in rows.iter().zip(texts) {
-        // An earlier cell can use the room of empty ones.
+        // An earlier cell can use the width of empty ones.
         while texts.last().is_some_and(String::is_empty) {
             texts.pop();
         }

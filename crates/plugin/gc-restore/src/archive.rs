@@ -75,7 +75,7 @@ pub(crate) struct Archive {
     pub(crate) chosen: BTreeSet<Key>,
     /// Those of them that are named one by one.
     pub(crate) named: BTreeSet<Key>,
-    /// For a selected claim, the saved application that keeps data in it, if that is not selected.
+    /// For a selected claim, the application that keeps data in it, if that is not selected or not in the files.
     pub(crate) unselected_receivers: BTreeMap<Key, Key>,
     /// The saved objects that a selection leaves out. They are not in `items`.
     pub(crate) unselected: BTreeSet<Key>,

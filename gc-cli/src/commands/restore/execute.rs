@@ -145,8 +145,8 @@ impl Plan<'_> {
         }
     }
 
-    /// A claim that an interrupted run has marked as unused gets its application with these `writes`. If the files lack
-    /// the claim, no later step removes the mark, and an outdated status would pass for a current one.
+    /// Removes the mark of an interrupted run from the claims that `writes` hand over, and that the files lack. With the
+    /// mark, an outdated status would later pass for a current one. The patch names the UID and the resourceVersion.
     fn unmark_unsaved_claims(&self, cluster: &Cluster, sender: &Sender, writes: &[Write]) {
         let Some(resource) = cluster.built_in("", "persistentvolumeclaims") else { return };
         for (handover, disk) in self.handovers.iter().zip(&self.disks) {

@@ -11,7 +11,7 @@ use crate::output::text::{self, and_more, printable};
 const ROWS_MAX: usize = 12;
 /// The same for its width.
 const COLUMNS_MAX: usize = 100;
-/// With less room for the names, the counts are left out.
+/// With fewer columns for the names, the counts are left out.
 const NAME_COLUMNS_MIN: usize = 20;
 /// A name of this length stays whole even if its row wraps.
 const NAME_COLUMNS_KEPT: usize = 50;
