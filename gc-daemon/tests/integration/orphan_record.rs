@@ -17,7 +17,8 @@ const ELECTION: [&str; 4] = [
 const LEASES: &str = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases";
 const RECORD: &str = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/gc-daemon-orphans";
 const ANNOTATION: &str = "gc-daemon/orphaned-owners";
-const WATCHES: &str = "/apis/example.com/v1/things?*watch=*";
+/// The watches, and the lists that follow failed watches. A search or a sweep lists one namespace, which still works.
+const WATCHES: &str = "/apis/example.com/v1/things";
 const ALL_REQUESTS: &str = "/apis/example.com/v1/*";
 
 fn record(world: &World) -> String {
