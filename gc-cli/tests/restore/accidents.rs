@@ -113,13 +113,13 @@ fn busy_list_fits_on_one_screen() {
     let status = gc_cli::run_with_width(
         args.split(' ').map(Into::into),
         terminal,
-        Some(100),
+        Some(92),
         &mut out,
         &mut Vec::new(),
     );
     let output = String::from_utf8(out).unwrap();
     let screen = output.split_once("or all:").unwrap().0;
-    assert!(screen.lines().count() <= 24 && screen.lines().all(|line| line.len() <= 100), "{output}");
+    assert!(screen.lines().count() <= 24 && screen.lines().all(|line| line.len() <= 92), "{output}");
     assert_eq!(
         screen.lines().filter(|line| line.starts_with(char::is_numeric) && line.ends_with("gone")).count(),
         12

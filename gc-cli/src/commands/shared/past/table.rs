@@ -15,6 +15,8 @@ const COLUMNS_MAX: usize = 100;
 const NAME_COLUMNS_MIN: usize = 20;
 /// A name of this length stays whole even if its row wraps.
 const NAME_COLUMNS_KEPT: usize = 50;
+/// A longer name is cut to fit its row, but to no less than this.
+const NAME_COLUMNS_CUT: usize = 36;
 const HEADER: [&str; 7] = ["#", "WHEN", "NAMESPACE", "DELETED", "OBJECTS", "STATE", "UID"];
 const DELETED: usize = 3;
 const OBJECTS: usize = 4;
@@ -34,7 +36,9 @@ pub(crate) fn table(
         let left = fit(&mut rows, out.style.layout.columns.unwrap_or(COLUMNS_MAX).min(COLUMNS_MAX));
         for (row, deletion) in rows.iter_mut().skip(1).zip(deletions) {
             if left < row[DELETED].chars().count() {
-                row[DELETED] = abbreviate(&short_name(cluster, deletion), left.max(NAME_COLUMNS_KEPT));
+                let name = short_name(cluster, deletion);
+                let is_kept = name.chars().count() <= NAME_COLUMNS_KEPT;
+                row[DELETED] = if is_kept { name } else { abbreviate(&name, left.max(NAME_COLUMNS_CUT)) };
             }
         }
     }
