@@ -66,7 +66,6 @@ fn undo_on_default_server(world: &World<'_>) -> Result<()> {
         "dead_ends",
         "tenant",
         "terminating_claim",
-        "terminating_volume",
         "terminating_namespace",
         "destroyed_disk",
         "deleted_volume",
@@ -90,6 +89,8 @@ fn undo_on_default_server(world: &World<'_>) -> Result<()> {
     // A definition that appears during an undo can leave a gap in its search.
     lab.run(&["define_operators", "define_more_operators", "define_snapshots"])?;
     let _snapshot_controller = start_snapshot_controller(&lab.rig, lab.dir.path())?;
+    // Alone, because the undo of a volume also reports the endangered claims of all other namespaces.
+    lab.run(&["terminating_volume"])?;
     lab.run(&cases)?;
     lab.run(&[BESIDE_OPERATORS.as_slice(), &WITH_SNAPSHOTS].concat())?;
     lab.run(&later_cases)?;
