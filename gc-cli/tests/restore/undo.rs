@@ -207,7 +207,7 @@ fn list_rescues_what_a_namespace_has_not_deleted_yet() {
 fn restore_of_the_file_also_rescues() {
     let lab = Lab::new(&format!("{MOUNTED}\nowns pod/db persistentvolumeclaim/data @shop"));
     lab.then("delete persistentvolumeclaim/data @shop");
-    lab.says("undo pvc/data --dry-run", 2, "goes with its claim");
+    lab.says("undo pvc/data --dry-run", 2, "will be destroyed");
     assert_eq!(lab.policy("disk"), "Delete");
     lab.says("restore -f DIR --yes --timeout 0", 1, "Retained persistentvolume/disk");
 }

@@ -203,8 +203,8 @@ fn claim_names<'a>(volumes: impl IntoIterator<Item = &'a Volume<'a>>) -> String 
 fn fate(cluster: &Cluster, volume: &Volume<'_>) -> String {
     let now_s = cluster.now_s();
     match volume.fate(now_s) {
-        // Without a promise, no request delays the rescue.
-        Fate::DestroyedWithClaim => " goes with its claim, or soon after".into(),
+        // A trash may delay that. Asking for how long would delay the rescue.
+        Fate::DestroyedWithClaim => " will be destroyed after its claim is gone".into(),
         fate => disk_loss(cluster, volume)
             .map_or(format!(" is {}", fate.describe(now_s)), |loss| format!(": {loss}")),
     }
