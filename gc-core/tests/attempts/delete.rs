@@ -1046,8 +1046,8 @@ fn d11_conflict_rereads_waiting_owners() {
     "#]]);
 }
 
-/// Found by simulation. Two dependents, blocked by a finalizer, referred to a missing owner by different coordinates.
-/// Before the fix, both coordinates were read in turn, a hundred times per second, as long as the dependents existed.
+/// Found by simulation. Two dependents, blocked by a finalizer, refer to a missing owner by different coordinates.
+/// Once both coordinates are known to be absent, neither may be read again while the dependents wait.
 #[test]
 fn g9_d17_virtual_node_with_only_absent_coordinates_is_removed() {
     let mut world = World::new(
@@ -1069,7 +1069,7 @@ fn g9_d17_virtual_node_with_only_absent_coordinates_is_removed() {
 }
 
 /// Found by simulation. Cluster-scoped dependents refer to an owner of a namespaced kind by several names, none of
-/// which can be read. Before the fix, the virtual node was requeued every 5 ms for ever.
+/// which can be read. The virtual node must not be requeued, because no attempt can succeed.
 #[test]
 fn d6_d17_virtual_node_with_only_impossible_coordinates_stays_idle() {
     check(expect![[r#"
@@ -1122,8 +1122,8 @@ fn d6_d17_impossible_coordinates_are_skipped() {
 }
 
 /// Found by simulation. Two dependents refer to an owner that no watch has shown, one by an unserved kind and one by
-/// the correct kind. Before the fix, the owner's virtual node waited for the unserved kind, so the owner's deletion was
-/// missed.
+/// the correct kind. The owner's virtual node must not wait for the unserved kind, or it would miss the owner's
+/// deletion.
 #[test]
 fn d7_g9_unserved_kind_is_skipped_for_alternative_coordinates() {
     check(expect![[r#"

@@ -586,9 +586,8 @@ fn d15_conflict_discards_proofs_from_the_graph() {
     assert_eq!(world.transcript().matches("delete ").count(), 1, "the one that met the conflict");
 }
 
-/// Found by simulation. If a kind is not served, it is unknown whether the kind is namespaced. Before the fix, the
-/// attempt looked for the owner's Orphan deletion only in the dependent's namespace, and so missed a cluster-scoped
-/// owner.
+/// Found by simulation. If a kind is not served, it is unknown whether the kind is namespaced. So the attempt must
+/// look for the owner's Orphan deletion both in the dependent's namespace and among cluster-scoped objects.
 #[test]
 fn kubernetes_131307_orphaned_owner_of_unserved_kind_outweighs_absence() {
     check(expect![[r#"
