@@ -1,5 +1,5 @@
-# An image that contains only the statically linked program, its licenses and its SBOM.
-# Its context is target/dist, which `cargo xtask dist` writes. docs/install.md#the-image has the commands.
+# The image of a release. It contains only the statically linked program, its licenses and its SBOM.
+# Its context is target/dist, which `cargo xtask dist` writes. To build from source, use ../Dockerfile.
 FROM scratch
 # Only BuildKit sets this argument by itself.
 ARG TARGETARCH

@@ -2,7 +2,7 @@
 #
 #   kubectl apply -f deploy/rbac.yaml -f deploy/deployment.yaml
 #
-# Before you apply it, set `image` to the image of a release, or to one that you built with deploy/Dockerfile.
+# Before you apply it, set `image` to the image of a release, or to your own; see docs/install.md#the-image.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -6,7 +6,7 @@
 #   install -o 65532 -m 0400 KUBECONFIG /etc/kubernetes/gc-daemon.conf
 #   install -m 0600 deploy/static-pod.yaml /etc/kubernetes/manifests/gc-daemon.yaml
 #
-# First set `image` to the image of a release, or to one that you built with deploy/Dockerfile.
+# First set `image` to the image of a release, or to your own; see docs/install.md#the-image.
 # The settings of the container are those in deployment.yaml, and a test compares them.
 apiVersion: v1
 kind: Pod

@@ -1,7 +1,7 @@
 # docs/guide.md describes how to install and remove this chart.
 
 image:
-  # Required. The chart of a release names the image of that release; deploy/Dockerfile builds your own.
+  # Required. The chart of a release names the image of that release; docs/install.md#the-image builds your own.
   repository: ""
   # By default the appVersion of the chart.
   tag: ""

@@ -9,7 +9,10 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 
 {{- define "gc-daemon.image" -}}
 {{- $help := "image.repository is not set; install the chart of a release, or add --set image.repository=REGISTRY/gc-daemon" -}}
-{{ required $help .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{- /* `--set image.tag=20270102` is a number, which `--reuse-values` would print as 2.0270102e+07. */ -}}
+{{- $tag := .Values.image.tag -}}
+{{- if has (kindOf $tag) (list "int64" "float64") }}{{ $tag = int64 $tag | toString }}{{ end -}}
+{{ required $help .Values.image.repository }}:{{ $tag | default .Chart.AppVersion }}
 {{- end }}
 
 {{- /*
