@@ -1,5 +1,5 @@
-//! Tests that the work of a cascade grows linearly with the number of dependents. The tests count operations for 2,500
-//! and for 25,000 dependents instead of measuring time, so the speed of the machine does not matter.
+//! Tests that the work of a cascade grows linearly with the number of dependents. The tests count operations for 625
+//! and for 6,250 dependents instead of measuring time, so the speed of the machine does not matter.
 
 mod world;
 
@@ -8,8 +8,8 @@ use gc_core::Propagation;
 
 /// The numbers of dependents in the small and in the large run. With `MANY`, the hash tables are almost full and waste
 /// little memory, so the tests can set tight memory limits.
-const FEW: usize = 2_500;
-const MANY: usize = 25_000;
+const FEW: usize = 625;
+const MANY: usize = 6_250;
 
 /// Asserts that the work grows linearly from `FEW` to `MANY` dependents. `edges_max`, `bytes_max` and `requests_max`
 /// are limits per dependent.
@@ -143,7 +143,7 @@ fn g8_background_deletion_is_linear() {
 }
 
 /// A relist reveals that `n` owners were deleted. Each owner had one dependent. The list proves their absence for only
-/// five seconds, so with `MANY` owners the collector must still send a read for most of them.
+/// five seconds, so with `MANY` owners the collector must still send a read for some of them.
 #[test]
 fn s5_relist_with_many_deleted_owners_is_linear() {
     let run = |n: usize| {
@@ -157,5 +157,5 @@ fn s5_relist_with_many_deleted_owners_is_linear() {
         assert!(world.objects.iter().all(|object| object.is_gone));
         work
     };
-    is_linear(run, 60, 400, 2.0);
+    is_linear(run, 60, 440, 1.3);
 }

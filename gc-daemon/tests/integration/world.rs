@@ -170,7 +170,8 @@ impl World {
 
     /// The number of the daemon's requests that match.
     pub fn count_where(&self, matches: impl Fn(&LogEntry) -> bool) -> usize {
-        self.requests().into_iter().filter(matches).count()
+        let is_counted = |entry: &&LogEntry| entry.user_agent.starts_with(DAEMON) && matches(entry);
+        self.server(|server| server.requests().filter(is_counted).count())
     }
 
     /// The objects that the daemon has written, as `RESOURCE/NAMESPACE/NAME`, or `RESOURCE/NAME` if cluster-scoped.

@@ -34,7 +34,9 @@ pub(crate) fn root(state: &State, switches: &Switches, core: bool, accept: &str)
             .map(|(group, versions)| aggregated_group(state, switches, group, versions))
             .collect();
         let api_version = format!("apidiscovery.k8s.io/{version}");
-        let list = json!({"kind": "APIGroupDiscoveryList", "apiVersion": api_version, "metadata": {}, "items": items});
+        let mut list = json!({"kind": "APIGroupDiscoveryList", "apiVersion": api_version, "metadata": {}});
+        // `json!` would copy them.
+        list["items"] = items.into();
         let mut response = Response::json(200, &list);
         response.content_type =
             format!("application/json;g=apidiscovery.k8s.io;v={version};as=APIGroupDiscoveryList");
@@ -129,7 +131,7 @@ fn aggregated_group(state: &State, switches: &Switches, group: &str, versions: &
         })
         .collect();
     let metadata = if group.is_empty() { json!({}) } else { json!({"name": group}) };
-    json!({"metadata": metadata, "versions": versions})
+    Value::from_iter([("metadata", metadata), ("versions", versions.into())])
 }
 
 fn aggregated_resource(resource: &Resource, version: &str) -> Value {

@@ -91,8 +91,9 @@ pub(crate) fn tidy(object: &mut Value) {
 /// Removes duplicate owner references, like `dedupOwnerReferences` in kube-apiserver.
 pub(crate) fn drop_repeated_references(object: &mut Value) {
     let mut unique: Vec<Value> = Vec::new();
+    let mut seen = std::collections::HashSet::new();
     for reference in meta_list(object, "ownerReferences") {
-        if !unique.contains(reference) {
+        if seen.insert(reference) {
             unique.push(reference.clone());
         }
     }

@@ -161,7 +161,9 @@ impl Form {
             _ => (resource.api_version(&list.scope.version), resource.list_kind.as_str()),
         };
         let items: Vec<Value> = list.items.iter().map(|o| self.list_item(list, o)).collect();
-        let value = json!({"kind": kind, "apiVersion": api_version, "metadata": metadata, "items": items});
+        let mut value = json!({"kind": kind, "apiVersion": api_version, "metadata": metadata});
+        // `json!` would copy them.
+        value["items"] = items.into();
         Ok(Response::json(200, &value))
     }
 

@@ -123,9 +123,10 @@ impl Request {
     /// The decoded value of a query parameter; the first one if there are several.
     pub fn query(&self, key: &str) -> Option<String> {
         let (_, query) = self.target.split_once('?')?;
-        query.split('&').find_map(|pair| {
-            let (k, v) = pair.split_once('=').unwrap_or((pair, ""));
-            (unescape(k, true) == key).then(|| unescape(v, true))
+        // No client escapes the name of a parameter.
+        query.split('&').find_map(|pair| match pair.strip_prefix(key)? {
+            "" => Some(String::new()),
+            rest => rest.strip_prefix('=').map(|value| unescape(value, true)),
         })
     }
 

@@ -82,7 +82,7 @@ impl State {
 
     /// Finds a resource by its qualified name, even if no version of it is served.
     pub fn find_qualified(&self, qualified: &str) -> Option<&Arc<Resource>> {
-        self.resources.iter().find(|r| r.qualified() == qualified)
+        self.resources.iter().find(|r| qualified.starts_with(&r.plural) && r.qualified() == qualified)
     }
 
     /// The 404 for a version or resource of `group` that is not served. kube-apiserver returns a `Status` in built-in
