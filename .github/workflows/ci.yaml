@@ -24,7 +24,7 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - steps: format clippy lint doc compat package msrv k8s-openapi kube-examples
+          - steps: format clippy lint doc compat compat-all programs package msrv k8s-openapi kube-examples
           - steps: test fuzz playground
           - steps: small-worlds simulate mistakes
           - steps: e2e
@@ -45,3 +45,24 @@ jobs:
     uses: ./.github/workflows/platform.yaml
     with:
       platform: ${{ matrix.platform }}
+
+  # Each architecture builds the Dockerfile for itself and for the other one, as a laptop does for its cluster.
+  image:
+    if: github.event_name == 'push' && !inputs.is-release
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+        cpu: [x86_64, aarch64]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 30
+    env:
+      CPU: ${{ matrix.cpu }}
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - run: docker build --platform "linux/$CPU" --output target/image .
+      - run: sudo apt-get update && sudo apt-get install -y qemu-user
+      # QEMU refuses a program of another architecture.
+      - run: qemu-"$CPU" target/image/gc-daemon --version

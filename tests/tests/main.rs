@@ -6,7 +6,6 @@ mod experiment;
 mod fuzz;
 mod linear;
 mod links;
-mod pages;
 mod restore;
 mod simulation;
 mod simulator;

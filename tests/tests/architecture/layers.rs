@@ -1,9 +1,10 @@
 //! Which crates and modules may use each other.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
 use crate::imports::{Import, Library};
+use crate::product_lines::product_lines;
 use crate::quoted;
 use crate::tree::{Crate, crate_of, crates, read, root, rust_files};
 
@@ -122,8 +123,9 @@ fn audited_files_neither_schedule_nor_report() {
     let rows = table("Auditing one DELETE");
     let files: Vec<&str> = rows.iter().flat_map(|row| quoted(&row[0])).collect();
     assert!(files.contains(&"crates/decide/gc-verdict/src/verdict.rs"), "the list of files has moved");
+    let mut libraries = BTreeMap::new();
     for file in files {
-        let library = library(&crate_of(file).folder);
+        let library = libraries.entry(crate_of(file).folder).or_insert_with_key(|folder| library(folder));
         let (.., imports) = library.imports().find(|(_, path, _)| path.ends_with(file)).expect(file);
         for import in imports {
             let is_external = matches!(&import, Import::External(path) if schedules_or_reports(path));
@@ -149,14 +151,16 @@ fn pure_crates_do_no_io() {
     for Crate { name, folder, .. } in crates().into_iter().filter(Crate::is_pure) {
         for (file, source) in rust_files(&format!("{folder}/src")) {
             // Tests may use clocks and files.
-            let code = source.split("#[cfg(test)]").next().unwrap();
             if file.contains("/tests") {
                 continue;
             }
-            for (number, line) in code.lines().enumerate() {
-                let line = line.split("//").next().unwrap();
+            for line in product_lines(&source) {
                 for word in forbidden {
-                    assert!(!line.contains(word), "{file}:{}: {name} must not touch {word}", number + 1);
+                    assert!(
+                        !line.code.contains(word),
+                        "{file}:{}: {name} must not touch {word}",
+                        line.number
+                    );
                 }
             }
         }

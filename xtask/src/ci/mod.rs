@@ -90,14 +90,14 @@ mod tests {
     fn chosen_steps_bring_what_they_need() {
         assert_eq!(
             chosen(&["chaos", "e2e"], false).unwrap(),
-            ["tools", "build", "optimized", "programs", "e2e", "chaos"]
+            ["tools", "build", "optimized", "e2e", "chaos"]
         );
         assert_eq!(chosen(&["doc"], true).unwrap(), ["format", "clippy", "test", "doc"]);
         let gate = chosen(&[], false).unwrap();
         assert_eq!(
             gate.join(" "),
-            "tools format clippy lint build rig optimized test fuzz playground programs differential \
-             e2e-waiting deploy small-worlds simulate doc compat package conformance e2e gctest chaos"
+            "tools format clippy lint build rig optimized test playground differential \
+             e2e-waiting deploy small-worlds simulate compat programs conformance e2e gctest chaos"
         );
         assert_eq!(chosen(&["fairness"], false).unwrap(), ["optimized", "fairness"]);
         assert!(

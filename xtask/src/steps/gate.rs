@@ -11,9 +11,10 @@ const WAITING: [&str; 4] =
 /// The scenarios of the step `chaos`. They include all that docs/dev/hazards.md names.
 pub(super) const CHAOS: [&str; 6] =
     ["mixed", "apiserver-killed", "proxy-truncates", "certificate-rotates", "list-of-300-mb", "restarts"];
+/// The servers, kubectl and Helm collect their garbage less often, which saves CPU time. No benchmark may use this.
+const GO_MEMORY: &str = "GOGC=400 GOMEMLIMIT=2GiB";
 /// No step has this name, so only the end of the run waits.
 const END: &str = "the end";
-const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 pub(super) fn steps(test_command: &str) -> Vec<Step> {
     [first(test_command), first_with_servers(), computing(), last_with_servers()].concat()
@@ -27,7 +28,13 @@ fn first(test_command: &str) -> Vec<Step> {
         Step::new("clippy", &["cargo clippy --workspace --all-targets --locked -- -D warnings"]).quick(),
         Step::new("lint", &[".ci/lint"]).needs(&["tools"]),
         // The copies in target/ci stay the same while later steps build these programs in other ways.
-        Step::new("build", &["cargo build --workspace --bins --locked", "cp target/debug/suites target/ci/"]),
+        Step::new(
+            "build",
+            &[
+                "cargo build --workspace --bins --locked",
+                "cp target/debug/{suites,gc-daemon,kubectl-gc} target/ci/",
+            ],
+        ),
         Step::new("rig", &[&format!("{SUITES} rig")]).needs(&["build"]).idle_until("differential"),
         // In one command, so that the crates that both need are optimized only once.
         Step::new(
@@ -39,9 +46,8 @@ fn first(test_command: &str) -> Vec<Step> {
             ],
         )
         .idle_until("small-worlds"),
-        // These tests include the first 50 seeds of the simulation.
+        // These tests include the first 50 seeds of the simulation, and the first cases of each fuzz target.
         Step::new("test", &[test_command]).quick(),
-        Step::new("fuzz", &[&format!("{SUITES} fuzz --seed 1 --cases 2000")]).needs(&["build"]),
         Step::new(
             "playground",
             &[
@@ -53,54 +59,27 @@ fn first(test_command: &str) -> Vec<Step> {
             ],
         )
         .needs(&["tools"]),
-        // Without the feature `fixture`, which a build of the whole workspace enables.
-        Step::new(
-            "programs",
-            &[
-                "cargo build --package gc-daemon --package gc-cli --locked",
-                "cp target/debug/{gc-daemon,kubectl-gc} target/ci/",
-            ],
-        )
-        .needs(&["build"]),
     ]
 }
 
-/// `deploy` links a program, so it comes before the steps that hold the lock on target/debug in the background.
 fn first_with_servers() -> Vec<Step> {
-    let differential = format!("{SUITES} differential --histories 40 --dry-runs {DAEMON}");
+    let differential = format!("{GO_MEMORY} {SUITES} differential --histories 40 --dry-runs {DAEMON}");
     vec![
-        Step::new("differential", &[&differential]).needs(&["tools", "programs"]).until("chaos"),
-        Step::new("e2e-waiting", &[&e2e("--only")]).needs(&["tools", "programs"]).until("chaos"),
-        Step::new("deploy", &[&format!("{PROGRAMS} .ci/with-deploy-tools {SUITES} deploy")])
-            .needs(&["tools", "programs"]),
+        Step::new("differential", &[&differential]).needs(&["tools", "build"]).until("chaos"),
+        Step::new("e2e-waiting", &[&e2e("--only")]).needs(&["tools", "build"]).until("chaos"),
+        Step::new("deploy", &[&format!("{GO_MEMORY} {PROGRAMS} .ci/with-deploy-tools {SUITES} deploy")])
+            .needs(&["tools", "build"]),
     ]
 }
 
 fn computing() -> Vec<Step> {
-    let doctests = "cargo test --doc --locked --offline --target-dir target";
     let steps = [
         Step::new("small-worlds", &[&format!("{OPTIMIZED_SUITES} simulate --small-worlds")])
             .needs(&["optimized"]),
         Step::new("simulate", &[&format!("{OPTIMIZED_SUITES} simulate --seeds 3000")]).needs(&["optimized"]),
-        Step::new("doc", &["RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --locked"]),
-        Step::new("compat", &[".ci/compat"]),
-        // This also builds the unpacked packages, which shows that they need no other file of this repository.
-        Step::new(
-            "package",
-            &[
-                "cargo package --package gc-queue --package gc-graph --package gc-owners --locked --offline --allow-dirty",
-                &format!(
-                    "{doctests} --all-features --manifest-path target/package/gc-queue-{VERSION}/Cargo.toml"
-                ),
-                &format!(
-                    "{doctests} --features fixture,serde --manifest-path target/package/gc-graph-{VERSION}/Cargo.toml"
-                ),
-                &format!(
-                    "cargo test --locked --offline --target-dir target --manifest-path target/package/gc-owners-{VERSION}/Cargo.toml"
-                ),
-                "cargo run --package gc-graph --features fixture --example tree --locked",
-            ],
-        ),
+        Step::new("compat", &[".ci/compat --oldest-and-newest"]),
+        // As `cargo install` builds them: without the features that a build of the whole workspace enables.
+        Step::new("programs", &["cargo check --package gc-daemon --package gc-cli --locked"]),
     ];
     steps.map(|step| step.idle_until(END)).into()
 }
@@ -110,23 +89,26 @@ fn last_with_servers() -> Vec<Step> {
     let envtest = format!(
         "KUBEBUILDER_ASSETS=$({SUITES} rig) KUBEBUILDER_CONTROLPLANE_START_TIMEOUT=90s CGO_ENABLED=0"
     );
-    let chaos = format!("{OPTIMIZED_SUITES} chaos {OPTIMIZED} {} --seed 1", repeat_flag("--only", &CHAOS));
+    let chaos = format!(
+        "{GO_MEMORY} {OPTIMIZED_SUITES} chaos {OPTIMIZED} {} --seed 1",
+        repeat_flag("--only", &CHAOS)
+    );
     vec![
         // The deadlines of these tests are minutes, so other steps at normal priority do not disturb them.
-        Step::new("conformance", &[&format!("{OPTIMIZED_SUITES} conformance {OPTIMIZED} --seed 1")])
+        Step::new("conformance", &[&format!("{GO_MEMORY} {OPTIMIZED_SUITES} conformance {OPTIMIZED} --seed 1")])
             .needs(&["optimized"])
             .until("chaos"),
         Step::new("e2e", &[&(e2e("--skip") + " --skip public_replays")])
-            .needs(&["tools", "programs"]),
+            .needs(&["tools", "build"]),
         // The tests of gctest need envtest, which only the module of its example depends on.
         Step::new(
             "gctest",
             &[
                 "CGO_ENABLED=0 go -C contrib/gctest/example vet -trimpath gc-daemon/contrib/gctest .",
-                &format!("{PROGRAMS} {envtest} go -C contrib/gctest/example test -trimpath -count=1 gc-daemon/contrib/gctest ."),
+                &format!("{GO_MEMORY} {PROGRAMS} {envtest} go -C contrib/gctest/example test -trimpath -count=1 gc-daemon/contrib/gctest ."),
             ],
         )
-        .needs(&["programs"]),
+        .needs(&["build"]),
         // This has limits for times, so no other server runs beside it.
         Step::new("chaos", &[&chaos]).needs(&["optimized"]),
     ]
@@ -134,5 +116,5 @@ fn last_with_servers() -> Vec<Step> {
 
 /// The end-to-end tests, with `--only` or `--skip` for those that wait.
 fn e2e(flag: &str) -> String {
-    format!("{PROGRAMS} {SUITES} e2e {DAEMON} {CLI} {}", repeat_flag(flag, &WAITING))
+    format!("{GO_MEMORY} {PROGRAMS} {SUITES} e2e {DAEMON} {CLI} {}", repeat_flag(flag, &WAITING))
 }

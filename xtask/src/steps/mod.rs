@@ -3,7 +3,7 @@
 mod gate;
 mod slow;
 
-/// The programs of the step `programs`. gctest and `.ci/test-providers` read these variables.
+/// The programs of the step `build`. gctest and `.ci/test-providers` read these variables.
 const PROGRAMS: &str =
     "GC_DAEMON_BINARY=$PWD/target/ci/gc-daemon KUBECTL_GC_BINARY=$PWD/target/ci/kubectl-gc";
 const DAEMON: &str = "--daemon $PWD/target/ci/gc-daemon";

@@ -6,14 +6,38 @@ use super::{CLI, DAEMON, OPTIMIZED, OPTIMIZED_SUITES, PROGRAMS, SUITES, Step, Ti
 /// With those of the gate, these are all chaos scenarios but the ones about fairness.
 const OTHER_CHAOS: [&str; 5] =
     ["proxy-falls-silent", "proxy-forgets", "half-frozen", "token-rotates", "authority-rotates"];
+const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// A seed beyond those of the gate.
 const NEW_SEED: &str = "$((10000+RANDOM*32768+RANDOM))";
 
-/// Checks for which the gate has no time on two cores. They test the tests, the API server, and other versions of tools.
+/// Checks for which the gate has no time on two cores. They test the tests, the API server, the packages, and other
+/// versions of tools.
 pub(super) fn extra() -> Vec<Step> {
+    let doctests = "cargo test --doc --locked --offline --target-dir target";
     let steps = [
+        Step::new("doc", &["RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --locked"]),
+        Step::new("compat-all", &[".ci/compat"]),
+        // This also builds the unpacked packages, which shows that they need no other file of this repository.
+        Step::new(
+            "package",
+            &[
+                "cargo package --package gc-queue --package gc-graph --package gc-owners --locked --offline --allow-dirty",
+                &format!(
+                    "{doctests} --all-features --manifest-path target/package/gc-queue-{VERSION}/Cargo.toml"
+                ),
+                &format!(
+                    "{doctests} --features fixture,serde --manifest-path target/package/gc-graph-{VERSION}/Cargo.toml"
+                ),
+                &format!(
+                    "cargo test --locked --offline --target-dir target --manifest-path target/package/gc-owners-{VERSION}/Cargo.toml"
+                ),
+                "cargo run --package gc-graph --features fixture --example tree --locked",
+            ],
+        ),
         Step::new("assumptions", &["cargo xtask assumptions"]),
-        Step::new("providers", &[&format!("{PROGRAMS} .ci/test-providers")]).needs(&["tools", "programs"]),
+        Step::new("providers", &[&format!("{PROGRAMS} .ci/test-providers")]).needs(&["tools", "build"]),
+        // `cargo test` uses the seed 1.
+        Step::new("fuzz", &[&format!("{SUITES} fuzz --seed 2 --cases 2000")]).needs(&["build"]),
         // With the oldest client-go and Go language that gctest supports.
         Step::new("gctest-oldest", &["CGO_ENABLED=0 go -C contrib/gctest vet -trimpath ."]),
         // Takes longer if a change of the decisions hides a mistake from the seed that found it before.
@@ -56,9 +80,9 @@ pub(super) fn scheduled() -> Vec<Step> {
                 &format!("{SUITES} simulate --previews"),
             ],
         )
-        .needs(&["tools", "programs"]),
+        .needs(&["tools", "build"]),
         Step::new("replays", &[&format!("{PROGRAMS} {SUITES} e2e {DAEMON} {CLI} --only public_replays")])
-            .needs(&["tools", "programs"]),
+            .needs(&["tools", "build"]),
         with_servers("kine", "--storage kine"),
         with_servers("kubernetes-1-35", "--kubernetes 1.35"),
         with_servers("kubernetes-1-37", "--kubernetes 1.37"),
@@ -101,5 +125,5 @@ fn with_servers(name: &'static str, flags: &str) -> Step {
     let e2e = format!("{PROGRAMS} {SUITES} e2e {DAEMON} {CLI} {flags} --skip public_replays");
     let conformance = format!("{SUITES} conformance {DAEMON} {flags}");
     let assumptions = format!("{SUITES} assumptions {flags}");
-    Step::new(name, &[&e2e, &conformance, &assumptions]).needs(&["tools", "programs"])
+    Step::new(name, &[&e2e, &conformance, &assumptions]).needs(&["tools", "build"])
 }

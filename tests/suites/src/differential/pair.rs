@@ -11,7 +11,7 @@ use crate::support::interrupt;
 use crate::support::threads;
 
 /// The pause between two polls of the servers. Each poll lists five kinds on both servers.
-const PAUSE: Duration = Duration::from_millis(100);
+const PAUSE: Duration = Duration::from_millis(300);
 
 static NOTHING: Snapshot = Snapshot::new();
 
