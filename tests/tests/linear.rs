@@ -6,25 +6,36 @@ mod world;
 use self::world::{Object, Work, World};
 use gc_core::Propagation;
 
-/// The numbers of dependents in the small and in the large run. With `MANY`, the hash tables are almost full and waste
-/// little memory, so the tests can set tight memory limits.
-const FEW: usize = 625;
+/// The number of dependents in the large run; the small one has a tenth. With it, the hash tables are almost full and
+/// waste little memory, so the tests can set tight memory limits.
 const MANY: usize = 6_250;
 
-/// Asserts that the work grows linearly from `FEW` to `MANY` dependents. `edges_max`, `bytes_max` and `requests_max`
+/// Asserts that the work grows linearly up to `MANY` dependents. `edges_max`, `bytes_max` and `requests_max`
 /// are limits per dependent.
 #[track_caller]
 fn is_linear(run: impl Fn(usize) -> Work, edges_max: u64, bytes_max: u64, requests_max: f64) {
-    let (few, many) = (run(FEW), run(MANY));
-    println!("{FEW}: {few:?}\n{MANY}: {many:?}");
+    is_linear_up_to(MANY, run, edges_max, bytes_max, requests_max);
+}
+
+#[track_caller]
+fn is_linear_up_to(
+    count: usize,
+    run: impl Fn(usize) -> Work,
+    edges_max: u64,
+    bytes_max: u64,
+    requests_max: f64,
+) {
+    let few = run(count / 10);
+    let many = run(count);
+    println!("a tenth: {few:?}\n{count}: {many:?}");
     let times = |few: u64, many: u64| many as f64 / few.max(1) as f64;
     // Ten times the dependents may cost up to 12 times the work, because hash tables grow by doubling and their load
     // factors can differ.
     assert!(times(few.edges_read, many.edges_read) < 12.0, "{few:?}\n{many:?}");
     assert!(times(few.allocations, many.allocations) < 12.0, "{few:?}\n{many:?}");
-    assert!(many.edges_read <= edges_max * MANY as u64, "{many:?}");
-    assert!(many.bytes_max <= bytes_max * MANY as u64, "{many:?}");
-    assert!(many.requests as f64 <= requests_max * MANY as f64, "{many:?}");
+    assert!(many.edges_read <= edges_max * count as u64, "{many:?}");
+    assert!(many.bytes_max <= bytes_max * count as u64, "{many:?}");
+    assert!(many.requests as f64 <= requests_max * count as f64, "{many:?}");
 }
 
 /// Creates a world with an owner, which has the number 0, and `n` dependents.
@@ -143,7 +154,7 @@ fn g8_background_deletion_is_linear() {
 }
 
 /// A relist reveals that `n` owners were deleted. Each owner had one dependent. The list proves their absence for only
-/// five seconds, so with `MANY` owners the collector must still send a read for some of them.
+/// five seconds, so with 25,000 owners the collector must still send a read for most of them.
 #[test]
 fn s5_relist_with_many_deleted_owners_is_linear() {
     let run = |n: usize| {
@@ -157,5 +168,5 @@ fn s5_relist_with_many_deleted_owners_is_linear() {
         assert!(world.objects.iter().all(|object| object.is_gone));
         work
     };
-    is_linear(run, 60, 440, 1.3);
+    is_linear_up_to(4 * MANY, run, 60, 400, 2.0);
 }

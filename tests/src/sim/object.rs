@@ -91,9 +91,10 @@ pub(crate) fn tidy(object: &mut Value) {
 /// Removes duplicate owner references, like `dedupOwnerReferences` in kube-apiserver.
 pub(crate) fn drop_repeated_references(object: &mut Value) {
     let mut unique: Vec<Value> = Vec::new();
-    let mut seen = std::collections::HashSet::new();
+    let mut uids = std::collections::BTreeSet::new();
     for reference in meta_list(object, "ownerReferences") {
-        if seen.insert(reference) {
+        let is_new_uid = uids.insert(reference["uid"].as_str());
+        if is_new_uid || !unique.contains(reference) {
             unique.push(reference.clone());
         }
     }
