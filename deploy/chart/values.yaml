@@ -3,7 +3,7 @@
 image:
   # Required. The chart of a release names the image of that release; docs/install.md#the-image builds your own.
   repository: ""
-  # By default the appVersion of the chart.
+  # By default the appVersion of the chart. Quote a tag such as "1.0", which YAML would read as the number 1.
   tag: ""
 imagePullSecrets: []
 

@@ -35,7 +35,7 @@ pub(crate) fn root(state: &State, switches: &Switches, core: bool, accept: &str)
             .collect();
         let api_version = format!("apidiscovery.k8s.io/{version}");
         let mut list = json!({"kind": "APIGroupDiscoveryList", "apiVersion": api_version, "metadata": {}});
-        // `json!` would copy them.
+        // `json!` would copy the items.
         list["items"] = items.into();
         let mut response = Response::json(200, &list);
         response.content_type =

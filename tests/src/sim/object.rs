@@ -93,6 +93,7 @@ pub(crate) fn drop_repeated_references(object: &mut Value) {
     let mut unique: Vec<Value> = Vec::new();
     let mut uids = std::collections::BTreeSet::new();
     for reference in meta_list(object, "ownerReferences") {
+        // Comparing every pair of references would take seconds for the largest objects of the tests.
         let is_new_uid = uids.insert(reference["uid"].as_str());
         if is_new_uid || !unique.contains(reference) {
             unique.push(reference.clone());

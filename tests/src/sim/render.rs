@@ -162,7 +162,7 @@ impl Form {
         };
         let items: Vec<Value> = list.items.iter().map(|o| self.list_item(list, o)).collect();
         let mut value = json!({"kind": kind, "apiVersion": api_version, "metadata": metadata});
-        // `json!` would copy them.
+        // `json!` would copy the items.
         value["items"] = items.into();
         Ok(Response::json(200, &value))
     }

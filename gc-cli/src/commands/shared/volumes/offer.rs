@@ -203,7 +203,7 @@ fn claim_names<'a>(volumes: impl IntoIterator<Item = &'a Volume<'a>>) -> String 
 fn fate(cluster: &Cluster, volume: &Volume<'_>) -> String {
     let now_s = cluster.now_s();
     match volume.fate(now_s) {
-        // A trash may delay that. Asking for how long would delay the rescue.
+        // The trash may keep the disk for a while, but the requests to find that out would delay the rescue.
         Fate::DestroyedWithClaim => " will be destroyed after its claim is gone".into(),
         fate => disk_loss(cluster, volume)
             .map_or(format!(" is {}", fate.describe(now_s)), |loss| format!(": {loss}")),
