@@ -65,6 +65,7 @@ mod races;
 mod relics;
 mod side;
 mod timing;
+mod webhook;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -194,6 +195,7 @@ fn compare(
     counts: &mut Counts,
 ) -> Result<()> {
     if flags.operators {
+        webhook::run(pair, &mut counts.tally)?;
         return operators::run(pair, &mut counts.tally);
     }
     let start = Instant::now();

@@ -15,7 +15,7 @@ use crate::differential::model::{
 use crate::differential::relics;
 use crate::e2e::State;
 use crate::support::api::Api;
-use crate::support::collector::{Collector, Launcher, Supervisor};
+use crate::support::collector::{Collector, Launcher, Program, Supervisor};
 use crate::support::failure::{Doing, Failure, Result};
 use crate::support::json::ValueExt;
 use crate::support::kinds;
@@ -30,6 +30,8 @@ const DISCOVERED_DEADLINE: Duration = Duration::from_secs(75);
 /// The maximum number of attempts for a patch that conflicts with writes by the collector. More conflicts in a row
 /// indicate a bug.
 const CONFLICTS_MAX: u32 = 50;
+/// The default rate limit would slow down kube-controller-manager. This test compares results, not speed.
+pub const NO_RATE_LIMIT: [&str; 2] = ["--kube-api-qps=10000", "--kube-api-burst=10000"];
 
 /// A server and its collector. The fields are dropped in this order, so the collector stops before its server.
 pub struct Side {
@@ -62,8 +64,7 @@ impl Side {
             api.define(&resource, &definition)?;
         }
         let mut supervisor = Supervisor::new(launcher);
-        // The default rate limit would slow down kube-controller-manager. This test compares results, not speed.
-        supervisor.launcher.settings.add_flags(&["--kube-api-qps=10000", "--kube-api-burst=10000"]);
+        supervisor.launcher.settings.add_flags(&NO_RATE_LIMIT);
         supervisor.start()?;
         Ok(Side { name, supervisor, histories: BTreeMap::new(), is_defined: true, rig })
     }
@@ -88,6 +89,24 @@ impl Side {
         self.supervisor.launcher.settings.add_flags(&["--leader-elect"]);
         self.supervisor.start()?;
         Ok(proxy)
+    }
+
+    /// Starts kube-controller-manager, beside any collector that runs already.
+    pub fn start_reference(&self, flags: &[&str]) -> Result<Collector> {
+        self.start_another(Program::Reference(self.rig.reference()), "reference", flags)
+    }
+
+    /// The same for gc-daemon, with the orphan record.
+    pub fn start_daemon(&self, daemon: &Path) -> Result<Collector> {
+        self.start_another(Program::Daemon(daemon.into()), "daemon", &["--leader-elect"])
+    }
+
+    fn start_another(&self, program: Program, name: &str, flags: &[&str]) -> Result<Collector> {
+        let dir = self.rig.dir().join(name);
+        std::fs::create_dir_all(&dir).doing(|| format!("cannot create {}", dir.display()))?;
+        let mut launcher = Launcher::new(program, self.rig.daemon_kubeconfig(), &dir);
+        launcher.settings.add_flags(flags);
+        launcher.start()
     }
 
     /// The collector's writes so far.

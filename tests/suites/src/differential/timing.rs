@@ -28,6 +28,9 @@ const OWNERS: usize = 1_050;
 pub fn run(pair: &mut Pair, seeds: Range<u64>) -> Result<()> {
     let apis = [pair.left.api().clone(), pair.right.api().clone()];
     let obstacles = Obstacles::prepare(&apis, seeds)?;
+    if let Some(daemon) = pair.right.supervisor.launcher.daemon() {
+        obstacles.run_migrations(pair, &daemon)?;
+    }
     let _proxies = [pair.left.restart_behind_proxy()?, pair.right.restart_behind_proxy()?];
     let names = [pair.left.name, pair.right.name];
     let on_both = |case: fn(&Api) -> Result<()>| {

@@ -10,7 +10,7 @@ use crate::differential::model::Kind;
 
 /// Objects are numbered in the order of their creation, and these are the first two.
 pub const OWNER: usize = 0;
-const SECOND_OWNER: usize = 1;
+pub const SECOND_OWNER: usize = 1;
 /// The rounds after the one that deletes the owner.
 const LATER_ROUNDS: usize = 4;
 pub const ROUNDS: usize = 3 + LATER_ROUNDS;
@@ -113,7 +113,7 @@ fn objects(random: &mut Random) -> Vec<Spec> {
     objects
 }
 
-fn spec(random: &mut Random, owners: Vec<usize>) -> Spec {
+pub fn spec(random: &mut Random, owners: Vec<usize>) -> Spec {
     let kind = KINDS[random.below(KINDS.len())];
     Spec { kind, owners, has_aggregated_owner: false, blocks: random.below(3) != 0, is_held: false }
 }

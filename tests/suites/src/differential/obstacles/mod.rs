@@ -6,6 +6,7 @@
 
 mod aggregated;
 mod generate;
+mod migration;
 mod play;
 
 use std::ops::Range;
@@ -67,8 +68,8 @@ impl<'a> Obstacles<'a> {
         for &seed in seeds {
             batch.push(Comparison {
                 history: History::new(seed),
-                reference: Play::begin(reference, seed)?,
-                ours: Play::begin(ours, seed)?,
+                reference: Play::begin(reference, play::namespace(seed))?,
+                ours: Play::begin(ours, play::namespace(seed))?,
             });
         }
         for round in 0..ROUNDS {

@@ -31,8 +31,7 @@ pub fn namespace(seed: u64) -> String {
 }
 
 impl<'a> Play<'a> {
-    pub fn begin(api: &'a Api, seed: u64) -> Result<Play<'a>> {
-        let namespace = namespace(seed);
+    pub fn begin(api: &'a Api, namespace: String) -> Result<Play<'a>> {
         api.create_namespace(&namespace)?;
         Ok(Play { api, namespace, objects: Vec::new() })
     }
@@ -66,6 +65,19 @@ impl<'a> Play<'a> {
             }
         }
         Ok(kept)
+    }
+
+    /// The objects that have a reference to the owner.
+    pub fn dependents(&self) -> Result<Vec<usize>> {
+        let owner = &self.objects[OWNER].reference["uid"];
+        let mut dependents = Vec::new();
+        for (number, created) in self.objects.iter().enumerate() {
+            let object = self.api.get(&created.path)?.unwrap_or_default();
+            if object["metadata"]["ownerReferences"].elements().any(|it| it["uid"] == *owner) {
+                dependents.push(number);
+            }
+        }
+        Ok(dependents)
     }
 
     pub fn is_orphaning(&self) -> Result<bool> {
