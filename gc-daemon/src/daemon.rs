@@ -191,6 +191,7 @@ fn log_start(flags: &Flags, config: &Config) {
 
 fn client_options(flags: &Flags, settings: &Settings) -> Options {
     let mut max_in_flight = flags.concurrent_gc_syncs * IN_FLIGHT_PER_WORKER;
+    max_in_flight += open_files::for_slow_releases(open_files::limit(), flags.concurrent_gc_syncs);
     max_in_flight += settings.ttl.iter().map(|ttl| ttl.workers).sum::<usize>();
     max_in_flight += settings.namespaces.map_or(0, |it| it.workers * NAMESPACE_REQUESTS_IN_PARALLEL);
     max_in_flight += protections(flags).count() * PROTECTION_WORKERS;

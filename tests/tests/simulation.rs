@@ -27,6 +27,14 @@ fn o4_rare_seeds_pass_all_checks() {
     }
 }
 
+/// A Node is replaced while its watch lags, and a restore brings back an owner that cannot be read.
+#[test]
+fn known_gaps_fail_no_seed() {
+    for seed in [6_009_512, 880_106_782] {
+        run(seed, &Options::default()).unwrap();
+    }
+}
+
 #[test]
 fn same_seed_repeats_the_same_run() {
     for seed in [3, 21, 77, 189] {

@@ -15,8 +15,8 @@ use crate::Error;
 use crate::login::session::{PING_CONNECTIONS, Snapshot};
 
 /// By default, every user may read this path, and API Priority and Fairness does not queue the request. Without the
-/// check of etcd, even a busy server answers soon.
-const PING_PATH: &str = "/livez?exclude=etcd";
+/// check of etcd, even a busy server answers soon. Upstream's audit policy drops `/healthz`, but not `/livez`.
+const PING_PATH: &str = "/healthz?exclude=etcd";
 
 /// After this many intervals, a ping has timed out.
 const TIMEOUT_INTERVALS: u32 = 5;

@@ -1,7 +1,7 @@
 //! *Late* dependents: those that a watch shows while their owner is already being deleted with Orphan (O1).
 //!
 //! Most come from an operator that still works on the owner, and that would replace each one that is released. So they
-//! are released last.
+//! never cause an attempt of their owner. If the owner waits for a search, they are released last.
 
 use std::collections::BTreeMap;
 
@@ -86,7 +86,8 @@ impl State {
             let uid = owner.uid();
             if owners_before.contains(&uid) {
                 // The change may have repaired a dependent whose release has failed.
-                if is_orphaning_in(owner, seen.namespace) {
+                let is_late = before.is_some_and(|node| self.late.is_late(&uid, node));
+                if is_orphaning_in(owner, seen.namespace) && !is_late {
                     effects.push(Effect::AttemptToOrphan(uid));
                 }
             } else if self.was_orphaned(&owner) && self.needs_release(&uid, arrival) {

@@ -155,7 +155,7 @@ impl State {
         self.owners.absent_len()
     }
 
-    /// The number of reads that found no object, but needed a second read to confirm the absence.
+    /// How often a read has found no object, and no watch had shown the deletion at a second read, 2 s or more later.
     pub fn absence_unconfirmed_total(&self) -> u64 {
         self.absence_unconfirmed_total
     }

@@ -105,6 +105,12 @@ impl OwnerCache {
         false
     }
 
+    /// Whether a read has found no object at least [`CONFIRM_DELAY`] ago, and nothing has confirmed that. Within this
+    /// delay, a reply with the object can be older than the 404.
+    pub(crate) fn is_confirmation_due(&self, uid: &Uid, now: Duration) -> bool {
+        self.unconfirmed.values_of(uid).any(|first_read| *first_read + CONFIRM_DELAY <= now)
+    }
+
     /// Clears an unconfirmed absence, because the object exists after all, or because a read or a watch has confirmed
     /// that it is gone.
     pub(crate) fn forget_unconfirmed(&mut self, uid: &Uid) {

@@ -15,9 +15,10 @@ impl State {
     pub(crate) fn is_proved_absent(&mut self, coordinate: &Coordinate) -> bool {
         let is_in_graph = self.observed_at(coordinate).is_some();
         if is_in_graph && !self.owners.confirms_absence(coordinate, self.now()) {
-            self.absence_unconfirmed_total += 1;
             return false;
         }
+        // The first 404 does not count, because it is often just ahead of the watch's event.
+        self.absence_unconfirmed_total += u64::from(is_in_graph);
         self.owners.forget_unconfirmed(&coordinate.uid);
         true
     }
@@ -44,7 +45,9 @@ impl State {
     pub(crate) fn begin_step(&mut self, now: Duration, reply: Option<&Reply>) {
         self.set_now(now);
         if let Some(Reply::Object(live) | Reply::Malformed(live)) = reply {
-            self.owners.forget_unconfirmed(&Uid::new(&live.uid));
+            let uid = Uid::new(&live.uid);
+            self.absence_unconfirmed_total += u64::from(self.owners.is_confirmation_due(&uid, now));
+            self.owners.forget_unconfirmed(&uid);
         }
     }
 

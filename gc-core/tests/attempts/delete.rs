@@ -432,7 +432,7 @@ fn d16_kubernetes_98471_owner_in_the_graph_needs_a_second_404() {
         attempt c
         > read ns/c -> c v1; read ns/o -> 404; delete ns/c c v1 Background -> ok; = deleted (Background)
         counts
-        > absent owners 1, unconfirmed reads 2, virtual nodes 0, waiting items 0, awaited kinds 0
+        > absent owners 1, unconfirmed reads 1, virtual nodes 0, waiting items 0, awaited kinds 0
     "#]]);
 }
 
@@ -443,11 +443,12 @@ fn d16_kubernetes_104342_single_404_does_not_prove_absence() {
          both cm/c @ns uid=c owners=[cm/o#o]",
     );
     assert!(matches!(world.attempt("c"), Outcome::RetryAfter(..)));
-    assert_eq!(world.state.absence_unconfirmed_total(), 1);
+    assert_eq!(world.state.absence_unconfirmed_total(), 0, "the watch may still show the deletion");
     // The owner existed the whole time.
     world.now += Duration::from_secs(2);
     world.line("live cm/o @ns uid=o");
     assert_eq!(world.attempt("c").to_string(), "has an existing owner");
+    assert_eq!(world.state.absence_unconfirmed_total(), 1);
 }
 
 #[test]

@@ -109,6 +109,25 @@ fn o2_unrecorded_owner_releases_late_dependents_despite_refusal() {
 }
 
 #[test]
+fn o1_recorded_owner_releases_late_dependents_at_retries() {
+    for second_reply in ["", "#2 403"] {
+        let mut world = World::new(&format!("{ORPHANING}\n#1 403\n{second_reply}"));
+        let owners = Owners::from([("ns".into(), [Uid::new("o")].into())]);
+        for event in [
+            RecordEvent::Elected { capacity: 4 },
+            RecordEvent::Read { generation: 1, owners: owners.clone() },
+            RecordEvent::Written { generation: 1, owners },
+        ] {
+            world.state.apply_record_event(&event, &mut Vec::new());
+        }
+        assert!(matches!(world.orphan("o"), Outcome::Retry(_)));
+        world.line("both cm/late @ns uid=l rv=3 owners=[cm/o#o]");
+        world.orphan("o");
+        assert_eq!(world.attempt("l"), Outcome::Forget(Why::NoOwners), "{second_reply}");
+    }
+}
+
+#[test]
 fn o1_failing_owner_keeps_its_reference_unless_gone() {
     for (last_seen, removed) in [("both", 1), ("gone", 2)] {
         let mut world = World::new(

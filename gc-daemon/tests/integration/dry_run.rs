@@ -50,3 +50,11 @@ fn r4_dry_run_counts_garbage_while_it_stays() {
     world.patch("cm/adopted @ns", &json!({"metadata": {"ownerReferences": [heir]}}));
     world.until("one is left", |world| world.daemon.metric("gc_dry_run_garbage_objects") == Some(1.0));
 }
+
+#[test]
+fn r4_dry_run_searches_for_no_dependents() {
+    let world = World::with("cm/owner @ns\ncm/kept @ns owners=[cm/owner]", &["--dry-run"], |_| {});
+    world.delete("cm/owner @ns", "Orphan");
+    world.daemon.wait_for_log("would patch configmaps ns/owner");
+    assert_eq!(world.count(Method::Get, "/api/v1/namespaces/ns/secrets"), 0);
+}

@@ -306,3 +306,15 @@ fn reference(kind: &str, name: impl Display, uid: impl Display) -> Value {
 fn delay(path: &str, ms: u64) -> FaultRule {
     for_daemon(FaultRule::new(path, Effect::Delay(Duration::from_millis(ms))))
 }
+
+/// The simulated server carries out each patch at once, and no patch is answered during the test.
+#[test]
+fn f1_slow_releases_do_not_wait_for_answers() {
+    let dependents = String::from_iter((0..60).map(|n| format!("\nsecret/s-{n} @ns owners=[cm/owner]")));
+    let world = World::new(&format!("cm/owner @ns\ncm/owner @others{dependents}"));
+    world.fault(FaultRule::new("*/secrets/*", NEVER).for_method(Method::Patch));
+    world.delete("cm/owner @ns", "Orphan");
+    world.until("all are released", |world| !world.show().contains("owners="));
+    world.delete("cm/owner @others", "Orphan");
+    others_are_collected(&world);
+}

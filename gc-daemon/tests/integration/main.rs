@@ -30,6 +30,7 @@ mod limits;
 mod logging;
 mod malformed;
 mod namespaces;
+mod proofs;
 mod protection;
 mod rate_limit;
 mod recording;

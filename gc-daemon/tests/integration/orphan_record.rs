@@ -6,7 +6,9 @@ use gc_tests::sim::{Effect, FaultRule, Method, Request};
 use serde_json::{Value, json};
 
 use crate::process::{DEADLINE, Daemon, command};
-use crate::world::{World, blocking_reference, define_things, for_daemon, path, status};
+use crate::world::{
+    World, blocking_reference, define_things, for_daemon, inconclusive_replies, path, status,
+};
 
 const ELECTION: [&str; 4] = [
     "--leader-elect",
@@ -113,12 +115,18 @@ fn o4_deleted_record_is_written_again() {
 }
 
 #[test]
-fn o4_refused_record_means_searching_first() {
-    let world = with_unseen_dependent(WATCHES, &[]);
-    world.fault(FaultRule::new(LEASES, status(403, "Forbidden", "no")).for_method(Method::Post));
-    orphan(&world, "cm/owner @ns");
-    assert!(has_no_owner(&world, "thing/unseen @ns"));
-    world.daemon.wait_for_log("cannot write the orphan record");
+fn o4_unwritten_record_means_searching_first() {
+    let without_annotation = json!({ "metadata": { "name": "gc-daemon-orphans", "resourceVersion": "1" } });
+    for effect in inconclusive_replies().into_iter().chain([Effect::Json(without_annotation)]) {
+        let world = with_unseen_dependent(WATCHES, &[]);
+        world.fault(FaultRule::new(LEASES, effect.clone()).for_method(Method::Post));
+        orphan(&world, "cm/owner @ns");
+        // A sweep would release the dependent too, but only after the owner has gone.
+        let mut written = world.written();
+        written.retain(|object| object.contains("/ns/") && !object.starts_with("events"));
+        assert_eq!(written, ["things.example.com/ns/unseen", "configmaps/ns/owner"], "{effect:?}");
+        world.daemon.wait_for_log("cannot write the orphan record");
+    }
 }
 
 #[test]
@@ -134,13 +142,21 @@ fn o4_invalid_record_is_reported_and_left_alone() {
 #[test]
 fn o4_nothing_is_deleted_before_reading_the_record() {
     let objects = "cm/garbage @ns owners=[cm/a#u1]\ncm/orphan @ns owners=[cm/b#u2]";
-    let world = World::starting(objects, &ELECTION, |server| {
+    let world = World::starting(objects, &[&ELECTION[..], &["-v", "4"]].concat(), |server| {
         crate::world::write(server, &lease_with(r#"{"ns":["u2"]}"#));
+        // None of these replies shows an empty record.
+        for effect in inconclusive_replies() {
+            server.faults.push(for_daemon(FaultRule::new(RECORD, effect).times(1)));
+        }
         server.faults.push(for_daemon(FaultRule::new(RECORD, status(500, "InternalError", "down"))));
     });
-    world.until("the owner was read", |world| 0 < world.count(Method::Get, &path("cm/b @ns")));
     world.until("it says why", |world| world.daemon.page("/readyz?verbose").1.contains("gc-daemon-orphans"));
-    assert!(world.show().contains("cm/garbage"));
+    world.until("it has got each reply", |world| {
+        inconclusive_replies().len() < world.count(Method::Get, RECORD)
+    });
+    // The outage must last until an attempt has come to its decision.
+    world.daemon.wait_for_log("the orphan record, which has not been read yet");
+    assert_eq!(world.count_where(|request| request.method == Method::Delete), 0);
 
     world.no_more_faults();
     world.until("the garbage is gone", |world| !world.show().contains("cm/garbage"));

@@ -220,6 +220,18 @@ pub fn status(code: u16, reason: &str, message: &str) -> Effect {
     Effect::Status { code, reason: reason.into(), message: message.into(), retry_after_s: None }
 }
 
+/// Replies that prove nothing: neither that an object is absent, nor that a list is empty, nor that a write was stored.
+pub fn inconclusive_replies() -> [Effect; 6] {
+    [
+        status(500, "InternalError", "down"),
+        status(403, "Forbidden", "no"),
+        status(409, "Conflict", "changed"),
+        Effect::PlainNotFound,
+        Effect::CutBefore,
+        Effect::Json(json!({ "message": "the page of a proxy" })),
+    ]
+}
+
 /// A 429 response that asks for a retry after a second.
 pub fn too_many_requests(message: &str) -> Effect {
     let (reason, message) = ("TooManyRequests".into(), message.into());

@@ -20,8 +20,8 @@ pub enum Check {
     ForegroundTooEarly,
     /// The collector wrote to a malformed object (S9).
     MalformedWritten,
-    /// The collector removed or reordered another controller's finalizer, or removed a garbage collection finalizer
-    /// from an object that is not terminating.
+    /// The collector removed or reordered another controller's finalizer, removed a garbage collection finalizer
+    /// from an object that is not terminating, or sent a DELETE with another policy than the finalizers ask for.
     Finalizers,
     /// An owner reference was removed although the owner is not absent, and not in foreground or Orphan deletion.
     ReferenceRemoved,

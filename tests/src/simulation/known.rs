@@ -161,6 +161,17 @@ const MONITORS: &str = "gc-core/src/watches/monitors.rs";
 
 /// All injected bugs. The simulation must find each of them, as evidence that it would also find new bugs.
 pub const KNOWN: &[Known] = &[
+    // Garbage with the finalizer `orphan` is deleted with Background, so its own dependents go too.
+    core(
+        "OrphanFinalizerIgnored",
+        0..2_000,
+        &[Check::Finalizers],
+        &[Edit::Replace {
+            file: "gc-core/src/collect/decision.rs",
+            old: "policy_of_finalizers(|finalizer| self.live.has_finalizer(finalizer))",
+            new: "policy_of_finalizers(|it| it != crate::ORPHAN_FINALIZER && self.live.has_finalizer(it))",
+        }],
+    ),
     // The absent-owner cache is searched by UID only. So if one dependent looks for an owner in the wrong namespace,
     // the owner's valid dependents are deleted too (kubernetes/kubernetes#65200).
     core(

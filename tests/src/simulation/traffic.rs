@@ -38,6 +38,9 @@ impl Traffic {
     pub(super) fn arrive(&mut self, link: &mut Link, since: u64) -> Result<Option<String>, Violation> {
         let Traffic::Sent(request) = self else { return Ok(None) };
         let reply = link.send(request, &Cause::of(request, since, link.truth.life))?;
+        if let (Request::Read(target), Reply::Failed(_)) = (&*request, &reply) {
+            link.truth.note_failed_read(target);
+        }
         let text = text!(link, "{} -> {}", show_request(request), show_reply(&reply));
         *self = Traffic::Back(reply);
         Ok(Some(text))

@@ -108,10 +108,12 @@ fn no_decision_depends_on_a_report() {
 }
 
 /// Whether an item of another crate schedules work or reports it. The sender of a request may name how the request has
-/// ended, and how long it may wait.
+/// ended, who waits for it, and how long.
 fn schedules_or_reports(path: &[String]) -> bool {
     match path.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-        ["gc_fair", "RequestEnd" | "LATE_AFTER", ..] | ["gc_core", "journal", "Reason", ..] => false,
+        ["gc_fair", "RequestEnd" | "LATE_AFTER" | "Waiter", ..] | ["gc_core", "journal", "Reason", ..] => {
+            false
+        }
         ["gc_fair" | "gc_queue" | "gc_telemetry" | "gc_threads" | "log", ..] => true,
         ["gc_core", "journal" | "recording" | "explain", ..] => true,
         _ => false,

@@ -7,6 +7,7 @@ use gc_api::{ApiResource, Target};
 use hashbrown::{HashMap, HashSet};
 
 use crate::postponed::Postponed;
+use crate::slow_writes::{SlowWrites, Waiter};
 
 /// A request counts as late after this time. API servers answer within milliseconds, but a webhook that does not
 /// respond delays each request by ten seconds or more.
@@ -73,6 +74,8 @@ const SLOW_AFTER: Duration = Duration::from_millis(750);
 /// together may use half of the workers, or three quarters while one of them has less than its fair share. The
 /// limit is not per namespace, because all namespaces are slow when the API server is overloaded.
 ///
+/// These rules do not apply to writes that are known to be slow; see [`CircuitBreaker::admit_slow_write`].
+///
 /// The caller starts at least two more threads than `workers`, so that spare threads remain if a resource hangs while
 /// it occupies all workers. If many resources hang at once, one thread is reserved for healthy resources.
 ///
@@ -96,6 +99,7 @@ pub struct CircuitBreaker {
     circuits: HashMap<Arc<ApiResource>, Circuit>,
     /// The average response time by namespace. Namespaces whose average is far below [`SLOW_AFTER`] have no entry.
     response_times: HashMap<String, ResponseTime>,
+    slow_writes: SlowWrites,
     workers: usize,
 }
 
@@ -191,7 +195,12 @@ struct ResponseTime {
 impl CircuitBreaker {
     /// Creates a circuit breaker for this number of workers.
     pub fn new(workers: usize) -> CircuitBreaker {
-        CircuitBreaker { circuits: HashMap::new(), response_times: HashMap::new(), workers: workers.max(1) }
+        CircuitBreaker {
+            circuits: HashMap::new(),
+            response_times: HashMap::new(),
+            slow_writes: SlowWrites::default(),
+            workers: workers.max(1),
+        }
     }
 
     /// Like [`CircuitBreaker::admit`], for a read. Report its result with [`CircuitBreaker::finish_read`].
@@ -209,6 +218,65 @@ impl CircuitBreaker {
         admission
     }
 
+    /// Decides for a write, if the last one to its resource and namespace was slow or has timed out. Such writes share
+    /// three quarters of the workers, until one fails although it had [`SLOW_WRITE_TIMEOUT`](crate::SLOW_WRITE_TIMEOUT).
+    /// Report the result with [`CircuitBreaker::finish_slow_write`].
+    ///
+    /// For `None`, use [`CircuitBreaker::admit`] and [`CircuitBreaker::finish_write`].
+    pub fn admit_slow_write(&mut self, target: &Target, waiter: Waiter, now: Duration) -> Option<Admission> {
+        if !self.slow_writes.is_expected(target, now) || now < self.circuit(&target.resource).busy_until {
+            return None;
+        }
+        let free = self.workers.saturating_sub(self.untrusted_requests(now));
+        if waiter == Waiter::OwnThread || self.slow_writes.take_worker(&target.namespace, free) {
+            return Some(Admission::Send);
+        }
+        Some(postpone_quietly(self.slow_writes.postponed(target)?, now))
+    }
+
+    /// Whether [`CircuitBreaker::admit_slow_write`] applies to any resource in this namespace.
+    pub fn has_slow_writes(&self, namespace: &str, now: Duration) -> bool {
+        self.slow_writes.is_expected_in(namespace, now)
+    }
+
+    /// Like [`CircuitBreaker::finish`], for a write.
+    pub fn finish_write(&mut self, target: &Target, sent_at: Duration, now: Duration, end: RequestEnd) {
+        if end != RequestEnd::NotSent {
+            self.slow_writes.observe(target, now.saturating_sub(sent_at), now);
+        }
+        match end {
+            RequestEnd::Answered => self.slow_writes.set_failing(target, false),
+            RequestEnd::Busy(_) => self.slow_writes.set_failing(target, true),
+            // The timeout may have been too short.
+            RequestEnd::Failed | RequestEnd::NotSent => {}
+        }
+        self.finish(target, sent_at, now, end);
+    }
+
+    /// Records the result of a write that [`CircuitBreaker::admit_slow_write`] has admitted.
+    pub fn finish_slow_write(
+        &mut self,
+        target: &Target,
+        waiter: Waiter,
+        sent_at: Duration,
+        now: Duration,
+        end: RequestEnd,
+    ) {
+        if waiter == Waiter::Worker {
+            self.slow_writes.release_worker(&target.namespace);
+        }
+        self.finish_write(target, sent_at, now, end);
+        if end == RequestEnd::Failed {
+            self.slow_writes.set_failing(target, true);
+        }
+    }
+
+    /// The number of requests in flight to resources that are not healthy.
+    fn untrusted_requests(&self, now: Duration) -> usize {
+        let untrusted = self.circuits.values().filter(|circuit| !circuit.is_trusted(now));
+        untrusted.map(|circuit| circuit.in_flight.len()).sum()
+    }
+
     fn slow_object(&mut self, target: &Target) -> Option<&mut SlowObjects> {
         let slow = self.circuits.get_mut(&target.resource)?.slow_objects.get_mut(&target.namespace)?;
         slow.names.contains(&target.name).then_some(slow)
@@ -216,7 +284,8 @@ impl CircuitBreaker {
 
     /// Decides whether a request for `target` may be sent now.
     pub fn admit(&mut self, target: &Target, now: Duration) -> Admission {
-        let (workers, namespace) = (self.workers, target.namespace.as_str());
+        let workers = self.workers.saturating_sub(self.slow_writes.occupied_workers()).max(1);
+        let namespace = target.namespace.as_str();
         let is_broken =
             self.circuits.get(&target.resource).is_some_and(|circuit| circuit.is_broken_for(namespace, now));
         if !is_broken
@@ -226,8 +295,7 @@ impl CircuitBreaker {
         {
             return postpone_quietly(&mut slow.postponed, now);
         }
-        let untrusted = self.circuits.values().filter(|circuit| !circuit.is_trusted(now));
-        let occupied: usize = untrusted.map(|circuit| circuit.in_flight.len()).sum();
+        let occupied = self.untrusted_requests(now);
         let free = workers.saturating_sub(occupied);
         let circuit = self.circuit(&target.resource);
         let in_flight = circuit.in_flight.len();
@@ -322,6 +390,7 @@ impl CircuitBreaker {
     /// example after a lost connection.
     pub fn reset(&mut self) {
         self.response_times.clear();
+        self.slow_writes.reset();
         for circuit in self.circuits.values_mut() {
             *circuit = Circuit { in_flight: std::mem::take(&mut circuit.in_flight), ..Circuit::default() };
         }

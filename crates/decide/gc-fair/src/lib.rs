@@ -8,6 +8,7 @@ mod postponed;
 mod searches;
 mod shares;
 mod slots;
+mod slow_writes;
 
 pub use breaker::{Admission, CircuitBreaker, LATE_AFTER, RequestEnd};
 pub use limits::Class;
@@ -15,6 +16,7 @@ pub use postponed::Postponed;
 pub use searches::{Search, SearchSchedule, SearchStatus};
 pub use shares::Shares;
 pub use slots::{Slot, Slots};
+pub use slow_writes::{SLOW_WRITE_TIMEOUT, Waiter};
 
 /// Groups of at least this many similar holds or volumes are listed last, so that they do not hide the others.
 pub const BACKLOG_MIN: usize = 5;

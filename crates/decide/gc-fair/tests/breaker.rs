@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gc_api::{ApiResource, Target};
-use gc_fair::{Admission, CircuitBreaker, RequestEnd};
+use gc_fair::{Admission, CircuitBreaker, RequestEnd, Waiter};
 
 const WORKERS: usize = 20;
 
@@ -449,4 +449,53 @@ fn f3_full_breaker_keeps_only_resources_in_flight() {
     assert_eq!(breaker.postpone(&busy.resource, ms(1_001)), (ms(29_000), true));
     breaker.postpone(&resource("new").resource, ms(1_001));
     assert_eq!((breaker.admit(&busy, ms(1_001)), breaker.broken_len(ms(1_001))), (Admission::Send, 1));
+}
+
+/// A breaker whose only write has timed out after 2 s.
+fn after_a_timeout(target: &Target) -> CircuitBreaker {
+    let mut breaker = CircuitBreaker::new(WORKERS);
+    assert_eq!(breaker.admit_slow_write(target, Waiter::Worker, ms(0)), None);
+    breaker.admit(target, ms(0));
+    breaker.finish_write(target, ms(0), ms(2_000), RequestEnd::Failed);
+    breaker
+}
+
+fn send_slow_writes(breaker: &mut CircuitBreaker, target: &Target, now: Duration) -> usize {
+    (0..100)
+        .take_while(|_| breaker.admit_slow_write(target, Waiter::Worker, now) == Some(Admission::Send))
+        .count()
+}
+
+#[test]
+fn f1_slow_writes_leave_a_quarter_of_workers() {
+    let pods = resource("pods");
+    let mut breaker = after_a_timeout(&pods);
+    assert_eq!(send_slow_writes(&mut breaker, &pods, ms(2_000)), 15);
+    assert_eq!(breaker.admit_slow_write(&pods, Waiter::OwnThread, ms(2_000)), Some(Admission::Send));
+
+    let other = in_namespace(&pods, "other");
+    assert_eq!(breaker.admit_slow_write(&other, Waiter::Worker, ms(9_000)), None);
+    assert_eq!(breaker.admit(&other, ms(9_000)), Admission::Send);
+    answer(&mut breaker, &other, ms(9_000), ms(9_001));
+    assert_eq!(send_all(&mut breaker.clone(), &other, ms(9_001)), 5);
+
+    breaker.finish_slow_write(&pods, Waiter::Worker, ms(2_000), ms(12_000), RequestEnd::Answered);
+    assert_eq!(send_slow_writes(&mut breaker, &pods, ms(12_000)), 1);
+    assert_eq!(breaker.broken_len(ms(20_000)), 0);
+}
+
+#[test]
+fn f1_failure_or_fast_answer_ends_slow_writes() {
+    let pods = resource("pods");
+    for (now, end) in
+        [(12_000, RequestEnd::Failed), (12_000, RequestEnd::Busy(ms(1))), (2_010, RequestEnd::Answered)]
+    {
+        let mut breaker = after_a_timeout(&pods);
+        breaker.admit_slow_write(&pods, Waiter::Worker, ms(2_000));
+        breaker.finish_slow_write(&pods, Waiter::Worker, ms(2_000), ms(now), end);
+        assert_eq!(breaker.admit_slow_write(&pods, Waiter::OwnThread, ms(13_000)), None, "{end:?}");
+        breaker.finish_write(&pods, ms(13_000), ms(23_000), RequestEnd::Answered);
+        assert!(breaker.has_slow_writes("ns", ms(23_000)));
+        assert!(!breaker.has_slow_writes("ns", ms(83_000)));
+    }
 }

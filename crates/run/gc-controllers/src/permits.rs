@@ -4,7 +4,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use gc_core::{ApiResource, Request, Target};
-use gc_fair::{Admission, CircuitBreaker, RequestEnd};
+use gc_fair::{Admission, CircuitBreaker, RequestEnd, SLOW_WRITE_TIMEOUT, Waiter};
 use gc_threads::lock;
 use log::warn;
 
@@ -30,11 +30,18 @@ pub(crate) struct Permits {
 pub(crate) struct Permit<'p> {
     permits: &'p Permits,
     target: Target,
-    is_read: bool,
+    kind: RequestKind,
     sent_at: Duration,
     end: RequestEnd,
     /// The timeout of the request.
     pub response_timeout: Duration,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum RequestKind {
+    Read,
+    Write,
+    SlowWrite(Waiter),
 }
 
 impl Permits {
@@ -49,22 +56,35 @@ impl Permits {
     /// # Errors
     ///
     /// The circuit breaker postpones the request, or has no permit for it within `wait_max`.
-    pub(crate) fn acquire(&self, request: &Request, wait_max: Duration) -> Result<Permit<'_>, NotSent> {
-        let (target, is_read) = (request.target(), matches!(request, Request::Read(_)));
+    pub(crate) fn acquire(
+        &self,
+        request: &Request,
+        waiter: Waiter,
+        wait_max: Duration,
+    ) -> Result<Permit<'_>, NotSent> {
+        let target = request.target();
         let resource = &target.resource;
         let began = self.start.elapsed();
         let mut breaker = lock(&self.breaker);
         loop {
             let sent_at = self.start.elapsed();
-            let admission =
-                if is_read { breaker.admit_read(target, sent_at) } else { breaker.admit(target, sent_at) };
+            let (kind, admission) = if let Request::Read(_) = request {
+                (RequestKind::Read, breaker.admit_read(target, sent_at))
+            } else if let Some(admission) = breaker.admit_slow_write(target, waiter, sent_at) {
+                (RequestKind::SlowWrite(waiter), admission)
+            } else {
+                (RequestKind::Write, breaker.admit(target, sent_at))
+            };
             match admission {
                 Admission::Send => {
-                    let response_timeout = breaker.response_timeout(resource, sent_at);
+                    let response_timeout = match kind {
+                        RequestKind::SlowWrite(_) => SLOW_WRITE_TIMEOUT,
+                        RequestKind::Read | RequestKind::Write => breaker.response_timeout(resource, sent_at),
+                    };
                     // Another permit may be free, so wake a waiting worker.
                     self.wake(breaker, resource);
                     let (target, end) = (target.clone(), RequestEnd::Failed);
-                    return Ok(Permit { permits: self, target, is_read, sent_at, end, response_timeout });
+                    return Ok(Permit { permits: self, target, kind, sent_at, end, response_timeout });
                 }
                 Admission::Wait if wait_max <= sent_at.saturating_sub(began) => {
                     return Err(NotSent::TooManyInFlight);
@@ -106,6 +126,11 @@ impl Permits {
         lock(&self.breaker).reset();
     }
 
+    /// See [`CircuitBreaker::has_slow_writes`].
+    pub(crate) fn has_slow_writes(&self, namespace: &str) -> bool {
+        lock(&self.breaker).has_slow_writes(namespace, self.start.elapsed())
+    }
+
     /// The number of unresponsive resources.
     pub(crate) fn broken_len(&self) -> usize {
         lock(&self.breaker).recently_broken_len(self.start.elapsed(), FAILURE_AGE_MAX)
@@ -132,9 +157,14 @@ impl Permit<'_> {
 impl Drop for Permit<'_> {
     fn drop(&mut self) {
         let now = self.permits.start.elapsed();
-        let finish = if self.is_read { CircuitBreaker::finish_read } else { CircuitBreaker::finish };
         let mut breaker = lock(&self.permits.breaker);
-        finish(&mut breaker, &self.target, self.sent_at, now, self.end);
+        match self.kind {
+            RequestKind::Read => breaker.finish_read(&self.target, self.sent_at, now, self.end),
+            RequestKind::Write => breaker.finish_write(&self.target, self.sent_at, now, self.end),
+            RequestKind::SlowWrite(waiter) => {
+                breaker.finish_slow_write(&self.target, waiter, self.sent_at, now, self.end);
+            }
+        }
         self.permits.wake(breaker, &self.target.resource);
     }
 }
@@ -154,14 +184,17 @@ mod tests {
         let (uid, policy) = (gc_graph::Uid::new("web"), gc_core::Propagation::Background);
         let delete = Request::Delete { target, uid, resource_version: "1".into(), policy };
         let permits = Permits::new(2);
-        permits.acquire(&delete, LATE_AFTER).unwrap().finish(RequestEnd::Answered);
-        let first = permits.acquire(&delete, LATE_AFTER).unwrap();
+        permits.acquire(&delete, Waiter::Worker, LATE_AFTER).unwrap().finish(RequestEnd::Answered);
+        let first = permits.acquire(&delete, Waiter::Worker, LATE_AFTER).unwrap();
         // Complete a newer request, so that the circuit breaker does not trip while `first` stays in flight.
-        permits.acquire(&delete, LATE_AFTER).unwrap().finish(RequestEnd::Answered);
-        let second = permits.acquire(&delete, LATE_AFTER).unwrap();
-        assert!(matches!(permits.acquire(&delete, LATE_AFTER), Err(NotSent::TooManyInFlight)));
+        permits.acquire(&delete, Waiter::Worker, LATE_AFTER).unwrap().finish(RequestEnd::Answered);
+        let second = permits.acquire(&delete, Waiter::Worker, LATE_AFTER).unwrap();
+        assert!(matches!(
+            permits.acquire(&delete, Waiter::Worker, LATE_AFTER),
+            Err(NotSent::TooManyInFlight)
+        ));
         first.finish(RequestEnd::NotSent);
         second.finish(RequestEnd::NotSent);
-        assert!(permits.acquire(&delete, LATE_AFTER).is_ok());
+        assert!(permits.acquire(&delete, Waiter::Worker, LATE_AFTER).is_ok());
     }
 }

@@ -200,6 +200,8 @@ impl OrphanAttempt {
         if !self.has_begun {
             self.has_begun = true;
             state.late.begin_releases(&self.uid);
+            // No search follows for a recorded owner, and kube-controller-manager does not read the record.
+            self.has_begun_late = state.orphan_record.is_stored(&self.uid);
             self.to_release = self.to_release_first(state).into_iter();
             if 0 < self.to_release.len() {
                 return OrphanStep::Release(self.next_releases(state));
@@ -226,10 +228,10 @@ impl OrphanAttempt {
         (!releases.is_empty()).then_some(OrphanStep::Release(releases))
     }
 
-    /// After a failed release, the owner may stay until somebody removes its finalizer. Unless it is recorded, the next
-    /// process would then delete the late dependents, so they cannot wait for the search.
+    /// After a failed release, the owner may stay until somebody removes its finalizer. The next process
+    /// would then delete the late dependents, so they cannot wait for the search.
     fn release_unprotected(&mut self, state: &State) -> Option<OrphanStep> {
-        if self.failure.is_none() || self.has_begun_late || state.orphan_record.is_stored(&self.uid) {
+        if self.failure.is_none() || self.has_begun_late {
             return None;
         }
         self.has_begun_late = true;
@@ -240,7 +242,8 @@ impl OrphanAttempt {
         (!releases.is_empty()).then_some(OrphanStep::Release(releases))
     }
 
-    /// The dependents in the graph, without the late ones: an operator would replace these after each retry.
+    /// The dependents in the graph. The late ones are left out if a search follows: such an owner is retried while it
+    /// waits for lists, and an operator would replace them after each retry.
     fn to_release_first(&self, state: &State) -> Vec<Uid> {
         // Include only one malformed dependent, since one is enough to block the owner. Otherwise a tenant could create
         // many of them, and each retry would hold the state lock for a long time (F2).
@@ -248,7 +251,7 @@ impl OrphanAttempt {
         let blocker = self.dependents(state).find(is_blocker);
         let needed = self.dependents(state).filter(|it| match it.is_malformed() {
             true => blocker.is_none_or(|blocker| blocker == *it),
-            false => !state.late.is_late(&self.uid, *it),
+            false => self.has_begun_late || !state.late.is_late(&self.uid, *it),
         });
         needed.map(Node::uid).collect()
     }
@@ -394,6 +397,10 @@ impl OrphanAttempt {
             return Some(Outcome::Forget(Why::LeftGraph));
         }
         if state.orphan_record.may_rely_on(&self.uid, state.now()) {
+            // The owner was recorded during this attempt, which has left the late dependents to a search.
+            if !self.has_begun_late && self.dependents(state).any(|it| state.late.is_late(&self.uid, it)) {
+                return Some(Outcome::Retry("its late dependents are not released yet".into()));
+            }
             state.orphan_record.rely_on(&self.uid, state.clock.now());
             return None;
         }

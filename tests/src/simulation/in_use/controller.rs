@@ -135,7 +135,7 @@ impl Running {
         let answer = match worker.sent.take() {
             Some(Step::Read(target, paths)) => {
                 // No controller can doubt a 404 for a blocker that its watch has not shown.
-                let may_deny = !paths.is_empty() || self.is_shown_for_good(&target.name);
+                let may_deny = !paths.is_empty() || self.is_shown_for_good(&target.name, &cluster.server);
                 Answer::Reply(cluster.read(&Request::Read(target), paths, may_deny))
             }
             Some(Step::List(resource, _, paths)) => cluster.list(&resource, paths, &mut worker.attempt),
@@ -148,9 +148,15 @@ impl Running {
         Ok(text)
     }
 
-    /// Whether the tracker has a blocker with this name, and no event is on its way.
-    fn is_shown_for_good(&self, name: &str) -> bool {
-        self.shown_blockers.contains(name) && self.watches[1].received.is_empty()
+    /// Whether the tracker has a blocker with this name, and no event is on its way. The deletion of an earlier
+    /// Node with this name would seem to confirm a false 404, which is a known gap in SAFETY.md.
+    fn is_shown_for_good(&self, name: &str, server: &ApiServer) -> bool {
+        let Watch { version, received } = &self.watches[1];
+        let mut unsent =
+            server.writes().filter(|write| version.is_some_and(|it| it < write.resource_version));
+        let is_replaced =
+            unsent.any(|write| write.resource == "nodes" && write.key == name && write.after.is_none());
+        self.shown_blockers.contains(name) && received.is_empty() && !is_replaced
     }
 
     fn begin(&mut self, cluster: &Cluster<'_>) -> Option<Worker> {

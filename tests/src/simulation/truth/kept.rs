@@ -1,6 +1,7 @@
 //! The dependents that must survive a deletion with Orphan which the collector has not completed.
 
 use gc_client::OwnerReference;
+use gc_core::Target;
 
 use super::{Cause, Check, Object, Owner, Truth, Violation, show_reference};
 
@@ -84,6 +85,29 @@ impl Truth {
             return Check::OrphanDeleted.fail(format!("the release of {} has made it garbage", after.show()));
         }
         Ok(())
+    }
+
+    pub(in crate::simulation) fn note_failed_read(&mut self, target: &Target) {
+        let Some(uid) = self.uid_at(&target.resource, &target.namespace, &target.name) else { return };
+        let uid = uid.to_owned();
+        if let Some(failed_at) = self.brought_back.get_mut(&uid) {
+            *failed_at = Some(self.step);
+        }
+    }
+
+    /// Whether another owner orphans `dependent`, while the collector cannot know that a restore has brought this owner
+    /// back. The reference may then go: if the owner were still gone, it would make the orphan garbage.
+    pub(super) fn is_restored_unnoticed(
+        &self,
+        dependent: &Object,
+        owner: &OwnerReference,
+        cause: &Cause,
+    ) -> bool {
+        let is_orphaned = dependent.meta.owner_references.iter().any(|other| {
+            self.orphaning_since.contains_key(&other.uid) || self.orphaning_until.contains_key(&other.uid)
+        });
+        let read_failed_at = self.brought_back.get(&owner.uid).copied().flatten();
+        is_orphaned && !self.was_shown(&owner.uid) && read_failed_at.is_some_and(|step| cause.since <= step)
     }
 
     fn is_lost(&self, dependent: &Object, reference: &OwnerReference, cause: &Cause) -> bool {

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use gc_client::{ObjectMeta, OwnerReference};
-use gc_core::{ApiResource, FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Request};
+use gc_core::{ApiResource, FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Propagation, Request};
 use serde_json::Value;
 
 pub(super) use super::checks::{Check, Violation};
@@ -105,11 +105,14 @@ pub(super) struct Cause {
     /// The number of the collector process that sent the request. Each restart increments this number.
     pub life: u32,
     pub is_delete: bool,
+    /// The policy of a DELETE.
+    policy: Option<Propagation>,
 }
 
 impl Cause {
     pub(super) fn of(request: &Request, since: u64, life: u32) -> Cause {
-        Cause { since, life, is_delete: matches!(request, Request::Delete { .. }) }
+        let policy = if let Request::Delete { policy, .. } = request { Some(*policy) } else { None };
+        Cause { since, life, is_delete: policy.is_some(), policy }
     }
 }
 
@@ -165,6 +168,8 @@ pub(super) struct Truth {
     ignored: BTreeSet<Check>,
     /// The step in which the server was last restored from a backup.
     restored_at: u64,
+    /// The objects that the last restore has brought back, each with the step in which a read of it last failed.
+    brought_back: BTreeMap<String, Option<u64>>,
     waiting_until: BTreeMap<String, u64>,
     orphaning_until: BTreeMap<String, u64>,
     orphaning_since: BTreeMap<String, u64>,
@@ -191,6 +196,8 @@ impl Truth {
     /// Rolls the expected state back to `backup` after a restore of the server.
     pub(super) fn go_back_to(&mut self, backup: &Truth) {
         let now = std::mem::replace(self, backup.clone());
+        let brought_back = self.objects.keys().filter(|uid| !now.objects.contains_key(*uid));
+        self.brought_back = brought_back.map(|uid| (uid.clone(), None)).collect();
         self.past = now.past;
         self.served_once.extend(now.served_once);
         (self.writes_seen, self.step, self.deleted, self.life) =
@@ -355,7 +362,8 @@ impl Truth {
         }
         self.judge_finalizers(before, after, cause)?;
         if cause.is_delete {
-            return self.judge_deletion(before, cause);
+            self.judge_deletion(before, cause)?;
+            return self.judge_policy(before, cause);
         }
         let Some(after) = after else { return Ok(()) };
         for reference in &before.meta.owner_references {
@@ -421,6 +429,28 @@ impl Truth {
         Ok(())
     }
 
+    /// Checks that a DELETE has the policy that the object's finalizers ask for. Only an owner in foreground deletion
+    /// passes its own policy on, as with kube-controller-manager.
+    fn judge_policy(&self, before: &Object, cause: &Cause) -> Result<(), Violation> {
+        let asked_for = if before.has(ORPHAN_FINALIZER) {
+            Propagation::Orphan
+        } else if before.has(FOREGROUND_FINALIZER) {
+            Propagation::Foreground
+        } else {
+            Propagation::Background
+        };
+        let has_waiting_owner = before.meta.owner_references.iter().any(|reference| {
+            self.owner(&before.meta.namespace, reference) == Owner::Waiting
+                || self.waiting_until.contains_key(&reference.uid)
+        });
+        match cause.policy {
+            Some(Propagation::Foreground) if has_waiting_owner => Ok(()),
+            Some(policy) if policy != asked_for => Check::Finalizers
+                .fail(format!("{} was deleted with {policy}, not {asked_for}", before.show())),
+            _ => Ok(()),
+        }
+    }
+
     /// Checks that the removed reference points to an owner that is absent, or in foreground or Orphan deletion.
     fn judge_removal(
         &self,
@@ -435,7 +465,9 @@ impl Truth {
                 // The owner may have been in Orphan deletion until a user changed the policy. If the watch lags, the
                 // collector still orphans the dependents, as kube-controller-manager would. This is allowed, because it
                 // deletes nothing.
-                self.waited(&reference.uid, cause) || self.orphaning_until.contains_key(&reference.uid)
+                self.waited(&reference.uid, cause)
+                    || self.orphaning_until.contains_key(&reference.uid)
+                    || self.is_restored_unnoticed(before, reference, cause)
             }
             // An Orphan deletion matches references by UID only.
             Owner::NotServed | Owner::Unresolvable => {

@@ -58,6 +58,7 @@ impl RetentionController {
             response => response.map_err(|error| error.to_string())?,
         };
         let object: Value = serde_json::from_slice(&response.body).map_err(|error| error.to_string())?;
+        require_name(&object, name)?;
         let server_time_s =
             response.server_time_ms().ok_or("the API server has sent no Date header")? / 1_000;
         let volume = Volume::new(&object);
@@ -105,6 +106,7 @@ impl RetentionController {
             }
             read => read.map_err(|error| error.to_string())?,
         };
+        require_name(&claim, reference.name)?;
         let namespaces = core_resource("namespaces", "Namespace", false);
         let namespace = client.read_object(&namespaces, "", reference.namespace).unwrap_or_default();
         let owner = |owner: &Value| self.read_owner(reference.namespace, owner);
@@ -197,4 +199,9 @@ impl RetentionController {
         };
         context.journal.record(&deletion, Reason::Expired, send).0
     }
+}
+
+/// The JSON page of a proxy must not count as a claim that uses no volume, nor as a volume without marks.
+fn require_name(object: &Value, name: &str) -> Result<(), String> {
+    if object.name() == name { Ok(()) } else { Err(format!("the response is not the object {name}")) }
 }

@@ -13,6 +13,7 @@ mod pool;
 mod queues;
 mod record_signals;
 mod release;
+mod release_threads;
 mod shared;
 mod shared_reads;
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use gc_client::wire::Parts;
 use gc_core::journal::Reason;
 use gc_core::recording::{AttemptId, AttemptStep};
-use gc_core::{OrphanAttempt, OrphanStep, Outcome, Reply, Request, State};
+use gc_core::{FoundDependents, OrphanAttempt, OrphanStep, Outcome, Reply, Request, State};
 use gc_fair::Class;
 use gc_graph::{Node, Uid};
 use gc_telemetry::failures::FAILURES_MIN;
@@ -58,9 +58,8 @@ fn run_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
     // stale. To guarantee progress, an attempt with a slot of `LongOrphaning` never yields.
     let slot = OnceLock::new();
     let take_slot = || shared.take_slot(Class::LongOrphaning, uid);
-    let must_yield = || {
-        turn_ends_at <= shared.now() && !shared.to_orphan.is_empty() && slot.get_or_init(take_slot).is_err()
-    };
+    let keep_worker = || slot.get_or_init(take_slot).is_ok();
+    let must_yield = || turn_ends_at <= shared.now() && !shared.to_orphan.is_empty() && !keep_worker();
     let (mut reply, mut is_replayable) = (None, true);
     loop {
         // A recording does not have the outcome of a release that was put off, so a replay would end this attempt
@@ -76,6 +75,11 @@ fn run_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
                 Ok(answer) => reply = Some(answer),
                 Err(not_sent) => return Some(not_sent.outcome(&request)),
             },
+            // A dry run removes no finalizer, so it needs no proof that the watches have missed no dependent.
+            OrphanStep::Search(_) if shared.context.writer.is_none() => {
+                attempt.searched(FoundDependents::default());
+                recorded.found = attempt.found().cloned();
+            }
             OrphanStep::Search(search) => {
                 return Some(if shared.searches.wait(search, attempt) {
                     wait_for_search()
@@ -84,7 +88,7 @@ fn run_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
                 });
             }
             OrphanStep::Release(releases) => {
-                let outcomes = release_all(shared, uid, &releases, must_yield);
+                let outcomes = release_all(shared, uid, &releases, must_yield, keep_worker);
                 if outcomes.len() < releases.len() {
                     return Some(after_yield(outcomes));
                 }

@@ -14,7 +14,7 @@ use gc_core::orphan_record::RecordEvent;
 use gc_core::recording::{AttemptStep, Entry};
 use gc_core::watches::Input;
 use gc_core::{Finding, HUGE_OBJECT_THRESHOLD, Reply, Request, State, Target};
-use gc_fair::Class;
+use gc_fair::{Class, Waiter};
 use gc_graph::Uid;
 use gc_queue::Queue;
 use gc_telemetry::failures::Failures;
@@ -24,6 +24,7 @@ use gc_threads::lock;
 use hashbrown::HashMap;
 
 use super::record_signals::RecordSignals;
+use super::release_threads::ReleaseThreads;
 use super::shared_reads::Reads;
 use crate::context::Context;
 use crate::not_sent::NotSent;
@@ -71,6 +72,7 @@ pub(crate) struct Shared {
     /// poll. These attempts increase the back-off, but do not count as failures.
     pub(super) polls: Mutex<HashMap<Uid, u32>>,
     pub(super) slots: SharedSlots,
+    pub(super) release_threads: ReleaseThreads,
     /// Hashes a namespace name to its flow ID for fair queuing.
     hasher: RandomState,
 }
@@ -88,6 +90,7 @@ impl Shared {
                 scheduling.waiting_owners.clone(),
             ),
             slots: SharedSlots::new(context.settings.concurrent_gc_syncs),
+            release_threads: ReleaseThreads::new(context.settings.concurrent_gc_syncs),
             state,
             to_delete,
             to_orphan,
@@ -202,6 +205,12 @@ impl Shared {
         state.graph().get(object).is_some_and(|node| node.named_owners().nth(HUGE_OBJECT_THRESHOLD).is_some())
     }
 
+    /// Whether writes in the namespace of this object take seconds.
+    pub(super) fn has_slow_writes(&self, object: &Uid) -> bool {
+        let namespace = lock(&self.state).graph().get(object).map(|node| node.namespace().to_owned());
+        namespace.is_some_and(|namespace| self.scheduling.permits.has_slow_writes(&namespace))
+    }
+
     /// Whether `--namespaces` excludes this object. An owner that is known only from references is never excluded,
     /// because its dependents need to know whether it exists.
     pub(super) fn is_excluded(&self, object: &Uid) -> bool {
@@ -235,7 +244,25 @@ impl Shared {
         reason: Reason<'_>,
         parts: Parts<'_>,
     ) -> Result<Reply, NotSent> {
-        send_unless_paused(&self.context, &self.scheduling.permits, &self.pause, request, reason, parts)
+        self.send_as(Waiter::Worker, request, reason, parts)
+    }
+
+    pub(super) fn send_as(
+        &self,
+        waiter: Waiter,
+        request: &Request,
+        reason: Reason<'_>,
+        parts: Parts<'_>,
+    ) -> Result<Reply, NotSent> {
+        send_unless_paused(
+            &self.context,
+            &self.scheduling.permits,
+            &self.pause,
+            waiter,
+            request,
+            reason,
+            parts,
+        )
     }
 
     /// Tells the workers to exit after their current request.

@@ -76,6 +76,6 @@ fn encode_state(page: &mut Page<'_>, sources: &Sources) -> fmt::Result {
     let has_work = !is_standby && 0 < sources.to_delete.items_len() + sources.to_orphan.items_len();
     let unanswering = scheduler.filter(|_| has_work).map_or(0, |it| it.unanswering_resources());
     page.gauge("gc_unanswering_resources", help, unanswering)?;
-    let help = "Reads that did not find an owner that the graph has, so that nothing was deleted";
+    let help = "Reads that did not find an object whose deletion no watch had shown 2 s later";
     page.counter("gc_absence_unconfirmed", help, state.absence_unconfirmed_total())
 }
