@@ -179,6 +179,14 @@ impl Launcher {
         Launcher { program, kubeconfig, dir: dir.into(), settings, started: 0 }
     }
 
+    /// The path of gc-daemon, unless this launcher starts kube-controller-manager.
+    pub fn daemon(&self) -> Option<PathBuf> {
+        match &self.program {
+            Program::Daemon(path) => Some(path.clone()),
+            Program::Reference(_) => None,
+        }
+    }
+
     /// Starts a collector and waits until it is ready.
     pub fn start(&mut self) -> Result<Collector> {
         self.start_with(|_| {})
@@ -280,6 +288,15 @@ impl Collector {
     /// Sends SIGTERM, and waits until the collector has exited.
     pub fn terminate(mut self, deadline: Duration) -> Result<()> {
         self.process.terminate(deadline)
+    }
+
+    /// Terminates gc-daemon. kube-controller-manager is killed, because its collector does nothing at a stop.
+    pub fn stop(self, deadline: Duration) -> Result<()> {
+        if self.is_reference {
+            self.kill();
+            return Ok(());
+        }
+        self.terminate(deadline)
     }
 
     /// Fetches `path` from the collector's HTTP server.

@@ -1,11 +1,14 @@
 //! Custom resources whose definitions are created and deleted while the collector runs.
 
+use std::time::Duration;
+
 use gc_client::{ApiResource, Propagation};
 use serde_json::json;
 
 use crate::e2e::scenarios::survival::owned_by;
 use crate::e2e::world::World;
 use crate::support::failure::Result;
+use crate::support::interrupt::sleep;
 use crate::support::kinds::{self, simple_definition};
 use crate::support::poll::Poll;
 
@@ -26,19 +29,27 @@ pub fn comes_and_goes(world: &mut World<'_>) -> Result<()> {
 /// Deleting a CRD deletes all its objects. Their dependents must still be collected after the owners' kind has
 /// disappeared from discovery.
 pub fn definition_is_deleted(world: &mut World<'_>) -> Result<()> {
-    const DEPENDENTS: usize = 300;
+    // The cascade has to outlast the definition. Outside the rig, each deletion takes longer.
+    let dependents = if world.cluster().as_rig().is_ok() { 300 } else { 100 };
     let widgets = kinds::namespaced("gc-e2e-deleted.example", "v1", "widgets", "Widget");
     world.start_slow_collector()?;
     world.define(&widgets, &simple_definition(&widgets))?;
     let owner = world.object(&widgets, "owner").create()?;
-    for number in 0..DEPENDENTS {
+    for number in 0..dependents {
         world.config_map(&format!("child-{number}")).owner(&owner).create()?;
     }
     world.api().undefine(&widgets)?;
-    world.eventually("all dependents are gone", |api| {
-        let left = owned_by(api, &owner)?;
-        Ok(if left == 0 { Poll::Done(()) } else { Poll::NotYet(format!("{left} are left")) })
-    })
+    // A slow cluster needs minutes, so each deletion renews the deadline.
+    let mut left = dependents;
+    while 0 < left {
+        left = world.eventually("another dependent is gone", |api| {
+            // Frequent lists would take the capacity of a small cluster from the collector.
+            sleep(Duration::from_secs(1))?;
+            let now = owned_by(api, &owner)?;
+            Ok(if now < left { Poll::Done(now) } else { Poll::NotYet(format!("{now} are left")) })
+        })?;
+    }
+    Ok(())
 }
 
 fn owner_and_dependent(world: &mut World<'_>, widgets: &ApiResource) -> Result<()> {

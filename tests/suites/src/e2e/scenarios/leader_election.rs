@@ -9,12 +9,10 @@ use crate::support::interrupt::sleep;
 use crate::support::kinds;
 
 /// Short durations, so that the Lease expires quickly.
-const ELECTION: [&str; 4] = [
-    "--leader-elect",
-    "--leader-elect-lease-duration=6s",
-    "--leader-elect-renew-deadline=4s",
-    "--leader-elect-retry-period=1s",
-];
+const ELECTION_S: [(&str, u32); 3] = [("lease-duration", 6), ("renew-deadline", 4), ("retry-period", 1)];
+/// Outside the rig, one request can take seconds. All durations grow by this factor there, so the deadlines still tell
+/// a released Lease from an expired one.
+const SLOW_FACTOR: u32 = 5;
 /// The takeover deadline after a graceful shutdown. It is short enough to detect a leader that does not release its
 /// Lease, because the takeover would then take at least 5 s.
 const TAKEN_OVER_AFTER_RELEASE: Duration = Duration::from_secs(4);
@@ -48,18 +46,24 @@ pub fn takes_over(world: &mut World<'_>) -> Result<()> {
     let garbage = world.garbage(&kinds::config_map(), "after-pause").create()?;
     third.process.signal("CONT")?;
     world.wait_for_instance_page(&third, ROLE, ON_STANDBY)?;
-    sleep(Duration::from_secs(2))?;
+    sleep(Duration::from_secs(2) * factor(world))?;
     if garbage.state(world.api())?.is_none() {
         return Err(Failure::new("the former leader has deleted an object after its pause"));
     }
     fourth.process.signal("CONT")?;
     world.all_gone(&[&garbage])?;
-    fifth.kill();
-    Ok(())
+    // The leader gives up the Lease, so that later scenarios need not wait for it.
+    [fifth, third, fourth].into_iter().try_for_each(|instance| instance.terminate(DEADLINE))
+}
+
+fn factor(world: &World<'_>) -> u32 {
+    if world.cluster().as_rig().is_ok() { 1 } else { SLOW_FACTOR }
 }
 
 fn start(world: &mut World<'_>, role: &str) -> Result<Collector> {
-    let instance = world.start_instance(&ELECTION)?;
+    let [lease, renew, retry] =
+        ELECTION_S.map(|(flag, seconds)| format!("--leader-elect-{flag}={}s", seconds * factor(world)));
+    let instance = world.start_instance(&["--leader-elect", &lease, &renew, &retry])?;
     world.wait_for_instance_page(&instance, ROLE, role)?;
     Ok(instance)
 }
@@ -68,5 +72,5 @@ fn garbage_is_collected(world: &mut World<'_>, name: &str, since: Instant, limit
     let garbage = world.garbage(&kinds::config_map(), name).create()?;
     world.all_gone(&[&garbage])?;
     let took = since.elapsed();
-    ensure(took <= limit, || format!("another instance took over after {took:?}"))
+    ensure(took <= limit * factor(world), || format!("another instance took over after {took:?}"))
 }

@@ -19,6 +19,7 @@ mod manifests;
 mod namespaces;
 mod node;
 mod observer;
+mod ordinary;
 mod plugin;
 mod protection;
 mod references;
@@ -89,6 +90,8 @@ const FIRST: &[Scenario] = &[
     shared("journal_matches_audit_log", journal::matches_the_audit_log)
         .only_on_rig(AUDIT_LOG)
         .not_for_reference(),
+    // kube-controller-manager has other metrics.
+    shared("ordinary_work_raises_no_alert", ordinary::raises_no_alert).only_on_rig(LOAD).not_for_reference(),
     own("definition_is_deleted", custom::definition_is_deleted),
     own("broken_conversion_webhook", trouble::broken_conversion_webhook).disturbs(BREAKS_LISTS),
     // This scenario breaks the watch of the preferred version, and kube-controller-manager watches no other version.
