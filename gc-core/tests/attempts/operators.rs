@@ -111,20 +111,39 @@ fn o2_unrecorded_owner_releases_late_dependents_despite_refusal() {
 #[test]
 fn o1_recorded_owner_releases_late_dependents_at_retries() {
     for second_reply in ["", "#2 403"] {
-        let mut world = World::new(&format!("{ORPHANING}\n#1 403\n{second_reply}"));
-        let owners = Owners::from([("ns".into(), [Uid::new("o")].into())]);
-        for event in [
-            RecordEvent::Elected { capacity: 4 },
-            RecordEvent::Read { generation: 1, owners: owners.clone() },
-            RecordEvent::Written { generation: 1, owners },
-        ] {
-            world.state.apply_record_event(&event, &mut Vec::new());
-        }
+        let mut world = recorded(&format!("{ORPHANING}\n#1 403\n{second_reply}"));
         assert!(matches!(world.orphan("o"), Outcome::Retry(_)));
         world.line("both cm/late @ns uid=l rv=3 owners=[cm/o#o]");
         world.orphan("o");
         assert_eq!(world.attempt("l"), Outcome::Forget(Why::NoOwners), "{second_reply}");
     }
+}
+
+#[test]
+fn o1_recorded_owner_releases_what_appears_during_releases() {
+    let mut world = recorded(ORPHANING);
+    let mut attempt = gc_core::OrphanAttempt::new(Uid::new("o"));
+    let mut rounds = Vec::new();
+    while let gc_core::OrphanStep::Release(releases) =
+        attempt.step(&mut world.state, std::time::Duration::ZERO, None)
+    {
+        rounds.push(Vec::from_iter(releases.iter().map(|release| release.uid().to_string())));
+        world.line(&format!("both cm/late-{0} @ns uid=l{0} rv=3 owners=[cm/o#o]", rounds.len()));
+    }
+    assert_eq!(rounds[1..], [["l1"]]);
+}
+
+fn recorded(script: &str) -> World {
+    let mut world = World::new(script);
+    let owners = Owners::from([("ns".into(), [Uid::new("o")].into())]);
+    for event in [
+        RecordEvent::Elected { capacity: 4 },
+        RecordEvent::Read { generation: 1, owners: owners.clone() },
+        RecordEvent::Written { generation: 1, owners },
+    ] {
+        world.state.apply_record_event(&event, &mut Vec::new());
+    }
+    world
 }
 
 #[test]

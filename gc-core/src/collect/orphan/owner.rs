@@ -59,6 +59,8 @@ pub struct OrphanAttempt {
     missed: HashSet<Uid>,
     /// Whether the attempt has begun to release the late dependents.
     has_begun_late: bool,
+    /// The late dependents that a recorded owner had when the attempt began. `None` after its second round.
+    late_at_start: Option<HashSet<Uid>>,
     /// Whether a complete search has begun after the last read of the owner.
     is_searched: bool,
     /// The owner's new resourceVersion, if the search is repeated because the owner has changed.
@@ -204,8 +206,13 @@ impl OrphanAttempt {
             self.has_begun_late = state.orphan_record.is_stored(&self.uid);
             self.to_release = self.to_release_first(state).into_iter();
             if 0 < self.to_release.len() {
+                self.late_at_start =
+                    self.has_begun_late.then(|| self.late_dependents(state).into_iter().collect());
                 return OrphanStep::Release(self.next_releases(state));
             }
+        }
+        if let Some(step) = self.release_newest(state) {
+            return step;
         }
         if !state.orphan_record.may_rely_on(&self.uid, state.now())
             && let Some(wait) = check_orphaning(state, &self.uid, None)
@@ -235,11 +242,26 @@ impl OrphanAttempt {
             return None;
         }
         self.has_begun_late = true;
-        let late =
-            self.dependents(state).filter(|it| !it.is_malformed() && state.late.is_late(&self.uid, *it));
-        self.to_release = late.map(Node::uid).collect::<Vec<_>>().into_iter();
+        self.to_release = self.late_dependents(state).into_iter();
         let releases = self.next_releases(state);
         (!releases.is_empty()).then_some(OrphanStep::Release(releases))
+    }
+
+    /// The releases of a recorded owner can take seconds, and kube-controller-manager would delete the dependents that
+    /// have appeared meanwhile. There is only one such round, because an operator can replace each released object.
+    fn release_newest(&mut self, state: &State) -> Option<OrphanStep> {
+        let released = self.late_at_start.take()?;
+        let mut newest = self.late_dependents(state);
+        newest.retain(|uid| !released.contains(uid));
+        self.to_release = newest.into_iter();
+        let releases = self.next_releases(state);
+        (!releases.is_empty()).then_some(OrphanStep::Release(releases))
+    }
+
+    fn late_dependents(&self, state: &State) -> Vec<Uid> {
+        let late =
+            self.dependents(state).filter(|it| !it.is_malformed() && state.late.is_late(&self.uid, *it));
+        late.map(Node::uid).collect()
     }
 
     /// The dependents in the graph. The late ones are left out if a search follows: such an owner is retried while it
