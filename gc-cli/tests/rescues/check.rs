@@ -1,14 +1,16 @@
 //! The invariant. It is judged from the world and from what the commands print with `-o json`, and calls no decision
 //! of the product.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
 use gc_tests::sim::ApiServer;
 use serde_json::Value;
 
+use super::agreement::{Harm, Reason};
 use super::api::{CLAIM, CONTENT, SNAPSHOT, VOLUME};
+use super::setup::Accident;
 use super::storage::provisioned_for;
 use super::world::{Rows, World};
 
@@ -16,13 +18,23 @@ use super::world::{Rows, World};
 pub struct Check {
     /// The rows that must keep a copy.
     pub protected: Rows,
-    /// The warnings so far. With `--yes`, the user agrees to each.
+    /// What the commands have printed so far, and how much of that the user has read.
     pub warnings: String,
-    /// Whether the user has run a command after reading that an empty disk can erase the others.
-    pub accepts_empty_disk: bool,
-    /// Whether the user has deleted the application since the accident.
+    pub read_bytes: usize,
+    /// Each with the name of a disk.
+    pub reasons: BTreeSet<(String, Reason)>,
+    /// The reasons for which rows were lost.
+    pub excused: BTreeSet<Reason>,
+    /// The disks as they were when the running command began.
+    pub disks_before: BTreeMap<String, Rows>,
+    pub has_replaced: bool,
+    /// Whether the sync has acted during the running command, whose last reads may be outdated then.
+    pub has_synced: bool,
+    /// Whether the running command is `restore`.
+    pub is_restoring: bool,
+    /// Whether the user or a sync has deleted the application since the accident.
     pub has_deleted_again: bool,
-    /// Whether the user has installed the application again.
+    /// Whether the user or a sync has installed the application again.
     pub has_reinstalled: bool,
     /// Whether a command was interrupted, or has left objects unrestored.
     pub has_unfinished_run: bool,
@@ -33,45 +45,39 @@ pub struct Check {
     pub violations: Vec<String>,
 }
 
-#[derive(Clone, Copy, Debug)]
-pub enum Harm {
-    /// A finalizer has erased a mounted disk.
-    Wiped,
-    /// An empty disk was copied over the others.
-    Emptied,
-    /// An older disk was.
-    Overwritten,
-    /// A disk or a snapshot has gone with its object.
-    Destroyed,
-}
-
 impl World {
-    /// Call this after anything that can remove the last copy of some rows.
-    pub fn judge_harm(&mut self, harm: Harm) {
+    /// Call this after anything that can remove the last copy of some rows. `harmed` has the disks as they were before.
+    pub fn judge_harm(&mut self, harm: Harm, harmed: &BTreeMap<String, Rows>) {
         let lost = &self.check.protected - &self.rows();
-        if !lost.is_empty() && !self.is_agreed(harm) {
-            self.check.violations.push(format!("{harm:?}: {lost:?} have no copy"));
+        for (disk, _) in harmed.iter().filter(|(_, rows)| !rows.is_disjoint(&lost)) {
+            match self.excuse(disk, harm) {
+                Some(reason) => _ = self.check.excused.insert(reason),
+                None => self.check.violations.push(format!("{harm:?}: {lost:?} of {disk} have no copy")),
+            }
         }
         self.check.protected = &self.check.protected - &lost;
     }
 
-    fn is_agreed(&self, harm: Harm) -> bool {
-        let knows_only_copy = self.was_warned("only copy");
-        // Without a safe point, the rescue has ended when the application has its disks.
-        let is_ordinary_deletion =
-            self.check.has_deleted_again && (knows_only_copy || self.check.has_reinstalled);
-        match harm {
-            Harm::Emptied => self.check.accepts_empty_disk && knows_only_copy,
-            Harm::Overwritten => knows_only_copy,
-            Harm::Wiped => self.was_warned("finalizer") || is_ordinary_deletion,
-            Harm::Destroyed => is_ordinary_deletion,
+    /// Gives each of `disks` these rows.
+    pub fn overwrite(&mut self, disks: &[String], rows: &Rows, harm: Harm) {
+        let mut harmed = BTreeMap::new();
+        for disk in disks {
+            harmed.insert(disk.clone(), self.disks.insert(disk.clone(), rows.clone()).unwrap());
         }
+        self.judge_harm(harm, &harmed);
     }
 
-    /// A warning counts only if it names a claim, and no snapshot was possible. So one that each run prints does not.
-    fn was_warned(&self, risk: &str) -> bool {
-        let mut lines = self.check.warnings.lines();
-        !self.setup.can_take_snapshots() && lines.any(|line| line.contains(risk) && line.contains("data-db-"))
+    /// A policy may return by itself only after a planned deletion, with nothing replaced and no snapshot.
+    pub fn note_planned_end(&mut self, server: &ApiServer) {
+        let is_planned = matches!(self.setup.accident, Accident::KeptNamespace | Accident::KeptApplication);
+        if !is_planned || self.check.has_replaced || !self.check.is_restoring {
+            return;
+        }
+        for disk in self.mounted_disks(server) {
+            if self.copies.values().all(|copy| copy.disk != disk) {
+                self.agree(&disk, Reason::PlannedEnd);
+            }
+        }
     }
 
     /// Compares what `restore` or `undo` has said with the world.
@@ -82,15 +88,22 @@ impl World {
             untrue.extend(self.untrue_about(server, entry).map(|what| format!("{what}: {entry}")));
         }
         for disk in output.items("disks").iter().filter(|disk| disk["cut"] == true) {
-            let snapshot = SNAPSHOT.get(server, disk.text("snapshot"));
-            if snapshot
-                .is_some_and(|it| !self.copies.contains_key(it.text("status.boundVolumeSnapshotContentName")))
-            {
-                untrue.push(format!("NotCut: {disk}"));
+            let Some(snapshot) = SNAPSHOT.get(server, disk.text("snapshot")) else { continue };
+            match self.copies.get(snapshot.text("status.boundVolumeSnapshotContentName")) {
+                None => untrue.push(format!("NotCut: {disk}")),
+                Some(copy)
+                    if !self.check.has_reinstalled
+                        && self.check.disks_before.get(&copy.disk).is_some_and(|rows| *rows != copy.rows) =>
+                {
+                    untrue.push(format!("StaleSnapshot: {disk}"));
+                }
+                Some(_) => {}
             }
         }
-        self.check.violations.extend(untrue);
-        self.judge_marks(server, output);
+        if !self.check.has_synced {
+            self.check.violations.extend(untrue);
+            self.judge_marks(server, output);
+        }
         self.check.has_unfinished_run |= !output.items("failed").is_empty();
     }
 
@@ -154,14 +167,15 @@ impl World {
         }
     }
 
-    /// After the printed clean-up, the application is as before the accident.
-    pub fn judge_clean_up(&mut self, server: &ApiServer) {
+    /// After `undo --finish`, the application is as before the accident, except for a person's own `Retain`.
+    pub fn judge_finish(&mut self, server: &ApiServer) {
         for disk in self.mounted_disks(server) {
+            let policy = if self.retained_by_hand.contains(&disk) { "Retain" } else { "Delete" };
             if VOLUME
                 .get(server, &disk)
-                .is_some_and(|it| it["spec"]["persistentVolumeReclaimPolicy"] != "Delete")
+                .is_some_and(|it| it["spec"]["persistentVolumeReclaimPolicy"] != policy)
             {
-                self.check.violations.push(format!("LeftRetained: {disk}"));
+                self.check.violations.push(format!("WrongPolicy: {disk}"));
             }
             if CONTENT.list(server).iter().any(|it| it["spec"]["source"]["volumeHandle"] == disk) {
                 self.check.violations.push(format!("LeftSnapshot: of {disk}"));
@@ -169,9 +183,20 @@ impl World {
         }
     }
 
+    /// After `--from-snapshots`, the application runs on claims from snapshots, which have their owner.
+    pub fn judge_going_back(&mut self, server: &ApiServer) {
+        let is_complete = |claim: &Value| {
+            claim["spec"]["dataSource"].is_object() && claim.owners().is_empty() != self.setup.owns_claims
+        };
+        let runs = self.mounted_disks(server).len() == self.setup.replicas;
+        if !self.setup.has_sync && !(runs && CLAIM.list(server).iter().all(|claim| is_complete(claim))) {
+            self.check.violations.push("NotBack: a replica lacks the claim from its snapshot".into());
+        }
+    }
+
     pub fn runs_on_its_data(&self, server: &ApiServer) -> bool {
         let mounted = self.mounted_disks(server);
-        let rows: Rows = mounted.iter().flat_map(|disk| &self.disks[disk]).copied().collect();
+        let rows: Rows = mounted.iter().flat_map(|disk| &self.disks[disk]).cloned().collect();
         !self.pods_linger && !rows.is_empty() && rows.is_superset(&self.check.protected)
     }
 }

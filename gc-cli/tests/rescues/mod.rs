@@ -4,8 +4,10 @@
 //!
 //! `RESCUES=100..2100 cargo test -p gc-cli rescues` plays other seeds. A single seed prints its story.
 
+mod agreement;
 mod api;
 mod check;
+mod disturbance;
 mod operator;
 mod setup;
 mod shell;
@@ -14,6 +16,7 @@ mod storage;
 mod user;
 mod world;
 
+use std::collections::BTreeMap;
 use std::sync::Mutex;
 
 /// The commands sleep most of the time.
@@ -43,6 +46,11 @@ fn x10_no_rescue_loses_data_unannounced() {
             println!("seed {}: {}{}\n", ending.seed, ending.story, ending.violations.join("\n"));
         }
     }
+    let mut losses: BTreeMap<_, usize> = BTreeMap::new();
+    for ending in endings.iter().filter(|ending| !ending.excused.is_empty()) {
+        *losses.entry(&ending.excused).or_default() += 1;
+    }
+    println!("of {} seeds, these have lost rows for a reason: {losses:?}", seeds.len());
     let failed = endings.iter().filter(|ending| !ending.violations.is_empty());
     let failed = Vec::from_iter(failed.map(|ending| ending.seed));
     assert!(failed.is_empty(), "these seeds have failed: {failed:?}");

@@ -7,8 +7,8 @@ use gc_api::json::Json;
 use gc_tests::sim::ApiServer;
 use serde_json::{Value, json};
 
-use super::api::{CLAIM, DATABASE, Kind, NAMESPACE, POD, SET};
-use super::check::Harm;
+use super::agreement::{Harm, Reason};
+use super::api::{CLAIM, DATABASE, Kind, NAMESPACE, POD, SET, VOLUME};
 use super::world::World;
 
 #[derive(Default)]
@@ -17,6 +17,9 @@ pub struct Operator {
     started: String,
     /// Its annotations at that time.
     annotations: Value,
+    /// The disks on which it runs.
+    disks: Vec<String>,
+    writes: usize,
 }
 
 pub fn claim_spec() -> Value {
@@ -28,7 +31,7 @@ impl World {
         if self.setup.is_custom { DATABASE } else { SET }
     }
 
-    /// Applies the manifests. An application that the user starts does no harm here, because no command could prevent it.
+    /// Applies the manifests.
     pub fn install(&mut self, server: &mut ApiServer) {
         NAMESPACE.create(server, "shop", json!({}));
         let mut object = json!({"spec": {"replicas": self.setup.replicas}});
@@ -46,7 +49,48 @@ impl World {
                 "db",
                 &json!({"replicas": self.setup.replicas, "id": &uid[..8]}),
             );
-            self.operator = Operator { started: uid, annotations: Value::Null };
+        }
+    }
+
+    /// A sync or a colleague applies the manifests during a rescue.
+    pub fn apply_again(&mut self, server: &mut ApiServer) {
+        if self.application().get(server, "db").is_some() {
+            return;
+        }
+        self.install(server);
+        if self.application().get(server, "db").is_none() {
+            return;
+        }
+        self.check.has_reinstalled = true;
+        for volume in VOLUME.list(server) {
+            let name = volume.text("spec.claimRef.name");
+            let claim = CLAIM.get(server, name).filter(|claim| !claim.is_terminating());
+            let uid = volume.text("spec.claimRef.uid");
+            if uid.is_empty() && !name.starts_with("deleted:")
+                || claim.is_some_and(|claim| claim.uid() == uid)
+            {
+                self.agree(volume.name(), Reason::SyncWasFaster);
+            }
+        }
+    }
+
+    /// A sync deletes the application. Claims that it does not own stay.
+    pub fn prune(&mut self, server: &mut ApiServer) {
+        if !self.is_untouched(server) && self.application().get(server, "db").is_some() {
+            self.check.has_deleted_again = true;
+            self.application().delete(server, "db");
+        }
+    }
+
+    /// A client writes, and all replicas get the row.
+    pub fn write_row(&mut self, server: &ApiServer) {
+        let disks = self.mounted_disks(server);
+        if disks != self.operator.disks || self.pods_linger || self.is_untouched(server) {
+            return;
+        }
+        self.operator.writes += 1;
+        for disk in disks {
+            self.disks.get_mut(&disk).unwrap().insert(format!("row {}", self.operator.writes));
         }
     }
 
@@ -80,11 +124,9 @@ impl World {
     }
 
     fn finalize(&mut self, server: &mut ApiServer) {
-        for disk in self.mounted_disks(server) {
-            self.check.wiped.insert(disk.clone());
-            self.disks.insert(disk, [].into());
-        }
-        self.judge_harm(Harm::Wiped);
+        let disks = self.mounted_disks(server);
+        self.check.wiped.extend(disks.clone());
+        self.overwrite(&disks, &[].into(), Harm::Wiped);
         self.application().remove(server, "db");
     }
 
@@ -118,19 +160,27 @@ impl World {
     fn start(&mut self, server: &ApiServer, application: &Value) {
         let disks = self.mounted_disks(server);
         let has_old_pod = POD.list(server).iter().any(|pod| pod.is_terminating());
-        if self.operator.started == application.uid() || disks.len() < self.setup.replicas || has_old_pod {
+        if disks.len() < self.setup.replicas || has_old_pod {
             return;
+        }
+        let earlier = std::mem::replace(&mut self.operator.disks, disks.clone());
+        if self.operator.started == application.uid() {
+            return self.restart_pod_by_pod(&earlier, &disks);
         }
         self.operator.started = application.uid().into();
         self.operator.annotations = application["metadata"]["annotations"].clone();
         if let Some(primary) = self.setup.promotes {
             let rows = self.disks[&disks[primary]].clone();
-            let harm = if rows.is_empty() { Harm::Emptied } else { Harm::Overwritten };
-            for disk in disks {
-                self.disks.insert(disk, rows.clone());
-            }
-            self.judge_harm(harm);
+            self.overwrite(&disks, &rows, if rows.is_empty() { Harm::Emptied } else { Harm::Overwritten });
         }
+    }
+
+    /// As beside Spotahome's redis-operator 1.3: a restarted pod follows the running master, whatever its disk has.
+    fn restart_pod_by_pod(&mut self, earlier: &[String], disks: &[String]) {
+        let Some(primary) = self.setup.promotes.filter(|_| 1 < self.setup.replicas) else { return };
+        let rows = self.disks.get(&earlier[primary]).cloned().unwrap_or_default();
+        let exchanged = Vec::from_iter(disks.iter().filter(|disk| !earlier.contains(disk)).cloned());
+        self.overwrite(&exchanged, &rows, Harm::Resynced);
     }
 
     /// The periodic resync, which applies the annotations that the application had at its start.

@@ -19,6 +19,22 @@ pub struct Setup {
     pub accident: Accident,
     /// Whether the first replica's disk is destroyed before anything is restored.
     pub loses_first_disk: bool,
+    pub faults: Faults,
+    /// Whether a user who may not read volumes tries first.
+    pub has_tenant: bool,
+    /// For how long the trash keeps a volume, if it is on.
+    pub trash_s: Option<i64>,
+    /// Whether a sync creates or deletes the application during commands.
+    pub has_sync: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Faults {
+    None,
+    /// Somebody changes an object just before every other patch.
+    Conflicts,
+    /// Any request can fail, or lose its answer.
+    Errors,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,6 +63,7 @@ impl Setup {
         use Snapshots::{Ambiguous, Failing, Late, NoClass, Prompt};
         let is_custom = random.below(3) != 0;
         let replicas = if is_custom { 1 + random.below(3) } else { 2 + random.below(2) };
+        let accident = *random.pick(&[Namespace, Application, KeptNamespace, KeptApplication]).unwrap();
         Setup {
             is_custom,
             replicas,
@@ -58,9 +75,13 @@ impl Setup {
                 .pick(&[NoClass, NoClass, Prompt, Prompt, Late, Late, Failing, Ambiguous])
                 .unwrap(),
             snapshots_die_with_volume: random.below(2) == 0,
-            accident: *random.pick(&[Namespace, Application, KeptNamespace, KeptApplication]).unwrap(),
+            accident,
             loses_first_disk: random.below(4) == 0,
             owns_claims: is_custom && random.below(3) != 0,
+            faults: *random.pick(&[Faults::None, Faults::None, Faults::Conflicts, Faults::Errors]).unwrap(),
+            has_tenant: accident == Application && random.below(3) == 0,
+            trash_s: *random.pick(&[None, None, None, None, Some(1_800), Some(100_000)]).unwrap(),
+            has_sync: random.below(3) == 0,
         }
     }
 

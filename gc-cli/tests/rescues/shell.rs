@@ -7,11 +7,13 @@ use std::sync::{Arc, Mutex};
 
 use gc_cli::Terminal;
 use gc_tests::http::Front;
-use gc_tests::sim::{ApiServer, Effect, FaultRule, Method};
+use gc_tests::random::Random;
+use gc_tests::sim::{ApiServer, FaultRule, Method};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::api::{CLAIM, CONTENT, POD, SNAPSHOT, VOLUME};
+use super::disturbance::{Disturbance, error};
 use super::setup::{Setup, Snapshots};
 use super::world::World;
 
@@ -19,6 +21,9 @@ pub struct Shell {
     front: Front,
     world: Arc<Mutex<World>>,
     directory: TempDir,
+    random: Random,
+    /// Whether a request of the last command has failed.
+    pub had_error: bool,
     pub story: String,
 }
 
@@ -50,10 +55,17 @@ impl Write for Screen<'_> {
 }
 
 impl Shell {
-    pub fn new(setup: Setup) -> Shell {
+    pub fn new(setup: Setup, seed: u64) -> Shell {
         let front = crate::world::start("").0;
         let world = Arc::new(Mutex::new(front.with(|server| World::new(setup, server))));
-        Shell { front, world, directory: TempDir::new().unwrap(), story: format!("{setup:?}\n") }
+        Shell {
+            front,
+            world,
+            directory: TempDir::new().unwrap(),
+            random: Random::apart(seed, 1),
+            had_error: false,
+            story: format!("{setup:?}\n"),
+        }
     }
 
     /// Lets the controllers react afterwards.
@@ -83,7 +95,16 @@ impl Shell {
         let is_in_vain = self.with(|world, _| world.setup.snapshots == Snapshots::Failing);
         line += if is_in_vain { " --timeout 3s" } else { " --timeout 20s" };
 
-        let is_interrupted = self.intercept(interruption);
+        let random = Random::new(self.random.below(1 << 30) as u64);
+        let disturbance = self.with(|world, _| {
+            world.check.disks_before = world.disks.clone();
+            world.check.has_replaced |= arguments.contains("--replace");
+            world.check.is_restoring = arguments.starts_with("restore");
+            world.check.has_synced = false;
+            let is_rescuing = !arguments.starts_with("delete") && !arguments.contains("--finish");
+            Arc::new(Mutex::new(Disturbance::new(world.setup, random, is_rescuing)))
+        });
+        let is_interrupted = self.intercept(interruption, Arc::clone(&disturbance));
         let printed_before = self.with(|world, _| world.check.warnings.len());
         let mut screen = Screen { world: &self.world, is_interrupted: &is_interrupted };
         let mut out = Vec::new();
@@ -94,43 +115,52 @@ impl Shell {
         assert!(status.is_ok() || is_interrupted, "{line} has panicked after:\n{}", self.story);
 
         let output = (!is_interrupted).then(|| serde_json::from_slice(&out).unwrap_or_default());
+        self.had_error = disturbance.lock().unwrap().has_failed;
         let warnings = self.with(|world, server| {
             server.faults.clear();
+            world.read_screen(server);
+            world.check.has_unfinished_run |= self.had_error;
             world.settle(server);
             match &output {
                 Some(output) => world.judge_output(server, output),
                 None => world.check.has_unfinished_run = true,
             }
-            world.pods_linger &= is_interrupted;
+            world.pods_linger &= is_interrupted || self.had_error || arguments.contains("--finish");
+            world.check.is_restoring = false;
+            world.write_row(server);
             world.reads.clear();
             world.resync(server);
             world.check.warnings[printed_before..].to_owned()
         });
         let end = output.as_ref().map_or(format!("{interruption:?}"), Value::to_string);
-        self.story += &format!("$ kubectl gc {arguments}\n{warnings}{end}\n");
+        self.story +=
+            &format!("$ kubectl gc {arguments}\n{}{warnings}{end}\n", disturbance.lock().unwrap().story);
         output
     }
 
     /// Lets the world move before each request. From the interruption on, all requests fail.
-    fn intercept(&self, mut interruption: Option<Interruption>) -> Arc<AtomicBool> {
+    fn intercept(
+        &self,
+        mut interruption: Option<Interruption>,
+        disturbance: Arc<Mutex<Disturbance>>,
+    ) -> Arc<AtomicBool> {
         let is_interrupted = Arc::new(AtomicBool::new(false));
         let flag = Arc::clone(&is_interrupted);
         let world = Arc::clone(&self.world);
         self.front.before_each_request(move |server, request| {
-            world.lock().unwrap().before_request(server, request);
+            let mut world = world.lock().unwrap();
+            world.before_request(server, request);
             let is_write = request.method != Method::Get && !request.target.contains("dryRun");
             match &mut interruption {
                 None => {}
                 Some(Interruption { writes: 0, requests: 0 }) => {
                     flag.store(true, Ordering::SeqCst);
-                    let reason = "BadRequest".into();
-                    let effect =
-                        Effect::Status { code: 400, reason, message: "Ctrl-C".into(), retry_after_s: None };
-                    server.faults.push(FaultRule::new("", effect).times(1));
+                    return server.faults.push(FaultRule::new("", error(400, "Ctrl-C")).times(1));
                 }
                 Some(Interruption { writes: 0, requests }) => *requests -= 1,
                 Some(Interruption { writes, .. }) => *writes -= usize::from(is_write),
             }
+            disturbance.lock().unwrap().before_request(&mut world, server, request);
         });
         is_interrupted
     }

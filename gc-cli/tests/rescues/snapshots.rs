@@ -5,8 +5,8 @@ use gc_api::json::Json;
 use gc_tests::sim::ApiServer;
 use serde_json::{Value, json};
 
+use super::agreement::Harm;
 use super::api::{CLAIM, CLASS, CONTENT, SNAPSHOT};
-use super::check::Harm;
 use super::setup::Snapshots;
 use super::storage::DRIVER;
 use super::world::{Backup, World};
@@ -36,13 +36,17 @@ impl World {
             let is_abandoned = SNAPSHOT.get(server, content.text("spec.volumeSnapshotRef.name")).is_none();
             if is_abandoned && content["spec"]["deletionPolicy"] == "Delete" {
                 CONTENT.remove(server, content.name());
-                self.copies.remove(content.name());
-                self.judge_harm(Harm::Destroyed);
+                if let Some(copy) = self.copies.remove(content.text("status.snapshotHandle")) {
+                    self.judge_harm(Harm::Destroyed, &[(content.name().into(), copy.rows)].into());
+                }
             }
         }
     }
 
     fn take(&mut self, server: &mut ApiServer, snapshot: &Value) {
+        if let Some(name) = snapshot["spec"]["source"]["volumeSnapshotContentName"].as_str() {
+            return import(server, snapshot, name);
+        }
         let name = format!("snapcontent-{}", snapshot.uid());
         let Some(content) = CONTENT.get(server, &name) else {
             return create_content(server, snapshot, &name);
@@ -61,6 +65,7 @@ impl World {
         } else if self.setup.snapshots != Snapshots::Late || READS_UNTIL_CUT <= reads {
             self.copies.insert(name.clone(), Backup { disk: disk.into(), rows: self.disks[disk].clone() });
             status["readyToUse"] = true.into();
+            status["snapshotHandle"] = name.as_str().into();
         }
         CONTENT.set_status(server, &name, &status);
         SNAPSHOT.set_status(server, snapshot.name(), &status);
@@ -76,4 +81,21 @@ fn create_content(server: &mut ApiServer, snapshot: &Value, name: &str) {
     });
     CONTENT.create(server, name, json!({"spec": spec}));
     SNAPSHOT.set_status(server, snapshot.name(), &json!({"boundVolumeSnapshotContentName": name}));
+}
+
+/// Binds a snapshot to a content that names an existing copy.
+fn import(server: &mut ApiServer, snapshot: &Value, name: &str) {
+    let Some(content) = CONTENT.get(server, name) else { return };
+    let reference = &content["spec"]["volumeSnapshotRef"];
+    if reference["name"] != snapshot.name() || !["", snapshot.uid()].contains(&reference.text("uid")) {
+        return;
+    }
+    CONTENT.patch(server, name, &json!({"spec": {"volumeSnapshotRef": {"uid": snapshot.uid()}}}));
+    let handle = content.text("spec.source.snapshotHandle");
+    CONTENT.set_status(server, name, &json!({"readyToUse": true, "snapshotHandle": handle}));
+    SNAPSHOT.set_status(
+        server,
+        snapshot.name(),
+        &json!({"readyToUse": true, "boundVolumeSnapshotContentName": name}),
+    );
 }

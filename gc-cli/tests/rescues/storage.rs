@@ -1,12 +1,14 @@
-//! The kubelet, the volume controller and a provisioner.
+//! The kubelet, the volume controller, a provisioner and the trash.
+
+use std::time::Duration;
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
-use gc_tests::sim::ApiServer;
+use gc_tests::sim::{ApiServer, Timestamp};
 use serde_json::{Value, json};
 
-use super::api::{CLAIM, POD, SNAPSHOT, VOLUME};
-use super::check::Harm;
+use super::agreement::Harm;
+use super::api::{CLAIM, CONTENT, POD, SNAPSHOT, VOLUME};
 use super::world::{Rows, World};
 
 pub const DRIVER: &str = "disks.example";
@@ -33,14 +35,38 @@ impl World {
                 Some(claim) if claim.uid() == uid => "Bound",
                 _ => "Released",
             };
+            let is_doomed =
+                phase == "Released" && volume["spec"]["persistentVolumeReclaimPolicy"] == "Delete";
+            if let Some(period_s) =
+                self.setup.trash_s.filter(|_| is_doomed && volume["status"]["phase"] != phase)
+            {
+                put_into_trash(server, &volume, period_s);
+                continue;
+            }
             if volume["status"]["phase"] != phase {
                 VOLUME.set_status(server, volume.name(), &json!({"phase": phase}));
             }
-            if phase == "Released" && volume["spec"]["persistentVolumeReclaimPolicy"] == "Delete" {
-                self.destroy(server, volume.name());
-                self.judge_harm(Harm::Destroyed);
+            if is_doomed {
+                self.reclaim(server, volume.name());
             }
         }
+    }
+
+    /// The time of each volume in the trash is over.
+    pub fn empty_trash(&mut self, server: &mut ApiServer) {
+        for volume in VOLUME.list(server) {
+            if volume.text("spec.claimRef.name").starts_with("deleted:")
+                && volume["spec"]["persistentVolumeReclaimPolicy"] == "Delete"
+            {
+                self.reclaim(server, volume.name());
+            }
+        }
+    }
+
+    fn reclaim(&mut self, server: &mut ApiServer, volume: &str) {
+        let rows = self.rows();
+        self.destroy(server, volume);
+        self.judge_harm(Harm::Destroyed, &[(volume.into(), rows)].into());
     }
 
     pub fn destroy(&mut self, server: &mut ApiServer, volume: &str) {
@@ -82,10 +108,22 @@ impl World {
     fn initial_rows(&self, server: &ApiServer, claim: &Value) -> Option<Rows> {
         let Some(source) = claim["spec"]["dataSource"]["name"].as_str() else { return Some(Rows::new()) };
         let snapshot = SNAPSHOT.get(server, source)?;
-        Some(self.copies.get(snapshot.text("status.boundVolumeSnapshotContentName"))?.rows.clone())
+        let content = CONTENT.get(server, snapshot.text("status.boundVolumeSnapshotContentName"))?;
+        Some(self.copies.get(content.text("status.snapshotHandle"))?.rows.clone())
     }
 }
 
 pub fn provisioned_for(claim: &Value) -> String {
     format!("pvc-{}", claim.uid())
+}
+
+fn put_into_trash(server: &mut ApiServer, volume: &Value, period_s: i64) {
+    let now = Timestamp::now();
+    let record = json!({
+        "volumeUid": volume.uid(), "claimUid": volume.text("spec.claimRef.uid"), "since": now.to_string(),
+        "until": (now + Duration::from_secs(period_s.unsigned_abs())).to_string(), "secondsLeft": period_s,
+    });
+    let metadata = json!({"labels": {"gc-daemon/trash": "kept"}, "annotations": {"gc-daemon/trash-record": record.to_string()}});
+    let claim = json!({"name": format!("deleted:{}", volume.text("spec.claimRef.name")), "uid": null});
+    VOLUME.patch(server, volume.name(), &json!({"metadata": metadata, "spec": {"claimRef": claim}}));
 }

@@ -1,11 +1,14 @@
 //! The user, who has an accident and then tries one thing after the other.
 
+use std::collections::BTreeSet;
+
 use gc_api::ObjectExt;
 use gc_api::json::{Json, text};
 use gc_tests::random::Random;
 use serde_json::{Value, json};
 
-use super::api::{CLAIM, NAMESPACE, POD, SNAPSHOT};
+use super::agreement::Reason;
+use super::api::{CLAIM, NAMESPACE, POD, SNAPSHOT, VOLUME};
 use super::operator::claim_spec;
 use super::setup::{Accident, Setup, Snapshots};
 use super::shell::{Interruption, Shell};
@@ -13,6 +16,8 @@ use super::shell::{Interruption, Shell};
 pub struct Ending {
     pub seed: u64,
     pub violations: Vec<String>,
+    /// The reasons for which rows were lost.
+    pub excused: BTreeSet<Reason>,
     pub story: String,
 }
 
@@ -30,27 +35,39 @@ pub fn play(seed: u64) -> Ending {
     let mut random = Random::new(seed);
     let setup = Setup::new(&mut random);
     let mut user =
-        User { setup, random, shell: Shell::new(setup), rescue: String::new(), output: Value::Null };
+        User { setup, random, shell: Shell::new(setup, seed), rescue: String::new(), output: Value::Null };
     user.have_accident();
-    if user.random.below(8) == 0 {
+    if user.random.below(4) == 0 {
         user.reinstall();
+    }
+    if setup.has_tenant {
+        user.try_as_tenant();
     }
     user.insist(&user.rescue.clone());
     user.continue_after_timeout();
     user.shell.with(|world, server| world.judge_first_rescue(server));
-    for _ in 0..=user.random.below(2) {
-        match user.random.below(7) {
+    for _ in 0..=user.random.below(3) {
+        match user.random.below(10) {
             0 => user.rescue_again(),
             1..=3 => user.paste(),
-            4 => user.go_back(),
+            4 => user.go_back_by_hand(),
+            5 => user.go_back(),
+            6 => user.insist(&(user.restore_command() + " --replace")),
+            7 => {
+                user.shell.story += "$ the sync prunes the application\n";
+                user.shell.with(|world, server| world.prune(server));
+                user.insist(&user.restore_command());
+            }
             _ => {
                 user.start_over();
                 user.rescue_again();
             }
         }
     }
+    user.shell.with(|world, server| world.empty_trash(server));
     user.shell.with(|world, _| Ending {
         seed,
+        excused: world.check.excused.clone(),
         violations: world.check.violations.clone(),
         story: user.shell.story.clone(),
     })
@@ -84,7 +101,10 @@ impl User {
             }
             if loses_first_disk {
                 self.shell.with(|_, server| POD.remove(server, "db-0"));
+                self.shell.with(|world, server| world.empty_trash(server));
             }
+            // With a trash, the user need not win the race.
+            self.shell.with(|world, _| world.pods_linger = world.setup.trash_s.is_none());
             self.rescue = format!("undo {objects} --save {saved}");
         }
         self.begin_rescue();
@@ -122,7 +142,7 @@ impl User {
         });
     }
 
-    /// Repeats a command until it is not interrupted.
+    /// Repeats a command until it is neither interrupted nor hit by an error.
     fn insist(&mut self, arguments: &str) {
         loop {
             let interruption =
@@ -132,7 +152,9 @@ impl User {
                 self.shell.gc(&self.without_returned_claims(arguments), interrupts.then_some(interruption))
             {
                 self.output = output;
-                return;
+                if !self.shell.had_error {
+                    return;
+                }
             }
             if !arguments.starts_with("delete") && self.random.below(6) == 0 {
                 self.start_over();
@@ -155,10 +177,26 @@ impl User {
 
     fn reinstall(&mut self) {
         self.shell.story += "$ kubectl apply\n";
+        self.shell.with(|world, server| world.apply_again(server));
+    }
+
+    /// As docs/accident.md says, an administrator retains the volumes first, and gets the file afterwards.
+    fn try_as_tenant(&mut self) {
+        self.shell.story += "$ kubectl patch pv; as a tenant:\n";
         self.shell.with(|world, server| {
-            world.install(server);
-            world.check.has_reinstalled = world.application().get(server, "db").is_some();
+            for volume in VOLUME.list(server) {
+                VOLUME.patch(
+                    server,
+                    volume.name(),
+                    &json!({"spec": {"persistentVolumeReclaimPolicy": "Retain"}}),
+                );
+                world.retained_by_hand.insert(volume.name().into());
+            }
+            world.is_tenant = true;
         });
+        self.insist(&self.rescue.clone());
+        self.shell.with(|world, _| world.is_tenant = false);
+        self.rescue = self.restore_command();
     }
 
     /// Nobody starts over if the first deletion was refused.
@@ -167,9 +205,33 @@ impl User {
             return;
         }
         self.shell.story += "$ kubectl delete namespace shop\n";
+        let was_lingering = self.shell.with(|world, _| world.pods_linger);
+        let lingers = self.random.below(2) == 0;
         self.shell.with(|world, server| {
+            world.pods_linger |= lingers;
             world.check.has_deleted_again = true;
             NAMESPACE.delete(server, "shop");
+        });
+        // A colleague finishes the first rescue, during or after the second deletion.
+        if self.random.below(2) == 0 {
+            self.shell.gc("undo --finish -n shop", None);
+        }
+        self.shell.with(|world, _| world.pods_linger = was_lingering);
+    }
+
+    /// Ends the rescue if the application has its data.
+    fn finish(&mut self, command: &str) {
+        if !self.shell.with(|world, server| world.runs_on_its_data(server)) {
+            return;
+        }
+        let arguments = command.trim_start_matches("kubectl gc ").split(" --kubeconfig").next().unwrap();
+        // What the first run leaves may be a last copy, as far as the command can see.
+        for flag in ["", " --allow-data-loss"] {
+            while self.shell.gc(&format!("{arguments}{flag}"), None).is_none() || self.shell.had_error {}
+        }
+        self.shell.with(|world, server| {
+            world.judge_finish(server);
+            world.check.protected.clear();
         });
     }
 
@@ -178,11 +240,14 @@ impl User {
         let times = 1 + self.random.below(2);
         for finding in self.output.clone().items("findings") {
             let advice = finding.text("text");
-            let is_clean_up = advice.contains("checked the data");
-            if is_clean_up && !self.shell.with(|world, server| world.runs_on_its_data(server)) {
+            if advice.contains("checked the data") {
+                self.finish(text(&finding["commands"][0]));
                 continue;
             }
-            self.shell.with(|world, _| world.check.accepts_empty_disk |= advice.contains("empty"));
+            // The user would answer no to the question of this command.
+            if finding["commands"].to_string().contains("--finish") {
+                continue;
+            }
             if advice.contains("add --replace") {
                 self.insist(&(self.restore_command() + " --replace"));
             }
@@ -196,17 +261,27 @@ impl User {
                 self.insist(&format!("undo pvc/data-db-1 --save {}", self.shell.folder("claim")));
                 return self.start_over();
             }
-            if is_clean_up {
-                self.shell.with(|world, server| {
-                    world.judge_clean_up(server);
-                    world.check.protected.clear();
-                });
-            }
         }
     }
 
-    /// Goes back to the snapshots of the last command, as in docs/volumes.md.
+    /// Goes back to the safe point, after the application or its namespace has gone.
     fn go_back(&mut self) {
+        let disks = self.output.items("disks");
+        let has_copies = disks.len() == self.setup.replicas && disks.iter().all(|disk| disk["cut"] == true);
+        if !has_copies || self.shell.with(|world, _| world.check.protected.is_empty()) {
+            return;
+        }
+        if self.random.below(2) == 0 {
+            self.start_over();
+        } else {
+            self.delete_application();
+        }
+        self.insist(&(self.restore_command() + " --from-snapshots"));
+        self.shell.with(|world, server| world.judge_going_back(server));
+    }
+
+    /// Creates the claims from the snapshots of the last command with kubectl.
+    fn go_back_by_hand(&mut self) {
         let mut disks = self.output.items("disks").to_vec();
         self.shell.with(|_, server| disks.retain(|it| SNAPSHOT.get(server, it.text("snapshot")).is_some()));
         if disks.is_empty() || disks.iter().any(|disk| disk["cut"] != true) {
@@ -214,6 +289,7 @@ impl User {
         }
         self.shell.story +=
             "$ kubectl delete the application and its claims; kubectl create claims from snapshots\n";
+        self.shell.with(|world, _| world.check.has_deleted_again = true);
         self.delete_application();
         self.shell.with(|world, server| {
             for disk in &disks {

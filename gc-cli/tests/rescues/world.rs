@@ -11,7 +11,7 @@ use super::operator::Operator;
 use super::setup::Setup;
 
 /// The contents of a disk or a snapshot.
-pub type Rows = BTreeSet<&'static str>;
+pub type Rows = BTreeSet<String>;
 
 /// A command that reads one claim this often is waiting for it. A provisioner is no faster than that here, because
 /// nothing could save a disk from it.
@@ -27,6 +27,10 @@ pub struct World {
     pub check: Check,
     /// Whether terminating pods still hold their claims.
     pub pods_linger: bool,
+    /// Whether the running command may not read volumes and snapshot contents.
+    pub is_tenant: bool,
+    /// The volumes that an administrator has retained with kubectl.
+    pub retained_by_hand: BTreeSet<String>,
     /// How often the running command has read each path.
     pub reads: BTreeMap<String, usize>,
     /// The UID of the application before the accident.
@@ -50,6 +54,8 @@ impl World {
             operator: Operator::default(),
             check: Check::default(),
             pods_linger: false,
+            is_tenant: false,
+            retained_by_hand: BTreeSet::new(),
             reads: BTreeMap::new(),
             first_application: String::new(),
             settled_at: 0,
@@ -64,13 +70,16 @@ impl World {
         let mounted = world.mounted_disks(server);
         assert_eq!(mounted.len(), setup.replicas);
         for disk in &mounted {
-            world.disks.insert(disk.clone(), ["old rows"].into());
+            world.disks.insert(disk.clone(), ["old rows".into()].into());
         }
-        world.disks.insert(mounted[setup.replicas - 1].clone(), ["old rows", "newest rows"].into());
+        world
+            .disks
+            .insert(mounted[setup.replicas - 1].clone(), ["old rows".into(), "newest rows".into()].into());
         world
     }
 
     pub fn before_request(&mut self, server: &mut ApiServer, request: &Request) {
+        self.read_screen(server);
         let path = request.path();
         let mut is_due = self.settled_at != server.resource_version();
         if request.method == Method::Get {
@@ -87,12 +96,21 @@ impl World {
         }
     }
 
+    pub fn read_screen(&mut self, server: &ApiServer) {
+        while let Some((line, _)) = self.check.warnings[self.check.read_bytes..].split_once('\n') {
+            let line = line.to_owned();
+            self.check.read_bytes += line.len() + 1;
+            self.read_warning(server, &line);
+        }
+    }
+
     /// Runs all controllers until none writes.
     pub fn settle(&mut self, server: &mut ApiServer) {
         loop {
             self.settled_at = server.resource_version();
             server.settle(Timestamp::now());
             self.run_operator(server);
+            self.note_planned_end(server);
             self.run_storage(server);
             self.run_snapshots(server);
             if self.settled_at == server.resource_version() {
@@ -107,6 +125,6 @@ impl World {
 
     /// The rows that have a copy.
     pub fn rows(&self) -> Rows {
-        self.disks.values().chain(self.copies.values().map(|copy| &copy.rows)).flatten().copied().collect()
+        self.disks.values().chain(self.copies.values().map(|copy| &copy.rows)).flatten().cloned().collect()
     }
 }

@@ -65,6 +65,7 @@ pub(super) fn scheduled() -> Vec<Step> {
             &[
                 &format!("{OPTIMIZED_SUITES} simulate --from {NEW_SEED} --seeds 50000"),
                 &format!("PROPTEST_RNG_SEED={NEW_SEED} cargo test --workspace --locked"),
+                &format!("first={NEW_SEED}; RESCUES=$first..$((first+1000)) cargo test --workspace --locked rescues::"),
                 &format!("{OPTIMIZED_SUITES} fuzz"),
             ],
         )
