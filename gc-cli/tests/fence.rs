@@ -53,7 +53,7 @@ fn x10_terminating_claim_goes_with_its_pod() {
         Put the reclaim policy back for persistentvolumeclaim/logs.
 
         A restore brings back the disks of persistentvolumeclaim/data-db-0. To free the storage instead, which destroys that data:
-          kubectl patch pv disk-data-db-0 --type=json -p '[{"op":"test","path":"/status/phase","value":"Released"},{"op":"add","path":"/spec/persistentVolumeReclaimPolicy","value":"Delete"}]' --kubeconfig=KUBECONFIG
+          kubectl gc undo --finish pv/disk-data-db-0 --allow-data-loss --kubeconfig=KUBECONFIG
         exit status 0
     "#]].assert_eq(&site.run(&format!("delete sts/db {KEEP}")));
     assert_eq!(site.volumes(), "disk-data-db-0 Retain Released, disk-logs Delete Bound");
@@ -98,7 +98,7 @@ fn x10_fence_outlasts_the_command_for_an_operator() {
         Done.
 
         The volumes of persistentvolumeclaim/data, persistentvolumeclaim/logs stay set to Retain, because an operator may still delete these claims. Wait until it has cleaned up, and no other deletion runs there. Then this puts the policy back for each claim that is left:
-          kubectl get pv disk-data disk-logs -o yaml --kubeconfig=KUBECONFIG | kubectl gc restore -f - --kubeconfig=KUBECONFIG
+          kubectl gc undo --finish pv/disk-data pv/disk-logs --kubeconfig=KUBECONFIG
         exit status 0
     "#]].assert_eq(&site.run(&format!("delete widget/db {KEEP}")));
     for again in ["widget/db", "cm/other"] {

@@ -121,7 +121,7 @@ fn x10_kept_volume_gets_its_policy_back_once_bound() {
     let output =
         run(&front, &format!("delete pvc/data --yes --keep-volumes --save {directory}/saved.yaml")).0;
     assert!(
-        output.contains("kubectl patch pv disk --type=json") && output.ends_with("exit status 0\n"),
+        output.contains("undo --finish pv/disk --allow-data-loss") && output.ends_with("exit status 0\n"),
         "{output}"
     );
     let deleted = "Delete /api/v1/namespaces/shop/persistentvolumeclaims/data";

@@ -19,6 +19,7 @@ mod krew;
 mod lists;
 mod loss;
 mod manifests;
+mod open_rescues;
 mod preview;
 mod price;
 mod proof;

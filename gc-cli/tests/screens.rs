@@ -165,6 +165,8 @@ fn accident(site: &Site, lines: &str) {
 
 #[track_caller]
 fn assert_running_on_old_disks(site: &Site, pods: usize) {
+    assert!(site.volumes().contains("Retain Bound"), "{}", site.volumes());
+    site.run("undo --finish -n shop --yes");
     assert_eq!(site.volumes().matches("Delete Bound").count(), pods, "{}", site.volumes());
     assert!(!site.volumes().contains("DESTROYED"));
     site.front.with(|server| {
@@ -177,7 +179,8 @@ fn assert_running_on_old_disks(site: &Site, pods: usize) {
 fn one_claim() {
     let site = databases(&["db"], 1);
     accident(&site, "delete persistentvolumeclaim/data-db-0 @shop");
-    assert!(check(&site, "one-claim", "undo pvc/data-db-0", paste) <= 24);
+    assert!(check(&site, "one-claim", "undo pvc/data-db-0", paste) <= 26);
+    check(&site, "finish-plan", "undo --finish -n shop --dry-run=client", paste);
     assert_running_on_old_disks(&site, 1);
 }
 

@@ -51,24 +51,24 @@ fn x10_undo_leaves_other_deletions_in_the_trash() {
     let output = site.run(&format!("undo {} --yes --save DIR", claims[1]));
     assert_eq!(
         site.volumes(),
-        "first Delete Available, second Delete Bound, third Delete Available",
+        "first Delete Available, second Retain Bound, third Delete Available",
         "{output}"
     );
     assert!(!site.front.with(|server| has_patched(server, "first") || has_patched(server, "third")));
 }
 
 #[test]
-fn x10_undo_says_that_old_data_expires() {
+fn x10_undo_retains_old_data_that_would_expire() {
     let site = Site::new("");
     trash(&site, "old", LATE_S);
     add_claim(&site, "new");
     let output = site.run("undo pvc/data --yes --save DIR");
     assert!(
-        output.contains("persistentvolume/old, which is kept until 2100-01-01T00:00:00Z, and then"),
+        output.contains("is kept until 2100-01-01T00:00:00Z") && site.volumes().contains("old Retain"),
         "{output}"
     );
     let output = site.run("undo pvc/data --yes --save DIR --replace");
-    assert_eq!(site.volumes(), "new Retain Released, old Delete Bound", "{output}");
+    assert_eq!(site.volumes(), "new Retain Released, old Retain Bound", "{output}");
 }
 
 #[test]
@@ -80,7 +80,7 @@ fn x10_manifest_gets_its_volume_from_the_trash() {
         &json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data"}}),
     );
     let output = site.run("restore -f DIR --yes");
-    assert_eq!(site.volumes(), "old Delete Bound", "{output}");
+    assert_eq!(site.volumes(), "old Retain Bound", "{output}");
     let volume = site.front.with(|server| server.object(VOLUMES, "", "old")).unwrap();
     assert_eq!(volume["metadata"]["labels"]["gc-daemon/trash"], "true");
     assert_eq!(volume["metadata"]["annotations"]["gc-daemon/trash-record"], Value::Null);
@@ -239,7 +239,8 @@ fn x1_pending_claim_names_kept_volumes() {
 fn x9_freeing_a_retained_directory_has_a_warning() {
     let site = Site::new("disk shop/data Delete");
     site.apply(r#"patch pv/disk-data {"spec": {"nfs": {"path": "/export/shop/data"}}}"#);
-    let output = site.run("delete pvc/data --keep-volumes --yes --save DIR");
+    site.run("delete pvc/data --keep-volumes --yes --save DIR");
+    let output = site.run("undo --finish pv/disk-data --allow-data-loss --dry-run");
     assert!(output.contains("warning: a newer claim may use the same storage"), "{output}");
 }
 
@@ -305,7 +306,7 @@ fn x10_disk_stays_with_the_object_of_its_driver() {
     );
     assert!(site.run("why pv/old").contains("kept until 2100"));
     let undo = site.run("undo pvc/data --yes --save DIR");
-    assert_eq!(site.volumes(), "old Delete Bound", "{undo}");
+    assert_eq!(site.volumes(), "old Retain Bound", "{undo}");
 }
 
 #[test]

@@ -1,10 +1,12 @@
 //! The connection to an API server, and the reads that return their result.
 
 use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::sync::Mutex;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use gc_api::ObjectExt;
 use gc_api::ServedBy;
 use gc_client::{ApiResource, Client, Discovery, Error, Options, Request};
 use gc_core::Kinds;
@@ -120,6 +122,31 @@ impl Cluster {
         let list: Value = serde_json::from_slice(&response.body)
             .map_err(|error| Error::Decode { request: format!("GET {path}"), cause: error.to_string() })?;
         Ok(list["items"].as_array().cloned().unwrap_or_default())
+    }
+
+    /// The whole objects of a resource in some namespaces. There are none if the server lacks the resource.
+    pub(crate) fn list_in(
+        &self,
+        group: &str,
+        resource: &str,
+        namespaces: &BTreeSet<String>,
+    ) -> Result<Vec<Value>, Error> {
+        /// With more namespaces than this, one list of the whole cluster is faster.
+        const NAMESPACES_MAX: usize = 8;
+        let mut objects = Vec::new();
+        let Some(resource) = self.built_in(group, resource) else { return Ok(objects) };
+        let mut add =
+            |object: Value| objects.extend(Some(object).filter(|it| namespaces.contains(it.namespace())));
+        if NAMESPACES_MAX < namespaces.len() {
+            match self.client.list_objects(resource, "", &mut add) {
+                Err(Error::Status(status)) if status.code == 403 => {}
+                listed => return listed.map(|()| objects),
+            }
+        }
+        for namespace in namespaces {
+            self.client.list_objects(resource, namespace, &mut add)?;
+        }
+        Ok(objects)
     }
 
     /// The whole PersistentVolumes that are wanted.

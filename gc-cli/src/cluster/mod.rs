@@ -19,4 +19,4 @@ pub(crate) mod users;
 
 pub(crate) use self::api::Cluster;
 pub(crate) use self::gaps::{Fault, Gap};
-pub(crate) use self::reader::{ClusterView, Outline, send_in_parallel};
+pub(crate) use self::reader::{ClusterView, Outline, send_in_parallel, send_urgently};

@@ -325,6 +325,11 @@ pub(super) fn is_relevant(resource: &ApiResource) -> bool {
     resource.preferred && resource.can_list && resource.can_delete && resource.resource != "events"
 }
 
+/// Like [`send_in_parallel`], for the patches that race with a provisioner.
+pub(crate) fn send_urgently<T: Send>(items: Vec<T>, handle: impl Fn(T) + Sync) {
+    gc_threads::for_each_in_parallel(items.into_iter(), 4 * THREADS, "request", STACK_BYTES, handle);
+}
+
 /// Calls `handle` for each item, on up to `THREADS` threads.
 pub(crate) fn send_in_parallel<T: Send>(items: Vec<T>, handle: impl Fn(T) + Sync) {
     gc_threads::for_each_in_parallel(items.into_iter(), THREADS, "request", STACK_BYTES, handle);

@@ -62,7 +62,7 @@ impl Shell {
             front,
             world,
             directory: TempDir::new().unwrap(),
-            random: Random::apart(seed, 1),
+            random: Random::new(!seed),
             had_error: false,
             story: format!("{setup:?}\n"),
         }

@@ -265,11 +265,11 @@ fn volume_is_retained_before_the_search() {
 }
 
 #[test]
-fn yes_names_the_volumes_that_it_leaves() {
+fn yes_retains_even_if_it_cannot_choose() {
     let lab = Lab::new(MOUNTED);
     lab.then("delete persistentvolumeclaim/data @shop");
-    lab.says("undo --yes", 3, "kubectl patch pv disk");
-    assert_eq!(lab.policy("disk"), "Delete");
+    lab.says("undo --yes", 3, "undo --finish");
+    assert_eq!(lab.policy("disk"), "Retain");
 }
 
 #[test]

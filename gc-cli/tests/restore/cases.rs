@@ -419,8 +419,8 @@ fn claims_take_only_their_own_retained_volumes() {
         >
         > Created 5 objects. Restored 2 claims with their old volumes.
         >
-        > The retained volumes keep the policy Retain. Once they are bound, this puts their policy back:
-        >   kubectl get pv doomed -o yaml --kubeconfig=KUBECONFIG | kubectl gc restore -f - --kubeconfig=KUBECONFIG
+        > The disks stay retained. When you have checked the data, finish the rescue:
+        >   kubectl gc undo --finish -n shop --kubeconfig=KUBECONFIG
         >
         > Lost: persistentvolumeclaim/d: gets a new volume without the old data: persistentvolume/destroyed is gone
         > Lost: persistentvolumeclaim/b: gets a new volume without the old data: persistentvolume/taken belongs to the claim other/b

@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use crate::marks::{Mark, Marks};
 use crate::reach::Reach;
+use crate::rescue::{ClaimState, Occasion, returning_policy};
 use crate::storage::{Pair, Storage};
 
 /// Keeps the volumes that one delete command can affect at the reclaim policy Retain.
@@ -117,7 +118,7 @@ impl KeepVolumes {
         // The volume is retained already. It needs a mark only if an annotation records an earlier policy to put back.
         // If it has no marks, an earlier deletion has retained it, and only a restore may put that policy back.
         let marks = Marks::of(volume);
-        let is_recorded = volume.annotation(keys::EARLIER_POLICY).is_some();
+        let is_recorded = parsed.retained_from().is_some();
         let marks = if marks.is_empty() { self.own(mark.max(Mark::Kept)) } else { marks.with(own) };
         marks.patch(volume).filter(|_| is_recorded)
     }
@@ -170,7 +171,10 @@ impl KeepVolumes {
                 && no_unexpected_loss
                 && Volume::new(volume).phase == Phase::Bound
             {
-                Volume::new(volume).earlier_policy().and_then(|policy| others.leave_on(volume, policy))
+                match returning_policy(volume, ClaimState::Stays, Occasion::Planned(&self.own(mark))) {
+                    Some(policy) => Some(Volume::new(volume).patch(Change::PutBack(policy))),
+                    None => others.patch(volume),
+                }
             } else {
                 others.with(self.own(mark.max(Mark::Kept))).patch(volume)
             };

@@ -4,6 +4,7 @@
 mod keep_volumes;
 mod marks;
 mod reach;
+pub mod rescue;
 mod storage;
 
 pub use keep_volumes::{KeepVolumes, Obstacle, Outcome, Review};

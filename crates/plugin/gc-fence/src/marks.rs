@@ -6,6 +6,9 @@ use gc_api::ObjectExt;
 use gc_loss::volume::{Change, Reclaim, Volume, keys};
 use serde_json::{Value, json};
 
+/// The ID of the mark of a rescue. Earlier builds take it for that of another deletion, and leave the volume retained.
+const RESCUE: &str = "rescue";
+
 /// Why a command needs a volume retained. A later run no longer sees the deleted objects, so the volume has to say it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Mark {
@@ -38,9 +41,24 @@ impl<'a> Marks<'a> {
         self.0.is_empty()
     }
 
-    /// Leaves out the commands that `others` has.
+    /// Whether a rescue has touched the volume.
+    pub fn has_rescue(&self) -> bool {
+        self.0.contains_key(RESCUE)
+    }
+
+    /// Whether a run of `delete --keep-volumes` has left a mark.
+    pub fn has_deletion(&self) -> bool {
+        self.0.keys().any(|id| *id != RESCUE)
+    }
+
+    pub(crate) fn with_rescue(mut self) -> Marks<'a> {
+        self.0.insert(RESCUE, Mark::Kept);
+        self
+    }
+
+    /// Leaves out the deletions that `others` has. The mark of a rescue stays.
     pub fn without(mut self, others: &Marks<'_>) -> Marks<'a> {
-        self.0.retain(|id, _| !others.0.contains_key(id));
+        self.0.retain(|id, _| *id == RESCUE || !others.0.contains_key(id));
         self
     }
 
@@ -61,7 +79,7 @@ impl<'a> Marks<'a> {
     }
 
     /// The patch that gives this version of a volume these marks. `None` if it has them.
-    pub(crate) fn patch(&self, volume: &Value) -> Option<Value> {
+    pub fn patch(&self, volume: &Value) -> Option<Value> {
         let (uid, version) = (&volume["metadata"]["uid"], &volume["metadata"]["resourceVersion"]);
         let annotations = json!({keys::COMMANDS: self.to_value()});
         let metadata = json!({"uid": uid, "resourceVersion": version, "annotations": annotations});

@@ -14,6 +14,9 @@ use crate::key::{API_SERVICE, DEFINITION, Key, Kind, NAMESPACE, is_custom, kind_
 use crate::object::{conflict, is_same, set};
 use crate::plan::Options;
 
+/// Marks the claims and snapshots of `--from-snapshots`, with a note for the plan. It is never sent.
+pub(crate) const FROM_SNAPSHOT: &str = "kubectl-gc/from-snapshot";
+
 pub(crate) struct Item {
     pub(crate) key: Key,
     pub(crate) object: Value,
@@ -25,7 +28,7 @@ pub(crate) struct Item {
     /// Whether this is a namespace that saved objects are in, but that was not saved itself, or the claim of a
     /// StatefulSet that needs no restore.
     pub(crate) is_implied: bool,
-    /// Whether the user has made this claim again from another source, so that its saved volume is not needed.
+    /// Whether the user has chosen another source for this claim, so that its saved volume is not needed.
     pub(crate) has_other_source: bool,
     /// Whether its own volume is gone, and it gets that of another claim of its name, which may be empty.
     pub(crate) has_substitute_volume: bool,
@@ -43,6 +46,11 @@ impl Item {
     /// The custom resource with which an operator deletes this item, although that is not its owner.
     pub(crate) fn labelled_for(&self) -> Option<Key> {
         gc_loss::deleted_by_label_with(&self.object).as_ref().map(Key::of_reference)
+    }
+
+    /// Whether it is created to go back to a snapshot.
+    pub(crate) fn is_from_snapshot(&self) -> bool {
+        self.object.annotation(FROM_SNAPSHOT).is_some()
     }
 
     /// The owner that is its controller.
@@ -133,20 +141,23 @@ impl Archive {
         for (key, copies) in copies {
             let (is_implied, bare) = (copies.is_empty(), || json!({"apiVersion": "v1", "kind": "Namespace"}));
             let object = merge(copies, &archive.uids).unwrap_or_else(bare);
-            let owners = object.owners().iter().map(|it| archive.owner_key(&key, it)).collect();
-            archive.push(Item {
-                key,
-                object,
-                owners,
-                embedded: Vec::new(),
-                deployer: None,
-                is_implied,
-                has_other_source: false,
-                has_substitute_volume: false,
-            });
+            archive.push(Item { is_implied, ..archive.new_item(key, object) });
         }
         archive.find_embedded();
         archive
+    }
+
+    pub(crate) fn new_item(&self, key: Key, object: Value) -> Item {
+        Item {
+            owners: object.owners().iter().map(|it| self.owner_key(&key, it)).collect(),
+            has_other_source: object.annotation(FROM_SNAPSHOT).is_some(),
+            key,
+            object,
+            embedded: Vec::new(),
+            deployer: None,
+            is_implied: false,
+            has_substitute_volume: false,
+        }
     }
 
     fn push(&mut self, item: Item) {

@@ -6,7 +6,7 @@ use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
 use gc_loss::volume::{Mark, Volume, keys};
 use serde_json::{Value, json};
 
-use crate::archive::Item;
+use crate::archive::{FROM_SNAPSHOT, Item};
 use crate::key::{
     ACCOUNT, CLAIM, DEFINITION, JOB, Key, POD, SECRET, SERVICE, SNAPSHOT_CONTENT, VOLUME, is_custom,
 };
@@ -54,7 +54,7 @@ pub(crate) fn fresh(key: &Key, object: &Value) -> Value {
     remove(
         &mut body,
         "/metadata/annotations",
-        &[UNFINISHED, RECEIVER, REPLACED, FROM_TEMPLATE, keys::PRECAUTION],
+        &[UNFINISHED, RECEIVER, REPLACED, FROM_SNAPSHOT, FROM_TEMPLATE, keys::PRECAUTION],
     );
     // For a custom resource without the subresource, `status` is ordinary data. With it, the server drops the field.
     if !is_custom(key) {

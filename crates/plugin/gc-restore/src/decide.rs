@@ -3,11 +3,10 @@
 
 use gc_api::ObjectExt;
 use gc_api::json::{items, text};
-use gc_loss::volume::{Change, Volume};
 use gc_print::Command;
 use serde_json::Value;
 
-use crate::archive::{Archive, Item};
+use crate::archive::{Archive, FROM_SNAPSHOT, Item};
 use crate::body::{self, Allocation, account_settings, is_plain_default_account};
 use crate::embedded::{self, Embedded, Replacements};
 use crate::key::{ENDPOINTS, JOB, Key, NAMESPACE, SERVICE, is_custom};
@@ -23,7 +22,7 @@ use crate::unfinished;
 use crate::view::{Owner, View};
 use crate::volumes::{Binding, LastStep, binding, last_step, rebinds, volume_of};
 use crate::write::{Method, Write, expects_apply, managers, patch_for, unowned_fields};
-use crate::{bookkeeping, deployers, handover, kept, needs, status};
+use crate::{bookkeeping, deployers, handover, kept, moved_on, needs, status};
 
 /// How often the status of one object is written. An operator that keeps removing a condition means it.
 const STATUS_WRITES_MAX: u32 = 4;
@@ -144,6 +143,9 @@ pub(crate) fn decide<'a>(view: &View<'a>, index: usize, history: &History) -> De
     if let Some(skip) = view.skips[index].as_ref().or(history.skip.as_ref()) {
         return Decision::new(Action::Skip, [skip.clone()]);
     }
+    if let Some(objection) = moved_on::objection_to_going_back(view, item) {
+        return Decision::failed(objection);
+    }
     let decision = match view.live.get(&item.key) {
         Seen::Present(live) if !view.is_going(&item.key) => existing(view, item, live, history),
         Seen::Unknown(_) if view.is_settled(index) => Decision::new(Action::Keep, None),
@@ -165,8 +167,9 @@ fn missing<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history: &History)
     if let Some(skip) = handover::pod_skip(view, item) {
         return Decision::new(Action::Skip, [skip]);
     }
-    if let Some(objection) =
-        handover::objection(view, item).or_else(|| deployers::remote_objection(view.archive, item))
+    if let Some(objection) = handover::objection(view, item)
+        .or_else(|| moved_on::objection(view, item))
+        .or_else(|| deployers::remote_objection(view.archive, item))
     {
         return Decision::failed(objection);
     }
@@ -192,7 +195,10 @@ fn missing<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history: &History)
             view.is_settled(provider).then(|| Remark::note(Reason::NotServed, message))
         }
     };
-    decision.wait = decision.wait.or_else(|| wait_for_finalizer(view, item));
+    decision.wait = decision
+        .wait
+        .or_else(|| wait_for_finalizer(view, item))
+        .or_else(|| wait_for_other_claims(view, item));
     decision.needs.extend(view.order.needs[index].iter().filter(|it| !view.is_settled(**it)));
     // The mark on a claim tells a later run that no application has had this disk yet.
     let is_unfinished = status::of(view, item) == Status::Due
@@ -238,6 +244,15 @@ fn wait_for_finalizer(view: &View<'_>, item: &Item) -> Option<Remark> {
         .or_else(|| leaders.find(|key| view.live.object(key).is_some_and(Value::is_terminating)))?;
     let message = format!("waits until {} is gone, which could delete it again", leader.with_namespace());
     Some(Remark::note(Reason::DeletionUnderWay, message))
+}
+
+/// The claims of an application return together. Otherwise a sync could start it on some of its disks.
+fn wait_for_other_claims(view: &View<'_>, item: &Item) -> Option<Remark> {
+    let receivers =
+        view.missing_receivers_of(&item.key).into_iter().map(|index| &view.archive.items[index].key);
+    let mut claims = receivers.filter_map(|receiver| view.order.receivers.get(receiver)).flatten();
+    let going = claims.find(|claim| view.is_going(claim) && view.restored(claim).is_some())?;
+    Some(Remark::routine(Reason::Terminating, format!("waits until the old {going} is deleted")))
 }
 
 fn wait_for_operator(view: &View<'_>, item: &Item, old: &Value) -> Option<Remark> {
@@ -303,7 +318,9 @@ fn remarks_about_creation(archive: &Archive, item: &Item) -> Vec<Remark> {
         .object
         .is_terminating()
         .then(|| Remark::routine(Reason::WasTerminating, "saved while being deleted"));
-    was_terminating.into_iter().chain(notes).collect()
+    let source = item.object.annotation(FROM_SNAPSHOT).filter(|note| !note.is_empty());
+    let source = source.map(|note| Remark::note(Reason::FromSnapshot, note));
+    was_terminating.into_iter().chain(notes).chain(source).collect()
 }
 
 /// Returns the write that has to come before the creation of a claim.
@@ -456,12 +473,16 @@ fn complete_volume<'a>(view: &View<'a>, item: &Item, live: &Value, decision: &mu
     let Some(volume) = view.live.object(&key) else { return false };
     match last_step(item, live, &key, volume, view.options) {
         Some(LastStep::Reserve) => {
+            if let Some(objection) = moved_on::objection(view, item) {
+                *decision = Decision::failed(objection);
+                return true;
+            }
             decision.remarks.push(rebinds(&key, volume));
             decision.remarks.extend(policy::announce(view, item, &key, volume));
             decision.next = Some(Next::Reserve(key, volume));
         }
-        Some(LastStep::Revert(earlier)) => {
-            let step = policy::of_bound(view, Some(item), &key, volume, earlier);
+        Some(LastStep::Bound) => {
+            let step = policy::of_bound(view, Some(item), &key, volume);
             *decision = Decision::for_policy(key, step);
         }
         Some(LastStep::Wait(remark)) => decision.wait = Some(remark),
@@ -591,11 +612,9 @@ pub(crate) fn request(
             (*method, view.live.target(&item.key, item.api_version())?, body.clone())
         }
         Next::Revert(key, body) => (Method::Patch, view.live.target(key, "v1")?, body.clone()),
-        Next::Reserve(key, volume) => (
-            Method::Patch,
-            view.live.target(key, "v1")?,
-            Volume::new(volume).patch(Change::ReserveForRestore),
-        ),
+        Next::Reserve(key, volume) => {
+            (Method::Patch, view.live.target(key, "v1")?, policy::reservation(view, key, volume))
+        }
     };
     Some(Write { method, target, body, item: index, status: None })
 }

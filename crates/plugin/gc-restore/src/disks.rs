@@ -42,27 +42,6 @@ pub(crate) fn of_custom_resources(archive: &Archive) -> BTreeMap<Key, BTreeSet<K
     disks
 }
 
-/// Adds the StatefulSets with several replicas to the result of [`of_custom_resources`], and the claims of replicas that
-/// are not saved.
-pub(crate) fn of_receivers(
-    archive: &Archive,
-    of_custom: &BTreeMap<Key, BTreeSet<Key>>,
-) -> BTreeMap<Key, BTreeSet<Key>> {
-    let mut receivers = of_custom.clone();
-    for set in archive.items.iter().filter(|item| item.key.kind() == STATEFUL_SET) {
-        let desired = set.object["spec"]["replicas"].as_u64().unwrap_or(1);
-        let running = set.object["status"]["replicas"].as_u64().unwrap_or(desired);
-        let mut claims = claims_of_replicas(set, desired.min(running));
-        claims.extend(own_claims(archive, set));
-        for key in with_owners(archive, set) {
-            if !claims.is_empty() && (is_custom(key) || *key == set.key && 1 < desired) {
-                receivers.entry(key.clone()).or_default().extend(claims.iter().cloned());
-            }
-        }
-    }
-    receivers
-}
-
 /// The names of the claims that the first `replicas` of a StatefulSet have.
 pub(crate) fn claims_of_replicas(set: &Item, replicas: u64) -> BTreeSet<Key> {
     let spec = &set.object["spec"];

@@ -2,6 +2,7 @@
 #![forbid(unsafe_code)]
 
 mod access;
+mod applications;
 mod archive;
 mod body;
 mod bookkeeping;
@@ -11,7 +12,9 @@ mod deployers;
 mod disks;
 mod embedded;
 pub mod file;
+pub mod finish;
 mod finished;
+mod go_back;
 mod handover;
 mod hold;
 mod kept;
@@ -19,6 +22,7 @@ mod key;
 mod live;
 mod mentions;
 mod mixed;
+mod moved_on;
 mod needs;
 mod object;
 mod old_uids;
@@ -48,6 +52,7 @@ mod yaml;
 pub use access::Grant;
 pub use body::early_definition;
 pub use gc_print::Command;
+pub use go_back::from_snapshots;
 pub use hold::{Hold, waits_for_controller};
 pub use key::Key;
 pub use live::RequestError;

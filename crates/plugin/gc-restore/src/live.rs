@@ -77,6 +77,8 @@ pub(crate) struct ListedClaim {
 pub(crate) struct Live {
     /// The claims in the namespaces of applications, if they were listed.
     pub(crate) claims: Option<BTreeMap<Key, ListedClaim>>,
+    /// The StatefulSets, Deployments and pods in these namespaces. `None` if they cannot be listed.
+    pub(crate) workloads: Option<Vec<Value>>,
     /// The names of the volumes on which a safe point depends, or is about to.
     pub(crate) guarded_volumes: BTreeSet<String>,
     /// The UIDs of the volumes that this run has last seen with the policy Retain.
@@ -95,6 +97,7 @@ impl Live {
     pub(crate) fn new() -> Live {
         Live {
             claims: None,
+            workloads: None,
             guarded_volumes: BTreeSet::new(),
             seen_retained: BTreeSet::new(),
             lost_disks: BTreeMap::new(),

@@ -7,6 +7,7 @@ use gc_api::ObjectExt;
 use gc_api::json::Json;
 use gc_loss::volume::Volume;
 
+use crate::applications;
 use crate::archive::Item;
 use crate::kept::is_precaution;
 use crate::key::{Key, POD, VOLUME, is_custom};
@@ -15,18 +16,27 @@ use crate::reason::Reason;
 use crate::view::View;
 use crate::volumes::{claim_of, volume_of, wiped};
 
-/// An application that is yet to be created, and of whose disks only some have survived.
+/// An application that is yet to get its disks, of which only some have survived.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct MixedDisks {
     /// A custom resource, or a StatefulSet with several replicas.
     pub application: Key,
+    /// The other StatefulSets of the application.
+    pub others: BTreeSet<Key>,
     /// The claims that would lack their data, or whose volume has gone unexpectedly.
     pub empty: BTreeSet<Key>,
     /// The claims that have theirs.
     pub rescued: BTreeSet<Key>,
     /// Whether it starts all the same, because the user has named it.
     pub is_named: bool,
+}
+
+impl MixedDisks {
+    /// How a sentence names the application.
+    pub fn name(&self) -> String {
+        applications::name(&self.application)
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -37,38 +47,52 @@ enum Disk {
     Other,
 }
 
-/// A StatefulSet is left out if the result has its custom resource.
-pub(crate) fn find(view: &View<'_>) -> Vec<MixedDisks> {
-    let mut found = Vec::new();
-    for (application, claims) in &view.order.receivers {
-        if view.restored(application).is_none_or(|index| view.is_settled(index)) {
+/// `returning` has the objects that the restore creates, and the claims that it gives their disks.
+pub(crate) fn find(view: &View<'_>, returning: &BTreeSet<&Key>) -> Vec<MixedDisks> {
+    let mut found: Vec<MixedDisks> = Vec::new();
+    let mut all = Vec::from_iter(&view.order.receivers);
+    // A custom resource speaks for its StatefulSets.
+    all.sort_by_key(|(application, _)| (!returning.contains(application), !is_custom(application)));
+    for (application, claims) in all {
+        let with = |wanted| claims.iter().filter(|claim| disk(view, claim) == wanted).cloned().collect();
+        let empty: BTreeSet<Key> = with(Disk::Empty);
+        let rescued: BTreeSet<Key> = with(Disk::Rescued);
+        let is_created = returning.contains(application);
+        let handed_over: Vec<&Key> = rescued.iter().filter(|claim| returning.contains(claim)).collect();
+        if empty.is_empty() || rescued.is_empty() || !is_created && handed_over.is_empty() {
             continue;
         }
-        let with = |wanted| claims.iter().filter(|claim| disk(view, claim) == wanted).cloned().collect();
+        if let Some(same) =
+            found.iter_mut().find(|it| it.empty.is_superset(&empty) && it.rescued.is_superset(&rescued))
+        {
+            if is_created && !is_custom(&same.application) {
+                same.others.insert(application.clone());
+            }
+            continue;
+        }
+        let is_named = if is_created {
+            is_named(view, claims)
+        } else {
+            handed_over.iter().all(|claim| view.archive.named.contains(claim))
+        };
         found.push(MixedDisks {
             application: application.clone(),
-            empty: with(Disk::Empty),
-            rescued: with(Disk::Rescued),
-            is_named: is_named(view, application, claims),
+            others: BTreeSet::new(),
+            empty,
+            rescued,
+            is_named,
         });
     }
-    found.retain(|it| !it.empty.is_empty() && !it.rescued.is_empty());
-    let applications: BTreeSet<Key> = found.iter().map(|it| it.application.clone()).collect();
-    found.retain(|it| {
-        let mut owners =
-            view.archive.item(&it.application).into_iter().flat_map(|item| &item.owners).flatten();
-        !owners.any(|owner| applications.contains(owner))
-    });
     found
 }
 
-/// Whoever names a custom resource takes the risk for its StatefulSet too.
-fn is_named(view: &View<'_>, application: &Key, claims: &BTreeSet<Key>) -> bool {
-    let has_these_claims =
-        |key: &Key| view.order.receivers.get(key).is_some_and(|own| !own.is_disjoint(claims));
-    let named = &view.archive.named;
-    named.contains(application)
-        || !is_custom(application) && named.iter().any(|key| is_custom(key) && has_these_claims(key))
+/// Whoever names a part of an application takes the risk for all that have these claims.
+fn is_named(view: &View<'_>, claims: &BTreeSet<Key>) -> bool {
+    view.archive
+        .named
+        .iter()
+        .filter_map(|key| view.order.receivers.get(key))
+        .any(|own| own.is_superset(claims))
 }
 
 fn disk(view: &View<'_>, claim: &Key) -> Disk {
@@ -102,7 +126,7 @@ fn saved_disk(view: &View<'_>, claim: &Item, key: &Key) -> Disk {
     });
     let may_be_freed = saved_volume.is_some_and(|volume| is_precaution(volume) && view.is_made_again(volume));
     if view.is_lost(&claim.key)
-        || has_other_volume
+        || has_other_volume && !view.options.replaces
         || claim.has_substitute_volume
         || loses_data
         || may_be_freed
@@ -119,8 +143,12 @@ pub(crate) fn objection(mixed: &[MixedDisks], item: &Item) -> Option<Remark> {
     let claim = if item.key.kind() == VOLUME { claim_of(&item.object) } else { None };
     let key = claim.as_ref().unwrap_or(&item.key);
     let mut held = mixed.iter().filter(|it| !it.is_named);
-    let held =
-        held.find(|it| it.application == *key || it.empty.contains(key) || it.rescued.contains(key))?;
-    let message = format!("held back, because {} would get both empty and rescued disks", held.application);
+    let held = held.find(|it| {
+        it.application == *key
+            || it.others.contains(key)
+            || it.empty.contains(key)
+            || it.rescued.contains(key)
+    })?;
+    let message = format!("held back, because {} would get both empty and rescued disks", held.name());
     Some(Remark::warning(Reason::MixedDisks, message))
 }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use gc_api::json::{items, text};
 use gc_loss::pruning_finalizer;
 
+use crate::applications::{self, Applications};
 use crate::archive::{Archive, Item};
 use crate::body::token_account;
 use crate::disks::{self, claims_of};
@@ -94,8 +95,7 @@ pub(crate) struct Order {
     pub(crate) disks: BTreeMap<Key, BTreeSet<Key>>,
     /// The same custom resources, and those whose StatefulSets have claims that are not saved.
     pub(crate) stateful: BTreeSet<Key>,
-    /// The claims of each custom resource, and of each StatefulSet with several replicas. Some may not exist.
-    pub(crate) receivers: BTreeMap<Key, BTreeSet<Key>>,
+    pub(crate) receivers: Applications,
 }
 
 impl Order {
@@ -123,7 +123,7 @@ impl Order {
             .filter(|item| !items(&item.object["spec"]["volumeClaimTemplates"]).is_empty());
         let owners = sets.flat_map(|set| disks::with_owners(archive, set)).filter(|key| is_custom(key));
         let stateful = owners.chain(disks.keys()).cloned().collect();
-        let receivers = disks::of_receivers(archive, &disks);
+        let receivers = applications::saved(archive, &disks);
         let mut order = Order { is_early, needs, circles: BTreeSet::new(), disks, stateful, receivers };
         for (index, item) in archive.items.iter().enumerate() {
             for owner in item.embedded.iter().filter_map(|it| archive.find(&it.owner)) {
@@ -140,7 +140,7 @@ impl Order {
     /// resource without its status.
     fn put_state_first(&mut self, archive: &Archive) {
         for (index, item) in archive.items.iter().enumerate() {
-            let claims = self.disks.get(&item.key).into_iter().flatten();
+            let claims = self.receivers.get(&item.key).into_iter().flatten();
             for claim in Vec::from_iter(claims.filter_map(|claim| archive.find(claim))) {
                 self.put_before(archive, claim, index);
             }

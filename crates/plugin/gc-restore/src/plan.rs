@@ -22,6 +22,10 @@ pub struct Options {
     pub include_status: bool,
     /// Without `include_status`, decide for each custom resource whether it gets its status.
     pub choose_status: bool,
+    /// Whether the caller replaces the [newcomers](crate::Restore::newcomers).
+    pub replaces: bool,
+    /// Whether the user has declined snapshots, so that a running application may get the only copy of a disk.
+    pub declines_snapshots: bool,
     /// The UIDs of the objects that were not saved at their deletion, such as the output of `kubectl get`.
     pub exported: BTreeSet<String>,
     /// Restore only the objects at these positions, with their dependents, volumes, namespaces and definitions.
@@ -47,6 +51,8 @@ impl Default for Options {
             include_finished: false,
             include_status: false,
             choose_status: false,
+            replaces: false,
+            declines_snapshots: false,
             exported: BTreeSet::new(),
             selected: None,
             named: BTreeSet::new(),

@@ -1,9 +1,9 @@
-//! Decides when a volume that `kubectl gc delete --keep-volumes` has retained gets its reclaim policy back. From then on,
-//! its data goes with its claim.
+//! What a restore does with the reclaim policy of a volume that the plugin has retained. [`returning_policy`] decides.
 
 use gc_api::ObjectExt;
 use gc_fence::Marks;
-use gc_loss::volume::{Phase, Reclaim, Volume, keys};
+use gc_fence::rescue::{self, ClaimState, Occasion, returning_policy};
+use gc_loss::volume::{Change, Phase, Volume, keys};
 use gc_print::Command;
 use serde_json::Value;
 
@@ -24,82 +24,105 @@ pub(crate) enum Return {
     Leave(Option<Remark>),
 }
 
-/// The marks of the deletions that the files do not undo.
-fn other_marks<'a>(view: &View<'_>, key: &Key, volume: &'a Value) -> Marks<'a> {
-    let saved = view.archive.find(key).map(|index| Marks::of(&view.archive.items[index].object));
-    Marks::of(volume).without(&saved.unwrap_or_default())
+/// The marks of the planned deletions that the files undo.
+fn saved_marks<'a>(view: &View<'a>, key: &Key) -> Marks<'a> {
+    view.archive.item(key).map(|saved| Marks::of(&saved.object)).unwrap_or_default()
 }
 
-fn is_postponed(view: &View<'_>, volume: &Value) -> bool {
-    claim_of(volume).is_some_and(|claim| view.postponed_receiver_of(&claim).is_some())
+/// The patch that reserves a volume for its claim. Unless the deletion was planned, this begins a rescue.
+pub(crate) fn reservation(view: &View<'_>, key: &Key, volume: &Value) -> Value {
+    if saved_marks(view, key).has_deletion() && !Volume::new(volume).policy.destroys_data() {
+        Volume::new(volume).patch(Change::ReserveForRestore)
+    } else {
+        rescue::reserve(volume)
+    }
 }
 
-/// `threat` says who may delete the claim again.
-fn remark(view: &View<'_>, key: &Key, volume: &Value, policy: Reclaim, threat: Option<&str>) -> Remark {
-    let cause = match threat {
-        Some(threat) => {
-            format!(", because {threat}; when the cause is repaired, and a later sync has kept the claim")
-        }
-        None if view.live.guarded_volumes.contains(&key.name) => {
-            let effect = "keeps the policy Retain until the snapshots of its safe point are cleaned up";
-            // Whoever restores a volume without its claim has asked for nothing but its policy.
-            let has_claim = claim_of(volume).is_some_and(|claim| view.archive.find(&claim).is_some());
-            let remark = if has_claim { Remark::routine } else { Remark::warning };
-            return remark(Reason::StillRetained, format!("{key} {effect}"))
-                .in_short(format!("the volume {effect}"));
-        }
-        None if is_postponed(view, volume) => {
-            let effect = "keeps the policy Retain until its application is restored";
-            return Remark::note(Reason::StillRetained, format!("{key} {effect}"))
-                .in_short(format!("the volume {effect}"));
-        }
-        None if other_marks(view, key, volume).is_empty() => {
-            let effect = format!("gets its reclaim policy {} back", policy.as_str());
-            return Remark::routine(Reason::PolicyRestored, format!("{key} {effect}"))
-                .in_short(format!("the volume {effect}"));
-        }
-        None => " for another deletion; when that and its operator have finished".into(),
+/// `ending` continues "keeps the policy Retain".
+fn still_retained(make: fn(Reason, String) -> Remark, key: &Key, ending: &str) -> Remark {
+    make(Reason::StillRetained, format!("{key} keeps the policy Retain{ending}"))
+        .in_short(format!("the volume keeps the policy Retain{ending}"))
+}
+
+fn until_finished(view: &View<'_>, key: &Key, ending: &str) -> Remark {
+    let command = Command::plugin("undo --finish").mergeable(&format!("pv/{}", key.name));
+    still_retained(Remark::warning, key, &format!("{ending}, run")).with_command(view.options.pin(command))
+}
+
+/// Why the rescue of this disk goes on, whatever the occasion. `claim` is the saved one.
+fn objection(view: &View<'_>, claim: Option<&Item>, key: &Key, volume: &Value) -> Option<Remark> {
+    if let Some(threat) = claim.and_then(|claim| threat::to_claim(view, claim, volume)) {
+        let ending =
+            format!(", because {threat}; when the cause is repaired, and a later sync has kept the claim");
+        return Some(until_finished(view, key, &ending));
+    }
+    if view.live.guarded_volumes.contains(&key.name) {
+        return Some(open_rescue(view, claim, key));
+    }
+    view.postponed_receiver_of(&claim_of(volume)?)?;
+    Some(still_retained(Remark::note, key, " until its application is restored"))
+}
+
+fn open_rescue(view: &View<'_>, claim: Option<&Item>, key: &Key) -> Remark {
+    match claim {
+        Some(_) => still_retained(Remark::routine, key, " until the rescue is finished"),
+        // Whoever restores a volume without its claim has asked for nothing but its policy.
+        None => until_finished(view, key, "; to finish its rescue"),
+    }
+}
+
+/// The step for a volume once it is bound to a claim that stays.
+fn once_bound(view: &View<'_>, claim: Option<&Item>, key: &Key, volume: &Value) -> Return {
+    if let Some(objection) = objection(view, claim, key, volume) {
+        return Return::Leave(Some(objection));
+    }
+    let ended = saved_marks(view, key);
+    // Earlier builds have printed `kubectl get pv NAME -o yaml | kubectl gc restore -f -` to end a rescue.
+    let is_piped = claim.is_none() && view.archive.item(key).is_some_and(|saved| view.is_exported(saved));
+    let others = Marks::of(volume).without(&ended);
+    let occasion = if is_piped && !others.has_deletion() {
+        Occasion::Finish { allows_data_loss: false }
+    } else {
+        Occasion::Planned(&ended)
     };
-    let command = Command::kubectl("get").mergeable(&key.reference().type_and_name()).piped_to_restore();
-    Remark::warning(Reason::StillRetained, format!("{key} keeps the policy Retain{cause}, run"))
-        .in_short(format!("the volume keeps the policy Retain{cause}, run"))
-        .with_command(view.options.pin(command))
+    if let Some(policy) = returning_policy(volume, ClaimState::Stays, occasion) {
+        let effect = format!("gets its reclaim policy {} back", policy.as_str());
+        let remark = Remark::routine(Reason::PolicyRestored, format!("{key} {effect}"));
+        return Return::Patch(
+            Volume::new(volume).patch(Change::PutBack(policy)),
+            remark.in_short(format!("the volume {effect}")),
+        );
+    }
+    let remark = if others.has_deletion() {
+        until_finished(view, key, " for another deletion; when that and its operator have finished")
+    } else {
+        open_rescue(view, claim, key)
+    };
+    match others.patch(volume) {
+        Some(patch) => Return::Patch(patch, remark),
+        None => Return::Leave(Some(remark)),
+    }
 }
 
 /// Says what becomes of the policy, if the volume was retained for this saved claim.
 pub(crate) fn announce(view: &View<'_>, claim: &Item, key: &Key, volume: &Value) -> Option<Remark> {
-    let policy = Volume::new(volume).policy_before_retain(claim.object.uid())?;
-    Some(remark(view, key, volume, policy, threat::to_claim(view, claim, volume).as_deref()))
+    Volume::new(volume).policy_before_retain(claim.object.uid())?;
+    match once_bound(view, Some(claim), key, volume) {
+        Return::Patch(_, remark) | Return::Wait(remark) => Some(remark),
+        Return::Leave(remark) => remark,
+    }
 }
 
-/// Decides for a volume that had `policy`, and is bound to a claim that is not being deleted. `claim` is the saved one.
-pub(crate) fn of_bound(
-    view: &View<'_>,
-    claim: Option<&Item>,
-    key: &Key,
-    volume: &Value,
-    policy: Reclaim,
-) -> Return {
-    let threat = claim.and_then(|claim| threat::to_claim(view, claim, volume));
-    let remark = remark(view, key, volume, policy, threat.as_deref());
-    if threat.is_some() || is_postponed(view, volume) || view.live.guarded_volumes.contains(&key.name) {
-        return Return::Leave(Some(remark));
-    }
+/// Decides for a volume that is bound to a claim that is not being deleted. `claim` is the saved one.
+pub(crate) fn of_bound(view: &View<'_>, claim: Option<&Item>, key: &Key, volume: &Value) -> Return {
     // The restore waits for this volume to go, which it does only after its claim.
-    let awaited = (view.is_going(key) && view.restored(key).is_some()).then_some(key);
-    match (other_marks(view, key, volume).leave_on(volume, policy), view.unfinished.or(awaited)) {
-        (None, _) => Return::Leave(Some(remark)),
-        (Some(_), Some(going)) => {
-            let end = if going.kind() == VOLUME {
-                "the restore has ended".into()
-            } else {
-                format!("{going} is gone")
-            };
-            let remark =
-                Remark::note(Reason::StillRetained, format!("{key} keeps the policy Retain until {end}"));
-            Return::Wait(remark.in_short(format!("the volume keeps the policy Retain until {end}")))
+    let is_awaited = view.is_going(key) && view.restored(key).is_some();
+    match (once_bound(view, claim, key, volume), view.unfinished) {
+        _ if is_awaited => Return::Wait(still_retained(Remark::note, key, " until the rescue is finished")),
+        (Return::Patch(..), Some(going)) => {
+            Return::Wait(still_retained(Remark::note, key, &format!(" until {going} is gone")))
         }
-        (Some(patch), None) => Return::Patch(patch, remark),
+        (step, _) => step,
     }
 }
 
@@ -108,11 +131,9 @@ pub(crate) fn of_lone_volume(view: &View<'_>, item: &Item) -> Option<Return> {
     item.object.annotation(keys::EARLIER_POLICY).filter(|_| item.key.kind() == VOLUME)?;
     let volume = view.live.object(&item.key).filter(|live| is_same(&item.object, live))?;
     let key = claim_of(volume).filter(|claim| view.archive.find(claim).is_none())?;
-    // The record names an earlier claim if that was restored from a manifest.
-    let record = volume.annotation(keys::EARLIER_POLICY).and_then(|record| record.split_once(','));
-    let Some(policy) = record.and_then(|(_, claim)| Volume::new(volume).policy_before_retain(claim)) else {
+    if Volume::new(volume).retained_from().is_none() {
         return Some(Return::Leave(None));
-    };
+    }
     let stays = |claim: &Value| {
         let owners = claim.owners().iter().filter_map(|reference| view.archive.owner_key(&key, reference));
         let mut needed = owners.chain([key.clone(), Key::new(NAMESPACE, "", &key.namespace)]);
@@ -120,7 +141,7 @@ pub(crate) fn of_lone_volume(view: &View<'_>, item: &Item) -> Option<Return> {
             && needed.all(|key| view.live.object(&key).is_some() && !view.is_at_risk(&key))
     };
     if Volume::new(volume).phase == Phase::Bound && bound_claim(view.live, volume).is_some_and(stays) {
-        return Some(of_bound(view, None, &item.key, volume, policy));
+        return Some(of_bound(view, None, &item.key, volume));
     }
     let message = format!("keeps the policy Retain, because {key} is gone, or is not known to stay");
     Some(Return::Leave(Some(Remark::warning(Reason::StillRetained, message))))

@@ -26,6 +26,8 @@ reasons! {
     AccountMissing,
     /// The cluster has added to the object.
     Amended,
+    /// An application runs without this disk, and could overwrite it.
+    ApplicationRuns,
     /// The annotations in which an operator records its work are left out.
     BookkeepingDropped,
     /// The annotations in which an operator records its work are restored.
@@ -62,6 +64,8 @@ reasons! {
     FinalizerUnknown,
     /// The object had finished, and would run again.
     Finished,
+    /// The claim is created from a snapshot.
+    FromSnapshot,
     /// The object could finish a deletion.
     HeldBack,
     /// The object is an earlier revision of a workload.
@@ -158,6 +162,8 @@ reasons! {
     StillRetained,
     /// The old object is terminating, and the restore does not wait for it.
     StillTerminating,
+    /// The controller of a workload may have replaced it.
+    Superseded,
     /// The restore waits until the old object is gone.
     Terminating,
     /// The object was created, but a later step is missing.

@@ -5,18 +5,19 @@
 use gc_api::ObjectExt;
 use gc_api::json::text;
 use gc_core::Target;
-use gc_loss::volume::{Change, Doubt, Volume};
+use gc_fence::rescue;
+use gc_loss::volume::{Doubt, Volume};
 use gc_loss::{managed_reason, placeholder_reason};
 use serde_json::Value;
 
 use crate::archive::Item;
 use crate::body::{REPLACED, token_account};
-use crate::handover;
 use crate::key::{CLAIM, Key, SECRET, VOLUME};
 use crate::object::{is_same, set};
 use crate::view::View;
 use crate::volumes::{LastStep, last_step, volume_of};
 use crate::write::patch_for;
+use crate::{handover, moved_on};
 
 const CLAIM_PROTECTION: &str = "kubernetes.io/pvc-protection";
 
@@ -58,8 +59,9 @@ pub(crate) fn newcomer(view: &View<'_>, item: &Item, volumes: &[Value]) -> Optio
         SECRET | ("", "ConfigMap") if !item.object.uid().is_empty() => Ok(of_data(item, live, &target)?),
         _ => return None,
     };
-    let replacement =
-        handover::has_new_owner(view, item).map_or(replacement, |objection| Err(objection.message));
+    let objection =
+        handover::has_new_owner(view, item).or_else(|| moved_on::objection_to_replacing(view, item));
+    let replacement = objection.map_or(replacement, |objection| Err(objection.message));
     let finalizer = live.finalizers().find(|name| *name != CLAIM_PROTECTION);
     let replacement = replacement.and_then(|replacement| match finalizer.filter(|_| replacement.deletes) {
         Some(name) => Err(format!("it would have to be deleted, and its finalizer {name} may destroy data")),
@@ -133,9 +135,9 @@ fn of_claim(
         return Some(Err(format!("{new_key} is terminating, and would go with it")));
     }
     // Even if the volume is retained already, the patch proves that its policy has not changed since the plan.
-    let retain = Volume::new(new).patch(Change::Retain);
+    let retain = rescue::retain(new);
     // The next claim of this name gets the old volume, even if a StatefulSet creates it.
-    let reserve = Volume::new(old).patch(Change::ReserveForRestore);
+    let reserve = rescue::reserve(old);
     Some(Ok(Replacement {
         patches: vec![
             (view.live.target(&new_key, "v1")?, retain),

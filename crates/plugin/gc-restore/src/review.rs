@@ -18,7 +18,7 @@ use crate::reason::Reason;
 use crate::status::Status;
 use crate::view::{Owner, View};
 use crate::volumes::{volume_of, was_bound};
-use crate::{bookkeeping, handover, kept, needs, old_uids, path, status, threat};
+use crate::{bookkeeping, handover, kept, moved_on, needs, old_uids, path, status, threat};
 
 /// Names the differences, old UIDs and missing configuration of one object, or of the one that is about to be created.
 pub(crate) fn review(
@@ -125,7 +125,12 @@ fn differences(
             if view.options.include_status {
                 fields.extend(absent_fields("status", status, &live["status"]));
             }
-            if is_expected && !fields.is_empty() {
+            if moved_on::has_started_afresh(view, item) {
+                let message = "was made again without its saved status, so its operator may serve an older disk; check \
+                               the data before clients write";
+                remarks.push(Remark::warning(Reason::OtherStatus, message));
+                lost.extend(fields);
+            } else if is_expected && !fields.is_empty() {
                 lost.extend(fields);
             } else if !is_created && !contains(&live["status"], status) {
                 remarks.push(Remark::note(Reason::OtherStatus, "does not have the saved status"));

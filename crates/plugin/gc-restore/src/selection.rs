@@ -2,15 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use crate::applications;
 use crate::archive::Archive;
 use crate::body::token_account;
-use crate::disks::{claims_of, of_custom_resources, of_receivers};
+use crate::disks::{claims_of, of_custom_resources};
+use crate::go_back;
 use crate::key::{ENDPOINTS, Key, SERVICE, STATEFUL_SET};
 use crate::volumes::volume_of;
 
 /// Removes the items that are not restored, and notes which claims come without their application.
 pub(crate) fn keep_selected(archive: &mut Archive) {
-    let receivers = of_receivers(archive, &of_custom_resources(archive));
+    let receivers = applications::saved(archive, &of_custom_resources(archive));
     archive.keep(&with_dependents(archive));
     for (receiver, claims) in receivers {
         for claim in claims {
@@ -35,6 +37,7 @@ fn with_dependents(archive: &Archive) -> BTreeSet<usize> {
             followers[leader].push(index);
         }
         followers[index].extend(volume_of(item).and_then(|volume| archive.find(&volume)));
+        followers[index].extend(go_back::sources_of(item).filter_map(|source| archive.find(&source)));
         if key.kind() == STATEFUL_SET {
             followers[index].extend(claims_of(archive, item));
         }

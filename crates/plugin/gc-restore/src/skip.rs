@@ -149,6 +149,8 @@ fn of_its_own(archive: &Archive, live: &Live, item: &Item, options: &Options) ->
     let account = token_account(item).filter(|it| archive.find(it).is_none());
     if is_record(live, key) {
         Some(Remark::note(Reason::Record, "only a record of the past"))
+    } else if key.kind() == VOLUME && item.is_from_snapshot() {
+        Some(Remark::note(Reason::OtherSource, "not needed by the new claim"))
     } else if is_automatic(archive, live, item) {
         Some(Remark::note(Reason::Recreated, "a controller makes new ones"))
     } else if archive.finished.contains(key) && !options.include_finished {
@@ -163,7 +165,10 @@ fn of_its_own(archive: &Archive, live: &Live, item: &Item, options: &Options) ->
             Reason::VolumeLost,
             "the reclaim policy destroys the data when the claim is deleted",
         ))
-    } else if object.annotation(GUARDED_VOLUME).is_some() && key.group == "snapshot.storage.k8s.io" {
+    } else if object.annotation(GUARDED_VOLUME).is_some()
+        && !item.is_from_snapshot()
+        && key.group == "snapshot.storage.k8s.io"
+    {
         Some(Remark::note(Reason::Snapshot, "an earlier safe point, which cannot be taken again"))
     } else if key.group == "snapshot.storage.k8s.io" && source.is_object() && !has_snapshot {
         Some(Remark::warning(

@@ -18,9 +18,9 @@ use crate::write::patch_for;
 /// The API group of snapshots.
 pub const GROUP: &str = SNAPSHOT_CONTENT.0;
 /// The only label of a new snapshot. With those of its claim, an operator or a sync could prune it.
-const LABEL: &str = "kubectl-gc/safe-point";
-/// On a snapshot: the UID of its claim, and the saved UID of the application that was to get the disk.
-const TAKEN_FOR: &str = "kubectl-gc/taken-for";
+pub(crate) const LABEL: &str = "kubectl-gc/safe-point";
+/// On a snapshot and its content: the UID of its claim, and the saved UID of the application that was to get the disk.
+pub(crate) const TAKEN_FOR: &str = "kubectl-gc/taken-for";
 
 /// The classes of the driver of a whole volume.
 pub fn classes_of<'a>(volume: &Value, classes: &'a [Value]) -> Vec<&'a Value> {
@@ -88,6 +88,18 @@ pub fn retain_patch(content: &Value, volume: &str) -> Option<Value> {
     Some(patch)
 }
 
+/// Like [`retain_patch`], and records for which deletion its whole `snapshot` was taken.
+pub fn content_patch(content: &Value, snapshot: &Value) -> Option<Value> {
+    let mut patch = retain_patch(content, snapshot.annotation(GUARDED_VOLUME).unwrap_or_default())?;
+    set(&mut patch, &["metadata", "annotations", TAKEN_FOR], snapshot.annotation(TAKEN_FOR));
+    Some(patch)
+}
+
+/// Whether a content has a copy of its own. One that `--from-snapshots` has made only names that of another.
+pub(crate) fn is_original(content: &Value) -> bool {
+    kind_of(content) == SNAPSHOT_CONTENT && content["spec"]["source"]["snapshotHandle"].is_null()
+}
+
 fn is_safe_point(object: &Value) -> bool {
     object.label(LABEL).is_some()
 }
@@ -113,9 +125,15 @@ pub(crate) fn has_other_source(saved: &Value, live: &Value) -> bool {
     !source.is_empty() && is_chosen && !has_saved_volume && live.uid() != saved.uid()
 }
 
-/// The name of the object from which a claim is filled, or an empty text.
+/// The name of the snapshot or claim from which a claim is filled, or an empty text. Other sources are no choice of the
+/// user: KubeVirt generates a new one for each claim.
 pub(crate) fn source_of(claim: &Value) -> &str {
-    claim["spec"]["dataSourceRef"]["name"].as_str().unwrap_or(claim.text("spec.dataSource.name"))
+    let source = claim["spec"].get("dataSourceRef").unwrap_or(claim.at("spec.dataSource"));
+    if matches!(source.text("kind"), "VolumeSnapshot" | "PersistentVolumeClaim") {
+        source.text("name")
+    } else {
+        ""
+    }
 }
 
 /// The remark for a claim of whose disk there is a snapshot among the `live` snapshots and contents.
@@ -126,7 +144,7 @@ pub(crate) fn remark(view: &View<'_>, claim: &Item, live: &[Value]) -> Option<Re
     }
     let is_created = view.restored(&claim.key).is_some_and(|index| !view.is_settled(index));
     let has_copy = live.iter().any(|object| guarded_volume(object) == Some(&volume.name) && is_cut(object));
-    let message = "if the disk lacks data, go back to its earlier snapshot, as docs/volumes.md describes";
+    let message = "if the disk lacks data, --from-snapshots goes back to its earlier snapshot";
     (is_created && has_copy).then(|| Remark::note(Reason::EarlierSnapshot, message))
 }
 
@@ -149,9 +167,14 @@ fn survivor(view: &View<'_>, claim: &Item, volume: &Key, live: &[Value]) -> Opti
         (is_its_content || is_snapshot_of(object, &claim.key)) && is_cut(object) && !object.is_terminating()
     });
     let newest = survivors.max_by_key(|object| object.created_s())?;
+    let advice = if guarded_volume(newest).is_some() {
+        "restore --from-snapshots creates the claim from it"
+    } else {
+        "a claim that you create from it stays as it is"
+    };
     // Some storage systems destroy the snapshots with their disk, and the objects stay as they were.
     let message = format!(
-        "a snapshot of its disk may have survived in {}, from {}; docs/volumes.md says how to create the claim from it",
+        "a snapshot of its disk may have survived in {}, from {}; {advice}",
         Key::of(newest),
         newest.text("metadata.creationTimestamp")
     );

@@ -20,7 +20,7 @@ use crate::view::View;
 /// Says who may delete a claim again, or an object that takes the claim along.
 pub(crate) fn to_claim(view: &View<'_>, claim: &Item, volume: &Value) -> Option<String> {
     // `delete --keep-volumes` leaves a mark.
-    let is_cause_known = !Marks::of(volume).is_empty();
+    let is_cause_known = Marks::of(volume).has_deletion();
     let mut open: Vec<&Item> = view.holders_of(&claim.key).chain([claim]).collect();
     let is_there = view.live.object(&claim.key).is_some() && !view.is_going(&claim.key);
     let mut threats = BTreeMap::new();

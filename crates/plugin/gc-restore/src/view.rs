@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
 use gc_api::json::text;
+use gc_loss::volume::Volume;
 use serde_json::Value;
 
 use crate::archive::{Archive, Item};
@@ -93,6 +94,32 @@ impl<'a> View<'a> {
             .is_some_and(|key| self.restored(&key).is_none() && is_volume_gone(item, self.live.get(&key)))
     }
 
+    /// The object of this name, unless it is about to go.
+    pub(crate) fn staying(&self, key: &Key) -> Option<&'a Value> {
+        self.live.object(key).filter(|_| !self.is_going(key))
+    }
+
+    /// Whether the disk of a saved claim may have survived, and no claim has it or is about to get it.
+    pub(crate) fn lacks_disk(&self, claim: &Key) -> bool {
+        let Some(volume) = self.archive.item(claim).and_then(volume_of) else { return false };
+        if self.restored(claim).is_none() || self.is_lost(claim) {
+            return false;
+        }
+        match self.staying(claim).map(|live| text(&live["spec"]["volumeName"])) {
+            None => true,
+            Some("") => self.live.object(&volume).is_none_or(|volume| {
+                let claim_uid = Volume::new(volume).claim_uid();
+                claim_uid.is_some() && claim_uid != self.staying(claim).map(Value::uid)
+            }),
+            Some(used) => used != volume.name,
+        }
+    }
+
+    /// The applications that keep data in a claim, each with all its claims.
+    pub(crate) fn applications_of(&self, claim: &Key) -> impl Iterator<Item = (&'a Key, &'a BTreeSet<Key>)> {
+        self.order.receivers.iter().filter(move |(_, claims)| claims.contains(claim))
+    }
+
     /// Whether a custom resource has a disk that may have survived.
     pub(crate) fn has_data(&self, key: &Key) -> bool {
         self.order.disks.get(key).into_iter().flatten().any(|claim| !self.is_lost(claim))
@@ -106,8 +133,7 @@ impl<'a> View<'a> {
 
     /// The applications that get a claim's disk, and are yet to be created.
     pub(crate) fn missing_receivers_of(&self, claim: &Key) -> Vec<usize> {
-        let receivers = self.order.receivers.iter().filter(|(_, claims)| claims.contains(claim));
-        let receivers = receivers.filter_map(|(receiver, _)| self.restored(receiver));
+        let receivers = self.applications_of(claim).filter_map(|(receiver, _)| self.restored(receiver));
         receivers.filter(|index| !self.is_settled(*index)).collect()
     }
 

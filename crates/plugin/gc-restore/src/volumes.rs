@@ -2,7 +2,7 @@
 
 use gc_api::ObjectExt;
 use gc_api::json::text;
-use gc_loss::volume::{Advice, Doubt, Fate, Phase, Reclaim, Volume};
+use gc_loss::volume::{Advice, Doubt, Fate, Phase, Volume};
 use gc_print::Command;
 use serde_json::Value;
 
@@ -129,8 +129,8 @@ pub(crate) fn rebinds(key: &Key, object: &Value) -> Remark {
 pub(crate) enum LastStep {
     /// The volume is still released from the old claim, and the new one has no other.
     Reserve,
-    /// The volume is bound, and had this policy.
-    Revert(Reclaim),
+    /// The volume is bound, and was retained for this claim.
+    Bound,
     /// The volume has to be bound first. The policy Delete destroys a volume that is still released.
     Wait(Remark),
     /// The claim has another volume.
@@ -164,9 +164,9 @@ pub(crate) fn last_step(
     if is_released {
         return Some(LastStep::Reserve);
     }
-    let policy = volume.policy_before_retain(claim.object.uid())?;
+    volume.policy_before_retain(claim.object.uid())?;
     Some(if volume.phase == Phase::Bound && volume.claim_uid() == Some(live.uid()) {
-        LastStep::Revert(policy)
+        LastStep::Bound
     } else {
         let effect = "keeps the policy Retain until it is bound; then run this command again";
         LastStep::Wait(

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use gc_api::ObjectExt;
-use gc_loss::volume::{Volume, keys};
+use gc_loss::volume::Volume;
 use gc_loss::{managed_reason, placeholder_reason};
 use serde_json::Value;
 
@@ -58,7 +57,7 @@ pub fn danger(volume: &Value, now_s: i64) -> Option<String> {
     if needs_retain_for_restore(&Volume::new(volume), now_s) {
         return Some("its reclaim policy destroys the data".into());
     }
-    let is_changed = volume.annotation(keys::EARLIER_POLICY).is_some();
+    let is_changed = Volume::new(volume).retained_from().is_some();
     placeholder_reason(volume)
         .map(String::from)
         .or_else(|| managed_reason(volume, &[]).filter(|_| is_changed))

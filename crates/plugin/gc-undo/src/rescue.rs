@@ -1,6 +1,8 @@
 //! Finds the disks that are about to be destroyed, from the present alone. This takes three lists, and the search for
 //! a deletion can take longer than a provisioner waits.
 
+use std::collections::BTreeMap;
+
 use gc_api::ObjectExt;
 use gc_loss::volume::{Phase, Volume};
 use jiff::Timestamp;
@@ -24,10 +26,19 @@ pub struct LiveStorage {
     pub namespaces: Vec<Value>,
 }
 
+/// A volume whose claim has recently begun to go, and will take the data along.
+pub(crate) struct Endangered {
+    pub(crate) volume: Value,
+    /// Whether the arguments select its claim or namespace. Only then is it retained before the search if nobody can be
+    /// asked.
+    pub(crate) is_selected: bool,
+}
+
 impl LiveStorage {
-    /// The volumes in the selection's namespaces whose claims have recently begun to go, and will take the data along.
-    pub(crate) fn endangered(self, selection: &Selection, now_s: i64) -> Vec<Value> {
-        let is_recent = |time_s: Option<i64>| time_s.is_some_and(|time_s| now_s - time_s <= RECENT_S);
+    /// The endangered volumes in the selection's namespaces.
+    pub(crate) fn endangered(self, selection: &Selection, now_s: i64) -> Vec<Endangered> {
+        let claims: BTreeMap<&str, &Value> = self.claims.iter().map(|it| (it.uid(), it)).collect();
+        let namespaces: BTreeMap<&str, &Value> = self.namespaces.iter().map(|it| (it.name(), it)).collect();
         let mut endangered = Vec::new();
         for object in self.volumes {
             let volume = Volume::new(&object);
@@ -35,18 +46,36 @@ impl LiveStorage {
             if !volume.goes_with_claim() || volume.is_terminating() || !is_in_reach(&volume, selection) {
                 continue;
             }
-            let claim = self.claims.iter().find(|claim| Some(claim.uid()) == volume.claim_uid());
-            let home = volume.claim.map(|claim| claim.namespace);
-            let namespace = self.namespaces.iter().find(|it| Some(it.name()) == home);
-            let is_going = is_recent(claim.and_then(|claim| claim.deleted_s()))
-                || is_recent(namespace.and_then(Value::deleted_s))
-                || volume.phase == Phase::Released && is_recent(released_s(&object));
-            if is_going && !claim.is_some_and(is_routine) {
-                endangered.push(object);
+            let claim = volume.claim_uid().and_then(|uid| claims.get(uid).copied());
+            let namespace = volume.claim.and_then(|claim| namespaces.get(claim.namespace).copied());
+            let released_s = released_s(&object).filter(|_| volume.phase == Phase::Released);
+            let latest_s =
+                claim.and_then(Value::deleted_s).max(namespace.and_then(Value::deleted_s)).max(released_s);
+            if latest_s.is_none_or(|time_s| RECENT_S < now_s - time_s) || claim.is_some_and(is_routine) {
+                continue;
             }
+            let is_selected = is_named(&volume, selection)
+                || claim.is_some_and(|claim| selects(selection, "PersistentVolumeClaim", claim))
+                || namespace.is_some_and(|namespace| selects(selection, "Namespace", namespace));
+            endangered.push(Endangered { volume: object, is_selected });
         }
         endangered
     }
+}
+
+/// Whether a terminating object of this kind is selected by its UID, its type, its labels or the time of its deletion.
+fn selects(selection: &Selection, kind: &str, object: &Value) -> bool {
+    let is_open =
+        selection.types.is_empty() && selection.uids.is_empty() && selection.unknown_words.is_empty();
+    let has_type =
+        selection.types.iter().any(|it| it.is_core(kind) && ["", object.name()].contains(&&*it.name));
+    (is_open || has_type || selection.uids.iter().any(|uid| uid == object.uid()))
+        && object.deleted_s().is_some_and(|time_s| selection.since_s.unwrap_or(0) <= time_s)
+        && selection.labels.as_ref().is_none_or(|labels| labels.matches(object))
+        && selection
+            .release
+            .as_deref()
+            .is_none_or(|it| object.annotation("meta.helm.sh/release-name") == Some(it))
 }
 
 fn released_s(volume: &Value) -> Option<i64> {
@@ -62,9 +91,8 @@ fn is_in_reach(volume: &Volume<'_>, selection: &Selection) -> bool {
     namespaces.is_none_or(|namespaces| volume.claim.is_some_and(|claim| namespaces.contains(claim.namespace)))
 }
 
-/// Whether the selection names the volume's claim or that claim's namespace. Only such a volume is retained before the
-/// search without a question.
-pub(crate) fn is_named(volume: &Volume<'_>, selection: &Selection) -> bool {
+/// Whether the selection names the volume's claim or that claim's namespace.
+fn is_named(volume: &Volume<'_>, selection: &Selection) -> bool {
     let Some(claim) = volume.claim else { return false };
     selection.types.iter().any(|wanted| {
         let is_claim = wanted.name == claim.name && selection.namespace_of(wanted) == claim.namespace;

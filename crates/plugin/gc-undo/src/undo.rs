@@ -12,7 +12,7 @@ use crate::history::History;
 use crate::listing::{self, ListFiles};
 use crate::neighbors::{self, Neighbors};
 use crate::record::{Record, Records};
-use crate::rescue::{LiveStorage, is_named};
+use crate::rescue::{Endangered, LiveStorage};
 use crate::selection::Selection;
 use crate::source::{Answer, Read, Scope, Wanted};
 use crate::surroundings::Surroundings;
@@ -93,6 +93,8 @@ pub struct Undo {
     is_saved: bool,
     /// The live volumes whose claims were going before the search.
     endangered: Vec<Value>,
+    /// Those of them that are offered before the search.
+    urgent: Vec<Value>,
     /// The live volumes of the members. `None` if they cannot be listed.
     volumes: Option<Vec<Value>>,
     /// The UIDs of the definitions that were offered.
@@ -102,7 +104,7 @@ pub struct Undo {
 }
 
 impl Undo {
-    /// `can_ask` says whether a person answers the questions. If not, only what the selection names is changed.
+    /// `can_ask` says whether a person answers the questions. If not, only what the selection covers is changed.
     pub fn new(selection: Selection, can_ask: bool, now_s: i64) -> Undo {
         Undo {
             phase: Phase::ReadStorage,
@@ -115,6 +117,7 @@ impl Undo {
             contents: Contents::default(),
             is_saved: true,
             endangered: Vec::new(),
+            urgent: Vec::new(),
             volumes: None,
             offered_definitions: BTreeSet::new(),
             neighbors: None,
@@ -145,8 +148,7 @@ impl Undo {
             Phase::SearchEverything => self.read_history().or(Some(Step::NotFound)),
             Phase::ReadList => self.read_history().or_else(|| self.begin_list()),
             Phase::SaveList => self.read_surroundings().or_else(|| self.save_list()),
-            Phase::RetainForList if self.can_ask => self.read_volumes(Phase::Choose),
-            Phase::RetainForList => self.then(Phase::Choose, None),
+            Phase::RetainForList => self.read_volumes(Phase::Choose),
             Phase::Choose => self.retain(needs_retain_before_choice).or_else(|| Some(self.ask())),
             Phase::ReadContents => self.read_surroundings().or_else(|| self.finish_contents()),
             Phase::ReadVolumes => self.read_volumes(Phase::Retain),
@@ -168,10 +170,7 @@ impl Undo {
     }
 
     fn rescue(&mut self) -> Option<Step> {
-        let selection = &self.history.selection;
-        let offered =
-            self.endangered.iter().filter(|it| self.can_ask || is_named(&Volume::new(it), selection));
-        let offered: Vec<Value> = offered.cloned().collect();
+        let offered = std::mem::take(&mut self.urgent);
         self.then(Phase::Search, (!offered.is_empty()).then_some(Step::Retain(offered)))
     }
 
@@ -395,7 +394,14 @@ impl Undo {
 
     /// Records the result of [`Step::ReadStorage`].
     pub fn observe_storage(&mut self, storage: LiveStorage) {
-        self.endangered = storage.endangered(&self.history.selection, self.history.now_s);
+        for Endangered { volume, is_selected } in
+            storage.endangered(&self.history.selection, self.history.now_s)
+        {
+            if is_selected || self.can_ask {
+                self.urgent.push(volume.clone());
+            }
+            self.endangered.push(volume);
+        }
     }
 
     /// Records the result of [`Step::ReadVolumes`].

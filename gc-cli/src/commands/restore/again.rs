@@ -10,8 +10,8 @@ use crate::commands::shared::save::Saved;
 
 /// The arguments of `restore`.
 pub(super) struct Arguments {
-    /// The command with only those that name the files.
-    files: Command,
+    /// Those that name the files.
+    files: Vec<String>,
     /// Those that say which objects return.
     selection: Vec<String>,
     /// Those that say how they return.
@@ -32,27 +32,22 @@ impl Arguments {
             filename: _,
             recursive,
             selector,
+            from_snapshots,
             settings,
             // The next run has another plan, which needs its own consent.
             confirmation: _,
         } = flags;
-        let mut command = Command::plugin("restore");
-        for file in files {
-            command = command.word("-f").word(&file.to_string_lossy());
-        }
-        if *recursive {
-            command = command.word("-R");
-        }
-        Arguments {
-            files: command,
-            selection: selection(cluster, words, selector),
-            switches: switches(settings),
-        }
+        let mut files: Vec<String> =
+            files.iter().flat_map(|file| ["-f".into(), file.to_string_lossy().into()]).collect();
+        files.extend(recursive.then(|| "-R".into()));
+        let mut switches = switches(settings);
+        switches.extend(from_snapshots.then(|| "--from-snapshots".into()));
+        Arguments { files, selection: selection(cluster, words, selector), switches }
     }
 
     /// The file has only the chosen objects, so no selection is needed.
     pub(super) fn of_undo(saved: &Saved, settings: &Settings) -> Arguments {
-        let files = saved.undo_command();
+        let files = vec!["-f".into(), saved.path.to_string_lossy().into()];
         Arguments { files, selection: Vec::new(), switches: switches(settings) }
     }
 
@@ -71,7 +66,12 @@ impl Arguments {
 
     /// The start of a command that restores other objects of the same files.
     pub(super) fn files_only(&self) -> Command {
-        self.files.clone()
+        Command::plugin("restore").words(&self.files)
+    }
+
+    /// The command that finishes the rescue of the files' disks.
+    pub(super) fn finish(&self) -> Command {
+        Command::plugin("undo --finish").words(&self.files)
     }
 }
 

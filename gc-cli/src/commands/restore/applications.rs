@@ -91,21 +91,23 @@ impl Plan<'_> {
     /// The StatefulSets that were scaled down on the advice of an earlier run, or of `why`.
     fn name_stopped_sets(&self, cluster: &Cluster, out: &mut Report<'_>) {
         let Some(resource) = cluster.built_in("apps", "statefulsets") else { return };
-        let namespaces: BTreeSet<&str> = self.new_claims().map(|claim| &*claim.key.namespace).collect();
+        let handed_over = self.handovers.iter().map(|handover| &handover.claim);
+        let claims: Vec<&Key> = self.new_claims().map(|claim| &claim.key).chain(handed_over).collect();
+        let namespaces: BTreeSet<&str> = claims.iter().map(|claim| &*claim.namespace).collect();
         let mut stopped = Vec::new();
         for namespace in namespaces {
             // The restore is complete without this advice.
             let _ = cluster.client.list_objects(resource, namespace, &mut |set| {
                 let is_told = self.has_asked_to_stop && self.unmounting.restarts(&set);
-                if set["spec"]["replicas"] == 0 && !is_told && !self.restore.is_saved(&set.reference()) {
+                let is_as_saved = self.newcomers.is_empty() && self.restore.is_saved(&set.reference());
+                if set["spec"]["replicas"] == 0 && !is_told && !is_as_saved {
                     stopped.push(set);
                 }
             });
         }
         for set in &stopped {
             let is_restored = |prefix: &String| {
-                let mut keys = self.new_claims().map(|claim| &claim.key);
-                keys.any(|key| {
+                claims.iter().any(|key| {
                     key.namespace == set.namespace() && key.name.trim_end_matches(char::is_numeric) == prefix
                 })
             };

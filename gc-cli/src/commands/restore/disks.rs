@@ -3,22 +3,53 @@
 use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
-use gc_restore::{Handover, Restore};
+use gc_client::Error;
+use gc_restore::{Handover, Restore, from_snapshots};
 use serde_json::Value;
 
 use crate::cluster::Cluster;
-use crate::commands::shared::safe_point::{Disk, choose_classes, list_snapshots};
+use crate::commands::shared::safe_point::{Disk, choose_classes, list, list_snapshots};
+use crate::output::failure::Failure;
 
-pub(super) fn match_claims(cluster: &Cluster, restore: &mut Restore, volumes: &[Value]) {
-    let Some(resource) = cluster.built_in("", "persistentvolumeclaims") else { return };
-    let mut claims = Vec::new();
-    for namespace in restore.namespaces_of_applications() {
-        let listed = cluster.client.list_objects(resource, &namespace, &mut |claim| claims.push(claim));
-        if cluster.noting(resource, listed).is_none() {
-            return;
-        }
+/// Fails if a list fails for a passing cause: the safeguards for disks depend on these lists.
+pub(super) fn match_applications(
+    cluster: &Cluster,
+    restore: &mut Restore,
+    volumes: &[Value],
+) -> Result<(), Failure> {
+    let namespaces = restore.namespaces_of_applications();
+    if let Some(claims) = list_if_allowed(cluster, "", "persistentvolumeclaims", &namespaces)? {
+        restore.match_claims(claims, volumes);
     }
-    restore.match_claims(claims, volumes);
+    let mut workloads = Vec::new();
+    for (group, resource) in [("apps", "statefulsets"), ("apps", "deployments"), ("", "pods")] {
+        workloads.extend(list_if_allowed(cluster, group, resource, &namespaces)?.unwrap_or_default());
+    }
+    restore.match_workloads(workloads);
+    Ok(())
+}
+
+fn list_if_allowed(
+    cluster: &Cluster,
+    group: &str,
+    resource: &str,
+    namespaces: &BTreeSet<String>,
+) -> Result<Option<Vec<Value>>, Failure> {
+    match cluster.list_in(group, resource, namespaces) {
+        Err(error) if !matches!(&error, Error::Status(status) if status.code == 403) => {
+            Err(Failure::new(format!("cannot list {resource}")).because(error).hint("run the restore again"))
+        }
+        listed => Ok(cluster.noting(&resource, listed)),
+    }
+}
+
+/// For `--from-snapshots`.
+pub(super) fn go_back(cluster: &Cluster, objects: &mut Vec<Value>) -> Result<(), Failure> {
+    let mut live = cluster.list_volumes(|_| true)?;
+    for resource in ["volumesnapshotcontents", "volumesnapshots"] {
+        live.extend(list(cluster, resource, "")?);
+    }
+    from_snapshots(objects, &live).map_err(|cause| Failure::new(format!("--from-snapshots: {cause}")))
 }
 
 /// `volumes` has the name of each volume whose policy the restore could put back.

@@ -89,7 +89,11 @@ impl Plan<'_> {
                         self.restore.set_resources(&discovery.resources, &discovery.failed);
                     }
                 }
-                Step::Done(result) => return Progress::Done(result),
+                Step::Done(result) => {
+                    // Somebody else starts the applications of the disks that are left.
+                    self.secure_disks(cluster, sender, &[], out);
+                    return Progress::Done(result);
+                }
             }
         }
     }
@@ -177,9 +181,7 @@ impl Plan<'_> {
         let mut reached = Vec::new();
         for index in 0..self.disks.len() {
             let disk = &self.disks[index];
-            if self.hands_over(index, writes)
-                || disk.state == State::Planned && disk.read_claim(cluster).is_object()
-            {
+            if self.hands_over(index, writes) || disk.state == State::Planned && disk.is_back(cluster) {
                 self.disks[index].state = State::Pending;
                 reached.push(index);
             }

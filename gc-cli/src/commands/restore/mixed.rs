@@ -10,7 +10,7 @@ use crate::output::style::Style;
 fn risk(mixed: &MixedDisks, style: &Style) -> String {
     format!(
         "{} can copy an empty disk ({}) over the rescued ones ({}), which erases their data.",
-        mixed.application,
+        mixed.name(),
         style.list(mixed.empty.iter().map(|claim| &claim.name)),
         style.list(mixed.rescued.iter().map(|claim| &claim.name))
     )
@@ -31,20 +31,22 @@ pub(super) fn advise(restore: &Restore, arguments: &Arguments, out: &mut Report<
         let application = &mixed.application;
         let is_saved = |key: &&Key| restore.is_in_files(key);
         let rescued: Vec<&Key> = mixed.rescued.iter().filter(is_saved).collect();
-        if !rescued.is_empty() {
+        // Otherwise the application is there already, or somebody else starts it.
+        let is_created = restore.is_missing(application);
+        if is_created && !rescued.is_empty() {
             let text = format!("To get only the rescued claims of {application}, and copy their data first:");
             out.todo(&text, arguments.command_with(&selection(&rescued)));
         }
         // An application does not bring the claims along that only have its label.
-        let all: Vec<&Key> =
-            [application].into_iter().chain(rescued).chain(mixed.empty.iter().filter(is_saved)).collect();
+        let parts = [application].into_iter().chain(&mixed.others).filter(|_| is_created);
+        let all: Vec<&Key> = parts.chain(rescued).chain(mixed.empty.iter().filter(is_saved)).collect();
         let text = format!("{} To take that risk, name it:", risk(mixed, out.style));
         out.todo(&text, arguments.command_with(&selection(&all)));
     }
     !held.is_empty()
 }
 
-fn selection(keys: &[&Key]) -> Vec<String> {
+pub(super) fn selection(keys: &[&Key]) -> Vec<String> {
     let mut words = Vec::from_iter(keys.iter().map(|key| key.reference().type_and_name()));
     // `-n` would exclude the objects of other namespaces.
     if let Some(first) = keys.first()

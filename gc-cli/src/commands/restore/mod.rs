@@ -11,6 +11,7 @@ mod execute;
 mod keep;
 mod leftovers;
 mod mixed;
+mod moved_on;
 mod plan;
 mod print;
 mod read;
@@ -27,10 +28,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use gc_api::{ObjectExt, Reference};
-use gc_loss::volume::Volume;
 use gc_print::Command;
 use gc_restore::{Action, Entry, Options, Restore};
-use gc_undo::disks::needs_retain_for_restore;
 use gc_why::shell_word;
 use serde_json::Value;
 
@@ -67,6 +66,9 @@ pub(crate) struct Flags {
     /// Restore only the objects with these labels, for example app=web, with their dependents.
     #[arg(short = 'l', long, value_name = "LABELS", default_value = "", hide_default_value = true)]
     selector: String,
+    /// Create the claims from the snapshots that an earlier restore or delete has taken. Their old volumes stay.
+    #[arg(long, conflicts_with = "replace")]
+    from_snapshots: bool,
     #[command(flatten)]
     settings: Settings,
     #[command(flatten)]
@@ -88,7 +90,8 @@ pub(crate) struct Settings {
     /// keeps the history for kubectl rollout undo.
     #[arg(long)]
     include_controlled: bool,
-    /// Take no snapshot of a rescued disk before an operator or a StatefulSet with several replicas gets it.
+    /// Take no snapshot of a rescued disk before an operator or StatefulSets with several replicas get it, even if
+    /// they are running.
     #[arg(long)]
     no_snapshot: bool,
     /// Also create finished Jobs, Pods and custom resources, such as a Restore. They run again.
@@ -115,6 +118,8 @@ impl Settings {
         options.include_finished = self.include_finished;
         options.include_status = self.include_status == Some(true);
         options.choose_status = self.include_status.is_none();
+        options.replaces = self.replace;
+        options.declines_snapshots = self.no_snapshot;
         options.timeout = self.timeout;
         options.now_s = cluster.now_s();
         options
@@ -141,7 +146,10 @@ pub(crate) fn run(
     }
     let arguments = Arguments::of_restore(cluster, &files, &words, flags);
     let empty_definitions = definitions::without_objects(cluster, &manifests);
-    let objects: Vec<Value> = manifests.into_iter().map(|manifest| manifest.object).collect();
+    let mut objects: Vec<Value> = manifests.into_iter().map(|manifest| manifest.object).collect();
+    if flags.from_snapshots {
+        disks::go_back(cluster, &mut objects)?;
+    }
     let plan = |cluster: &ClusterView| {
         Plan::new(cluster, objects.clone(), options.clone(), &flags.settings, &arguments, &BTreeSet::new())
     };
@@ -149,8 +157,6 @@ pub(crate) fn run(
     let has_warning = carry_out(cluster, plan, &mut offers, driver, out)?;
     name_nearby_files(&files, out);
     definitions::advise_undo(&empty_definitions, out);
-    let saved_uids = objects.iter().map(|object| object.uid().to_owned()).collect();
-    offers.name_still_retained(&saved_uids, out);
     Ok(has_warning)
 }
 
@@ -187,7 +193,7 @@ pub(crate) fn run_saved(
     let arguments = Arguments::of_undo(saved, settings);
     let plan = |cluster: &ClusterView| {
         Plan::new(cluster, objects.clone(), options.clone(), settings, &arguments, &unused)
-            .of_undo(saved, unmounting.clone())
+            .map(|plan| plan.of_undo(saved, unmounting.clone()))
     };
     carry_out(cluster, plan, offers, driver, out)
 }
@@ -207,25 +213,24 @@ pub(crate) fn needless(
 
 fn carry_out<'a>(
     cluster: &mut ClusterView,
-    make_plan: impl Fn(&ClusterView) -> Plan<'a>,
+    make_plan: impl Fn(&ClusterView) -> Result<Plan<'a>, Failure>,
     offers: &mut RetainOffers<'_>,
     mut driver: Driver<'_>,
     out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
-    let (mut plan, confirmation) = (make_plan(cluster), offers.confirmation);
+    let (mut plan, confirmation) = (make_plan(cluster)?, offers.confirmation);
     let missing_namespaces = leftovers::missing_namespaces(cluster, &plan.entries);
     let left = leftovers::volumes_at_risk(cluster, &missing_namespaces, out)?;
     leftovers::warn_if_claims_are_hidden(cluster, &plan.entries, &missing_namespaces, out);
     // A digest stands for the plan without this step.
     if confirmation.expect.is_none() && confirmation.dry_run == DryRun::None {
         let left_uids: BTreeSet<String> = left.iter().map(|volume| volume.uid().to_owned()).collect();
-        let mut endangered = plan.released.clone();
-        endangered.retain(|volume| needs_retain_for_restore(&Volume::new(volume), cluster.now_s()));
+        let mut endangered = plan.endangered(cluster.now_s());
         endangered.retain(|volume| !left_uids.contains(volume.uid()));
         endangered.extend(left);
         let mut volumes = offers.offer(cluster, endangered, driver.reborrow(), out)?;
         if volumes.iter().any(|volume| !plan.released.contains(volume)) {
-            plan = make_plan(cluster);
+            plan = make_plan(cluster)?;
         }
         volumes.retain(|volume| left_uids.contains(volume.uid()));
         leftovers::check_retained(volumes, offers, out)?;
@@ -246,16 +251,10 @@ fn carry_out<'a>(
     plan.advise_restart(cluster, result.as_ref().ok().and_then(Option::as_deref), out);
     let result = result?;
     if confirmation.dry_run == DryRun::None {
-        safe_point::advise_clean_up(
-            cluster,
-            &plan.restore,
-            &plan.disks,
-            result.as_ref().unwrap_or(&plan.entries),
-            out,
-        );
+        safe_point::advise_finishing(&plan, result.as_ref().unwrap_or(&plan.entries), out);
     }
     deployers::advise_remote(&plan.entries, plan.arguments.files_only(), out);
-    let has_new_owner = plan.offer_deleting_owners(out);
+    let has_new_owner = moved_on::advise(cluster, &plan, out);
     let can_replace = !has_new_owner && plan.offer_replacing(cluster, out);
     let replaced = plan.replaced_data(result.as_deref().unwrap_or_default());
     restart::advise(cluster, &replaced, out);
@@ -268,7 +267,7 @@ fn carry_out<'a>(
     if show_warnings(cluster, out) && warnings_are_errors {
         out.fail(Failure::new("the server has sent warnings, and --warnings-as-errors is set"));
     }
-    Ok(conclude(result.as_ref().unwrap_or(&plan.entries), &plan, out))
+    Ok(conclude(result.as_ref().unwrap_or(&plan.entries), &plan, has_new_owner, out))
 }
 
 /// Returns what has become of each object. `None` after a dry run, or if there was nothing to do.
@@ -339,7 +338,7 @@ fn read_files(
 }
 
 /// Adds the result for scripts and the errors. Returns whether there is a warning.
-fn conclude(entries: &[Entry], plan: &Plan<'_>, out: &mut Report<'_>) -> bool {
+fn conclude(entries: &[Entry], plan: &Plan<'_>, has_next_step: bool, out: &mut Report<'_>) -> bool {
     if out.format != Format::Text {
         out.add(plan.to_json(entries));
     }
@@ -352,7 +351,7 @@ fn conclude(entries: &[Entry], plan: &Plan<'_>, out: &mut Report<'_>) -> bool {
         let failure = Failure::new(format!("cannot restore {failed}"));
         out.fail(match plan.source {
             // The same command would end in the same way.
-            _ if has_mixed_disks || needs_administrator => failure,
+            _ if has_mixed_disks || needs_administrator || has_next_step => failure,
             // `advise_restart` has given the command, in its place among the steps.
             _ if entries.iter().any(applications::is_missing_storage) && !plan.unmounting.is_empty() => {
                 failure

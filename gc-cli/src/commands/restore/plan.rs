@@ -8,6 +8,7 @@ use gc_client::Error;
 use gc_loss::volume::Volume;
 use gc_print::Command;
 use gc_restore::{Action, Entry, Handover, Key, Newcomer, Options, Reason, Restore, claims_of_templates};
+use gc_undo::disks::needs_retain_for_restore;
 use serde_json::Value;
 
 use super::again::Arguments;
@@ -50,7 +51,7 @@ pub(super) struct Plan<'a> {
     holds: Holds,
     pub(super) entries: Vec<Entry>,
     /// What `--replace` replaces. These objects have no entries.
-    newcomers: Vec<Newcomer>,
+    pub(super) newcomers: Vec<Newcomer>,
     saved_newcomers: Option<Saved>,
     /// The file of `undo`.
     pub(super) source: Option<&'a Saved>,
@@ -73,7 +74,7 @@ impl<'a> Plan<'a> {
         settings: &'a Settings,
         arguments: &'a Arguments,
         unused: &BTreeSet<String>,
-    ) -> Plan<'a> {
+    ) -> Result<Plan<'a>, Failure> {
         let volumes = list_volumes(cluster, &objects).map_err(request_error);
         objects.extend(claims_of_templates(
             &objects,
@@ -93,6 +94,8 @@ impl<'a> Plan<'a> {
         read_all(cluster, &mut restore);
         restore.check_disks(|volume| disk_loss(cluster, volume));
         let mut released = volumes.unwrap_or_default();
+        disks::match_applications(cluster, &mut restore, &released)?;
+        restore.hold_mixed();
         let mut newcomers = if settings.replace { restore.newcomers(&released) } else { Vec::new() };
         for Newcomer { key, replacement, .. } in newcomers.extract_if(.., |it| it.replacement.is_err()) {
             restore.replaced(&key, replacement.map(drop));
@@ -103,9 +106,7 @@ impl<'a> Plan<'a> {
         let holds = Holds::find(cluster, &mut restore, &namespaces, unused);
         let replaced = newcomers.iter().map(|it| format!("\n{} {:?}", it.object, it.replacement));
         disks::match_snapshots(cluster, &mut restore, &namespaces, &volume_names);
-        disks::match_claims(cluster, &mut restore, &released);
         administrator::leave_mounted_claims(cluster, &mut restore);
-        restore.hold_mixed();
         let handovers = restore.handovers();
         let disks = disks::plan(cluster, &mut restore, &handovers, !settings.no_snapshot);
         let classes =
@@ -114,15 +115,14 @@ impl<'a> Plan<'a> {
         let entries = entries(&restore, &newcomers);
         // Earlier claims of the same name can have left other volumes, which this restore does not need.
         // A claim that is held back still needs its volume for the next run.
-        let created = entries.iter().filter(|entry| entry.action == Action::Create || is_held_back(entry));
-        let needed: BTreeSet<String> = created.filter_map(|entry| restore.volume_of(&entry.key)).collect();
+        let needed = restore.needed_volumes();
         released.retain(|object| {
             let volume = Volume::new(object);
             // Retained, a terminating volume in the trash would go at once, and no file would name its disk.
             let would_vanish = volume.is_in_trash && volume.is_terminating();
             needed.contains(volume.name) && volume.claim_uid().is_some() && !would_vanish
         });
-        Plan {
+        Ok(Plan {
             settings,
             arguments,
             restore,
@@ -139,7 +139,7 @@ impl<'a> Plan<'a> {
             has_asked_to_stop: false,
             digest,
             started,
-        }
+        })
     }
 
     /// `undo` has no `--expect`, because its first steps change this plan.
@@ -147,20 +147,21 @@ impl<'a> Plan<'a> {
         Plan { source: Some(source), unmounting, digest: String::new(), ..self }
     }
 
-    /// Returns whether a custom resource was made again, and has to go before its old disks can return.
-    pub(super) fn offer_deleting_owners(&self, out: &mut Report<'_>) -> bool {
-        let owners = self.restore.recreated_owners();
-        for owner in &owners {
-            let text = format!(
-                "{owner} was made again, and lacks the old data. Pause whatever makes it, such as the sync from Git, \
-                 and delete the newer one. This keeps its volumes, saves it, and asks:"
-            );
-            out.todo(&text, Command::plugin("delete --keep-volumes").object(&owner.reference()));
-        }
-        if !owners.is_empty() {
-            out.todo("Then:", self.arguments.command_for_all());
-        }
-        !owners.is_empty()
+    /// The volumes to retain before the question.
+    pub(super) fn endangered(&self, now_s: i64) -> Vec<Value> {
+        let created =
+            self.entries.iter().filter(|entry| entry.action == Action::Create).map(|entry| &entry.key);
+        let returning = created.chain(self.newcomers.iter().map(|newcomer| &newcomer.key));
+        let reserved: BTreeSet<String> =
+            returning.filter_map(|claim| self.restore.volume_of(claim)).collect();
+        let mut endangered = self.released.clone();
+        // Its reservation retains a volume too. One that is held back would expire in the trash.
+        endangered.retain(|object| {
+            let volume = Volume::new(object);
+            needs_retain_for_restore(&volume, now_s)
+                || volume.policy.destroys_data() && !reserved.contains(volume.name)
+        });
+        endangered
     }
 
     /// Returns whether there is something to replace.
@@ -214,6 +215,22 @@ impl<'a> Plan<'a> {
         true
     }
 
+    /// With `--no-snapshot`, an application that has gone on without its disks can get them.
+    fn warn_about_running(&self, out: &mut Report<'_>) {
+        let claims =
+            self.handovers.iter().filter(|handover| handover.receivers.is_empty()).map(|it| &it.claim);
+        let names =
+            Vec::from_iter(claims.filter(|it| !self.restore.running_with(it).is_empty()).map(|it| &it.name));
+        if self.settings.no_snapshot && !names.is_empty() {
+            let text = format!(
+                "The running application gets the only copy of the data in {}, and can overwrite it.",
+                out.style.list(names)
+            );
+            out.empty_line();
+            out.show("", &Finding::new(Topic::Warning, text));
+        }
+    }
+
     /// The Secrets and ConfigMaps that `--replace` has changed.
     pub(super) fn replaced_data<'r>(&self, result: &'r [Entry]) -> Vec<&'r Key> {
         let done = result.iter().filter(|entry| entry.action != Action::Fail && !print::is_storage(entry));
@@ -236,15 +253,6 @@ impl<'a> Plan<'a> {
         }
         fields
     }
-}
-
-fn is_held_back(entry: &Entry) -> bool {
-    entry.remarks.iter().any(|it| {
-        matches!(
-            it.kind,
-            Reason::OwnerRecreated | Reason::DeletionUnderWay | Reason::StatusStale | Reason::MixedDisks
-        )
-    })
 }
 
 fn entries(restore: &Restore, newcomers: &[Newcomer]) -> Vec<Entry> {
@@ -280,6 +288,8 @@ impl Change for Plan<'_> {
         }
         self.holds.explain(self.arguments, out);
         mixed::warn_about_named(&self.restore, out);
+        self.warn_about_running(out);
+        safe_point::advise_stopping_operators(&self.restore, out);
         Ok(())
     }
 
@@ -295,6 +305,9 @@ impl Change for Plan<'_> {
         parts
             .map(|(verb, number)| format!("{verb} {}", print::count(number)))
             .reduce(|a, b| format!("{a} and {b}"))
+            .or_else(|| {
+                self.disks.iter().any(|disk| disk.class.is_some()).then(|| "take the snapshots".into())
+            })
     }
 
     /// Only replacements are critical: another object that fails stops only those that need it. The server's errors change the plan.

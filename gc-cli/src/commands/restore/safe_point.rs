@@ -3,21 +3,14 @@
 use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
-use gc_api::json::Json;
-use gc_loss::volume::{Phase, Volume, keys};
 use gc_print::Command;
-use gc_restore::snapshots::{guarded_volume, is_cut};
 use gc_restore::{Action, Entry, Handover, Key, Reason, Restore};
-use serde_json::Value;
 
-use super::print::is_storage;
+use super::plan::Plan;
 use crate::cluster::Cluster;
 use crate::commands::shared::mounts::pods_of;
-use crate::commands::shared::safe_point::{
-    Disk, State, ambiguity, claim_names, list_snapshots, removal_commands,
-};
+use crate::commands::shared::safe_point::{Disk, State, ambiguity, claim_names};
 use crate::commands::shared::volumes::replica_risk;
-use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 
 pub(super) fn show_plan(disks: &[Disk], out: &mut Report<'_>) {
@@ -76,79 +69,34 @@ pub(super) fn name_unstarted(
     }
 }
 
-/// Prints the commands that end the safe points of this restore's disks, also those that earlier runs have taken.
-pub(super) fn advise_clean_up(
-    cluster: &Cluster,
-    restore: &Restore,
-    disks: &[Disk],
-    result: &[Entry],
-    out: &mut Report<'_>,
-) {
-    // The rescue goes on while a claim or its application is not complete.
-    if result.iter().any(|entry| entry.action == Action::Fail) {
-        return;
-    }
-    let planned: Vec<&Disk> = disks.iter().filter(|disk| disk.class.is_some()).collect();
-    let mut volumes = restore.surviving_volumes();
-    volumes.extend(
-        planned.iter().filter(|disk| disk.state == State::Cut).map(|disk| disk.volume.name().to_owned()),
-    );
-    if volumes.is_empty() {
-        return;
-    }
-    let claims = result.iter().filter(|entry| is_storage(entry) && !entry.key.namespace.is_empty());
-    let mut namespaces: BTreeSet<&str> = claims.map(|claim| &*claim.key.namespace).collect();
-    namespaces.extend(planned.iter().map(|disk| &*disk.namespace));
-    let mut snapshots = list_snapshots(cluster, namespaces.into_iter()).objects;
-    snapshots.retain(|object| guarded_volume(object).is_some_and(|name| volumes.contains(name)));
-
-    name_earlier_snapshots(&snapshots, disks, out);
-
-    let mut retained: BTreeSet<&str> = snapshots.iter().filter_map(guarded_volume).collect();
-    retained.extend(planned.iter().map(|disk| disk.volume.name()));
-    retained
-        .retain(|name| gets_policy_back(&cluster.read_built_in("", "persistentvolumes", "", name), result));
-    let effect = match (snapshots.is_empty(), retained.is_empty()) {
-        (true, true) => return,
-        (true, false) => "puts the reclaim policy back",
-        (false, true) => "destroys the snapshots",
-        (false, false) => "destroys the snapshots, and puts the reclaim policy back",
-    };
-    let mut commands = removal_commands(&snapshots);
-    commands
-        .extend(retained.iter().map(|name| Command::kubectl("get pv").mergeable(name).piped_to_restore()));
-    out.conclude(
-        Finding::new(Topic::Todo, format!("When you have checked the data, this {effect}:")).with(commands),
-    );
-}
-
-/// A finalizer can have erased a disk before its latest snapshot, and the clean-up destroys the earlier ones too.
-fn name_earlier_snapshots(snapshots: &[Value], disks: &[Disk], out: &mut Report<'_>) {
-    let latest: Vec<&str> = disks.iter().filter_map(|disk| Some(disk.snapshot.as_ref()?.name())).collect();
-    let mut earlier = Vec::new();
-    for content in
-        snapshots.iter().filter(|object| object.kind() == "VolumeSnapshotContent" && is_cut(object))
+/// Prints the command that ends the rescue, also for the disks that earlier runs have brought back.
+pub(super) fn advise_finishing(plan: &Plan<'_>, result: &[Entry], out: &mut Report<'_>) {
+    // The rescue goes on while a claim or its application is not complete. A warning has the command with its condition.
+    let mut remarks = result.iter().flat_map(|entry| &entry.remarks);
+    if result.iter().any(|entry| entry.action == Action::Fail)
+        || remarks.any(|remark| remark.kind == Reason::StillRetained && remark.is_warning)
     {
-        let is_handed_over = disks.iter().any(|disk| guarded_volume(content) == Some(disk.volume.name()));
-        if is_handed_over && !latest.contains(&content.text("spec.volumeSnapshotRef.name")) {
-            earlier.push(content.name().to_owned());
-        }
+        return;
     }
-    if !earlier.is_empty() {
-        let text = format!(
-            "If data is missing, go back to the earlier snapshots in {}, as docs/volumes.md describes.",
-            out.style.list(&earlier)
-        );
-        out.conclude(Finding::new(Topic::Todo, text));
-    }
+    let mut namespaces = plan.restore.open_rescues();
+    let started =
+        plan.disks.iter().zip(&plan.handovers).filter(|(_, handover)| !handover.receivers.is_empty());
+    namespaces.extend(started.filter(|(disk, _)| disk.snapshot.is_some()).map(|(disk, _)| &*disk.namespace));
+    let command = match Vec::from_iter(namespaces)[..] {
+        [] => return,
+        [namespace] => Command::plugin("undo --finish").namespace(namespace),
+        _ => plan.arguments.finish(),
+    };
+    out.todo("The disks stay retained. When you have checked the data, finish the rescue:", command);
 }
 
-/// Whether the plugin has retained a whole volume that is in use, and no warning gives another reason to keep it so.
-fn gets_policy_back(object: &Value, result: &[Entry]) -> bool {
-    let volume = Volume::new(object);
-    let Some(claim) = volume.claim else { return false };
-    let entries = result.iter().filter(|it| it.key.namespace == claim.namespace && it.key.name == claim.name);
-    let is_threatened =
-        entries.flat_map(|entry| &entry.remarks).any(|it| it.kind == Reason::StillRetained && it.is_warning);
-    volume.phase == Phase::Bound && object.annotation(keys::EARLIER_POLICY).is_some() && !is_threatened
+/// Before the question. etcd's operator was seen to found a second cluster in that moment.
+pub(super) fn advise_stopping_operators(restore: &Restore, out: &mut Report<'_>) {
+    let names: Vec<String> = restore.racing_with_operators().into_iter().map(Key::to_string).collect();
+    if !names.is_empty() {
+        out.tell(&format!(
+            "First scale down the operator of {}, unless it serves a webhook for it, and start it again afterwards. If it acts before the status is back, it can set the application up anew.",
+            out.style.list(&names)
+        ));
+    }
 }

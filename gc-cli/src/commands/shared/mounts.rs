@@ -213,6 +213,17 @@ enum Stop {
     DeletePods,
 }
 
+/// The command that stops a StatefulSet. `None` if that could let a claim go.
+pub(crate) fn scale_to_zero(cluster: &Cluster, namespace: &str, name: &str) -> Option<Command> {
+    let set = cluster.read_built_in("apps", "statefulsets", namespace, name);
+    let is_safe = set.is_object()
+        && set["spec"]["persistentVolumeClaimRetentionPolicy"]["whenScaled"] != "Delete"
+        && endangers_no_other_claim(cluster, namespace, &[]);
+    is_safe.then(|| {
+        Command::kubectl("scale statefulset").mergeable(name).flag("replicas", "0").namespace(namespace)
+    })
+}
+
 /// Whether the `safe` claims are known to be the only terminating ones of a namespace.
 fn endangers_no_other_claim(cluster: &Cluster, namespace: &str, safe: &[&Mounted]) -> bool {
     let Some(resource) = cluster.built_in("", "persistentvolumeclaims") else { return false };

@@ -32,7 +32,10 @@ Examples:
   kubectl gc undo --helm web -n shop
 
   # Bring back all that was deleted in a namespace in the last two minutes, without a question
-  kubectl gc undo -n shop --since 2m --yes";
+  kubectl gc undo -n shop --since 2m --yes
+
+  # End the rescue, when you have checked the data
+  kubectl gc undo --finish -n shop";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -40,13 +43,13 @@ pub(crate) struct Flags {
     /// What was deleted, as TYPE/NAME..., TYPE [NAME...] or UID.... Without it, the command shows the recent deletions,
     /// and asks which.
     #[arg(value_name = "TYPE/NAME")]
-    words: Vec<String>,
+    pub(super) words: Vec<String>,
     /// The objects that kubectl delete -f has deleted for this file or directory; - is the standard input.
     #[arg(short, long, value_name = "FILE")]
     pub(crate) filename: Vec<OsString>,
     /// Also read the subdirectories of the directories in -f.
     #[arg(short = 'R', long, value_name = "BOOL", value_parser = parse_boolean, optional_value = "true")]
-    recursive: bool,
+    pub(super) recursive: bool,
     /// The objects that kubectl delete -k has deleted for this directory.
     #[arg(short, long, value_name = "DIRECTORY", conflicts_with = "filename")]
     kustomize: Option<OsString>,
@@ -66,6 +69,13 @@ pub(crate) struct Flags {
     /// A file with the private key of the trash. Without it, the key is read from its Secret.
     #[arg(long, value_name = "FILE")]
     pub(super) trash_key: Option<PathBuf>,
+    /// End the rescues of a namespace, of the saved files in -f, or of pv/NAME...: put the reclaim policies back, and
+    /// remove the snapshots. With --dry-run, list the open rescues.
+    #[arg(long, conflicts_with_all = ["kustomize", "selector", "helm", "since", "replace"])]
+    pub(super) finish: bool,
+    /// With --finish, also destroy the disks and snapshots that may be the last copy of some data.
+    #[arg(long, requires = "finish")]
+    pub(super) allow_data_loss: bool,
     /// Accepted so that the arguments of kubectl delete work here.
     #[arg(long = "all", hide = true)]
     _all: bool,

@@ -4,6 +4,7 @@ mod caveats;
 mod choose;
 mod definitions;
 mod early;
+mod finish;
 mod flags;
 mod manifests;
 mod neighbors;
@@ -41,6 +42,9 @@ pub(crate) fn run(
     driver: Driver<'_>,
     out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
+    if flags.finish {
+        return finish::run(cluster, flags, driver, out);
+    }
     let confirmation = flags.confirmation();
     let can_ask = !flags.yes && driver.can_ask(out);
     let session = Session {

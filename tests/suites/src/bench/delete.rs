@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use crate::bench::load::{CONNECTIONS, Loader, remaining};
 use crate::bench::testbed::NO_AUDIT;
-use crate::bench::{median, preview, undo, undo_secret};
+use crate::bench::{median, preview, undo, undo_race, undo_secret};
 use crate::support::cargo::build_release_cli;
 use crate::support::dirs::RunDir;
 use crate::support::failure::{Result, ensure};
@@ -45,6 +45,9 @@ pub struct Flags {
     /// Instead, measure `undo` of one Secret beside 300 definitions, over a link with a round trip of 60 ms
     #[arg(long, conflicts_with = "beside")]
     undo_secret: bool,
+    /// Instead, measure how soon `undo` has retained the volumes of 30 and 300 namespaces, over such a link
+    #[arg(long, conflicts_with_all = ["beside", "undo_secret"])]
+    undo_race: bool,
     /// Use this kubectl-gc instead of building one in release mode
     #[arg(long, value_name = "FILE")]
     cli: Option<PathBuf>,
@@ -60,6 +63,9 @@ pub fn run(flags: &Flags) -> Result<bool> {
         return undo_secret::run(binaries, &cli, &dir, flags.rounds);
     }
     let rig = Rig::start_with(binaries, Extras { audit_policy: Some(NO_AUDIT), ..Extras::default() })?;
+    if flags.undo_race {
+        return undo_race::run(&rig, &cli, &dir);
+    }
     if let Some(unrelated) = flags.beside {
         if flags.undo {
             return undo::run(&rig, &cli, &dir, unrelated, flags.rounds);

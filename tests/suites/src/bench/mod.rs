@@ -30,6 +30,7 @@ mod testbed;
 pub mod trash;
 mod ttl;
 mod undo;
+mod undo_race;
 mod undo_secret;
 pub mod volumes;
 pub mod why;

@@ -189,9 +189,14 @@ impl<'a> Volume<'a> {
 
     /// The policy that it had before the plugin retained it for the claim with this UID, if it is still retained.
     pub fn policy_before_retain(&self, claim_uid: &str) -> Option<Reclaim> {
-        let (policy, retained_for) = self.annotation(keys::EARLIER_POLICY)?.split_once(',')?;
-        let is_valid = self.policy == Reclaim::Retain && !claim_uid.is_empty() && retained_for == claim_uid;
-        Reclaim::parse(policy).filter(|policy| is_valid && policy.destroys_data())
+        let (_, retained_for) = self.annotation(keys::EARLIER_POLICY)?.split_once(',')?;
+        self.retained_from().filter(|_| !claim_uid.is_empty() && retained_for == claim_uid)
+    }
+
+    /// The policy that it had before the plugin retained it for any claim, if it is still retained.
+    pub fn retained_from(&self) -> Option<Reclaim> {
+        let (policy, _) = self.annotation(keys::EARLIER_POLICY)?.split_once(',')?;
+        Reclaim::parse(policy).filter(|policy| self.policy == Reclaim::Retain && policy.destroys_data())
     }
 
     /// Like [`Volume::policy_before_retain`], for the claim that it still names.

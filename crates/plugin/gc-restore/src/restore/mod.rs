@@ -15,7 +15,7 @@ pub use self::safe_point::Handover;
 use crate::archive::Archive;
 use crate::body::{self, Allocation, token_account};
 use crate::bookkeeping::OBSERVED_GENERATION;
-use crate::decide::{Decision, History, create, decide, request, webhook_endpoints};
+use crate::decide::{Decision, History, Next, create, decide, request, webhook_endpoints};
 use crate::embedded::Replacements;
 use crate::key::{ENDPOINTS, Key, NAMESPACE, SERVICE, VOLUME};
 use crate::live::{Live, RequestError, Seen, StatusWrite};
@@ -88,6 +88,8 @@ pub struct Restore {
     progress_at: Option<Duration>,
     /// Whether everything was read again after the last write.
     is_verified: bool,
+    /// Whether the applications were read again since the last write or pause.
+    has_read_applications: bool,
     pause: Duration,
 }
 
@@ -119,6 +121,7 @@ impl Restore {
             owners_read_at: Some(Duration::ZERO),
             progress_at: None,
             is_verified: true,
+            has_read_applications: false,
             pause: PAUSE_MIN,
         }
     }
@@ -147,6 +150,8 @@ impl Restore {
     /// The objects on which the decisions about other objects depend.
     fn related(&self) -> BTreeSet<Key> {
         let mut keys: BTreeSet<Key> = self.archive.unselected_receivers.values().cloned().collect();
+        // A sync can create an application at any moment.
+        keys.extend(self.saved_applications().cloned());
         for item in &self.archive.items {
             keys.extend(item.owners.iter().flatten().chain(&item.deployer).cloned());
             keys.extend(item.embedded.iter().map(|it| it.owner.clone()));
@@ -162,6 +167,10 @@ impl Restore {
             );
         }
         keys
+    }
+
+    fn saved_applications(&self) -> impl Iterator<Item = &Key> {
+        self.order.receivers.keys().filter(|key| self.archive.find(key).is_some())
     }
 
     /// Records the result of a read: the object, or `None` if it does not exist.
@@ -312,6 +321,15 @@ impl Restore {
         let view = self.view();
         let decisions = self.decisions(&view);
         let writes = self.next_writes(&view, &decisions, idle);
+        // A reservation hands a disk to whoever creates the claim, so the applications are read just before it.
+        let reserves =
+            writes.iter().any(|write| matches!(decisions[write.item].next, Some(Next::Reserve(..))));
+        if reserves && !self.has_read_applications {
+            let applications: BTreeSet<Key> = self.saved_applications().cloned().collect();
+            self.live.reads.retain(|key, _| !applications.contains(key));
+            self.has_read_applications = true;
+            return self.step(now);
+        }
         if !writes.is_empty() {
             let sent = writes.iter().map(|write| {
                 let Decision { action, remarks, delay, creation, .. } = &decisions[write.item];
@@ -319,6 +337,7 @@ impl Restore {
                 (write.item, (*action, remarks.iter().chain(delay).cloned().collect(), replacements))
             });
             (self.sent, self.is_verified) = (sent.collect(), false);
+            self.has_read_applications = false;
             return Step::Write(writes);
         }
         let is_awaited =
@@ -397,6 +416,7 @@ impl Restore {
 
     fn pause(&mut self, waits: Vec<Entry>, unsettled: &BTreeSet<Key>) -> Step {
         self.live.reads.retain(|key, _| !unsettled.contains(key));
+        self.has_read_applications = false;
         for history in &mut self.histories {
             (history.setback, history.patches) = (None, 0);
         }

@@ -81,6 +81,12 @@ impl Restore {
         }
     }
 
+    /// Whether this saved object has to be created.
+    pub fn is_missing(&self, key: &Key) -> bool {
+        let view = self.view();
+        view.restored(key).is_some_and(|index| !view.is_settled(index))
+    }
+
     /// Whether a command line can select this object. The claim of a template is restored, but is in no file.
     pub fn is_in_files(&self, key: &Key) -> bool {
         let item = self.archive.item(key);
@@ -107,6 +113,14 @@ impl Restore {
         let view = self.view();
         let due = self.archive.items.iter().filter(|item| status::of(&view, item) == Status::Due);
         due.filter_map(|item| self.live.target(&item.key, item.api_version())).collect()
+    }
+
+    /// The custom resources with disks that are about to be created, and get their status only afterwards.
+    pub fn racing_with_operators(&self) -> Vec<&Key> {
+        let view = self.view();
+        let created = self.created().into_iter().map(|index| &self.archive.items[index]);
+        let with_disks = created.filter(|item| self.order.receivers.contains_key(&item.key));
+        with_disks.filter(|item| status::of(&view, item) == Status::Due).map(|item| &item.key).collect()
     }
 
     /// Records that the kind has no subresource `status`, so that the status is stored with the object.
@@ -154,7 +168,11 @@ impl Restore {
         let mut skips = Vec::new();
         for (index, item) in self.archive.items.iter().enumerate() {
             let Some(live) = self.live.object(&item.key) else { continue };
-            if item.key.kind() != CLAIM || view.is_going(&item.key) || !has_other_source(&item.object, live) {
+            if item.key.kind() != CLAIM
+                || item.is_from_snapshot()
+                || view.is_going(&item.key)
+                || !has_other_source(&item.object, live)
+            {
                 continue;
             }
             let message = format!("was made again from {}, and stays as it is", source_of(live));
@@ -265,11 +283,20 @@ impl Restore {
         Some(volume_of(item)?.name)
     }
 
+    /// The names of the volumes that saved claims are to get, in this run or in a later one.
+    pub fn needed_volumes(&self) -> BTreeSet<String> {
+        let view = self.view();
+        let claims = self.archive.items.iter().filter(|item| view.lacks_disk(&item.key));
+        claims.filter_map(volume_of).map(|volume| volume.name).collect()
+    }
+
     /// The Secrets, ConfigMaps and claims that have taken the place of saved ones. `volumes` are as for
     /// [`Restore::match_volumes`]. The restore itself leaves them alone.
     pub fn newcomers(&self, volumes: &[Value]) -> Vec<Newcomer> {
         let view = self.view();
-        self.archive.items.iter().filter_map(|item| newcomer(&view, item, volumes)).collect()
+        let items =
+            self.archive.items.iter().zip(&self.histories).filter(|(_, history)| history.failure.is_none());
+        items.filter_map(|(item, _)| newcomer(&view, item, volumes)).collect()
     }
 
     /// Records that the caller has sent the writes for a newcomer, or why it could not. Everything is read again.

@@ -5,20 +5,25 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
+use gc_fence::Marks;
+use gc_loss::volume::Volume;
 use serde_json::Value;
 
 use super::Restore;
-use crate::disks::is_labelled_for;
-use crate::key::{Key, VOLUME, is_custom};
+use crate::archive::Item;
+use crate::decide::Next;
+use crate::disks::{is_labelled_for, own_claims};
+use crate::key::{CLAIM, Key, STATEFUL_SET, VOLUME, is_custom, kind_of};
 use crate::live::ListedClaim;
 use crate::mixed::{self, MixedDisks};
-use crate::snapshots;
+use crate::plan::Action;
 use crate::unfinished::is_unfinished;
 use crate::view::View;
 use crate::volumes::volume_of;
 use crate::write::{Method, Write};
+use crate::{applications, moved_on, snapshots};
 
-/// A rescued disk that goes to a custom resource, or to a StatefulSet with several replicas.
+/// A rescued disk that goes to a custom resource, or to StatefulSets with several replicas.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Handover {
@@ -43,7 +48,11 @@ impl Restore {
     /// The namespaces whose claims [`Restore::match_claims`] needs.
     pub fn namespaces_of_applications(&self) -> BTreeSet<String> {
         let created = self.created().into_iter().map(|index| &self.archive.items[index].key);
-        let mut namespaces = BTreeSet::new();
+        let with_disks =
+            self.archive.items.iter().filter(|item| {
+                item.key.kind() == STATEFUL_SET || !own_claims(&self.archive, item).is_empty()
+            });
+        let mut namespaces: BTreeSet<String> = with_disks.map(|item| item.key.namespace.clone()).collect();
         for key in created {
             let claims = self.order.receivers.get(key).into_iter().flatten();
             namespaces.extend(claims.map(|claim| claim.namespace.clone()));
@@ -71,22 +80,85 @@ impl Restore {
         self.live.claims = Some(listed);
     }
 
+    /// Finds the applications that the restore does not create. `workloads` has the StatefulSets, Deployments and pods in
+    /// the namespaces of applications. Call it after [`Restore::match_claims`].
+    pub fn match_workloads(&mut self, workloads: Vec<Value>) {
+        let sets = workloads.iter().filter(|object| kind_of(object) == STATEFUL_SET);
+        let claims = self.live.claims.iter().flat_map(BTreeMap::values).map(|listed| &listed.claim);
+        applications::add_others(
+            &mut self.order.receivers,
+            &self.archive,
+            &Vec::from_iter(sets.chain(claims)),
+        );
+        self.live.workloads = Some(workloads);
+    }
+
+    /// The newer applications and claims that the user has to delete before the saved ones can return.
+    pub fn newer_objects(&self) -> BTreeSet<&Key> {
+        moved_on::newer_objects(&self.view())
+    }
+
+    /// The running applications that would get the disk of this claim.
+    pub fn running_with(&self, claim: &Key) -> Vec<&Key> {
+        moved_on::running(&self.view(), claim).collect()
+    }
+
+    /// The namespaces in which a saved claim has a retained volume or a safe point that only the user ends.
+    pub fn open_rescues(&self) -> BTreeSet<&str> {
+        let view = self.view();
+        let is_open = |item: &&Item| match volume_of(item) {
+            Some(key) => {
+                let is_marked =
+                    self.live.object(&key).is_some_and(|it| Volume::new(it).retained_from().is_some());
+                let is_back = !view.lacks_disk(&item.key) && !view.is_lost(&item.key);
+                is_back && (is_marked || self.live.guarded_volumes.contains(&key.name))
+            }
+            None => {
+                item.is_from_snapshot()
+                    || self.live.guarded_volumes.contains(item.object.text("spec.volumeName"))
+            }
+        };
+        let claims = self.archive.items.iter().filter(|item| item.key.kind() == CLAIM);
+        let complete = claims.filter(|claim| view.postponed_receiver_of(&claim.key).is_none());
+        complete.filter(is_open).map(|claim| &*claim.key.namespace).collect()
+    }
+
     /// Holds back each application that would get both empty and rescued disks, unless the user has named it. A hold
     /// lasts for the whole run, because the plan has no safe point for that application.
     pub fn hold_mixed(&mut self) {
         if self.order.receivers.is_empty() {
             return;
         }
-        let mut found = mixed::find(&self.view());
-        if found.is_empty() {
-            return;
-        }
-        let created = self.created();
-        found.retain(|it| self.archive.find(&it.application).is_some_and(|index| created.contains(&index)));
-        for index in created {
+        let returning = self.returning();
+        let keys = returning.iter().map(|index| &self.archive.items[*index].key).collect();
+        let found = mixed::find(&self.view(), &keys);
+        for index in returning {
             self.histories[index].failure = mixed::objection(&found, &self.archive.items[index]);
         }
         self.mixed.extend(found.into_iter().map(|it| (it.application.clone(), it)));
+    }
+
+    /// The items that are about to be created, and the live claims that are about to get their old disks.
+    fn returning(&self) -> BTreeSet<usize> {
+        let view = self.view();
+        let mut returning = BTreeSet::new();
+        for (index, decision) in self.decisions(&view).iter().enumerate() {
+            let item = &self.archive.items[index];
+            let returns = match decision.action {
+                Action::Create => true,
+                Action::Update => matches!(decision.next, Some(Next::Reserve(..))),
+                Action::Keep => {
+                    self.options.replaces
+                        && view.lacks_disk(&item.key)
+                        && moved_on::objection_to_replacing(&view, item).is_none()
+                }
+                Action::Skip | Action::Fail => false,
+            };
+            if returns {
+                returning.insert(index);
+            }
+        }
+        returning
     }
 
     /// What [`Restore::hold_mixed`] and the steps have found.
@@ -145,7 +217,39 @@ impl Restore {
                 }
             }
         }
+        self.add_handovers_to_others(&view, &mut handovers);
         handovers
+    }
+
+    /// Adds the disks of applications that somebody else starts. No write begins these handovers, so their safe point
+    /// is the end of the restore.
+    fn add_handovers_to_others(&self, view: &View<'_>, handovers: &mut Vec<Handover>) {
+        let returning = self.returning();
+        for (index, item) in self.archive.items.iter().enumerate() {
+            let Some(key) = volume_of(item) else { continue };
+            let Some((application, claims)) = view.applications_of(&item.key).next() else { continue };
+            let Some(volume) = volume_with_data(view, &item.key) else { continue };
+            // An earlier run was interrupted before the snapshot.
+            let is_left = Marks::of(&volume).has_rescue()
+                && !view.lacks_disk(&item.key)
+                && !self.live.guarded_volumes.contains(&key.name)
+                && !moved_on::runs(view, application, claims);
+            // The claim of a deleted volume has to go and return too.
+            let is_awaited = view.is_going(&key) && view.restored(&key).is_some();
+            if (returning.contains(&index) || is_left || is_awaited)
+                && handovers.iter().all(|it| it.claim != item.key)
+            {
+                let mut uids = self.archive.uids.iter();
+                let uid = uids.find(|(_, key)| *key == application).map(|(uid, _)| uid.clone());
+                let receiver_uid = uid.unwrap_or_default();
+                handovers.push(Handover {
+                    claim: item.key.clone(),
+                    volume,
+                    receivers: BTreeSet::new(),
+                    receiver_uid,
+                });
+            }
+        }
     }
 
     /// Goes on after a break. Everything is read again, and the break does not count towards the timeout.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use gc_api::ObjectExt;
 use gc_fence::{Pair, Reach};
 use gc_graph::Uid;
-use gc_restore::snapshots::guarded_volume;
+use gc_print::Command;
 use serde_json::Value;
 
 use crate::args::Format;
@@ -114,21 +114,16 @@ impl Exposed {
         self.disks.iter().filter_map(|disk| disk.snapshot.as_ref()).map(Value::graph_uid)
     }
 
-    pub(super) fn advise_clean_up(&self, cluster: &Cluster, out: &mut Report<'_>) {
+    pub(super) fn name_snapshots(&self, out: &mut Report<'_>) {
         let copied: Vec<&Disk> = self.disks.iter().filter(|disk| disk.snapshot.is_some()).collect();
         if copied.is_empty() {
             return;
         }
-        let namespaces: BTreeSet<&str> = copied.iter().map(|disk| &*disk.namespace).collect();
-        let mut objects = safe_point::list_snapshots(cluster, namespaces.into_iter()).objects;
-        objects.retain(|object| copied.iter().any(|disk| guarded_volume(object) == Some(disk.volume.name())));
-        if !objects.is_empty() {
-            let claims = claim_names(copied, out.style);
-            let text = format!(
-                "The snapshots of {claims} stay, and are the only copy if a finalizer has erased the disks. When you no longer need that data, this destroys them:"
-            );
-            out.conclude(Finding::new(Topic::Todo, text).with(safe_point::removal_commands(&objects)));
-        }
+        let text = format!(
+            "The snapshots of {} stay, and are the only copy if a finalizer has erased the disks. restore --from-snapshots brings them back. To see what is left:",
+            claim_names(copied.iter().copied(), out.style)
+        );
+        out.todo(&text, Command::plugin("undo --finish --dry-run"));
     }
 
     pub(super) fn to_json(&self) -> Option<Value> {

@@ -167,7 +167,7 @@ impl KeptVolumes {
         has_finished: bool,
         out: &mut Report<'_>,
     ) -> Result<(), Failure> {
-        self.exposed.advise_clean_up(cluster, out);
+        self.exposed.name_snapshots(out);
         if has_finished && (self.resumes || self.rows.values().any(|row| row.state == State::PolicyRestored))
         {
             std::thread::sleep(SETTLE);

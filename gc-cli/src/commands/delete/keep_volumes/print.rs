@@ -6,13 +6,12 @@ use gc_api::ObjectExt;
 use gc_api::json::text;
 use gc_fence::{KeepVolumes, Outcome, Pair, Reach, Storage};
 use gc_graph::Uid;
-use gc_loss::volume::{Advice, Reclaim, Volume};
-use gc_print::Command;
+use gc_loss::volume::{Reclaim, Volume};
 use serde_json::{Value, json};
 
 use crate::args::Format;
 use crate::cluster::Cluster;
-use crate::commands::shared::volumes::{before_freeing, replica_risk};
+use crate::commands::shared::volumes::{finish_command, replica_risk};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::text::name;
@@ -67,7 +66,6 @@ pub(super) struct Row {
     policy: Option<Reclaim>,
     uid: Uid,
     is_terminating: bool,
-    may_be_used_again: bool,
 }
 
 impl Row {
@@ -78,10 +76,9 @@ impl Row {
             .map(|it| json!({"namespace": it.namespace, "name": it.name, "uid": it.uid}));
         let claim = claim.unwrap_or_default();
         let policy = Volume::new(volume).earlier_policy();
-        let may_be_used_again = Volume::new(volume).may_be_used_again();
         let uid = volume.graph_uid();
         let is_terminating = volume.is_terminating();
-        (volume.name().into(), Row { state, claim, policy, uid, is_terminating, may_be_used_again })
+        (volume.name().into(), Row { state, claim, policy, uid, is_terminating })
     }
 
     /// Replaces the planned state with what can be seen of the volume `name` without the marks of this command.
@@ -187,20 +184,14 @@ pub(super) fn result(
     if let Some(names) = names(State::PolicyRestored).filter(|_| out.format == Format::Text) {
         out.paragraph(&format!("Put the reclaim policy back for {}.", style.list(&names)));
     }
-    for policy in [Reclaim::Delete, Reclaim::Recycle] {
-        let is_freed = |row: &Row| row.state == State::Kept && row.policy == Some(policy);
-        let freed =
-            rows.iter().filter(|(_, row)| is_freed(row)).map(|(name, row)| (name.clone(), row.clone()));
-        let names = claims(cluster, &freed.collect(), State::Kept).join(", ");
-        if !names.is_empty() {
-            let text = format!(
-                "A restore brings back the disks of {names}. To free the storage instead, which destroys that data"
-            );
-            let text = before_freeing(&text, rows.values().any(|row| is_freed(row) && row.may_be_used_again));
-            let freed: Vec<&str> =
-                rows.iter().filter(|(_, row)| is_freed(row)).map(|(name, _)| name.as_str()).collect();
-            out.advise(&text, Command::patch_volumes(&freed, &Advice::FreeReleased(policy)));
-        }
+    let mut kept = rows.clone();
+    kept.retain(|_, row| row.state == State::Kept && row.policy.is_some());
+    if !kept.is_empty() {
+        let text = format!(
+            "A restore brings back the disks of {}. To free the storage instead, which destroys that data:",
+            claims(cluster, &kept, State::Kept).join(", ")
+        );
+        out.advise(&text, finish_command(kept.keys().map(String::as_str)).word("--allow-data-loss"));
     }
     if let Some(names) = names(State::StillRetained) {
         let text = format!(
@@ -210,7 +201,7 @@ pub(super) fn result(
             style.list(&names)
         );
         let volumes = rows.iter().filter(|(_, row)| row.state == State::StillRetained).map(|(name, _)| name);
-        out.advise(&text, Command::kubectl("get pv").words(volumes).piped_to_restore());
+        out.advise(&text, finish_command(volumes.map(String::as_str)));
     }
 }
 

@@ -1,7 +1,6 @@
 //! A *safe point* is a snapshot of a disk that a program is about to change. Its content and its volume are retained, so
-//! it lasts until the user runs the printed clean-up.
+//! it lasts until the user finishes the rescue.
 
-mod clean_up;
 mod take;
 
 use gc_api::ObjectExt;
@@ -9,7 +8,6 @@ use gc_client::Error;
 use gc_restore::snapshots::{GROUP, class_for, classes_of};
 use serde_json::{Value, json};
 
-pub(crate) use self::clean_up::removal_commands;
 pub(crate) use self::take::take;
 use crate::cluster::Cluster;
 use crate::output::style::Style;
@@ -62,6 +60,13 @@ impl Disk {
     pub(crate) fn read_claim(&self, cluster: &Cluster) -> Value {
         let claim = cluster.read_built_in("", "persistentvolumeclaims", &self.namespace, &self.claim);
         if claim.is_terminating() { Value::Null } else { claim }
+    }
+
+    /// Whether its claim exists again, and has no other volume.
+    pub(crate) fn is_back(&self, cluster: &Cluster) -> bool {
+        let claim = self.read_claim(cluster);
+        let used = claim["spec"]["volumeName"].as_str();
+        claim.is_object() && (self.volume.is_null() || used == Some(self.volume.name()))
     }
 
     pub(crate) fn to_json(&self) -> Value {
@@ -121,7 +126,7 @@ pub(crate) fn list_snapshots<'a>(cluster: &Cluster, namespaces: impl Iterator<It
     listed
 }
 
-fn list(cluster: &Cluster, resource: &str, namespace: &str) -> Result<Vec<Value>, Error> {
+pub(crate) fn list(cluster: &Cluster, resource: &str, namespace: &str) -> Result<Vec<Value>, Error> {
     let mut objects = Vec::new();
     if let Some(resource) = cluster.built_in(GROUP, resource) {
         cluster.client.list_objects(resource, namespace, &mut |object| objects.push(object))?;

@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 use gc_api::ObjectExt;
 use gc_client::Error;
 use gc_core::Target;
-use gc_loss::volume::{Change, Volume};
-use gc_restore::snapshots::{GROUP, can_continue, is_cut, retain_patch, safe_point};
+use gc_fence::rescue;
+use gc_restore::snapshots::{GROUP, can_continue, content_patch, is_cut, safe_point};
 use serde_json::Value;
 
 use super::{Disk, State, list};
@@ -75,7 +75,7 @@ fn advance(cluster: &Cluster, sender: &Sender, disk: &mut Disk) -> Result<State,
     let snapshot = read(cluster, &target(cluster, GROUP, "volumesnapshots", &disk.namespace, begun.name())?)?;
     // The content is retained before it is ready, because the user may not wait for that.
     let retained = match snapshot["status"]["boundVolumeSnapshotContentName"].as_str() {
-        Some(content) => retain_content(cluster, sender, content, disk.volume.name()),
+        Some(content) => retain_content(cluster, sender, content, &snapshot),
         None => Err(Obstacle::Wait("it has no content".into())),
     };
     match snapshot["status"]["error"]["message"].as_str() {
@@ -108,21 +108,20 @@ fn begin(cluster: &Cluster, sender: &Sender, disk: &Disk, class: &Value) -> Resu
 fn retain_volume(cluster: &Cluster, sender: &Sender, name: &str) -> Result<(), Obstacle> {
     let target = target(cluster, "", "persistentvolumes", "", name)?;
     let object = read(cluster, &target)?;
-    let volume = Volume::new(&object);
-    if !volume.needs_retain() {
+    if !rescue::needs_retain(&object) {
         return Ok(());
     }
-    match patch_volume(sender, &target, &volume.patch(Change::Retain)) {
+    match patch_volume(sender, &target, &rescue::retain(&object)) {
         Ok(_) => Ok(()),
         Err(PatchError::Stale(error)) => Err(error.into()),
         Err(error) => Err(Obstacle::Final(format!("cannot retain its volume: {error}"))),
     }
 }
 
-fn retain_content(cluster: &Cluster, sender: &Sender, name: &str, volume: &str) -> Result<(), Obstacle> {
+fn retain_content(cluster: &Cluster, sender: &Sender, name: &str, snapshot: &Value) -> Result<(), Obstacle> {
     let target = target(cluster, GROUP, "volumesnapshotcontents", "", name)?;
-    let Some(patch) = retain_patch(&read(cluster, &target)?, volume) else { return Ok(()) };
-    match retain_patch(&sender.patch(&target, &patch)?, volume) {
+    let Some(patch) = content_patch(&read(cluster, &target)?, snapshot) else { return Ok(()) };
+    match content_patch(&sender.patch(&target, &patch)?, snapshot) {
         None => Ok(()),
         Some(_) => Err(Obstacle::Final("the server has not stored the policy Retain of its content".into())),
     }

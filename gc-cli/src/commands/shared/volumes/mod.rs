@@ -3,14 +3,16 @@
 mod offer;
 mod patch;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use gc_client::{Error, ListQuery};
-use gc_loss::volume::{DiskLoss, REUSE_WARNING, Volume, is_denied_by_trash};
+use gc_loss::volume::{DiskLoss, Volume, is_denied_by_trash};
+use gc_print::Command;
 
-pub(crate) use self::offer::RetainOffers;
+pub(crate) use self::offer::{RetainOffers, retain};
 pub(crate) use self::patch::{PatchError, patch_volume};
 use crate::cluster::Cluster;
+use crate::output::style::Style;
 
 /// Whether the API server is seen to stop the release of this marked volume. Its label stays after an uninstall, and so
 /// proves nothing.
@@ -32,9 +34,31 @@ pub(crate) fn disk_loss(cluster: &Cluster, volume: &Volume<'_>) -> Option<DiskLo
     wanted.loss(listed.map(|_| &objects[..]))
 }
 
-/// Ends the sentence before a command that frees volumes.
-pub(crate) fn before_freeing(text: &str, may_be_used_again: bool) -> String {
-    if may_be_used_again { format!("{text} (warning: {REUSE_WARNING}):") } else { format!("{text}:") }
+/// The command that ends the rescue of these volumes. It asks before it destroys anything.
+pub(crate) fn finish_command<'a>(volumes: impl IntoIterator<Item = &'a str>) -> Command {
+    Command::plugin("undo --finish").words(volumes.into_iter().map(|name| format!("pv/{name}")))
+}
+
+/// Names claims, each given as its namespace and its name, as in "pvc/data in app-01, app-02, app-03 and 13 more".
+pub(crate) fn name_claims<'a>(claims: impl IntoIterator<Item = [&'a str; 2]>, style: &Style) -> String {
+    let mut by_namespace: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
+    for [namespace, name] in claims {
+        by_namespace.entry(namespace).or_default().insert(format!("pvc/{name}"));
+    }
+    let mut by_names: BTreeMap<BTreeSet<String>, Vec<String>> = BTreeMap::new();
+    for (namespace, names) in by_namespace {
+        by_names.entry(names).or_default().push(namespace.into());
+    }
+    let shown = by_names.iter().take(style.shown_max());
+    let mut parts = Vec::from_iter(
+        shown.map(|(names, places)| format!("{} in {}", style.list(names), style.list(places))),
+    );
+    let hidden: usize =
+        by_names.iter().skip(parts.len()).map(|(names, places)| names.len() * places.len()).sum();
+    if 0 < hidden {
+        parts.push(format!("and {hidden} more elsewhere"));
+    }
+    parts.join("; ")
 }
 
 /// The sentence for claims that look like those of replicas, because their names differ only in a number. Patroni was

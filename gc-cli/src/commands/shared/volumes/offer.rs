@@ -1,20 +1,22 @@
 //! Offers to retain the volumes of deleted claims while they still exist.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use gc_api::ObjectExt;
 use gc_client::ApiResource;
 use gc_core::Target;
-use gc_loss::volume::{self, Advice, Fate, Phase, Volume};
+use gc_fence::rescue;
+use gc_loss::volume::{self, Fate, Phase, Volume};
 use gc_print::Command;
+use gc_threads::lock;
 use gc_undo::Record;
 use gc_undo::disks::Storage;
 use serde_json::Value;
 
 use super::{PatchError, disk_loss, patch_volume};
 use crate::args::Confirmation;
-use crate::cluster::{Cluster, ClusterView};
+use crate::cluster::{Cluster, ClusterView, send_urgently};
 use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
 use crate::output::failure::{Failure, Kind};
 use crate::output::finding::{Finding, Topic};
@@ -74,36 +76,18 @@ impl<'a> RetainOffers<'a> {
         self.declined.contains(volume.uid())
     }
 
-    /// Names the volumes that were retained before the user chose, and that `members` do not need. Nothing frees them.
+    /// Names the volumes that were retained before the user chose, and that `members` do not need. They may belong to
+    /// the same accident, so no printed command destroys them.
     pub(crate) fn name_unneeded(&self, members: &[&Record], out: &mut Report<'_>) {
         let needed = Storage::among(members);
         let is_unneeded = |object: &&Value| !needed.as_ref().is_some_and(|storage| storage.has(object));
         let unneeded: Vec<Volume<'_>> = self.retained.values().filter(is_unneeded).map(Volume::new).collect();
-        for is_in_trash in [false, true] {
-            let volumes: Vec<&Volume<'_>> =
-                unneeded.iter().filter(|it| it.is_in_trash == is_in_trash).collect();
-            let Some(first) = volumes.first() else { continue };
-            let names: Vec<&str> = volumes.iter().map(|volume| volume.name).collect();
+        if !unneeded.is_empty() {
             let text = format!(
-                "The volumes of {} were retained too, but not chosen. They stay, and cost money. If their owners have \
-                 meant the deletion, this puts the policy back once the claims are gone, which destroys their data",
-                claim_names(volumes.iter().copied())
+                "The volumes of {} stay retained, and cost money, but were not restored. To see what is left:",
+                claim_names(&unneeded)
             );
-            let text = super::before_freeing(&text, volumes.iter().any(|volume| volume.may_be_used_again()));
-            out.todo(&text, Command::patch_volumes(&names, &Advice::free(first)));
-        }
-    }
-
-    /// Names the volumes that this command has retained for other claims than those of the files. A restore puts a
-    /// policy back only for the very claim that was deleted, which a manifest does not identify.
-    pub(crate) fn name_still_retained(&self, saved_uids: &BTreeSet<String>, out: &mut Report<'_>) {
-        let is_saved = |volume: &Volume<'_>| volume.claim_uid().is_some_and(|uid| saved_uids.contains(uid));
-        let volumes = self.retained.values().map(Volume::new).filter(|volume| !is_saved(volume));
-        let names: Vec<&str> = volumes.map(|volume| volume.name).collect();
-        if !names.is_empty() {
-            let text = "The retained volumes keep the policy Retain. Once they are bound, this puts their policy back:";
-            let command = Command::kubectl("get pv").words(names).piped_to_restore();
-            out.todo(text, command);
+            out.todo(&text, Command::plugin("undo --finish --dry-run"));
         }
     }
 }
@@ -139,7 +123,7 @@ impl Change for Retain {
     }
 
     fn question(&self) -> Option<String> {
-        Some(format!("retain {} until the restore", count(self.volumes.len())))
+        Some(format!("retain {}", count(self.volumes.len())))
     }
 
     /// A patch that fails makes nothing worse, and there is no time to lose.
@@ -159,15 +143,20 @@ impl Change for Retain {
         sender: &Sender,
         out: &mut Report<'_>,
     ) -> Result<(), Failure> {
-        let mut retained = Vec::new();
-        for object in &mut self.volumes {
+        let errors = Mutex::new(BTreeMap::new());
+        let server: &Cluster = cluster;
+        send_urgently(self.volumes.iter_mut().collect(), |object| {
             let name = object.name().to_owned();
             let target = Target { resource: Arc::clone(&self.resource), namespace: String::new(), name };
-            match retain(cluster, sender, &target, object) {
-                Ok(()) => retained.push(Volume::new(object)),
-                Err(error) => out.warn(format!("cannot retain persistentvolume/{}: {error}", target.name)),
+            if let Err(error) = retain(server, sender, &target, object) {
+                lock(&errors).insert(target.name, error);
             }
+        });
+        for (name, error) in lock(&errors).iter() {
+            out.warn(format!("cannot retain persistentvolume/{name}: {error}"));
         }
+        let retained: Vec<Volume<'_>> =
+            self.volumes.iter().map(Volume::new).filter(|volume| !volume.policy.destroys_data()).collect();
         let mut text = match &retained[..] {
             [] => return Ok(out.print(cluster)?),
             [volume] => format!("Retained persistentvolume/{}.", volume.name),
@@ -211,10 +200,15 @@ fn fate(cluster: &Cluster, volume: &Volume<'_>) -> String {
 }
 
 /// Replaces `object` with the newest version that the server has shown.
-fn retain(cluster: &Cluster, sender: &Sender, target: &Target, object: &mut Value) -> Result<(), PatchError> {
+pub(crate) fn retain(
+    cluster: &Cluster,
+    sender: &Sender,
+    target: &Target,
+    object: &mut Value,
+) -> Result<(), PatchError> {
     let mut attempts = 1;
     while Volume::new(object).policy.destroys_data() {
-        let patch = Volume::new(object).patch(volume::Change::Retain);
+        let patch = rescue::retain(object);
         *object = match patch_volume(sender, target, &patch) {
             Err(PatchError::Stale(_)) if attempts < ATTEMPTS_MAX => {
                 cluster.client.read_object(&target.resource, "", &target.name).map_err(PatchError::Failed)?

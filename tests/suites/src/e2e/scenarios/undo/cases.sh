@@ -164,7 +164,7 @@ undo_mounted() {
     k delete pod db --force --grace-period 0 --wait=false
     wait $!
     is pvc/data .spec.volumeName "$(volume old)"; is pvc/data .metadata.deletionTimestamp ''
-    is "$(pv old)" .spec.persistentVolumeReclaimPolicy Delete; is "$(pv old)" .metadata.deletionTimestamp ''
+    finish old; is "$(pv old)" .metadata.deletionTimestamp ''
     is pod/db .metadata.deletionTimestamp ''
     kept_disk old
 }

@@ -81,6 +81,14 @@ has_policy() { has "$(pv "$1")" .spec.persistentVolumeReclaimPolicy "$2"; }
 kept_disk() { [[ -s $1.volume && -d ../disks/$(volume "$1") ]] || fail "DATA LOST: the disk $1 is gone"; }
 destroyed() { soon gone "$(pv "$1")"; [[ ! -e ../disks/$(volume "$1") ]] || fail "the disk $1 is left behind"; }
 
+# The rescued disk $1 must stay retained until its rescue is finished.
+finish() {
+    soon has "$(pv "$1")" .status.phase Bound
+    is "$(pv "$1")" .spec.persistentVolumeReclaimPolicy Retain
+    gc 0 undo --finish "$(pv "$1")" --yes
+    is "$(pv "$1")" .spec.persistentVolumeReclaimPolicy Delete; kept_disk "$1"
+}
+
 # These need a gc-daemon with a trash, whose log is first.log.
 address() { echo "http://$(grep -o '"metricsBindAddress":"[^"]*' ../first.log | tail -n 1 | cut -d '"' -f 4)"; }
 is_marked() { has "$(pv "$1")" .metadata.labels.gc-daemon/trash true; }

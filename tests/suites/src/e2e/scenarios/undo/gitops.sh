@@ -46,9 +46,7 @@ pruned_claim() {
     undo_pruning pvc/data "expect it to be deleted again" true
     sync_application; outlives_claim
     gc 2 restore -f saved.yaml --yes; has_rows
-    grep -o 'kubectl get persistentvolume.*' output | tail -n 1 > advice
-    bash -c "$(< advice) --yes"
-    is "$(pv old)" .spec.persistentVolumeReclaimPolicy Delete
+    said "undo --finish $(pv old)"; finish old
 }
 
 # A terminating Application also deletes what is created meanwhile.

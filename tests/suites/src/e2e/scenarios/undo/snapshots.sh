@@ -85,7 +85,7 @@ damage_replicas() { for replica in 0 1; do echo damaged > "../disks/$(volume $re
 going_back_block() {
     sed -n '/^## Go back to a snapshot/,/^## /p' "$DOCS/volumes.md" |
         awk -v block="$1" '/^```/ { fences++; next } fences == 2 * block - 1' |
-        sed "s/^[$] //; s/shop/$ns/; s/CLASS/$ns/; s/FILE/accident.yaml/"
+        sed "s/^[$] //; s/shop/$ns/; s/FILE/accident.yaml/"
 }
 
 # Runs the plugin's command in the block $1, and agrees to its questions.
@@ -96,9 +96,9 @@ going_back_command() {
     gc 0 "${words[@]:2}" --yes
 }
 
-# Saves the content of each replica's snapshot, which the manual's list must show.
+# Saves the content of each replica's snapshot.
 find_snapshots() {
-    eval "$(going_back_block 1)" | tee listed
+    kubectl get volumesnapshotcontent -l kubectl-gc/safe-point | tee listed
     for replica in 0 1; do
         k get volumesnapshotcontent "$(grep " $ns " listed | awk "/data-db-$replica/ { print \$1 }")" -o json > $replica.content
         holds_rows $replica "$(snapshot_directory $replica)"
@@ -107,14 +107,13 @@ find_snapshots() {
 
 content_field() { jq -er "$2" "$1.content"; }
 snapshot_directory() { echo "../disks/$(content_field "$1" .status.snapshotHandle)"; }
-claim_from_snapshot() { going_back_block 3 | sed "s/data-db-0/data-db-$1/; s/SNAPSHOT/$2/" | kubectl create -f -; }
 
 go_back() {
     replicated_database "$1"; rescue_replicas; damage_replicas
     find_snapshots
+    eval "$(going_back_block 3)" | grep data-db-1
+    going_back_command 1
     going_back_command 2
-    for replica in 0 1; do claim_from_snapshot $replica "$(content_field $replica .spec.volumeSnapshotRef.name)"; done
-    going_back_command 4
     replicas_have_rows
 }
 
@@ -127,42 +126,33 @@ start_over() {
         has_policy $replica Retain || fail "the volume of replica $replica is not retained"
         holds_rows $replica "../disks/$(volume $replica)"
     done
-    find_snapshots; begin
+    find_snapshots
 }
 
-go_back_with_pairs() {
+go_back_without_namespace() {
     start_over "$1"; damage_replicas
-    for replica in 0 1; do
-        going_back_block 5 | sed "s/rescued/$ns-$replica/; s/DRIVER/$(content_field $replica .spec.driver)/
-            s/HANDLE/$(content_field $replica .status.snapshotHandle)/" | kubectl create -f -
-        # This only saves the provisioner's back-off.
-        soon has "volumesnapshot/$ns-$replica" .status.readyToUse true
-        claim_from_snapshot $replica "$ns-$replica"
-    done
-    going_back_command 4
+    going_back_command 2
     replicas_have_rows
 }
 
-# Pastes the clean-up that the last command has printed.
+# The damaged disks and the earlier snapshots may be last copies, so they go only with the flag.
 clean_up_safe_point() {
-    local commands
-    commands=$(sed -n '/^When you have checked the data/,/^$/ s/^  kubectl/kubectl/p' output)
-    # There is no terminal at which the plugin could ask.
-    commands=${commands//restore -f -/restore -f - --yes}
-    eval "${commands:?}"
+    said "undo --finish -n $ns"
+    gc 2 undo --finish --yes
+    for replica in 0 1; do holds_rows $replica "$(snapshot_directory $replica)"; kept_disk $replica; done
+    gc 0 undo --finish --allow-data-loss --yes
     for replica in 0 1; do
-        absent "volumesnapshotcontent/$(content_field $replica .metadata.name)"
+        soon gone "volumesnapshotcontent/$(content_field $replica .metadata.name)"
         [[ ! -e $(snapshot_directory $replica) ]] || fail "the snapshot of replica $replica is left behind"
-        kept_disk $replica
     done
-    absent volumesnapshots -l kubectl-gc/safe-point
+    soon gone volumesnapshots -l kubectl-gc/safe-point
     replicas_have_rows
 }
 
 back_immediate() { go_back Immediate; }
 back_delayed() { go_back WaitForFirstConsumer; }
-pairs_immediate() { go_back_with_pairs Immediate; }
-pairs_delayed() { go_back_with_pairs WaitForFirstConsumer; }
+pairs_immediate() { go_back_without_namespace Immediate; }
+pairs_delayed() { go_back_without_namespace WaitForFirstConsumer; }
 back_immediate--clean_up() { clean_up_safe_point; }
 back_delayed--clean_up() { clean_up_safe_point; }
 pairs_immediate--clean_up() { clean_up_safe_point; }

@@ -77,7 +77,7 @@ later--after() {
     soon grep -q 'may lack' ../first.log
     gc '[02]' undo "namespace/$ns" --yes --trash "$(address)"
     has_password key; absent secret/old; is pvc/data .spec.volumeName "$(volume old)"
-    soon has pvc/data .status.phase Bound; soon has_policy old Delete
+    soon has pvc/data .status.phase Bound; finish old
     kept_disk old
     password_is_encrypted
 }

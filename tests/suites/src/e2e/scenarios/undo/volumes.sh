@@ -56,7 +56,7 @@ restored() {
     in_trash old
     gc 0 why "$(pv old)"; said "is in the trash. Its data is kept until"
     gc 0 undo "namespace/$ns" --yes
-    is_back old; soon has_policy old Delete
+    is_back old; finish old; soon is_marked old
     k delete pvc data
     in_trash old; kept_disk old
 }
@@ -103,7 +103,7 @@ deleted_first() {
     gc 2 why "$(pv old)"; said "kept until"
     ! grep -F 'gc release' output || fail "the advice would leave the disk behind"
     eval "gc '[02]' $(grep -o 'kubectl gc undo .*' output | head -n 1 | cut -d ' ' -f 3-) --yes"
-    is_back old; is "$(pv old)" .metadata.deletionTimestamp ''; soon has_policy old Delete
+    is_back old; is "$(pv old)" .metadata.deletionTimestamp ''; finish old
 }
 
 deleted_together() {
@@ -113,7 +113,7 @@ deleted_together() {
     k delete "$(pv old)" --wait=false
     sleep 3
     gc '[02]' undo pvc/data "$(pv old)" --yes
-    is_back old; soon has_policy old Delete
+    is_back old; finish old
 }
 
 backup() {
@@ -145,8 +145,9 @@ manifest() {
     begin; trashed_claim old
     jq -n '{apiVersion: "v1", kind: "PersistentVolumeClaim", metadata: {name: "data"},
         spec: {accessModes: ["ReadWriteOnce"], resources: {requests: {storage: "1Gi"}}}}' > claim.json
-    gc 0 restore -f claim.json --yes; said "this puts their policy back"
+    gc 0 restore -f claim.json --yes; said "finish the rescue"
     is_back old
+    # Earlier builds have printed this way to end a rescue.
     k get "$(pv old)" -o yaml > volume.yaml
     gc 0 restore -f volume.yaml --yes
     has_policy old Delete
@@ -165,7 +166,7 @@ made_again() {
     begin; trashed_claim old; kept_claim new
     gc 2 undo pvc/data; said "kept until"
     gc '[02]' undo pvc/data --yes --replace
-    is_back old; kept_disk new; soon has_policy old Delete
+    is_back old; kept_disk new; finish old
 }
 
 three_deletions() {
@@ -265,7 +266,9 @@ for_good() {
     gc 0 delete pvc/data --keep-volumes --yes
     sleep 9
     has_policy old Retain; kept_disk old
-    follow "To free the storage"
+    said "undo --finish"
+    gc 2 undo --finish --yes; kept_disk old
+    gc 0 undo --finish --allow-data-loss --yes
     destroyed old
 }
 

@@ -1,0 +1,143 @@
+//! `--from-snapshots`: changes saved claims so that they are created from the snapshots of their safe point.
+
+use std::collections::BTreeSet;
+
+use gc_api::ObjectExt;
+use gc_api::json::Json;
+use gc_loss::volume::Volume;
+use serde_json::{Value, json};
+
+use crate::archive::{FROM_SNAPSHOT, Item};
+use crate::body::GUARDED_VOLUME;
+use crate::key::{CLAIM, Key, SNAPSHOT_CONTENT, VOLUME, kind_of};
+use crate::object::{remove, set};
+use crate::snapshots::{GROUP, LABEL, TAKEN_FOR, guarded_volume, is_cut, is_original, source_of};
+
+/// Gives each claim among `objects` that has a safe point its snapshot as the source, and appends what that needs. `live`
+/// has the cluster's VolumeSnapshots, VolumeSnapshotContents and PersistentVolumes.
+///
+/// # Errors
+///
+/// A sentence, if no claim has a snapshot, or one would not get its data.
+pub fn from_snapshots(objects: &mut Vec<Value>, live: &[Value]) -> Result<(), String> {
+    let saved_uids: BTreeSet<String> = objects.iter().map(|object| object.uid().to_owned()).collect();
+    let mut imports = Vec::new();
+    let mut old_volumes = BTreeSet::new();
+    for claim in objects.iter_mut().filter(|object| kind_of(object) == CLAIM) {
+        let Some(content) = choose(claim, live, &saved_uids) else { continue };
+        if let Some(volume) = live.iter().find(|object| is_reserved_for(object, claim)) {
+            return Err(format!(
+                "{} would get {} instead, which is reserved for it; first restore it without --from-snapshots",
+                Key::of(claim),
+                Key::of(volume)
+            ));
+        }
+        old_volumes.insert(claim.text("spec.volumeName").to_owned());
+        let name = import_name(claim, content, live);
+        imports.extend(import(content, claim.namespace(), &name));
+        set_source(claim, content, &name);
+    }
+    if imports.is_empty() {
+        return Err("no claim in the files has a snapshot that is ready".into());
+    }
+    // Created again, an old volume would be bound to the claim in place of a new one.
+    for volume in objects.iter_mut().filter(|it| kind_of(it) == VOLUME && old_volumes.contains(it.name())) {
+        set(volume, &["metadata", "annotations", FROM_SNAPSHOT], "");
+    }
+    objects.append(&mut imports);
+    Ok(())
+}
+
+fn is_reserved_for(volume: &Value, claim: &Value) -> bool {
+    let parsed = Volume::new(volume);
+    let reference = parsed.claim.filter(|it| it.uid.is_none() && !parsed.is_in_trash);
+    reference.is_some_and(|it| it.namespace == claim.namespace() && it.name == claim.name())
+}
+
+/// The first snapshot since the deletion in the files. Later ones can have the damage, and earlier ones lack data. If no
+/// snapshot names that deletion, it is the newest.
+fn choose<'a>(claim: &Value, live: &'a [Value], saved_uids: &BTreeSet<String>) -> Option<&'a Value> {
+    let volume = claim["spec"]["volumeName"].as_str()?;
+    let contents =
+        live.iter().filter(|it| is_original(it) && is_cut(it) && guarded_volume(it) == Some(volume));
+    let of_deletion = contents.clone().filter_map(|content| {
+        // `delete` takes its snapshot before a finalizer, and for no application.
+        let (claim_uid, application_uid) = content.annotation(TAKEN_FOR)?.split_once(',')?;
+        let is_before_finalizer = application_uid.is_empty();
+        let fits =
+            if is_before_finalizer { claim_uid == claim.uid() } else { saved_uids.contains(application_uid) };
+        fits.then_some((is_before_finalizer, content))
+    });
+    // An interrupted `delete` leaves the application running, so of its snapshots the last one counts.
+    let first = of_deletion.min_by_key(|(is_before_finalizer, content)| {
+        let created_s = content.created_s().unwrap_or_default();
+        if *is_before_finalizer { -created_s } else { created_s }
+    });
+    first.map(|(_, content)| content).or_else(|| contents.max_by_key(|content| content.created_s()))
+}
+
+/// The same in each run, unless the snapshot of that name has gone: a content cannot be bound a second time.
+fn import_name(claim: &Value, content: &Value, live: &[Value]) -> String {
+    let id = content.uid().get(..8).unwrap_or_default();
+    let mut number = 1;
+    loop {
+        let name = format!("{}-safe-{id}-{number}", claim.name());
+        let earlier = live.iter().find(|it| kind_of(it) == SNAPSHOT_CONTENT && it.name() == name);
+        let bound_to = earlier.map_or("", |earlier| earlier.text("spec.volumeSnapshotRef.uid"));
+        if bound_to.is_empty() || live.iter().any(|it| it.uid() == bound_to && !it.is_terminating()) {
+            return name;
+        }
+        number += 1;
+    }
+}
+
+/// A content and a snapshot for the copy of `original`, whose own snapshot can go with its namespace. With `Retain`,
+/// deleting them destroys nothing.
+fn import(original: &Value, namespace: &str, name: &str) -> [Value; 2] {
+    let annotations = json!({GUARDED_VOLUME: guarded_volume(original), FROM_SNAPSHOT: ""});
+    let metadata = json!({"name": name, "labels": {LABEL: "true"}, "annotations": annotations});
+    let mut content = json!({
+        "apiVersion": original.api_version(), "kind": SNAPSHOT_CONTENT.1, "metadata": metadata,
+        "spec": {
+            "deletionPolicy": "Retain", "source": {"snapshotHandle": original["status"]["snapshotHandle"]},
+            "volumeSnapshotRef": {"namespace": namespace, "name": name},
+        },
+    });
+    for field in ["driver", "sourceVolumeMode", "volumeSnapshotClassName"] {
+        if let Some(value) = original["spec"].get(field) {
+            set(&mut content, &["spec", field], value.clone());
+        }
+    }
+    let mut snapshot = json!({
+        "apiVersion": original.api_version(), "kind": "VolumeSnapshot", "metadata": metadata,
+        "spec": {"source": {"volumeSnapshotContentName": name}},
+    });
+    set(&mut snapshot, &["metadata", "namespace"], namespace);
+    [content, snapshot]
+}
+
+fn set_source(claim: &mut Value, content: &Value, snapshot: &str) {
+    remove(claim, "/spec", &["volumeName", "selector", "dataSourceRef"]);
+    set(
+        claim,
+        &["spec", "dataSource"],
+        json!({"apiGroup": GROUP, "kind": "VolumeSnapshot", "name": snapshot}),
+    );
+    // A provisioner refuses a claim that is smaller than the disk was.
+    if let Some(capacity) = claim["status"]["capacity"].get("storage").cloned() {
+        set(claim, &["spec", "resources", "requests", "storage"], capacity);
+    }
+    let note = format!("gets the data of its snapshot from {}", content.text("metadata.creationTimestamp"));
+    set(claim, &["metadata", "annotations", FROM_SNAPSHOT], note);
+}
+
+/// The objects that [`from_snapshots`] has added for a claim.
+pub(crate) fn sources_of(claim: &Item) -> impl Iterator<Item = Key> {
+    let name = claim.is_from_snapshot().then(|| source_of(&claim.object));
+    name.into_iter().flat_map(|name| {
+        [
+            Key::new((GROUP, "VolumeSnapshot"), &claim.key.namespace, name),
+            Key::new(SNAPSHOT_CONTENT, "", name),
+        ]
+    })
+}

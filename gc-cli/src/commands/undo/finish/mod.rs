@@ -1,0 +1,197 @@
+//! `kubectl gc undo --finish`: ends rescues, as [`gc_restore::finish`] decides.
+
+mod print;
+mod read;
+mod send;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Mutex;
+
+use gc_api::ObjectExt;
+use gc_fence::rescue::ClaimState;
+use gc_restore::finish::{Disk, Facts, Verdict};
+use gc_threads::lock;
+use serde_json::{Value, json};
+
+use self::read::Scope;
+use self::send::Writes;
+use super::flags::Flags;
+use crate::args::{DryRun, Format};
+use crate::cluster::{ClusterView, send_in_parallel};
+use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
+use crate::commands::shared::volumes::PatchError;
+use crate::output::failure::Failure;
+use crate::output::report::Report;
+
+/// How often all is read again after a conflict. A disk takes several patches, and each can meet one.
+const ROUNDS_MAX: usize = 10;
+
+/// Returns whether a rescue stays open.
+pub(super) fn run(
+    cluster: &mut ClusterView,
+    flags: &Flags,
+    driver: Driver<'_>,
+    out: &mut Report<'_>,
+) -> Result<bool, Failure> {
+    let scope = Scope::new(cluster, flags)?;
+    if scope.is_everything() && !cluster.is_all_namespaces && flags.dry_run == DryRun::None {
+        return Err(Failure::new("--finish needs -n NAMESPACE, -f FILE, pv/NAME or -A")
+            .hint("to list all open rescues, add --dry-run"));
+    }
+    let facts =
+        read::facts(cluster, &scope).map_err(|it| Failure::new("cannot read what is left").because(it))?;
+    let (ending, left): (Vec<Disk>, Vec<Disk>) =
+        scope.disks(cluster, &facts).into_iter().partition(|disk| match facts.verdict(disk) {
+            Verdict::Safe => true,
+            Verdict::LastCopy(_) => flags.allow_data_loss,
+            Verdict::Open(_) => false,
+        });
+    print::left(&facts, &left, out);
+    let mut plan = Plan { scope, facts, ending, allows_data_loss: flags.allow_data_loss };
+    let finished = driver.run(&mut plan, &flags.confirmation(), cluster, out)?;
+    if out.format != Format::Text {
+        let finished = finished.unwrap_or_default();
+        let disks = plan.ending.iter().chain(&left);
+        let rescues: Value =
+            disks.map(|disk| print::json(&plan.facts, disk, finished.contains(&disk.name))).collect();
+        out.add(json!({ "rescues": rescues }));
+    } else if let Some(finished) = finished {
+        out.tell(&format!("Finished the rescue of {}.", count(finished.len())));
+    } else if plan.ending.is_empty() && left.is_empty() {
+        out.tell("No rescue is open.");
+    }
+    Ok(!left.is_empty())
+}
+
+fn count(disks: usize) -> String {
+    if disks == 1 { "1 disk".into() } else { format!("{disks} disks") }
+}
+
+struct Plan {
+    scope: Scope,
+    /// As they were shown.
+    facts: Facts,
+    ending: Vec<Disk>,
+    allows_data_loss: bool,
+}
+
+/// Why each disk that is not finished has failed in one round. `None` if it is no longer as it was shown.
+type Failures = BTreeMap<String, Option<PatchError>>;
+
+impl Plan {
+    /// Whether ending `disk` now does nothing that the user has not agreed to.
+    fn is_agreed(&self, facts: &Facts, disk: &Disk) -> bool {
+        let Some(shown) = self.ending.iter().find(|shown| shown.name == disk.name) else { return false };
+        let verdict = facts.verdict(disk);
+        (verdict == Verdict::Safe || verdict == self.facts.verdict(shown))
+            && facts.claim_state(disk) == self.facts.claim_state(shown)
+            && facts.claim_of(disk).map(Value::uid) == self.facts.claim_of(shown).map(Value::uid)
+            && disk.volume.as_ref().map(Value::uid) == shown.volume.as_ref().map(Value::uid)
+            && disk.snapshots.iter().all(|it| shown.snapshots.iter().any(|known| known.uid() == it.uid()))
+    }
+
+    fn round(&self, writes: &Writes<'_>) -> Result<Failures, Failure> {
+        // The user may have thought long about the question.
+        let mut facts = read::facts(writes.cluster, &self.scope)?;
+        let mut disks = self.scope.disks(writes.cluster, &facts);
+        disks.retain(|disk| self.ending.iter().any(|shown| shown.name == disk.name));
+        let changed = disks.extract_if(.., |disk| !self.is_agreed(&facts, disk));
+        let failures = Mutex::new(changed.map(|disk| (disk.name, None)).collect());
+        let (bound, unbound): (Vec<&Disk>, Vec<&Disk>) =
+            disks.iter().partition(|disk| facts.claim_state(disk) == ClaimState::Stays);
+
+        // Some storage systems destroy a disk only after its snapshots.
+        for_each(&unbound, &failures, |disk| {
+            writes.remove_snapshots(disk)?;
+            writes.put_policy_back(disk, ClaimState::Gone)
+        });
+        for_each(&bound, &failures, |disk| {
+            facts.claim_of(disk).map_or(Ok(()), |claim| writes.unmark(claim))?;
+            writes.put_policy_back(disk, ClaimState::Stays)
+        });
+
+        // No precondition of a volume shows that a second deletion has just begun, so the snapshots go only after
+        // another look at the claims.
+        let is_read = read::read_claims(writes.cluster, &mut facts, &bound).is_ok();
+        let (staying, going): (Vec<&Disk>, Vec<&Disk>) =
+            bound.iter().partition(|disk| is_read && facts.claim_state(disk) == ClaimState::Stays);
+        for_each(&going, &failures, |disk| writes.retain_again(disk));
+        for disk in going {
+            lock(&failures).entry(disk.name.clone()).or_default();
+        }
+        for_each(&staying, &failures, |disk| writes.remove_snapshots(disk));
+        Ok(std::mem::take(&mut *lock(&failures)))
+    }
+}
+
+/// Skips the disks that have failed already.
+fn for_each(
+    disks: &[&Disk],
+    failures: &Mutex<Failures>,
+    write: impl Fn(&Disk) -> Result<(), PatchError> + Sync,
+) {
+    send_in_parallel(disks.to_vec(), |disk| {
+        let has_failed = lock(failures).contains_key(&disk.name);
+        if !has_failed && let Err(error) = write(disk) {
+            lock(failures).insert(disk.name.clone(), Some(error));
+        }
+    });
+}
+
+impl Change for Plan {
+    const DONE: &'static str = "finished";
+    /// The names of the finished disks.
+    type Result = BTreeSet<String>;
+
+    fn show(&self, _: &ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
+        print::plan(&self.facts, &self.ending, out);
+        Ok(())
+    }
+
+    fn digest(&self) -> String {
+        String::new()
+    }
+
+    fn question(&self) -> Option<String> {
+        let has_last_copy = self.ending.iter().any(|disk| self.facts.verdict(disk) != Verdict::Safe);
+        let loss = if has_last_copy { "destroy this data, and " } else { "" };
+        (!self.ending.is_empty()).then(|| format!("{loss}finish the rescue of {}", count(self.ending.len())))
+    }
+
+    /// After a write that fails, the rest of the disk's rescue stays open.
+    fn rehearse(
+        &mut self,
+        _: &mut ClusterView,
+        _: &Sender,
+        _: Rehearsal,
+        _: &mut Report<'_>,
+    ) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    fn apply(
+        &mut self,
+        cluster: &mut ClusterView,
+        sender: &Sender,
+        out: &mut Report<'_>,
+    ) -> Result<BTreeSet<String>, Failure> {
+        let writes = Writes { cluster, sender, allows_data_loss: self.allows_data_loss };
+        let mut failures = self.round(&writes)?;
+        for _ in 1..ROUNDS_MAX {
+            if failures.values().any(|error| matches!(error, Some(PatchError::Stale(_)))) {
+                failures = self.round(&writes)?;
+            }
+        }
+        for (name, error) in &failures {
+            let cause =
+                error.as_ref().map_or("it may have changed since the plan".into(), PatchError::to_string);
+            out.fail(Failure::new(format!("cannot finish the rescue of pv/{name}")).because(cause));
+        }
+        Ok(self
+            .ending
+            .iter()
+            .map(|disk| disk.name.clone())
+            .filter(|name| !failures.contains_key(name))
+            .collect())
+    }
+}

@@ -1,0 +1,118 @@
+//! A rescue protects each disk until `undo --finish`, whoever creates the application.
+
+use serde_json::{Value, json};
+
+use crate::storage::{CLAIMS, Site, delete, finalize, patch};
+
+const SETS: &str = "/apis/apps/v1/namespaces/shop/statefulsets";
+
+/// A StatefulSet with one replica, and its retained disk.
+fn instance(site: &Site, name: &str, mut metadata: Value) {
+    metadata["name"] = name.into();
+    let spec = json!({"replicas": 1, "volumeClaimTemplates": [{"metadata": {"name": "data"}}]});
+    site.apply(&format!(
+        "disk shop/data-{name}-0 Retain\npost {SETS} {}",
+        json!({"metadata": metadata, "spec": spec})
+    ));
+    let status = format!("/api/v1/namespaces/shop/{CLAIMS}/data-{name}-0/status");
+    site.front.with(|server| patch(server, &status, &json!({"status": {"phase": "Bound"}})));
+}
+
+fn has_set(site: &Site, name: &str) -> bool {
+    site.front.with(|server| server.object("statefulsets.apps", "shop", name)).is_some()
+}
+
+/// A claim that is back after an accident.
+fn rescued() -> Site {
+    let site =
+        Site::new("disk shop/data Delete\nuses pod/db @shop data\ndelete persistentvolumeclaim/data @shop");
+    site.run("undo pvc/data --yes --timeout=0 --save DIR");
+    site.apply("delete pod/db @shop");
+    let output = site.run("restore -f DIR pvc/data --yes");
+    assert!(output.contains("undo --finish -n shop") && output.ends_with("status 0\n"), "{output}");
+    site
+}
+
+#[test]
+fn only_finishing_puts_the_policy_back() {
+    let site = rescued();
+    for command in [
+        "restore -f DIR --yes",
+        "undo --finish --dry-run",
+        "undo --finish --yes",
+        "undo --finish -n other --yes",
+    ] {
+        site.run(command);
+        assert_eq!(site.volumes(), "disk-data Retain Bound", "{command}");
+    }
+    site.run("undo --finish -f DIR --yes");
+    assert_eq!(site.volumes(), "disk-data Delete Bound");
+}
+
+#[test]
+fn last_copy_needs_its_own_flag() {
+    let site = rescued();
+    site.apply("uses pod/db @shop data\ndelete persistentvolumeclaim/data @shop");
+    site.run("undo --finish -n shop --allow-data-loss --yes");
+    site.apply("delete pod/db @shop");
+    assert!(site.run("undo --finish -n shop --yes").ends_with("status 2\n"));
+    assert_eq!(site.volumes(), "disk-data Retain Released");
+    assert!(site.run("undo --finish -n shop --allow-data-loss --yes").contains("LAST COPY\n  pv/disk-data"));
+    assert_eq!(site.volumes(), "disk-data DESTROYED");
+}
+
+#[test]
+fn ambiguous_name_still_retains() {
+    let deletion = "delete persistentvolumeclaim/data @shop";
+    let site = Site::new(&format!(
+        "pvc/data @shop\n{deletion}\ndisk shop/data Delete\nuses pod/db @shop data\n{deletion}"
+    ));
+    assert!(site.run("undo pvc/data --yes --save DIR").ends_with("status 3\n"));
+    assert_eq!(site.volumes(), "disk-data Retain Bound");
+}
+
+#[test]
+fn sets_belong_together_unless_their_releases_differ() {
+    for (release, starts) in [("redis", false), ("other", true)] {
+        let site = Site::new("");
+        instance(&site, "master", json!({"labels": {"app.kubernetes.io/instance": "redis"}}));
+        instance(&site, "replica", json!({"labels": {"app.kubernetes.io/instance": release}}));
+        site.run("delete sts,pvc --all --yes --save DIR");
+        site.front.with(|server| {
+            delete(server, "/api/v1/persistentvolumes/disk-data-master-0");
+            finalize(server, "/api/v1/persistentvolumes/disk-data-master-0");
+        });
+        let output = site.run("restore -f DIR --yes");
+        assert_eq!(has_set(&site, "replica"), starts, "{output}");
+    }
+}
+
+#[test]
+fn old_primary_returns_only_by_name() {
+    let site = Site::new(
+        r#"define Widget widgets.example.com
+        post /apis/example.com/v1/namespaces/shop/widgets {"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": "db"}}"#,
+    );
+    let owner = site.front.with(|server| server.object("widgets.example.com", "shop", "db")).unwrap();
+    let metadata = json!({"ownerReferences": [{
+        "apiVersion": "example.com/v1", "kind": "Widget", "name": "db", "uid": owner["metadata"]["uid"], "controller": true,
+    }]});
+    instance(&site, "db-1", metadata.clone());
+    site.front.with(|server| delete(server, &format!("{SETS}/db-1")));
+    instance(&site, "db-2", metadata);
+    let output = site.run("undo sts/db-1 --yes --save DIR");
+    assert!(output.contains("two primaries") && !has_set(&site, "db-1"), "{output}");
+    let output = site.run("restore -f DIR sts/db-1 --yes");
+    assert!(has_set(&site, "db-1"), "{output}");
+}
+
+/// KubeVirt gives each claim a source of its own.
+#[test]
+fn generated_source_is_no_choice_of_the_user() {
+    let site = Site::new("disk shop/data Retain\ndelete persistentvolumeclaim/data @shop");
+    let source = json!({"apiGroup": "cdi.kubevirt.io", "kind": "VolumeImportSource", "name": "import-2"});
+    let claim = json!({"metadata": {"name": "data"}, "spec": {"volumeName": "new", "dataSourceRef": source}});
+    site.apply(&format!("post /api/v1/namespaces/shop/{CLAIMS} {claim}\nvolume pv/new shop/data"));
+    let output = site.run("undo pvc/data --replace --yes --save DIR");
+    assert_eq!(site.volumes(), "disk-data Retain Bound, new Retain Released", "{output}");
+}
