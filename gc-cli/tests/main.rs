@@ -43,5 +43,6 @@ mod usage;
 mod views;
 mod volume_patches;
 mod why;
+mod wide_accidents;
 mod width;
 mod world;

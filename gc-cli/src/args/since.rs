@@ -8,8 +8,6 @@ use super::values::parse_timeout;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Since {
-    /// What the user wrote.
-    pub(crate) text: String,
     /// Seconds or a timestamp. gc-daemon subtracts the seconds from its own clock.
     pub(crate) parameter: String,
 }
@@ -31,5 +29,5 @@ pub(crate) fn parse_since(text: &str) -> Result<Since, &'static str> {
     let parameter = seconds.or_else(|| Some(text.parse::<Timestamp>().ok()?.to_string()));
     let parameter =
         parameter.ok_or("must be a period such as 10m or 2d, or a time such as 2026-01-31T08:00:00Z")?;
-    Ok(Since { text: text.to_owned(), parameter })
+    Ok(Since { parameter })
 }

@@ -5,6 +5,7 @@ pub(crate) mod failure;
 pub(crate) mod finding;
 pub(crate) mod graph;
 pub(crate) mod json;
+pub(crate) mod kinds;
 pub(crate) mod progress;
 pub(crate) mod report;
 pub(crate) mod rights;

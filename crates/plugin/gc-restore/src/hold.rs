@@ -13,6 +13,7 @@ use serde_json::Value;
 use crate::access::{Grant, pod_of};
 use crate::archive::{Archive, Item};
 use crate::deployers::{is_pruning, pruner_of};
+use crate::disks::with_owners;
 use crate::key::{Key, NAMESPACE, is_custom};
 use crate::live::Live;
 use crate::mentions::mentions;
@@ -125,6 +126,33 @@ fn is_awaited(archive: &Archive, live: &Live, key: &Key) -> bool {
         || archive.items.iter().any(|item| pruner_of(archive, live, item) == Some(key))
 }
 
+/// Whether the operator of a terminating object reports that it waits for something to be deleted first.
+pub fn is_deletion_refused(object: &Value) -> bool {
+    let mut conditions = items(&object["status"]["conditions"]).iter();
+    object.is_terminating()
+        && conditions.any(|it| it["type"] == "DeletionIsBlocked" && it["status"] == "True")
+}
+
+/// The items for which a restore would wait in vain, because their operator refuses a deletion.
+fn refused(archive: &Archive, live: &Live) -> Vec<(usize, Remark)> {
+    let is_refused = |key: &Key| live.object(key).is_some_and(is_deletion_refused);
+    let mut failures = Vec::new();
+    for (index, item) in archive.items.iter().enumerate() {
+        if is_refused(&item.key) {
+            failures.push((
+                index,
+                Remark::warning(Reason::StillTerminating, "its operator refuses to let the old object go"),
+            ));
+        } else if let Some(owner) = with_owners(archive, item).into_iter().find(|key| is_refused(key)) {
+            failures.push((
+                index,
+                Remark::warning(Reason::DeletionUnderWay, format!("its owner {owner} is terminating")),
+            ));
+        }
+    }
+    failures
+}
+
 fn deletion_error(json: &Value) -> Option<String> {
     let mut conditions = items(&json["status"]["conditions"]).iter();
     let error = conditions.find(|it| it["type"] == "DeletionError" && it["status"] != "False")?;
@@ -146,7 +174,7 @@ fn stake(json: &Value) -> Option<String> {
 pub(crate) fn failures(archive: &Archive, live: &Live, holds: &[Hold]) -> Vec<(usize, Remark)> {
     let held: BTreeSet<usize> =
         holds.iter().flat_map(|hold| &hold.held).filter_map(|it| archive.find(it)).collect();
-    let mut failures = Vec::new();
+    let mut failures = refused(archive, live);
     for &index in &held {
         failures
             .push((index, Remark::warning(Reason::HeldBack, "held back, because it may finish a deletion")));

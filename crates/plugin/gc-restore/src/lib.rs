@@ -53,7 +53,7 @@ pub use access::Grant;
 pub use body::early_definition;
 pub use gc_print::Command;
 pub use go_back::from_snapshots;
-pub use hold::{Hold, waits_for_controller};
+pub use hold::{Hold, is_deletion_refused, waits_for_controller};
 pub use key::Key;
 pub use live::RequestError;
 pub use mixed::MixedDisks;

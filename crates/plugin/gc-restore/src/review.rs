@@ -142,10 +142,10 @@ fn differences(
         && live["spec"]["volumeName"] != volume.name
         && !is_named(Reason::VolumeLost)
     {
-        remarks.push(Remark::warning(
-            Reason::VolumeLost,
-            format!("does not have the old data: {volume} is gone"),
-        ));
+        remarks.push(
+            Remark::warning(Reason::VolumeLost, format!("does not have the old data: {volume} is gone"))
+                .in_short("does not have the old data: the old volume is gone"),
+        );
     }
     remarks.extend(waits_in_vain(view, item, live));
     let is_hidden = |key: &Key| matches!(view.live.get(key), Seen::Unknown(error) if !error.is_temporary());

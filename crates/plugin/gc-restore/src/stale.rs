@@ -7,6 +7,7 @@ use gc_print::Command;
 use serde_json::Value;
 
 use crate::archive::Item;
+use crate::key::{Key, NAMESPACE};
 use crate::plan::Remark;
 use crate::reason::Reason;
 use crate::status::has_status;
@@ -27,7 +28,11 @@ pub(crate) fn objection(view: &View<'_>, item: &Item, volumes: &[Value]) -> Opti
          data; if you know that there was none, add --include-status, or else run at once",
         holder.key
     );
-    let command = view.options.pin(Command::plugin("undo").object(&holder.key.reference()));
+    // A namespace takes more along than the dependents of this object.
+    let namespace = Key::new(NAMESPACE, "", &holder.key.namespace);
+    let has_gone = view.archive.item(&namespace).is_some_and(|item| is_missing(view, item));
+    let deleted = if has_gone { &namespace } else { &holder.key };
+    let command = view.options.pin(Command::plugin("undo").object(&deleted.reference()));
     Some(Remark::warning(Reason::StatusStale, message).with_command(command))
 }
 

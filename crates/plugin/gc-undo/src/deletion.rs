@@ -114,7 +114,7 @@ impl<'a> Batch<'a> {
 const OTHER_WRITES_MAX: u64 = 10;
 
 /// Whether `next` was deleted so soon after `last` that one command can have done both.
-fn comes_next(last: &Record, next: &Record, clock: &Clock, now_s: i64) -> bool {
+pub(crate) fn comes_next(last: &Record, next: &Record, clock: &Clock, now_s: i64) -> bool {
     let earlier = clock.deletion(last, now_s);
     let later = clock.deletion(next, now_s);
     // A tenant's clock is coarse, so the versions have to tell. Other clients write between two requests of kubectl.

@@ -1,7 +1,9 @@
 //! Collects what the sources know about deletions.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use crate::burst;
+use crate::choice::sort_by_importance;
 use crate::clock::Period;
 use crate::deletion::{Deletion, Grouping, Intent, group};
 use crate::findings::Findings;
@@ -29,6 +31,10 @@ pub struct History {
     /// The time of the last answer, in seconds since the Unix epoch.
     pub now_s: i64,
     pub(crate) has_trash: bool,
+    /// The journal's times, by UID.
+    pub(crate) exact_times_s: BTreeMap<String, i64>,
+    /// The objects of which only the journal knows.
+    pub(crate) expired: Option<Box<History>>,
     searched: Vec<Scope>,
     pending: VecDeque<Read>,
     pinpointed: BTreeSet<String>,
@@ -47,6 +53,8 @@ impl History {
             oldest_version: 0,
             now_s,
             has_trash: false,
+            exact_times_s: BTreeMap::new(),
+            expired: None,
             searched: Vec::new(),
             pending: VecDeque::new(),
             pinpointed: BTreeSet::new(),
@@ -82,6 +90,19 @@ impl History {
             _ => Scope::of_namespace(""),
         };
         self.pending.push_back(Read { origin: Origin::Server, query: Query::Deleted(scope) });
+    }
+
+    /// Like [`History::widen`], for the trash. It is read only around the newest selected deletion.
+    pub fn widen_in_trash(&mut self) {
+        /// A namespace or an owner can take this long to delete its contents.
+        const MARGIN_S: i64 = 600;
+        let deletions = self.deletions();
+        let Some(newest) = deletions.first().filter(|_| self.selection.is_narrow()) else { return };
+        let mut scope = Scope::of_namespace(newest.first.reach());
+        scope.has_cluster_scoped = true;
+        scope.from_s = newest.period.earliest_s - MARGIN_S;
+        scope.to_s = newest.period.latest_s + MARGIN_S;
+        self.search_trash(scope);
     }
 
     /// What to ask next. `None` if the search is complete.
@@ -153,6 +174,17 @@ impl History {
     /// The deletions of the wanted objects, the newest first. Each is what one command can have deleted.
     pub fn deletions_of(&self, is_wanted: &dyn Fn(&Record) -> bool) -> Vec<Deletion<'_>> {
         group(&self.found.records, is_wanted, Grouping::ByCommand, &self.found.clock, self.now_s)
+    }
+
+    /// The same as the rows of a list: the most important comes first, and a burst has one row.
+    pub fn rows_of(&self, is_wanted: &dyn Fn(&Record) -> bool) -> Vec<Deletion<'_>> {
+        self.to_rows(self.deletions_of(is_wanted))
+    }
+
+    pub(crate) fn to_rows<'a>(&'a self, deletions: Vec<Deletion<'a>>) -> Vec<Deletion<'a>> {
+        let mut rows = burst::gather(deletions, self);
+        sort_by_importance(&mut rows);
+        rows
     }
 
     /// When the deletion of an object began.

@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 #![forbid(unsafe_code)]
 
+mod burst;
 pub mod caveats;
 mod choice;
 mod clock;
@@ -9,6 +10,7 @@ mod deletion;
 pub mod disks;
 mod findings;
 mod history;
+mod journal;
 mod link;
 mod links;
 mod listing;
@@ -31,6 +33,7 @@ pub use contents::Contents;
 pub use deletion::{Deletion, Intent, deletions};
 pub use findings::{Findings, Gap};
 pub use history::History;
+pub use journal::Noted;
 pub use links::Links;
 pub use listing::ListFiles;
 pub use neighbors::Neighbors;

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use crate::choice::sort_by_importance;
 use crate::contents::{Contents, whole_objects};
 use crate::deletion::Deletion;
 use crate::history::History;
@@ -26,9 +25,7 @@ pub struct ListFiles {
 
 /// The selected deletions, in the order of the list.
 pub(crate) fn rows(history: &History) -> Vec<Deletion<'_>> {
-    let mut rows = history.deletions();
-    sort_by_importance(&mut rows);
-    rows
+    history.to_rows(history.deletions())
 }
 
 /// The roots of the deletions that may not have finished. A search finds only what is gone or terminating, but a

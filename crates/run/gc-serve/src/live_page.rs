@@ -68,11 +68,20 @@ pub(crate) fn data(path: &str, query: &Query, pages: &Pages, viewer: &Viewer<'_>
         "/ui/deleted" => {
             let may_list = |resource: &str, namespace: &str| viewer.may_list(resource, namespace);
             match pages.sources.journal.deleted_with_volumes(&pages.sources.state, query, &may_list) {
-                Ok(mut deletions) => {
-                    if may_list("persistentvolumes", "") {
-                        volumes::match_claims(&mut deletions.volumes, pages);
+                Ok(found) => {
+                    let mut deletions = json!(found);
+                    let is_whole =
+                        ["because", "type", "name", "search"].iter().all(|it| parameter(it).is_empty());
+                    let is_wanted = |namespace: &str| {
+                        is_whole
+                            && ["", namespace].contains(&parameter("namespace"))
+                            && may_list("persistentvolumeclaims", namespace)
+                    };
+                    if may_list("persistentvolumes", "")
+                        && let Some(volumes) = volumes::present_state(found.volumes, pages, &is_wanted)
+                    {
+                        deletions["volumes"] = volumes;
                     }
-                    let mut deletions = crate::trash::add_kept_until(json!(deletions), pages);
                     mark_recreated(&mut deletions, pages);
                     Answer::json(&deletions)
                 }

@@ -1,12 +1,14 @@
-//! The arguments of `kubectl gc deleted`, and the query parameters that they stand for.
+//! The arguments of `kubectl gc deleted`, and what they select.
 
 use gc_print::Command;
+use gc_undo::Selection;
 
 use crate::args::since::{Since, parse_since};
 use crate::args::values::is_uid;
 use crate::cluster::Cluster;
-use crate::cluster::connection::Connection;
+use crate::commands::shared::past;
 use crate::output::failure::Failure;
+use crate::output::style::Style;
 
 const DEFAULT_SINCE: &str = "1h";
 
@@ -35,7 +37,7 @@ pub(crate) struct Flags {
     pub(super) because: String,
     /// The address of gc-daemon, for example http://127.0.0.1:10262. Without it, gc-daemon is found in the cluster.
     #[arg(long, value_name = "URL")]
-    pub(super) daemon: Option<String>,
+    daemon: Option<String>,
 }
 
 impl Flags {
@@ -76,29 +78,45 @@ impl Flags {
         ])
     }
 
-    /// The types in the arguments that the API server does not serve.
-    pub(super) fn unserved_types(&self, cluster: &Cluster) -> Vec<&str> {
-        let because = self.because.split_once('/').unwrap_or_default().0;
-        let types = [self.type_and_name().0, because].into_iter();
-        types.filter(|it| !it.is_empty() && cluster.resource(it).is_none()).collect()
+    pub(super) fn daemon(&self) -> Option<&str> {
+        self.daemon.as_deref().filter(|url| !url.is_empty())
     }
 
-    /// The start of a command that asks the same gc-daemon about the same period.
-    pub(super) fn repeated(&self, connection: &Connection) -> Command {
-        let since = Some(&self.since.text).filter(|it| *it != DEFAULT_SINCE);
-        let flags = [
-            ("since", since),
-            ("daemon", self.daemon.as_ref()),
-            ("daemon-namespace", connection.daemon_namespace.as_ref()),
-            ("daemon-lease", connection.daemon_lease.as_ref()),
-        ];
-        let mut command = Command::plugin("deleted").select_cluster();
-        for (name, value) in flags {
-            if let Some(value) = value {
-                command = command.flag(name, value);
-            }
+    pub(super) fn is_narrow(&self) -> bool {
+        !self.words.is_empty() || !self.because.is_empty()
+    }
+
+    /// The objects to show.
+    pub(super) fn shown(&self, cluster: &Cluster) -> Selection {
+        let (word, name) = self.type_and_name();
+        self.selection(cluster, word, name)
+    }
+
+    /// The objects whose deletions are searched.
+    pub(super) fn causes(&self, cluster: &Cluster) -> Selection {
+        let (word, name) = self.because.split_once('/').unwrap_or_default();
+        let mut selection = self.selection(cluster, word, name);
+        selection.uids.extend(is_uid(&self.because).then(|| self.because.clone()));
+        selection
+    }
+
+    fn selection(&self, cluster: &Cluster, word: &str, name: &str) -> Selection {
+        let mut selection = Selection::default();
+        selection.namespace = cluster.searched_namespace().into();
+        selection.since_s = Some(self.since.time_s(cluster.now_s()));
+        if !word.is_empty() {
+            selection.types = past::wanted(cluster, word, name).unwrap_or_default();
         }
-        command
+        selection
+    }
+
+    /// Fails for a type that the API server does not serve. Only the journal can be asked for one.
+    pub(super) fn check_types(&self, cluster: &Cluster, style: &Style) -> Result<(), Failure> {
+        let because = self.because.split_once('/').unwrap_or_default().0;
+        let mut words = [self.type_and_name().0, because].into_iter().filter(|word| !word.is_empty());
+        let Some(word) = words.find(|word| past::wanted(cluster, word, "").is_none()) else { return Ok(()) };
+        let failure = Failure::new(format!("the server doesn't have a resource type {word:?}"));
+        Err(failure.hint_to_run("if its definition was deleted, run:", Command::plugin("undo crd"), style))
     }
 }
 

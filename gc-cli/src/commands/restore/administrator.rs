@@ -26,16 +26,32 @@ pub(super) fn leave_mounted_claims(cluster: &Cluster, restore: &mut Restore) {
 }
 
 /// The urgent step, for the volumes of terminating claims. `undo` prints it before its plan.
-pub(super) fn advise_retaining(restore: &Restore, out: &mut Report<'_>) {
+pub(super) fn advise_retaining(cluster: &Cluster, restore: &Restore, out: &mut Report<'_>) {
     let going = restore.going();
     let mut claims = restore.claims_with_hidden_volumes();
     claims.retain(|claim| going.iter().any(|object| object.reference() == claim.reference()));
     let volumes: Vec<String> = claims.iter().filter_map(|claim| restore.volume_of(claim)).collect();
     if !volumes.is_empty() {
         let names: Vec<&str> = volumes.iter().map(String::as_str).collect();
-        let text = "The volumes may go with their claims. Stop no pod before an administrator has run:";
-        out.advise(text, Command::patch_volumes(&names, &Advice::Retain).for_other_user());
+        let is_held = claims.iter().all(|claim| {
+            let pods = pods_of(cluster, &claim.namespace, &claim.name).unwrap_or_default();
+            pods.iter().any(|pod| !restore.is_saved(&pod.reference()))
+        });
+        urge_retaining("The volumes may go with their claims.", &names, is_held, out);
     }
+}
+
+/// `is_held` says whether each claim has a pod that runs on.
+pub(crate) fn urge_retaining(danger: &str, volumes: &[&str], is_held: bool, out: &mut Report<'_>) {
+    let step = if is_held {
+        "Stop no pod before an administrator has run:"
+    } else {
+        "Hurry, because pods are stopping already. Have an administrator run at once:"
+    };
+    out.advise(
+        &format!("{danger} {step}"),
+        Command::patch_volumes(volumes, &Advice::Retain).for_other_user(),
+    );
 }
 
 /// Returns whether a claim is left to the administrator. The command has the file, because the API server forgets the
@@ -49,7 +65,7 @@ pub(super) fn hand_over(restore: &Restore, arguments: &Arguments, out: &mut Repo
         "Only an administrator can bring back the disk of {}, if it still exists. Hand over the file, and this command:",
         out.style.list(claims.iter().map(|claim| &claim.name))
     );
-    let command = arguments.files_only().for_other_user();
+    let command = arguments.command().for_other_user();
     out.conclude(Finding::new(Topic::Warning, text).with([command]));
     true
 }

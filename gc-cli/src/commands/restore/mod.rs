@@ -15,6 +15,7 @@ mod moved_on;
 mod plan;
 mod print;
 mod read;
+mod refused;
 mod replace;
 mod restart;
 mod safe_point;
@@ -33,6 +34,7 @@ use gc_restore::{Action, Entry, Options, Restore};
 use gc_why::shell_word;
 use serde_json::Value;
 
+pub(crate) use self::administrator::urge_retaining;
 use self::again::Arguments;
 pub(crate) use self::choose::pairs;
 pub(crate) use self::deployers::advise_stopping;
@@ -261,13 +263,23 @@ fn carry_out<'a>(
     let can_delete = has_new_owner || plan.offer_deleting(out);
     let has_failure = plan.entries.iter().any(|entry| entry.action == Action::Fail);
     let is_waiting = !plan.restore.claims_with_hidden_volumes().is_empty();
-    if is_empty && !is_waiting && !has_failure && !can_replace && !can_delete && out.format == Format::Text {
+    let has_loss = is_empty && print::conclude_losses(cluster, &plan.entries, out);
+    if is_empty
+        && !has_loss
+        && !is_waiting
+        && !has_failure
+        && !can_replace
+        && !can_delete
+        && out.format == Format::Text
+    {
         out.paragraph("Nothing to do.");
     }
     if show_warnings(cluster, out) && warnings_are_errors {
         out.fail(Failure::new("the server has sent warnings, and --warnings-as-errors is set"));
     }
-    Ok(conclude(result.as_ref().unwrap_or(&plan.entries), &plan, has_new_owner, out))
+    let entries = result.as_ref().unwrap_or(&plan.entries);
+    let has_next_step = refused::advise(&plan, entries, out) || has_new_owner;
+    Ok(conclude(entries, &plan, has_next_step, out))
 }
 
 /// Returns what has become of each object. `None` after a dry run, or if there was nothing to do.

@@ -48,7 +48,7 @@ pub(super) struct Plan<'a> {
     pub(super) handovers: Vec<Handover>,
     /// The snapshot of each handover.
     pub(super) disks: Vec<Disk>,
-    holds: Holds,
+    pub(super) holds: Holds,
     pub(super) entries: Vec<Entry>,
     /// What `--replace` replaces. These objects have no entries.
     pub(super) newcomers: Vec<Newcomer>,
@@ -193,8 +193,17 @@ impl<'a> Plan<'a> {
     /// `--replace` handles only data and claims. For other objects that were made again, this gives the two commands
     /// that do the same. Returns whether there is one.
     pub(super) fn offer_deleting(&self, out: &mut Report<'_>) -> bool {
+        // A new address is no warning, but whoever asks for nothing but Services wants the old one.
+        let mut wanted =
+            self.entries.iter().filter(|it| it.action != Action::Skip && !it.key.namespace.is_empty());
+        let wants_address =
+            wanted.all(|it| matches!(&*it.key.kind, "Service" | "Endpoints" | "EndpointSlice"));
         let differs = |entry: &&Entry| {
-            entry.remarks.iter().any(|remark| remark.kind == Reason::Differs && remark.is_warning)
+            let is_wanted = wants_address && entry.key.kind == "Service";
+            entry
+                .remarks
+                .iter()
+                .any(|remark| remark.kind == Reason::Differs && (remark.is_warning || is_wanted))
         };
         let is_replaceable =
             |key: &Key| matches!(&*key.kind, "Secret" | "ConfigMap" | "PersistentVolumeClaim");
@@ -272,10 +281,10 @@ impl Change for Plan<'_> {
         Ok(())
     }
 
-    fn check(&mut self, _: &mut ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
+    fn check(&mut self, cluster: &mut ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
         if self.source.is_none() {
             advise_keeping(&self.restore.going(), out);
-            administrator::advise_retaining(&self.restore, out);
+            administrator::advise_retaining(cluster, &self.restore, out);
         }
         for deployer in self.restore.pruning() {
             let reference = deployer.reference();

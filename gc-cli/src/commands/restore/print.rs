@@ -9,10 +9,14 @@ use serde_json::{Value, json};
 use crate::args::Format;
 use crate::cluster::Cluster;
 use crate::output::finding::{Finding, Topic};
+use crate::output::kinds;
 use crate::output::report::Report;
 use crate::output::style::Style;
 pub(super) use crate::output::text::objects as count;
 use crate::output::text::{self, shorten};
+
+/// Without `-o wide`, this many objects with lost data are named, and the rest is counted.
+const LOST_MAX: usize = 12;
 
 pub(super) fn is_storage(entry: &Entry) -> bool {
     entry.key.group.is_empty() && matches!(&*entry.key.kind, "PersistentVolumeClaim" | "PersistentVolume")
@@ -125,18 +129,26 @@ pub(super) fn remarks(entry: &Entry) -> impl Iterator<Item = (&Entry, &Remark)> 
     entry.remarks.iter().map(move |remark| (entry, remark))
 }
 
-/// One row for each kind in each namespace.
 fn write_kinds(entries: &[&Entry], out: &mut Report<'_>) {
-    let mut groups: BTreeMap<[&str; 3], Vec<&str>> = BTreeMap::new();
-    for Entry { key, .. } in entries {
-        groups.entry([&key.namespace, &key.kind, &key.group]).or_default().push(&key.name);
-    }
-    let rows = groups.into_iter().map(|([namespace, kind, _], names)| {
-        let place = if namespace.is_empty() { String::new() } else { format!("-n {namespace}") };
-        vec![kind.to_owned(), place, shorten(names, out.style.shown_max())]
+    let objects = entries.iter().map(|Entry { key, .. }| kinds::Named {
+        namespace: &key.namespace,
+        kind: &key.kind,
+        group: &key.group,
+        name: &key.name,
     });
-    let rows: Vec<_> = rows.collect();
-    out.table("  ", &rows);
+    out.table("  ", &kinds::rows(objects, out.style));
+}
+
+/// Ends a restore that has had nothing to write with the data that is lost. Returns whether there is any.
+pub(super) fn conclude_losses(cluster: &Cluster, plan: &[Entry], out: &mut Report<'_>) -> bool {
+    let losses =
+        plan.iter().flat_map(remarks).filter(|(entry, remark)| topic(remark, entry.action) == Topic::Lost);
+    let findings = findings(cluster, losses, Topic::Lost, out.style);
+    let is_any = !findings.is_empty();
+    for finding in findings {
+        out.conclude(finding);
+    }
+    is_any
 }
 
 /// Prints remarks below a heading. Before the end, nothing is called lost.
@@ -166,7 +178,7 @@ struct Group {
     commands: Vec<Command>,
 }
 
-/// One finding for each message, with the objects that it is about. Lost data comes last, and is never cut short.
+/// One finding for each message, with the objects that it is about. Lost data comes last.
 fn findings<'a>(
     cluster: &Cluster,
     remarks: impl Iterator<Item = (&'a Entry, &'a Remark)>,
@@ -197,8 +209,11 @@ fn findings<'a>(
     }
     let mut findings = Vec::new();
     for ((topic, reason), groups) in reasons {
-        let shown_max =
-            if topic == Topic::Lost || is_about_kind(reason) { usize::MAX } else { style.shown_max() };
+        let shown_max = match topic {
+            _ if is_about_kind(reason) => usize::MAX,
+            Topic::Lost => style.shown_max().max(LOST_MAX),
+            _ => style.shown_max(),
+        };
         let topic = topic.min(gravest);
         let hidden: Vec<String> =
             groups.values().skip(shown_max).flat_map(|group| group.names.clone()).collect();

@@ -9,12 +9,14 @@ use gc_undo::{Deletion, History, Intent, ListFiles, NoChoice, Record, Selection,
 use super::{Session, not_found};
 use crate::args::Format;
 use crate::cluster::Cluster;
-use crate::commands::shared::past::{print, table};
+use crate::commands::shared::past::{print, table, table_from};
 use crate::commands::shared::save::{Saved, save_copies};
 use crate::output::failure::Failure;
 use crate::output::json::time;
 use crate::output::report::Report;
 
+/// Without `-o wide`, this many chosen deletions get a line.
+const ANNOUNCED_MAX: usize = 8;
 const QUESTION: &str = "Which do you want to take back? Type numbers such as 1 or 1,3-5, or all:";
 
 /// The files in which the listed deletions are saved.
@@ -77,7 +79,7 @@ impl Session<'_, '_> {
     pub(super) fn choose(&mut self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
         let rows = self.undo.rows();
         let history = self.undo.history();
-        let shown = if out.format == Format::Text { table(cluster, &rows, history, out) } else { 0 };
+        let mut shown = if out.format == Format::Text { table(cluster, &rows, history, out) } else { 0 };
         let mut notes = vec![print::limits(cluster, history, self.sources.as_ref(), out.style).join(" ")];
         notes.extend(self.listed.sentence());
         print::tell_lines(&notes, out);
@@ -89,14 +91,20 @@ impl Session<'_, '_> {
         }
         let positions = loop {
             let answer = self.driver.reborrow().ask(cluster, QUESTION, out)?.unwrap_or_default();
-            match parse_choice(&answer, &rows[..shown]) {
+            match parse_choice(&answer, &rows) {
+                // Nothing is chosen unseen, because these can be the deletions of other people.
+                Ok(positions) if positions.iter().any(|position| shown <= *position) => {
+                    table_from(shown, cluster, &rows[shown..], history, out);
+                    shown = rows.len();
+                    break positions;
+                }
                 Ok(positions) => break positions,
                 Err(NoChoice::Quit) => return Err(Failure::refused("nothing was restored")),
                 Err(NoChoice::SameName) => {
                     out.lines("", "Two of these have the same name, and only one can come back.");
                 }
                 Err(_) => {
-                    out.lines("", &format!("The numbers go from 1 to {shown}. An empty line quits."));
+                    out.lines("", &format!("The numbers go from 1 to {}. An empty line quits.", rows.len()));
                 }
             }
         };
@@ -117,9 +125,13 @@ impl Session<'_, '_> {
         }
         if out.format == Format::Text {
             out.separate();
-            for row in positions.iter().filter_map(|position| rows.get(*position)) {
+            let named = positions.len().min(out.style.shown_max().max(ANNOUNCED_MAX));
+            for row in positions[..named].iter().filter_map(|position| rows.get(*position)) {
                 let when = print::ago(row.period, history.now_s);
                 out.lines("", &format!("Deleted {when}: {}", print::title(row)));
+            }
+            if named < positions.len() {
+                out.lines("", &format!("And {} more deletions; -o wide shows all.", positions.len() - named));
             }
         }
     }

@@ -15,6 +15,7 @@ mod terminating;
 use std::collections::BTreeSet;
 use std::thread;
 
+use gc_loss::volume::Volume;
 use gc_undo::{Answer, Read, Record, Step, Undo};
 use serde_json::Value;
 
@@ -55,6 +56,7 @@ pub(crate) fn run(
         can_ask,
         offers: RetainOffers::new(&confirmation),
         sources: None,
+        kept_volumes: Vec::new(),
         listed: ListedFiles::default(),
         early: None,
         saved: None,
@@ -77,6 +79,8 @@ struct Session<'a, 'd> {
     offers: RetainOffers<'a>,
     /// Opened by the first read, because the volumes cannot wait for that.
     sources: Option<Sources>,
+    /// The volumes that were in the trash at the start.
+    kept_volumes: Vec<Value>,
     listed: ListedFiles,
     /// The file that was written during the first read. It becomes `saved`, unless the user has to choose.
     early: Option<Saved>,
@@ -101,7 +105,14 @@ impl Session<'_, '_> {
             }
             match step {
                 Step::ReadStorage => {
-                    self.undo.observe_storage(storage::read(cluster, &self.undo.history().selection));
+                    let mut volumes = cluster.list_volumes(storage::may_be_left_out).unwrap_or_default();
+                    self.kept_volumes =
+                        volumes.extract_if(.., |it| !Volume::new(it).goes_with_claim()).collect();
+                    self.undo.observe_storage(storage::read(
+                        cluster,
+                        volumes,
+                        &self.undo.history().selection,
+                    ));
                 }
                 Step::ReadVolumes => self.read_volumes(cluster),
                 Step::Retain(volumes) => {
@@ -131,6 +142,7 @@ impl Session<'_, '_> {
                 Step::NotFound => {
                     self.discard_early();
                     self.name_left_volumes(out);
+                    not_found::name_expired(cluster, self.connection, &self.undo.history().selection, out);
                     return Err(not_found::explain(cluster, self.undo.history(), self.sources.as_ref(), out));
                 }
             }
@@ -259,7 +271,7 @@ impl Session<'_, '_> {
     fn name_left_volumes(&self, out: &mut Report<'_>) {
         let mut needed: Vec<&Record> = self.undo.contents().members();
         needed.extend(self.undo.neighbors().into_iter().flat_map(|neighbors| &neighbors.members));
-        self.offers.name_unneeded(&needed, out);
+        storage::name_left_out(&self.undo, &needed, self.offers.retained(), &self.kept_volumes, out);
         if let Some(finding) = storage::endangered(self.undo.endangered(), out.style) {
             out.empty_line();
             out.show("", &finding);

@@ -1,6 +1,6 @@
 //! Offers what was deleted at about the same time as the chosen objects.
 
-use std::collections::BTreeMap;
+use std::cell::Cell;
 
 use gc_api::ObjectExt;
 use gc_print::Command;
@@ -15,6 +15,7 @@ use crate::commands::shared::past::print;
 use crate::commands::shared::save::save_copies;
 use crate::output::failure::Failure;
 use crate::output::finding::{Finding, Topic};
+use crate::output::kinds;
 use crate::output::report::Report;
 use crate::output::text::shorten;
 
@@ -51,9 +52,13 @@ impl Session<'_, '_> {
 
     /// An operator often makes its own objects again as soon as the chosen ones are back.
     pub(super) fn forget_returned_neighbors(&mut self, cluster: &Cluster) {
-        if self.undo.neighbors().is_some_and(|neighbors| neighbors.roots.len() <= NAMES_MAX) {
-            self.undo.drop_neighbors(|root| has_returned(cluster, root));
-        }
+        // Each takes a request. Once the sentence is full of missing ones, the others change only its count.
+        let missing = Cell::new(0);
+        self.undo.drop_neighbors(|root| {
+            let is_back = missing.get() <= NAMES_MAX && has_returned(cluster, root);
+            missing.set(missing.get() + usize::from(!is_back));
+            is_back
+        });
     }
 
     /// An operator such as Zalando's gives its StatefulSet no owner, only a label with the name of its object.
@@ -130,17 +135,12 @@ fn has_returned(cluster: &Cluster, record: &Record) -> bool {
     live.uid() != record.uid && fields.all(|(field, value)| field == "metadata" || live[field] == *value)
 }
 
-/// One row for each kind in each namespace.
 fn write_kinds(roots: &[Record], out: &mut Report<'_>) {
-    let mut groups: BTreeMap<[&str; 2], Vec<&str>> = BTreeMap::new();
-    for Record { id, release, .. } in roots {
-        let kind = if release.is_some() { "Helm release" } else { &id.kind };
-        groups.entry([&id.namespace, kind]).or_default().push(release.as_ref().unwrap_or(&id.name));
-    }
-    let mut rows = Vec::new();
-    for ([namespace, kind], names) in groups {
-        let place = if namespace.is_empty() { String::new() } else { format!("-n {namespace}") };
-        rows.push(vec![kind.to_owned(), place, shorten(names, out.style.shown_max())]);
-    }
-    out.listing("  ", &rows);
+    let objects = roots.iter().map(|Record { id, release, .. }| kinds::Named {
+        namespace: &id.namespace,
+        kind: if release.is_some() { "Helm release" } else { &id.kind },
+        group: &id.group,
+        name: release.as_ref().unwrap_or(&id.name),
+    });
+    out.listing("  ", &kinds::rows(objects, out.style));
 }

@@ -3,14 +3,17 @@
 use std::collections::BTreeSet;
 
 use gc_print::Command;
-use gc_undo::{Gap, History, Record, Selection, sort_by_importance, suggestions};
+use gc_undo::{Gap, History, Record, Selection, suggestions};
 
 use crate::args::Format;
 use crate::cluster::Cluster;
-use crate::commands::shared::past::{Sources, print, table};
+use crate::cluster::connection::Connection;
+use crate::cluster::daemon::Daemon;
+use crate::commands::shared::past::{Sources, journal, print, table};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::style::Style;
+use crate::output::text;
 
 /// How many commands are suggested.
 const SUGGESTIONS_MAX: usize = 5;
@@ -55,6 +58,31 @@ pub(super) fn explain(
     }
 }
 
+/// The journal has no objects, so `undo` asks it only when no time is to be won any more.
+pub(super) fn name_expired(
+    cluster: &Cluster,
+    connection: &Connection,
+    selection: &Selection,
+    out: &mut Report<'_>,
+) {
+    const WEEK_S: &str = "604800";
+    let mut named = selection.types.iter().filter(|wanted| !wanted.name.is_empty()).peekable();
+    let Some(daemon) = named.peek().and_then(|_| Daemon::reach_quietly(cluster, connection)) else { return };
+    for wanted in named.take(SUGGESTIONS_MAX) {
+        let filters = [
+            ("namespace", selection.namespace_of(wanted).to_owned()),
+            ("type", format!("{}.{}", wanted.kind, wanted.group)),
+            ("name", wanted.name.clone()),
+        ];
+        if let Some(last) =
+            journal::read(cluster, &daemon, WEEK_S, &filters).ok().and_then(|mut it| it.objects.pop())
+        {
+            let name = text::name(&last.kind, &last.api_version, &last.namespace, &last.name, "");
+            out.tell(&format!("{name} was deleted at {:.0}, but the journal has only its name.", last.time));
+        }
+    }
+}
+
 /// The named objects that exist.
 pub(super) fn existing(cluster: &Cluster, selection: &Selection) -> Vec<String> {
     let mut names = Vec::new();
@@ -73,11 +101,10 @@ pub(super) fn existing(cluster: &Cluster, selection: &Selection) -> Vec<String> 
 }
 
 fn show_others(cluster: &Cluster, history: &History, out: &mut Report<'_>) {
-    let mut others = history.deletions_of(&|record| !record.is_routine);
+    let others = history.rows_of(&|record| !record.is_routine);
     if others.is_empty() {
         return;
     }
-    sort_by_importance(&mut others);
     if out.format == Format::Text {
         table(cluster, &others, history, out);
     }

@@ -3,19 +3,77 @@
 use gc_client::{Error, ListQuery};
 use gc_loss::volume::{Advice, Volume};
 use gc_print::Command;
-use gc_undo::{LiveStorage, Selection};
+use gc_undo::disks::Storage;
+use gc_undo::{LiveStorage, Record, Selection, Undo};
 use serde_json::Value;
 
 use crate::cluster::Cluster;
+use crate::commands::shared::volumes::name_claims_of;
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::output::style::Style;
 
+/// A volume that has entered the trash within this time of a chosen deletion may belong to the same accident. Its claim
+/// went only after its pods.
+const SAME_ACCIDENT_S: i64 = 180;
+
+/// Whether the data of a volume can expire if no restore takes it.
+pub(super) fn may_be_left_out(object: &Value) -> bool {
+    let volume = Volume::new(object);
+    volume.goes_with_claim() || volume.is_in_trash && volume.policy.destroys_data()
+}
+
+/// Names the disks that may belong to the same accident, and that the `needed` objects lack: those that this command
+/// has `retained`, and the `kept` ones of that time. No printed command destroys them.
+pub(super) fn name_left_out(
+    undo: &Undo,
+    needed: &[&Record],
+    retained: Vec<&Value>,
+    kept: &[Value],
+    out: &mut Report<'_>,
+) {
+    let storage = Storage::among(needed);
+    let is_left = |object: &&Value| !storage.as_ref().is_some_and(|storage| storage.has(object));
+    let retained: Vec<Volume<'_>> = retained.into_iter().filter(is_left).map(Volume::new).collect();
+    let is_near = |since_s: i64| {
+        let mut periods = undo.roots().map(|root| undo.history().period(root));
+        periods.any(|period| (period.latest_s - since_s).abs() <= SAME_ACCIDENT_S)
+    };
+    let mut kept: Vec<Volume<'_>> = kept.iter().filter(is_left).map(Volume::new).collect();
+    kept.retain(|volume| {
+        volume.record.is_some_and(|it| is_near(it.since_s)) && retained.iter().all(|it| it.uid != volume.uid)
+    });
+    // Whoever names a Secret has not had an accident with disks.
+    if storage.is_none() && undo.history().selection.is_narrow() {
+        kept.clear();
+    }
+    if let Some(until) = kept.iter().filter_map(|volume| volume.fate(undo.history().now_s).until()).min() {
+        let text = format!(
+            "Deleted at about the same time, and not restored: {}. The trash destroys that data from {until} on. To \
+             choose what else comes back:",
+            name_claims_of(&kept, out.style)
+        );
+        out.todo(&text, undo_command(&kept));
+    }
+    if !retained.is_empty() {
+        let text = format!(
+            "Retained, but not restored: {}. That costs money until undo --finish. To choose what else comes back:",
+            name_claims_of(&retained, out.style)
+        );
+        out.todo(&text, undo_command(&retained));
+    }
+}
+
+fn undo_command(volumes: &[Volume<'_>]) -> Command {
+    let mut namespaces = volumes.iter().filter_map(|volume| Some(volume.claim?.namespace));
+    let only = namespaces.next().filter(|first| namespaces.all(|other| other == *first));
+    Command::plugin("undo").namespace(only.unwrap_or_default())
+}
+
 /// What cannot be listed is left out. The steps after the search read the volumes again, and report failures.
-pub(super) fn read(cluster: &Cluster, selection: &Selection) -> LiveStorage {
+pub(super) fn read(cluster: &Cluster, volumes: Vec<Value>, selection: &Selection) -> LiveStorage {
     let mut storage = LiveStorage::default();
-    storage.volumes =
-        cluster.list_volumes(|volume| Volume::new(volume).goes_with_claim()).unwrap_or_default();
+    storage.volumes = volumes;
     if !storage.volumes.is_empty() {
         let namespace = if selection.is_namespaced() { &selection.namespace } else { "" };
         storage.claims = list_metadata(cluster, "persistentvolumeclaims", namespace);
@@ -42,7 +100,7 @@ pub(super) fn conclude(cluster: &Cluster, volumes: &[Value], out: &mut Report<'_
         match cluster.client.read_object(resource, "", Volume::new(volume).name) {
             Ok(live) if !Volume::new(&live).goes_with_claim() => {}
             Err(Error::Status(status)) if status.code == 404 => {
-                lost.extend(Volume::new(volume).claim.map(|claim| claim.to_string()));
+                lost.push(Volume::new(volume));
             }
             _ => left.push(volume.clone()),
         }
@@ -51,7 +109,10 @@ pub(super) fn conclude(cluster: &Cluster, volumes: &[Value], out: &mut Report<'_
         out.conclude(finding);
     }
     if !lost.is_empty() {
-        let text = format!("the volume of {} was not retained, and has gone meanwhile.", lost.join(", "));
+        let text = format!(
+            "the volume of {} was not retained, and has gone meanwhile.",
+            name_claims_of(&lost, out.style)
+        );
         out.conclude(Finding::new(Topic::Lost, text));
     }
 }
@@ -61,12 +122,11 @@ pub(super) fn endangered(volumes: &[Value], style: &Style) -> Option<Finding> {
     if volumes.is_empty() {
         return None;
     }
-    let claims: Vec<String> = volumes.iter().filter_map(|volume| Some(volume.claim?.to_string())).collect();
     let names: Vec<&str> = volumes.iter().map(|volume| volume.name).collect();
     let text = format!(
         "These claims are being deleted, and their volumes are not retained: {}. To keep the data, run at \
          once:",
-        style.list(&claims)
+        name_claims_of(&volumes, style)
     );
     Some(Finding::new(Topic::Todo, text).with([Command::patch_volumes(&names, &Advice::Retain)]))
 }

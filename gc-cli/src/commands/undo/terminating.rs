@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use gc_api::ObjectExt;
-use gc_loss::volume::{Advice, ClaimRef, Volume};
-use gc_print::Command;
+use gc_loss::volume::{ClaimRef, Volume};
 use gc_undo::{Record, disks};
 use serde_json::Value;
 
 use crate::cluster::Cluster;
+use crate::commands::restore::urge_retaining;
 use crate::commands::shared::mounts::{Mounted, pods_of};
 use crate::commands::shared::past::print;
 use crate::output::report::Report;
@@ -43,7 +43,7 @@ pub(super) fn explain(
         pods => out.tell(&format!("{text} If the deletion goes on, these pods stop: {pods}.")),
     }
     let Some(volumes) = volumes else {
-        ask_administrator(terminating, out);
+        ask_administrator(cluster, terminating, members, out);
         return obstacles;
     };
     for record in terminating {
@@ -55,23 +55,25 @@ pub(super) fn explain(
     for (danger, claims) in &obstacles.endangered {
         out.tell(&format!(
             "Do not stop the pods of {} yet. Its volume is not safe: {danger}.",
-            claims.join(", ")
+            out.style.list(claims)
         ));
     }
     obstacles
 }
 
-fn ask_administrator(mut claims: Vec<&Record>, out: &mut Report<'_>) {
+fn ask_administrator(cluster: &Cluster, mut claims: Vec<&Record>, members: &[&Record], out: &mut Report<'_>) {
     claims.retain(|record| record.is_core("PersistentVolumeClaim"));
     let objects: Vec<Value> = claims.iter().filter_map(|claim| claim.object()).collect();
     let volumes: Vec<&str> =
         objects.iter().filter_map(|claim| claim["spec"]["volumeName"].as_str()).collect();
     if !volumes.is_empty() {
-        let text = format!(
-            "The volume of {} cannot be read, and may go with it. Do not stop its pods before an administrator has run:",
-            print::names(claims, out.style)
-        );
-        out.advise(&text, Command::patch_volumes(&volumes, &Advice::Retain).for_other_user());
+        let is_held = claims.iter().all(|claim| {
+            let pods = pods_of(cluster, &claim.id.namespace, &claim.id.name).unwrap_or_default();
+            pods.iter().any(|pod| members.iter().all(|member| member.uid != pod.uid()))
+        });
+        let danger =
+            format!("The volume of {} cannot be read, and may go with it.", print::names(claims, out.style));
+        urge_retaining(&danger, &volumes, is_held, out);
     }
 }
 

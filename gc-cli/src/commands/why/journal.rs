@@ -26,13 +26,12 @@ pub(crate) enum Deleted<'a> {
     Named(&'a Target),
 }
 
-/// Prints why an object was deleted. Fails if the journal cannot be read or does not know the deletion.
-pub(crate) fn why_it_was_deleted(
+/// The deletion of an object. Fails if the journal cannot be read or does not know the deletion.
+pub(super) fn deletion_of(
     cluster: &ClusterView,
     object: &Deleted<'_>,
     connection: &Connection,
-    out: &mut Report<'_>,
-) -> Result<(), Failure> {
+) -> Result<Record, Failure> {
     let (path, absent) = match object {
         Deleted::Uid(uid) => {
             (daemon::path("/debug/journal", &[("uid", uid)]), format!("no object has the UID {uid}"))
@@ -64,8 +63,7 @@ pub(crate) fn why_it_was_deleted(
              and those from before its start only if it has a journal file"
         )));
     };
-    report(cluster, record, out);
-    Ok(())
+    Ok(record.clone())
 }
 
 /// Explains the deletion of an object whose type is no longer served. `words` are `TYPE/NAME` or `TYPE NAME`. Returns
@@ -163,7 +161,7 @@ fn deletion_among(records: &[Record]) -> Option<&Record> {
     Some(records.iter().find(is_own).or_else(first_observed).unwrap_or(newest))
 }
 
-fn report(cluster: &Cluster, record: &Record, out: &mut Report<'_>) {
+pub(super) fn report(cluster: &Cluster, record: &Record, out: &mut Report<'_>) {
     out.separate();
     match out.format {
         Format::Text => write(cluster, record, out),

@@ -7,11 +7,13 @@ pub(crate) mod snapshot;
 
 use std::path::PathBuf;
 
-use gc_api::ObjectId;
+use gc_api::{ObjectExt, ObjectId};
 use gc_client::Error;
 use gc_core::Target;
-use gc_core::explain::ObjectHistory;
+use gc_core::explain::{CLAIM_FINALIZER, ObjectHistory};
+use gc_print::Command;
 use gc_why::{Answer, Diagnosis, Facts, Question, Subject};
+use serde_json::Value;
 
 use self::journal::Deleted;
 use self::print::print;
@@ -20,6 +22,7 @@ use crate::cluster::connection::Connection;
 use crate::cluster::daemon::Daemon;
 use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::diagnosis::{diagnose_with_backlog, new_facts};
+use crate::commands::shared::past::Sources;
 use crate::output::failure::{Failure, Kind};
 use crate::output::report::Report;
 use crate::select::selector::{Selected, select};
@@ -60,12 +63,16 @@ pub(crate) fn why(
                 let is_text = out.format == Format::Text;
                 notes.push(created_s.filter(|_| is_text).and_then(ask));
             }
+            // A snapshot cannot repeat this.
+            if out.format == Format::Text && flags.snapshot.is_none() {
+                offer_undo(&selection.found, out);
+            }
             let subjects = selection.found.into_iter().map(|it| existing(cluster, it, &mut facts));
             (subjects.collect(), selection.missing)
         }
         Err(Failure { kind: Kind::UnknownUid(uid), .. }) if flags.snapshot.is_none() => {
-            return journal::why_it_was_deleted(cluster, &Deleted::Uid(&uid), connection, out)
-                .map(|()| false);
+            journal::report(cluster, &journal::deletion_of(cluster, &Deleted::Uid(&uid), connection)?, out);
+            return Ok(false);
         }
         Err(failure)
             if failure.kind == Kind::Failed && failure.request().is_none() && flags.snapshot.is_none() =>
@@ -92,19 +99,10 @@ pub(crate) fn why(
     }
     advise_freeing(found, out);
     for ((target, error), diagnosis) in missing.into_iter().zip(gone) {
-        // A snapshot cannot repeat what the past says.
-        let reads_past = cluster.daemon.is_none() && flags.snapshot.is_none() && !diagnosis.has_cause();
         // Without `--daemon`, each look at the journal starts `kubectl port-forward`, which is too slow for many.
         let told = match cluster.selects_many && cluster.daemon.is_none() {
             true => Err(error.into()),
-            false => journal::why_it_was_deleted(cluster, &Deleted::Named(&target), connection, out).or_else(
-                |failure| {
-                    reads_past
-                        .then(|| recent::why_it_was_deleted(cluster, &target, diagnosis, out))
-                        .flatten()
-                        .ok_or(failure)
-                },
-            ),
+            false => explain_deletion(cluster, flags, connection, &target, diagnosis, out),
         };
         if told.is_err() || (diagnosis.has_cause() && out.format == Format::Text) {
             print(diagnosis, out.style.for_diagnosis(), out);
@@ -118,6 +116,45 @@ pub(crate) fn why(
         snapshot::save(cluster, subjects, facts, path, out);
     }
     Ok(diagnoses.iter().any(Diagnosis::needs_attention))
+}
+
+fn explain_deletion(
+    cluster: &ClusterView,
+    flags: &Flags,
+    connection: &Connection,
+    target: &Target,
+    diagnosis: &Diagnosis,
+    out: &mut Report<'_>,
+) -> Result<(), Failure> {
+    let noted = journal::deletion_of(cluster, &Deleted::Named(target), connection);
+    // A snapshot cannot repeat what the past says.
+    let reads_past = !cluster.selects_many && flags.snapshot.is_none() && !diagnosis.has_cause();
+    if reads_past
+        && let Ok(sources) = Sources::find(cluster, connection, flags.daemon.as_deref())
+        && recent::why_it_was_deleted(cluster, &sources, target, noted.as_ref().ok(), diagnosis, out)
+            .is_some()
+    {
+        return Ok(());
+    }
+    noted.map(|noted| journal::report(cluster, &noted, out))
+}
+
+/// These deletions wait because data is in use, so the fix that follows is the one that loses it.
+fn offer_undo(selected: &[Selected], out: &mut Report<'_>) {
+    let has_data = |object: &&Value| {
+        let is_claim =
+            object.finalizers().any(|name| name == CLAIM_FINALIZER) && object["status"]["phase"] == "Bound";
+        object.is_terminating() && (is_claim || gc_restore::is_deletion_refused(object))
+    };
+    let objects = Vec::from_iter(selected.iter().filter_map(|it| it.object.as_ref()).filter(has_data));
+    let Some(first) = objects.first() else { return };
+    let mut command = Command::plugin("undo");
+    if objects.iter().all(|object| object.namespace() == first.namespace()) {
+        command = command
+            .words(objects.iter().map(|it| it.reference().type_and_name()))
+            .namespace(first.namespace());
+    }
+    out.advise("If this deletion is a mistake, stop or delete nothing, and run at once:", command);
 }
 
 /// Prints what blocks each terminating object, grouped by cause, oldest first. Returns whether any is terminating.

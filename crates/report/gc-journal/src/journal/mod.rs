@@ -14,6 +14,7 @@ mod bypass;
 mod causes;
 mod containers;
 mod deletions;
+mod live_volumes;
 mod moment;
 mod observe;
 mod reclaim;

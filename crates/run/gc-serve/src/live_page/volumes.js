@@ -27,12 +27,14 @@ const sum = (counts, names) => names.reduce((total, name) => total + (counts[nam
 export function judgeVolumes({ counts = {}, items = [] } = {}) {
   const were = (count, noun, verb) => count && `${plural(count, noun)} ${count === 1 ? "was" : "were"} ${verb}`;
   const areGoing = (count, noun) => count && `${plural(count, noun)} ${count === 1 ? "is" : "are"} being deleted`;
+  const expiries = items.flatMap(({ keptUntil }) => keptUntil ?? []).sort();
   const parts = [
     were(counts.destroyed, "volume", "destroyed"),
     were(counts.volumeDeleted, counts.destroyed ? "more volume" : "volume", "deleted"),
     were(counts.claimDeleted, "claim", "deleted"),
     areGoing(sum(counts, OF_VOLUMES), "volume"),
     areGoing(sum(counts, OF_CLAIMS), "claim"),
+    expiries.length && `${plural(expiries.length, "disk")} in the trash will be destroyed ${expiries.length === 1 ? "at" : "from"} ${time(expiries[0])}`,
   ];
   // A claim that is known to have no volume has no such command.
   const isUrgent = items.some(({ fate, retainCommand }) => retainCommand && [...OF_CLAIMS, "volumeTerminating"].includes(fate));

@@ -1,66 +1,83 @@
-//! Finds the volumes that are not named after their claims: those of restored claims, and those made by hand.
+//! Reads from the cluster what has become of the volumes of deleted claims.
 
-use gc_client::ApiResource;
-use gc_core::journal::{DeletedVolume, Fate, Volumes, retain_command};
-use gc_graph::{Coordinate, Node, Uid};
-use gc_loss::volume::Volume;
+use std::time::Duration;
+
+use gc_client::{ApiResource, Client, ListQuery, Request};
+use gc_core::journal::{Fate, Volumes};
+use gc_loss::volume::{DiskLoss, Volume, keys};
 use gc_threads::lock;
 use hashbrown::HashMap;
+use serde_json::{Value, json};
 
 use crate::pages::Pages;
-use crate::trash::READ_TIMEOUT;
 
-/// Completes the claims for which metadata shows no volume. They stay as they are if volumes cannot be listed.
-pub(super) fn match_claims(volumes: &mut Volumes, pages: &Pages) {
-    let mut unmatched: Vec<&mut DeletedVolume> =
-        volumes.items.iter_mut().filter(|it| it.volume.is_none()).collect();
-    if unmatched.is_empty() {
-        return;
-    }
-    let Some(mut by_claim) = list_by_claim(pages) else { return };
-    for item in &mut unmatched {
-        let found = item.claim.as_ref().and_then(|claim| by_claim.remove(&claim.uid));
-        let Some(volume) = found else {
-            item.retain_command.clear();
+/// For how many volumes of one page the driver's own object is read, and how long each read may take.
+const DISKS_MAX: usize = 20;
+const READ_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// `volumes` as they are now, with `keptUntil`, and with those in the trash whose namespaces are wanted. `None` if
+/// volumes cannot be listed.
+pub(super) fn present_state(
+    mut volumes: Volumes,
+    pages: &Pages,
+    is_wanted: &dyn Fn(&str) -> bool,
+) -> Option<Value> {
+    // An observer of one namespace runs with the rights of a tenant.
+    let client = pages.client.as_ref().filter(|_| pages.watched_namespace.is_empty())?;
+    let client = client.with_response_timeout(READ_TIMEOUT);
+    let objects = if volumes.items.is_empty() { list_trashed(&client) } else { list_all(&client) }?;
+    let live: Vec<Volume<'_>> = objects.iter().map(Volume::new).collect();
+    volumes.add_trashed(&live, is_wanted);
+    volumes.compare(&live);
+
+    let by_name: HashMap<&str, &Volume<'_>> = live.iter().map(|volume| (volume.name, volume)).collect();
+    let now_s = jiff::Timestamp::now().as_second();
+    let mut answer = json!(volumes);
+    let has_outlived = |fate: Fate| matches!(fate, Fate::VolumeRemains | Fate::VolumeReclaiming);
+    let items = volumes.items.iter().zip(answer["items"].as_array_mut()?);
+    for (position, (item, fields)) in items.filter(|(item, _)| has_outlived(item.fate)).enumerate() {
+        let Some(volume) = item.volume.as_ref().and_then(|volume| by_name.get(&*volume.name)) else {
             continue;
         };
-        item.retain_command = retain_command(&volume.name);
-        if item.fate == Fate::ClaimDeleted {
-            let is_terminating =
-                lock(&pages.sources.state).graph().get(&volume.uid).is_some_and(Node::is_being_deleted);
-            let fate = if is_terminating { Fate::VolumeReclaiming } else { Fate::VolumeRemains };
-            volumes.counts.entry(item.fate).and_modify(|count| *count = count.saturating_sub(1));
-            *volumes.counts.entry(fate).or_default() += 1;
-            item.fate = fate;
+        if DISKS_MAX <= position && volume.driver_object().is_some() {
+            continue;
         }
-        item.volume = Some(volume);
+        match (disk_loss(&client, pages, volume), volume.fate(now_s).until()) {
+            (Some(loss), _) if loss.is_certain => {
+                fields["fate"] = "destroyed".into();
+                fields["retainCommand"] = "".into();
+            }
+            (None, Some(until)) => fields["keptUntil"] = until.into(),
+            _ => {}
+        }
     }
-    volumes.counts.retain(|_, count| 0 < *count);
+    Some(answer)
 }
 
-/// Each volume by the UID of its claim.
-fn list_by_claim(pages: &Pages) -> Option<HashMap<Uid, Coordinate>> {
-    // An observer of one namespace runs with the rights of a tenant.
-    if !pages.watched_namespace.is_empty() {
-        return None;
-    }
-    let client = pages.client.as_ref()?.with_response_timeout(READ_TIMEOUT);
-    let resource = ApiResource {
-        namespaced: false,
-        ..ApiResource::new("", "v1", "persistentvolumes", "PersistentVolume")
-    };
-    let mut by_claim = HashMap::new();
-    let listed = client.list_objects(&resource, "", &mut |object| {
-        let volume = Volume::new(&object);
-        let Some(claim) = volume.claim_uid() else { return };
-        let coordinate = Coordinate {
-            api_version: resource.api_version(),
-            kind: resource.kind.clone(),
-            namespace: String::new(),
-            name: volume.name.into(),
-            uid: Uid::new(volume.uid),
-        };
-        by_claim.insert(Uid::new(claim), coordinate);
-    });
-    listed.is_ok().then_some(by_claim)
+fn resource() -> ApiResource {
+    ApiResource { namespaced: false, ..ApiResource::new("", "v1", "persistentvolumes", "PersistentVolume") }
+}
+
+fn list_all(client: &Client) -> Option<Vec<Value>> {
+    let mut objects = Vec::new();
+    client.list_objects(&resource(), "", &mut |object| objects.push(object)).ok()?;
+    Some(objects)
+}
+
+/// An open page asks for this all day, so the API server answers from its cache.
+fn list_trashed(client: &Client) -> Option<Vec<Value>> {
+    let path = format!("{}?labelSelector={}%3Dkept&resourceVersion=0", resource().path("", ""), keys::LABEL);
+    let response = client.send_ok(&Request::get(&path, "application/json")).ok()?;
+    let mut list: Value = serde_json::from_slice(&response.body).ok()?;
+    Some(std::mem::take(list.get_mut("items")?.as_array_mut()?))
+}
+
+fn disk_loss(client: &Client, pages: &Pages, volume: &Volume<'_>) -> Option<DiskLoss> {
+    let wanted = volume.driver_object()?;
+    let resource = lock(&pages.sources.state).kinds().resolve_in_group(&wanted.group, &wanted.kind).cloned();
+    let query = ListQuery { name: &wanted.name, is_metadata_enough: true, ..ListQuery::default() };
+    let mut objects = Vec::new();
+    let listed =
+        resource.and_then(|it| client.list_selected(&it, query, &mut |object| objects.push(object)).ok());
+    wanted.loss(listed.map(|_| &objects[..]))
 }

@@ -1,5 +1,7 @@
 //! Searches the past for deletions, for `undo`, `deleted`, `why` and `delete`.
 
+pub(crate) mod disks;
+pub(crate) mod journal;
 pub(crate) mod print;
 mod sources;
 mod table;
@@ -8,9 +10,8 @@ pub(crate) mod trash;
 use gc_undo::{History, Selection, Wanted};
 
 pub(crate) use self::sources::{Sources, open, resources};
-pub(crate) use self::table::table;
-use crate::cluster::{Cluster, ClusterView};
-use crate::output::failure::Failure;
+pub(crate) use self::table::{table, table_from};
+use crate::cluster::Cluster;
 use crate::output::style::Style;
 
 /// The types that kubectl means by `word`: one, or those of a category such as `all`. `None` if the server has none.
@@ -19,17 +20,17 @@ pub(crate) fn wanted(cluster: &Cluster, word: &str, name: &str) -> Option<Vec<Wa
     words.iter().map(|word| Some(Wanted::new(cluster.resource(word)?, name))).collect()
 }
 
-/// The deleted objects of a selection, and those that can have taken them along, as far as the server remembers.
-pub(crate) fn search(cluster: &ClusterView, selection: Selection, style: &Style) -> Result<History, Failure> {
-    let sources = Sources::of_server(cluster)?;
+/// The deleted objects of a selection, and those that can have taken them along.
+pub(crate) fn search(cluster: &Cluster, sources: &Sources, selection: Selection, style: &Style) -> History {
     let mut history = History::new(selection, cluster.now_s());
-    complete(&mut history, &sources, cluster, style);
+    complete(&mut history, sources, cluster, style);
     history.widen();
-    complete(&mut history, &sources, cluster, style);
-    Ok(history)
+    history.widen_in_trash();
+    complete(&mut history, sources, cluster, style);
+    history
 }
 
-fn complete(history: &mut History, sources: &Sources, cluster: &ClusterView, style: &Style) {
+fn complete(history: &mut History, sources: &Sources, cluster: &Cluster, style: &Style) {
     while let Some(read) = history.next_read() {
         let answer = sources.answer(cluster, &read, &history.found.records, style);
         history.observe(&read, answer, cluster.now_s());

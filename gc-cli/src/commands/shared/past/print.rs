@@ -67,7 +67,12 @@ pub(crate) fn limits(
 ) -> Vec<String> {
     let trash = sources.and_then(|sources| sources.trash.as_ref()?.as_ref().ok());
     let reach = match (trash, history.remembered_s()) {
-        (Some(trash), _) => format!("The trash reaches back to {}.", time(trash.since_s())),
+        (Some(trash), Some(seconds)) => format!(
+            "The API server remembers at least the last {}. The trash reaches back to {}.",
+            age(seconds),
+            time(trash.since_s())
+        ),
+        (Some(trash), None) => format!("The trash reaches back to {}.", time(trash.since_s())),
         (None, Some(seconds)) => {
             format!(
                 "The API server remembers at least the last {}; an earlier deletion may have expired.",
@@ -83,9 +88,7 @@ pub(crate) fn limits(
     sentences.extend(history.omissions.iter().cloned());
     if !history.sampled.is_empty() && trash.is_none() {
         let names = resource_names(history.sampled.iter().map(String::as_str).collect(), style.shown_max());
-        sentences.push(format!(
-            "The server's watches lack a part of that time for {names}, so short-lived ones can be missing."
-        ));
+        sentences.push(format!("Objects that existed only briefly can be missing among {names}."));
     }
     sentences.extend(gaps(cluster, &history.found.gaps, sources, style));
     sentences
@@ -167,4 +170,13 @@ pub(crate) fn to_json(cluster: &Cluster, history: &History, record: &Record) -> 
         "resource": resource.map(ToString::to_string).unwrap_or_default(),
         "time": time(period.latest_s), "notBefore": time(period.earliest_s), "isTerminating": record.gone_by.is_none(),
     })
+}
+
+/// Gives an object of the journal the fields of [`to_json`] that it lacks, or that are empty.
+pub(crate) fn add_fields(noted: &mut Value, others: &Value) {
+    for (field, value) in others.as_object().into_iter().flatten() {
+        if noted[field].is_null() || noted[field] == "" {
+            noted[field] = value.clone();
+        }
+    }
 }

@@ -9,6 +9,8 @@ use serde_json::Value;
 
 use super::trash::{Trash, Window};
 use crate::cluster::Cluster;
+use crate::cluster::connection::Connection;
+use crate::cluster::daemon::Daemon;
 use crate::output::failure::{Failure, Kind};
 use crate::output::style::Style;
 
@@ -49,6 +51,22 @@ pub(crate) struct Sources {
 impl Sources {
     pub(crate) fn of_server(cluster: &Cluster) -> Result<Sources, Failure> {
         Ok(Sources { server: open(cluster)?, trash: None })
+    }
+
+    /// Also looks for a trash: in the gc-daemon at the address `daemon`, and then in the cluster.
+    pub(crate) fn find(
+        cluster: &Cluster,
+        connection: &Connection,
+        daemon: Option<&str>,
+    ) -> Result<Sources, Failure> {
+        let server = open(cluster)?;
+        let has_trash = |url: &&str| {
+            Daemon::new(url).is_ok_and(|daemon| daemon.flag("trash-dir").is_some_and(|it| !it.is_empty()))
+        };
+        Ok(Sources {
+            server,
+            trash: Trash::open(cluster, connection, daemon.filter(has_trash), None).transpose(),
+        })
     }
 
     /// `None` if the source is not there.

@@ -1,5 +1,7 @@
 //! The table of deletions. With its notes and a question, it fits on one screen.
 
+use std::collections::BTreeSet;
+
 use gc_undo::{Deletion, History};
 
 use super::print::ago;
@@ -30,8 +32,23 @@ pub(crate) fn table(
     out: &mut Report<'_>,
 ) -> usize {
     let shown = if out.style.is_wide { deletions.len() } else { deletions.len().min(ROWS_MAX) };
+    table_from(0, cluster, &deletions[..shown], history, out);
+    if shown < deletions.len() {
+        out.lines("", &format!("{} more are left out; add -n, a type, or -o wide.", deletions.len() - shown));
+    }
+    shown
+}
+
+/// Writes all of `deletions`, which follow `skipped` others.
+pub(crate) fn table_from(
+    skipped: usize,
+    cluster: &Cluster,
+    deletions: &[Deletion<'_>],
+    history: &History,
+    out: &mut Report<'_>,
+) {
     let mut rows = vec![HEADER.map(String::from).to_vec()];
-    rows.extend((1..).zip(&deletions[..shown]).map(|(number, deletion)| row(number, deletion, history)));
+    rows.extend((skipped + 1..).zip(deletions).map(|(number, deletion)| row(number, deletion, history)));
     if !out.style.is_wide {
         let left = fit(&mut rows, out.style.layout.columns.unwrap_or(COLUMNS_MAX).min(COLUMNS_MAX));
         for (row, deletion) in rows.iter_mut().skip(1).zip(deletions) {
@@ -44,20 +61,18 @@ pub(crate) fn table(
     }
     out.separate();
     out.table("", &rows);
-    if shown < deletions.len() {
-        out.lines("", &format!("{} more are left out; add -n, a type, or -o wide.", deletions.len() - shown));
-    }
-    shown
 }
 
 fn row(number: usize, deletion: &Deletion<'_>, history: &History) -> Vec<String> {
-    let Deletion { roots, members, period, .. } = deletion;
+    let Deletion { first, roots, members, .. } = deletion;
     let headline = deletion.headline();
     let name = match &headline.release {
         Some(release) => format!("Helm release {release}"),
         None => text::name(&headline.id.kind, &headline.api_version, "", &headline.id.name, ""),
     };
-    let state = if history.only_in_trash.contains(&headline.uid) {
+    let state = if !history.found.records.contains_key(&headline.uid) {
+        "name only"
+    } else if history.only_in_trash.contains(&headline.uid) {
         "in the trash"
     } else if deletion.is_recreated() {
         "exists again"
@@ -71,13 +86,21 @@ fn row(number: usize, deletion: &Deletion<'_>, history: &History) -> Vec<String>
         || headline.trashed_s.is_some() && history.selection.is_narrow();
     vec![
         number.to_string(),
-        ago(*period, history.now_s),
-        roots.iter().map(|root| root.home()).find(|home| !home.is_empty()).unwrap_or_default().into(),
+        ago(history.shown_period(first), history.now_s),
+        namespaces(deletion),
         and_more(printable(&name), roots.len() - 1),
         format!("{}{}", members.len(), if may_have_more { "+" } else { "" }),
         state.into(),
         and_more(headline.uid.clone(), roots.len() - 1),
     ]
+}
+
+/// The first namespace, and the number of the others.
+fn namespaces(deletion: &Deletion<'_>) -> String {
+    let homes: BTreeSet<&str> =
+        deletion.roots.iter().map(|root| root.home()).filter(|it| !it.is_empty()).collect();
+    let first = homes.first().copied().unwrap_or_default();
+    if homes.len() <= 1 { first.into() } else { format!("{first} +{}", homes.len() - 1) }
 }
 
 /// Shortens the kind, because the user chooses by the name.

@@ -61,6 +61,17 @@ pub(crate) fn name_claims<'a>(claims: impl IntoIterator<Item = [&'a str; 2]>, st
     parts.join("; ")
 }
 
+/// Like [`name_claims`], for the claims of volumes. A volume without one has its own name.
+pub(crate) fn name_claims_of<'a>(volumes: impl IntoIterator<Item = &'a Volume<'a>>, style: &Style) -> String {
+    let (bound, free): (Vec<&Volume<'_>>, Vec<_>) =
+        volumes.into_iter().partition(|volume| volume.claim.is_some());
+    let claims = bound.iter().filter_map(|volume| volume.claim).map(|claim| [claim.namespace, claim.name]);
+    let free: Vec<String> = free.iter().map(|volume| format!("pv/{}", volume.name)).collect();
+    let mut parts = vec![name_claims(claims, style), style.list(&free)];
+    parts.retain(|part| !part.is_empty());
+    parts.join("; ")
+}
+
 /// The sentence for claims that look like those of replicas, because their names differ only in a number. Patroni was
 /// seen to lose rows in this way, also in a recovery by hand.
 pub(crate) fn replica_risk<'a>(claims: impl Iterator<Item = &'a str>) -> Option<&'static str> {

@@ -8,13 +8,10 @@ use gc_client::ApiResource;
 use gc_core::Target;
 use gc_fence::rescue;
 use gc_loss::volume::{self, Fate, Phase, Volume};
-use gc_print::Command;
 use gc_threads::lock;
-use gc_undo::Record;
-use gc_undo::disks::Storage;
 use serde_json::Value;
 
-use super::{PatchError, disk_loss, patch_volume};
+use super::{PatchError, disk_loss, name_claims_of, patch_volume};
 use crate::args::Confirmation;
 use crate::cluster::{Cluster, ClusterView, send_urgently};
 use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
@@ -76,19 +73,9 @@ impl<'a> RetainOffers<'a> {
         self.declined.contains(volume.uid())
     }
 
-    /// Names the volumes that were retained before the user chose, and that `members` do not need. They may belong to
-    /// the same accident, so no printed command destroys them.
-    pub(crate) fn name_unneeded(&self, members: &[&Record], out: &mut Report<'_>) {
-        let needed = Storage::among(members);
-        let is_unneeded = |object: &&Value| !needed.as_ref().is_some_and(|storage| storage.has(object));
-        let unneeded: Vec<Volume<'_>> = self.retained.values().filter(is_unneeded).map(Volume::new).collect();
-        if !unneeded.is_empty() {
-            let text = format!(
-                "The volumes of {} stay retained, and cost money, but were not restored. To see what is left:",
-                claim_names(&unneeded)
-            );
-            out.todo(&text, Command::plugin("undo --finish --dry-run"));
-        }
+    /// The volumes that this command has retained.
+    pub(crate) fn retained(&self) -> Vec<&Value> {
+        self.retained.values().collect()
     }
 }
 
@@ -104,14 +91,16 @@ impl Change for Retain {
     fn show(&self, cluster: &ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
         let volumes: Vec<Volume<'_>> = self.volumes.iter().map(Volume::new).collect();
         let mut by_fate: BTreeMap<String, Vec<&Volume<'_>>> = BTreeMap::new();
+        let expiries = volumes.iter().filter_map(|volume| volume.fate(cluster.now_s()).until()).collect();
         for volume in &volumes {
-            by_fate.entry(fate(cluster, volume)).or_default().push(volume);
+            by_fate.entry(fate(cluster, volume, &expiries)).or_default().push(volume);
         }
         out.empty_line();
         for (fate, volumes) in by_fate {
-            out.lines("", &format!("The data of {}{fate}.", claim_names(volumes)));
+            out.lines("", &format!("The data of {}{fate}.", name_claims_of(volumes, out.style)));
         }
-        let exposed = claim_names(volumes.iter().filter(|volume| volume.is_exposed_despite_retain()));
+        let exposed =
+            name_claims_of(volumes.iter().filter(|volume| volume.is_exposed_despite_retain()), out.style);
         if !exposed.is_empty() {
             out.lines("", &format!("Create no claim in place of {exposed}: {}.", volume::RETAIN_WARNING));
         }
@@ -162,7 +151,8 @@ impl Change for Retain {
             [volume] => format!("Retained persistentvolume/{}.", volume.name),
             _ => format!("Retained {}.", count(retained.len())),
         };
-        let late = claim_names(retained.iter().filter(|volume| volume.phase == Phase::Released));
+        let late =
+            name_claims_of(retained.iter().filter(|volume| volume.phase == Phase::Released), out.style);
         if !late.is_empty() {
             text += &format!(
                 " For {late}, the claim was gone already, so the deletion of its disk may have begun."
@@ -177,25 +167,19 @@ fn count(volumes: usize) -> String {
     if volumes == 1 { "1 volume".into() } else { format!("{volumes} volumes") }
 }
 
-/// Names all, because the user agrees to a change of each.
-fn claim_names<'a>(volumes: impl IntoIterator<Item = &'a Volume<'a>>) -> String {
-    let mut by_place: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
-    for volume in volumes {
-        let place = volume.claim.map(|claim| format!(" -n {}", claim.namespace)).unwrap_or_default();
-        by_place.entry(place).or_default().insert(volume.claim.map_or(volume.name, |claim| claim.name));
-    }
-    Vec::from_iter(by_place.into_iter().map(|(place, names)| Vec::from_iter(names).join(", ") + &place))
-        .join("; ")
-}
-
-/// The end of a sentence about the data of a volume.
-fn fate(cluster: &Cluster, volume: &Volume<'_>) -> String {
+/// The end of a sentence about the data of a volume. All `expiries` share one sentence.
+fn fate(cluster: &Cluster, volume: &Volume<'_>, expiries: &BTreeSet<String>) -> String {
     let now_s = cluster.now_s();
     match volume.fate(now_s) {
         // The trash may keep the disk for a while, but the requests to find that out would delay the rescue.
         Fate::DestroyedWithClaim => " will be destroyed after its claim is gone".into(),
-        fate => disk_loss(cluster, volume)
-            .map_or(format!(" is {}", fate.describe(now_s)), |loss| format!(": {loss}")),
+        fate => match (disk_loss(cluster, volume), fate, expiries.first()) {
+            (Some(loss), ..) => format!(": {loss}"),
+            (None, Fate::KeptUntil(_), Some(first)) if 1 < expiries.len() => {
+                format!(" is kept until {first} or later, and then destroyed")
+            }
+            (None, ..) => format!(" is {}", fate.describe(now_s)),
+        },
     }
 }
 

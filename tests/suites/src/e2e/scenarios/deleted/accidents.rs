@@ -38,7 +38,7 @@ fn replay(lab: &mut Lab) -> Result<()> {
     lab.create_daemon_pod("tenant", false)?;
     lab.until("kubectl gc deleted", &["a pod in tenant has the label of gc-daemon, but"])?;
     lab.create_daemon_pod("gc-system", true)?;
-    lab.until("kubectl gc deleted", &["knows of no deletion", "The journal begins at"])?;
+    lab.until("kubectl gc deleted", &["Found no such deletion", "The journal begins at"])?;
 
     create_shop(lab)?;
     create_databases(lab)?;
@@ -132,37 +132,28 @@ fn create_databases(lab: &Lab) -> Result<()> {
 }
 
 fn check_namespace(lab: &Lab) -> Result<()> {
-    let (count, config_maps) =
-        (format!("{IN_SHOP} objects went with it"), format!("{CONFIG_MAPS}     configmap "));
-    let text =
-        lab.until("kubectl gc deleted -n shop", &["namespace/shop was deleted at ", &count, &config_maps])?;
-    ensure(text.matches(" was deleted ").count() == 1, || format!("more than one cause:\n{text}"))?;
-    let list = lab.shell(command_after("List all", &text)?)?;
-    let listed = list.lines().filter(|line| line.contains("Z   ")).count();
-    ensure(listed == IN_SHOP, || format!("{listed} objects are listed:\n{list}"))?;
+    let text = lab.until("kubectl gc deleted -n shop", &["namespace/shop ", "kubectl gc undo -n shop"])?;
+    ensure(text.matches(" ago ").count() == 1, || format!("more than one cause:\n{text}"))?;
+    let text = lab.shell("kubectl gc deleted --because namespace/shop")?;
+    let listed = text.matches("with namespace/shop").count();
+    ensure(listed == IN_SHOP, || format!("{listed} objects are listed:\n{text}"))?;
     check_audit_query(lab, &text)?;
     lab.until("kubectl gc why pod/web-0 -n shop", &["because namespace/shop was deleted."]).map(drop)
 }
 
 fn check_definition(lab: &Lab) -> Result<()> {
-    let words =
-        [&format!("{DEFINITION} was deleted at "), "8 matching objects went with it", "orders, users"];
-    let text = lab.until("kubectl gc deleted -n data", &words)?;
-    ensure(text.matches(" was deleted ").count() == 1, || format!("more than one cause:\n{text}"))?;
-    check_audit_query(lab, &text)?;
-    lab.until(
-        "kubectl gc deleted --because crd/databases.db.example",
-        &["8 objects went", "secret/users-2 -n data"],
-    )?;
-    // The API server no longer knows this type.
-    lab.until(
-        "kubectl gc deleted databases -n data",
-        &["2 matching objects went", "database.db.example/orders"],
-    )?;
-    lab.until(
-        "kubectl gc deleted --because database/users",
-        &["4 matching objects went", "secret/users-0 -n data"],
-    )?;
+    lab.until("kubectl gc deleted -n data", &["/databases.db.example"])?;
+    // The API server no longer knows the type of the last two.
+    for (arguments, object, count) in [
+        ("--because crd/databases.db.example", "secret/users-2 -n data", 8),
+        ("databases -n data -o wide", "database.db.example/orders", 2),
+        ("--because database/users", "secret/users-0 -n data", 4),
+    ] {
+        let text = lab.until(&format!("kubectl gc deleted {arguments}"), &[object])?;
+        let listed = text.matches(&format!("with {DEFINITION}")).count();
+        ensure(listed == count, || format!("{listed} objects are listed:\n{text}"))?;
+        check_audit_query(lab, &text)?;
+    }
     lab.until("kubectl gc why database/orders -n data", &[&format!("because {DEFINITION} was deleted.")])?;
     let text = lab.until("kubectl gc why secret/orders-1 -n data", &[&format!("deleted {DEFINITION}.")])?;
     check_audit_query(lab, &text)

@@ -31,8 +31,11 @@ pub fn are_reported(world: &mut World<'_>) -> Result<()> {
     compare_with_page(&lab)?;
     lab.restart_daemon()?;
     // The journal file knows which claim was ephemeral, and which disk was destroyed.
-    lab.until("kubectl gc deleted -n shop", &["are gone: 1\n", &uploads, "destroyed, with its disk"])
-        .map(drop)
+    lab.until(
+        "kubectl gc deleted -n shop -o wide",
+        &[&format!("pvc/uploads in shop, pv/{uploads}: destroyed")],
+    )
+    .map(drop)
 }
 
 /// Creates a claim, and a volume as an external provisioner does. Returns the name of the volume.
@@ -97,12 +100,7 @@ fn destroy(lab: &Lab) -> Result<String> {
     ensure(log.matches("observed the deletion").count() == 2, || {
         format!("an ephemeral claim is logged:\n{log}")
     })?;
-    let words = [
-        "are gone: 1\n  persistentvolumeclaim/uploads ",
-        "destroyed, with its disk",
-        "1 object went with it",
-    ];
-    lab.until("kubectl gc deleted -n shop", &words)?;
+    lab.until("kubectl gc deleted -n shop", &["The disks:\n  pvc/uploads in shop: destroyed\n\n"])?;
     Ok(volume)
 }
 
@@ -113,13 +111,13 @@ fn save(lab: &Lab) -> Result<()> {
     // The controller binds a claim to an existing volume only every 15 s.
     lab.api().patch_existing(&format!("{CLAIMS}/orders"), &json!({ "spec": { "volumeName": volume } }))?;
     lab.api().delete(&format!("{CLAIMS}/orders"), Propagation::Background)?;
-    lab.until("kubectl gc deleted", &["can still be saved: 1", &format!("kubectl patch pv {volume} -p")])?;
+    lab.until("kubectl gc deleted", &["pvc/orders in shop: not retained", "To keep the disks"])?;
     wait_for_line(&lab.daemon, &["the claim shop/orders;", "to keep the data, run: "])?;
     let log = lab.daemon.process.whole_log();
     let line = log.lines().find(|line| line.contains("the claim shop/orders;"));
     let command = line.and_then(|line| line.split_once(", run: ")).unwrap_or_default().1;
     lab.until(command, &[&format!("{volume} patched")])?;
-    lab.until("kubectl gc deleted", &["not at risk: 1", "its reclaim policy is Retain"]).map(drop)
+    lab.until("kubectl gc deleted", &["pvc/orders in shop: retained"]).map(drop)
 }
 
 /// Deletes a namespace that gets stuck. The page must have the causes and the counts of the plugin.

@@ -20,7 +20,8 @@ pub const SCENARIOS: &[Scenario] = &[
     own("trash_volumes", volumes::volumes).only_on_rig("it starts its own API server").not_for_reference(),
 ];
 
-const BESIDE_OPERATORS: [&str; 11] = [
+const BESIDE_OPERATORS: [&str; 12] = [
+    "refused_deletion",
     "finished_order",
     "deleted_by_label",
     "doomed_database",

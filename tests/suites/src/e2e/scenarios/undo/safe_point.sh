@@ -51,3 +51,24 @@ doomed_database() {
     wait $!
     kept_rows; is database/db .metadata.deletionTimestamp ''
 }
+
+# Rook keeps the finalizer of a CephCluster while a pool exists, and says so in this condition.
+refused_deletion() {
+    begin; claim old; write_rows
+    k create -f - <<< '{"apiVersion": "db.example/v1", "kind": "Database",
+        "metadata": {"name": "db", "finalizers": ["db.example/pools"]}}'
+    owns database/db pvc/data
+    local uid command
+    uid=$(field pvc/data .metadata.uid)
+    k delete database/db --wait=false
+    k patch database/db --subresource status --type merge -p 'status: {conditions: [{type: DeletionIsBlocked, status: "True"}]}'
+    gc '[02]' why database/db; said "kubectl gc undo database.db.example/db"
+    gc 1 undo database/db --yes --timeout 1h
+    commands_after "Scale the operator down" > steps
+    while read -r command; do
+        [[ $command != "kubectl gc "* ]] || command+=" --yes"
+        eval "$command" <<< y || (($? == 2))
+    done < steps
+    is database/db .metadata.deletionTimestamp ''; is pvc/data .metadata.uid "$uid"
+    is_owner database/db pvc/data; has_rows
+}

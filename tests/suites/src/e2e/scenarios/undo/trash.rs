@@ -16,14 +16,20 @@ pub fn trash(world: &mut World<'_>) -> Result<()> {
     let daemon = world.flags().suite.daemon.clone().map_or_else(build_daemon, Ok)?;
     let mut lab = Lab::start_for_compaction(
         world.flags(),
-        concat!(include_str!("account.sh"), include_str!("trash.sh")),
+        concat!(include_str!("account.sh"), include_str!("trash.sh"), include_str!("one_account.sh")),
     )?;
     lab.run(&["trash_account"])?;
     let mut leader = start(&lab, &daemon, "first", "1h")?;
     lab.run(&["key"])?;
     lab.run(&["everything--before"])?;
     let standby = start(&lab, &daemon, "second", "1h")?;
-    lab.run(&["later--before", "many--before", "killed--before", "downtime--prepare"])?;
+    let observer = start_observer(&lab, &daemon)?;
+    lab.run(&["later--before", "many--before", "killed--before", "downtime--prepare", "account--alone"])?;
+    lab.run(&["account--with_sources"])?;
+    drop(observer);
+    let observer = start_observer(&lab, &daemon)?;
+    lab.run(&["account--after_restart"])?;
+    drop(observer);
 
     let maps = kinds::config_map();
     lab.rig.api().delete(&maps.path("killed", "owner"), Propagation::Background)?;
@@ -41,6 +47,13 @@ pub fn trash(world: &mut World<'_>) -> Result<()> {
     lab.compact()?;
     let _instance = start(&lab, &daemon, "first", "1h")?;
     lab.run(&["later--after", "many--after", "killed--after", "downtime--after", "everything--after"])
+}
+
+fn start_observer(lab: &Lab, daemon: &Path) -> Result<Process> {
+    let mut command = tied(daemon);
+    command.arg("--kubeconfig").arg(lab.rig.daemon_kubeconfig());
+    command.args(["--dry-run", "--metrics-bind-address=127.0.0.1:0"]);
+    Process::start("gc-daemon", command, &lab.dir.file("observer.log"))
 }
 
 /// Runs gc-daemon with the chart's account, which the case `trash_account` creates. Its first line of output, which has its address, goes to `NAME.log`.

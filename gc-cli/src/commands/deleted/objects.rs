@@ -1,0 +1,127 @@
+//! Each deleted object with its cause, for scripts, `--because` and `-o wide`.
+
+use std::collections::BTreeMap;
+
+use gc_api::json::Json;
+use gc_core::journal::Deletions;
+use gc_print::{Block, Cell};
+use gc_undo::{Deletion, History, Links, Record};
+use serde_json::{Value, json};
+
+use crate::cluster::Cluster;
+use crate::commands::shared::audit;
+use crate::commands::shared::past::print;
+use crate::output::json::time;
+use crate::output::report::Report;
+use crate::output::text;
+
+/// With the fields of `-o json`.
+pub(super) struct Objects {
+    /// The objects that have taken others along.
+    pub(super) causes: Vec<Value>,
+    /// The oldest comes first.
+    pub(super) all: Vec<Value>,
+}
+
+impl Objects {
+    pub(super) fn merge(
+        cluster: &Cluster,
+        history: &History,
+        rows: &[Deletion<'_>],
+        is_shown: &dyn Fn(&Record) -> bool,
+        noted: Option<&Deletions>,
+    ) -> Objects {
+        let links = Links::new(&history.found.records);
+        let mut roots = Vec::from_iter(rows.iter().flat_map(|row| &row.roots));
+        roots.sort_by_key(|root| root.deleted_by);
+        let mut members = BTreeMap::new();
+        for root in &roots {
+            for member in links.members([&*root.uid]).into_iter().filter(|member| is_shown(member)) {
+                let mut fields = print::to_json(cluster, history, member);
+                fields["cause"] = if member.uid == root.uid { "" } else { &root.uid }.into();
+                members.entry((member.deleted_by, &member.uid)).or_insert(fields);
+            }
+        }
+        let mut all = Vec::from_iter(noted.iter().flat_map(|noted| &noted.objects).map(|it| json!(it)));
+        complete(&mut all, members.into_values());
+        all.sort_by_cached_key(|object| object.time_s("time"));
+
+        let mut causes = Vec::from_iter(noted.iter().flat_map(|noted| &noted.causes).map(|it| json!(it)));
+        complete(&mut causes, roots.iter().map(|root| print::to_json(cluster, history, root)));
+        let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+        for object in &all {
+            *counts.entry(object.text("cause")).or_default() += 1;
+        }
+        for cause in &mut causes {
+            cause["count"] = counts.get(cause.text("uid")).copied().unwrap_or(0).into();
+            cause["lost"] = cause.number("lost").into();
+        }
+        causes.retain(|cause| cause["count"] != 0 || cause["lost"] != 0);
+        Objects { causes, all }
+    }
+
+    pub(super) fn write(&self, namespace: &str, out: &mut Report<'_>) {
+        let causes: BTreeMap<&str, &Value> = self.causes.iter().map(|it| (it.text("uid"), it)).collect();
+        let mut rows = vec![["AT THE LATEST", "OBJECT", "NOTES"].map(String::from).to_vec()];
+        for object in &self.all {
+            let cause = causes.get(object.text("cause"));
+            let notes = [
+                cause.map(|cause| format!("with {}", name(cause, object.text("namespace")))),
+                object["claim"].as_str().map(|claim| format!("of {claim}")),
+                (object["isTerminating"] == true).then(|| "still terminating".into()),
+                (object["reason"] == "expired").then(|| "its time to live was over".into()),
+            ];
+            let notes = Vec::from_iter(notes.into_iter().flatten()).join(", ");
+            rows.push(vec![time(object.time_s("time").unwrap_or(0)), name(object, namespace), notes]);
+        }
+        if !self.all.is_empty() {
+            out.separate();
+            out.table("", &rows);
+        }
+    }
+
+    /// Says for each cause, or else for a single object, how to find who has deleted it.
+    pub(super) fn write_causes(&self, out: &mut Report<'_>) {
+        let single = self
+            .all
+            .last()
+            .filter(|last| self.causes.is_empty() && self.all.iter().all(|it| it["name"] == last["name"]));
+        for root in self.causes.iter().chain(single) {
+            let mut notes: Vec<Vec<Cell>> = Vec::new();
+            if 0 < root.number("lost") {
+                let text = format!("the journal has dropped at least {} of its objects", root["lost"]);
+                notes.push(vec!["Missing".into(), text.into()]);
+            }
+            let is_unseen = root["wasObserved"] == false;
+            if is_unseen {
+                notes.push(vec!["Not seen".into(), audit::WHY_MISSING.into()]);
+            }
+            if root["reason"] != "expired" && root["resource"] != "" {
+                let query = audit::query(root.text("resource"), root.text("namespace"), root.text("name"));
+                notes.push(vec![if is_unseen { "If deleted" } else { "Who did it" }.into(), query]);
+            }
+            if !notes.is_empty() {
+                out.paragraph(&name(root, ""));
+                out.push(Block::Table("  ", notes));
+            }
+        }
+    }
+}
+
+/// Adds the objects, and the fields of each object, that the journal lacks.
+fn complete(noted: &mut Vec<Value>, others: impl Iterator<Item = Value>) {
+    let positions: BTreeMap<String, usize> =
+        noted.iter().map(|it| it.text("uid").to_owned()).zip(0..).collect();
+    for other in others {
+        match positions.get(other.text("uid")).and_then(|position| noted.get_mut(*position)) {
+            Some(known) => print::add_fields(known, &other),
+            None => noted.push(other),
+        }
+    }
+}
+
+fn name(object: &Value, shown_namespace: &str) -> String {
+    let [kind, api_version, namespace, name] =
+        ["kind", "apiVersion", "namespace", "name"].map(|it| object.text(it));
+    text::name(kind, api_version, namespace, name, shown_namespace)
+}

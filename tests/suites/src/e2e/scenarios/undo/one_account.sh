@@ -1,0 +1,74 @@
+# shellcheck shell=bash disable=SC2154
+# Asks `deleted`, `why`, `undo` and the live page about the same accidents, while sources come and go.
+
+observer() { grep -o '"metricsBindAddress":"[^"]*' ../observer.log | tail -n 1 | cut -d '"' -f 4; }
+is_observing() { curl -fs "http://$(observer)/readyz" > /dev/null; }
+
+# The plugin finds a source by its pod. The rig has no kubelet, so a script answers `kubectl port-forward`.
+announce() {
+    kubectl -n kube-system run "$1" --image none --labels "app.kubernetes.io/name=$1"
+    kubectl -n kube-system patch "pod/$1" --subresource status -p 'status: {phase: Running}'
+}
+
+forward_ports() {
+    mkdir -p bin
+    cat > bin/kubectl << END
+#!/bin/sh
+case "\$*" in
+    port-forward*pod/gc-daemon-trash*) echo "Forwarding from $(address | cut -d / -f 3) -> 10262" ;;
+    port-forward*) echo "Forwarding from $(observer) -> 10262" ;;
+    *) exec $(command -v kubectl) "\$@" ;;
+esac
+END
+    chmod +x bin/kubectl
+    PATH=$PWD/bin:$PATH
+}
+
+# The namespace and the subject of each row in the last output.
+rows() { sed -nE 's/^[0-9]+ .* ago +([^ ]+) +([^ ]+).*/\1 \2/p' output; }
+disks() { grep '^  pvc/' output; }
+
+# The first answers are those without a source of ours. No later one may lack anything of them.
+ask_commands() {
+    gc 0 deleted; said "kubectl gc undo -n $ns"
+    [[ -e first.rows ]] || { rows > first.rows; disks > first.disks; }
+    rows | diff first.rows -; disks | diff first.disks -
+    gc 0 why "namespace/$ns"; said "kubectl gc undo namespace/$ns"; disks | diff first.disks -
+    gc 0 why secret/key; said "kubectl gc undo namespace/$ns"
+    gc 3 undo --dry-run=client; rows | diff first.rows -
+}
+
+page_has_the_disk() {
+    local expected
+    expected=$(volume old),$(grep -o '[0-9T:-]*Z' first.disks)
+    [[ $(curl -fsS "http://$(observer)/ui/deleted?namespace=$ns" |
+        jq -r '.volumes.items[] | .volume.name + "," + .keptUntil') == "$expected" ]]
+}
+
+# The claim is deleted twice, and restored in between, so its volume has the name of an earlier claim.
+account--alone() {
+    soon is_observing
+    begin; secret key; kept_claim old
+    k delete pvc data; in_trash old
+    gc 0 undo pvc/data --yes; finish old; soon is_marked old
+    gc 0 deleted --daemon "http://$(observer)"
+    ! disks || fail "a restored claim counts as deleted"
+    # After a pause, the two deletions cannot count as one command.
+    sleep 4
+    k delete namespace "$ns"; in_trash old
+    ask_commands
+    grep "namespace/$ns" first.rows; grep "pvc/data in $ns: kept until" first.disks
+}
+
+account--with_sources() {
+    forward_ports
+    announce gc-daemon; ask_commands; soon page_has_the_disk
+    gc 0 deleted; said "The journal begins"
+    announce gc-daemon-trash; ask_commands; said "The trash reaches back"
+}
+
+account--after_restart() {
+    soon is_observing; forward_ports
+    ask_commands; soon page_has_the_disk
+    kubectl -n kube-system delete pods gc-daemon gc-daemon-trash
+}
