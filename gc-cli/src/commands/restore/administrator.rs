@@ -11,20 +11,6 @@ use crate::commands::shared::mounts::pods_of;
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 
-/// Does not wait for a terminating claim whose pods run on. They keep its disk until the administrator has retained it.
-pub(super) fn leave_mounted_claims(cluster: &Cluster, restore: &mut Restore) {
-    for claim in restore.claims_with_hidden_volumes() {
-        let live = cluster.read_built_in("", "persistentvolumeclaims", &claim.namespace, &claim.name);
-        if !live.is_terminating() {
-            continue;
-        }
-        let pods = pods_of(cluster, &claim.namespace, &claim.name).unwrap_or_default();
-        if pods.iter().any(|pod| !restore.is_saved(&pod.reference())) {
-            restore.leave_to_administrator(&claim);
-        }
-    }
-}
-
 /// The urgent step, for the volumes of terminating claims. `undo` prints it before its plan.
 pub(super) fn advise_retaining(cluster: &Cluster, restore: &Restore, out: &mut Report<'_>) {
     let going = restore.going();

@@ -1,18 +1,20 @@
 //! Reads the objects of Argo CD and Flux that have deployed the saved ones, and gives the advice about them.
 
+use std::collections::BTreeSet;
+
 use gc_api::{ObjectExt, Reference};
 use gc_loss::{pruned_by, pruning_finalizer};
 use gc_print::Command;
-use gc_restore::{Entry, Reason, Restore};
+use gc_restore::{Entry, Reason};
 use serde_json::Value;
 
 use crate::cluster::Cluster;
 use crate::output::report::Report;
 use crate::output::text;
 
-pub(super) fn find(cluster: &Cluster, restore: &mut Restore) {
+pub(super) fn list(cluster: &Cluster, resources: &BTreeSet<&str>) -> Vec<Reference> {
     let mut live = Vec::new();
-    for resource in restore.deployer_resources().into_iter().filter_map(|name| cluster.resource_named(name)) {
+    for resource in resources.iter().filter_map(|name| cluster.resource_named(name)) {
         // The plan says of a deployer that was not found that it is unknown, and keeps its volumes retained.
         let _ = cluster.client.list(resource, "", &mut |meta| {
             live.push(Reference {
@@ -23,7 +25,7 @@ pub(super) fn find(cluster: &Cluster, restore: &mut Restore) {
             });
         });
     }
-    restore.match_deployers(&live);
+    live
 }
 
 /// Says how to stop a terminating object from deleting what it has deployed. Does nothing for any other kind of object.

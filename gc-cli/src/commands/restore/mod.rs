@@ -13,6 +13,7 @@ mod leftovers;
 mod mixed;
 mod moved_on;
 mod plan;
+mod prepare;
 mod print;
 mod read;
 mod refused;

@@ -3,20 +3,19 @@
 use std::collections::BTreeSet;
 use std::time::Instant;
 
-use gc_api::{ObjectExt, is_built_in};
-use gc_client::Error;
+use gc_api::ObjectExt;
 use gc_loss::volume::Volume;
 use gc_print::Command;
-use gc_restore::{Action, Entry, Handover, Key, Newcomer, Options, Reason, Restore, claims_of_templates};
+use gc_restore::{Action, Entry, Handover, Key, Newcomer, Options, Reason, Restore, Preparation, Prepared};
 use gc_undo::disks::needs_retain_for_restore;
 use serde_json::Value;
 
 use super::again::Arguments;
 use super::read::{read_all, request_error};
-use super::safeguards::{Holds, match_releases};
+use super::safeguards::Holds;
 use super::{
     Settings, administrator, advise_keeping, deployers, disks, mixed, print, replace, safe_point, send,
-    status,
+    prepare,
 };
 use crate::args::Format;
 use crate::cluster::{Cluster, ClusterView};
@@ -24,7 +23,6 @@ use crate::commands::shared::driver::{Change, Rehearsal, Sender};
 use crate::commands::shared::mounts::Unmounting;
 use crate::commands::shared::safe_point::Disk;
 use crate::commands::shared::save::Saved;
-use crate::commands::shared::volumes::disk_loss;
 use crate::output::failure::Failure;
 use crate::output::finding::{Finding, Topic};
 use crate::output::json;
@@ -69,66 +67,29 @@ pub(super) struct Plan<'a> {
 impl<'a> Plan<'a> {
     pub(super) fn new(
         cluster: &ClusterView,
-        mut objects: Vec<Value>,
+        objects: Vec<Value>,
         options: Options,
         settings: &'a Settings,
         arguments: &'a Arguments,
         unused: &BTreeSet<String>,
     ) -> Result<Plan<'a>, Failure> {
-        let volumes = list_volumes(cluster, &objects).map_err(request_error);
-        objects.extend(claims_of_templates(
-            &objects,
-            volumes.as_deref().unwrap_or_default(),
-            &options.namespace,
-        ));
-        let discovery = (&cluster.discovery.resources[..], &cluster.discovery.failed[..]);
-        let own = objects.iter().map(|object| object.namespace());
-        let namespaces =
-            own.map(|own| if own.is_empty() { &options.namespace } else { own }.to_owned()).collect();
-        let volume_names = disks::volume_names(objects.iter().chain(volumes.iter().flatten()));
         let started = Instant::now();
-        let mut restore = Restore::new(objects, discovery, options);
-        deployers::find(cluster, &mut restore);
-        read_all(cluster, &mut restore);
-        restore.match_volumes(volumes.as_deref());
-        read_all(cluster, &mut restore);
-        restore.check_disks(|volume| disk_loss(cluster, volume));
-        let mut released = volumes.unwrap_or_default();
-        disks::match_applications(cluster, &mut restore, &released)?;
-        restore.hold_mixed();
-        let mut newcomers = if settings.replace { restore.newcomers(&released) } else { Vec::new() };
-        for Newcomer { key, replacement, .. } in newcomers.extract_if(.., |it| it.replacement.is_err()) {
-            restore.replaced(&key, replacement.map(drop));
-        }
-        read_all(cluster, &mut restore);
-        match_releases(cluster, &mut restore);
-        status::check_permissions(cluster, &mut restore);
-        let holds = Holds::find(cluster, &mut restore, &namespaces, unused);
+        let discovery = (&cluster.discovery.resources[..], &cluster.discovery.failed[..]);
+        let Prepared { restore, newcomers, holds, unchecked, handovers, snapshot_classes, released, .. } =
+            prepare::run(cluster, Preparation::new(objects, discovery, options, unused))?;
+        let disks = Vec::from_iter(handovers.iter().map(|handover| disks::plan(handover, &snapshot_classes)));
         let replaced = newcomers.iter().map(|it| format!("\n{} {:?}", it.object, it.replacement));
-        disks::match_snapshots(cluster, &mut restore, &namespaces, &volume_names);
-        administrator::leave_mounted_claims(cluster, &mut restore);
-        let handovers = restore.handovers();
-        let disks = disks::plan(cluster, &mut restore, &handovers, !settings.no_snapshot);
         let classes =
             disks.iter().filter_map(|disk| Some(format!("\nsnapshot {}", disk.class.as_ref()?.name())));
         let digest = digest(&(restore.fingerprint() + &String::from_iter(replaced.chain(classes))));
         let entries = entries(&restore, &newcomers);
-        // Earlier claims of the same name can have left other volumes, which this restore does not need.
-        // A claim that is held back still needs its volume for the next run.
-        let needed = restore.needed_volumes();
-        released.retain(|object| {
-            let volume = Volume::new(object);
-            // Retained, a terminating volume in the trash would go at once, and no file would name its disk.
-            let would_vanish = volume.is_in_trash && volume.is_terminating();
-            needed.contains(volume.name) && volume.claim_uid().is_some() && !would_vanish
-        });
         Ok(Plan {
             settings,
             arguments,
             restore,
             handovers,
             disks,
-            holds,
+            holds: Holds { holds, unchecked },
             released,
             entries,
             newcomers,
@@ -376,22 +337,4 @@ impl Change for Plan<'_> {
         }
         Ok(self.execute(cluster, sender, out))
     }
-}
-
-/// The volumes that name a claim in one of the namespaces where `objects` have claims.
-fn list_volumes(cluster: &Cluster, objects: &[Value]) -> Result<Vec<Value>, Error> {
-    let users = objects.iter().filter(|object| may_have_claims(object));
-    let own = users.map(|it| Some(it.namespace()).filter(|own| !own.is_empty()));
-    let namespaces: BTreeSet<&str> = own.map(|own| own.unwrap_or(&cluster.namespace)).collect();
-    if namespaces.is_empty() {
-        return Ok(Vec::new());
-    }
-    cluster.list_volumes(|volume| {
-        Volume::new(volume).claim.is_some_and(|claim| namespaces.contains(claim.namespace))
-    })
-}
-
-fn may_have_claims(json: &Value) -> bool {
-    let may_be_operated = !is_built_in(json.group()) && !json.namespace().is_empty();
-    may_be_operated || matches!(json.kind(), "PersistentVolumeClaim" | "StatefulSet")
 }

@@ -3,6 +3,7 @@
 use gc_client::Error;
 use gc_core::Target;
 use gc_restore::{RequestError, Restore};
+use serde_json::Value;
 
 use crate::cluster::Cluster;
 use crate::commands::shared::save::read_objects;
@@ -18,10 +19,14 @@ pub(super) fn read_all(cluster: &Cluster, restore: &mut Restore) {
 }
 
 pub(super) fn read(cluster: &Cluster, restore: &mut Restore, targets: &[Target]) {
-    for (target, read) in targets.iter().zip(read_objects(&cluster.client, targets, |_, object| Some(object)))
-    {
-        restore.observe(target, read.map_err(request_error));
+    for (target, read) in targets.iter().zip(read_each(cluster, targets)) {
+        restore.observe(target, read);
     }
+}
+
+pub(super) fn read_each(cluster: &Cluster, targets: &[Target]) -> Vec<Result<Option<Value>, RequestError>> {
+    let reads = read_objects(&cluster.client, targets, |_, object| Some(object));
+    reads.into_iter().map(|read| read.map_err(request_error)).collect()
 }
 
 pub(super) fn request_error(error: Error) -> RequestError {

@@ -1,89 +1,25 @@
-//! Reads what gc-restore needs to see whether a restore would do harm, and explains the result.
+//! Explains why objects are held back that could finish a deletion.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Mutex;
+use std::collections::BTreeSet;
 
-use gc_api::{ObjectExt, Reference};
-use gc_client::{ApiResource, Error};
+use gc_api::Reference;
 use gc_print::Command;
-use gc_restore::{Grant, Hold, Key, Restore, waits_for_controller};
-use gc_threads::lock;
-use serde_json::Value;
+use gc_restore::{Hold, Key};
 
 use super::again::Arguments;
-use crate::cluster::{Cluster, send_in_parallel};
 use crate::output::report::Report;
 
 /// Without `-o wide`, this many terminating objects get a command.
 const HOLDS_MAX: usize = 5;
 
-/// Keeps the records of an uninstalled Helm release away from a newer one.
-pub(super) fn match_releases(cluster: &Cluster, restore: &mut Restore) {
-    for release in restore.releases() {
-        let Some(resource) = cluster.kinds.resolve("v1", &release.kind) else { continue };
-        let mut live = Vec::new();
-        let listed = cluster.client.list_objects(resource, &release.namespace, &mut |object| {
-            if object.helm_release() == Some(&release.name) {
-                live.push(object);
-            }
-        });
-        cluster.noting(resource, listed);
-        restore.match_release(&release, &live);
-    }
-}
-
 /// The deletions that a returning object may finish.
-#[derive(Default)]
 pub(super) struct Holds {
-    holds: Vec<Hold>,
+    pub(super) holds: Vec<Hold>,
     /// The resources that can have such a deletion, and that could not be listed.
-    unchecked: BTreeSet<String>,
+    pub(super) unchecked: BTreeSet<String>,
 }
 
 impl Holds {
-    /// Holds back the controllers in `restore`. `namespaces` are those of its objects.
-    pub(super) fn find(
-        cluster: &Cluster,
-        restore: &mut Restore,
-        namespaces: &BTreeSet<String>,
-        unused: &BTreeSet<String>,
-    ) -> Holds {
-        let may_start_controller = restore.may_start_controller();
-        let mut rbac = Vec::new();
-        let mut is_complete = may_start_controller;
-        let names = ["roles", "rolebindings", "clusterroles", "clusterrolebindings"];
-        for name in names.into_iter().filter(|_| may_start_controller) {
-            let Some(resource) = cluster.built_in("rbac.authorization.k8s.io", name) else { continue };
-            if cluster.client.list_objects(resource, "", &mut |object| rbac.push(object)).is_ok() {
-                continue;
-            }
-            is_complete = false;
-            for namespace in namespaces.iter().filter(|_| resource.namespaced) {
-                let _ = cluster.client.list_objects(resource, namespace, &mut |object| rbac.push(object));
-            }
-        }
-        let grants = restore.grants(&rbac, is_complete);
-
-        let terminating = Mutex::new(BTreeMap::new());
-        let unchecked = Mutex::new(BTreeSet::new());
-        send_in_parallel(places(cluster, restore, &grants, unused), |(resource, namespace)| {
-            match list_terminating(cluster, resource, &namespace) {
-                Ok(objects) => {
-                    for object in objects {
-                        lock(&terminating).insert(object.reference(), (resource.resource.clone(), object));
-                    }
-                }
-                // Without the roles, each resource is tried, and a tenant may list few of them.
-                Err(Error::Status(status)) if status.code == 404 || status.code == 403 && !is_complete => {}
-                Err(_) => _ = lock(&unchecked).insert(resource.to_string()),
-            }
-        });
-        let terminating = Vec::from_iter(std::mem::take(&mut *lock(&terminating)).into_values());
-        let mut holds = restore.hold_back(&grants, &terminating);
-        holds.sort_by(|a, b| a.object.cmp(&b.object));
-        Holds { holds, unchecked: std::mem::take(&mut lock(&unchecked)) }
-    }
-
     pub(super) fn has(&self, object: &Reference) -> bool {
         self.holds.iter().any(|hold| hold.object.reference() == *object)
     }
@@ -180,47 +116,4 @@ fn danger(hold: &Hold) -> String {
 
 fn names(keys: &BTreeSet<Key>) -> String {
     Vec::from_iter(keys.iter().map(Key::with_namespace)).join(", ")
-}
-
-/// Each resource with a namespace in which a deletion can wait for this restore. The namespace is empty for all.
-fn places<'a>(
-    cluster: &'a Cluster,
-    restore: &Restore,
-    grants: &[Grant],
-    unused: &BTreeSet<String>,
-) -> Vec<(&'a ApiResource, String)> {
-    let mut resources = Vec::from_iter(&cluster.discovery.resources);
-    resources.retain(|it| it.preferred && it.can_list && it.can_delete && it.resource != "events");
-    let mut places = restore.places_of_users(&resources);
-    places.retain(|(resource, namespace)| !unused.contains(&resource.path(namespace, "")));
-    for resource in resources {
-        let covering = grants.iter().filter(|grant| grant.covers(&resource.group, &resource.resource));
-        let namespaces: BTreeSet<&str> = covering.map(Grant::namespace).collect();
-        if namespaces.contains("") {
-            places.push((resource, String::new()));
-        } else if resource.namespaced {
-            places.extend(namespaces.into_iter().map(|namespace| (resource, namespace.into())));
-        }
-    }
-    places.sort_by_cached_key(|(resource, namespace)| resource.path(namespace, ""));
-    places.dedup_by_key(|(resource, namespace)| resource.path(namespace, ""));
-    places
-}
-
-/// The whole objects that wait for a controller.
-fn list_terminating(cluster: &Cluster, resource: &ApiResource, namespace: &str) -> Result<Vec<Value>, Error> {
-    let mut names = BTreeSet::new();
-    cluster.client.list(resource, namespace, &mut |meta| {
-        if meta.being_deleted && meta.finalizers.iter().any(|finalizer| waits_for_controller(finalizer)) {
-            names.insert([meta.namespace.to_owned(), meta.name.to_owned()]);
-        }
-    })?;
-    let mut objects = Vec::new();
-    for [namespace, name] in names {
-        match cluster.client.read_object(resource, &namespace, &name) {
-            Err(Error::Status(status)) if status.code == 404 => {}
-            read => objects.push(read?),
-        }
-    }
-    Ok(objects)
 }

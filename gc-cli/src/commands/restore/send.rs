@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use crate::cluster::{Cluster, send_in_parallel};
 use crate::commands::shared::driver::Sender;
-use crate::commands::shared::volumes::{PatchError, patch_volume};
+use crate::commands::shared::volumes::patch_volume;
 
 /// The progress line is redrawn after this number of writes.
 const PROGRESS_EVERY: usize = 100;
@@ -48,13 +48,7 @@ fn send(sender: &Sender, Write { method, target, body, .. }: &Write) -> Result<V
     let object = match method {
         Method::Create => sender.create(target, body),
         Method::Patch if target.resource.kind == "PersistentVolume" => {
-            patch_volume(sender, target, body).map_err(|error| match error {
-                PatchError::Stale(error) | PatchError::Failed(error) => error,
-                // Sending it again would not help, like after any invalid request.
-                PatchError::NotStored => {
-                    Error::Invalid { request: target.name.clone(), cause: error.to_string() }
-                }
-            })
+            patch_volume(sender, target, body).map_err(|error| error.into_error(target))
         }
         Method::Patch => sender.patch(target, body),
         Method::PatchStatus => sender.patch_status(target, body),

@@ -4,33 +4,28 @@ use std::collections::BTreeMap;
 
 use gc_client::Request;
 use gc_core::Target;
-use gc_restore::Restore;
+use gc_restore::ForbiddenStatus;
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
 
-pub(super) fn check_permissions(cluster: &Cluster, restore: &mut Restore) {
+pub(super) fn forbidden(cluster: &Cluster, targets: Vec<Target>) -> Vec<ForbiddenStatus> {
     let mut by_place: BTreeMap<String, Vec<Target>> = BTreeMap::new();
-    for target in restore.status_targets() {
+    for target in targets {
         by_place.entry(target.resource.path(&target.namespace, "")).or_default().push(target);
     }
-    for targets in by_place.values() {
+    let mut forbidden = Vec::new();
+    for targets in by_place.into_values() {
         let Some(first) = targets.first().filter(|first| is_forbidden(cluster, first)) else { continue };
-        if has_subresource(cluster, first) == Some(false) {
-            for target in targets {
-                restore.store_status_inline(target);
-            }
-            continue;
-        }
+        let is_inline = has_subresource(cluster, first) == Some(false);
         let mut claims = Vec::new();
-        if let Some(resource) = cluster.built_in("", "persistentvolumeclaims") {
+        if let Some(resource) = cluster.built_in("", "persistentvolumeclaims").filter(|_| !is_inline) {
             // Without this list, the user still gets the warning that the status is missing.
             let _ = cluster.client.list_objects(resource, &first.namespace, &mut |claim| claims.push(claim));
         }
-        for target in targets {
-            restore.forbid_status(target, &claims);
-        }
+        forbidden.push(ForbiddenStatus { targets, is_inline, claims });
     }
+    forbidden
 }
 
 /// If the review fails, the write itself shows the answer, still before a claim gets its owner.

@@ -1,6 +1,8 @@
 //! The state machine of a restore: it says what to read and to write, and the caller sends the requests.
 
+mod preparation;
 mod prepare;
+mod questions;
 mod safe_point;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,6 +13,8 @@ use gc_core::{ApiResource, Target};
 use gc_loss::volume::Volume;
 use serde_json::Value;
 
+pub use self::preparation::{Preparation, Prepared};
+pub use self::questions::{Answer, ForbiddenStatus, Need};
 pub use self::safe_point::Handover;
 use crate::archive::Archive;
 use crate::body::{self, Allocation, token_account};

@@ -1,4 +1,4 @@
-//! What the caller finds out once, before the plan: volumes, deployers, permissions and deletions under way.
+//! The single steps of a [`Preparation`](crate::Preparation): volumes, deployers, permissions and deletions under way.
 
 use std::collections::BTreeSet;
 

@@ -56,6 +56,11 @@ impl Disk {
         }
     }
 
+    pub(crate) fn choose_class(&mut self, classes: &[Value]) {
+        self.class = class_for(&self.volume, classes).cloned();
+        self.has_ambiguous_class = self.class.is_none() && !classes_of(&self.volume, classes).is_empty();
+    }
+
     /// Null if the claim does not exist, or is the old one that is about to go.
     pub(crate) fn read_claim(&self, cluster: &Cluster) -> Value {
         let claim = cluster.read_built_in("", "persistentvolumeclaims", &self.namespace, &self.claim);
@@ -82,12 +87,15 @@ pub(crate) fn choose_classes(cluster: &Cluster, disks: &mut [Disk]) {
     if disks.is_empty() {
         return;
     }
-    let resource = "volumesnapshotclasses";
-    let classes = cluster.noting(&resource, list(cluster, resource, "")).unwrap_or_default();
+    let classes = list_classes(cluster);
     for disk in disks {
-        disk.class = class_for(&disk.volume, &classes).cloned();
-        disk.has_ambiguous_class = disk.class.is_none() && !classes_of(&disk.volume, &classes).is_empty();
+        disk.choose_class(&classes);
     }
+}
+
+pub(crate) fn list_classes(cluster: &Cluster) -> Vec<Value> {
+    let resource = "volumesnapshotclasses";
+    cluster.noting(&resource, list(cluster, resource, "")).unwrap_or_default()
 }
 
 /// The sentence that says how `disks` could have a snapshot, if only a default class is missing.

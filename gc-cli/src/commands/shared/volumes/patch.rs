@@ -53,6 +53,16 @@ pub(crate) fn patch_volume(sender: &Sender, target: &Target, patch: &Value) -> R
     }
 }
 
+impl PatchError {
+    pub(crate) fn into_error(self, target: &Target) -> Error {
+        match self {
+            PatchError::Stale(error) | PatchError::Failed(error) => error,
+            // Sending it again would not help, like after any invalid request.
+            PatchError::NotStored => Error::Invalid { request: target.name.clone(), cause: self.to_string() },
+        }
+    }
+}
+
 impl fmt::Display for PatchError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -1,0 +1,328 @@
+//! The order in which a restore finds out what its plan depends on. [`Preparation::next_need`] has the questions from top
+//! to bottom, and [`Preparation::observe`] what follows from each answer.
+
+use std::collections::BTreeSet;
+
+use gc_api::{ObjectExt, is_built_in};
+use gc_core::ApiResource;
+use gc_loss::volume::Volume;
+use serde_json::Value;
+
+use super::questions::{Answer, ForbiddenStatus, Need};
+use super::{Handover, Restore};
+use crate::access::Grant;
+use crate::hold::Hold;
+use crate::live::RequestError;
+use crate::plan::Options;
+use crate::released::claims_of_templates;
+use crate::replace::Newcomer;
+use crate::snapshots::class_for;
+use crate::volumes::volume_of;
+
+/// The answer that is due.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Stage {
+    Volumes,
+    Deployers,
+    MatchVolumes,
+    DiskLosses,
+    Applications,
+    Releases,
+    StatusRights,
+    Roles,
+    Terminating,
+    Snapshots,
+    Pods,
+    SnapshotClasses,
+    Done,
+}
+
+/// A restore that can show its plan.
+#[non_exhaustive]
+pub struct Prepared {
+    /// The restore.
+    pub restore: Restore,
+    /// What `--replace` replaces.
+    pub newcomers: Vec<Newcomer>,
+    /// The deletions that a returning object may finish.
+    pub holds: Vec<Hold>,
+    /// The resources that can have such a deletion, and that could not be listed.
+    pub unchecked: BTreeSet<String>,
+    /// The rescued disks that an application gets.
+    pub handovers: Vec<Handover>,
+    /// The classes for their snapshots. Empty if the user declines those.
+    pub snapshot_classes: Vec<Value>,
+    /// The volumes that the claims are to get, and whose earlier claims are gone or going.
+    pub released: Vec<Value>,
+}
+
+/// Prepares one restore. The caller answers each [`Preparation::next_need`], and then calls [`Preparation::finish`].
+pub struct Preparation<'a> {
+    stage: Stage,
+    resources: &'a [ApiResource],
+    failed: &'a [(String, String)],
+    /// The saved objects, until the volumes show which claims have to be added.
+    objects: Vec<Value>,
+    /// Their namespaces.
+    namespaces: BTreeSet<String>,
+    /// Each volume whose policy the restore could put back.
+    volume_names: BTreeSet<String>,
+    volumes: Result<Vec<Value>, RequestError>,
+    grants: Vec<Grant>,
+    are_roles_known: bool,
+    /// The paths of the custom resources that are known to be empty.
+    unused: &'a BTreeSet<String>,
+    result: Prepared,
+}
+
+impl<'a> Preparation<'a> {
+    /// The first arguments are those of [`Restore::new`]. The custom resources at the paths `unused` are known to be empty.
+    pub fn new(
+        objects: Vec<Value>,
+        (resources, failed): (&'a [ApiResource], &'a [(String, String)]),
+        options: Options,
+        unused: &'a BTreeSet<String>,
+    ) -> Preparation<'a> {
+        Preparation {
+            stage: Stage::Volumes,
+            resources,
+            failed,
+            namespaces: namespaces(objects.iter(), &options),
+            objects,
+            volume_names: BTreeSet::new(),
+            volumes: Ok(Vec::new()),
+            grants: Vec::new(),
+            are_roles_known: false,
+            unused,
+            result: Prepared {
+                restore: Restore::new(Vec::new(), (&[], &[]), options),
+                newcomers: Vec::new(),
+                holds: Vec::new(),
+                unchecked: BTreeSet::new(),
+                handovers: Vec::new(),
+                snapshot_classes: Vec::new(),
+                released: Vec::new(),
+            },
+        }
+    }
+
+    /// What to read next. `None` if the restore is prepared.
+    pub fn next_need(&mut self) -> Option<Need> {
+        let restore = &mut self.result.restore;
+        // Each answer can show more objects that matter, and no decision is valid before they are read.
+        let unread = if Stage::Deployers < self.stage { restore.unread() } else { Vec::new() };
+        if !unread.is_empty() {
+            return Some(Need::Objects(unread));
+        }
+        Some(match self.stage {
+            Stage::Volumes => {
+                Need::Volumes(namespaces(self.objects.iter().filter(|it| may_have_claims(it)), &restore.options))
+            }
+            Stage::Deployers => Need::Deployers(restore.deployer_resources()),
+            Stage::MatchVolumes => {
+                restore.match_volumes(self.volumes.as_deref());
+                self.stage = Stage::DiskLosses;
+                return self.next_need();
+            }
+            Stage::DiskLosses => Need::DiskLosses(volumes_of_claims(restore)),
+            Stage::Applications => Need::Applications(restore.namespaces_of_applications()),
+            Stage::Releases => Need::Releases(restore.releases()),
+            Stage::StatusRights => Need::StatusRights(restore.status_targets()),
+            Stage::Roles if restore.may_start_controller() => Need::Roles(self.namespaces.clone()),
+            Stage::Roles => return self.skip(Answer::Roles { objects: Vec::new(), is_complete: false }),
+            Stage::Terminating => Need::Terminating { places: self.places(), are_roles_known: self.are_roles_known },
+            Stage::Snapshots if !self.volume_names.is_empty() => Need::Snapshots(self.namespaces.clone()),
+            Stage::Snapshots => return self.skip(Answer::Snapshots { objects: Vec::new(), has_failed: false }),
+            Stage::Pods => {
+                let mut claims = restore.claims_with_hidden_volumes();
+                claims.retain(|claim| restore.live.object(claim).is_some_and(Value::is_terminating));
+                Need::Pods(claims)
+            }
+            Stage::SnapshotClasses if !self.result.handovers.is_empty() && !restore.options.declines_snapshots => {
+                Need::SnapshotClasses
+            }
+            Stage::SnapshotClasses | Stage::Done => return None,
+        })
+    }
+
+    fn skip(&mut self, empty: Answer) -> Option<Need> {
+        self.observe(empty);
+        self.next_need()
+    }
+
+    /// Records the answer to the last need. Any other answer is ignored, so the same need comes again.
+    pub fn observe(&mut self, answer: Answer) {
+        let restore = &mut self.result.restore;
+        self.stage = match (self.stage, answer) {
+            (stage, Answer::Objects(reads)) => {
+                for (target, read) in reads {
+                    restore.observe(&target, read);
+                }
+                stage
+            }
+            (Stage::Volumes, Answer::Volumes(volumes)) => {
+                self.begin(volumes);
+                Stage::Deployers
+            }
+            (Stage::Deployers, Answer::Deployers(live)) => {
+                restore.match_deployers(&live);
+                Stage::MatchVolumes
+            }
+            (Stage::DiskLosses, Answer::DiskLosses(losses)) => {
+                restore.check_disks(|volume| losses.get(volume.name).cloned());
+                Stage::Applications
+            }
+            (Stage::Applications, Answer::Applications { claims, workloads }) => {
+                self.match_applications(claims, workloads);
+                Stage::Releases
+            }
+            (Stage::Releases, Answer::Releases(records)) => {
+                for (release, live) in &records {
+                    restore.match_release(release, live);
+                }
+                Stage::StatusRights
+            }
+            (Stage::StatusRights, Answer::StatusRights(forbidden)) => {
+                for group in &forbidden {
+                    forbid_status(restore, group);
+                }
+                Stage::Roles
+            }
+            (Stage::Roles, Answer::Roles { objects, is_complete }) => {
+                self.grants = restore.grants(&objects, is_complete);
+                self.are_roles_known = is_complete;
+                Stage::Terminating
+            }
+            (Stage::Terminating, Answer::Terminating { objects, unchecked }) => {
+                self.result.holds = restore.hold_back(&self.grants, &objects);
+                self.result.holds.sort_by(|a, b| a.object.cmp(&b.object));
+                self.result.unchecked = unchecked;
+                Stage::Snapshots
+            }
+            (Stage::Snapshots, Answer::Snapshots { objects, has_failed }) => {
+                restore.match_snapshots(&objects);
+                // Any of the volumes may have a safe point that was not seen.
+                for volume in self.volume_names.iter().filter(|_| has_failed) {
+                    restore.guard_volume(volume);
+                }
+                Stage::Pods
+            }
+            (Stage::Pods, Answer::Pods(by_claim)) => {
+                // Pods that run on keep the disk until an administrator has retained it, so nothing waits for them.
+                for (claim, pods) in &by_claim {
+                    if pods.iter().any(|pod| !restore.is_saved(&pod.reference())) {
+                        restore.leave_to_administrator(claim);
+                    }
+                }
+                self.result.handovers = restore.handovers();
+                Stage::SnapshotClasses
+            }
+            (Stage::SnapshotClasses, Answer::SnapshotClasses(classes)) => {
+                let volumes = self.result.handovers.iter().map(|handover| &handover.volume);
+                for volume in volumes.filter(|volume| class_for(volume, &classes).is_some()) {
+                    restore.guard_volume(volume.name());
+                }
+                self.result.snapshot_classes = classes;
+                Stage::Done
+            }
+            (stage, _) => stage,
+        };
+    }
+
+    /// The prepared restore. `None` as long as there is a need.
+    pub fn finish(mut self) -> Option<Prepared> {
+        if self.next_need().is_some() {
+            return None;
+        }
+        // Earlier claims of the same name can have left other volumes, which this restore does not need.
+        let needed = self.result.restore.needed_volumes();
+        let mut released = self.volumes.unwrap_or_default();
+        released.retain(|object| {
+            let volume = Volume::new(object);
+            // Retained, a terminating volume in the trash would go at once, and no file would name its disk.
+            let would_vanish = volume.is_in_trash && volume.is_terminating();
+            needed.contains(volume.name) && volume.claim_uid().is_some() && !would_vanish
+        });
+        Some(Prepared { released, ..self.result })
+    }
+
+    fn begin(&mut self, volumes: Result<Vec<Value>, RequestError>) {
+        let options = self.result.restore.options.clone();
+        let listed = volumes.as_deref().unwrap_or_default();
+        let mut objects = std::mem::take(&mut self.objects);
+        objects.extend(claims_of_templates(&objects, listed, &options.namespace));
+        self.volume_names = objects.iter().chain(listed).filter_map(volume_name).map(String::from).collect();
+        self.result.restore = Restore::new(objects, (self.resources, self.failed), options);
+        self.volumes = volumes;
+    }
+
+    fn match_applications(&mut self, claims: Option<Vec<Value>>, workloads: Vec<Value>) {
+        let Prepared { restore, newcomers, .. } = &mut self.result;
+        let volumes = self.volumes.as_deref().unwrap_or_default();
+        if let Some(claims) = claims {
+            restore.match_claims(claims, volumes);
+        }
+        restore.match_workloads(workloads);
+        restore.hold_mixed();
+        if restore.options.replaces {
+            *newcomers = restore.newcomers(volumes);
+        }
+        for Newcomer { key, replacement, .. } in newcomers.extract_if(.., |it| it.replacement.is_err()) {
+            restore.replaced(&key, replacement.map(drop));
+        }
+    }
+
+    /// Where a deletion can wait for this restore.
+    fn places(&self) -> Vec<(ApiResource, String)> {
+        let mut resources = Vec::from_iter(self.resources);
+        resources.retain(|it| it.preferred && it.can_list && it.can_delete && it.resource != "events");
+        let mut places = self.result.restore.places_of_users(&resources);
+        places.retain(|(resource, namespace)| !self.unused.contains(&resource.path(namespace, "")));
+        for resource in resources {
+            let covering = self.grants.iter().filter(|grant| grant.covers(&resource.group, &resource.resource));
+            let namespaces: BTreeSet<&str> = covering.map(Grant::namespace).collect();
+            if namespaces.contains("") {
+                places.push((resource, String::new()));
+            } else if resource.namespaced {
+                places.extend(namespaces.into_iter().map(|namespace| (resource, namespace.into())));
+            }
+        }
+        places.sort_by_cached_key(|(resource, namespace)| resource.path(namespace, ""));
+        places.dedup_by_key(|(resource, namespace)| resource.path(namespace, ""));
+        places.into_iter().map(|(resource, namespace)| (resource.clone(), namespace)).collect()
+    }
+}
+
+fn forbid_status(restore: &mut Restore, ForbiddenStatus { targets, is_inline, claims }: &ForbiddenStatus) {
+    for target in targets {
+        if *is_inline {
+            restore.store_status_inline(target);
+        } else {
+            restore.forbid_status(target, claims);
+        }
+    }
+}
+
+fn namespaces<'v>(objects: impl Iterator<Item = &'v Value>, options: &Options) -> BTreeSet<String> {
+    objects.map(Value::namespace).map(|own| if own.is_empty() { &options.namespace } else { own }.to_owned()).collect()
+}
+
+fn may_have_claims(object: &Value) -> bool {
+    let may_be_operated = !is_built_in(object.group()) && !object.namespace().is_empty();
+    may_be_operated || matches!(object.kind(), "PersistentVolumeClaim" | "StatefulSet")
+}
+
+/// The name of a volume, or of the one that a claim names.
+fn volume_name(object: &Value) -> Option<&str> {
+    match object.kind() {
+        "PersistentVolume" => Some(object.name()),
+        "PersistentVolumeClaim" => object["spec"]["volumeName"].as_str(),
+        _ => None,
+    }
+}
+
+/// The volume of each saved claim, from the cluster or else from the files.
+fn volumes_of_claims(restore: &Restore) -> Vec<Value> {
+    let keys = restore.archive.items.iter().filter_map(volume_of);
+    keys.filter_map(|key| restore.live.object(&key).or(restore.archive.item(&key).map(|it| &it.object)).cloned()).collect()
+}
