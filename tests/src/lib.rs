@@ -16,3 +16,8 @@ pub mod sim;
 pub mod simulation;
 
 pub use gc_fixtures::encode;
+
+/// Compiles the example on the front page.
+#[cfg(all(doctest, feature = "simulation"))]
+#[doc = include_str!("../../README.md")]
+struct FrontPage;

@@ -36,7 +36,7 @@ impl RetentionController {
         {
             let object = coordinate("PersistentVolumeClaim", namespace, name, &claim.uid);
             let message = format!(
-                "persistentvolume/{} is in the trash, so this claim cannot get it; for the ways on, run: kubectl gc \
+                "persistentvolume/{} is in the trash, so this claim cannot get it; to see what to do, run: kubectl gc \
                  why pvc/{name} -n {namespace}",
                 volume.name
             );
