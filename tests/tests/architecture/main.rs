@@ -408,7 +408,8 @@ fn ci_runs_the_commands_of_the_readme() {
     }
     let extra = read("xtask/src/steps/slow.rs");
     assert!(extra.contains(" --example tree "), "no step runs the example of gc-graph/README.md");
-    let example = readme.split('`').find(|code| code.contains("gctest.")).expect("README.md has a line of Go");
+    let example =
+        readme.split('`').find(|code| code.contains("gctest.")).expect("README.md has a line of Go");
     let test = read("contrib/gctest/example/cascade_test.go");
     assert!(test.contains(example), "the example in README.md is not in cascade_test.go");
     assert!(gate.contains("go -C contrib/gctest/example test "), ".ci/run does not run cascade_test.go");

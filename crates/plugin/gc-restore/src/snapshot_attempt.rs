@@ -54,7 +54,11 @@ enum Obstacle {
 
 impl From<RequestError> for Obstacle {
     fn from(RequestError { code, message }: RequestError) -> Obstacle {
-        if matches!(code, 400 | 401 | 403 | 422) { Obstacle::Final(message) } else { Obstacle::Passing(message) }
+        if matches!(code, 400 | 401 | 403 | 422) {
+            Obstacle::Final(message)
+        } else {
+            Obstacle::Passing(message)
+        }
     }
 }
 
@@ -174,7 +178,9 @@ impl SnapshotAttempt {
     }
 
     fn continue_or_create(&mut self, earlier: &Value) -> SnapshotStep {
-        if let Some(snapshot) = items(earlier).iter().find(|it| can_continue(it, &self.live_claim, &self.receiver_uid)) {
+        if let Some(snapshot) =
+            items(earlier).iter().find(|it| can_continue(it, &self.live_claim, &self.receiver_uid))
+        {
             self.snapshot = snapshot.clone();
             return self.begin_round();
         }
@@ -189,7 +195,9 @@ impl SnapshotAttempt {
         }
         self.snapshot = snapshot;
         match self.snapshot["status"]["boundVolumeSnapshotContentName"].as_str() {
-            Some(name) => Ok(self.ask(Awaited::Content, SnapshotStep::Read(Key::new(SNAPSHOT_CONTENT, "", name)))),
+            Some(name) => {
+                Ok(self.ask(Awaited::Content, SnapshotStep::Read(Key::new(SNAPSHOT_CONTENT, "", name))))
+            }
             None => self.conclude(Err(Obstacle::Passing("it has no content".into()))),
         }
     }
@@ -225,14 +233,17 @@ mod tests {
 
     #[test]
     fn only_an_error_that_lasts_ends_the_wait() {
-        let mut attempt = SnapshotAttempt::new("shop", "data", "disk", Value::Null, "", Duration::from_secs(120));
+        let mut attempt =
+            SnapshotAttempt::new("shop", "data", "disk", Value::Null, "", Duration::from_secs(120));
         attempt.snapshot = json!({"metadata": {"name": "copy"}});
         let mut round = |seconds, error: Option<&str>| {
             attempt.begin_round();
             let snapshot = json!({"metadata": {"name": "copy"}, "status": {"error": {"message": error}}});
             attempt.step(Ok(snapshot), Duration::from_secs(seconds))
         };
-        for (seconds, error) in [(0, Some("conflict")), (1, None), (20, Some("conflict")), (34, Some("quota"))] {
+        for (seconds, error) in
+            [(0, Some("conflict")), (1, None), (20, Some("conflict")), (34, Some("quota"))]
+        {
             assert_eq!(round(seconds, error), SnapshotStep::Wait);
         }
         assert_eq!(round(35, Some("quota")), SnapshotStep::Done(Err("quota".into())));

@@ -6,7 +6,7 @@ use std::time::Instant;
 use gc_api::ObjectExt;
 use gc_loss::volume::Volume;
 use gc_print::Command;
-use gc_restore::{Action, Entry, Handover, Key, Newcomer, Options, Reason, Restore, Preparation, Prepared};
+use gc_restore::{Action, Entry, Handover, Key, Newcomer, Options, Preparation, Prepared, Reason, Restore};
 use gc_undo::disks::needs_retain_for_restore;
 use serde_json::Value;
 
@@ -14,8 +14,8 @@ use super::again::Arguments;
 use super::read::{read_all, request_error};
 use super::safeguards::Holds;
 use super::{
-    Settings, administrator, advise_keeping, deployers, disks, mixed, print, replace, safe_point, send,
-    prepare,
+    Settings, administrator, advise_keeping, deployers, disks, mixed, prepare, print, replace, safe_point,
+    send,
 };
 use crate::args::Format;
 use crate::cluster::{Cluster, ClusterView};

@@ -27,11 +27,14 @@ pub(super) fn run(cluster: &Cluster, mut preparation: Preparation<'_>) -> Result
 
 fn answer(cluster: &Cluster, need: Need) -> Result<Answer, Failure> {
     Ok(match need {
-        Need::Objects(targets) => Answer::Objects(targets.iter().cloned().zip(read_each(cluster, &targets)).collect()),
+        Need::Objects(targets) => {
+            Answer::Objects(targets.iter().cloned().zip(read_each(cluster, &targets)).collect())
+        }
         Need::Volumes(namespaces) => Answer::Volumes(volumes(cluster, &namespaces).map_err(request_error)),
         Need::Deployers(resources) => Answer::Deployers(deployers::list(cluster, &resources)),
         Need::DiskLosses(volumes) => {
-            let loss = |volume: &Value| Some((volume.name().to_owned(), disk_loss(cluster, &Volume::new(volume))?));
+            let loss =
+                |volume: &Value| Some((volume.name().to_owned(), disk_loss(cluster, &Volume::new(volume))?));
             Answer::DiskLosses(volumes.iter().filter_map(loss).collect())
         }
         Need::Applications(namespaces) => applications(cluster, &namespaces)?,
@@ -40,11 +43,14 @@ fn answer(cluster: &Cluster, need: Need) -> Result<Answer, Failure> {
         Need::Roles(namespaces) => roles(cluster, &namespaces),
         Need::Terminating { places, are_roles_known } => terminating(cluster, places, are_roles_known),
         Need::Snapshots(namespaces) => {
-            let Listed { objects, has_failed } = list_snapshots(cluster, namespaces.iter().map(String::as_str));
+            let Listed { objects, has_failed } =
+                list_snapshots(cluster, namespaces.iter().map(String::as_str));
             Answer::Snapshots { objects, has_failed }
         }
         Need::Pods(claims) => {
-            let pods = claims.iter().map(|claim| pods_of(cluster, &claim.namespace, &claim.name).unwrap_or_default());
+            let pods = claims
+                .iter()
+                .map(|claim| pods_of(cluster, &claim.namespace, &claim.name).unwrap_or_default());
             Answer::Pods(claims.iter().cloned().zip(pods).collect())
         }
         Need::SnapshotClasses => Answer::SnapshotClasses(list_classes(cluster)),
@@ -55,7 +61,9 @@ fn volumes(cluster: &Cluster, namespaces: &BTreeSet<String>) -> Result<Vec<Value
     if namespaces.is_empty() {
         return Ok(Vec::new());
     }
-    cluster.list_volumes(|volume| Volume::new(volume).claim.is_some_and(|claim| namespaces.contains(claim.namespace)))
+    cluster.list_volumes(|volume| {
+        Volume::new(volume).claim.is_some_and(|claim| namespaces.contains(claim.namespace))
+    })
 }
 
 /// Fails if a list fails for a passing cause: the safeguards for disks depend on these lists.
@@ -117,14 +125,16 @@ fn roles(cluster: &Cluster, namespaces: &BTreeSet<String>) -> Answer {
 fn terminating(cluster: &Cluster, places: Vec<(ApiResource, String)>, are_roles_known: bool) -> Answer {
     let found = Mutex::new(BTreeMap::new());
     let unchecked = Mutex::new(BTreeSet::new());
-    send_in_parallel(places, |(resource, namespace)| match list_terminating(cluster, &resource, &namespace) {
-        Ok(objects) => {
-            for object in objects {
-                lock(&found).insert(object.reference(), (resource.resource.clone(), object));
+    send_in_parallel(places, |(resource, namespace)| {
+        match list_terminating(cluster, &resource, &namespace) {
+            Ok(objects) => {
+                for object in objects {
+                    lock(&found).insert(object.reference(), (resource.resource.clone(), object));
+                }
             }
+            Err(Error::Status(status)) if status.code == 404 || status.code == 403 && !are_roles_known => {}
+            Err(_) => _ = lock(&unchecked).insert(resource.to_string()),
         }
-        Err(Error::Status(status)) if status.code == 404 || status.code == 403 && !are_roles_known => {}
-        Err(_) => _ = lock(&unchecked).insert(resource.to_string()),
     });
     let objects = std::mem::take(&mut *lock(&found)).into_values().collect();
     Answer::Terminating { objects, unchecked: std::mem::take(&mut lock(&unchecked)) }

@@ -115,9 +115,10 @@ impl<'a> Preparation<'a> {
             return Some(Need::Objects(unread));
         }
         Some(match self.stage {
-            Stage::Volumes => {
-                Need::Volumes(namespaces(self.objects.iter().filter(|it| may_have_claims(it)), &restore.options))
-            }
+            Stage::Volumes => Need::Volumes(namespaces(
+                self.objects.iter().filter(|it| may_have_claims(it)),
+                &restore.options,
+            )),
             Stage::Deployers => Need::Deployers(restore.deployer_resources()),
             Stage::MatchVolumes => {
                 restore.match_volumes(self.volumes.as_deref());
@@ -130,15 +131,21 @@ impl<'a> Preparation<'a> {
             Stage::StatusRights => Need::StatusRights(restore.status_targets()),
             Stage::Roles if restore.may_start_controller() => Need::Roles(self.namespaces.clone()),
             Stage::Roles => return self.skip(Answer::Roles { objects: Vec::new(), is_complete: false }),
-            Stage::Terminating => Need::Terminating { places: self.places(), are_roles_known: self.are_roles_known },
+            Stage::Terminating => {
+                Need::Terminating { places: self.places(), are_roles_known: self.are_roles_known }
+            }
             Stage::Snapshots if !self.volume_names.is_empty() => Need::Snapshots(self.namespaces.clone()),
-            Stage::Snapshots => return self.skip(Answer::Snapshots { objects: Vec::new(), has_failed: false }),
+            Stage::Snapshots => {
+                return self.skip(Answer::Snapshots { objects: Vec::new(), has_failed: false });
+            }
             Stage::Pods => {
                 let mut claims = restore.claims_with_hidden_volumes();
                 claims.retain(|claim| restore.live.object(claim).is_some_and(Value::is_terminating));
                 Need::Pods(claims)
             }
-            Stage::SnapshotClasses if !self.result.handovers.is_empty() && !restore.options.declines_snapshots => {
+            Stage::SnapshotClasses
+                if !self.result.handovers.is_empty() && !restore.options.declines_snapshots =>
+            {
                 Need::SnapshotClasses
             }
             Stage::SnapshotClasses | Stage::Done => return None,
@@ -279,7 +286,8 @@ impl<'a> Preparation<'a> {
         let mut places = self.result.restore.places_of_users(&resources);
         places.retain(|(resource, namespace)| !self.unused.contains(&resource.path(namespace, "")));
         for resource in resources {
-            let covering = self.grants.iter().filter(|grant| grant.covers(&resource.group, &resource.resource));
+            let covering =
+                self.grants.iter().filter(|grant| grant.covers(&resource.group, &resource.resource));
             let namespaces: BTreeSet<&str> = covering.map(Grant::namespace).collect();
             if namespaces.contains("") {
                 places.push((resource, String::new()));
@@ -304,7 +312,10 @@ fn forbid_status(restore: &mut Restore, ForbiddenStatus { targets, is_inline, cl
 }
 
 fn namespaces<'v>(objects: impl Iterator<Item = &'v Value>, options: &Options) -> BTreeSet<String> {
-    objects.map(Value::namespace).map(|own| if own.is_empty() { &options.namespace } else { own }.to_owned()).collect()
+    objects
+        .map(Value::namespace)
+        .map(|own| if own.is_empty() { &options.namespace } else { own }.to_owned())
+        .collect()
 }
 
 fn may_have_claims(object: &Value) -> bool {
@@ -324,5 +335,8 @@ fn volume_name(object: &Value) -> Option<&str> {
 /// The volume of each saved claim, from the cluster or else from the files.
 fn volumes_of_claims(restore: &Restore) -> Vec<Value> {
     let keys = restore.archive.items.iter().filter_map(volume_of);
-    keys.filter_map(|key| restore.live.object(&key).or(restore.archive.item(&key).map(|it| &it.object)).cloned()).collect()
+    keys.filter_map(|key| {
+        restore.live.object(&key).or(restore.archive.item(&key).map(|it| &it.object)).cloned()
+    })
+    .collect()
 }

@@ -25,8 +25,14 @@ pub(crate) fn take(cluster: &Cluster, sender: &Sender, disks: &mut [Disk], timeo
             disk.state = State::OnlyCopy;
             continue;
         };
-        let attempt =
-            SnapshotAttempt::new(&disk.namespace, &disk.claim, disk.volume.name(), class, &disk.receiver_uid, timeout);
+        let attempt = SnapshotAttempt::new(
+            &disk.namespace,
+            &disk.claim,
+            disk.volume.name(),
+            class,
+            &disk.receiver_uid,
+            timeout,
+        );
         pending.push((disk, attempt));
     }
     loop {
@@ -48,9 +54,8 @@ fn round(cluster: &Cluster, sender: &Sender, attempt: &mut SnapshotAttempt, star
         let reply = match step {
             SnapshotStep::Wait => return State::Pending,
             SnapshotStep::Done(result) => return result.map_or_else(State::Unconfirmed, |()| State::Cut),
-            SnapshotStep::Read(key) => {
-                target(cluster, key).and_then(|it| cluster.client.read_object(&it.resource, &it.namespace, &it.name))
-            }
+            SnapshotStep::Read(key) => target(cluster, key)
+                .and_then(|it| cluster.client.read_object(&it.resource, &it.namespace, &it.name)),
             SnapshotStep::List(key) => list(cluster, "volumesnapshots", &key.namespace).map(Value::Array),
             SnapshotStep::Create(key, body) => target(cluster, key).and_then(|it| sender.create(&it, &body)),
             SnapshotStep::Patch(key, body) => target(cluster, key).and_then(|it| patch(sender, &it, &body)),
