@@ -40,6 +40,13 @@ fn deleted_in(world: &(Front, Timestamp), args: &str, pages: &[Value], expected:
         .spawn(|| pages.into_iter().map(serve).collect::<String>());
     let output = run_reading(world, &format!("deleted {args} --daemon {url}"));
     let output = output.replace(&url, "URL").replace(" --kubeconfig=KUBECONFIG", "");
+    // The age of the fixed times grows, and so does the width of its column.
+    let ageless = |line: &str| match line.split_once("NAMESPACE").or(line.split_once(" ago   ")) {
+        Some((_, rest)) if line.starts_with('#') => format!("NAMESPACE{rest}\n"),
+        Some((_, rest)) => format!("{rest}\n"),
+        None => format!("{line}\n"),
+    };
+    let output: String = output.lines().map(ageless).collect();
     expected.assert_eq(&(served.unwrap().join().unwrap() + &output));
 }
 
@@ -97,30 +104,11 @@ fn x1b_deleted_groups_all_pages_by_cause() {
         &expect![[r#"
             GET /debug/journal/deleted?since=172800
             GET /debug/journal/deleted?since=2026-12-19T22%3A00%3A00Z&continue=next
-            gc-daemon knows of 9 deletions since 2026-12-19T22:00:00Z.
+            NAMESPACE   DELETED                 OBJECTS   STATE
+            other       widgets.example.com/w   1         name only
+            shop        namespace/shop          6         name only
 
-            namespace/shop was deleted at 2026-12-19T22:10:05Z, and is still terminating. 5 objects went with it:
-              COUNT   TYPE                    NAMES
-              4       configmap               a, b, c and 1 more
-              1       persistentvolumeclaim   data (1 still terminating)
-
-              List all     kubectl gc deleted --since=2d --daemon=URL --because namespace/shop
-              Who did it   jq -c 'select(.verb == "delete") | select(.objectRef | .resource == "namespaces" and .name == "shop") | [.requestReceivedTimestamp, .user.username, .userAgent, .responseStatus.code]' audit.log
-
-            configmap/it's -n other was found missing at 2026-12-19T22:10:05Z; the journal has no deletion of it. 1 object went with it:
-              COUNT   TYPE                  NAMES
-              1       widgets.example.com   w
-
-              List all     kubectl gc deleted --since=2d --daemon=URL --because 'configmap/it'\''s' -n other
-              Reason       either the owner reference has a wrong name, kind, namespace or UID, or the owner was deleted before the journal begins or while gc-daemon was not running
-              If deleted   jq -c 'select(.verb | startswith("delete")) | select(.objectRef | .resource == "configmaps" and .namespace == "other" and (.name == "it'\''s" or .name == null)) | [.requestReceivedTimestamp, .user.username, .userAgent, .responseStatus.code]' audit.log
-
-            2 other deletions, not caused by another one:
-              TIME                   OBJECT
-              2026-12-19T22:10:05Z   job.batch/backup -n other    its time to live was over
-              2026-12-19T22:10:05Z   pod/odd\u{1b}[31m -n other
-
-              Who did it   kubectl gc deleted --since=2d --daemon=URL TYPE/NAME
+            The API server remembers at least the last 3d; an earlier deletion may have expired.
             exit status 0
         "#]],
     );
@@ -134,31 +122,29 @@ fn x1b_deleted_lists_every_object_on_request() {
         &expect![[r#"
             GET /debug/journal/deleted?since=3600
             GET /debug/journal/deleted?since=2026-12-19T22%3A00%3A00Z&continue=next
-            gc-daemon knows of 9 deletions since 2026-12-19T22:00:00Z.
+            NAMESPACE   DELETED                 OBJECTS   STATE       UID
+            other       widgets.example.com/w   1         name only   w
+            shop        namespace/shop          6         name only   shop
 
-            namespace/shop was deleted at 2026-12-19T22:10:05Z, and is still terminating. 5 objects went with it:
-              TIME                   OBJECT
-              2026-12-19T22:10:05Z   configmap/a
-              2026-12-19T22:10:05Z   configmap/b
-              2026-12-19T22:10:05Z   configmap/c
-              2026-12-19T22:10:05Z   configmap/d
-              2026-12-19T22:10:05Z   persistentvolumeclaim/data   still terminating
+            AT THE LATEST          OBJECT                               NOTES
+            2026-12-19T22:10:05Z   configmap/a -n shop                  with namespace/shop
+            2026-12-19T22:10:05Z   configmap/b -n shop                  with namespace/shop
+            2026-12-19T22:10:05Z   configmap/c -n shop                  with namespace/shop
+            2026-12-19T22:10:05Z   configmap/d -n shop                  with namespace/shop
+            2026-12-19T22:10:05Z   namespace/shop                       still terminating
+            2026-12-19T22:10:05Z   persistentvolumeclaim/data -n shop   with namespace/shop, still terminating
+            2026-12-19T22:10:05Z   widgets.example.com/w -n other       with configmap/it's
+            2026-12-19T22:10:05Z   job.batch/backup -n other            its time to live was over
+            2026-12-19T22:10:05Z   pod/odd\u{1b}[31m -n other
 
+            namespace/shop
               Who did it   jq -c 'select(.verb == "delete") | select(.objectRef | .resource == "namespaces" and .name == "shop") | [.requestReceivedTimestamp, .user.username, .userAgent, .responseStatus.code]' audit.log
 
-            configmap/it's -n other was found missing at 2026-12-19T22:10:05Z; the journal has no deletion of it. 1 object went with it:
-              TIME                   OBJECT
-              2026-12-19T22:10:05Z   widgets.example.com/w
-
-              Reason       either the owner reference has a wrong name, kind, namespace or UID, or the owner was deleted before the journal begins or while gc-daemon was not running
+            configmap/it's -n other
+              Not seen     either the owner reference has a wrong name, kind, namespace or UID, or the owner was deleted before the journal begins or while gc-daemon was not running
               If deleted   jq -c 'select(.verb | startswith("delete")) | select(.objectRef | .resource == "configmaps" and .namespace == "other" and (.name == "it'\''s" or .name == null)) | [.requestReceivedTimestamp, .user.username, .userAgent, .responseStatus.code]' audit.log
 
-            2 other deletions, not caused by another one:
-              TIME                   OBJECT
-              2026-12-19T22:10:05Z   job.batch/backup -n other    its time to live was over
-              2026-12-19T22:10:05Z   pod/odd\u{1b}[31m -n other
-
-              Who did it   kubectl gc deleted --daemon=URL TYPE/NAME
+            The API server remembers at least the last 3d; an earlier deletion may have expired.
             exit status 0
         "#]],
     );
@@ -189,24 +175,30 @@ fn x1b_deleted_resolves_served_and_unserved_types() {
         "po web -n shop",
         &[page(&[], &[pod], &Value::Null)],
         &expect![[r#"
-        GET /debug/journal/deleted?since=3600&namespace=shop&type=Pod.&name=web
-        gc-daemon knows of 1 matching deletion in the namespace shop since 2026-12-19T22:00:00Z.
+            GET /debug/journal/deleted?since=3600&namespace=shop&type=Pod.&name=web
+            NAMESPACE   DELETED   OBJECTS   STATE
+            shop        pod/web   1         name only
 
-        pod/web was deleted at 2026-12-19T22:10:05Z.
-          List all     kubectl gc deleted --daemon=URL --because pod/web -n shop
-          Who did it   jq -c 'select((.verb | startswith("delete")) or .objectRef.subresource == "eviction") | select(.objectRef | .resource == "pods" and .namespace == "shop" and (.name == "web" or .name == null)) | [.requestReceivedTimestamp, .user.username, .userAgent, .responseStatus.code]' audit.log
-        exit status 0
-    "#]],
+            AT THE LATEST          OBJECT    NOTES
+            2026-12-19T22:10:05Z   pod/web
+
+            pod/web -n shop
+              Who did it   jq -c 'select((.verb | startswith("delete")) or .objectRef.subresource == "eviction") | select(.objectRef | .resource == "pods" and .namespace == "shop" and (.name == "web" or .name == null)) | [.requestReceivedTimestamp, .user.username, .userAgent, .responseStatus.code]' audit.log
+
+            The API server remembers at least the last 3d; an earlier deletion may have expired.
+            exit status 0
+        "#]],
     );
     deleted(
         "widgets --because deploy/web",
         &[page(&[], &[], &Value::Null)],
         &expect![[r#"
-        GET /debug/journal/deleted?since=3600&because=Deployment.apps%2Fweb&type=widgets
-        gc-daemon knows of no matching deletion since 2026-12-19T22:00:00Z. To look further back, use --since.
-        The type "widgets" is not served. If it was, write its kind or its plural.
-        exit status 0
-    "#]],
+            GET /debug/journal/deleted?since=3600&because=Deployment.apps%2Fweb&type=widgets
+            Found no such deletion in the recent past (CLUSTER).
+
+            Only the journal was read: the server doesn't have a resource type "widgets"; if its definition was deleted, run: `kubectl gc undo crd`
+            exit status 0
+        "#]],
     );
 }
 
@@ -220,12 +212,14 @@ fn x1b_deleted_says_what_the_journal_lacks() {
         &full,
         &expect![[r#"
             GET /debug/journal/deleted?since=3600&because=Namespace.%2Fshop
-            gc-daemon knows of no matching deletion since 2026-12-19T22:00:00Z.
-            This list is incomplete: the journal was full, and has dropped its entries before 2026-12-19T22:30:00Z. Only the API server's audit log has earlier deletions. To keep more, run gc-daemon with --journal-file.
+            NAMESPACE   DELETED          OBJECTS   STATE
+            shop        namespace/shop   1         name only
 
-            namespace/shop was deleted at 2026-12-19T22:10:05Z.
-              Missing      at least 7 more objects that the journal has dropped
+            namespace/shop
+              Missing      the journal has dropped at least 7 of its objects
               Who did it   jq -c 'select(.verb == "delete") | select(.objectRef | .resource == "namespaces" and .name == "shop") | [.requestReceivedTimestamp, .user.username, .userAgent, .responseStatus.code]' audit.log
+
+            The API server remembers at least the last 3d; an earlier deletion may have expired. The journal was full, and has dropped its entries before 2026-12-19T22:30:00Z. To keep more, run gc-daemon with --journal-file.
             exit status 0
         "#]],
     );
@@ -233,10 +227,10 @@ fn x1b_deleted_says_what_the_journal_lacks() {
         "-o name",
         &full,
         &expect![[r#"
-        GET /debug/journal/deleted?since=3600
-        Warning: This list is incomplete: the journal was full, and has dropped its entries before 2026-12-19T22:30:00Z. Only the API server's audit log has earlier deletions. To keep more, run gc-daemon with --journal-file.
-        exit status 0
-    "#]],
+            GET /debug/journal/deleted?since=3600
+            Warning: The API server remembers at least the last 3d; an earlier deletion may have expired. The journal was full, and has dropped its entries before 2026-12-19T22:30:00Z. To keep more, run gc-daemon with --journal-file.
+            exit status 0
+        "#]],
     );
     let young = json!({"completeSince": earlier, "startedAt": earlier});
     deleted(
@@ -244,8 +238,9 @@ fn x1b_deleted_says_what_the_journal_lacks() {
         &[page(&[], &[], &young)],
         &expect![[r#"
             GET /debug/journal/deleted?since=3600
-            gc-daemon knows of no deletion since 2026-12-19T22:00:00Z.
-            The journal begins at 2026-12-19T22:05:00Z, when gc-daemon started. Only the API server's audit log has earlier deletions. To keep the journal across restarts, run gc-daemon with --journal-file.
+            Found no such deletion in the recent past (CLUSTER).
+
+            The API server remembers at least the last 3d; an earlier deletion may have expired. The journal begins at 2026-12-19T22:05:00Z, when gc-daemon started without --journal-file.
             exit status 0
         "#]],
     );
@@ -254,12 +249,12 @@ fn x1b_deleted_says_what_the_journal_lacks() {
         "",
         &[page(&[], &[], &restarted)],
         &expect![[r#"
-        GET /debug/journal/deleted?since=3600
-        gc-daemon knows of no deletion since 2026-12-19T22:00:00Z. To look further back, use --since.
-        gc-daemon was restarted at 2026-12-19T22:30:00Z. Deletions while it was not running are only in the API server's audit log.
-        This list may be incomplete: 3 entries could not be written to --journal-file. The log of gc-daemon says why.
-        exit status 0
-    "#]],
+            GET /debug/journal/deleted?since=3600
+            Found no such deletion in the recent past (CLUSTER).
+
+            The API server remembers at least the last 3d; an earlier deletion may have expired. gc-daemon was restarted at 2026-12-19T22:30:00Z, and its journal lacks the time in which it was not running. This list may be incomplete: 3 entries could not be written to --journal-file. The log of gc-daemon says why.
+            exit status 0
+        "#]],
     );
 }
 
@@ -293,7 +288,7 @@ fn x1b_deleted_refuses_bad_input_with_advice() {
         $ deleted
         > Found no such deletion in the recent past (CLUSTER).
         >
-        > The API server remembers at least the last 3d; an earlier deletion may have expired. Not included, because you may not list them: pods. The journal of gc-daemon was not read: you may not list the pods in which gc-daemon would run
+        > The API server remembers at least the last 3d; an earlier deletion may have expired. Not included, because you may not list them: the trash (if there is one), pods. The journal of gc-daemon was not read: you may not list the pods in which gc-daemon would run
         > exit status 0
     "#]]);
 }
@@ -367,8 +362,7 @@ fn deleted_volumes(more: &str, expected: &Expect) {
         ["volumeDeleted", "cache", "pvc-2"],
         ["claimDeleted", "unbound", ""],
     ];
-    let volumes =
-        json!({"volumes": {"counts": {"claimTerminating": 3, "claimDeleted": 6}, "items": items.map(item)}});
+    let volumes = json!({"volumes": {"counts": {"claimTerminating": 3, "volumeTerminating": 1, "destroyed": 1, "volumeDeleted": 1, "claimDeleted": 3}, "items": items.map(item)}});
     deleted_in(&world, "-n shop", &[page(&[], &[], &volumes)], expected);
 }
 
@@ -378,29 +372,21 @@ fn x1b_deleted_begins_with_claims_and_their_volumes() {
         "",
         &expect![[r#"
             GET /debug/journal/deleted?since=3600&namespace=shop
-            gc-daemon knows of no deletion in the namespace shop since 2026-12-19T22:00:00Z. To look further back, use --since.
+            Found no such deletion in the recent past (CLUSTER).
 
-            Claims and volumes that are gone: 3
-              persistentvolumeclaim/uploads   deleted at 2026-12-19T22:10:05Z, with namespace/shop
-                persistentvolume/pvc-1        destroyed, with its disk
-              persistentvolumeclaim/cache     deleted at 2026-12-19T22:10:05Z
-                persistentvolume/pvc-2        gone; its disk may be destroyed
-              persistentvolumeclaim/unbound   deleted at 2026-12-19T22:10:05Z; no volume of it is known
+            The disks:
+              pvc/logs, pvc/orders in shop: not retained, and will be destroyed after the claim is gone
+              pvc/uploads in shop: destroyed
+              pvc/unbound in shop: no volume of it is known
+              pvc/cache in shop: the volume is gone, and its disk may be destroyed
+              pvc/pending in shop: it has no volume
+              pvc/archive in shop: retained
+              2 more are not named; select fewer with -n or --since.
 
-            Volumes that can still be saved: 2
-              persistentvolumeclaim/orders   terminating since 2026-12-19T22:10:05Z
-                persistentvolume/nfs         its reclaim policy is Delete
-              persistentvolumeclaim/logs     not deleted
-                persistentvolume/pvc-3       terminating since 2026-12-19T22:10:05Z; its reclaim policy is Delete
+            To keep the disks, and take a deletion back, run at once:
+              kubectl gc undo -n shop
 
-              Keep the data   kubectl patch pv nfs pvc-3 -p "spec: {persistentVolumeReclaimPolicy: Retain}"
-
-            Claims and volumes whose data is not at risk: 2
-              persistentvolumeclaim/archive   terminating since 2026-12-19T22:10:05Z
-                persistentvolume/kept         its reclaim policy is Retain
-              persistentvolumeclaim/pending   terminating since 2026-12-19T22:10:05Z; it has no volume
-
-            2 more claims and volumes are not named above; select fewer with -n or --since.
+            The API server remembers at least the last 3d; an earlier deletion may have expired.
             exit status 0
         "#]],
     );
@@ -412,28 +398,19 @@ fn x1b_deleted_does_not_guess_hidden_reclaim_policies() {
         "forbidden persistentvolumes",
         &expect![[r#"
             GET /debug/journal/deleted?since=3600&namespace=shop
-            gc-daemon knows of no deletion in the namespace shop since 2026-12-19T22:00:00Z. To look further back, use --since.
+            Found no such deletion in the recent past (CLUSTER).
 
-            Claims and volumes that are gone: 3
-              persistentvolumeclaim/uploads   deleted at 2026-12-19T22:10:05Z, with namespace/shop
-                persistentvolume/pvc-1        destroyed, with its disk
-              persistentvolumeclaim/cache     deleted at 2026-12-19T22:10:05Z
-                persistentvolume/pvc-2        gone; its disk may be destroyed
-              persistentvolumeclaim/unbound   deleted at 2026-12-19T22:10:05Z; no volume of it is known
+            The disks:
+              pvc/archive, pvc/logs, pvc/orders and 1 more in shop: unknown, because the volumes cannot be listed
+              pvc/uploads in shop: destroyed
+              pvc/unbound in shop: no volume of it is known
+              pvc/cache in shop: the volume is gone, and its disk may be destroyed
+              2 more are not named; select fewer with -n or --since.
 
-            Volumes that can still be saved: 4
-              persistentvolumeclaim/archive   terminating since 2026-12-19T22:10:05Z; its volume is unknown, because volumes cannot be listed
-              persistentvolumeclaim/orders    terminating since 2026-12-19T22:10:05Z; its volume is unknown, because volumes cannot be listed
-              persistentvolumeclaim/pending   terminating since 2026-12-19T22:10:05Z; its volume is unknown, because volumes cannot be listed
-              persistentvolumeclaim/logs      not deleted
-                persistentvolume/pvc-3        terminating since 2026-12-19T22:10:05Z; its reclaim policy cannot be read
+            To keep the disks, and take a deletion back, run at once:
+              kubectl gc undo -n shop
 
-              Keep the data   kubectl patch pv pvc-3 -p "spec: {persistentVolumeReclaimPolicy: Retain}"
-              Keep the data   kubectl patch pv $(kubectl get pvc archive -n shop -o "jsonpath={.spec.volumeName}") -p "spec: {persistentVolumeReclaimPolicy: Retain}"
-              Keep the data   kubectl patch pv $(kubectl get pvc orders -n shop -o "jsonpath={.spec.volumeName}") -p "spec: {persistentVolumeReclaimPolicy: Retain}"
-              Keep the data   kubectl patch pv $(kubectl get pvc pending -n shop -o "jsonpath={.spec.volumeName}") -p "spec: {persistentVolumeReclaimPolicy: Retain}"
-
-            2 more claims and volumes are not named above; select fewer with -n or --since.
+            The API server remembers at least the last 3d; an earlier deletion may have expired.
             exit status 0
         "#]],
     );

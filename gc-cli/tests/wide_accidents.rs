@@ -30,8 +30,8 @@ fn burst_in_a_hundred_namespaces_is_one_choice() {
         object(&site, &format!("/apis/apps/v1/namespaces/app-{number}/deployments"), "web", "web");
     }
     object(&site, "/apis/apps/v1/namespaces/shop/deployments", "web", "other");
-    site.apply("lease kube-system/before 0s\ndelete deploy/web @shop");
-    let deployments = (0..100).map(|number| format!("delete deploy/web @app-{number}"));
+    site.apply("lease kube-system/before 0s\ndelete deployments.apps/web @shop");
+    let deployments = (0..100).map(|number| format!("delete deployments.apps/web @app-{number}"));
     let claims = (0..100).map(|number| format!("delete persistentvolumeclaim/data-{number} @app-{number}"));
     site.front.with(|server| {
         // One time for all, however slow this machine is.

@@ -229,7 +229,7 @@ fn lists_make_up_for_a_watch_that_lacks_events() {
     let bookmark = json!({"type": "BOOKMARK", "object": {"metadata": {"resourceVersion": "1"}}});
     lab.fail_watches("secrets", Effect::Json(bookmark), u32::MAX);
     let output = lab.says("undo --yes", 3, "secret/key");
-    assert!(output.contains("short-lived ones can be missing"), "{output}");
+    assert!(output.contains("only briefly can be missing"), "{output}");
 }
 
 #[test]

@@ -71,7 +71,9 @@ impl Disk {
     pub(crate) fn is_back(&self, cluster: &Cluster) -> bool {
         let claim = self.read_claim(cluster);
         let used = claim["spec"]["volumeName"].as_str();
-        claim.is_object() && (self.volume.is_null() || used == Some(self.volume.name()))
+        // The claim of a deleted volume stays until the user deletes it too.
+        let is_old = self.volume.is_terminating() && self.volume["spec"]["claimRef"]["uid"] == claim.uid();
+        claim.is_object() && !is_old && (self.volume.is_null() || used == Some(self.volume.name()))
     }
 
     pub(crate) fn to_json(&self) -> Value {
