@@ -189,7 +189,8 @@ impl World {
             claim["spec"]["dataSource"].is_object() && claim.owners().is_empty() != self.setup.owns_claims
         };
         let runs = self.mounted_disks(server).len() == self.setup.replicas;
-        if !self.setup.has_sync && !(runs && CLAIM.list(server).iter().all(|claim| is_complete(claim))) {
+        let is_back = runs && CLAIM.list(server).iter().all(|claim| is_complete(claim));
+        if !self.setup.has_sync && !is_back {
             self.check.violations.push("NotBack: a replica lacks the claim from its snapshot".into());
         }
     }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use gc_api::ObjectExt;
 use gc_api::json::items;
 use gc_fence::rescue;
+use gc_loss::volume::Volume;
 use serde_json::Value;
 
 use crate::key::{CLAIM, Key, SNAPSHOT_CONTENT, VOLUME};
@@ -136,6 +137,9 @@ impl SnapshotAttempt {
             (Awaited::Volume, Ok(volume)) if rescue::needs_retain(&volume) => {
                 let patch = SnapshotStep::Patch(self.volume.clone(), rescue::retain(&volume));
                 Ok(self.ask(Awaited::RetainedVolume, patch))
+            }
+            (Awaited::RetainedVolume, Ok(volume)) if Volume::new(&volume).policy.destroys_data() => {
+                Err(Obstacle::Final("the server has not stored the policy Retain of its volume".into()))
             }
             (Awaited::RetainedVolume, Err(error)) if !matches!(error.code, 404 | 409) => {
                 Err(Obstacle::Final(format!("cannot retain its volume: {}", error.message)))

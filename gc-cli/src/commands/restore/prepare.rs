@@ -47,7 +47,10 @@ fn answer(cluster: &Cluster, need: Need) -> Result<Answer, Failure> {
                 list_snapshots(cluster, namespaces.iter().map(String::as_str));
             Answer::Snapshots { objects, has_failed }
         }
-        Need::Pods(claims) => {
+        Need::Pods(mut claims) => {
+            claims.retain(|it| {
+                cluster.read_built_in("", "persistentvolumeclaims", &it.namespace, &it.name).is_terminating()
+            });
             let pods = claims
                 .iter()
                 .map(|claim| pods_of(cluster, &claim.namespace, &claim.name).unwrap_or_default());

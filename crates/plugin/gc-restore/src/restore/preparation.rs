@@ -138,11 +138,7 @@ impl<'a> Preparation<'a> {
             Stage::Snapshots => {
                 return self.skip(Answer::Snapshots { objects: Vec::new(), has_failed: false });
             }
-            Stage::Pods => {
-                let mut claims = restore.claims_with_hidden_volumes();
-                claims.retain(|claim| restore.live.object(claim).is_some_and(Value::is_terminating));
-                Need::Pods(claims)
-            }
+            Stage::Pods => Need::Pods(restore.claims_with_hidden_volumes()),
             Stage::SnapshotClasses
                 if !self.result.handovers.is_empty() && !restore.options.declines_snapshots =>
             {

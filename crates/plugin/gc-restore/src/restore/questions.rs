@@ -39,7 +39,7 @@ pub enum Need {
     },
     /// The VolumeSnapshots in these namespaces, and all VolumeSnapshotContents.
     Snapshots(BTreeSet<String>),
-    /// The running pods that mount these claims.
+    /// The running pods of those of these claims that are terminating by now.
     Pods(Vec<Key>),
     /// All VolumeSnapshotClasses.
     SnapshotClasses,
