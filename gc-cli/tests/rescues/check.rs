@@ -28,6 +28,8 @@ pub struct Check {
     /// The disks as they were when the running command began.
     pub disks_before: BTreeMap<String, Rows>,
     pub has_replaced: bool,
+    /// Whether an empty disk was copied over the others.
+    pub was_emptied: bool,
     /// Whether the sync has acted during the running command, whose last reads may be outdated then.
     pub has_synced: bool,
     /// Whether the running command is `restore`.
@@ -60,6 +62,8 @@ impl World {
 
     /// Gives each of `disks` these rows.
     pub fn overwrite(&mut self, disks: &[String], rows: &Rows, harm: Harm) {
+        self.check.was_emptied |=
+            harm == Harm::Emptied && disks.iter().any(|disk| !self.disks[disk].is_empty());
         let mut harmed = BTreeMap::new();
         for disk in disks {
             harmed.insert(disk.clone(), self.disks.insert(disk.clone(), rows.clone()).unwrap());
@@ -192,6 +196,14 @@ impl World {
         let is_back = runs && CLAIM.list(server).iter().all(|claim| is_complete(claim));
         if !self.setup.has_sync && !is_back {
             self.check.violations.push("NotBack: a replica lacks the claim from its snapshot".into());
+        }
+        for disk in self.mounted_disks(server).iter().filter(|_| is_back) {
+            if VOLUME
+                .get(server, disk)
+                .is_some_and(|it| it["spec"]["persistentVolumeReclaimPolicy"] != "Retain")
+            {
+                self.check.violations.push(format!("NotRetained: {disk}"));
+            }
         }
     }
 

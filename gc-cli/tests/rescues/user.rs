@@ -64,6 +64,10 @@ pub fn play(seed: u64) -> Ending {
             }
         }
     }
+    // Somebody finishes without a look at the data, although the application has started on an empty disk.
+    if user.shell.with(|world, _| world.check.was_emptied && world.check.wiped.is_empty()) {
+        user.shell.gc("undo --finish -n shop", None);
+    }
     user.shell.with(|world, server| world.empty_trash(server));
     user.shell.with(|world, _| Ending {
         seed,

@@ -124,9 +124,7 @@ fn o1_recorded_owner_releases_what_appears_during_releases() {
     let mut world = recorded(ORPHANING);
     let mut attempt = gc_core::OrphanAttempt::new(Uid::new("o"));
     let mut rounds = Vec::new();
-    while let gc_core::OrphanStep::Release(releases) =
-        attempt.step(&mut world.state, std::time::Duration::ZERO, None)
-    {
+    while let gc_core::OrphanStep::Release(releases) = attempt.step(&mut world.state, Duration::ZERO, None) {
         rounds.push(Vec::from_iter(releases.iter().map(|release| release.uid().to_string())));
         world.line(&format!("both cm/late-{0} @ns uid=l{0} rv=3 owners=[cm/o#o]", rounds.len()));
     }
