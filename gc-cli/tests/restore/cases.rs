@@ -419,7 +419,7 @@ fn claims_take_only_their_own_retained_volumes() {
         >
         > Created 5 objects. Restored 2 claims with their old volumes.
         >
-        > The disks stay retained. When you have checked the data, finish the rescue:
+        > The old disks stay retained. When you have checked the data, finish the rescue:
         >   kubectl gc undo --finish -n shop --kubeconfig=KUBECONFIG
         >
         > Lost: persistentvolumeclaim/d: gets a new volume without the old data: persistentvolume/destroyed is gone

@@ -9,7 +9,7 @@ use gc_loss::volume::{Change, Phase, Reclaim, Volume};
 use serde_json::Value;
 
 use crate::object::set;
-use crate::snapshots::{guarded_volume, is_cut, is_original, source_of};
+use crate::snapshots::{BESIDE_EMPTY, guarded_volume, is_cut, is_original, source_of};
 use crate::unfinished::is_unfinished;
 use crate::write::patch_for;
 
@@ -107,6 +107,9 @@ impl Facts {
         if self.claims.iter().any(|claim| disk.is_awaited_by(claim)) {
             return Verdict::Open("a claim still waits for the disk or its snapshot");
         }
+        if self.claims.iter().any(|claim| disk.is_source_of(claim) && !self.stays(claim)) {
+            return Verdict::Open("the claim from its snapshot is being deleted");
+        }
         let Some(volume) = disk.volume.as_ref().map(Volume::new) else {
             return Verdict::LastCopy("only a snapshot is left of the disk");
         };
@@ -122,7 +125,17 @@ impl Facts {
             (ClaimState::Gone, _) if self.shares_storage(&volume) => {
                 Verdict::Open("another volume names the same storage")
             }
-            (ClaimState::Gone, _) => Verdict::LastCopy("no claim has the disk"),
+            (ClaimState::Gone, _)
+                if self
+                    .claims
+                    .iter()
+                    .any(|it| it.namespace() == disk.namespace && it.name() == disk.claim) =>
+            {
+                Verdict::LastCopy("the claim has another disk now")
+            }
+            (ClaimState::Gone, _) => {
+                Verdict::LastCopy("the claim is gone, and only a restore brings it back")
+            }
             _ => Verdict::Open("the claim, its owner or its namespace is being deleted"),
         }
     }
@@ -136,11 +149,25 @@ impl Facts {
             Verdict::LastCopy("the application is not restored yet")
         } else if !is_used && 0 < copies {
             Verdict::LastCopy("no pod uses the disk, which may lack the data of its snapshot")
+        } else if 0 < copies && self.has_met_empty_disk(disk, claim) {
+            Verdict::LastCopy("an empty disk may have been copied over this one since its snapshot")
         } else if 1 < copies {
             Verdict::LastCopy("an earlier snapshot may have data that the disk lacks")
         } else {
             Verdict::Safe
         }
+    }
+
+    /// Whether the restore has known of an empty disk, or the namespace has got one since `claim` is back.
+    fn has_met_empty_disk(&self, disk: &Disk, claim: &Value) -> bool {
+        let is_new = |volume: Volume<'_>| {
+            let has_safe_point = self.snapshots.iter().any(|it| guarded_volume(it) == Some(volume.name));
+            volume.claim.is_some_and(|other| other.namespace == disk.namespace)
+                && claim.created_s() <= volume.object.created_s()
+                && !has_safe_point
+        };
+        disk.snapshots.iter().any(|it| it.annotation(BESIDE_EMPTY).is_some())
+            || self.volumes.iter().map(Volume::new).any(is_new)
     }
 
     fn shares_storage(&self, volume: &Volume<'_>) -> bool {
@@ -161,7 +188,12 @@ impl Disk {
             "" => claim.name() == self.claim,
             named => named == self.name,
         };
-        wants_volume && !is_bound || self.snapshots.iter().any(|snapshot| snapshot.name() == source_of(claim))
+        wants_volume && !is_bound || self.is_source_of(claim)
+    }
+
+    fn is_source_of(&self, claim: &Value) -> bool {
+        claim.namespace() == self.namespace
+            && self.snapshots.iter().any(|snapshot| snapshot.name() == source_of(claim))
     }
 
     /// The policy that its volume gets back.

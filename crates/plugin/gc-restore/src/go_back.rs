@@ -38,7 +38,7 @@ pub fn from_snapshots(objects: &mut Vec<Value>, live: &[Value]) -> Result<(), St
         set_source(claim, content, &name);
     }
     if imports.is_empty() {
-        return Err("no claim in the files has a snapshot that is ready".into());
+        return Err("no claim in the files has a snapshot that is ready; after several deletions, try the file of an earlier one".into());
     }
     // Created again, an old volume would be bound to the claim in place of a new one.
     for volume in objects.iter_mut().filter(|it| kind_of(it) == VOLUME && old_volumes.contains(it.name())) {

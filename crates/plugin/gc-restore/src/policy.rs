@@ -60,7 +60,7 @@ fn objection(view: &View<'_>, claim: Option<&Item>, key: &Key, volume: &Value) -
         return Some(open_rescue(view, claim, key));
     }
     view.postponed_receiver_of(&claim_of(volume)?)?;
-    Some(still_retained(Remark::note, key, " until its application is restored"))
+    Some(still_retained(Remark::note, key, " at least until its application is restored"))
 }
 
 fn open_rescue(view: &View<'_>, claim: Option<&Item>, key: &Key) -> Remark {

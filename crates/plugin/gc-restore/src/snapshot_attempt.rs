@@ -10,7 +10,8 @@ use serde_json::Value;
 
 use crate::key::{CLAIM, Key, SNAPSHOT_CONTENT, VOLUME};
 use crate::live::RequestError;
-use crate::snapshots::{GROUP, can_continue, content_patch, is_cut, safe_point};
+use crate::object::set;
+use crate::snapshots::{BESIDE_EMPTY, GROUP, can_continue, content_patch, is_cut, safe_point};
 
 /// The snapshot controller also reports errors that its next attempt clears, such as conflicts.
 const ERROR_PATIENCE: Duration = Duration::from_secs(15);
@@ -71,6 +72,7 @@ pub struct SnapshotAttempt {
     class: Value,
     receiver_uid: String,
     timeout: Duration,
+    is_beside_empty_disk: bool,
     awaited: Awaited,
     live_claim: Value,
     /// Null until it is created or found.
@@ -96,11 +98,18 @@ impl SnapshotAttempt {
             class,
             receiver_uid: receiver_uid.into(),
             timeout,
+            is_beside_empty_disk: false,
             awaited: Awaited::Claim,
             live_claim: Value::Null,
             snapshot: Value::Null,
             failing_since: None,
         }
+    }
+
+    /// Records on the snapshot whether the application also gets an empty disk, which it can copy over this one.
+    #[must_use]
+    pub fn beside_empty_disk(self, is_beside_empty_disk: bool) -> SnapshotAttempt {
+        SnapshotAttempt { is_beside_empty_disk, ..self }
     }
 
     /// The VolumeSnapshot, once it is created or found.
@@ -188,7 +197,10 @@ impl SnapshotAttempt {
             self.snapshot = snapshot.clone();
             return self.begin_round();
         }
-        let body = safe_point(&self.live_claim, &self.class, &self.receiver_uid);
+        let mut body = safe_point(&self.live_claim, &self.class, &self.receiver_uid);
+        if self.is_beside_empty_disk {
+            set(&mut body, &["metadata", "annotations", BESIDE_EMPTY], "true");
+        }
         self.ask(Awaited::NewSnapshot, SnapshotStep::Create(self.snapshot_key(), body))
     }
 

@@ -22,6 +22,9 @@ pub(crate) const LABEL: &str = "kubectl-gc/safe-point";
 /// On a snapshot and its content: the UID of its claim, and the saved UID of the application that was to get the disk.
 pub(crate) const TAKEN_FOR: &str = "kubectl-gc/taken-for";
 
+/// On the same two, if the application was also to get an empty disk.
+pub(crate) const BESIDE_EMPTY: &str = "kubectl-gc/beside-empty-disk";
+
 /// The classes of the driver of a whole volume.
 pub fn classes_of<'a>(volume: &Value, classes: &'a [Value]) -> Vec<&'a Value> {
     let driver = &volume["spec"]["csi"]["driver"];
@@ -91,7 +94,9 @@ pub fn retain_patch(content: &Value, volume: &str) -> Option<Value> {
 /// Like [`retain_patch`], and records for which deletion its whole `snapshot` was taken.
 pub fn content_patch(content: &Value, snapshot: &Value) -> Option<Value> {
     let mut patch = retain_patch(content, snapshot.annotation(GUARDED_VOLUME).unwrap_or_default())?;
-    set(&mut patch, &["metadata", "annotations", TAKEN_FOR], snapshot.annotation(TAKEN_FOR));
+    for key in [TAKEN_FOR, BESIDE_EMPTY] {
+        set(&mut patch, &["metadata", "annotations", key], snapshot.annotation(key));
+    }
     Some(patch)
 }
 

@@ -34,13 +34,18 @@ pub(super) fn advise(restore: &Restore, arguments: &Arguments, out: &mut Report<
         // Otherwise the application is there already, or somebody else starts it.
         let is_created = restore.is_missing(application);
         if is_created && !rescued.is_empty() {
-            let text = format!("To get only the rescued claims of {application}, and copy their data first:");
+            let text = format!(
+                "Pause any sync that deploys {application}. To get only the rescued claims, and copy their data first:"
+            );
             out.todo(&text, arguments.command_with(&selection(&rescued)));
         }
         // An application does not bring the claims along that only have its label.
         let parts = [application].into_iter().chain(&mixed.others).filter(|_| is_created);
         let all: Vec<&Key> = parts.chain(rescued).chain(mixed.empty.iter().filter(is_saved)).collect();
-        let text = format!("{} To take that risk, name it:", risk(mixed, out.style));
+        let text = format!(
+            "{} To take that risk, or once you have filled the empty disks, name it:",
+            risk(mixed, out.style)
+        );
         out.todo(&text, arguments.command_with(&selection(&all)));
     }
     !held.is_empty()

@@ -133,7 +133,7 @@ impl Settings {
 pub(crate) fn run(
     cluster: &mut ClusterView,
     flags: &Flags,
-    driver: Driver<'_>,
+    mut driver: Driver<'_>,
     out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
     if flags.filename.is_empty() {
@@ -157,7 +157,14 @@ pub(crate) fn run(
         Plan::new(cluster, objects.clone(), options.clone(), &flags.settings, &arguments, &BTreeSet::new())
     };
     let mut offers = RetainOffers::new(&flags.confirmation);
-    let has_warning = carry_out(cluster, plan, &mut offers, driver, out)?;
+    let has_warning = carry_out(cluster, plan, &mut offers, driver.reborrow(), out)?;
+    if flags.from_snapshots && flags.confirmation.dry_run == DryRun::None {
+        // A digest stands only for the plan.
+        let confirmation = Confirmation { expect: None, ..flags.confirmation };
+        let mut offers = RetainOffers::new(&confirmation);
+        let timeout = flags.settings.timeout;
+        disks::retain_new_volumes(cluster, &objects, timeout, arguments.command(), &mut offers, driver, out)?;
+    }
     name_nearby_files(&files, out);
     definitions::advise_undo(&empty_definitions, out);
     Ok(has_warning)

@@ -42,7 +42,7 @@ fn advise_stopping(cluster: &Cluster, plan: &Plan<'_>, out: &mut Report<'_>) -> 
     let sets = running.iter().filter(|key| key.group == "apps");
     let commands: Vec<Command> =
         sets.filter_map(|set| scale_to_zero(cluster, &set.namespace, &set.name)).collect();
-    let text = "The old disks get a snapshot before the application starts on them. Pause whatever manages it, such as \
+    let text = "The application has to start anew on all its old disks. Pause whatever manages it, such as \
                 its operator, and stop all its pods";
     let ending = if commands.is_empty() { ", in a way that deletes no claim." } else { ":" };
     out.conclude(Finding::new(Topic::Todo, format!("{text}{ending}")).with(commands));

@@ -87,7 +87,7 @@ pub(super) fn advise_finishing(plan: &Plan<'_>, result: &[Entry], out: &mut Repo
         [namespace] => Command::plugin("undo --finish").namespace(namespace),
         _ => plan.arguments.finish(),
     };
-    out.todo("The disks stay retained. When you have checked the data, finish the rescue:", command);
+    out.todo("The old disks stay retained. When you have checked the data, finish the rescue:", command);
 }
 
 /// Before the question. etcd's operator was seen to found a second cluster in that moment.

@@ -20,6 +20,8 @@ pub(crate) struct Disk {
     pub(crate) volume: Value,
     /// See [`gc_restore::Handover::receiver_uid`]. If it is empty, no earlier snapshot will do.
     pub(crate) receiver_uid: String,
+    /// Whether its application also gets an empty disk.
+    pub(crate) is_beside_empty: bool,
     /// The whole VolumeSnapshotClass, if the plan has a snapshot.
     pub(crate) class: Option<Value>,
     /// Whether its driver has several classes, and none is the default.
@@ -49,6 +51,7 @@ impl Disk {
             claim: claim.into(),
             volume,
             receiver_uid: String::new(),
+            is_beside_empty: false,
             class: None,
             has_ambiguous_class: false,
             snapshot: None,

@@ -44,7 +44,8 @@ pub(super) fn plan(facts: &Facts, ending: &[Disk], out: &mut Report<'_>) {
         out.paragraph("Check the data first. Afterwards, a deletion of these claims is an ordinary one:");
     }
     for (effect, disks) in safe {
-        out.lines("  ", &format!("{}: {effect}", claims(&disks, out)));
+        let each = if 1 < disks.len() { ", for each" } else { "" };
+        out.lines("  ", &format!("{}{each}: {effect}", claims(&disks, out)));
     }
     if !last_copies.is_empty() {
         out.paragraph("MAY DESTROY THE LAST COPY");

@@ -108,13 +108,19 @@ find_snapshots() {
 content_field() { jq -er "$2" "$1.content"; }
 snapshot_directory() { echo "../disks/$(content_field "$1" .status.snapshotHandle)"; }
 
+restore_from_snapshots() {
+    going_back_command 2 &
+    replicas_have_rows
+    wait $!
+    is "pv/$(field pvc/data-db-0 .spec.volumeName)" .spec.persistentVolumeReclaimPolicy Retain
+}
+
 go_back() {
     replicated_database "$1"; rescue_replicas; damage_replicas
     find_snapshots
     eval "$(going_back_block 3)" | grep data-db-1
     going_back_command 1
-    going_back_command 2
-    replicas_have_rows
+    restore_from_snapshots
 }
 
 # Deletes the namespace after a rescue. The disks and their snapshots must stay.
@@ -131,8 +137,7 @@ start_over() {
 
 go_back_without_namespace() {
     start_over "$1"; damage_replicas
-    going_back_command 2
-    replicas_have_rows
+    restore_from_snapshots
 }
 
 # The damaged disks and the earlier snapshots may be last copies, so they go only with the flag.
