@@ -62,6 +62,10 @@ fn x10_undo_retains_old_data_that_would_expire() {
     let site = Site::new("");
     trash(&site, "old", LATE_S);
     add_claim(&site, "new");
+    for command in ["why pvc/data", "why ns/shop", "undo --save DIR"] {
+        let output = site.run(command);
+        assert!(output.contains("old data of pvc/data in shop, and destroys it from 2100"), "{output}");
+    }
     let output = site.run("undo pvc/data --yes --save DIR");
     assert!(
         output.contains("is kept until 2100-01-01T00:00:00Z") && site.volumes().contains("old Retain"),

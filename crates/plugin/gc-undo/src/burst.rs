@@ -18,8 +18,12 @@ type Run<'a> = Vec<&'a Record>;
 
 /// Gathers the bursts among `deletions`. Both these and the result come newest first.
 pub(crate) fn gather<'a>(deletions: Vec<Deletion<'a>>, history: &'a History) -> Vec<Deletion<'a>> {
-    let mut runs: Vec<Run<'a>> =
-        runs_by_kind(&deletions, history).into_iter().flat_map(split_by_likeness).collect();
+    let mut runs = runs_by_kind(&deletions, history);
+    if history.selection.labels.is_some() {
+        runs.retain(|run| NAMESPACES_MIN <= homes(run).len());
+    } else {
+        runs = runs.into_iter().flat_map(split_by_likeness).collect();
+    }
     if runs.is_empty() {
         return deletions;
     }

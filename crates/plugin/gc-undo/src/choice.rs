@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::deletion::{Deletion, Intent};
+use crate::disks::Storage;
 
 /// Why an answer chooses nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,7 +20,11 @@ pub enum NoChoice {
 /// Sorts deletions that are given newest first. What is still missing comes first, and within that what a person has
 /// probably deleted.
 pub fn sort_by_importance(deletions: &mut [Deletion<'_>]) {
-    deletions.sort_by_key(|deletion| (deletion.is_recreated(), deletion.is_incidental()));
+    deletions.sort_by_cached_key(|deletion| {
+        // A claim that exists again can have an empty disk.
+        let is_settled = deletion.is_recreated() && Storage::among(&deletion.members).is_none();
+        (is_settled, deletion.is_incidental())
+    });
 }
 
 /// The positions of the rows that an answer such as `1,3-5` chooses. `all` takes each name from its first row.

@@ -3,6 +3,7 @@
 mod flags;
 mod objects;
 
+use gc_api::ObjectExt;
 use gc_core::journal::Deletions;
 use gc_print::Command;
 use gc_undo::{Deletion, History, Record};
@@ -60,13 +61,21 @@ pub(crate) fn run(
             && (is_asked_for || history.selection.selects(record))
     });
     rows.retain(|row| row.members.iter().any(|member| is_shown(member)));
-    let objects = Objects::merge(cluster, &history, &rows, &is_shown, noted.as_ref());
+    // A complete journal knows better whether a dependent went because of its owner, or only after it.
+    let is_complete = journal_gaps.is_empty();
+    let has_all_dependents =
+        is_complete && noted.as_ref().is_some_and(|it| !it.objects.is_empty()) && !flags.because.is_empty();
+    let is_listed = |record: &Record| {
+        let is_left_to_journal =
+            has_all_dependents && record.object().is_some_and(|it| !it.owners().is_empty());
+        is_shown(record) && !is_left_to_journal
+    };
+    let objects = Objects::merge(cluster, &history, &rows, &is_listed, noted.as_ref());
     let members = Vec::from_iter(rows.iter().flat_map(|row| &row.members).copied().filter(|it| is_shown(it)));
     let volumes = noted.as_ref().map(|noted| noted.volumes.clone()).unwrap_or_default();
     let whole_namespace = (!flags.is_narrow()).then_some(&*shown.namespace);
     let disks = Disks::read(cluster, &history, &members, volumes, whole_namespace, out.style);
 
-    let is_complete = journal_gaps.is_empty();
     let mut gaps = [limits, journal_gaps].concat();
     if out.format == Format::Text {
         write(cluster, flags, &history, rows, &objects, &disks, out);

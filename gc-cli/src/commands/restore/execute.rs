@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use gc_api::Target;
-use gc_restore::{Entry, Reason, RequestError, Step, Write};
+use gc_restore::{Action, Entry, Reason, RequestError, Step, Write};
 
 use super::plan::{Plan, Progress};
 use super::read::{read, request_error};
@@ -67,7 +67,7 @@ impl Plan<'_> {
             match self.restore.step(self.started.elapsed()) {
                 Step::Read(targets) => read(cluster, &mut self.restore, &targets),
                 Step::Write(writes) if (0..self.disks.len()).any(|index| self.hands_over(index, &writes)) => {
-                    let has_copies = self.secure_disks(cluster, sender, &writes, out);
+                    let has_copies = self.secure_disks(cluster, sender, &writes, &[], out);
                     self.restore.resume();
                     if !has_copies {
                         return Progress::AtSafePoint;
@@ -91,7 +91,7 @@ impl Plan<'_> {
                 }
                 Step::Done(result) => {
                     // Somebody else starts the applications of the disks that are left.
-                    self.secure_disks(cluster, sender, &[], out);
+                    self.secure_disks(cluster, sender, &[], &result, out);
                     return Progress::Done(result);
                 }
             }
@@ -176,12 +176,17 @@ impl Plan<'_> {
         cluster: &Cluster,
         sender: &Sender,
         writes: &[Write],
+        result: &[Entry],
         out: &mut Report<'_>,
     ) -> bool {
         let mut reached = Vec::new();
         for index in 0..self.disks.len() {
             let disk = &self.disks[index];
-            if self.hands_over(index, writes) || disk.state == State::Planned && disk.is_back(cluster) {
+            // The old claim of an owner that does not go only looks as if it were back.
+            let has_failed =
+                result.iter().any(|it| it.action == Action::Fail && it.key == self.handovers[index].claim);
+            let is_due = disk.state == State::Planned && !has_failed;
+            if self.hands_over(index, writes) || is_due && disk.is_back(cluster) {
                 self.disks[index].state = State::Pending;
                 reached.push(index);
             }

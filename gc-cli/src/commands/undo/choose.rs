@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use gc_loss::volume::Volume;
 use gc_print::Command;
+use gc_undo::disks::Storage;
 use gc_undo::{Deletion, History, Intent, ListFiles, NoChoice, Record, Selection, parse_choice};
 
 use super::{Session, not_found};
@@ -11,6 +13,7 @@ use crate::args::Format;
 use crate::cluster::Cluster;
 use crate::commands::shared::past::{print, table, table_from};
 use crate::commands::shared::save::{Saved, save_copies};
+use crate::commands::shared::volumes::expiry;
 use crate::output::failure::Failure;
 use crate::output::json::time;
 use crate::output::report::Report;
@@ -81,7 +84,17 @@ impl Session<'_, '_> {
         let history = self.undo.history();
         let mut shown = if out.format == Format::Text { table(cluster, &rows, history, out) } else { 0 };
         let mut notes = vec![print::limits(cluster, history, self.sources.as_ref(), out.style).join(" ")];
-        notes.extend(self.listed.sentence());
+        let has_trashed = rows.iter().any(|row| row.first.trashed_s.is_some());
+        let exception = if has_trashed { ", without what the trash has" } else { "" };
+        notes.extend(self.listed.sentence().map(|sentence| sentence + exception));
+        let members: Vec<&Record> = rows.iter().flat_map(|row| &row.members).copied().collect();
+        let storage = Storage::among(&members);
+        let mut kept = Vec::from_iter(self.kept_volumes.iter().map(Volume::new));
+        kept.retain(|volume| storage.as_ref().is_some_and(|storage| storage.has(volume.object)));
+        kept.retain(|volume| {
+            self.offers.retained().iter().all(|retained| Volume::new(retained).uid != volume.uid)
+        });
+        notes.extend(expiry(&kept, cluster.now_s(), out.style));
         print::tell_lines(&notes, out);
         if !self.can_ask && self.flags.has_manifests() {
             return Err(deleted_twice(history));

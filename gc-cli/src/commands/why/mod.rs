@@ -4,16 +4,15 @@ mod journal;
 mod print;
 mod recent;
 pub(crate) mod snapshot;
+mod undo;
 
 use std::path::PathBuf;
 
-use gc_api::{ObjectExt, ObjectId};
+use gc_api::ObjectId;
 use gc_client::Error;
 use gc_core::Target;
-use gc_core::explain::{CLAIM_FINALIZER, ObjectHistory};
-use gc_print::Command;
+use gc_core::explain::ObjectHistory;
 use gc_why::{Answer, Diagnosis, Facts, Question, Subject};
-use serde_json::Value;
 
 use self::journal::Deleted;
 use self::print::print;
@@ -65,7 +64,8 @@ pub(crate) fn why(
             }
             // A snapshot cannot repeat this.
             if out.format == Format::Text && flags.snapshot.is_none() {
-                offer_undo(&selection.found, out);
+                undo::offer_first(&selection.found, out);
+                undo::name_old_disks(cluster, &selection.found, out);
             }
             let subjects = selection.found.into_iter().map(|it| existing(cluster, it, &mut facts));
             (subjects.collect(), selection.missing)
@@ -137,24 +137,6 @@ fn explain_deletion(
         return Ok(());
     }
     noted.map(|noted| journal::report(cluster, &noted, out))
-}
-
-/// These deletions wait because data is in use, so the fix that follows is the one that loses it.
-fn offer_undo(selected: &[Selected], out: &mut Report<'_>) {
-    let has_data = |object: &&Value| {
-        let is_claim =
-            object.finalizers().any(|name| name == CLAIM_FINALIZER) && object["status"]["phase"] == "Bound";
-        object.is_terminating() && (is_claim || gc_restore::is_deletion_refused(object))
-    };
-    let objects = Vec::from_iter(selected.iter().filter_map(|it| it.object.as_ref()).filter(has_data));
-    let Some(first) = objects.first() else { return };
-    let mut command = Command::plugin("undo");
-    if objects.iter().all(|object| object.namespace() == first.namespace()) {
-        command = command
-            .words(objects.iter().map(|it| it.reference().type_and_name()))
-            .namespace(first.namespace());
-    }
-    out.advise("If this deletion is a mistake, stop or delete nothing, and run at once:", command);
 }
 
 /// Prints what blocks each terminating object, grouped by cause, oldest first. Returns whether any is terminating.

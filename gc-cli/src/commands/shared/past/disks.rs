@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use gc_api::ObjectExt;
 use gc_api::json::Json;
 use gc_core::journal::{DeletedVolume, Fate, Volumes};
 use gc_graph::{Coordinate, Uid};
-use gc_loss::volume::{Advice, RETAIN_WARNING, Volume};
+use gc_loss::volume::{Advice, RETAIN_WARNING, Volume, keys};
 use gc_print::Command;
 use gc_undo::{History, Record};
 use serde::Serialize;
@@ -116,7 +117,7 @@ impl Disks {
             let which = if disks.iter().all(|it| it.kept_until == first.kept_until) {
                 ""
             } else {
-                ", the first only"
+                ", the earliest only"
             };
             let expiry =
                 first.kept_until.as_ref().map(|until| format!("{which} until {until}, and then destroyed"));
@@ -176,6 +177,9 @@ impl Disk {
             None if risk == Risk::None => Disk::new(item, risk, "retained"),
             None if kept_until.is_some() => Disk::new(item, risk, "kept"),
             None if !volume.goes_with_claim() => Disk::new(item, risk, "kept, without a time limit"),
+            None if volume.object.label(keys::LABEL) == Some("true") => {
+                Disk::new(item, risk, "not retained, but a running trash keeps it for a while")
+            }
             None if is_claim_gone => Disk::new(item, risk, "not retained, and may be destroyed already"),
             None => Disk::new(item, risk, "not retained, and will be destroyed after the claim is gone"),
         };

@@ -83,7 +83,7 @@ fn row(number: usize, deletion: &Deletion<'_>, history: &History) -> Vec<String>
     };
     // The objects of a definition that is gone cannot be read yet, and a narrow search reads only part of the trash.
     let may_have_more = roots.iter().any(|root| root.is_definition() && root.gone_by.is_some())
-        || headline.trashed_s.is_some() && history.selection.is_narrow();
+        || history.only_in_trash.contains(&headline.uid) && history.selection.is_narrow();
     vec![
         number.to_string(),
         ago(history.shown_period(first), history.now_s),

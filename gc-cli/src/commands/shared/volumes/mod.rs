@@ -72,6 +72,16 @@ pub(crate) fn name_claims_of<'a>(volumes: impl IntoIterator<Item = &'a Volume<'a
     parts.join("; ")
 }
 
+/// The sentence that says when the trash begins to destroy these volumes. `None` if it destroys none.
+pub(crate) fn expiry(volumes: &[Volume<'_>], now_s: i64, style: &Style) -> Option<String> {
+    let earliest = volumes.iter().filter_map(|volume| volume.fate(now_s).until()).min()?;
+    let expiring = volumes.iter().filter(|volume| volume.fate(now_s).until().is_some());
+    Some(format!(
+        "The trash has the old data of {}, and destroys it from {earliest} on.",
+        name_claims_of(expiring, style)
+    ))
+}
+
 /// The sentence for claims that look like those of replicas, because their names differ only in a number. Patroni was
 /// seen to lose rows in this way, also in a recovery by hand.
 pub(crate) fn replica_risk<'a>(claims: impl Iterator<Item = &'a str>) -> Option<&'static str> {
