@@ -235,6 +235,9 @@ fn x1_pending_claim_names_kept_volumes() {
           Reason   the claim is pending, and a kept volume still takes storage of its class pool; that matters only if the class has run out of disks or capacity
           Fix      to see whose data that is, and how to free it:
                      kubectl gc why pv old --kubeconfig=KUBECONFIG
+
+        The trash has the old data of pvc/data in shop, and destroys it from 2100-01-01T00:00:00Z on. To bring it back:
+          kubectl gc undo -n shop --kubeconfig=KUBECONFIG
         exit status 0
     "#]].assert_eq(&crate::world::run(&site.front, "why pvc/data -n shop").0);
 }
