@@ -150,7 +150,9 @@ impl Facts {
         } else if !is_used && 0 < copies {
             Verdict::LastCopy("no pod uses the disk, which may lack the data of its snapshot")
         } else if 0 < copies && self.has_met_empty_disk(disk, claim) {
-            Verdict::LastCopy("an empty disk may have been copied over this one since its snapshot")
+            Verdict::LastCopy(
+                "another replica may have overwritten the disk, and restore --from-snapshots goes back",
+            )
         } else if 1 < copies {
             Verdict::LastCopy("an earlier snapshot may have data that the disk lacks")
         } else {
@@ -158,16 +160,22 @@ impl Facts {
         }
     }
 
-    /// Whether the restore has known of an empty disk, or the namespace has got one since `claim` is back.
+    /// Whether the restore has known of an empty disk, or another replica has a disk that no rescue has brought back.
     fn has_met_empty_disk(&self, disk: &Disk, claim: &Value) -> bool {
-        let is_new = |volume: Volume<'_>| {
+        let stem = |name: &str| name.replace(|it: char| it.is_ascii_digit(), "");
+        let is_suspect = |volume: Volume<'_>| {
+            let Some(other) = volume.claim.filter(|other| other.namespace == disk.namespace) else {
+                return false;
+            };
+            let is_sibling = volume.phase == Phase::Bound && stem(other.name) == stem(claim.name());
+            // A master and its replica can be in two StatefulSets.
+            let is_new_replica =
+                stem(other.name) != other.name && claim.created_s() <= volume.object.created_s();
             let has_safe_point = self.snapshots.iter().any(|it| guarded_volume(it) == Some(volume.name));
-            volume.claim.is_some_and(|other| other.namespace == disk.namespace)
-                && claim.created_s() <= volume.object.created_s()
-                && !has_safe_point
+            (is_sibling || is_new_replica) && !has_safe_point
         };
         disk.snapshots.iter().any(|it| it.annotation(BESIDE_EMPTY).is_some())
-            || self.volumes.iter().map(Volume::new).any(is_new)
+            || self.volumes.iter().map(Volume::new).any(is_suspect)
     }
 
     fn shares_storage(&self, volume: &Volume<'_>) -> bool {
@@ -232,4 +240,37 @@ pub fn release_patch(content: &Value) -> Option<Value> {
     let mut patch = patch_for(content);
     set(&mut patch, &["spec", "deletionPolicy"], "Delete");
     (is_original(content) && content["spec"]["deletionPolicy"] != "Delete").then_some(patch)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn snapshot_beside_a_replica_that_was_not_rescued_may_be_the_last_copy() {
+        let metadata = |name: &str, year: u32| json!({"name": name, "uid": name, "namespace": "shop", "creationTimestamp": format!("{year}-01-01T00:00:00Z")});
+        let volume = |name: &str, year| json!({"metadata": metadata(name, year), "spec": {"claimRef": metadata(name, year)}, "status": {"phase": "Bound"}});
+        let content = json!({
+            "apiVersion": "snapshot.storage.k8s.io/v1", "kind": "VolumeSnapshotContent", "status": {"readyToUse": true},
+            "metadata": {"labels": {"kubectl-gc/safe-point": "true"}, "annotations": {"kubectl-gc/volume": "data-1"}},
+        });
+        let mount = json!({"name": "data", "persistentVolumeClaim": {"claimName": "data-1"}});
+        for (other, year, is_safe) in [
+            ("data-0", 2021, false),
+            ("master-0", 2023, false),
+            ("cache-0", 2020, true),
+            ("logs", 2023, true),
+        ] {
+            let facts = Facts {
+                volumes: vec![volume("data-1", 2020), volume(other, year)],
+                snapshots: vec![content.clone()],
+                claims: vec![json!({"metadata": metadata("data-1", 2022), "status": {"phase": "Bound"}})],
+                pods: vec![json!({"metadata": metadata("db-1", 2022), "spec": {"volumes": [mount]}})],
+                ..Facts::default()
+            };
+            assert_eq!(facts.verdict(&facts.disks()[0]) == Verdict::Safe, is_safe, "{other}");
+        }
+    }
 }
