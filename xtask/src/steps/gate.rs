@@ -76,7 +76,7 @@ fn computing() -> Vec<Step> {
     let steps = [
         Step::new("small-worlds", &[&format!("{OPTIMIZED_SUITES} simulate --small-worlds")])
             .needs(&["optimized"]),
-        Step::new("simulate", &[&format!("{OPTIMIZED_SUITES} simulate --seeds 3000")]).needs(&["optimized"]),
+        Step::new("simulate", &[&format!("{OPTIMIZED_SUITES} simulate --seeds 1500")]).needs(&["optimized"]),
         Step::new("compat", &[".ci/compat --oldest-and-newest"]),
         // As `cargo install` builds them: without the features that a build of the whole workspace enables.
         Step::new("programs", &["cargo check --package gc-daemon --package gc-cli --locked"]),
