@@ -2,8 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use crate::burst;
-use crate::choice::sort_by_importance;
 use crate::clock::Period;
 use crate::deletion::{Deletion, Grouping, Intent, group};
 use crate::findings::Findings;
@@ -174,17 +172,6 @@ impl History {
     /// The deletions of the wanted objects, the newest first. Each is what one command can have deleted.
     pub fn deletions_of(&self, is_wanted: &dyn Fn(&Record) -> bool) -> Vec<Deletion<'_>> {
         group(&self.found.records, is_wanted, Grouping::ByCommand, &self.found.clock, self.now_s)
-    }
-
-    /// The same as the rows of a list: the most important comes first, and a burst has one row.
-    pub fn rows_of(&self, is_wanted: &dyn Fn(&Record) -> bool) -> Vec<Deletion<'_>> {
-        self.to_rows(self.deletions_of(is_wanted))
-    }
-
-    pub(crate) fn to_rows<'a>(&'a self, deletions: Vec<Deletion<'a>>) -> Vec<Deletion<'a>> {
-        let mut rows = burst::gather(deletions, self);
-        sort_by_importance(&mut rows);
-        rows
     }
 
     /// When the deletion of an object began.

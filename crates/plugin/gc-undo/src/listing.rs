@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
+use crate::burst;
+use crate::choice::sort_by_importance;
 use crate::contents::{Contents, whole_objects};
 use crate::deletion::Deletion;
 use crate::history::History;
@@ -21,6 +23,19 @@ pub struct ListFiles {
     pub latest: Vec<Value>,
     /// The others, by their positions in the list.
     pub earlier: BTreeMap<usize, Vec<Value>>,
+}
+
+impl History {
+    /// [`History::deletions_of`] as the rows of a list: the most important comes first, and a burst has one row.
+    pub fn rows_of(&self, is_wanted: &dyn Fn(&Record) -> bool) -> Vec<Deletion<'_>> {
+        self.to_rows(self.deletions_of(is_wanted))
+    }
+
+    fn to_rows<'a>(&'a self, deletions: Vec<Deletion<'a>>) -> Vec<Deletion<'a>> {
+        let mut rows = burst::gather(deletions, self);
+        sort_by_importance(&mut rows);
+        rows
+    }
 }
 
 /// The selected deletions, in the order of the list.

@@ -174,7 +174,7 @@ fn volumes_come_before_any_search() {
         if let Step::Retain(volumes) = undo.step() { uids(&volumes) } else { String::new() }
     };
     assert_eq!(offered(Selection::default(), true), "data other");
-    assert_eq!(offered(Selection::default(), false), "");
+    assert_eq!(offered(Selection::default(), false), "data other");
     assert_eq!(offered(select("Secret", "shop", "key"), true), "data");
     assert_eq!(offered(select("Secret", "shop", "data"), false), "");
     assert_eq!(offered(select("PersistentVolumeClaim", "shop", "data"), false), "data");

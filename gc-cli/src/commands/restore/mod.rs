@@ -261,7 +261,15 @@ fn carry_out<'a>(
     plan.advise_restart(cluster, result.as_ref().ok().and_then(Option::as_deref), out);
     let result = result?;
     if confirmation.dry_run == DryRun::None {
-        safe_point::advise_finishing(&plan, result.as_ref().unwrap_or(&plan.entries), out);
+        let entries = result.as_ref().unwrap_or(&plan.entries);
+        safe_point::advise_finishing(
+            &plan.restore,
+            &plan.disks,
+            &plan.handovers,
+            plan.arguments,
+            entries,
+            out,
+        );
     }
     deployers::advise_remote(&plan.entries, plan.arguments.files_only(), out);
     let has_new_owner = moved_on::advise(cluster, &plan, out);

@@ -6,7 +6,7 @@ use gc_api::ObjectExt;
 use gc_print::Command;
 use gc_restore::{Action, Entry, Handover, Key, Reason, Restore};
 
-use super::plan::Plan;
+use super::again::Arguments;
 use crate::cluster::Cluster;
 use crate::commands::shared::mounts::pods_of;
 use crate::commands::shared::safe_point::{Disk, State, ambiguity, claim_names};
@@ -70,7 +70,14 @@ pub(super) fn name_unstarted(
 }
 
 /// Prints the command that ends the rescue, also for the disks that earlier runs have brought back.
-pub(super) fn advise_finishing(plan: &Plan<'_>, result: &[Entry], out: &mut Report<'_>) {
+pub(super) fn advise_finishing(
+    restore: &Restore,
+    disks: &[Disk],
+    handovers: &[Handover],
+    arguments: &Arguments,
+    result: &[Entry],
+    out: &mut Report<'_>,
+) {
     // The rescue goes on while a claim or its application is not complete. A warning has the command with its condition.
     let mut remarks = result.iter().flat_map(|entry| &entry.remarks);
     if result.iter().any(|entry| entry.action == Action::Fail)
@@ -78,14 +85,13 @@ pub(super) fn advise_finishing(plan: &Plan<'_>, result: &[Entry], out: &mut Repo
     {
         return;
     }
-    let mut namespaces = plan.restore.open_rescues();
-    let started =
-        plan.disks.iter().zip(&plan.handovers).filter(|(_, handover)| !handover.receivers.is_empty());
+    let mut namespaces = restore.open_rescues();
+    let started = disks.iter().zip(handovers).filter(|(_, handover)| !handover.receivers.is_empty());
     namespaces.extend(started.filter(|(disk, _)| disk.snapshot.is_some()).map(|(disk, _)| &*disk.namespace));
     let command = match Vec::from_iter(namespaces)[..] {
         [] => return,
         [namespace] => Command::plugin("undo --finish").namespace(namespace),
-        _ => plan.arguments.finish(),
+        _ => arguments.finish(),
     };
     out.todo("The old disks stay retained. When you have checked the data, finish the rescue:", command);
 }
