@@ -43,9 +43,11 @@ pub(super) fn name_left_out(
     kept.retain(|volume| {
         volume.record.is_some_and(|it| is_near(it.since_s)) && retained.iter().all(|it| it.uid != volume.uid)
     });
-    // Whoever names a Secret has not had an accident with disks.
+    // Whoever names no claim has had no accident with the disks of other namespaces.
     if storage.is_none() && undo.history().selection.is_narrow() {
-        kept.clear();
+        kept.retain(|volume| {
+            volume.claim.is_some_and(|claim| undo.roots().any(|root| root.home() == claim.namespace))
+        });
     }
     if let Some(until) = kept.iter().filter_map(|volume| volume.fate(undo.history().now_s).until()).min() {
         let text = format!(
