@@ -12,6 +12,7 @@ use super::api::{CLAIM, NAMESPACE, POD, SNAPSHOT, VOLUME};
 use super::operator::claim_spec;
 use super::setup::{Accident, Setup, Snapshots};
 use super::shell::{Interruption, Shell};
+use super::storage::provisioned_for;
 
 pub struct Ending {
     pub seed: u64,
@@ -121,8 +122,10 @@ impl User {
     /// At a terminal, `undo` offers the claims that went with the application, but not those that are back.
     fn without_returned_claims(&self, arguments: &str) -> String {
         let claims = self.shell.with(|_, server| CLAIM.list(server));
-        let are_back =
-            claims.len() == self.setup.replicas && claims.iter().all(|claim| !claim.is_terminating());
+        let has_old_disk =
+            |claim: &Value| !["", &provisioned_for(claim)].contains(&claim.text("spec.volumeName"));
+        let are_back = claims.len() == self.setup.replicas
+            && claims.iter().all(|claim| !claim.is_terminating() && has_old_disk(claim));
         if are_back && arguments.starts_with("undo") {
             return arguments.replace(&self.claim_arguments(), "");
         }
