@@ -121,7 +121,8 @@ fn homes<'a>(run: &[&'a Record]) -> BTreeSet<&'a str> {
 /// Whether `run` is the next kind of the same command.
 fn continues(burst: &[&Record], run: &[&Record], history: &History) -> bool {
     let (Some(last), Some(next)) = (burst.last(), run.first()) else { return false };
-    let (earlier, later) = (homes(burst), homes(run));
+    let earlier = homes(burst);
+    let later = homes(run);
     (earlier.is_subset(&later) || later.is_subset(&earlier))
         && burst.iter().all(|root| root.id.kind != next.id.kind)
         && comes_next(last, next, &history.found.clock, history.now_s)

@@ -228,7 +228,8 @@ fn carry_out<'a>(
     mut driver: Driver<'_>,
     out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
-    let (mut plan, confirmation) = (make_plan(cluster)?, offers.confirmation);
+    let mut plan = make_plan(cluster)?;
+    let confirmation = offers.confirmation;
     let missing_namespaces = leftovers::missing_namespaces(cluster, &plan.entries);
     let left = leftovers::volumes_at_risk(cluster, &missing_namespaces, out)?;
     leftovers::warn_if_claims_are_hidden(cluster, &plan.entries, &missing_namespaces, out);
