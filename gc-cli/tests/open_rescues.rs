@@ -116,3 +116,57 @@ fn generated_source_is_no_choice_of_the_user() {
     let output = site.run("undo pvc/data --replace --yes --save DIR");
     assert_eq!(site.volumes(), "disk-data Retain Bound, new Retain Released", "{output}");
 }
+
+/// The claims of two StatefulSets are back, and wait for an administrator.
+fn restored_by_tenant(flags: &str) -> Site {
+    let site = Site::new("");
+    instance(&site, "master", json!({}));
+    instance(&site, "replica", json!({}));
+    site.run("delete sts,pvc --all --yes --save DIR");
+    site.apply("forbidden persistentvolumes\nforbidden persistentvolumes/*");
+    let output = site.run(&format!("restore -f DIR --yes {flags}"));
+    assert!(output.contains("Hand over the file"), "{output}");
+    site.front.with(|server| server.faults.clear());
+    site
+}
+
+#[test]
+fn tenant_leaves_the_application_to_an_administrator() {
+    let site = restored_by_tenant("");
+    assert!(!has_set(&site, "master") && !has_set(&site, "replica"));
+    let output = site.run("restore -f DIR --yes");
+    assert!(output.contains("about to get the only copy") && has_set(&site, "replica"), "{output}");
+    assert_eq!(site.volumes(), "disk-data-master-0 Retain Bound, disk-data-replica-0 Retain Bound");
+}
+
+#[test]
+fn waiting_application_gets_no_disk_before_the_snapshot() {
+    let site = restored_by_tenant("--no-snapshot");
+    let output = site.run("restore -f DIR --yes");
+    assert!(output.contains("delete --keep-volumes"), "{output}");
+    assert_eq!(site.volumes(), "disk-data-master-0 Retain Released, disk-data-replica-0 Retain Released");
+}
+
+#[test]
+fn substitute_disk_keeps_its_safe_point() {
+    let site = Site::new("");
+    instance(&site, "master", json!({}));
+    instance(&site, "replica", json!({}));
+    site.run("delete sts,pvc --all --yes --save DIR");
+    for name in ["master", "replica"] {
+        site.front.with(|server| {
+            delete(server, &format!("/api/v1/persistentvolumes/disk-data-{name}-0"));
+            finalize(server, &format!("/api/v1/persistentvolumes/disk-data-{name}-0"));
+        });
+        let claim = json!({"metadata": {"name": format!("data-{name}-0")}, "spec": {"volumeName": name}});
+        site.apply(&format!(
+            "post /api/v1/namespaces/shop/{CLAIMS} {claim}\nvolume pv/{name} shop/data-{name}-0 Delete"
+        ));
+    }
+    let elsewhere = tempfile::TempDir::new().unwrap();
+    site.run(&format!("delete pvc --all --keep-volumes --yes --save {}", elsewhere.path().display()));
+    let output = site.run("restore -f DIR pvc --yes");
+    assert_eq!(site.volumes(), "master Retain Bound, replica Retain Bound", "{output}");
+    let output = site.run("restore -f DIR --yes");
+    assert!(output.contains("about to get the only copy"), "{output}");
+}

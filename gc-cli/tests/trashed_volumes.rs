@@ -2,7 +2,7 @@
 
 use expect_test::expect;
 use gc_loss::volume::{Change, Record, Volume};
-use gc_tests::sim::{ApiServer, Method, Timestamp};
+use gc_tests::sim::{ApiServer, Effect, FaultRule, Method, Timestamp};
 use serde_json::{Value, json};
 
 use crate::storage::{CLAIMS, Site, VOLUMES, delete, finalize, patch, path};
@@ -73,6 +73,36 @@ fn x10_undo_retains_old_data_that_would_expire() {
     );
     let output = site.run("undo pvc/data --yes --save DIR --replace");
     assert_eq!(site.volumes(), "new Retain Released, old Retain Bound", "{output}");
+}
+
+#[test]
+fn x10_trash_spares_disks_until_the_user_chooses() {
+    for command in ["undo pvc/data --yes --save DIR", "restore -f DIR --yes"] {
+        let site = Site::new("");
+        trash(&site, "first", LATE_S);
+        trash(&site, "second", LATE_S);
+        site.write(
+            "claim.json",
+            &json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data"}}),
+        );
+        let output = site.run(command);
+        assert_eq!(site.volumes(), "first Retain Available, second Retain Available", "{output}");
+    }
+}
+
+#[test]
+fn x10_disk_without_its_reservation_is_retained() {
+    let site = Site::new("");
+    trash(&site, "old", LATE_S);
+    site.write(
+        "claim.json",
+        &json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data"}}),
+    );
+    let refusal =
+        Effect::Status { code: 400, reason: "BadRequest".into(), message: "no".into(), retry_after_s: None };
+    site.front.with(|server| server.faults.push(FaultRule::new("", refusal).for_method(Method::Patch).times(1)));
+    let output = site.run("restore -f DIR --yes");
+    assert_eq!(site.volumes(), "old Retain Available", "{output}");
 }
 
 #[test]

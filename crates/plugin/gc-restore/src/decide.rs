@@ -200,6 +200,10 @@ fn missing<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history: &History)
         .or_else(|| wait_for_finalizer(view, item))
         .or_else(|| wait_for_other_claims(view, item));
     decision.needs.extend(view.order.needs[index].iter().filter(|it| !view.is_settled(**it)));
+    // The safe point needs bound claims.
+    let claims = view.order.receivers.get(&item.key).into_iter().flatten();
+    let unbound = claims.filter(|claim| view.awaits_reservation(claim));
+    decision.needs.extend(unbound.filter_map(|claim| view.restored(claim)));
     // The mark on a claim tells a later run that no application has had this disk yet.
     let is_unfinished = status::of(view, item) == Status::Due
         || !view.missing_receivers_of(&item.key).is_empty()
@@ -400,6 +404,11 @@ fn unready_service(view: &View<'_>, item: &Item) -> Option<Remark> {
 /// Decides for an object that exists. It gets only what a restore has left undone, and new UIDs in its references.
 fn existing<'a>(view: &View<'a>, item: &Item, live: &Value, history: &History) -> Decision<'a> {
     let mut decision = Decision::new(Action::Update, None);
+    // This comes first, because the other steps can wait for the application, which waits for the disk.
+    if view.awaits_reservation(&item.key) {
+        complete_volume(view, item, live, &mut decision);
+        return decision;
+    }
     let mut patch = patch_for(live);
     let mut wanted = repaired_references(view, item, live, &mut decision);
     if is_same(&item.object, live) {

@@ -14,6 +14,7 @@ use crate::object::set;
 use crate::plan::Remark;
 use crate::reason::Reason;
 use crate::stale;
+use crate::unfinished::is_unfinished;
 use crate::view::View;
 use crate::volumes::{claim_of, detached, volume_of, was_bound, wiped};
 
@@ -117,6 +118,11 @@ pub(crate) fn search(
     let names =
         Vec::from_iter(candidates.iter().map(|volume| describe(volume, view.options.now_s))).join(", ");
     let is_from_template = item.object.annotation(FROM_TEMPLATE).is_some();
+    if let Some(substitute) =
+        live.and_then(|live| bound_substitute(item, live, volumes, &names, view.options.now_s))
+    {
+        return Some(substitute);
+    }
     match candidates[..] {
         [] => (is_from_template && !view.is_at_risk(&item.key)).then_some(Found::Needless),
         _ if live.is_some_and(|live| live.uid() == item.object.uid()) && !used.is_empty() => None,
@@ -140,6 +146,25 @@ pub(crate) fn search(
             Some(Found::Failure(Remark::warning(Reason::VolumeAmbiguous, message)))
         }
     }
+}
+
+/// The saved volume is gone, and an earlier run has given the `live` claim another one with data. That disk needs the
+/// same safeguards as in the earlier run. `others` names the remaining candidates.
+fn bound_substitute(item: &Item, live: &Value, volumes: &[Value], others: &str, now_s: i64) -> Option<Found> {
+    let saved = volume_of(item).filter(|_| was_bound(&item.object))?;
+    let volume = volumes.iter().find(|volume| live["spec"]["volumeName"] == volume.name())?;
+    let is_older = volume.created_s() < live.created_s();
+    if Volume::new(volume).retained_from().is_none() && !(is_older && is_unfinished(live)) {
+        return None;
+    }
+    let mut claim = item.object.clone();
+    set(&mut claim, &["spec", "volumeName"], volume.name());
+    let mut message =
+        format!("may lack the old data: {saved} is gone, and it has {}", describe(volume, now_s));
+    if !others.is_empty() {
+        message += &format!("; an earlier claim of this name had {others}");
+    }
+    Some(Found::Substitute(claim, Remark::warning(Reason::OtherVolume, message)))
 }
 
 /// The files can have several claims of one name, of which the newest is restored. That one may have been empty.

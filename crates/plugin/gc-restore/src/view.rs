@@ -17,7 +17,7 @@ use crate::plan::{Options, Remark};
 use crate::reason::Reason;
 use crate::risk::endangered;
 use crate::skip::skips;
-use crate::volumes::{is_volume_gone, volume_of};
+use crate::volumes::{LastStep, is_volume_gone, last_step, volume_of};
 
 pub(crate) struct View<'a> {
     pub(crate) archive: &'a Archive,
@@ -111,8 +111,16 @@ impl<'a> View<'a> {
                 let claim_uid = Volume::new(volume).claim_uid();
                 claim_uid.is_some() && claim_uid != self.staying(claim).map(Value::uid)
             }),
-            Some(used) => used != volume.name,
+            Some(used) => used != volume.name || self.awaits_reservation(claim),
         }
+    }
+
+    /// Whether a saved claim exists again, and its volume still belongs to the old one. A tenant's restore ends so.
+    pub(crate) fn awaits_reservation(&self, claim: &Key) -> bool {
+        let Some(item) = self.archive.item(claim) else { return false };
+        let Some(key) = volume_of(item).filter(|_| !self.is_at_risk(claim)) else { return false };
+        let (Some(live), Some(volume)) = (self.staying(claim), self.live.object(&key)) else { return false };
+        matches!(last_step(item, live, &key, volume, self.options), Some(LastStep::Reserve))
     }
 
     /// The applications that keep data in a claim, each with all its claims.

@@ -19,6 +19,8 @@ use crate::output::report::Report;
 
 /// The user is told what the restore waits for once the pauses are this long.
 const LONG_PAUSE: Duration = Duration::from_secs(1);
+/// The snapshot controller changes a claim at the safe point, so a patch can meet a conflict.
+const UNMARK_ATTEMPTS_MAX: usize = 5;
 
 /// The part of a plan after its safe point. The user is asked again.
 pub(super) struct Start<'p, 'a>(pub(super) &'p mut Plan<'a>);
@@ -159,14 +161,16 @@ impl Plan<'_> {
             {
                 continue;
             }
-            if let Some(patch) = gc_restore::unmarking(&disk.read_claim(cluster)) {
-                let target = Target {
-                    resource: resource.clone().into(),
-                    namespace: disk.namespace.clone(),
-                    name: disk.claim.clone(),
-                };
-                cluster.noting(resource, sender.patch(&target, &patch));
+            let target = Target {
+                resource: resource.clone().into(),
+                namespace: disk.namespace.clone(),
+                name: disk.claim.clone(),
+            };
+            let mut result = unmark(cluster, sender, &target);
+            for _ in 1..UNMARK_ATTEMPTS_MAX {
+                result = result.or_else(|_| unmark(cluster, sender, &target));
             }
+            cluster.noting(resource, result);
         }
     }
 
@@ -206,4 +210,15 @@ impl Plan<'_> {
         self.disks[index].state == State::Planned
             && writes.iter().any(|write| self.handovers[index].begins_with(write))
     }
+}
+
+fn unmark(cluster: &Cluster, sender: &Sender, claim: &Target) -> Result<(), gc_client::Error> {
+    let live = match cluster.client.read_object(&claim.resource, &claim.namespace, &claim.name) {
+        Err(gc_client::Error::Status(status)) if status.code == 404 => return Ok(()),
+        read => read?,
+    };
+    if let Some(patch) = gc_restore::unmarking(&live) {
+        sender.patch(claim, &patch)?;
+    }
+    Ok(())
 }

@@ -258,9 +258,13 @@ fn carry_out<'a>(
         plan.unmounting = Unmounting::plan(cluster, &plan.mounted_claims(cluster));
     }
     let (warnings_are_errors, is_empty) = (driver.warnings_are_errors, plan.question().is_none());
-    let result = run_to_end(cluster, &mut plan, confirmation, driver, out);
+    let result = run_to_end(cluster, &mut plan, confirmation, driver.reborrow(), out);
     plan.advise_restart(cluster, result.as_ref().ok().and_then(Option::as_deref), out);
     let result = result?;
+    if result.is_some() && confirmation.expect.is_none() {
+        let left = plan.left_in_trash(cluster);
+        offers.offer(cluster, left, driver, out)?;
+    }
     if confirmation.dry_run == DryRun::None {
         let entries = result.as_ref().unwrap_or(&plan.entries);
         safe_point::advise_finishing(

@@ -127,6 +127,23 @@ impl<'a> Plan<'a> {
         endangered
     }
 
+    /// The volumes that would expire after the run, because it has not come to their reservation.
+    pub(super) fn left_in_trash(&self, cluster: &Cluster) -> Vec<Value> {
+        let needed = self.restore.needed_volumes();
+        let mut left = Vec::new();
+        for planned in &self.released {
+            if !needed.contains(planned.name()) || !Volume::new(planned).policy.destroys_data() {
+                continue;
+            }
+            let live = cluster.read_built_in("", "persistentvolumes", "", planned.name());
+            let volume = Volume::new(&live);
+            if volume.is_in_trash && volume.policy.destroys_data() && !volume.is_terminating() {
+                left.push(live);
+            }
+        }
+        left
+    }
+
     /// Returns whether there is something to replace.
     pub(super) fn offer_replacing(&self, cluster: &Cluster, out: &mut Report<'_>) -> bool {
         let mut left = self.restore.newcomers(&[]);

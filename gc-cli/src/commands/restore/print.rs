@@ -111,6 +111,7 @@ fn headline(plan: &[Entry], result: &[Entry]) -> String {
             Reason::VolumeLost,
             Reason::VolumeDetached,
             Reason::VolumeWiped,
+            Reason::OtherVolume,
             Reason::DiskUnknown,
             Reason::Differs,
         ];

@@ -3,14 +3,16 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use gc_api::ObjectExt;
 use gc_loss::volume::Volume;
 use gc_print::Command;
 use gc_undo::disks::Storage;
 use gc_undo::{Deletion, History, Intent, ListFiles, NoChoice, Record, Selection, parse_choice};
+use serde_json::Value;
 
 use super::{Session, not_found};
 use crate::args::Format;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::past::{print, table, table_from};
 use crate::commands::shared::save::{Saved, save_copies};
 use crate::commands::shared::volumes::expiry;
@@ -79,7 +81,26 @@ fn new_directory(wanted: &Path) -> Result<PathBuf, Failure> {
 }
 
 impl Session<'_, '_> {
-    pub(super) fn choose(&mut self, cluster: &Cluster, out: &mut Report<'_>) -> Result<(), Failure> {
+    /// The volumes of the listed deletions that the trash is going to destroy.
+    fn expiring_volumes(&self) -> Vec<&Value> {
+        let rows = self.undo.rows();
+        let members: Vec<&Record> = rows.iter().flat_map(|row| &row.members).copied().collect();
+        let Some(storage) = Storage::among(&members) else { return Vec::new() };
+        let retained: BTreeSet<&str> = self.offers.retained().into_iter().map(Value::uid).collect();
+        self.kept_volumes
+            .iter()
+            .filter(|volume| storage.has(volume) && !retained.contains(volume.uid()))
+            .collect()
+    }
+
+    pub(super) fn choose(&mut self, cluster: &mut ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
+        // The user wants one of these deletions back, and this run cannot ask which.
+        if self.flags.yes && self.undo.history().selection.intent() == Intent::Named {
+            // Retained, a terminating volume would go at once, and no file would name its disk.
+            let volumes = self.expiring_volumes().into_iter().filter(|volume| !volume.is_terminating());
+            let volumes = volumes.cloned().collect();
+            self.offers.offer(cluster, volumes, self.driver.reborrow(), out)?;
+        }
         let rows = self.undo.rows();
         let history = self.undo.history();
         let mut shown = if out.format == Format::Text { table(cluster, &rows, history, out) } else { 0 };
@@ -87,13 +108,7 @@ impl Session<'_, '_> {
         let has_trashed = rows.iter().any(|row| row.first.trashed_s.is_some());
         let exception = if has_trashed { ", without what the trash has" } else { "" };
         notes.extend(self.listed.sentence().map(|sentence| sentence + exception));
-        let members: Vec<&Record> = rows.iter().flat_map(|row| &row.members).copied().collect();
-        let storage = Storage::among(&members);
-        let mut kept = Vec::from_iter(self.kept_volumes.iter().map(Volume::new));
-        kept.retain(|volume| storage.as_ref().is_some_and(|storage| storage.has(volume.object)));
-        kept.retain(|volume| {
-            self.offers.retained().iter().all(|retained| Volume::new(retained).uid != volume.uid)
-        });
+        let kept = Vec::from_iter(self.expiring_volumes().into_iter().map(Volume::new));
         notes.extend(expiry(&kept, cluster.now_s(), out.style));
         print::tell_lines(&notes, out);
         if !self.can_ask && self.flags.has_manifests() {

@@ -17,7 +17,7 @@ use crate::plan::Options;
 use crate::released::claims_of_templates;
 use crate::replace::Newcomer;
 use crate::snapshots::class_for;
-use crate::volumes::volume_of;
+use crate::volumes::{claim_of, volume_of};
 
 /// The answer that is due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,7 +52,7 @@ pub struct Prepared {
     pub handovers: Vec<Handover>,
     /// The classes for their snapshots. Empty if the user declines those.
     pub snapshot_classes: Vec<Value>,
-    /// The volumes that the claims are to get, and whose earlier claims are gone or going.
+    /// The volumes that the claims are to get or may get, and whose earlier claims are gone or going.
     pub released: Vec<Value>,
 }
 
@@ -217,6 +217,7 @@ impl<'a> Preparation<'a> {
                         restore.leave_to_administrator(claim);
                     }
                 }
+                restore.hold_for_administrator();
                 self.result.handovers = restore.handovers();
                 Stage::SnapshotClasses
             }
@@ -239,12 +240,15 @@ impl<'a> Preparation<'a> {
         }
         // Earlier claims of the same name can have left other volumes, which this restore does not need.
         let needed = self.result.restore.needed_volumes();
+        let undecided = self.result.restore.claims_with_undecided_volumes();
         let mut released = self.volumes.unwrap_or_default();
         released.retain(|object| {
             let volume = Volume::new(object);
             // Retained, a terminating volume in the trash would go at once, and no file would name its disk.
             let would_vanish = volume.is_in_trash && volume.is_terminating();
-            needed.contains(volume.name) && volume.claim_uid().is_some() && !would_vanish
+            let is_candidate =
+                volume.is_in_trash && claim_of(object).is_some_and(|claim| undecided.contains(&claim));
+            (needed.contains(volume.name) || is_candidate) && volume.claim_uid().is_some() && !would_vanish
         });
         Some(Prepared { released, ..self.result })
     }

@@ -290,6 +290,20 @@ impl Restore {
         claims.filter_map(volume_of).map(|volume| volume.name).collect()
     }
 
+    /// The claims for which earlier volumes were found, of which the user has yet to choose one.
+    pub(super) fn claims_with_undecided_volumes(&self) -> BTreeSet<Key> {
+        let reasons =
+            [Reason::VolumeDetached, Reason::VolumeAmbiguous, Reason::VolumeMismatch, Reason::OtherVolume];
+        let mut claims = BTreeSet::new();
+        for (item, history) in self.archive.items.iter().zip(&self.histories) {
+            let mut remarks = history.volume_warning.iter().chain(&history.failure);
+            if remarks.any(|remark| reasons.contains(&remark.kind)) {
+                claims.insert(item.key.clone());
+            }
+        }
+        claims
+    }
+
     /// The Secrets, ConfigMaps and claims that have taken the place of saved ones. `volumes` are as for
     /// [`Restore::match_volumes`]. The restore itself leaves them alone.
     pub fn newcomers(&self, volumes: &[Value]) -> Vec<Newcomer> {

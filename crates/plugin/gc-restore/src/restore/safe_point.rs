@@ -16,10 +16,11 @@ use crate::disks::{is_labelled_for, own_claims};
 use crate::key::{CLAIM, Key, STATEFUL_SET, VOLUME, is_custom, kind_of};
 use crate::live::ListedClaim;
 use crate::mixed::{self, MixedDisks};
-use crate::plan::Action;
+use crate::plan::{Action, Remark};
+use crate::reason::Reason;
 use crate::unfinished::is_unfinished;
 use crate::view::View;
-use crate::volumes::volume_of;
+use crate::volumes::{volume_of, was_bound};
 use crate::write::{Method, Write};
 use crate::{applications, moved_on, snapshots};
 
@@ -136,6 +137,23 @@ impl Restore {
             self.histories[index].failure = mixed::objection(&found, &self.archive.items[index]);
         }
         self.mixed.extend(found.into_iter().map(|it| (it.application.clone(), it)));
+    }
+
+    /// Holds back each application whose disks only an administrator can bring back. It would start as soon as they
+    /// are bound, and so before their snapshots.
+    pub(super) fn hold_for_administrator(&mut self) {
+        let mut hidden = self.claims_with_hidden_volumes();
+        hidden.retain(|claim| self.archive.item(claim).is_some_and(|saved| was_bound(&saved.object)));
+        if hidden.is_empty() || self.options.declines_snapshots {
+            return;
+        }
+        for index in self.created() {
+            let mut claims = self.order.receivers.get(&self.archive.items[index].key).into_iter().flatten();
+            if claims.any(|claim| hidden.contains(claim)) {
+                let message = "left to the administrator's restore, so that it does not start before its disks are safe; do not create it meanwhile";
+                self.histories[index].failure = Some(Remark::warning(Reason::VolumeUnknown, message));
+            }
+        }
     }
 
     /// The items that are about to be created, and the live claims that are about to get their old disks.
