@@ -100,7 +100,8 @@ fn x10_disk_without_its_reservation_is_retained() {
     );
     let refusal =
         Effect::Status { code: 400, reason: "BadRequest".into(), message: "no".into(), retry_after_s: None };
-    site.front.with(|server| server.faults.push(FaultRule::new("", refusal).for_method(Method::Patch).times(1)));
+    site.front
+        .with(|server| server.faults.push(FaultRule::new("", refusal).for_method(Method::Patch).times(1)));
     let output = site.run("restore -f DIR --yes");
     assert_eq!(site.volumes(), "old Retain Available", "{output}");
 }

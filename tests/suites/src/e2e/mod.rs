@@ -32,9 +32,12 @@ use crate::support::collector::Supervisor;
 use crate::support::dirs::{self, RunDir};
 use crate::support::failure::Result;
 use crate::support::flags::{CollectorKind, E2e, Provider};
-use crate::support::interrupt;
 use crate::support::skip::skip;
 use crate::support::suite::{self, Tally};
+use crate::support::{interrupt, poll};
+
+/// A node's programs can take most of a small machine. The TLS handshakes of a starting collector then take minutes.
+const SLOWDOWN_WITH_NODE: u32 = 4;
 
 /// Runs the tests. Returns whether all scenarios passed. With `keep`, a kind cluster is not deleted.
 pub fn run(flags: &E2e, keep: bool) -> Result<bool> {
@@ -69,6 +72,9 @@ pub fn run(flags: &E2e, keep: bool) -> Result<bool> {
             Provider::Kubeconfig => Cluster::existing(flags),
         }?;
         let has_node = cluster.has_node()?;
+        if has_node {
+            poll::slow_down(SLOWDOWN_WITH_NODE);
+        }
         scenarios.retain(|it| !skipped.add(it.name, it.unmet_need(&cluster.version, has_node)));
         let scenarios = with_installed_programs(scenarios, provider)?;
         let ran = run_scenarios(flags, &cluster, daemon, &scenarios, &mut tally);

@@ -1,5 +1,6 @@
 //! Waits for a condition, with a deadline.
 
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -10,6 +11,14 @@ use crate::support::interrupt;
 const FIRST_PAUSE: Duration = Duration::from_millis(5);
 /// The longest pause between two checks: long enough to use little CPU, and short enough to add no noticeable delay.
 const LONGEST_PAUSE: Duration = Duration::from_millis(100);
+
+/// Multiplies the deadlines and the longest pauses of [`eventually`].
+static SLOWDOWN: AtomicU32 = AtomicU32::new(1);
+
+/// From now on, this process waits `factor` times as long for each condition, and checks it less often.
+pub fn slow_down(factor: u32) {
+    SLOWDOWN.store(factor, Ordering::Relaxed);
+}
 
 /// The result of one check.
 pub enum Poll<T> {
@@ -40,6 +49,9 @@ pub fn eventually_to<T>(
     deadline: Duration,
     mut look: impl FnMut() -> Result<Poll<T>>,
 ) -> Result<T> {
+    let slowdown = SLOWDOWN.load(Ordering::Relaxed);
+    let deadline = deadline.saturating_mul(slowdown);
+    let longest_pause = longest_pause.saturating_mul(slowdown);
     let start = Instant::now();
     let mut pause = FIRST_PAUSE;
     loop {

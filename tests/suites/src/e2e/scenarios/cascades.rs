@@ -5,6 +5,7 @@ use std::time::Duration;
 use gc_client::{ApiResource, Propagation};
 use serde_json::json;
 
+use super::leader_election::start_candidate;
 use crate::e2e::object::Object;
 use crate::e2e::world::{DEADLINE, World};
 use crate::support::collector::Collector;
@@ -14,15 +15,8 @@ use crate::support::interrupt::sleep;
 use crate::support::kinds;
 use crate::support::poll::Poll;
 
-/// A user can confirm a held cascade by annotating the Lease. The leader sees the annotation only when it
-/// renews the Lease, so these flags make the renewals frequent.
-const FLAGS: [&str; 5] = [
-    "--leader-elect",
-    "--leader-elect-lease-duration=6s",
-    "--leader-elect-renew-deadline=4s",
-    "--leader-elect-retry-period=1s",
-    "--cascade-limit=3",
-];
+const LIMIT: &str = "--cascade-limit=3";
+/// On the Lease, this confirms a held cascade. The leader sees it only when it renews the Lease.
 const ANNOTATION: &str = "gc-daemon/release-cascade";
 
 pub fn wait_for_a_release(world: &mut World<'_>) -> Result<()> {
@@ -33,13 +27,13 @@ pub fn wait_for_a_release(world: &mut World<'_>) -> Result<()> {
         cascade.push(world.config_map(&format!("child-{i}")).owner(&parent).create()?);
     }
 
-    let first = world.start_instance(&FLAGS)?;
+    let first = start_candidate(world, &[LIMIT])?;
     world.delete(&owner, Propagation::Background)?;
     one_is_held(world, &first)?;
     world.all_stay(&cascade)?;
     first.terminate(DEADLINE)?;
 
-    let second = world.start_instance(&FLAGS)?;
+    let second = start_candidate(world, &[LIMIT])?;
     one_is_held(world, &second)?;
     world.all_stay(&cascade)?;
     let release = release_in_log(world, &second)?;
@@ -53,8 +47,7 @@ pub fn wait_for_a_release(world: &mut World<'_>) -> Result<()> {
 /// R5e: objects restored from a backup still reference their owners' old UIDs. gc-daemon must not delete these objects
 /// until an administrator confirms the deletion.
 pub fn restored_objects_wait(world: &mut World<'_>) -> Result<()> {
-    let flags = [&FLAGS[..], &["--cascade-limit=restored=3"]].concat();
-    let instance = world.start_instance(&flags)?;
+    let instance = start_candidate(world, &[LIMIT, "--cascade-limit=restored=3"])?;
     let mut restored = Vec::new();
     for i in 0..4 {
         let owner = format!("owner-{i}");
@@ -79,18 +72,18 @@ pub fn survives_a_crash(world: &mut World<'_>) -> Result<()> {
     let owner = world.config_map("owner").create()?;
     let saved = world.config_map("saved").owner(&owner).create()?;
     let rest = children(world, &owner, 3)?;
-    let first = world.start_instance(&FLAGS)?;
+    let first = start_candidate(world, &[LIMIT])?;
     world.delete(&owner, Propagation::Background)?;
     world.event(&owner, "CascadeHeld")?;
     lease_holds(world, &owner.uid, true)?;
-    let second = world.start_instance(&FLAGS)?;
+    let second = start_candidate(world, &[LIMIT])?;
     world.set_owners(&saved, &[])?;
     first.kill();
     one_is_held(world, &second)?;
     world.all_stay(&rest)?;
     second.terminate(DEADLINE)?;
 
-    let third = world.start_instance(&FLAGS)?;
+    let third = start_candidate(world, &[LIMIT])?;
     let release = release_in_log(world, &third)?;
     world.all_stay(&rest)?;
     annotate_lease(world, &release)?;
@@ -111,7 +104,7 @@ pub fn deleted_definition_waits(world: &mut World<'_>) -> Result<()> {
         dependents.extend(children(world, &owner, 2)?);
         owners.push(owner);
     }
-    let instance = world.start_instance(&FLAGS)?;
+    let instance = start_candidate(world, &[LIMIT])?;
     // The test removes the owners' finalizers only after gc-daemon has observed that the CRD is being deleted.
     // Otherwise the owners could disappear first.
     world.api().delete(&kinds::definition_path(&widgets), Propagation::Background)?;
@@ -130,7 +123,7 @@ pub fn replaced_definition_waits(world: &mut World<'_>) -> Result<()> {
     let widgets = kinds::namespaced("gc-e2e-paused.example", "v1", "widgets", "Widget");
     world.define(&widgets, &kinds::simple_definition(&widgets))?;
     let (_, secrets) = owners_of_secrets(world, &widgets, "old")?;
-    let instance = world.start_instance(&FLAGS)?;
+    let instance = start_candidate(world, &[LIMIT])?;
     world.settle()?;
     instance.process.signal("STOP")?;
     replace_definition(world, &widgets)?;
@@ -145,9 +138,9 @@ pub fn replaced_definition_waits_after_takeover(world: &mut World<'_>) -> Result
     let widgets = kinds::namespaced("gc-e2e-takeover.example", "v1", "widgets", "Widget");
     world.define(&widgets, &kinds::simple_definition(&widgets))?;
     let (_, secrets) = owners_of_secrets(world, &widgets, "old")?;
-    let leader = world.start_instance(&FLAGS)?;
+    let leader = start_candidate(world, &[LIMIT])?;
     world.settle()?;
-    let standby = world.start_instance(&FLAGS)?;
+    let standby = start_candidate(world, &[LIMIT])?;
     leader.kill();
     replace_definition(world, &widgets)?;
     only_old_secrets_are_held(world, &standby, &widgets, &secrets)?;

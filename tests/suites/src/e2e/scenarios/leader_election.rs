@@ -60,10 +60,15 @@ fn factor(world: &World<'_>) -> u32 {
     if world.cluster().as_rig().is_ok() { 1 } else { SLOW_FACTOR }
 }
 
-fn start(world: &mut World<'_>, role: &str) -> Result<Collector> {
+/// Starts an instance with these other `flags` that renews its Lease often.
+pub(super) fn start_candidate(world: &mut World<'_>, flags: &[&str]) -> Result<Collector> {
     let [lease, renew, retry] =
         ELECTION_S.map(|(flag, seconds)| format!("--leader-elect-{flag}={}s", seconds * factor(world)));
-    let instance = world.start_instance(&["--leader-elect", &lease, &renew, &retry])?;
+    world.start_instance(&[&["--leader-elect", &lease, &renew, &retry], flags].concat())
+}
+
+fn start(world: &mut World<'_>, role: &str) -> Result<Collector> {
+    let instance = start_candidate(world, &[])?;
     world.wait_for_instance_page(&instance, ROLE, role)?;
     Ok(instance)
 }
