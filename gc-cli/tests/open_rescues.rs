@@ -133,7 +133,8 @@ fn restored_by_tenant(flags: &str) -> Site {
 #[test]
 fn tenant_leaves_the_application_to_an_administrator() {
     let site = restored_by_tenant("");
-    assert!(!has_set(&site, "master") && !has_set(&site, "replica"));
+    let output = site.run("undo sts/master sts/replica --yes --save DIR");
+    assert!(!has_set(&site, "master") && !has_set(&site, "replica"), "{output}");
     let output = site.run("restore -f DIR --yes");
     assert!(output.contains("about to get the only copy") && has_set(&site, "replica"), "{output}");
     assert_eq!(site.volumes(), "disk-data-master-0 Retain Bound, disk-data-replica-0 Retain Bound");

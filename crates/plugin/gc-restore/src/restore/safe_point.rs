@@ -144,16 +144,38 @@ impl Restore {
     pub(super) fn hold_for_administrator(&mut self) {
         let mut hidden = self.claims_with_hidden_volumes();
         hidden.retain(|claim| self.archive.item(claim).is_some_and(|saved| was_bound(&saved.object)));
-        if hidden.is_empty() || self.options.declines_snapshots {
+        let unsaved = self.unsaved_waiting_claims();
+        if hidden.is_empty() && unsaved.is_empty() || self.options.declines_snapshots {
             return;
         }
         for index in self.created() {
-            let mut claims = self.order.receivers.get(&self.archive.items[index].key).into_iter().flatten();
-            if claims.any(|claim| hidden.contains(claim)) {
-                let message = "left to the administrator's restore, so that it does not start before its disks are safe; do not create it meanwhile";
-                self.histories[index].failure = Some(Remark::warning(Reason::VolumeUnknown, message));
+            let Some(claims) = self.order.receivers.get(&self.archive.items[index].key) else { continue };
+            let message = if let Some(claim) = claims.intersection(&unsaved).next() {
+                format!(
+                    "{claim} still waits for its disk; an administrator has to restore the file that has this claim"
+                )
+            } else if claims.iter().any(|claim| hidden.contains(claim)) {
+                "left to the administrator, so that its disks can be copied before it starts; do not create it meanwhile".into()
+            } else {
+                continue;
+            };
+            self.histories[index].failure = Some(Remark::warning(Reason::VolumeUnknown, message));
+        }
+    }
+
+    /// The claims that an earlier run has created without their disks, and that these files lack.
+    fn unsaved_waiting_claims(&self) -> BTreeSet<Key> {
+        let mut waiting = BTreeSet::new();
+        for (key, ListedClaim { claim, volume }) in self.live.claims.iter().flatten() {
+            let is_saved = self.archive.item(key).and_then(volume_of).is_some();
+            let is_pending = claim["spec"]["volumeName"].is_string() && claim["status"]["phase"] != "Bound";
+            let may_be_released =
+                volume.is_null() || Volume::new(volume).claim_uid().is_some_and(|uid| uid != claim.uid());
+            if !is_saved && is_unfinished(claim) && is_pending && may_be_released {
+                waiting.insert(key.clone());
             }
         }
+        waiting
     }
 
     /// The items that are about to be created, and the live claims that are about to get their old disks.
