@@ -191,3 +191,14 @@ fn parameter_without_the_volumes_name_is_doubted() {
     assert_eq!([doubt(""), doubt("shop/${pv.metadata.name}")], [None, None]);
     assert!(doubt("${pvc.metadata.name}").unwrap().to_string().starts_with("the parameter subDir chooses"));
 }
+
+#[test]
+fn random_directory_counts_only_for_its_provisioner() {
+    for (provisioner, is_exposed) in [("kubernetes.io/host-path", false), ("disks.example", true)] {
+        let object = json!({
+            "metadata": {"name": "disk", "annotations": {"pv.kubernetes.io/provisioned-by": provisioner}},
+            "spec": {"hostPath": {"path": "/tmp/hostpath_pv/798e92f6-8a07-442f-81df-3f1bdd3ba813"}},
+        });
+        assert_eq!(Volume::new(&object).is_exposed_despite_retain(), is_exposed, "{provisioner}");
+    }
+}

@@ -21,6 +21,9 @@ pub(super) enum Location {
     Pool,
 }
 
+/// The provisioner of kube-controller-manager (1.36). It names each directory after a new random UUID.
+pub(super) const HOST_PATH: &str = "kubernetes.io/host-path";
+
 /// A driver's names are patterns. They are its CSI name, its name as a provisioner, and its field in a volume's spec.
 const DRIVERS: &[(&[&str], Location)] = &[
     // 1.69. EKS Auto Mode has no public source; none of its documented parameters chooses a location.
@@ -58,6 +61,7 @@ const DRIVERS: &[(&[&str], Location)] = &[
     (&["zfs.csi.openebs.io", "local.csi.openebs.io"], Location::New),
     // c02e0cb7 of mayastor-control-plane. The ID of a disk is the UID in its volume's name.
     (&["io.openebs.csi-mayastor"], Location::New),
+    (&[HOST_PATH], Location::New),
     // 0.0.37 and 59a3ca2
     (
         &["rancher.io/local-path", "*nfs-subdir-external-provisioner"],

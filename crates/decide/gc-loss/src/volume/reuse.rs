@@ -103,6 +103,7 @@ impl<'a> Volume<'a> {
             Some(Location::Attribute(key)) => value_in_any_case(&csi["volumeAttributes"], key),
             Some(Location::AccessPoint) => return Some(Doubt::NeedsClass),
             Some(Location::Pool) => return Some(Doubt::Pool),
+            None if driver == "hostPath" && self.provisioner() == Some(drivers::HOST_PATH) => return None,
             None if PATH_SOURCES.contains(&driver) => disk.as_str(),
             // Several drivers have the volume's name as the handle, and the location in an attribute.
             None if csi["volumeHandle"] == self.name && !has_driver_attributes(csi) => return None,
