@@ -51,15 +51,19 @@ impl<'a> Set<'a> {
     }
 
     fn is_apart_from(&self, other: &Set<'_>) -> bool {
-        let releases = release(&self.item.object).zip(release(&other.item.object));
         self.item.key.namespace != other.item.key.namespace
             || self.item.owners != other.item.owners
-            || releases.is_some_and(|(own, others)| own != others)
+            || releases_differ(&self.item.object, &other.item.object)
     }
 }
 
-fn release(set: &Value) -> Option<&str> {
-    RELEASE_LABELS.iter().find_map(|label| set.label(label))
+/// Whether the labels of two StatefulSets or claims show that they are apart.
+pub(crate) fn releases_differ(first: &Value, second: &Value) -> bool {
+    release(first).zip(release(second)).is_some_and(|(first, second)| first != second)
+}
+
+fn release(object: &Value) -> Option<&str> {
+    RELEASE_LABELS.iter().find_map(|label| object.label(label))
 }
 
 /// The name of a claim without the number of its replica.

@@ -8,6 +8,7 @@ use gc_fence::rescue::{ClaimState, Occasion, is_retained_by_others, returning_po
 use gc_loss::volume::{Change, Phase, Reclaim, Volume};
 use serde_json::Value;
 
+use crate::applications::releases_differ;
 use crate::object::set;
 use crate::snapshots::{BESIDE_EMPTY, guarded_volume, is_cut, is_original, source_of};
 use crate::unfinished::is_unfinished;
@@ -162,20 +163,29 @@ impl Facts {
 
     /// Whether the restore has known of an empty disk, or another replica has a disk that no rescue has brought back.
     fn has_met_empty_disk(&self, disk: &Disk, claim: &Value) -> bool {
-        let stem = |name: &str| name.replace(|it: char| it.is_ascii_digit(), "");
-        let is_suspect = |volume: Volume<'_>| {
-            let Some(other) = volume.claim.filter(|other| other.namespace == disk.namespace) else {
-                return false;
-            };
-            let is_sibling = volume.phase == Phase::Bound && stem(other.name) == stem(claim.name());
-            // A master and its replica can be in two StatefulSets.
-            let is_new_replica =
-                stem(other.name) != other.name && claim.created_s() <= volume.object.created_s();
-            let has_safe_point = self.snapshots.iter().any(|it| guarded_volume(it) == Some(volume.name));
-            (is_sibling || is_new_replica) && !has_safe_point
-        };
+        let has_safe_point = |name: &str| self.snapshots.iter().any(|it| guarded_volume(it) == Some(name));
+        let mut others = self.volumes.iter().map(Volume::new);
         disk.snapshots.iter().any(|it| it.annotation(BESIDE_EMPTY).is_some())
-            || self.volumes.iter().map(Volume::new).any(is_suspect)
+            || others.any(|other| self.may_be_replica(&other, disk, claim) && !has_safe_point(other.name))
+    }
+
+    /// Whether `volume` may belong to the same application as `disk`, which `claim` has.
+    fn may_be_replica(&self, volume: &Volume<'_>, disk: &Disk, claim: &Value) -> bool {
+        let Some(other) = volume.claim.filter(|other| other.namespace == disk.namespace) else {
+            return false;
+        };
+        let live = self.claims.iter().find(|it| Some(it.uid()) == volume.claim_uid());
+        if live.is_some_and(|live| releases_differ(live, claim)) {
+            return false;
+        }
+        let stem = |name: &str| name.replace(|it: char| it.is_ascii_digit(), "");
+        let is_numbered = stem(other.name) != other.name;
+        if volume.phase != Phase::Bound {
+            return is_numbered && claim.created_s() <= volume.object.created_s();
+        }
+        // A master and its replica can be in two StatefulSets.
+        let is_newer = disk.volume.as_ref().and_then(Value::created_s) <= volume.object.created_s();
+        stem(other.name) == stem(claim.name()) || is_numbered && is_newer
     }
 
     fn shares_storage(&self, volume: &Volume<'_>) -> bool {
@@ -252,6 +262,11 @@ mod tests {
     fn snapshot_beside_a_replica_that_was_not_rescued_may_be_the_last_copy() {
         let metadata = |name: &str, year: u32| json!({"name": name, "uid": name, "namespace": "shop", "creationTimestamp": format!("{year}-01-01T00:00:00Z")});
         let volume = |name: &str, year| json!({"metadata": metadata(name, year), "spec": {"claimRef": metadata(name, year)}, "status": {"phase": "Bound"}});
+        let claim = |name: &str| {
+            let mut claim = json!({"metadata": metadata(name, 2022), "status": {"phase": "Bound"}});
+            claim["metadata"]["labels"] = json!({"release": name});
+            claim
+        };
         let content = json!({
             "apiVersion": "snapshot.storage.k8s.io/v1", "kind": "VolumeSnapshotContent", "status": {"readyToUse": true},
             "metadata": {"labels": {"kubectl-gc/safe-point": "true"}, "annotations": {"kubectl-gc/volume": "data-1"}},
@@ -260,13 +275,15 @@ mod tests {
         for (other, year, is_safe) in [
             ("data-0", 2021, false),
             ("master-0", 2023, false),
-            ("cache-0", 2020, true),
+            ("master-0", 2021, false),
+            ("cache-0", 2019, true),
+            ("other-0", 2023, true),
             ("logs", 2023, true),
         ] {
             let facts = Facts {
                 volumes: vec![volume("data-1", 2020), volume(other, year)],
                 snapshots: vec![content.clone()],
-                claims: vec![json!({"metadata": metadata("data-1", 2022), "status": {"phase": "Bound"}})],
+                claims: vec![claim("data-1"), claim("other-0")],
                 pods: vec![json!({"metadata": metadata("db-1", 2022), "spec": {"volumes": [mount]}})],
                 ..Facts::default()
             };
