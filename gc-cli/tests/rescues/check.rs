@@ -28,7 +28,7 @@ pub struct Check {
     /// The disks as they were when the running command began.
     pub disks_before: BTreeMap<String, Rows>,
     pub has_replaced: bool,
-    /// Whether an empty disk was copied over the others.
+    /// Whether a disk without the old rows was copied over the others.
     pub was_emptied: bool,
     /// Whether the sync has acted during the running command, whose last reads may be outdated then.
     pub has_synced: bool,
@@ -62,8 +62,9 @@ impl World {
 
     /// Gives each of `disks` these rows.
     pub fn overwrite(&mut self, disks: &[String], rows: &Rows, harm: Harm) {
+        let has_old_rows = |rows: &Rows| rows.contains("old rows");
         self.check.was_emptied |=
-            harm == Harm::Emptied && disks.iter().any(|disk| !self.disks[disk].is_empty());
+            !has_old_rows(rows) && disks.iter().any(|disk| has_old_rows(&self.disks[disk]));
         let mut harmed = BTreeMap::new();
         for disk in disks {
             harmed.insert(disk.clone(), self.disks.insert(disk.clone(), rows.clone()).unwrap());
@@ -156,7 +157,7 @@ impl World {
         }
     }
 
-    /// A claim that keeps the mark of an interrupted restore passes for one that no application has used.
+    /// A bound claim that keeps the mark of an interrupted restore passes for one that no application has used.
     fn judge_marks(&mut self, server: &ApiServer, output: &Value) {
         let has_started =
             output.items("objects").iter().any(|it| it["kind"] == "Database" && it["action"] == "Create");
@@ -164,6 +165,7 @@ impl World {
             let own = format!("PersistentVolumeClaim/{}", claim.name());
             if has_started
                 && output.items("failed").is_empty()
+                && claim["status"]["phase"] == "Bound"
                 && claim.annotation("kubectl-gc/restore-unfinished") == Some(&own)
             {
                 self.check.violations.push(format!("LeftMark: {own}"));

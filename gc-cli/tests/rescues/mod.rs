@@ -23,8 +23,9 @@ use std::sync::Mutex;
 const THREADS: usize = 64;
 const STACK_BYTES: usize = 4 << 20;
 /// Seeds whose sequences the first ones lack: finishing, going back, a failed snapshot before a finalizer, a second
-/// rescue after the application has written, a tenant's replicas, and a conflict on a claim that the files lack.
-const RARE: [u64; 7] = [65, 97, 164, 766, 772, 20_225, 20_664];
+/// rescue after the application has written, a tenant's replicas, a conflict on a claim that the files lack, and
+/// finishing beside the disk of a newer application.
+const RARE: [u64; 8] = [65, 97, 164, 766, 772, 20_225, 20_664, 9_550];
 
 fn seeds() -> Vec<u64> {
     let Ok(text) = std::env::var("RESCUES") else { return (0..20).chain(RARE).collect() };

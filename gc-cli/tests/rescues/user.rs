@@ -47,6 +47,12 @@ pub fn play(seed: u64) -> Ending {
     user.insist(&user.rescue.clone());
     user.continue_after_timeout();
     user.shell.with(|world, server| world.judge_first_rescue(server));
+    if setup.loses_first_disk
+        && user.shell.with(|world, _| world.check.has_reinstalled)
+        && user.random.below(2) == 0
+    {
+        user.press_on();
+    }
     for _ in 0..=user.random.below(3) {
         match user.random.below(10) {
             0 => user.rescue_again(),
@@ -65,10 +71,7 @@ pub fn play(seed: u64) -> Ending {
             }
         }
     }
-    // Somebody finishes without a look at the data, although the application has started on an empty disk.
-    if user.shell.with(|world, _| world.check.was_emptied && world.check.wiped.is_empty()) {
-        user.shell.gc("undo --finish -n shop", None);
-    }
+    user.finish_after_damage();
     user.shell.with(|world, server| world.empty_trash(server));
     user.shell.with(|world, _| Ending {
         seed,
@@ -268,6 +271,27 @@ impl User {
                 self.insist(&format!("undo pvc/data-db-1 --save {}", self.shell.folder("claim")));
                 return self.start_over();
             }
+        }
+    }
+
+    /// Runs each printed restore and deletion until the old application starts on mixed disks, and finishes unchecked.
+    fn press_on(&mut self) {
+        for _ in 0..2 {
+            let output = self.output.clone();
+            let commands = output.items("findings").iter().flat_map(|finding| finding.items("commands"));
+            for command in commands.map(text).filter(|command| !command.contains("--finish")) {
+                if let Some(output) = self.shell.paste(command) {
+                    self.output = output;
+                }
+            }
+        }
+        self.finish_after_damage();
+    }
+
+    /// Somebody finishes without a look at the data, if the application has started on an empty disk.
+    fn finish_after_damage(&mut self) {
+        if self.shell.with(|world, _| world.check.was_emptied && world.check.wiped.is_empty()) {
+            self.shell.gc("undo --finish -n shop", None);
         }
     }
 
