@@ -8,9 +8,9 @@ use gc_fence::rescue::{ClaimState, Occasion, is_retained_by_others, returning_po
 use gc_loss::volume::{Change, Phase, Reclaim, Volume};
 use serde_json::Value;
 
-use crate::applications::releases_differ;
 use crate::object::set;
-use crate::snapshots::{BESIDE_EMPTY, guarded_volume, is_cut, is_original, source_of};
+use crate::overwritten::may_be_overwritten;
+use crate::snapshots::{guarded_volume, is_cut, is_original, source_of};
 use crate::unfinished::is_unfinished;
 use crate::write::patch_for;
 
@@ -150,42 +150,15 @@ impl Facts {
             Verdict::LastCopy("the application is not restored yet")
         } else if !is_used && 0 < copies {
             Verdict::LastCopy("no pod uses the disk, which may lack the data of its snapshot")
-        } else if 0 < copies && self.has_met_empty_disk(disk, claim) {
+        } else if 0 < copies && may_be_overwritten(self, disk, claim) {
             Verdict::LastCopy(
-                "another replica may have overwritten the disk, and restore --from-snapshots goes back",
+                "another replica may have overwritten the disk; if data is missing, restore --from-snapshots goes back",
             )
         } else if 1 < copies {
             Verdict::LastCopy("an earlier snapshot may have data that the disk lacks")
         } else {
             Verdict::Safe
         }
-    }
-
-    /// Whether the restore has known of an empty disk, or another replica has a disk that no rescue has brought back.
-    fn has_met_empty_disk(&self, disk: &Disk, claim: &Value) -> bool {
-        let has_safe_point = |name: &str| self.snapshots.iter().any(|it| guarded_volume(it) == Some(name));
-        let mut others = self.volumes.iter().map(Volume::new);
-        disk.snapshots.iter().any(|it| it.annotation(BESIDE_EMPTY).is_some())
-            || others.any(|other| self.may_be_replica(&other, disk, claim) && !has_safe_point(other.name))
-    }
-
-    /// Whether `volume` may belong to the same application as `disk`, which `claim` has.
-    fn may_be_replica(&self, volume: &Volume<'_>, disk: &Disk, claim: &Value) -> bool {
-        let Some(other) = volume.claim.filter(|other| other.namespace == disk.namespace) else {
-            return false;
-        };
-        let live = self.claims.iter().find(|it| Some(it.uid()) == volume.claim_uid());
-        if live.is_some_and(|live| releases_differ(live, claim)) {
-            return false;
-        }
-        let stem = |name: &str| name.replace(|it: char| it.is_ascii_digit(), "");
-        let is_numbered = stem(other.name) != other.name;
-        if volume.phase != Phase::Bound {
-            return is_numbered && claim.created_s() <= volume.object.created_s();
-        }
-        // A master and its replica can be in two StatefulSets.
-        let is_newer = disk.volume.as_ref().and_then(Value::created_s) <= volume.object.created_s();
-        stem(other.name) == stem(claim.name()) || is_numbered && is_newer
     }
 
     fn shares_storage(&self, volume: &Volume<'_>) -> bool {
@@ -250,44 +223,4 @@ pub fn release_patch(content: &Value) -> Option<Value> {
     let mut patch = patch_for(content);
     set(&mut patch, &["spec", "deletionPolicy"], "Delete");
     (is_original(content) && content["spec"]["deletionPolicy"] != "Delete").then_some(patch)
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn snapshot_beside_a_replica_that_was_not_rescued_may_be_the_last_copy() {
-        let metadata = |name: &str, year: u32| json!({"name": name, "uid": name, "namespace": "shop", "creationTimestamp": format!("{year}-01-01T00:00:00Z")});
-        let volume = |name: &str, year| json!({"metadata": metadata(name, year), "spec": {"claimRef": metadata(name, year)}, "status": {"phase": "Bound"}});
-        let claim = |name: &str| {
-            let mut claim = json!({"metadata": metadata(name, 2022), "status": {"phase": "Bound"}});
-            claim["metadata"]["labels"] = json!({"release": name});
-            claim
-        };
-        let content = json!({
-            "apiVersion": "snapshot.storage.k8s.io/v1", "kind": "VolumeSnapshotContent", "status": {"readyToUse": true},
-            "metadata": {"labels": {"kubectl-gc/safe-point": "true"}, "annotations": {"kubectl-gc/volume": "data-1"}},
-        });
-        let mount = json!({"name": "data", "persistentVolumeClaim": {"claimName": "data-1"}});
-        for (other, year, is_safe) in [
-            ("data-0", 2021, false),
-            ("master-0", 2023, false),
-            ("master-0", 2021, false),
-            ("cache-0", 2019, true),
-            ("other-0", 2023, true),
-            ("logs", 2023, true),
-        ] {
-            let facts = Facts {
-                volumes: vec![volume("data-1", 2020), volume(other, year)],
-                snapshots: vec![content.clone()],
-                claims: vec![claim("data-1"), claim("other-0")],
-                pods: vec![json!({"metadata": metadata("db-1", 2022), "spec": {"volumes": [mount]}})],
-                ..Facts::default()
-            };
-            assert_eq!(facts.verdict(&facts.disks()[0]) == Verdict::Safe, is_safe, "{other}");
-        }
-    }
 }

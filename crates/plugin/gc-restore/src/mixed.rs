@@ -95,6 +95,10 @@ fn is_named(view: &View<'_>, claims: &BTreeSet<Key>) -> bool {
         .any(|own| own.is_superset(claims))
 }
 
+pub(crate) fn may_be_empty(view: &View<'_>, claim: &Key) -> bool {
+    disk(view, claim) == Disk::Empty
+}
+
 fn disk(view: &View<'_>, claim: &Key) -> Disk {
     let saved = view.archive.item(claim);
     if let Some(saved) = saved

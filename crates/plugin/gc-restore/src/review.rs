@@ -58,6 +58,7 @@ pub(crate) fn review(
                 remarks.extend(needs::missing(view, item));
             }
         }
+        (Action::Fail, Some(live)) => remarks.extend(waits_in_vain(view, item, live)),
         _ => {}
     }
     remarks

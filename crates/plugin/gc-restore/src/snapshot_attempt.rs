@@ -191,9 +191,11 @@ impl SnapshotAttempt {
     }
 
     fn continue_or_create(&mut self, earlier: &Value) -> SnapshotStep {
-        if let Some(snapshot) =
-            items(earlier).iter().find(|it| can_continue(it, &self.live_claim, &self.receiver_uid))
-        {
+        // Without its mark, `undo --finish` would not know that the snapshot may be the last copy.
+        let mut marked = items(earlier)
+            .iter()
+            .filter(|it| !self.is_beside_empty_disk || it.annotation(BESIDE_EMPTY).is_some());
+        if let Some(snapshot) = marked.find(|it| can_continue(it, &self.live_claim, &self.receiver_uid)) {
             self.snapshot = snapshot.clone();
             return self.begin_round();
         }

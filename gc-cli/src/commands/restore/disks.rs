@@ -26,7 +26,7 @@ pub(super) fn plan(
 ) -> Disk {
     let mut disk = Disk::new(&claim.namespace, &claim.name, volume.clone());
     disk.receiver_uid.clone_from(receiver_uid);
-    disk.is_beside_empty = restore.mixed().any(|mixed| mixed.rescued.contains(claim));
+    disk.is_beside_empty = restore.meets_empty_disk(claim);
     disk.choose_class(classes);
     disk
 }

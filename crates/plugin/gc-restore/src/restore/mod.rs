@@ -244,7 +244,13 @@ impl Restore {
     }
 
     fn needs(&self, index: usize, needed: usize) -> Remark {
-        let message = format!("needs {}, which is not restored", self.archive.items[needed].key);
+        let key = &self.archive.items[needed].key;
+        let message = match &self.histories[needed].failure {
+            Some(cause) if cause.kind == Reason::VolumeUnknown => {
+                format!("waits with {key} for an administrator")
+            }
+            _ => format!("needs {key}, which is not restored"),
+        };
         match self.histories[index].done {
             Some(Action::Create) => Remark::warning(Reason::Unfinished, format!("created, but {message}")),
             _ => Remark::warning(Reason::NeedsOther, message),

@@ -152,7 +152,7 @@ impl Restore {
             let Some(claims) = self.order.receivers.get(&self.archive.items[index].key) else { continue };
             let message = if let Some(claim) = claims.intersection(&unsaved).next() {
                 format!(
-                    "{claim} still waits for its disk; an administrator has to restore the file that has this claim"
+                    "{claim} still waits for its disk; as an administrator, restore or undo that claim too"
                 )
             } else if claims.iter().any(|claim| hidden.contains(claim)) {
                 "left to the administrator, so that its disks can be copied before it starts; do not create it meanwhile".into()
@@ -204,6 +204,11 @@ impl Restore {
     /// What [`Restore::hold_mixed`] and the steps have found.
     pub fn mixed(&self) -> impl Iterator<Item = &MixedDisks> {
         self.mixed.values()
+    }
+
+    /// Whether the disk of this claim, or another one of its application, may be empty.
+    pub fn meets_empty_disk(&self, claim: &Key) -> bool {
+        mixed::may_be_empty(&self.view(), claim) || self.mixed().any(|mixed| mixed.rescued.contains(claim))
     }
 
     /// Keeps a volume from getting its policy back, because its snapshots may go with it.
