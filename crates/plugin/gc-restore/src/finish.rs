@@ -152,7 +152,7 @@ impl Facts {
             Verdict::LastCopy("no pod uses the disk, which may lack the data of its snapshot")
         } else if 0 < copies && may_be_overwritten(self, disk, claim) {
             Verdict::LastCopy(
-                "another replica may have overwritten the disk; if data is missing, restore --from-snapshots goes back",
+                "another replica may have overwritten the disk; if data is missing, restore --from-snapshots goes back to its snapshot",
             )
         } else if 1 < copies {
             Verdict::LastCopy("an earlier snapshot may have data that the disk lacks")

@@ -117,12 +117,11 @@ fn import(original: &Value, namespace: &str, name: &str) -> [Value; 2] {
 }
 
 fn set_source(claim: &mut Value, content: &Value, snapshot: &str) {
-    remove(claim, "/spec", &["volumeName", "selector", "dataSourceRef"]);
-    set(
-        claim,
-        &["spec", "dataSource"],
-        json!({"apiGroup": GROUP, "kind": "VolumeSnapshot", "name": snapshot}),
-    );
+    remove(claim, "/spec", &["volumeName", "selector"]);
+    // The server would fill in the second field, and a later run would report that as a difference.
+    for field in ["dataSource", "dataSourceRef"] {
+        set(claim, &["spec", field], json!({"apiGroup": GROUP, "kind": "VolumeSnapshot", "name": snapshot}));
+    }
     // A provisioner refuses a claim that is smaller than the disk was.
     if let Some(capacity) = claim["status"]["capacity"].get("storage").cloned() {
         set(claim, &["spec", "resources", "requests", "storage"], capacity);

@@ -24,7 +24,7 @@ fn has_met_empty_disk(snapshot: &Value) -> bool {
 fn may_be_replica(facts: &Facts, volume: &Volume<'_>, disk: &Disk, claim: &Value) -> bool {
     let Some(other) = volume.claim.filter(|other| other.namespace == disk.namespace) else { return false };
     let live = facts.claims.iter().find(|it| Some(it.uid()) == volume.claim_uid());
-    if live.is_some_and(|live| releases_differ(live, claim)) {
+    if live.is_some_and(|live| releases_differ(live, claim) || operators_differ(live, claim)) {
         return false;
     }
     let is_numbered = other.name.split('-').any(is_number);
@@ -38,6 +38,16 @@ fn may_be_replica(facts: &Facts, volume: &Volume<'_>, disk: &Disk, claim: &Value
     are_siblings(other.name, claim.name()) || is_newer && (is_numbered || has_same_controller)
 }
 
+/// Whether the claims belong to different custom resources. Some operators have one for each replica.
+fn operators_differ(first: &Value, second: &Value) -> bool {
+    let controllers = first.controller().zip(second.controller());
+    let is_custom = |controller: &Value| controller["kind"] != "StatefulSet";
+    let differ = controllers.is_some_and(|(first, second)| {
+        is_custom(first) && is_custom(second) && first["name"] != second["name"]
+    });
+    differ && !are_siblings(first.name(), second.name())
+}
+
 /// Whether its snapshots show that `volume` has come back with its data.
 fn is_rescued_with(facts: &Facts, volume: &Volume<'_>, disk: &Disk) -> bool {
     let snapshots =
@@ -47,8 +57,7 @@ fn is_rescued_with(facts: &Facts, volume: &Volume<'_>, disk: &Disk) -> bool {
     }
     // The file of a later deletion has the disks of a newer application, which has started empty.
     let applications = Vec::from_iter(disk.snapshots.iter().map(application_of));
-    let is_sibling = volume.claim.is_some_and(|claim| are_siblings(claim.name, &disk.claim));
-    !is_sibling || snapshots.iter().any(|snapshot| applications.contains(&application_of(snapshot)))
+    snapshots.iter().any(|snapshot| applications.contains(&application_of(snapshot)))
 }
 
 /// The saved UID of the application that was to get the disk.
@@ -111,9 +120,9 @@ mod tests {
             [("note", "", true), (BESIDE_EMPTY, "true", false), (TAKEN_FOR, "claim,newer", false)]
         {
             let mut other = content.clone();
-            other["metadata"]["annotations"] = json!({"kubectl-gc/volume": "data-2", key: value});
+            other["metadata"]["annotations"] = json!({"kubectl-gc/volume": "master-0", key: value});
             let facts = Facts {
-                volumes: vec![volume("data-1", 2020), volume("data-2", 2020)],
+                volumes: vec![volume("data-1", 2020), volume("master-0", 2020)],
                 snapshots: vec![content.clone(), other],
                 claims: vec![claim("data-1")],
                 pods: vec![json!({"metadata": metadata("db-1", 2022), "spec": {"volumes": [mount]}})],
