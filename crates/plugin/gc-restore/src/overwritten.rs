@@ -13,18 +13,23 @@ use crate::snapshots::{BESIDE_EMPTY, TAKEN_FOR, guarded_volume};
 pub(crate) fn may_be_overwritten(facts: &Facts, disk: &Disk, claim: &Value) -> bool {
     let mut others = facts.volumes.iter().map(Volume::new).filter(|volume| volume.name != disk.name);
     disk.snapshots.iter().any(has_met_empty_disk)
-        || others
-            .any(|other| may_be_replica(facts, &other, disk, claim) && !is_rescued_with(facts, &other, disk))
+        || others.any(|other| {
+            may_be_replica(facts, &other, disk, claim) && !is_rescued_with(facts, &other, disk, claim)
+        })
 }
 
 fn has_met_empty_disk(snapshot: &Value) -> bool {
     snapshot.annotation(BESIDE_EMPTY).is_some()
 }
 
+fn claim_of<'a>(facts: &'a Facts, volume: &Volume<'_>) -> Option<&'a Value> {
+    facts.claims.iter().find(|claim| Some(claim.uid()) == volume.claim_uid())
+}
+
 fn may_be_replica(facts: &Facts, volume: &Volume<'_>, disk: &Disk, claim: &Value) -> bool {
     let Some(other) = volume.claim.filter(|other| other.namespace == disk.namespace) else { return false };
-    let live = facts.claims.iter().find(|it| Some(it.uid()) == volume.claim_uid());
-    if live.is_some_and(|live| releases_differ(live, claim) || operators_differ(live, claim)) {
+    let live = claim_of(facts, volume);
+    if live.is_some_and(|live| releases_differ(live, claim)) {
         return false;
     }
     let is_numbered = other.name.split('-').any(is_number);
@@ -49,11 +54,14 @@ fn operators_differ(first: &Value, second: &Value) -> bool {
 }
 
 /// Whether its snapshots show that `volume` has come back with its data.
-fn is_rescued_with(facts: &Facts, volume: &Volume<'_>, disk: &Disk) -> bool {
+fn is_rescued_with(facts: &Facts, volume: &Volume<'_>, disk: &Disk, claim: &Value) -> bool {
     let snapshots =
         Vec::from_iter(facts.snapshots.iter().filter(|it| guarded_volume(it) == Some(volume.name)));
     if snapshots.is_empty() || snapshots.iter().copied().any(has_met_empty_disk) {
         return false;
+    }
+    if claim_of(facts, volume).is_some_and(|other| operators_differ(other, claim)) {
+        return true;
     }
     // The file of a later deletion has the disks of a newer application, which has started empty.
     let applications = Vec::from_iter(disk.snapshots.iter().map(application_of));
@@ -84,6 +92,16 @@ mod tests {
 
     use super::*;
     use crate::finish::Verdict;
+
+    #[test]
+    fn only_custom_owners_of_unlike_claims_differ() {
+        for (kind, other, differ) in
+            [("Cluster", "blog-0", true), ("Cluster", "shop-1", false), ("StatefulSet", "blog-0", false)]
+        {
+            let claim = |name: &str| json!({"metadata": {"name": name, "ownerReferences": [{"kind": kind, "name": name, "controller": true}]}});
+            assert_eq!(operators_differ(&claim("shop-0"), &claim(other)), differ, "{kind} {other}");
+        }
+    }
 
     #[test]
     fn snapshot_beside_a_replica_that_was_not_rescued_may_be_the_last_copy() {

@@ -68,6 +68,8 @@ refused_deletion() {
     while read -r command; do
         [[ $command != "kubectl gc "* ]] || command+=" --yes"
         eval "$command" <<< y || (($? == 2))
+        # `release` asks for another run if the collector changes the object under it.
+        [[ $command != *--cascade=orphan* ]] || soon has database/db '.metadata.finalizers[*]' db.example/pools
     done < steps
     is database/db .metadata.deletionTimestamp ''; is pvc/data .metadata.uid "$uid"
     is_owner database/db pvc/data; has_rows
