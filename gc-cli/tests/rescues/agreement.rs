@@ -72,9 +72,8 @@ impl World {
         let has = |reason: &Reason| self.check.reasons.contains(&(disk.into(), *reason));
         let reasons: &[Reason] = match harm {
             Harm::Emptied if has(&Reason::OnlyCopy) => &[Reason::EmptyPeer, Reason::SyncWasFaster],
-            Harm::Emptied => &[Reason::SyncWasFaster],
+            Harm::Emptied | Harm::Resynced => &[Reason::SyncWasFaster],
             Harm::Overwritten => &[Reason::OnlyCopy, Reason::SyncWasFaster],
-            Harm::Resynced => &[],
             // The user or a sync has deleted the application that has the only copy.
             Harm::Wiped if self.check.has_deleted_again => {
                 &[Reason::Finalizer, Reason::OnlyCopy, Reason::SyncWasFaster]

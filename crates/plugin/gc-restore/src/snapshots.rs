@@ -10,7 +10,7 @@ use crate::key::{Key, SNAPSHOT_CONTENT, kind_of};
 use crate::object::set;
 use crate::plan::Remark;
 use crate::reason::Reason;
-use crate::unfinished::is_unfinished;
+use crate::unfinished::{RECEIVER, receiver_of};
 use crate::view::View;
 use crate::volumes::volume_of;
 use crate::write::patch_for;
@@ -73,9 +73,18 @@ fn taken_for(claim: &Value, receiver_uid: &str) -> String {
 pub fn can_continue(snapshot: &Value, claim: &Value, receiver_uid: &str) -> bool {
     !receiver_uid.is_empty()
         && snapshot.annotation(TAKEN_FOR) == Some(&taken_for(claim, receiver_uid))
-        && is_unfinished(claim)
+        && receiver_of(claim).is_some()
         && !snapshot.is_terminating()
         && snapshot["status"]["error"].is_null()
+}
+
+/// The merge patch after which no snapshot of the whole `claim` [can continue](can_continue). It has both preconditions.
+/// Send it before the application is created, because the run can be interrupted right afterwards.
+pub fn handover_patch(claim: &Value) -> Option<Value> {
+    receiver_of(claim)?;
+    let mut patch = patch_for(claim);
+    set(&mut patch, &["metadata", "annotations", RECEIVER], Value::Null);
+    Some(patch)
 }
 
 /// The merge patch that lets the content of a safe point outlive its namespace. It has both preconditions. `None` if the
@@ -190,4 +199,24 @@ fn is_snapshot_of(object: &Value, claim: &Key) -> bool {
     object.is(GROUP, "VolumeSnapshot")
         && object.namespace() == claim.namespace
         && object.text("spec.source.persistentVolumeClaimName") == claim.name
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::unfinished::{mark, name_receiver};
+
+    #[test]
+    fn x10_snapshot_is_outdated_from_the_handover_on() {
+        let mut claim =
+            json!({"kind": "PersistentVolumeClaim", "metadata": {"name": "data", "uid": "claim"}});
+        mark(&mut claim);
+        name_receiver(&mut claim, &Key::new(("apps", "StatefulSet"), "shop", "db"));
+        let snapshot = safe_point(&claim, &json!({}), "db");
+        assert!(can_continue(&snapshot, &claim, "db"));
+        for (key, value) in handover_patch(&claim).unwrap().annotations() {
+            claim["metadata"]["annotations"][key] = value.clone();
+        }
+        assert!(!can_continue(&snapshot, &claim, "db"));
+    }
 }

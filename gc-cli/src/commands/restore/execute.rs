@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use gc_api::Target;
 use gc_restore::{Action, Entry, Reason, RequestError, Step, Write};
+use serde_json::Value;
 
 use super::plan::{Plan, Progress};
 use super::read::{read, request_error};
@@ -145,19 +146,19 @@ impl Plan<'_> {
                 None => allowed.push(write),
             }
         }
-        self.unmark_unsaved_claims(cluster, sender, &allowed);
+        self.unmark_claims(cluster, sender, &allowed);
         for (write, reply) in send::send_all(cluster, allowed, sender) {
             self.restore.written(&write, reply.map_err(request_error));
         }
     }
 
-    /// Removes the mark of an interrupted run from the claims that `writes` hand over, and that the files lack. With the
-    /// mark, an outdated status would later pass for a current one. The patch names the UID and the resourceVersion.
-    fn unmark_unsaved_claims(&self, cluster: &Cluster, sender: &Sender, writes: &[Write]) {
+    /// Records on the claims that `writes` hand them over. Otherwise an outdated status or snapshot would later pass for a
+    /// current one. The restore itself completes the claims in the files. Each patch names the UID and the resourceVersion.
+    fn unmark_claims(&self, cluster: &Cluster, sender: &Sender, writes: &[Write]) {
         let Some(resource) = cluster.built_in("", "persistentvolumeclaims") else { return };
         for (handover, disk) in self.handovers.iter().zip(&self.disks) {
-            if self.restore.is_in_files(&handover.claim)
-                || !writes.iter().any(|write| handover.begins_with(write))
+            let is_saved = self.restore.is_in_files(&handover.claim);
+            if is_saved && disk.snapshot.is_none() || !writes.iter().any(|write| handover.begins_with(write))
             {
                 continue;
             }
@@ -166,9 +167,11 @@ impl Plan<'_> {
                 namespace: disk.namespace.clone(),
                 name: disk.claim.clone(),
             };
-            let mut result = unmark(cluster, sender, &target);
+            let patch_for =
+                if is_saved { gc_restore::snapshots::handover_patch } else { gc_restore::unmarking };
+            let mut result = unmark(cluster, sender, &target, patch_for);
             for _ in 1..UNMARK_ATTEMPTS_MAX {
-                result = result.or_else(|_| unmark(cluster, sender, &target));
+                result = result.or_else(|_| unmark(cluster, sender, &target, patch_for));
             }
             cluster.noting(resource, result);
         }
@@ -212,12 +215,17 @@ impl Plan<'_> {
     }
 }
 
-fn unmark(cluster: &Cluster, sender: &Sender, claim: &Target) -> Result<(), gc_client::Error> {
+fn unmark(
+    cluster: &Cluster,
+    sender: &Sender,
+    claim: &Target,
+    patch_for: fn(&Value) -> Option<Value>,
+) -> Result<(), gc_client::Error> {
     let live = match cluster.client.read_object(&claim.resource, &claim.namespace, &claim.name) {
         Err(gc_client::Error::Status(status)) if status.code == 404 => return Ok(()),
         read => read?,
     };
-    if let Some(patch) = gc_restore::unmarking(&live) {
+    if let Some(patch) = patch_for(&live) {
         sender.patch(claim, &patch)?;
     }
     Ok(())
