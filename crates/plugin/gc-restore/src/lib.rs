@@ -27,7 +27,6 @@ mod needs;
 mod object;
 mod old_uids;
 mod order;
-mod overwritten;
 mod path;
 mod plan;
 mod policy;

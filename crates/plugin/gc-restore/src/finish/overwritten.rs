@@ -4,13 +4,13 @@ use gc_api::ObjectExt;
 use gc_loss::volume::{Phase, Volume};
 use serde_json::Value;
 
+use super::{Disk, Facts};
 use crate::applications::releases_differ;
-use crate::finish::{Disk, Facts};
 use crate::snapshots::{BESIDE_EMPTY, TAKEN_FOR, guarded_volume};
 
 /// Whether the restore has known of an empty disk, or another replica has a disk that this rescue has not brought back.
 /// `claim` has the `disk`.
-pub(crate) fn may_be_overwritten(facts: &Facts, disk: &Disk, claim: &Value) -> bool {
+pub(super) fn may_be_overwritten(facts: &Facts, disk: &Disk, claim: &Value) -> bool {
     let mut others = facts.volumes.iter().map(Volume::new).filter(|volume| volume.name != disk.name);
     disk.snapshots.iter().any(has_met_empty_disk)
         || others.any(|other| {

@@ -1,5 +1,7 @@
 //! `kubectl gc undo --finish`: finds what rescues have left in the cluster, and decides what may end.
 
+mod overwritten;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::json::Json;
@@ -8,8 +10,8 @@ use gc_fence::rescue::{ClaimState, Occasion, is_retained_by_others, returning_po
 use gc_loss::volume::{Change, Phase, Reclaim, Volume};
 use serde_json::Value;
 
+use self::overwritten::may_be_overwritten;
 use crate::object::set;
-use crate::overwritten::may_be_overwritten;
 use crate::snapshots::{guarded_volume, is_cut, is_original, source_of};
 use crate::unfinished::is_unfinished;
 use crate::write::patch_for;
