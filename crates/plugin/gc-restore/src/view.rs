@@ -115,7 +115,8 @@ impl<'a> View<'a> {
         }
     }
 
-    /// Whether a saved claim exists again, and its volume still belongs to the old one. A tenant's restore ends so.
+    /// Whether a saved claim exists again, and its volume still belongs to the old one.
+    /// A tenant's restore leaves claims in this state, because a tenant may not patch volumes.
     pub(crate) fn awaits_reservation(&self, claim: &Key) -> bool {
         let Some(item) = self.archive.item(claim) else { return false };
         let Some(key) = volume_of(item).filter(|_| !self.is_at_risk(claim)) else { return false };

@@ -127,7 +127,7 @@ impl<'a> Plan<'a> {
         endangered
     }
 
-    /// The volumes that would expire after the run, because it has not come to their reservation.
+    /// The volumes that the run has not reserved, and that would therefore expire in the trash.
     pub(super) fn left_in_trash(&self, cluster: &Cluster) -> Vec<Value> {
         let needed = self.restore.needed_volumes();
         let mut left = Vec::new();

@@ -44,7 +44,7 @@ fn may_be_replica(facts: &Facts, volume: &Volume<'_>, disk: &Disk, claim: &Value
 }
 
 /// Whether the claims belong to different custom resources. Some operators have one for each replica.
-fn operators_differ(first: &Value, second: &Value) -> bool {
+fn custom_owners_differ(first: &Value, second: &Value) -> bool {
     let controllers = first.controller().zip(second.controller());
     let is_custom = |controller: &Value| controller["kind"] != "StatefulSet";
     let differ = controllers.is_some_and(|(first, second)| {
@@ -60,7 +60,7 @@ fn is_rescued_with(facts: &Facts, volume: &Volume<'_>, disk: &Disk, claim: &Valu
     if snapshots.is_empty() || snapshots.iter().copied().any(has_met_empty_disk) {
         return false;
     }
-    if claim_of(facts, volume).is_some_and(|other| operators_differ(other, claim)) {
+    if claim_of(facts, volume).is_some_and(|other| custom_owners_differ(other, claim)) {
         return true;
     }
     // The file of a later deletion has the disks of a newer application, which has started empty.
@@ -73,13 +73,9 @@ fn application_of(snapshot: &Value) -> Option<&str> {
     Some(snapshot.annotation(TAKEN_FOR)?.split_once(',')?.1)
 }
 
-/// Whether the names of two claims differ only in the numbers of their replicas.
+/// Whether the names of two claims differ only in their digits, like `data0` and `data1`.
 fn are_siblings(first: &str, second: &str) -> bool {
-    words(first).eq(words(second))
-}
-
-fn words(name: &str) -> impl Iterator<Item = &str> {
-    name.split('-').filter(|part| !is_number(part))
+    first.replace(char::is_numeric, "") == second.replace(char::is_numeric, "")
 }
 
 fn is_number(part: &str) -> bool {
@@ -94,12 +90,18 @@ mod tests {
     use crate::finish::Verdict;
 
     #[test]
+    fn replica_number_needs_no_hyphen() {
+        assert!(are_siblings("data0", "data1"));
+        assert!(!are_siblings("data0", "logs0"));
+    }
+
+    #[test]
     fn only_custom_owners_of_unlike_claims_differ() {
         for (kind, other, differ) in
             [("Cluster", "blog-0", true), ("Cluster", "shop-1", false), ("StatefulSet", "blog-0", false)]
         {
             let claim = |name: &str| json!({"metadata": {"name": name, "ownerReferences": [{"kind": kind, "name": name, "controller": true}]}});
-            assert_eq!(operators_differ(&claim("shop-0"), &claim(other)), differ, "{kind} {other}");
+            assert_eq!(custom_owners_differ(&claim("shop-0"), &claim(other)), differ, "{kind} {other}");
         }
     }
 
