@@ -61,6 +61,7 @@ const DRIVERS: &[(&[&str], Location)] = &[
     (&["zfs.csi.openebs.io", "local.csi.openebs.io"], Location::New),
     // c02e0cb7 of mayastor-control-plane. The ID of a disk is the UID in its volume's name.
     (&["io.openebs.csi-mayastor"], Location::New),
+    // Kubernetes 1.36
     (&[HOST_PATH], Location::New),
     // 0.0.37 and 59a3ca2
     (
