@@ -32,7 +32,7 @@ fn may_be_replica(facts: &Facts, volume: &Volume<'_>, disk: &Disk, claim: &Value
     if live.is_some_and(|live| releases_differ(live, claim)) {
         return false;
     }
-    let is_numbered = other.name.split('-').any(is_number);
+    let is_numbered = has_replica_number(other.name, claim.name());
     if volume.phase != Phase::Bound {
         return is_numbered && claim.created_s() <= volume.object.created_s();
     }
@@ -78,8 +78,16 @@ fn are_siblings(first: &str, second: &str) -> bool {
     first.replace(char::is_numeric, "") == second.replace(char::is_numeric, "")
 }
 
-fn is_number(part: &str) -> bool {
-    part.parse::<u32>().is_ok()
+/// A digit within a word, as in `s3-cache`, counts only if the `rescued` claim is numbered in that way too.
+fn has_replica_number(name: &str, rescued: &str) -> bool {
+    let numbers_words = rescued.contains(char::is_numeric) && !has_separate_number(rescued);
+    has_separate_number(name)
+        || name.ends_with(char::is_numeric)
+        || numbers_words && name.contains(char::is_numeric)
+}
+
+fn has_separate_number(name: &str) -> bool {
+    name.split('-').any(|part| part.parse::<u32>().is_ok())
 }
 
 #[cfg(test)]
@@ -93,6 +101,8 @@ mod tests {
     fn replica_number_needs_no_hyphen() {
         assert!(are_siblings("data0", "data1"));
         assert!(!are_siblings("data0", "logs0"));
+        assert!(has_replica_number("master0-data", "replica0-data"));
+        assert!(!has_replica_number("s3-cache", "data"));
     }
 
     #[test]
@@ -123,6 +133,7 @@ mod tests {
             ("data-0", 2021, false),
             ("master-0", 2023, false),
             ("master-0", 2021, false),
+            ("master0", 2023, false),
             ("cache-0", 2019, true),
             ("other-0", 2023, true),
             ("s3-cache", 2023, true),
