@@ -92,18 +92,38 @@ fn x10_trash_spares_disks_until_the_user_chooses() {
 
 #[test]
 fn x10_disk_without_its_reservation_is_retained() {
-    let site = Site::new("");
-    trash(&site, "old", LATE_S);
-    site.write(
-        "claim.json",
-        &json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data"}}),
-    );
-    let refusal =
-        Effect::Status { code: 400, reason: "BadRequest".into(), message: "no".into(), retry_after_s: None };
-    site.front
-        .with(|server| server.faults.push(FaultRule::new("", refusal).for_method(Method::Patch).times(1)));
-    let output = site.run("restore -f DIR --yes");
-    assert_eq!(site.volumes(), "old Retain Available", "{output}");
+    for (expects_digest, read_fails) in [(false, false), (true, false), (false, true)] {
+        let site = Site::new("");
+        trash(&site, "old", LATE_S);
+        site.write(
+            "claim.json",
+            &json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data"}}),
+        );
+        let mut command = "restore -f DIR --yes".to_owned();
+        if expects_digest {
+            let plan = site.run("restore -f DIR --dry-run");
+            let digest = plan.split_once("--expect ").unwrap().1.lines().next().unwrap();
+            command += &format!(" --expect {digest}");
+        }
+        let refusal = Effect::Status {
+            code: 400,
+            reason: "BadRequest".into(),
+            message: "no".into(),
+            retry_after_s: None,
+        };
+        let refusal = FaultRule::new("*/persistentvolumes/old", refusal);
+        site.front.before_each_request(move |server, request| {
+            if request.method != Method::Patch || has_patched(server, "old") {
+                return;
+            }
+            server.faults.push(refusal.clone().for_method(Method::Patch).times(1));
+            if read_fails {
+                server.faults.push(refusal.clone().for_method(Method::Get));
+            }
+        });
+        let output = site.run(&command);
+        assert_eq!(site.volumes(), "old Retain Available", "{output}");
+    }
 }
 
 #[test]

@@ -159,9 +159,6 @@ pub(crate) fn run(
     let mut offers = RetainOffers::new(&flags.confirmation);
     let has_warning = carry_out(cluster, plan, &mut offers, driver.reborrow(), out)?;
     if flags.from_snapshots && flags.confirmation.dry_run == DryRun::None {
-        // A digest stands only for the plan.
-        let confirmation = Confirmation { expect: None, ..flags.confirmation };
-        let mut offers = RetainOffers::new(&confirmation);
         let timeout = flags.settings.timeout;
         disks::retain_new_volumes(cluster, &objects, timeout, arguments.command(), &mut offers, driver, out)?;
     }
@@ -261,7 +258,7 @@ fn carry_out<'a>(
     let result = run_to_end(cluster, &mut plan, confirmation, driver.reborrow(), out);
     plan.advise_restart(cluster, result.as_ref().ok().and_then(Option::as_deref), out);
     let result = result?;
-    if result.is_some() && confirmation.expect.is_none() {
+    if result.is_some() {
         let left = plan.left_in_trash(cluster);
         offers.offer(cluster, left, driver, out)?;
     }

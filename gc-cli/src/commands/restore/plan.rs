@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Instant;
 
 use gc_api::ObjectExt;
+use gc_client::Error;
 use gc_loss::volume::Volume;
 use gc_print::Command;
 use gc_restore::{Action, Entry, Handover, Key, Newcomer, Options, Preparation, Prepared, Reason, Restore};
@@ -131,14 +132,20 @@ impl<'a> Plan<'a> {
     pub(super) fn left_in_trash(&self, cluster: &Cluster) -> Vec<Value> {
         let needed = self.restore.needed_volumes();
         let mut left = Vec::new();
+        let Some(volumes) = cluster.built_in("", "persistentvolumes") else { return left };
         for planned in &self.released {
             if !needed.contains(planned.name()) || !Volume::new(planned).policy.destroys_data() {
                 continue;
             }
-            let live = cluster.read_built_in("", "persistentvolumes", "", planned.name());
-            let volume = Volume::new(&live);
+            let latest = match cluster.client.read_object(volumes, "", planned.name()) {
+                Ok(live) => live,
+                Err(Error::Status(status)) if status.proves_absent(volumes, planned.name()) => continue,
+                // The patch that retains it names this resourceVersion, so an outdated copy does no harm.
+                Err(_) => planned.clone(),
+            };
+            let volume = Volume::new(&latest);
             if volume.is_in_trash && volume.policy.destroys_data() && !volume.is_terminating() {
-                left.push(live);
+                left.push(latest);
             }
         }
         left

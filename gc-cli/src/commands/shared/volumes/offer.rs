@@ -55,7 +55,9 @@ impl<'a> RetainOffers<'a> {
             return Ok(others);
         }
         let mut retain = Retain { resource: Arc::new(resource.clone()), volumes };
-        match driver.run(&mut retain, self.confirmation, cluster, out) {
+        // A digest stands only for the command's own plan.
+        let confirmation = Confirmation { expect: None, ..*self.confirmation };
+        match driver.run(&mut retain, &confirmation, cluster, out) {
             // A volume whose patch has failed is in neither set, and so is offered again.
             Ok(Some(())) => {
                 let retained = retain.volumes.iter().filter(|it| !Volume::new(it).policy.destroys_data());
