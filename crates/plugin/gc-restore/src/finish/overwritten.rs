@@ -78,12 +78,13 @@ fn are_siblings(first: &str, second: &str) -> bool {
     first.replace(char::is_numeric, "") == second.replace(char::is_numeric, "")
 }
 
-/// A digit within a word, as in `s3-cache`, counts only if the `rescued` claim is numbered in that way too.
+/// Whether a claim's `name` is numbered like `data-0` or `data0`. A digit elsewhere may be part of a word, as in
+/// `s3-cache`. It counts only if the `rescued` name also joins its number to a word, like `replica0-data`.
 fn has_replica_number(name: &str, rescued: &str) -> bool {
-    let numbers_words = rescued.contains(char::is_numeric) && !has_separate_number(rescued);
+    let rescued_has_joined_number = rescued.contains(char::is_numeric) && !has_separate_number(rescued);
     has_separate_number(name)
         || name.ends_with(char::is_numeric)
-        || numbers_words && name.contains(char::is_numeric)
+        || rescued_has_joined_number && name.contains(char::is_numeric)
 }
 
 fn has_separate_number(name: &str) -> bool {

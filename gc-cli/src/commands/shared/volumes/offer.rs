@@ -55,7 +55,7 @@ impl<'a> RetainOffers<'a> {
             return Ok(others);
         }
         let mut retain = Retain { resource: Arc::new(resource.clone()), volumes };
-        // A digest stands only for the command's own plan.
+        // `--expect` names the digest of the command's plan, so it would refuse this separate change.
         let confirmation = Confirmation { expect: None, ..*self.confirmation };
         match driver.run(&mut retain, &confirmation, cluster, out) {
             // A volume whose patch has failed is in neither set, and so is offered again.
