@@ -194,8 +194,11 @@ fn compare(
     checks: &mut Checks,
     counts: &mut Counts,
 ) -> Result<()> {
+    if let Some(filter) = &flags.webhook_case {
+        return webhook::run(pair, filter, &mut counts.tally);
+    }
     if flags.operators {
-        webhook::run(pair, &mut counts.tally)?;
+        webhook::run(pair, "", &mut counts.tally)?;
         return operators::run(pair, &mut counts.tally);
     }
     let start = Instant::now();

@@ -313,6 +313,9 @@ pub struct Differential {
     /// Play cases in which an operator reacts to the collector, instead of histories
     #[arg(long, conflicts_with_all = ["histories", "from", "previews", "dry_runs"])]
     pub operators: bool,
+    /// Play only the cases with a slow webhook whose description contains this text
+    #[arg(long, value_name = "TEXT", requires = "operators")]
+    pub webhook_case: Option<String>,
     /// Print each history with its result, not only those that fail
     #[arg(long)]
     pub print: bool,

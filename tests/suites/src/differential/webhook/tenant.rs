@@ -1,0 +1,92 @@
+//! One namespace with owners and their pods.
+
+use gc_client::Propagation;
+use serde_json::{Value, json};
+
+use crate::support::api::Api;
+use crate::support::failure::Result;
+use crate::support::json::ValueExt;
+use crate::support::{kinds, workloads};
+
+pub struct Tenant<'a> {
+    api: &'a Api,
+    pub namespace: String,
+    owners: Vec<Value>,
+    pods_per_owner: usize,
+    /// The names of the pods that have existed before the deletion.
+    first_pods: Vec<String>,
+}
+
+impl<'a> Tenant<'a> {
+    pub fn create(
+        api: &'a Api,
+        namespace: String,
+        owners: usize,
+        pods_per_owner: usize,
+    ) -> Result<Tenant<'a>> {
+        api.create_namespace(&namespace)?;
+        let mut tenant =
+            Tenant { api, namespace, owners: Vec::new(), pods_per_owner, first_pods: Vec::new() };
+        for number in 0..owners {
+            let metadata = json!({ "name": format!("owner-{number}") });
+            tenant.owners.push(api.create_bare(&kinds::config_map(), &tenant.namespace, &metadata)?);
+        }
+        tenant.first_pods = tenant.create_missing_pods()?;
+        Ok(tenant)
+    }
+
+    /// One round of an operator that ignores `deletionTimestamp`. Returns the names of the new pods.
+    pub fn create_missing_pods(&self) -> Result<Vec<String>> {
+        let pods = self.pods()?;
+        let mut created = Vec::new();
+        for owner in self.live_owners()? {
+            let is_owned = |pod: &&Value| pod["metadata"]["ownerReferences"][0]["uid"] == owner.meta("uid");
+            let reference = kinds::reference_to(&kinds::config_map(), &owner, true);
+            let mut pod = workloads::pod_body("", &Value::Null);
+            pod["metadata"] = json!({ "generateName": "pod-", "ownerReferences": [reference] });
+            for _ in pods.iter().filter(is_owned).count()..self.pods_per_owner {
+                created.push(self.api.create(&self.pod_path(""), &pod)?.meta("name").to_owned());
+            }
+        }
+        Ok(created)
+    }
+
+    pub fn delete_owners(&self, policy: Propagation) -> Result<()> {
+        for owner in &self.owners {
+            self.api.delete(&kinds::config_map().path(&self.namespace, owner.meta("name")), policy)?;
+        }
+        Ok(())
+    }
+
+    pub fn has_ended(&self, policy: Propagation) -> Result<bool> {
+        let left = if policy == Propagation::Orphan { self.live_owners()? } else { self.pods()? };
+        Ok(left.is_empty())
+    }
+
+    pub fn patch_first_pod(&self, metadata: &Value) -> Result<()> {
+        let Some(name) = self.first_pods.first() else { return Ok(()) };
+        self.api.patch_existing(&self.pod_path(name), &json!({ "metadata": metadata }))
+    }
+
+    /// How many of the first pods are gone.
+    pub fn lost_pods(&self) -> Result<usize> {
+        let pods = self.pods()?;
+        Ok(self.first_pods.iter().filter(|name| !pods.iter().any(|pod| pod.meta("name") == *name)).count())
+    }
+
+    pub fn delete_pods(&self) -> Result<()> {
+        self.api.delete(&self.pod_path(""), Propagation::Background).map(drop)
+    }
+
+    fn live_owners(&self) -> Result<Vec<Value>> {
+        self.api.list(&kinds::config_map().path(&self.namespace, ""))
+    }
+
+    fn pods(&self) -> Result<Vec<Value>> {
+        self.api.list(&self.pod_path(""))
+    }
+
+    fn pod_path(&self, name: &str) -> String {
+        kinds::pod().path(&self.namespace, name)
+    }
+}
