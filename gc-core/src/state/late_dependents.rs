@@ -39,6 +39,10 @@ impl LateDependents {
         self.of_orphaning.get(owner).is_some_and(|late| late.contains_key(&dependent.uid()))
     }
 
+    fn has_any(&self, owner: &Uid) -> bool {
+        self.of_orphaning.get(owner).is_some_and(|late| !late.is_empty())
+    }
+
     /// Whether a caught-up watch has shown the creation of this dependent during the owner's releases.
     pub(crate) fn is_replacement(&self, owner: &Uid, dependent: &Uid) -> bool {
         self.of_orphaning.get(owner).and_then(|late| late.get(dependent)) == Some(&Arrival::Created)
@@ -85,9 +89,9 @@ impl State {
         for owner in terminating {
             let uid = owner.uid();
             if owners_before.contains(&uid) {
-                // The change may have repaired a dependent whose release has failed.
-                let is_late = before.is_some_and(|node| self.late.is_late(&uid, node));
-                if is_orphaning_in(owner, seen.namespace) && !is_late {
+                // The change may have repaired a dependent whose release has failed. But an attempt also releases the
+                // late dependents, which an operator would replace again, so such an owner waits for its back-off.
+                if is_orphaning_in(owner, seen.namespace) && !self.late.has_any(&uid) {
                     effects.push(Effect::AttemptToOrphan(uid));
                 }
             } else if self.was_orphaned(&owner) && self.needs_release(&uid, arrival) {

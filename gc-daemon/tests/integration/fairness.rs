@@ -88,7 +88,7 @@ fn f2_slow_searches_do_not_delay_other_orphans() {
 /// A tenant deletes more owners than there are workers, and orphaning each owner's dependents takes half a minute. An
 /// owner in another namespace must still be deleted in time.
 #[test]
-fn f2_owners_with_many_dependents_take_turns() {
+fn f2_owners_with_many_dependents_leave_workers() {
     let owners: Vec<String> = (0..6).map(|i| format!("cm/owner-{i} @tenant")).collect();
     let dependents =
         (0..3_600).map(|i| format!("\nsecret/dependent-{i} @tenant owners=[cm/owner-{}]", i % 6));
@@ -278,23 +278,17 @@ fn f3_large_orphaning_owners_are_read_one_by_one() {
     assert!(reads.filter(|it| it.time < first_ends_at).count() <= 1);
 }
 
-/// Four owners occupy all workers. Each has a dependent that is slow to read, and whose patches always conflict. A
-/// fifth owner must get a worker before any dependent has been patched ten times. An attempt gives up only after ten
-/// retries.
+/// A tenant has more owners than there are workers, and no release is answered.
 #[test]
-fn f2_conflicts_do_not_hold_orphan_workers() {
-    // There are four orphan workers, including the two spare ones. The circuit breaker allows two concurrent requests
-    // per kind here, so it takes two kinds to keep all four busy.
-    let dependent = |n: usize| format!("{}/dependent-{n} @ns", ["secret", "po"][n % 2]);
-    let objects = (0..5).map(|n| format!("cm/owner-{n} @ns\n{} owners=[cm/owner-{n}]\n", dependent(n)));
-    let world = World::with(&objects.collect::<String>(), &["--concurrent-gc-syncs=2"], |_| {});
-    let conflict = status(409, "Conflict", "");
-    world.fault(FaultRule::new("*/dependent-*", conflict).for_method(Method::Patch));
-    world.fault(delay("*/dependent-*", 300).for_method(Method::Get));
-    (0..5).for_each(|n| world.delete(&format!("cm/owner-{n} @ns"), "Orphan"));
-    let patches = |world: &World, n: usize| world.count(Method::Patch, &path(&dependent(n)));
-    world.until("each owner has had a worker", |world| (0..5).all(|n| 0 < patches(world, n)));
-    assert!((0..5).all(|n| patches(&world, n) < 10));
+fn f2_hanging_releases_leave_workers_for_others() {
+    let pair = |n: usize| format!("cm/owner-{n} @ns\nsecret/dependent-{n} @ns owners=[cm/owner-{n}]\n");
+    let tenant: String = (0..40).map(pair).collect();
+    let world = World::new(&(tenant + "cm/owner @others\nsecret/kept @others owners=[cm/owner]"));
+    world.fault(FaultRule::new("*/dependent-*", NEVER).for_method(Method::Patch));
+    (0..40).for_each(|n| world.delete(&format!("cm/owner-{n} @ns"), "Orphan"));
+    world.until("releases hang", |world| 16 <= world.count_where(|it| it.method == Method::Patch));
+    world.delete("cm/owner @others", "Orphan");
+    others_are_collected(&world);
 }
 
 /// An owner reference to an object of the core group.

@@ -218,23 +218,37 @@ impl CircuitBreaker {
         admission
     }
 
-    /// Decides for a write, if the last one to its resource and namespace was slow or has timed out. Such writes share
-    /// three quarters of the workers, until one fails although it had [`SLOW_WRITE_TIMEOUT`](crate::SLOW_WRITE_TIMEOUT).
+    /// Decides for a write that may take [`SLOW_WRITE_TIMEOUT`](crate::SLOW_WRITE_TIMEOUT). A write on its own thread
+    /// always may, except after a 429. Those of workers may if the last write to the resource was slow in some
+    /// namespace, until one of their own namespace fails. They share three quarters of the workers.
     /// Report the result with [`CircuitBreaker::finish_slow_write`].
     ///
     /// For `None`, use [`CircuitBreaker::admit`] and [`CircuitBreaker::finish_write`].
     pub fn admit_slow_write(&mut self, target: &Target, waiter: Waiter, now: Duration) -> Option<Admission> {
-        if !self.slow_writes.is_expected(target, now) || now < self.circuit(&target.resource).busy_until {
+        let circuit = self.circuit(&target.resource);
+        if now < circuit.busy_until {
+            return None;
+        }
+        if waiter == Waiter::OwnThread {
+            return Some(Admission::Send);
+        }
+        let has_failed = circuit.has_failed_in(&target.namespace);
+        let is_expected = self.slow_writes.is_expected(target, now);
+        // A webhook usually applies to many namespaces, and each would otherwise have to time out first.
+        let is_possible = !has_failed && self.slow_writes.is_expected_of(&target.resource, now);
+        if !is_expected && !is_possible {
             return None;
         }
         let free = self.workers.saturating_sub(self.untrusted_requests(now));
-        if waiter == Waiter::OwnThread || self.slow_writes.take_worker(&target.namespace, free) {
+        if self.slow_writes.take_worker(&target.namespace, free) {
             return Some(Admission::Send);
         }
-        Some(postpone_quietly(self.slow_writes.postponed(target)?, now))
+        // A namespace that may be healthy does not wait for a place, but tries with a short timeout.
+        let postponed = self.slow_writes.postponed(target).filter(|_| is_expected)?;
+        Some(postpone_quietly(postponed, now))
     }
 
-    /// Whether [`CircuitBreaker::admit_slow_write`] applies to any resource in this namespace.
+    /// Whether the last write to any resource in this namespace was slow, and the next is worth the wait.
     pub fn has_slow_writes(&self, namespace: &str, now: Duration) -> bool {
         self.slow_writes.is_expected_in(namespace, now)
     }
@@ -262,9 +276,11 @@ impl CircuitBreaker {
         now: Duration,
         end: RequestEnd,
     ) {
-        if waiter == Waiter::Worker {
-            self.slow_writes.release_worker(&target.namespace);
+        if waiter == Waiter::OwnThread {
+            // It has occupied no worker, so it must not make the other requests of its namespace count as slow.
+            return self.circuit(&target.resource).finish(&target.namespace, sent_at, now, end);
         }
+        self.slow_writes.release_worker(&target.namespace);
         self.finish_write(target, sent_at, now, end);
         if end == RequestEnd::Failed {
             self.slow_writes.set_failing(target, true);
@@ -350,6 +366,15 @@ impl CircuitBreaker {
     pub fn response_timeout(&self, resource: &ApiResource, now: Duration) -> Duration {
         let slowest = self.circuits.get(resource).map_or(Duration::ZERO, |circuit| circuit.slowest(now));
         slowest.saturating_mul(TIMEOUT_FACTOR).max(TIMEOUT_MIN)
+    }
+
+    /// The timeout of a write that [`CircuitBreaker::admit`] has admitted. Such writes can occupy all workers, so the
+    /// timeout grows only for a namespace whose own writes were slow.
+    pub fn write_timeout(&self, target: &Target, now: Duration) -> Duration {
+        match self.slow_writes.has_occurred(target, now) {
+            true => self.response_timeout(&target.resource, now),
+            false => TIMEOUT_MIN,
+        }
     }
 
     /// Postpones an item that was waiting for the result of another worker's request to `resource`. Call this when that
@@ -505,8 +530,13 @@ impl Circuit {
     /// Whether the resource counts as broken for requests in `namespace`. Requests that fail quickly occupy no workers,
     /// so they only restrict the namespaces that sent them (F2).
     fn is_broken_for(&self, namespace: &str, now: Duration) -> bool {
-        let has_failed = || self.unanswered.get(namespace).is_some_and(|it| it.has_failed);
-        self.is_unresponsive || self.has_late_request(now) || self.broken_since.is_some() && has_failed()
+        self.is_unresponsive
+            || self.has_late_request(now)
+            || self.broken_since.is_some() && self.has_failed_in(namespace)
+    }
+
+    fn has_failed_in(&self, namespace: &str) -> bool {
+        self.unanswered.get(namespace).is_some_and(|it| it.has_failed)
     }
 
     fn has_late_request(&self, now: Duration) -> bool {

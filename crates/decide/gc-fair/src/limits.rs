@@ -12,9 +12,9 @@ pub enum Class {
     ManyOwnersBriefly,
     /// An attempt that reads or changes an object with a huge number of owner references.
     HugeObject,
-    /// An orphaning owner that keeps its worker after its turn has ended.
+    /// An orphaning owner that keeps its worker after its turn has ended. gc-daemon uses [`Class::Orphaning`].
     LongOrphaning,
-    /// An orphaning owner that patches a batch of its dependents.
+    /// An orphaning owner that patches a batch of its dependents. gc-daemon uses [`Class::ReleaseThread`].
     Releases,
     /// A read that checks whether an owner exists that is known only from references.
     VirtualOwnerRead,
@@ -24,6 +24,10 @@ pub enum Class {
     FirstSearch,
     /// A search in a namespace that was searched recently.
     RepeatedSearch,
+    /// An attempt of an orphaning owner.
+    Orphaning,
+    /// An additional thread that releases the dependents of an orphaning owner.
+    ReleaseThread,
 }
 
 /// The limits of one class.
@@ -31,7 +35,7 @@ pub enum Class {
 pub(crate) struct Limit {
     /// The number of slots for all namespaces together.
     pub total: usize,
-    pub one_per: OnePer,
+    pub share: Share,
     /// A slot counts towards `total` only for this long.
     pub counts_for: Duration,
     /// After this time, the holder must give up its slot if another namespace waits for one.
@@ -41,14 +45,16 @@ pub(crate) struct Limit {
     pub retry: Retry,
 }
 
-/// What may hold only one slot of a class at a time.
+/// How many slots of a class one namespace may hold.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum OnePer {
-    Namespace,
-    /// The object that is named in the request for the slot.
-    Object,
-    /// Nothing: a namespace may hold any number of slots.
-    Nothing,
+pub(crate) enum Share {
+    One,
+    /// One for each object that is named in a request for a slot.
+    OnePerObject,
+    /// Four fifths of the slots that other namespaces have left, so that the next namespace finds some too. It always
+    /// gets its first slot, even beyond the total.
+    Most,
+    All,
 }
 
 /// When work that gets no slot is tried again.
@@ -56,8 +62,8 @@ pub(crate) enum OnePer {
 pub(crate) enum Retry {
     /// Namespaces get free slots in the order in which they asked. Retries come after `delay` or more, `step` apart.
     InTurn { delay: Duration, step: Duration },
-    /// The retries of each namespace are `step` apart. One tenant's retries do not delay those of other tenants.
-    PerNamespace { step: Duration },
+    /// The retries of each namespace come after `delay` or more, `step` apart. They do not delay those of other tenants.
+    PerNamespace { delay: Duration, step: Duration },
     /// The caller keeps its own order of the waiting work. It asks again when a slot is released, or after `delay`.
     ByCaller { delay: Duration },
 }
@@ -71,7 +77,7 @@ impl Class {
         // have tens of thousands, so the retries are spread out.
         let long_attempts = |total: usize| Limit {
             total: total.max(1),
-            one_per: OnePer::Namespace,
+            share: Share::One,
             counts_for: Duration::MAX,
             expires_after: Duration::MAX,
             threads: 1,
@@ -87,16 +93,34 @@ impl Class {
             // A response with such an object takes up to 15 MB (F3). The slots are separate, so that other long attempts
             // do not wait for these objects.
             Class::HugeObject => long_attempts(workers / 8),
-            // An owner that gives up its worker may have to repeat work. Those with a slot never do, so some finish.
+            // An attempt keeps its worker until it ends, because a new attempt would also release the objects that an
+            // operator has created as replacements. The spare workers are left for the first owners of other namespaces.
+            Class::Orphaning => Limit {
+                share: Share::Most,
+                retry: Retry::PerNamespace {
+                    delay: Duration::from_millis(100),
+                    step: Duration::from_millis(1),
+                },
+                ..long_attempts(workers)
+            },
+            // If each patch waits for a webhook, only more patches at once shorten the deletion. kube-controller-manager
+            // has no limit, and needs a gigabyte of memory for 5,000 dependents.
+            Class::ReleaseThread => Limit {
+                share: Share::Most,
+                retry: Retry::ByCaller { delay: SECOND },
+                ..long_attempts(workers.saturating_mul(4))
+            },
+            // These two keep their limits for other programs that use them.
             Class::LongOrphaning => long_attempts(workers / 4),
-            // One tenant must not occupy all connections for a resource. kube-controller-manager has no limit on the
-            // threads, and needs a gigabyte of memory for 5,000 dependents.
-            Class::Releases => Limit { one_per: OnePer::Nothing, threads: 16, ..unlimited },
+            Class::Releases => Limit { share: Share::All, threads: 16, ..unlimited },
             // References can name one slow object with thousands of UIDs. Waiting for its read could occupy all workers.
             // The step is usually enough for one read.
             Class::VirtualOwnerRead => Limit {
-                one_per: OnePer::Object,
-                retry: Retry::PerNamespace { step: Duration::from_millis(10) },
+                share: Share::OnePerObject,
+                retry: Retry::PerNamespace {
+                    delay: Duration::from_millis(10),
+                    step: Duration::from_millis(10),
+                },
                 ..unlimited
             },
             // Each search takes several threads and connections.

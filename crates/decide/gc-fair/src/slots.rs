@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use hashbrown::{HashMap, HashSet};
 
-use crate::limits::{Class, Limit, OnePer, Retry};
+use crate::limits::{Class, Limit, Retry, Share};
 use crate::postponed::Postponed;
 
 /// A namespace loses its place in [`Pool::waiting`] if its retry is overdue by this long. The retry may never come, for
@@ -183,15 +183,20 @@ impl<N: Clone + Eq + Hash> Pool<N> {
     /// Whether the only slot that this namespace or object may hold is taken.
     fn is_held_by(&self, namespace: &N, object: u64) -> bool {
         let mut own = self.holders.iter().filter(|holder| holder.namespace == *namespace);
-        match self.limit.one_per {
-            OnePer::Namespace => own.next().is_some(),
-            OnePer::Object => own.any(|holder| holder.object == object),
-            OnePer::Nothing => false,
+        match self.limit.share {
+            Share::One => own.next().is_some(),
+            Share::OnePerObject => own.any(|holder| holder.object == object),
+            Share::Most | Share::All => false,
         }
     }
 
     /// Whether a slot is left after those that are taken, and those for namespaces that have waited longer.
     fn has_room_for(&self, namespace: &N, now: Duration) -> bool {
+        if let Share::Most = self.limit.share {
+            let own = self.holders.iter().filter(|holder| holder.namespace == *namespace).count();
+            let left_by_others = self.limit.total.saturating_sub(self.holders.len() - own);
+            return own == 0 || own < left_by_others - left_by_others.div_ceil(5);
+        }
         self.taken(now) + self.waiting(now).take_while(|it| *it != namespace).count() < self.limit.total
     }
 
@@ -223,11 +228,11 @@ impl<N: Clone + Eq + Hash> Pool<N> {
     fn postpone(&mut self, namespace: &N, now: Duration) -> Duration {
         match self.limit.retry {
             Retry::InTurn { delay, step } => self.retries.delay(now, delay, step),
-            Retry::PerNamespace { step } => {
+            Retry::PerNamespace { delay, step } => {
                 if POSTPONED_NAMESPACES_MAX <= self.retries_of.len() {
                     self.retries_of.clear();
                 }
-                self.retries_of.entry(namespace.clone()).or_default().delay(now, step, step)
+                self.retries_of.entry(namespace.clone()).or_default().delay(now, delay, step)
             }
             Retry::ByCaller { delay } => delay,
         }

@@ -1,6 +1,6 @@
 //! Writes that take seconds, but may well succeed: a webhook with `failurePolicy: Ignore` hangs until its timeout (F1).
 //!
-//! They say nothing about reads or other namespaces, so they are counted apart from their resource's circuit.
+//! They say nothing about reads, so they are counted apart from their resource's circuit.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,13 +22,13 @@ const REMEMBERED_FOR: Duration = Duration::from_secs(60);
 pub enum Waiter {
     /// A worker, which other objects need too.
     Worker,
-    /// An additional thread of an owner that may keep its worker anyway. The caller limits these threads.
+    /// A thread that the caller has taken from the share of the namespace, so that no other namespace waits for it.
     OwnThread,
 }
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SlowWrites {
-    /// The last write of each resource and namespace, if it was slow. Each took a worker for a second, which bounds
+    /// The last slow write of each resource and namespace. Each took a thread for a second, which bounds
     /// their number.
     last: HashMap<Arc<ApiResource>, HashMap<String, LastWrite>>,
     /// The namespace of each slow write for which a worker waits.
@@ -38,6 +38,8 @@ pub(crate) struct SlowWrites {
 #[derive(Clone, Debug, Default)]
 struct LastWrite {
     ended_at: Duration,
+    /// Whether a later write has ended quickly.
+    is_outdated: bool,
     /// Whether a write has failed despite [`SLOW_WRITE_TIMEOUT`], and none was answered since then.
     is_failing: bool,
     postponed: Postponed,
@@ -46,8 +48,18 @@ struct LastWrite {
 impl SlowWrites {
     /// Whether the next write to `target` will probably be slow, and is worth the wait.
     pub(crate) fn is_expected(&self, target: &Target, now: Duration) -> bool {
-        let last = self.last.get(&target.resource).and_then(|namespaces| namespaces.get(&target.namespace));
-        last.is_some_and(|last| last.is_worth_waiting(now))
+        self.recent(target, now).is_some_and(|last| last.is_worth_waiting(now))
+    }
+
+    /// Whether any recent write to this resource and namespace was slow.
+    pub(crate) fn has_occurred(&self, target: &Target, now: Duration) -> bool {
+        self.recent(target, now).is_some()
+    }
+
+    /// Like [`SlowWrites::is_expected`], for any namespace.
+    pub(crate) fn is_expected_of(&self, resource: &ApiResource, now: Duration) -> bool {
+        let mut writes = self.last.get(resource).into_iter().flat_map(HashMap::values);
+        writes.any(|last| last.is_worth_waiting(now))
     }
 
     /// The same for any resource.
@@ -62,8 +74,8 @@ impl SlowWrites {
     /// Takes one of `workers`, if enough remain for other objects.
     pub(crate) fn take_worker(&mut self, namespace: &str, workers: usize) -> bool {
         let is_first = !self.in_flight.iter().any(|it| it == namespace);
-        // The first write of a namespace need not wait for all those of another.
-        let places = if is_first { workers * 9 / 10 } else { workers * 3 / 4 };
+        // The first write of a namespace need not wait for all those of another. The spare workers remain.
+        let places = if is_first { workers } else { workers * 3 / 4 };
         let has_place = self.in_flight.len() < places.max(1);
         if has_place {
             self.in_flight.push(namespace.to_owned());
@@ -84,8 +96,8 @@ impl SlowWrites {
     /// Records a write that the server has received.
     pub(crate) fn observe(&mut self, target: &Target, took: Duration, now: Duration) {
         if took < SLOW_AFTER {
-            if let Some(namespaces) = self.last.get_mut(&target.resource) {
-                namespaces.remove(&target.namespace);
+            if let Some(last) = self.last_write(target) {
+                last.is_outdated = true;
             }
             return;
         }
@@ -94,7 +106,9 @@ impl SlowWrites {
         }
         self.last.retain(|_, namespaces| !namespaces.is_empty());
         let namespaces = self.last.entry(Arc::clone(&target.resource)).or_default();
-        namespaces.entry_ref(&target.namespace).or_default().ended_at = now;
+        let last = namespaces.entry_ref(&target.namespace).or_default();
+        last.ended_at = now;
+        last.is_outdated = false;
     }
 
     pub(crate) fn set_failing(&mut self, target: &Target, is_failing: bool) {
@@ -108,6 +122,11 @@ impl SlowWrites {
         self.last.clear();
     }
 
+    fn recent(&self, target: &Target, now: Duration) -> Option<&LastWrite> {
+        let last = self.last.get(&target.resource)?.get(&target.namespace)?;
+        (now < last.ended_at + REMEMBERED_FOR).then_some(last)
+    }
+
     fn last_write(&mut self, target: &Target) -> Option<&mut LastWrite> {
         self.last.get_mut(&target.resource)?.get_mut(&target.namespace)
     }
@@ -115,6 +134,6 @@ impl SlowWrites {
 
 impl LastWrite {
     fn is_worth_waiting(&self, now: Duration) -> bool {
-        !self.is_failing && now < self.ended_at + REMEMBERED_FOR
+        !self.is_failing && !self.is_outdated && now < self.ended_at + REMEMBERED_FOR
     }
 }

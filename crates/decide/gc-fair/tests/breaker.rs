@@ -474,7 +474,6 @@ fn f1_slow_writes_leave_a_quarter_of_workers() {
     assert_eq!(breaker.admit_slow_write(&pods, Waiter::OwnThread, ms(2_000)), Some(Admission::Send));
 
     let other = in_namespace(&pods, "other");
-    assert_eq!(breaker.admit_slow_write(&other, Waiter::Worker, ms(9_000)), None);
     assert_eq!(breaker.admit(&other, ms(9_000)), Admission::Send);
     answer(&mut breaker, &other, ms(9_000), ms(9_001));
     assert_eq!(send_all(&mut breaker.clone(), &other, ms(9_001)), 5);
@@ -493,9 +492,40 @@ fn f1_failure_or_fast_answer_ends_slow_writes() {
         let mut breaker = after_a_timeout(&pods);
         breaker.admit_slow_write(&pods, Waiter::Worker, ms(2_000));
         breaker.finish_slow_write(&pods, Waiter::Worker, ms(2_000), ms(now), end);
-        assert_eq!(breaker.admit_slow_write(&pods, Waiter::OwnThread, ms(13_000)), None, "{end:?}");
+        assert_eq!(breaker.admit_slow_write(&pods, Waiter::Worker, ms(13_000)), None, "{end:?}");
         breaker.finish_write(&pods, ms(13_000), ms(23_000), RequestEnd::Answered);
         assert!(breaker.has_slow_writes("ns", ms(23_000)));
         assert!(!breaker.has_slow_writes("ns", ms(83_000)));
     }
+}
+
+#[test]
+fn f1_own_threads_wait_only_after_429() {
+    let pods = resource("pods");
+    let mut breaker = CircuitBreaker::new(WORKERS);
+    for end in [RequestEnd::Answered, RequestEnd::Failed].repeat(30) {
+        assert_eq!(breaker.admit_slow_write(&pods, Waiter::OwnThread, ms(0)), Some(Admission::Send));
+        breaker.finish_slow_write(&pods, Waiter::OwnThread, ms(0), ms(800), end);
+    }
+    // The owners of these pods can be read.
+    let owners = resource("owners");
+    breaker.admit(&owners, ms(800));
+    answer(&mut breaker, &owners, ms(800), ms(1_500));
+    assert_eq!(send_all(&mut breaker, &owners, ms(1_500)), WORKERS);
+
+    breaker.finish_slow_write(&pods, Waiter::OwnThread, ms(2_000), ms(2_000), RequestEnd::Busy(ms(1_000)));
+    assert_eq!(breaker.admit_slow_write(&pods, Waiter::OwnThread, ms(2_999)), None);
+    assert_eq!(breaker.admit_slow_write(&pods, Waiter::OwnThread, ms(3_000)), Some(Admission::Send));
+}
+
+#[test]
+fn f1_second_slow_namespace_leaves_workers_too() {
+    let first = resource("pods");
+    let mut breaker = after_a_timeout(&first);
+    let second = in_namespace(&first, "second");
+    assert_eq!(send_slow_writes(&mut breaker, &second, ms(2_000)), 15);
+    assert_eq!(breaker.admit_slow_write(&second, Waiter::Worker, ms(2_000)), None);
+    assert_eq!(breaker.write_timeout(&second, ms(2_000)), ms(2_000));
+    assert_eq!(breaker.write_timeout(&first, ms(2_000)), ms(8_000));
+    assert_eq!(send_slow_writes(&mut breaker, &in_namespace(&first, "third"), ms(2_000)), 1);
 }

@@ -136,3 +136,13 @@ fn f4_cap_only_lowers_the_number_of_slots() {
     slots.cap(Search, 1_000);
     assert_eq!(take_all(&mut slots, Search, START).len(), 32 - 3);
 }
+
+#[test]
+fn f2_orphaning_namespace_leaves_slots_for_the_next() {
+    for (class, shares) in [(Orphaning, [16, 3, 1, 1]), (ReleaseThread, [64, 12, 3, 1])] {
+        let mut slots = Slots::new(20);
+        let take_share =
+            |namespace| (0..100).filter(|_| slots.take(class, &namespace, START).is_ok()).count();
+        assert_eq!([1, 2, 3, 4].map(take_share), shares);
+    }
+}

@@ -54,8 +54,8 @@ pub(crate) fn for_searches(limit: u64) -> u64 {
     (limit / 8).min(128)
 }
 
-/// The number of connections for releases that wait for a hanging webhook. With a low `limit`, watches need the files
-/// more urgently.
+/// The number of additional connections for releases, which may wait for a webhook. With a low `limit`, watches need
+/// the files more urgently.
 pub fn for_slow_releases(limit: u64, workers: usize) -> usize {
     if limit < 4_096 { 0 } else { workers.saturating_mul(4).min(256) }
 }

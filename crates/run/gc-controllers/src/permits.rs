@@ -79,7 +79,8 @@ impl Permits {
                 Admission::Send => {
                     let response_timeout = match kind {
                         RequestKind::SlowWrite(_) => SLOW_WRITE_TIMEOUT,
-                        RequestKind::Read | RequestKind::Write => breaker.response_timeout(resource, sent_at),
+                        RequestKind::Write => breaker.write_timeout(target, sent_at),
+                        RequestKind::Read => breaker.response_timeout(resource, sent_at),
                     };
                     // Another permit may be free, so wake a waiting worker.
                     self.wake(breaker, resource);
@@ -124,11 +125,6 @@ impl Permits {
     /// be responding, so earlier failures are no longer relevant.
     pub(crate) fn reset(&self) {
         lock(&self.breaker).reset();
-    }
-
-    /// See [`CircuitBreaker::has_slow_writes`].
-    pub(crate) fn has_slow_writes(&self, namespace: &str) -> bool {
-        lock(&self.breaker).has_slow_writes(namespace, self.start.elapsed())
     }
 
     /// The number of unresponsive resources.

@@ -6,6 +6,8 @@ use std::time::{Duration, Instant};
 use gc_fair::{Class, Slot, Slots};
 use gc_threads::lock;
 
+use crate::open_files;
+
 /// The slots that all workers share. A namespace is identified by its flow ID. Each error is the retry delay.
 #[derive(Debug)]
 pub(crate) struct SharedSlots {
@@ -22,7 +24,11 @@ pub(crate) struct SlotGuard<'s> {
 
 impl SharedSlots {
     pub(crate) fn new(workers: usize) -> SharedSlots {
-        SharedSlots { slots: Mutex::new(Slots::new(workers)), start: Instant::now() }
+        // Without additional connections, the threads use those that the workers leave.
+        let connections = open_files::for_slow_releases(open_files::limit(), workers);
+        let mut slots = Slots::new(workers);
+        slots.cap(Class::ReleaseThread, connections.max(workers));
+        SharedSlots { slots: Mutex::new(slots), start: Instant::now() }
     }
 
     /// See [`Slots::take`].
@@ -68,11 +74,6 @@ impl SlotGuard<'_> {
     /// See [`Slots::must_yield`].
     pub(crate) fn must_yield(&self) -> bool {
         lock(&self.shared.slots).must_yield(self.slot, self.shared.start.elapsed())
-    }
-
-    /// See [`Slots::threads`].
-    pub(crate) fn threads(&self) -> usize {
-        lock(&self.shared.slots).threads(self.slot)
     }
 }
 

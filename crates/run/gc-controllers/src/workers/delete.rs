@@ -12,7 +12,7 @@ use log::warn;
 
 use super::advice;
 use super::owner_reads::{Next, OwnerReads};
-use super::shared::{LONG_CONFLICTS_MAX, Shared, is_conflict, parts_to_read};
+use super::shared::{Shared, is_conflict, parts_to_read};
 use crate::not_sent::NotSent;
 
 /// The retry delay for delete attempts while the event loop has not yet loaded the previous leader's held cascades.
@@ -20,6 +20,9 @@ const INHERIT_DELAY: Duration = Duration::from_secs(1);
 /// If a failed attempt ends with this many rejected DELETE requests in a row, the object changes faster than a request
 /// can travel. One conflict is normal, and so is a second one with a lagging watch.
 const DELETE_CONFLICTS_MIN: usize = 5;
+/// Limits the retries of a long attempt after conflicts, because each retry may read all owners again (F2). The first
+/// retry is cheap, because it uses the cached proofs of absence.
+const LONG_CONFLICTS_MAX: usize = 1;
 
 /// Runs one attempt. Returns `None` if the program stops first. Sets `polls_owner` to [`DeleteAttempt::polls_owner`].
 pub(super) fn attempt_to_delete(shared: &Shared, uid: &Uid, polls_owner: &mut bool) -> Option<Outcome> {

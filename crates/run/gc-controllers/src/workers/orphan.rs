@@ -1,13 +1,12 @@
 //! Runs an [`OrphanAttempt`]: releases the owner's dependents, waits for a search, and removes the finalizer.
 
-use std::sync::OnceLock;
 use std::time::Duration;
 
 use gc_client::wire::Parts;
 use gc_core::journal::Reason;
 use gc_core::recording::{AttemptId, AttemptStep};
 use gc_core::{FoundDependents, OrphanAttempt, OrphanStep, Outcome, Reply, Request, State};
-use gc_fair::Class;
+use gc_fair::{Class, Waiter};
 use gc_graph::{Node, Uid};
 use gc_telemetry::failures::FAILURES_MIN;
 
@@ -16,9 +15,6 @@ use super::release::{Released, release_all};
 use super::shared::Shared;
 use crate::not_sent::NotSent;
 use crate::searches::Owner;
-
-/// How long a worker may spend orphaning one owner's dependents while other owners wait (F2).
-const ORPHAN_TURN: Duration = Duration::from_secs(1);
 
 /// The retry delay for an orphaning owner that cannot join a search for dependents, because `Searches` has reached a
 /// limit on waiting owners or their memory.
@@ -44,6 +40,13 @@ pub(super) fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
 }
 
 fn run_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
+    // Without a slot, the result of a search stays where it is until the next try.
+    let _slot = match shared.take_slot(Class::Orphaning, uid) {
+        Ok(slot) => slot,
+        Err(delay) => {
+            return Some(Outcome::RetryAfter(delay, "other owners of its namespace go first".into()));
+        }
+    };
     let id = || AttemptId::Orphan(uid.clone());
     let (mut attempt, mut recorded) = match shared.searches.take(uid) {
         Owner::New => (OrphanAttempt::new(uid.clone()), AttemptStep::first(id())),
@@ -53,13 +56,6 @@ fn run_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
             (*attempt, AttemptStep { found, ..AttemptStep::next(id()) })
         }
     };
-    let turn_ends_at = shared.now() + ORPHAN_TURN;
-    // An attempt that yields its worker forgets which dependents it has orphaned, and repeats that work if the graph is
-    // stale. To guarantee progress, an attempt with a slot of `LongOrphaning` never yields.
-    let slot = OnceLock::new();
-    let take_slot = || shared.take_slot(Class::LongOrphaning, uid);
-    let keep_worker = || slot.get_or_init(take_slot).is_ok();
-    let must_yield = || turn_ends_at <= shared.now() && !shared.to_orphan.is_empty() && !keep_worker();
     let (mut reply, mut is_replayable) = (None, true);
     loop {
         // A recording does not have the outcome of a release that was put off, so a replay would end this attempt
@@ -88,11 +84,7 @@ fn run_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
                 });
             }
             OrphanStep::Release(releases) => {
-                let outcomes = release_all(shared, uid, &releases, must_yield, keep_worker);
-                if outcomes.len() < releases.len() {
-                    return Some(after_yield(outcomes));
-                }
-                for Released { dependent, outcome, was_put_off } in outcomes {
+                for Released { dependent, outcome, was_put_off } in release_all(shared, uid, &releases) {
                     is_replayable &= !was_put_off;
                     attempt.released(&dependent, outcome);
                 }
@@ -106,19 +98,12 @@ fn send_for_owner(shared: &Shared, owner: &Uid, request: &Request) -> Result<Rep
     let Request::Read(target) = request else {
         // This is the patch that removes the finalizer. It takes no slot: without a free slot, the attempt would be
         // requeued and lose the result of its search for dependents.
-        return shared.send(request, Reason::DependentsDone, Parts::WithoutOwners);
+        return shared.send_as(Waiter::OwnThread, request, Reason::DependentsDone, Parts::WithoutOwners);
     };
     let slot = shared.is_huge(owner).then(|| shared.take_slot(Class::HugeObject, owner));
     let _slot = slot.transpose().map_err(NotSent::NoSlot)?;
     // Decode the owner references too: if one is malformed, the object must not be patched (S9).
     shared.read(target, Parts::Metadata)
-}
-
-/// The outcome for an owner that has yielded its worker: an immediate retry, unless a release failed or was postponed.
-fn after_yield(releases: Vec<Released>) -> Outcome {
-    let mut outcomes = releases.into_iter().map(|it| it.outcome);
-    let failure = outcomes.find(|it| matches!(it, Outcome::Retry(_) | Outcome::RetryAfter(..)));
-    failure.unwrap_or_else(|| Outcome::RetryAfter(Duration::ZERO, "other owners have their turn".into()))
 }
 
 fn wait_for_search() -> Outcome {

@@ -1,16 +1,16 @@
 //! Runs the [`ReleaseAttempt`]s that remove an orphaning owner from a batch of its dependents (O1).
 
-use std::time::Duration;
-
+use gc_client::RateToken;
 use gc_core::journal::Reason;
 use gc_core::recording::{AttemptId, AttemptStep};
 use gc_core::{Outcome, ReleaseAttempt, Step};
 use gc_fair::{Class, Waiter};
 use gc_graph::Uid;
-use gc_threads::in_parallel;
+use gc_threads::lock;
 
 use super::queues::queue_deletes;
-use super::shared::{LONG_CONFLICTS_MAX, Shared, is_conflict, parts_to_read};
+use super::release_threads::on_shared_threads;
+use super::shared::{Shared, parts_to_read};
 use crate::not_sent::wait_for_slot;
 
 /// How the release of one dependent has ended.
@@ -27,64 +27,36 @@ impl Released {
     }
 }
 
-/// Orphans the dependents in parallel. Dependents are skipped while `must_yield` is true, and are missing from the
-/// result. `keep_worker` tries to get the slot with which the owner need not yield.
-pub(super) fn release_all(
-    shared: &Shared,
-    owner: &Uid,
-    releases: &[ReleaseAttempt],
-    must_yield: impl Fn() -> bool + Sync,
-    keep_worker: impl FnOnce() -> bool,
-) -> Vec<Released> {
-    // If each patch waits for a webhook, only more patches at once shorten the batch.
-    let is_slow = has_slow_writes(shared, releases);
-    let own_threads =
-        if is_slow && keep_worker() { shared.release_threads.take(releases.len()) } else { None };
-    let waiter = if own_threads.is_some() { Waiter::OwnThread } else { Waiter::Worker };
-    let release = |it: &&ReleaseAttempt| {
-        (!must_yield()).then(|| run_release(shared, (*it).clone(), waiter, &must_yield))
-    };
+/// Orphans the dependents in parallel.
+pub(super) fn release_all(shared: &Shared, owner: &Uid, releases: &[ReleaseAttempt]) -> Vec<Released> {
+    let release = |it: &&ReleaseAttempt| run_release(shared, (*it).clone());
     let (huge, small): (Vec<_>, Vec<_>) = releases.iter().partition(|it| shared.is_huge(it.uid()));
-    // Namespaces share the threads (F2). This owner's share is fixed until the batch has ended.
-    let share = shared.take_slot(Class::Releases, owner);
-    let threads = match &own_threads {
-        Some(own) => own.count,
-        None => share.as_ref().map_or(1, |share| share.threads()),
-    };
-    let mut outcomes = in_parallel(&small, threads, "orphan", release);
-    drop(share);
+    let mut outcomes = on_shared_threads(&shared.slots, shared.flow(owner), &small, release);
     // Huge dependents share one slot and are released one after the other, to limit memory (F3).
     match huge.first().map(|first| shared.take_slot(Class::HugeObject, first.uid())) {
         Some(Err(delay)) => {
-            outcomes.extend(huge.iter().map(|it| Some(Released::put_off(it, wait_for_slot(delay)))));
+            outcomes.extend(huge.iter().map(|it| Released::put_off(it, wait_for_slot(delay))));
         }
         Some(Ok(_slot)) => outcomes.extend(huge.iter().map(release)),
         None => {}
     }
-    let mut outcomes: Vec<Released> = outcomes.into_iter().flatten().collect();
-    if !is_slow && has_slow_writes(shared, releases) {
-        // The delays date from before the first timeout, when the resource seemed to be broken.
-        for released in outcomes.iter_mut().filter(|released| released.was_put_off) {
-            if let Outcome::RetryAfter(delay, _) = &mut released.outcome {
-                *delay = Duration::ZERO;
-            }
-        }
-    }
     outcomes
 }
 
-fn has_slow_writes(shared: &Shared, releases: &[ReleaseAttempt]) -> bool {
-    releases.first().is_some_and(|first| shared.has_slow_writes(first.uid()))
+/// With a rate limit, a release can wait for many seconds. It begins afterwards, so that its decision is fresh (S7).
+fn wait_for_turn(shared: &Shared) -> Option<RateToken<'_>> {
+    if !shared.context.settings.is_rate_limited || shared.context.writer.is_none() {
+        return None;
+    }
+    let _next = lock(&shared.next_release);
+    // This fails only if the program stops, and then no request is sent.
+    shared.context.client.wait_for_turn().ok()
 }
 
-fn run_release(
-    shared: &Shared,
-    mut release: ReleaseAttempt,
-    waiter: Waiter,
-    must_yield: impl Fn() -> bool,
-) -> Released {
+fn run_release(shared: &Shared, mut release: ReleaseAttempt) -> Released {
+    let _turn = wait_for_turn(shared);
     let id = AttemptId::Release(release.owner().clone(), release.uid().clone());
-    let (mut reply, mut conflicts) = (None, 0);
+    let mut reply = None;
     let put_off = loop {
         let recorded = AttemptStep { is_new: reply.is_none(), ..AttemptStep::next(id.clone()) };
         let request = match shared.step(recorded, reply, |state, now, reply| release.step(state, now, reply))
@@ -101,16 +73,10 @@ fn run_release(
             Step::Call(request) => request,
         };
         let parts = parts_to_read(release.needs_owner_references());
-        let answer = match shared.send_as(waiter, &request, Reason::Orphaned(release.owner()), parts) {
-            Ok(answer) => answer,
+        match shared.send_as(Waiter::OwnThread, &request, Reason::Orphaned(release.owner()), parts) {
+            Ok(answer) => reply = Some(answer),
             Err(not_sent) => break not_sent.outcome(&request),
-        };
-        // After a conflict, the release starts again and may read other owners, which can take seconds each time (F2).
-        conflicts += usize::from(is_conflict(&answer));
-        if is_conflict(&answer) && LONG_CONFLICTS_MAX < conflicts && must_yield() {
-            break Outcome::Retry("it keeps changing while other owners wait".into());
         }
-        reply = Some(answer);
     };
     Released::put_off(&release, put_off)
 }

@@ -1,37 +1,70 @@
-//! The additional threads for releases that each wait for a hanging webhook (F1).
+//! The additional threads of an orphaning owner, which namespaces share (F2).
 
 use std::sync::Mutex;
+use std::thread::{self, Builder};
 
-use gc_threads::lock;
+use gc_fair::Class;
+use gc_threads::{STACK_BYTES, lock};
 
-use crate::open_files;
+use crate::slots::{SharedSlots, SlotGuard};
 
-/// The number of threads that are not in use.
-#[derive(Debug)]
-pub(super) struct ReleaseThreads(Mutex<usize>);
-
-/// Dropping this value gives the threads back.
-pub(super) struct TakenThreads<'a> {
-    pool: &'a ReleaseThreads,
-    pub count: usize,
+/// Maps `work` over the items on the caller's thread, and on as many more as the namespace `flow` gets. The results
+/// are unordered.
+///
+/// An item can take seconds, so the share is not fixed: threads join when other owners have finished, and leave when
+/// other namespaces have arrived.
+pub(super) fn on_shared_threads<T: Sync, R: Send>(
+    slots: &SharedSlots,
+    flow: u64,
+    items: &[T],
+    work: impl Fn(&T) -> R + Sync,
+) -> Vec<R> {
+    let batch = Batch { slots, flow, waiting: Mutex::new(items.iter()), results: Mutex::default(), work };
+    thread::scope(|scope| {
+        while let Some(item) = batch.next_item() {
+            let waiting = lock(&batch.waiting).len();
+            for slot in (0..waiting).map_while(|_| batch.take_slot()) {
+                let builder = Builder::new().name("release".into()).stack_size(STACK_BYTES);
+                // If a thread cannot be started, the others process its items.
+                if builder.spawn_scoped(scope, || batch.help(slot)).is_err() {
+                    break;
+                }
+            }
+            batch.process(item);
+        }
+    });
+    std::mem::take(&mut *lock(&batch.results))
 }
 
-impl ReleaseThreads {
-    pub(super) fn new(workers: usize) -> ReleaseThreads {
-        ReleaseThreads(Mutex::new(open_files::for_slow_releases(open_files::limit(), workers)))
-    }
-
-    /// Takes up to `wanted` threads. `None` if all are in use.
-    pub(super) fn take(&self, wanted: usize) -> Option<TakenThreads<'_>> {
-        let mut free = lock(&self.0);
-        let count = wanted.min(*free);
-        *free -= count;
-        (0 < count).then(|| TakenThreads { pool: self, count })
-    }
+struct Batch<'a, T, R, W> {
+    slots: &'a SharedSlots,
+    flow: u64,
+    waiting: Mutex<std::slice::Iter<'a, T>>,
+    results: Mutex<Vec<R>>,
+    work: W,
 }
 
-impl Drop for TakenThreads<'_> {
-    fn drop(&mut self) {
-        *lock(&self.pool.0) += self.count;
+impl<'a, T, R, W: Fn(&T) -> R> Batch<'a, T, R, W> {
+    fn next_item(&self) -> Option<&'a T> {
+        lock(&self.waiting).next()
+    }
+
+    fn take_slot(&self) -> Option<SlotGuard<'a>> {
+        self.slots.take(Class::ReleaseThread, self.flow).ok()
+    }
+
+    fn process(&self, item: &T) {
+        let result = (self.work)(item);
+        lock(&self.results).push(result);
+    }
+
+    /// Processes items for as long as the namespace gets the slot again.
+    fn help(&self, mut slot: SlotGuard<'a>) {
+        while let Some(item) = self.next_item() {
+            self.process(item);
+            drop(slot);
+            let Some(next_slot) = self.take_slot() else { return };
+            slot = next_slot;
+        }
     }
 }

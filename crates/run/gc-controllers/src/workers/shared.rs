@@ -24,7 +24,6 @@ use gc_threads::lock;
 use hashbrown::HashMap;
 
 use super::record_signals::RecordSignals;
-use super::release_threads::ReleaseThreads;
 use super::shared_reads::Reads;
 use crate::context::Context;
 use crate::not_sent::NotSent;
@@ -35,10 +34,6 @@ use crate::send::send_unless_paused;
 use crate::slots::{SharedSlots, SlotGuard};
 use crate::state::{ControllerState, Reports};
 
-/// Limits the retries after conflicts, because each retry may read all owners again (F2). The limit applies to long
-/// delete attempts, and to orphan attempts that must yield their worker. The first retry is cheap, because it uses the
-/// cached proofs of absence.
-pub(super) const LONG_CONFLICTS_MAX: usize = 1;
 /// The maximum number of owners in the orphan record. They take 40 to 140 KB, and an object's annotations may have 256.
 const RECORDED_OWNERS_MAX: usize = 1_000;
 /// How long a worker waits for the orphan record before it begins an attempt that may have to be repeated.
@@ -72,7 +67,8 @@ pub(crate) struct Shared {
     /// poll. These attempts increase the back-off, but do not count as failures.
     pub(super) polls: Mutex<HashMap<Uid, u32>>,
     pub(super) slots: SharedSlots,
-    pub(super) release_threads: ReleaseThreads,
+    /// Held by the one release that waits for the rate limit, so that deletions do not wait behind all of them.
+    pub(super) next_release: Mutex<()>,
     /// Hashes a namespace name to its flow ID for fair queuing.
     hasher: RandomState,
 }
@@ -90,7 +86,7 @@ impl Shared {
                 scheduling.waiting_owners.clone(),
             ),
             slots: SharedSlots::new(context.settings.concurrent_gc_syncs),
-            release_threads: ReleaseThreads::new(context.settings.concurrent_gc_syncs),
+            next_release: Mutex::default(),
             state,
             to_delete,
             to_orphan,
@@ -203,12 +199,6 @@ impl Shared {
     pub(super) fn is_huge(&self, object: &Uid) -> bool {
         let state = lock(&self.state);
         state.graph().get(object).is_some_and(|node| node.named_owners().nth(HUGE_OBJECT_THRESHOLD).is_some())
-    }
-
-    /// Whether writes in the namespace of this object take seconds.
-    pub(super) fn has_slow_writes(&self, object: &Uid) -> bool {
-        let namespace = lock(&self.state).graph().get(object).map(|node| node.namespace().to_owned());
-        namespace.is_some_and(|namespace| self.scheduling.permits.has_slow_writes(&namespace))
     }
 
     /// Whether `--namespaces` excludes this object. An owner that is known only from references is never excluded,
