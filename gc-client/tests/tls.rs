@@ -194,6 +194,18 @@ fn r1_rotated_certificates_do_not_interrupt_streams() {
 }
 
 #[test]
+fn r2c_expiry_follows_the_rotated_certificate() {
+    let clients = Authority::new("clients");
+    let scratch = Scratch::new();
+    let (_server, client) = rotating(&scratch, &clients, &clients.client());
+    assert_eq!(client.certificate_expiry().unwrap().to_string(), "4096-01-01T00:00:00Z");
+    write_identity(&scratch, &clients.client_of_year(2990));
+    // The 401 makes the client read the files again.
+    server_version(&client).unwrap_err();
+    assert_eq!(client.certificate_expiry().unwrap().to_string(), "2990-12-31T00:00:00Z");
+}
+
+#[test]
 fn r1_incomplete_rotation_keeps_old_certificate() {
     let (clients, scratch) = (Authority::new("clients"), Scratch::new());
     let new = clients.client();

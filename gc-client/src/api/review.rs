@@ -38,9 +38,17 @@ impl Client {
     ///
     /// As [`Client::review`].
     pub fn is_allowed(&self, attributes: &Value) -> Result<bool, Error> {
+        Ok(self.review_own_access(attributes)?["allowed"] == true)
+    }
+
+    /// Like [`Client::is_allowed`], but returns the review's `status`, which also says whether an authorizer failed.
+    ///
+    /// # Errors
+    ///
+    /// As [`Client::review`].
+    pub fn review_own_access(&self, attributes: &Value) -> Result<Value, Error> {
         let spec = json!({ "resourceAttributes": attributes });
-        Ok(self.create_review("authorization.k8s.io/v1", "SelfSubjectAccessReview", &spec)?["allowed"]
-            == true)
+        self.create_review("authorization.k8s.io/v1", "SelfSubjectAccessReview", &spec)
     }
 
     fn create_review(&self, api_version: &str, kind: &str, spec: &Value) -> Result<Value, Error> {

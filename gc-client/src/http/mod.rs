@@ -259,6 +259,12 @@ impl Client {
         self.inner.server.warnings.take()
     }
 
+    /// When the client certificate in use expires. `None` if there is none, or if the client has other credentials,
+    /// such as a token or an exec plugin.
+    pub fn certificate_expiry(&self) -> Option<jiff::Timestamp> {
+        self.inner.session.certificate_expiry()
+    }
+
     /// The counters of this client's HTTP requests.
     pub fn request_counts(&self) -> RequestCounts {
         self.inner.server.counts.clone()

@@ -187,6 +187,15 @@ impl Session {
         }
     }
 
+    pub(crate) fn certificate_expiry(&self) -> Option<jiff::Timestamp> {
+        if !matches!(self.config.auth, Auth::None) {
+            return None;
+        }
+        let state = self.lock();
+        let (chain, _) = state.material.identity.as_ref()?;
+        certificates::expiry(chain)
+    }
+
     /// Returns a snapshot with the current credentials and new, empty connection pools. A request that uses it has to
     /// open a new connection.
     pub(crate) fn unconnected(&self) -> Result<Snapshot, Error> {

@@ -27,6 +27,11 @@ impl NamespaceFilter {
         NamespaceFilter { patterns: Some(patterns.into_iter().map(Into::into).collect()) }
     }
 
+    /// The patterns of [`NamespaceFilter::only`]. `None` if all objects are chosen.
+    pub fn patterns(&self) -> Option<&[String]> {
+        self.patterns.as_deref()
+    }
+
     /// Whether all objects are chosen, also the cluster-scoped ones.
     pub fn is_unlimited(&self) -> bool {
         self.patterns.is_none()

@@ -132,6 +132,13 @@ pub(crate) fn check_validity(pem: &PemText) -> Result<(), ConfigError> {
     ))
 }
 
+/// When the first certificate of a chain expires.
+pub(crate) fn expiry(chain: &PemText) -> Option<jiff::Timestamp> {
+    let leaf = certificates(chain).ok()?.first().and_then(fields::parse)?;
+    let since_epoch = leaf.tbs_certificate().validity().not_after.to_unix_duration();
+    jiff::Timestamp::UNIX_EPOCH.checked_add(since_epoch).ok()
+}
+
 /// Says when the certificate expired or becomes valid; `None` for other errors. The message leaves out the current
 /// time, so that the log can deduplicate it.
 pub(crate) fn explain_validity(error: &CertificateError) -> Option<String> {
