@@ -36,6 +36,23 @@ tests:
   - eval_time: 1h
     alertname: GcDaemonResourceNotListed
 
+- name: a certificate has 14 days and 30 minutes left, and is renewed after an hour
+  interval: 1m
+  input_series:
+  - series: gc_client_certificate_expiration_timestamp_seconds{job="gc-daemon", instance="a"}
+    values: 1211400x60 31536000x10
+  alert_rule_test:
+  - eval_time: 30m
+    alertname: GcDaemonCertificateExpires
+  - eval_time: 50m
+    alertname: GcDaemonCertificateExpires
+    exp_alerts:
+    - exp_labels: { severity: warning, instance: a }
+      exp_annotations:
+        summary: The client certificate of gc-daemon at a expires within 14 days, or has expired.
+  - eval_time: 65m
+    alertname: GcDaemonCertificateExpires
+
 - name: nothing runs
   interval: 1m
   input_series:

@@ -61,6 +61,13 @@ groups:
       severity: warning
     annotations:
       summary: The API server does not answer or refuses {{ $value | humanizePercentage }} of gc-daemon's requests.
+  - alert: GcDaemonCertificateExpires
+    expr: min by (instance) (gc_client_certificate_expiration_timestamp_seconds{job="gc-daemon"}) - time() < 14 * 86400
+    for: 10m
+    labels:
+      severity: warning
+    annotations:
+      summary: The client certificate of gc-daemon at {{ $labels.instance }} expires within 14 days, or has expired.
   - alert: GcDaemonObjectsFail
     expr: max(gc_failing_objects{job="gc-daemon"}) > 0
     for: 10m

@@ -11,6 +11,7 @@ mod orphan_record;
 mod process;
 mod world;
 
+mod account;
 mod after_30_s;
 mod cascades;
 mod chosen_namespaces;

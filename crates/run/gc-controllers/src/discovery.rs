@@ -1,6 +1,6 @@
 //! The discovery thread. It runs discovery every 30 seconds, and earlier if the event loop asks, for example after a
 //! CustomResourceDefinition has changed (S2). On request, it also reads the fields of CustomResourceDefinitions and
-//! APIServices that watches do not deliver (S8).
+//! APIServices that watches do not deliver (S8). With each discovery, it runs the checks of gc-daemon's account.
 
 use std::ops::ControlFlow;
 use std::time::Instant;
@@ -12,6 +12,7 @@ use log::{debug, info, warn};
 use serde::Deserialize;
 use serde_json::Value;
 
+use crate::account::{CertificateCheck, PermissionCheck};
 use crate::context::Context;
 
 /// A request from the event loop to the discovery thread.
@@ -31,7 +32,10 @@ pub(crate) enum Question {
 /// If a request fails, the thread sends no answer. The event loop asks again after the next discovery response.
 pub(crate) fn run(context: &Context, questions: &Receiver<Question>, answers: &Sender<Input>) {
     let (client, mut schedule, mut is_failing) = (&context.client, Schedule::default(), false);
+    let mut certificate = CertificateCheck::default();
+    let mut permissions = PermissionCheck::default();
     loop {
+        certificate.run(context);
         let began = Instant::now();
         let answer = discover(client);
         let next_allowed_at = Instant::now() + Schedule::pause_after(began.elapsed());
@@ -43,6 +47,8 @@ pub(crate) fn run(context: &Context, questions: &Receiver<Question>, answers: &S
                 if was_failing {
                     info!("discovery works again");
                 }
+                // Before the watches start, so that the log names missing permissions before their effects.
+                permissions.run(context, &discovery);
                 if answers.send(Input::Discovery(discovery)).is_err() {
                     return;
                 }

@@ -6,6 +6,7 @@
 //! `gc-core` decides what to delete, and `gc-client` sends the requests. This crate connects them with threads and
 //! queues.
 
+mod account;
 mod admission;
 mod answer;
 mod clock;

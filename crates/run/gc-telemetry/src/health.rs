@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use gc_client::ApiResource;
 use gc_threads::lock;
 
+use crate::account::{Account, WriteAccess};
 use crate::cascades::WouldHold;
 use crate::problems::{Problem, Problems, current_time};
 use crate::text::list_names;
@@ -32,6 +33,7 @@ pub struct Health {
     state: Mutex<State>,
     would_hold: WouldHold,
     volumes: Mutex<VolumeReports>,
+    account: Mutex<Account>,
 }
 
 /// The health information that the event loop maintains.
@@ -94,6 +96,7 @@ impl Health {
             state: Mutex::new(state),
             would_hold: WouldHold::default(),
             volumes: Mutex::default(),
+            account: Mutex::default(),
         }
     }
 
@@ -104,6 +107,10 @@ impl Health {
 
     pub(crate) fn volumes(&self) -> MutexGuard<'_, VolumeReports> {
         lock(&self.volumes)
+    }
+
+    pub(crate) fn account(&self) -> MutexGuard<'_, Account> {
+        lock(&self.account)
     }
 
     /// Records a heartbeat. The event loop calls this at least once a second, even when it is idle.
@@ -241,10 +248,15 @@ impl Health {
     /// The response of `/readyz`. It fails if the event loop is stuck, garbage collection is not running, the process
     /// lacks threads or file descriptors, more than half of the kinds are unlisted, or there is no leader.
     pub fn readyz(&self, now: Instant) -> Report {
+        let write_access = self.account().write_access.clone();
         let state = self.state();
+        let denial = match &write_access {
+            Some(WriteAccess::Denied(message)) if !state.is_dry_run => Some(message.as_str()),
+            _ => None,
+        };
         let result = match (&state.not_ready, &state.shortage) {
             (Some(reason), _) | (None, Some(reason)) => Err(Failure(reason.clone())),
-            (None, None) => check_kinds(&state),
+            (None, None) => check_kinds(&state).map(|remark| with_denial(remark, denial)),
         };
         let mut checks = self.livez(now).checks;
         checks.push(Check { name: "collecting", result });
@@ -295,6 +307,15 @@ impl Health {
             failing_kinds: Problems::new(failing.len(), failing),
             malformed_objects: Problems::new(*malformed_count, malformed),
         }
+    }
+}
+
+/// Puts a missing permission before `remark`. The check still passes, because the account may have other permissions.
+fn with_denial(remark: String, denial: Option<&str>) -> String {
+    match denial {
+        None => remark,
+        Some(denial) if remark.is_empty() => format!("degraded: {denial}"),
+        Some(denial) => format!("degraded: {denial}, {remark}"),
     }
 }
 

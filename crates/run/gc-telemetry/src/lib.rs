@@ -3,6 +3,7 @@
 //! What gc-daemon reports: the log, metrics, health checks, Kubernetes Events, and the files of the journal and the
 //! recording.
 
+pub mod account;
 mod backlog;
 pub mod cascades;
 pub mod deletion_log;

@@ -33,6 +33,7 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::Registry;
 
+use crate::account::Account;
 use crate::deletion_log::DeletionLog;
 use crate::health::Health;
 use crate::lag::WatchLag;
@@ -201,6 +202,11 @@ impl Metrics {
         send: impl FnOnce() -> Result<T, Error>,
     ) -> Result<T, Error> {
         self.measure_since(Instant::now(), verb, send)
+    }
+
+    /// Locks what the pages and the metrics say about gc-daemon's account.
+    pub fn account(&self) -> MutexGuard<'_, Account> {
+        self.health.account()
     }
 
     /// Locks what `/status` says about the volumes of the trash.

@@ -10,6 +10,7 @@ use gc_graph::{Coordinate, printable};
 use gc_threads::lock;
 use serde::Serialize;
 
+use crate::account::WriteAccess;
 use crate::cascades;
 pub use crate::problems::HoldFilter;
 use crate::problems::{NAMED_MAX, Problem, Problems};
@@ -27,6 +28,10 @@ pub struct Status {
     leader: Option<String>,
     /// Whether this is a dry run. If so, waiting owners and held cascades are what would happen without `--dry-run`.
     dry_run: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    write_access: Option<WriteAccess>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    certificate_expiry: Option<String>,
     #[serde(skip)]
     has_cascade_limit: bool,
     failing_kinds: Problems,
@@ -77,6 +82,7 @@ impl Status {
             wait_seconds: queue.longest_wait_seconds,
         });
         let dry_run = sources.health.is_dry_run();
+        let account = sources.health.account().clone();
         let large_cascades = large_cascades(sources);
         let failures = sources.failures.problems();
         let state = lock(&sources.state);
@@ -112,6 +118,8 @@ impl Status {
             not_ready: health.not_ready,
             leader: health.leader,
             dry_run,
+            write_access: account.write_access,
+            certificate_expiry: account.certificate_expiry.map(|time| time.to_string()),
             has_cascade_limit: state.has_cascade_limit(),
             failing_kinds: health.failing_kinds,
             malformed_objects: health.malformed_objects,
@@ -132,6 +140,12 @@ impl fmt::Display for Status {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let ready = if self.not_ready.is_empty() { "yes" } else { &self.not_ready };
         writeln!(f, "gc-daemon {}\nready: {}", self.version, printable(ready))?;
+        if let Some(access) = &self.write_access {
+            writeln!(f, "permissions: {}", printable(&access.to_string()))?;
+        }
+        if let Some(expiry) = &self.certificate_expiry {
+            writeln!(f, "client certificate: valid until {expiry}")?;
+        }
         self.leader.iter().try_for_each(|leader| writeln!(f, "leader: {}", printable(leader)))?;
         if let Some(trash) = self.trash.as_ref().filter(|trash| !trash.volumes_not_kept.is_empty()) {
             writeln!(f, "{}", printable(&trash.volumes_not_kept))?;

@@ -39,6 +39,7 @@ function judge(status, problems, deletions) {
   const [level, state] =
     status.isDryRun ? [found ? "warning" : "good", `Only observing: ${found || quiet}.`] :
     status.notReady ? ["bad", `Garbage is not collected: ${status.notReady}`] :
+    status.writeAccess?.state === "denied" ? ["bad", `Permissions are missing: ${status.writeAccess.message}.`] :
     list ? ["warning", `Garbage is collected, but ${list}.`] : ["good", `Garbage is collected, and ${quiet}.`];
   const incomplete = gaps && `Incomplete: ${gaps}.`;
 const { parts, isUrgent } = judgeVolumes(deletions.volumes);

@@ -29,6 +29,11 @@ impl Collector for StateCollector {
         page.gauges("gc_kind_synced", help, kinds)?;
         let help = "Resources whose watch gets no events, because the API server's watch cache is stalled";
         page.gauge("gc_watch_cache_stalled", help, self.0.health.stalled_len())?;
+        if let Some(expiry) = self.0.health.account().certificate_expiry {
+            let help =
+                "When the client certificate of the kubeconfig expires, in seconds since the Unix epoch";
+            page.gauge("gc_client_certificate_expiration_timestamp_seconds", help, expiry.as_second())?;
+        }
         page.gauge("gc_dry_run", "1 with --dry-run, else 0", usize::from(self.0.health.is_dry_run()))
     }
 }

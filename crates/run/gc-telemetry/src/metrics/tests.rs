@@ -37,6 +37,7 @@ fn sample_metrics() -> Metrics {
         sources.health.set_kind_listed(&resource, is_listed);
     }
     let metrics = Metrics::new(sources);
+    metrics.account().certificate_expiry = "2030-01-01T00:00:00Z".parse().ok();
     metrics.sync_errors.inc();
     metrics.request("DELETE", 200, Duration::from_millis(3));
     metrics.request("DELETE", 200, Duration::from_millis(25));
