@@ -88,6 +88,9 @@ pub struct Switches {
     /// Resources, such as `things.example.com`, whose conversion webhook fails. Reads and lists return 500, watches
     /// return 429.
     pub broken_resources: BTreeSet<String>,
+    /// Pairs of a resource and a namespace that has an object which the server cannot decode. New watches of the
+    /// resource return 500, and so do lists that cover the namespace. Requests for other objects work.
+    pub unreadable: BTreeSet<(String, String)>,
     /// Whether the server offers protobuf responses. Turn this off to test a client's fallback to JSON.
     pub protobuf: bool,
     /// If true, a request to watch from a compacted resourceVersion gets the HTTP status 410, as from proxies and older
@@ -114,6 +117,7 @@ impl Default for Switches {
             empty_discovery: false,
             groups_down: BTreeSet::new(),
             broken_resources: BTreeSet::new(),
+            unreadable: BTreeSet::new(),
             protobuf: true,
             expired_watch_as_status: false,
             namespace_controller: true,

@@ -133,6 +133,9 @@ impl ApiServer {
         let form = render::negotiate(&request.accept, self.switches.protobuf)?;
         let scope = Scope { resource, version: target.version.into(), namespace: target.namespace.into() };
         self.check_convertible(&scope, request)?;
+        if request.method == Method::Get && target.name.is_empty() {
+            self.check_listable(&scope, request)?;
+        }
         let dry_run = request.query("dryRun");
         check_dry_run(request.method, dry_run.as_deref())?;
         let call = Call { actor, request, scope, name: target.name, part, form };
@@ -175,6 +178,18 @@ impl ApiServer {
             }
             _ => Err(ApiError::method_not_allowed()),
         }
+    }
+
+    /// Rejects a list or watch that fails because of `Switches::unreadable`.
+    fn check_listable(&self, scope: &Scope, request: &Request) -> Result<(), ApiError> {
+        for (resource, namespace) in &self.switches.unreadable {
+            let is_covered = scope.namespace.is_empty() || scope.namespace == *namespace;
+            if *resource == scope.resource.qualified() && (is_covered || request.query_flag("watch")) {
+                let message = format!("cannot decode one of the {resource} in {namespace}");
+                return Err(ApiError::status(500, "", &message, Value::Null));
+            }
+        }
+        Ok(())
     }
 
     /// Simulates a failing conversion webhook: rejects reads, lists and watches of the resources in

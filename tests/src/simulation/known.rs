@@ -467,6 +467,15 @@ pub const KNOWN: &[Known] = &[
         303..2_000,
         &[Check::FinalizerLeft, Check::NoRest, Check::NotCollected],
     ),
+    // After lists by namespace, the objects of a namespace that cannot be listed count as deleted (S11). The seeds
+    // are those of `cargo test`, which must notice this bug.
+    core(
+        "UnlistableIsDeleted",
+        0..50,
+        &[Check::LiveOwner],
+        &[Edit::Replace { file: CHANGES, old: "listed.contains(it)", new: "true" }],
+    ),
+    client("FailedNamespaceIsListed", Mistake::FailedNamespaceIsListed, 6..50, &[Check::LiveOwner]),
     // Bugs in the TTL controller. Only runs with Jobs, one in ten, can find these bugs.
     client("ExpireByUid", Mistake::ExpireByUid, 247..2_000, &[Check::ExpiredTooEarly]),
     client("ExpireByName", Mistake::ExpireByName, 247..2_000, &[Check::ExpiredTooEarly]),

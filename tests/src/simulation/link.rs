@@ -151,6 +151,12 @@ impl Link {
         start.saturating_add(SignedDuration::try_from(self.now).unwrap_or_default()).unwrap_or(start)
     }
 
+    /// Whether the server cannot read some object of `resource` (S11).
+    pub(super) fn has_unreadable(&self, resource: &gc_core::ApiResource) -> bool {
+        let mut unreadable = self.server.switches.unreadable.iter();
+        unreadable.any(|(name, _)| *name == sim::qualify(&resource.resource, &resource.group))
+    }
+
     /// Whether all servers are down.
     pub(super) fn is_away(&self) -> bool {
         self.now < self.down_until

@@ -57,6 +57,13 @@
 //! dependents and put references back while the owner terminates, and users delete it again or remove its finalizers.
 //! Half of the obstacles outlast the storm, until each deletion with Orphan that they do not block has ended.
 //!
+//! # Unreadable objects
+//!
+//! One run in ten has a fifth phase, in which the server cannot read an object of one resource. The watches and
+//! cluster-wide lists of that resource fail, so its reader lists by namespace (S11). Users act, requests fail, and
+//! namespaces break and recover. Then all objects become readable, and the checks of the second phase are repeated.
+//! This phase has no restarts and no restores, and the resource is never that of Jobs.
+//!
 //! # Jobs
 //!
 //! One run in ten has Jobs. A separate random generator decides this, so the other runs are unaffected. Users create
@@ -187,6 +194,8 @@ pub enum Mistake {
     Any404IsProof,
     /// A truncated list counts as complete.
     HalfListIsWhole,
+    /// A namespace whose list has failed is reported as listed (S11).
+    FailedNamespaceIsListed,
     /// Kinds that discovery does not return are ignored, even if their CRD exists (S8).
     DefinitionsIgnored,
     /// An Orphan deletion waits only 45 s for kinds that cannot be listed (O3).

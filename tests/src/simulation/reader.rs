@@ -1,7 +1,7 @@
 //! A reader for one watched resource: gc-client's reflector without its thread, in virtual time. The reader buffers its
 //! events until the simulation delivers them to the graph.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::ops::ControlFlow;
 use std::time::Duration;
 
@@ -14,11 +14,14 @@ use gc_core::watches::MonitorId;
 use super::Mistake;
 use super::link::{Link, format_of, text, to_error};
 use super::truth::{Violation, is_malformed};
+use super::users::NAMESPACES;
 use crate::sim::{self, WatchId, lend_meta};
 
 /// A reader stops reading while it has this many undelivered events, as if its event channel were full. The limit is
 /// small, so that the simulation also tests backpressure.
 const CHANGES_MAX: usize = 16;
+/// The longest back-off after a round of lists by namespace: gc-client's `ROUND_PAUSE_MIN`.
+const ROUND_PAUSE: Duration = Duration::from_secs(2);
 
 /// What the reader is waiting for.
 #[derive(Debug)]
@@ -26,6 +29,17 @@ enum Activity {
     Nothing,
     Until(Duration),
     Watching { id: WatchId, began: Duration, polled: u64 },
+    ListingByNamespace(Round),
+    RoundEnded,
+}
+
+/// The progress of one pass over all namespaces (S11).
+#[derive(Debug, Default)]
+struct Round {
+    /// An index into [`NAMESPACES`].
+    next: usize,
+    /// The namespaces whose lists were complete.
+    listed: BTreeSet<String>,
 }
 
 /// The reader of one watched resource.
@@ -104,7 +118,7 @@ impl Reader {
             return None;
         }
         match &self.activity {
-            Activity::Nothing => Some(link.now),
+            Activity::Nothing | Activity::ListingByNamespace(_) | Activity::RoundEnded => Some(link.now),
             Activity::Until(until) => Some((*until).max(link.now)),
             Activity::Watching { id, polled, .. } if *polled != link.version_shown_on(*id) => Some(link.now),
             Activity::Watching { id, .. } => Some(link.watch_wakes_at(*id).unwrap_or(link.now)),
@@ -135,11 +149,16 @@ impl Reader {
         if let Activity::Watching { id, began, .. } = self.activity {
             return self.receive_events(link, id, began);
         }
-        self.activity = Activity::Nothing;
+        let wait_max = match std::mem::replace(&mut self.activity, Activity::Nothing) {
+            Activity::ListingByNamespace(round) => return self.continue_round(link, round),
+            Activity::RoundEnded => ROUND_PAUSE,
+            Activity::Nothing | Activity::Until(_) | Activity::Watching { .. } => Duration::MAX,
+        };
         let call = self.list_watch.next_call(&mut into(&mut self.changes, self.id, link.now));
         let ControlFlow::Continue(call) = call else { return Ok(String::new()) };
         match call {
             Call::Wait(wait) => {
+                let wait = wait.min(wait_max);
                 self.activity = Activity::Until(link.now + wait);
                 Ok(text!(link, "waits {} ms", wait.as_millis()))
             }
@@ -151,6 +170,12 @@ impl Reader {
     fn list(&mut self, link: &mut Link, path: &str, accept: &str) -> Result<String, Violation> {
         let response = link.list(path, accept)?;
         if let Some(error) = to_error(&response, path) {
+            // A relist must follow the round, because a resumed watch would replay older events. `ListWatch` plans
+            // one after a failed list, but not after each failed probe.
+            let is_list = self.changes.back().is_some_and(|it| matches!(it.event, WatchEvent::ListStarted));
+            if is_list && response.code == 500 && link.has_unreadable(&self.resource) {
+                self.activity = Activity::ListingByNamespace(Round::default());
+            }
             return Ok(self.failed(link, &error, Duration::ZERO));
         }
         let mut count = 0;
@@ -178,6 +203,27 @@ impl Reader {
         let text = text!(link, "{} -> {count} objects, v{}", query(path), end.resource_version);
         let _ = self.list_watch.page(end, &mut into(&mut self.changes, self.id, link.now));
         Ok(text)
+    }
+
+    /// Lists the next namespace, or ends the round. The events are those of gc-client's `Reflector::list_round`.
+    fn continue_round(&mut self, link: &mut Link, mut round: Round) -> Result<String, Violation> {
+        let mut sink = into(&mut self.changes, self.id, link.now);
+        if round.next == 0 {
+            let _ = sink(WatchEvent::ListStarted);
+        }
+        let Some(&namespace) = NAMESPACES.get(round.next) else {
+            let _ = sink(WatchEvent::NamespacesListed(round.listed));
+            self.activity = Activity::RoundEnded;
+            return Ok("has tried each namespace".into());
+        };
+        let result =
+            link.list_whole(&self.resource, namespace, |meta| _ = sink(WatchEvent::Listed(*meta)))?;
+        if result.is_ok() || link.mistake == Some(Mistake::FailedNamespaceIsListed) {
+            round.listed.insert(namespace.into());
+        }
+        round.next += 1;
+        self.activity = Activity::ListingByNamespace(round);
+        Ok(text!(link, "lists the namespace {namespace}: {result:?}"))
     }
 
     fn failed(&mut self, link: &Link, error: &Error, lasted: Duration) -> String {

@@ -3,6 +3,7 @@
 mod faults;
 mod leaders;
 mod operators;
+mod unreadable;
 
 use std::time::Duration;
 
@@ -209,7 +210,8 @@ impl<'t> World<'t> {
             self.trace_step("the world ends", why);
             return Ok(());
         }
-        self.idle()
+        self.idle()?;
+        unreadable::run(self)
     }
 
     /// Runs for up to four minutes without user actions, while existing faults persist and requests keep failing. In
