@@ -9,6 +9,7 @@ use crate::remembered::REQUEUE_HISTORY_AGE;
 use crate::work_queue::{LastStep, WorkQueue};
 
 /// The same as [`REQUEUE_HISTORY_AGE`].
+#[doc(hidden)]
 #[deprecated(note = "use `REQUEUE_HISTORY_AGE`")]
 pub const REMEMBERED_FOR: Duration = REQUEUE_HISTORY_AGE;
 
@@ -16,6 +17,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     /// Like [`add_rate_limited`](Self::add_rate_limited), with a delay of at least `at_least`.
     ///
     /// Returns whether this call has made the item ready.
+    #[doc(hidden)]
     #[deprecated(
         note = "use `add_rate_limited`, or `add_after` for a delay that does not count as a failure"
     )]
@@ -27,12 +29,14 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
 impl<T: Eq + Hash + Clone> Guard<'_, T> {
     /// Ends the processing, and adds the item again at once. This counts neither as a failure nor in the metric of
     /// retries.
+    #[doc(hidden)]
     #[deprecated(note = "use `requeue_after(Duration::ZERO)`")]
     pub fn requeue(mut self) {
         self.last_step = LastStep::Add;
     }
 
     /// Like [`retry`](Self::retry), with a delay of at least `at_least`.
+    #[doc(hidden)]
     #[deprecated(note = "use `retry`, or `requeue_after` for a delay that does not count as a failure")]
     pub fn retry_after(mut self, at_least: Duration) {
         self.last_step = LastStep::AddRateLimited(at_least);

@@ -40,7 +40,7 @@
 //! let queue = gc_queue::Queue::default();
 //! queue.add_after("certificate", Duration::from_millis(20));
 //! let guard = queue.get().expect("waits for 20 milliseconds");
-//! guard.requeue_after(Duration::from_secs(24 * 3600)); // Process the item again tomorrow.
+//! guard.finish_ok_and_requeue_after(Duration::from_secs(24 * 3600)); // Process the item again tomorrow.
 //! assert!(queue.try_get().is_none(), "not yet");
 //! assert_eq!(queue.metrics().waiting, 1);
 //! ```
@@ -49,6 +49,16 @@
 //!
 //! [`Guard::retry`] adds the item again. The delay grows with each failure, until [`Guard::finish_ok`] resets the
 //! failure count. The first retry is delayed too, by the base delay (kubernetes#108343). A plain add is never delayed.
+//!
+//! | The work | Call | Failure count | The item is added again |
+//! |---|---|---|---|
+//! | succeeded | [`Guard::finish_ok`] | reset | no |
+//! | succeeded, and is periodic | [`Guard::finish_ok_and_requeue_after`] | reset | after the given delay |
+//! | must wait | [`Guard::requeue_after`] | kept | after the given delay |
+//! | failed | [`Guard::retry`] | increased | after the back-off |
+//!
+//! If periodic work ends with `requeue_after`, its failures add up, however far apart they are. With the default
+//! limits, each retry after the 18th then waits 1,000 s.
 //!
 //! ```
 //! use gc_queue::{Config, Limit, Queue, RateLimiter, TokenBucket};
@@ -223,6 +233,7 @@ mod timers;
 mod work_queue;
 
 #[allow(deprecated)]
+#[doc(hidden)]
 pub use deprecated::REMEMBERED_FOR;
 pub use metrics::{Histogram, Snapshot};
 pub use queue::{Clock, Config, Drain, Guard, Queue};

@@ -396,7 +396,10 @@ impl<T: Eq + Hash + Clone> Queue<T> {
 
     /// Ends the processing of a guard's item.
     fn finish(&self, slot: u32, last_step: LastStep) {
-        let needs_time = matches!(last_step, LastStep::AddAfter(_) | LastStep::AddRateLimited(_));
+        let needs_time = matches!(
+            last_step,
+            LastStep::AddAfter(_) | LastStep::ForgetAndAddAfter(_) | LastStep::AddRateLimited(_)
+        );
         let (mut state, now) = self.lock_at(needs_time);
         state.queue.done_slot(now, slot, last_step);
         let drained = state.drainers > 0 && state.queue.is_drained();
@@ -528,13 +531,21 @@ impl<T: Eq + Hash + Clone> Guard<'_, T> {
         self.last_step = LastStep::Forget;
     }
 
+    /// Ends the processing after a success, forgets earlier failures, and adds the item again after a delay, or at the
+    /// back of its flow if the delay is zero. Use this for periodic work.
+    pub fn finish_ok_and_requeue_after(mut self, delay: Duration) {
+        self.last_step = LastStep::ForgetAndAddAfter(delay);
+    }
+
     /// Ends the processing after a failure, and adds the item again with a rate limit.
     pub fn retry(mut self) {
         self.last_step = LastStep::AddRateLimited(Duration::ZERO);
     }
 
     /// Ends the processing, and adds the item again after a delay, or at the back of its flow if the delay is zero.
-    /// This does not count as a failure.
+    ///
+    /// This is neither a failure nor a success: the count of failures stays, so the next [`retry`](Self::retry)
+    /// continues the back-off. After a success, call [`finish_ok_and_requeue_after`](Self::finish_ok_and_requeue_after).
     pub fn requeue_after(mut self, delay: Duration) {
         self.last_step = LastStep::AddAfter(delay);
     }

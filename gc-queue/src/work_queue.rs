@@ -130,6 +130,7 @@ pub(crate) enum LastStep {
     Forget,
     Add,
     AddAfter(Duration),
+    ForgetAndAddAfter(Duration),
     /// With the minimum delay.
     AddRateLimited(Duration),
 }
@@ -456,6 +457,12 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         self.advance(now);
         match last_step {
             LastStep::Forget => self.entries[slot as usize].forget(),
+            LastStep::ForgetAndAddAfter(delay) => {
+                self.entries[slot as usize].forget();
+                if !self.shutting_down {
+                    self.delay_slot(slot, delay);
+                }
+            }
             LastStep::Add if !self.shutting_down => _ = self.make_pending(slot, self.now),
             LastStep::AddAfter(delay) if !self.shutting_down => _ = self.delay_slot(slot, delay),
             LastStep::AddRateLimited(at_least) if !self.shutting_down => {

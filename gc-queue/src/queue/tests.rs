@@ -392,19 +392,49 @@ fn q1_guard_methods_finish_or_retry_the_item() {
     assert_eq!(after(|guard| guard.retry()), (0, 1, 2));
     assert_eq!(after(|guard| guard.requeue_after(Duration::ZERO)), (1, 0, 1));
     assert_eq!(after(|guard| guard.requeue_after(HOUR)), (0, 1, 1));
+    assert_eq!(after(|guard| guard.finish_ok_and_requeue_after(Duration::ZERO)), (1, 0, 0));
+    assert_eq!(after(|guard| guard.finish_ok_and_requeue_after(HOUR)), (0, 1, 0));
+}
+
+#[test]
+fn q1_isolated_failures_do_not_add_up() {
+    let base_delay = Duration::from_millis(5);
+    let queue = manual();
+    queue.add("periodic");
+    for _ in 0..20 {
+        queue.try_get().expect("the period is over").retry();
+        queue.advance(base_delay);
+        let guard = queue.try_get().expect("each retry has the base delay");
+        queue.advance(HOUR);
+        guard.finish_ok_and_requeue_after(HOUR);
+        queue.advance(HOUR - base_delay);
+        assert!(queue.try_get().is_none(), "the period begins when the work ends");
+        queue.advance(base_delay);
+    }
+}
+
+#[test]
+fn q1_period_delays_no_add_during_the_work() {
+    let queue = manual();
+    queue.add("periodic");
+    let guard = queue.get().unwrap();
+    queue.add("periodic");
+    guard.finish_ok_and_requeue_after(HOUR);
+    assert_eq!(queue.len(), 1);
 }
 
 #[test]
 fn q1_retry_during_shutdown_only_finishes_the_item() {
     let queue = manual();
-    let [limited, delayed] = ["limited", "delayed"].map(|item| {
+    let [limited, delayed, periodic] = ["limited", "delayed", "periodic"].map(|item| {
         queue.add(item);
         queue.get().unwrap()
     });
     queue.shut_down();
-    assert_eq!((queue.items_len(), queue.metrics().processing), (2, 2));
+    assert_eq!((queue.items_len(), queue.metrics().processing), (3, 3));
     limited.retry();
     delayed.requeue_after(HOUR);
+    periodic.finish_ok_and_requeue_after(HOUR);
     assert_eq!(queue.items_len(), 0);
     assert_eq!(queue.shut_down_with_drain(), Drain::Complete);
 }
