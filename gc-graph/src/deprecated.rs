@@ -5,17 +5,20 @@ use crate::graph::Graph;
 use crate::node::Node;
 
 /// The result of [`Node::version`].
+#[doc(hidden)]
 #[deprecated(note = "use `u64`")]
 pub type ResourceVersion = u64;
 
 impl<'g> Node<'g> {
     /// The same as [`Node::is_in_foreground_deletion`].
+    #[doc(hidden)]
     #[deprecated(note = "use `is_in_foreground_deletion`")]
     pub fn is_deleting_dependents(self) -> bool {
         self.is_in_foreground_deletion()
     }
 
     /// The same as [`Node::has_policy_finalizer`].
+    #[doc(hidden)]
     #[deprecated(note = "use `has_policy_finalizer`")]
     pub fn names_policy(self) -> bool {
         self.has_policy_finalizer()
@@ -23,6 +26,7 @@ impl<'g> Node<'g> {
 
     /// The last observed resourceVersion as text. Empty where [`Node::version`] is 0: for a virtual node, and for a
     /// resourceVersion that is not a number, which the graph does not store.
+    #[doc(hidden)]
     #[deprecated(note = "use `version`")]
     pub fn resource_version(self) -> String {
         match self.version() {
@@ -33,6 +37,7 @@ impl<'g> Node<'g> {
 
     /// The coordinates by which dependents refer to a virtual node, except the node's own. There is one for each such
     /// reference, so a coordinate may repeat.
+    #[doc(hidden)]
     #[deprecated(note = "use `coordinates`, which includes the node's own coordinate")]
     pub fn other_coordinates(self) -> impl Iterator<Item = Coordinate> + 'g {
         let store = self.store;
@@ -44,12 +49,14 @@ impl<'g> Node<'g> {
 
 impl Graph {
     /// The same as [`Graph::set_proof_time`].
+    #[doc(hidden)]
     #[deprecated(note = "use `set_proof_time`")]
     pub fn set_stamp(&mut self, stamp: u32) {
         self.set_proof_time(stamp);
     }
 
     /// Like [`Graph::forget_proofs_and_versions`] for all groups, but observed nodes keep their resourceVersion.
+    #[doc(hidden)]
     #[deprecated(note = "use `forget_proofs_and_versions`")]
     pub fn forget_absent(&mut self, effects: &mut Vec<Effect>) {
         self.forget_proofs(None, false, effects);
@@ -58,6 +65,7 @@ impl Graph {
     /// Moves a virtual node from the coordinate `impossible` to the next one that its dependents use, in sort order and
     /// wrapping around, and requeues the node with rate limiting. This proves nothing absent. Does nothing if the node
     /// is not at `impossible`, or if there is no other coordinate.
+    #[doc(hidden)]
     #[deprecated(note = "pass one of `Node::coordinates` to `choose_coordinate`")]
     pub fn reconsider(&mut self, impossible: &Coordinate, effects: &mut Vec<Effect>) {
         let Some(node) = self.get(&impossible.uid).filter(|node| node.coordinate() == *impossible) else {

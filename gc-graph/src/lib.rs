@@ -105,6 +105,12 @@
 //! `fixture` adds a text format for objects and changes, which the tests of other crates use. `serde` makes the
 //! identifiers and owner references serializable. `k8s-openapi-0_27`, `k8s-openapi-0_28` and `k8s-openapi-0_29` add
 //! `From` in both directions between [`OwnerReference`] and the type in that version of k8s-openapi.
+//!
+//! # The code of the loop
+//!
+//! This is `examples/collector/collector.rs`. [A complete loop](#a-complete-loop) has its rules and limits.
+//!
+#![doc = concat!("```\n", include_str!("../examples/collector/collector.rs"), "```")]
 #![forbid(unsafe_code)]
 
 mod change;
@@ -132,6 +138,7 @@ pub use change::{
     Unobserved, group_of,
 };
 #[allow(deprecated)]
+#[doc(hidden)]
 pub use deprecated::ResourceVersion;
 pub use graph::Graph;
 pub use node::{Node, OwnerState};
