@@ -56,10 +56,12 @@ fn problem(case: &Case, reference: &Played, ours: &Played) -> Option<&'static st
     if reference.created + case.owners * case.pods < ours.created {
         return Some("too many new pods");
     }
+    // An intended difference: gc-daemon releases the pods that appear meanwhile, where the reference deletes them.
+    let second_round = if 0 < ours.created { case.delay } else { Duration::ZERO };
     let time_max = match (case.story, case.policy) {
         (Story::RefusedPod, _) => return None,
         (Story::Bystander, _) => BYSTANDER_MAX,
-        (_, Propagation::Orphan) => reference.time.mul_f64(ORPHAN_RATIO_MAX) + play::POLL_INTERVAL,
+        (_, Propagation::Orphan) => reference.time.mul_f64(ORPHAN_RATIO_MAX) + second_round + play::POLL_INTERVAL,
         _ => reference.time.mul_f64(BACKGROUND_RATIO_MAX),
     };
     (time_max < ours.time).then_some("too slow")
