@@ -7,7 +7,7 @@ use gc_tests::sim::{Effect, FaultRule, Method, Timestamp};
 use serde_json::{Value, json};
 
 use crate::world::{
-    World, blocking_reference, create_dependent, define, delete, for_daemon, path, path_of, status, uid,
+    World, blocking_reference, create_dependent, define, delete, for_daemon, path, path_of, uid,
 };
 
 /// A delay that outlasts the test.
