@@ -78,3 +78,17 @@ fn f2_long_orphaning_leaves_some_rate_to_deletions() {
     world.load("cm/other @others owners=[cm/nobody#u]");
     world.until("other garbage is collected", |world| world.get(&path("cm/other @others")).code == 404);
 }
+
+#[test]
+fn f2_long_orphaning_leaves_some_rate_to_another() {
+    let objects = cascade(500) + "\ncm/other @others\nsecret/kept @others owners=[cm/other]";
+    let world = World::with(&objects, &["--kube-api-qps=10"], |_| {});
+    let patches = |world: &World| world.count_where(|it| it.method == Method::Patch);
+    world.delete("cm/owner @ns", "Orphan");
+    world.until("orphaning has begun", |world| 20 < patches(world));
+    world.delete("cm/other @others", "Orphan");
+    let before = patches(&world);
+    world
+        .until("the other is released", |world| 0 < world.count(Method::Patch, &path("secret/kept @others")));
+    assert!(patches(&world) - before < 60, "it has waited for each thread of the first owner");
+}

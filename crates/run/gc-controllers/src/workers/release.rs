@@ -1,5 +1,7 @@
 //! Runs the [`ReleaseAttempt`]s that remove an orphaning owner from a batch of its dependents (O1).
 
+use std::sync::Mutex;
+
 use gc_client::RateToken;
 use gc_core::journal::Reason;
 use gc_core::recording::{AttemptId, AttemptStep};
@@ -29,7 +31,8 @@ impl Released {
 
 /// Orphans the dependents in parallel.
 pub(super) fn release_all(shared: &Shared, owner: &Uid, releases: &[ReleaseAttempt]) -> Vec<Released> {
-    let release = |it: &&ReleaseAttempt| run_release(shared, (*it).clone());
+    let next_release = Mutex::default();
+    let release = |it: &&ReleaseAttempt| run_release(shared, (*it).clone(), &next_release);
     let (huge, small): (Vec<_>, Vec<_>) = releases.iter().partition(|it| shared.is_huge(it.uid()));
     let mut outcomes = on_shared_threads(&shared.slots, shared.flow(owner), &small, release);
     // Huge dependents share one slot and are released one after the other, to limit memory (F3).
@@ -44,17 +47,18 @@ pub(super) fn release_all(shared: &Shared, owner: &Uid, releases: &[ReleaseAttem
 }
 
 /// With a rate limit, a release can wait for many seconds. It begins afterwards, so that its decision is fresh (S7).
-fn wait_for_turn(shared: &Shared) -> Option<RateToken<'_>> {
+/// Only the holder of an owner's `next_release` waits for a token, so that other work does not wait behind all of them.
+fn wait_for_turn<'a>(shared: &'a Shared, next_release: &Mutex<()>) -> Option<RateToken<'a>> {
     if !shared.context.settings.is_rate_limited || shared.context.writer.is_none() {
         return None;
     }
-    let _next = lock(&shared.next_release);
+    let _next = lock(next_release);
     // This fails only if the program stops, and then no request is sent.
     shared.context.client.wait_for_turn().ok()
 }
 
-fn run_release(shared: &Shared, mut release: ReleaseAttempt) -> Released {
-    let _turn = wait_for_turn(shared);
+fn run_release(shared: &Shared, mut release: ReleaseAttempt, next_release: &Mutex<()>) -> Released {
+    let _turn = wait_for_turn(shared, next_release);
     let id = AttemptId::Release(release.owner().clone(), release.uid().clone());
     let mut reply = None;
     let put_off = loop {

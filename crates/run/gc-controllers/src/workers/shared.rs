@@ -67,8 +67,6 @@ pub(crate) struct Shared {
     /// poll. These attempts increase the back-off, but do not count as failures.
     pub(super) polls: Mutex<HashMap<Uid, u32>>,
     pub(super) slots: SharedSlots,
-    /// Held by the one release that waits for the rate limit, so that deletions do not wait behind all of them.
-    pub(super) next_release: Mutex<()>,
     /// Hashes a namespace name to its flow ID for fair queuing.
     hasher: RandomState,
 }
@@ -86,7 +84,6 @@ impl Shared {
                 scheduling.waiting_owners.clone(),
             ),
             slots: SharedSlots::new(context.settings.concurrent_gc_syncs),
-            next_release: Mutex::default(),
             state,
             to_delete,
             to_orphan,

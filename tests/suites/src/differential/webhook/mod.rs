@@ -61,7 +61,9 @@ fn problem(case: &Case, reference: &Played, ours: &Played) -> Option<&'static st
     let time_max = match (case.story, case.policy) {
         (Story::RefusedPod, _) => return None,
         (Story::Bystander, _) => BYSTANDER_MAX,
-        (_, Propagation::Orphan) => reference.time.mul_f64(ORPHAN_RATIO_MAX) + second_round + play::POLL_INTERVAL,
+        (_, Propagation::Orphan) => {
+            reference.time.mul_f64(ORPHAN_RATIO_MAX) + second_round + play::POLL_INTERVAL
+        }
         _ => reference.time.mul_f64(BACKGROUND_RATIO_MAX),
     };
     (time_max < ours.time).then_some("too slow")
