@@ -5,7 +5,6 @@ use gc_api::json::Json;
 use gc_tests::sim::ApiServer;
 
 use super::api::VOLUME;
-use super::setup::Faults;
 use super::world::World;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,8 +40,7 @@ pub enum Reason {
 impl World {
     /// Call this for each line that a command has printed so far.
     pub fn read_warning(&mut self, server: &ApiServer, line: &str) {
-        let may_lack_snapshot =
-            !self.setup.can_take_snapshots() || self.setup.faults == Faults::Errors || self.is_tenant;
+        let may_lack_snapshot = !self.setup.can_take_snapshots() || self.is_tenant;
         let phrases = [
             ("the only copy of the data in ", Reason::OnlyCopy, may_lack_snapshot),
             ("over the rescued ones (", Reason::EmptyPeer, !line.contains("To take that risk")),

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use gc_api::ObjectExt;
 use gc_tests::sim::{ApiServer, Request, Timestamp};
 use serde_json::{Value, json};
 
@@ -73,6 +74,15 @@ impl Kind {
 
     pub fn patch(self, server: &mut ApiServer, name: &str, patch: &Value) {
         crate::storage::patch(server, &self.path(name), patch);
+    }
+
+    pub fn set_finalizer(self, server: &mut ApiServer, name: &str, finalizer: &str, is_wanted: bool) {
+        let Some(object) = self.get(server, name) else { return };
+        if object.has_finalizer(finalizer) != is_wanted {
+            let others = object.finalizers().filter(|other| *other != finalizer);
+            let finalizers = Vec::from_iter(others.chain(is_wanted.then_some(finalizer)));
+            self.patch(server, name, &json!({"metadata": {"finalizers": finalizers}}));
+        }
     }
 
     pub fn set_status(self, server: &mut ApiServer, name: &str, status: &Value) {

@@ -5,12 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
-use gc_tests::sim::ApiServer;
+use gc_tests::sim::{ApiServer, Method, Request};
 use serde_json::Value;
 
 use super::agreement::{Harm, Reason};
 use super::api::{CLAIM, CONTENT, SNAPSHOT, VOLUME};
+use super::coverage::Situation;
 use super::setup::Accident;
+use super::snapshots::SOURCE_PROTECTION;
 use super::storage::provisioned_for;
 use super::world::{Rows, World};
 
@@ -44,6 +46,9 @@ pub struct Check {
     pub wiped: BTreeSet<String>,
     /// The UIDs of the claims that the user has made from snapshots.
     pub chosen_claims: BTreeSet<String>,
+    /// Whether the running command is `undo --finish` without a flag that destroys.
+    pub is_finishing: bool,
+    pub reached: BTreeSet<Situation>,
     pub violations: Vec<String>,
 }
 
@@ -52,12 +57,31 @@ impl World {
     pub fn judge_harm(&mut self, harm: Harm, harmed: &BTreeMap<String, Rows>) {
         let lost = &self.check.protected - &self.rows();
         for (disk, _) in harmed.iter().filter(|(_, rows)| !rows.is_disjoint(&lost)) {
-            match self.excuse(disk, harm) {
+            match self.excuse(disk, harm).filter(|_| !self.check.is_finishing) {
                 Some(reason) => _ = self.check.excused.insert(reason),
                 None => self.check.violations.push(format!("{harm:?}: {lost:?} of {disk} have no copy")),
             }
         }
         self.check.protected = &self.check.protected - &lost;
+    }
+
+    pub fn judge_request(&mut self, server: &ApiServer, request: &Request) {
+        let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
+        if request.method == Method::Post && body.has_finalizer(SOURCE_PROTECTION) {
+            self.check.violations.push(format!("StaleProtection: {} can never be deleted", body.name()));
+        }
+        if !self.check.is_finishing {
+            return;
+        }
+        let volume = VOLUME.get(server, request.path().rsplit('/').next().unwrap());
+        let claim = volume.as_ref().and_then(|it| CLAIM.get(server, it.text("spec.claimRef.name")));
+        let is_bound = volume.zip(claim).is_some_and(|(volume, claim)| {
+            volume.text("spec.claimRef.uid") == claim.uid() && !claim.is_terminating()
+        });
+        let sets_delete = body.entries("spec").any(|(_, value)| value == "Delete");
+        if request.method == Method::Delete || sets_delete && !is_bound {
+            self.check.violations.push(format!("FinishDestroys: {:?} {}", request.method, request.path()));
+        }
     }
 
     /// Gives each of `disks` these rows.
@@ -150,10 +174,24 @@ impl World {
             || self.setup.wipes_in_finalizer
             || self.check.has_deleted_again
             || self.check.has_reinstalled;
-        let with_rows =
-            self.mounted_disks(server).iter().filter(|disk| !self.disks[*disk].is_empty()).count();
-        if !has_obstacle && with_rows < self.setup.replicas {
-            self.check.violations.push("NotRescued: a replica lacks its disk".into());
+        if has_obstacle {
+            return;
+        }
+        self.check.reached.insert(if self.setup.has_tenant {
+            Situation::RescuedAfterTenant
+        } else {
+            Situation::Rescued
+        });
+        let mounted = self.mounted_disks(server);
+        for (replica, original) in self.originals.iter().enumerate() {
+            let expected = &self.originals[self.setup.promotes.unwrap_or(replica)].rows;
+            if mounted.get(replica) != Some(&original.disk)
+                || !self.disks[&original.disk].is_superset(expected)
+            {
+                self.check
+                    .violations
+                    .push(format!("NotRescued: replica {replica} lacks its disk or its rows"));
+            }
         }
     }
 
@@ -175,6 +213,7 @@ impl World {
 
     /// After `undo --finish`, the application is as before the accident, except for a person's own `Retain`.
     pub fn judge_finish(&mut self, server: &ApiServer) {
+        self.check.reached.insert(Situation::Finished);
         for disk in self.mounted_disks(server) {
             let policy = if self.retained_by_hand.contains(&disk) { "Retain" } else { "Delete" };
             if VOLUME
@@ -199,13 +238,35 @@ impl World {
         if !self.setup.has_sync && !is_back {
             self.check.violations.push("NotBack: a replica lacks the claim from its snapshot".into());
         }
-        for disk in self.mounted_disks(server).iter().filter(|_| is_back) {
+        for (replica, disk) in self.mounted_disks(server).iter().enumerate().filter(|_| is_back) {
+            self.judge_source(replica, disk);
             if VOLUME
                 .get(server, disk)
                 .is_some_and(|it| it["spec"]["persistentVolumeReclaimPolicy"] != "Retain")
             {
                 self.check.violations.push(format!("NotRetained: {disk}"));
             }
+        }
+    }
+
+    /// The new `disk` of a replica must begin with the rows from before the accident, if any snapshot has them.
+    fn judge_source(&mut self, replica: usize, disk: &str) {
+        let original = &self.originals[replica];
+        let copies = self.copies.values().filter(|copy| copy.disk == original.disk);
+        let (whole, damaged): (Vec<_>, Vec<_>) =
+            copies.partition(|copy| copy.rows.is_superset(&original.rows));
+        if whole.is_empty() {
+            return;
+        }
+        self.check.reached.insert(if damaged.is_empty() {
+            Situation::WentBack
+        } else {
+            Situation::WentBackPastDamage
+        });
+        if !self.first_rows[disk].is_superset(&original.rows) {
+            self.check
+                .violations
+                .push(format!("WrongSnapshot: replica {replica} has got {:?}", self.first_rows[disk]));
         }
     }
 

@@ -18,6 +18,9 @@ pub struct Disturbance {
     errors_left: usize,
     /// The paths whose last patch has met a conflict.
     conflicted: BTreeSet<String>,
+    /// The request with this number fails.
+    pub failing_request: Option<usize>,
+    pub requests: usize,
     pub has_failed: bool,
     pub story: String,
 }
@@ -34,6 +37,8 @@ impl Disturbance {
             errors_left: if setup.faults == Faults::Errors { random.below(3) } else { 0 },
             random,
             conflicted: BTreeSet::new(),
+            failing_request: None,
+            requests: 0,
             has_failed: false,
             story: String::new(),
         }
@@ -48,7 +53,13 @@ impl Disturbance {
             _ => {}
         }
         let path = request.path();
-        let effect = if world.is_tenant && path.split('/').any(|it| ADMINISTRATORS_ONLY.contains(&it)) {
+        let is_failing = self.failing_request == Some(self.requests);
+        self.requests += 1;
+        let effect = if is_failing {
+            self.has_failed = true;
+            self.story += &format!("({:?} {path} fails)\n", request.method);
+            error(500, "InternalError")
+        } else if world.is_tenant && path.split('/').any(|it| ADMINISTRATORS_ONLY.contains(&it)) {
             error(403, "Forbidden")
         } else if world.setup.faults == Faults::Conflicts && request.method == Method::Patch {
             if self.conflicted.remove(path) || request.target.contains("dryRun") {

@@ -2,30 +2,35 @@
 //! accident and what the user does next. The real commands run against the simulated API server, and the world moves
 //! between their requests. Parallel requests can arrive in any order, so two runs of a seed can differ in details.
 //!
-//! `RESCUES=100..2100 cargo test -p gc-cli rescues` plays other seeds. A single seed prints its story.
+//! `RESCUES=100..2100 cargo test -p gc-cli no_rescue_loses` plays other seeds. A single seed prints its story.
 
 mod agreement;
 mod api;
 mod check;
+mod coverage;
 mod disturbance;
 mod operator;
 mod setup;
 mod shell;
 mod snapshots;
 mod storage;
+mod stories;
 mod user;
 mod world;
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
+use self::stories::Story;
+use self::user::Ending;
+
 /// The commands sleep most of the time.
 const THREADS: usize = 64;
 const STACK_BYTES: usize = 4 << 20;
 /// Seeds whose sequences the first ones lack: finishing, going back, a failed snapshot before a finalizer, a second
-/// rescue after the application has written, a tenant's replicas, a conflict on a claim that the files lack, and
-/// finishing beside the disk of a newer application.
-const RARE: [u64; 8] = [65, 97, 164, 766, 772, 20_225, 20_664, 9_550];
+/// rescue after the application has written, a failed list of claims, a tenant's replicas, a conflict on a claim that
+/// the files lack, and finishing beside the disk of a newer application.
+const RARE: [u64; 9] = [65, 97, 164, 766, 772, 1_025, 20_225, 20_664, 9_550];
 
 fn seeds() -> Vec<u64> {
     let Ok(text) = std::env::var("RESCUES") else { return (0..20).chain(RARE).collect() };
@@ -33,27 +38,53 @@ fn seeds() -> Vec<u64> {
     (from.parse().unwrap()..to.parse().unwrap()).collect()
 }
 
+fn in_parallel<T: Sync>(cases: &[T], play: impl Fn(&T) -> Ending + Sync) -> Vec<Ending> {
+    let endings = Mutex::new(Vec::new());
+    gc_threads::for_each_in_parallel(cases.iter(), THREADS, "rescue", STACK_BYTES, |case| {
+        let ending = play(case);
+        if cases.len() == 1 || !ending.violations.is_empty() {
+            println!("seed {}: {}VIOLATIONS\n{}\n", ending.seed, ending.story, ending.violations.join("\n"));
+        }
+        endings.lock().unwrap().push(ending);
+    });
+    endings.into_inner().unwrap()
+}
+
+fn assert_all_pass(endings: &[Ending]) {
+    let failed = endings.iter().filter(|ending| !ending.violations.is_empty());
+    let failed = Vec::from_iter(failed.map(|ending| ending.seed));
+    assert!(failed.is_empty(), "these seeds have failed: {failed:?}");
+}
+
 #[test]
 fn x10_no_rescue_loses_data_unannounced() {
     let seeds = seeds();
-    let endings = Mutex::new(Vec::new());
-    gc_threads::for_each_in_parallel(seeds.iter(), THREADS, "rescue", STACK_BYTES, |seed| {
-        let ending = user::play(*seed);
-        endings.lock().unwrap().push(ending);
-    });
-    let mut endings = endings.into_inner().unwrap();
-    endings.sort_by_key(|ending| ending.seed);
-    for ending in &endings {
-        if seeds.len() == 1 || !ending.violations.is_empty() {
-            println!("seed {}: {}{}\n", ending.seed, ending.story, ending.violations.join("\n"));
-        }
-    }
+    let mut endings = in_parallel(&seeds, |seed| user::play(*seed));
     let mut losses: BTreeMap<_, usize> = BTreeMap::new();
     for ending in endings.iter().filter(|ending| !ending.excused.is_empty()) {
         *losses.entry(&ending.excused).or_default() += 1;
     }
     println!("of {} seeds, these have lost rows for a reason: {losses:?}", seeds.len());
-    let failed = endings.iter().filter(|ending| !ending.violations.is_empty());
-    let failed = Vec::from_iter(failed.map(|ending| ending.seed));
-    assert!(failed.is_empty(), "these seeds have failed: {failed:?}");
+    if std::env::var("RESCUES").is_ok() {
+        return assert_all_pass(&endings);
+    }
+    endings.extend(in_parallel(&stories::ALL, |story| story.tell(None).ending));
+    assert_all_pass(&endings);
+    for situation in coverage::ALL {
+        let count = endings.iter().filter(|ending| ending.reached.contains(&situation)).count();
+        println!("{situation:?}: {count}");
+        assert!(0 < count, "no default seed or story reaches {situation:?}");
+    }
+}
+
+#[test]
+fn x10_no_single_failed_request_loses_data() {
+    let mut cases = Vec::new();
+    for story in [Story::Restore, Story::Finish, Story::Replace, Story::GoBack] {
+        cases.extend((0..story.tell(None).requests).map(|request| (story, request)));
+    }
+    let endings = in_parallel(&cases, |(story, request)| story.tell(Some(*request)).ending);
+    println!("{} requests have failed in turn", cases.len());
+    assert_all_pass(&endings);
+    assert!(endings.iter().all(|ending| ending.excused.is_empty()));
 }

@@ -26,6 +26,8 @@ pub struct Setup {
     pub trash_s: Option<i64>,
     /// Whether a sync creates or deletes the application during commands.
     pub has_sync: bool,
+    /// Whether failing snapshots succeed after the application has started again.
+    pub snapshots_recover: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -82,6 +84,7 @@ impl Setup {
             has_tenant: accident == Application && random.below(3) == 0,
             trash_s: *random.pick(&[None, None, None, None, Some(1_800), Some(100_000)]).unwrap(),
             has_sync: random.below(3) == 0,
+            snapshots_recover: replicas != 3,
         }
     }
 

@@ -24,6 +24,10 @@ pub struct Shell {
     random: Random,
     /// Whether a request of the last command has failed.
     pub had_error: bool,
+    /// The request of the next command with this number fails.
+    pub failing_request: Option<usize>,
+    /// How many requests the last command has sent.
+    pub requests: usize,
     pub story: String,
 }
 
@@ -64,6 +68,8 @@ impl Shell {
             directory: TempDir::new().unwrap(),
             random: Random::new(!seed),
             had_error: false,
+            failing_request: None,
+            requests: 0,
             story: format!("{setup:?}\n"),
         }
     }
@@ -92,7 +98,8 @@ impl Shell {
             line += &format!(" --save {}", self.folder("later"));
         }
         // A busy machine must not make a working snapshot miss the timeout.
-        let is_in_vain = self.with(|world, _| world.setup.snapshots == Snapshots::Failing);
+        let is_in_vain =
+            self.with(|world, _| world.setup.snapshots == Snapshots::Failing && !world.has_driver_recovered);
         line += if is_in_vain { " --timeout 3s" } else { " --timeout 20s" };
 
         let random = Random::new(self.random.below(1 << 30) as u64);
@@ -101,9 +108,13 @@ impl Shell {
             world.check.has_replaced |= arguments.contains("--replace");
             world.check.is_restoring = arguments.starts_with("restore");
             world.check.has_synced = false;
+            let may_destroy =
+                arguments.contains("--allow-data-loss") || arguments.contains("--delete-snapshots");
+            world.check.is_finishing = arguments.contains("--finish") && !may_destroy;
             let is_rescuing = !arguments.starts_with("delete") && !arguments.contains("--finish");
             Arc::new(Mutex::new(Disturbance::new(world.setup, random, is_rescuing)))
         });
+        disturbance.lock().unwrap().failing_request = self.failing_request.take();
         let is_interrupted = self.intercept(interruption, Arc::clone(&disturbance));
         let printed_before = self.with(|world, _| world.check.warnings.len());
         let mut screen = Screen { world: &self.world, is_interrupted: &is_interrupted };
@@ -116,6 +127,7 @@ impl Shell {
 
         let output = (!is_interrupted).then(|| serde_json::from_slice(&out).unwrap_or_default());
         self.had_error = disturbance.lock().unwrap().has_failed;
+        self.requests = disturbance.lock().unwrap().requests;
         let warnings = self.with(|world, server| {
             server.faults.clear();
             world.read_screen(server);
@@ -127,7 +139,9 @@ impl Shell {
             }
             world.pods_linger &= is_interrupted || self.had_error || arguments.contains("--finish");
             world.check.is_restoring = false;
+            world.check.is_finishing = false;
             world.write_row(server);
+            world.retry_snapshots(server);
             world.reads.clear();
             world.resync(server);
             world.check.warnings[printed_before..].to_owned()

@@ -1,12 +1,13 @@
-//! Acts like snapshot-controller 8 with a driver.
+//! Acts like external-snapshotter 8.6 with a node-local driver.
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
-use gc_tests::sim::ApiServer;
+use gc_tests::sim::{ApiServer, Timestamp};
 use serde_json::{Value, json};
 
 use super::agreement::Harm;
 use super::api::{CLAIM, CLASS, CONTENT, SNAPSHOT};
+use super::coverage::Situation;
 use super::setup::Snapshots;
 use super::storage::DRIVER;
 use super::world::{Backup, World};
@@ -14,6 +15,10 @@ use super::world::{Backup, World};
 /// A late snapshot is cut when a command has read it this often.
 const READS_UNTIL_CUT: usize = 3;
 const FOREIGN_CLASS: &str = "another-system";
+/// The sidecar of a node sees only the contents with this label.
+const MANAGED_BY: &str = "snapshot.storage.kubernetes.io/managed-by";
+/// On a claim while a snapshot of it is not ready. Only the processing of such a snapshot removes it.
+pub const SOURCE_PROTECTION: &str = "snapshot.storage.kubernetes.io/pvc-as-source-protection";
 
 impl World {
     pub fn create_snapshot_classes(&self, server: &mut ApiServer) {
@@ -58,17 +63,42 @@ impl World {
         }
         let reads =
             self.reads.iter().find(|(path, _)| path.ends_with(snapshot.name())).map_or(0, |(_, it)| *it);
-        let mut status =
-            json!({"creationTime": snapshot["metadata"]["creationTimestamp"], "readyToUse": false});
-        if is_foreign || self.setup.snapshots == Snapshots::Failing || !self.disks.contains_key(disk) {
-            status = json!({"error": {"message": "the driver has failed"}});
-        } else if self.setup.snapshots != Snapshots::Late || READS_UNTIL_CUT <= reads {
+        let fails = self.setup.snapshots == Snapshots::Failing && !self.has_driver_recovered;
+        if is_foreign || fails || !self.disks.contains_key(disk) {
+            let status = json!({"error": {"message": "the driver has failed"}});
+            CONTENT.set_status(server, &name, &status);
+            return SNAPSHOT.set_status(server, snapshot.name(), &status);
+        }
+        // A content has the time in nanoseconds, and a snapshot as a text.
+        let now_ns = i64::try_from(Timestamp::now().as_nanosecond()).unwrap();
+        let time_ns = content["status"]["creationTime"].as_i64().unwrap_or(now_ns);
+        let is_ready = self.setup.snapshots != Snapshots::Late || READS_UNTIL_CUT <= reads;
+        // An error stays until the snapshot is ready.
+        let error = (!is_ready).then(|| json!({"message": "still copying"}));
+        let mut status = json!({"creationTime": time_ns, "readyToUse": is_ready, "error": error});
+        if is_ready {
             self.copies.insert(name.clone(), Backup { disk: disk.into(), rows: self.disks[disk].clone() });
-            status["readyToUse"] = true.into();
             status["snapshotHandle"] = name.as_str().into();
+            if self.setup.snapshots == Snapshots::Failing && snapshot["status"]["error"].is_object() {
+                self.check.reached.insert(Situation::LateCut);
+            }
         }
         CONTENT.set_status(server, &name, &status);
+        status["creationTime"] = Timestamp::from_second(time_ns / 1_000_000_000).unwrap().to_string().into();
         SNAPSHOT.set_status(server, snapshot.name(), &status);
+        CLAIM.set_finalizer(
+            server,
+            snapshot.text("spec.source.persistentVolumeClaimName"),
+            SOURCE_PROTECTION,
+            !is_ready,
+        );
+    }
+
+    /// The sidecar tries a failed snapshot again for ever. Here it succeeds between two commands.
+    pub fn retry_snapshots(&mut self, server: &ApiServer) {
+        let has_restarted =
+            !self.is_untouched(server) && !self.pods_linger && !self.mounted_disks(server).is_empty();
+        self.has_driver_recovered |= self.setup.snapshots_recover && has_restarted;
     }
 }
 
@@ -79,7 +109,7 @@ fn create_content(server: &mut ApiServer, snapshot: &Value, name: &str) {
         "driver": DRIVER, "deletionPolicy": "Delete", "source": {"volumeHandle": claim["spec"]["volumeName"]},
         "volumeSnapshotRef": {"namespace": "shop", "name": snapshot.name(), "uid": snapshot.uid()},
     });
-    CONTENT.create(server, name, json!({"spec": spec}));
+    CONTENT.create(server, name, json!({"metadata": {"labels": {MANAGED_BY: "node"}}, "spec": spec}));
     SNAPSHOT.set_status(server, snapshot.name(), &json!({"boundVolumeSnapshotContentName": name}));
 }
 
@@ -91,6 +121,9 @@ fn import(server: &mut ApiServer, snapshot: &Value, name: &str) {
         return;
     }
     CONTENT.patch(server, name, &json!({"spec": {"volumeSnapshotRef": {"uid": snapshot.uid()}}}));
+    if content.label(MANAGED_BY).is_none() {
+        return;
+    }
     let handle = content.text("spec.source.snapshotHandle");
     CONTENT.set_status(server, name, &json!({"readyToUse": true, "snapshotHandle": handle}));
     SNAPSHOT.set_status(

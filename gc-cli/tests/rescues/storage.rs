@@ -100,6 +100,7 @@ impl World {
                 "claimRef": {"namespace": "shop", "name": claim.name(), "uid": claim.uid()},
             });
             VOLUME.create(server, &name, json!({"spec": spec}));
+            self.first_rows.insert(name.clone(), rows.clone());
             self.disks.insert(name, rows);
         }
     }

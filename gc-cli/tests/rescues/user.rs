@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use super::agreement::Reason;
 use super::api::{CLAIM, NAMESPACE, POD, SNAPSHOT, VOLUME};
+use super::coverage::Situation;
 use super::operator::claim_spec;
 use super::setup::{Accident, Setup, Snapshots};
 use super::shell::{Interruption, Shell};
@@ -19,15 +20,17 @@ pub struct Ending {
     pub violations: Vec<String>,
     /// The reasons for which rows were lost.
     pub excused: BTreeSet<Reason>,
+    pub reached: BTreeSet<Situation>,
     pub story: String,
 }
 
-struct User {
+pub struct User {
+    seed: u64,
     setup: Setup,
     random: Random,
-    shell: Shell,
+    pub shell: Shell,
     /// The arguments of the command that takes the accident back.
-    rescue: String,
+    pub rescue: String,
     /// What the last command that has ended has printed.
     output: Value,
 }
@@ -35,8 +38,7 @@ struct User {
 pub fn play(seed: u64) -> Ending {
     let mut random = Random::new(seed);
     let setup = Setup::new(&mut random);
-    let mut user =
-        User { setup, random, shell: Shell::new(setup, seed), rescue: String::new(), output: Value::Null };
+    let mut user = User::new(seed, setup, random);
     user.have_accident();
     if user.random.below(4) == 0 {
         user.reinstall();
@@ -71,18 +73,34 @@ pub fn play(seed: u64) -> Ending {
             }
         }
     }
-    user.finish_after_damage();
-    user.shell.with(|world, server| world.empty_trash(server));
-    user.shell.with(|world, _| Ending {
-        seed,
-        excused: world.check.excused.clone(),
-        violations: world.check.violations.clone(),
-        story: user.shell.story.clone(),
-    })
+    user.end()
 }
 
 impl User {
-    fn have_accident(&mut self) {
+    pub fn new(seed: u64, setup: Setup, random: Random) -> User {
+        User {
+            seed,
+            setup,
+            random,
+            shell: Shell::new(setup, seed),
+            rescue: String::new(),
+            output: Value::Null,
+        }
+    }
+
+    pub fn end(mut self) -> Ending {
+        self.finish_unchecked();
+        self.shell.with(|world, server| world.empty_trash(server));
+        self.shell.with(|world, _| Ending {
+            seed: self.seed,
+            excused: world.check.excused.clone(),
+            reached: world.check.reached.clone(),
+            violations: world.check.violations.clone(),
+            story: self.shell.story.clone(),
+        })
+    }
+
+    pub fn have_accident(&mut self) {
         let Setup { accident, loses_first_disk, .. } = self.setup;
         let objects = match accident {
             Accident::Namespace | Accident::KeptNamespace => "namespace/shop".to_owned(),
@@ -135,15 +153,15 @@ impl User {
         arguments.into()
     }
 
-    fn begin_rescue(&self) {
+    pub fn begin_rescue(&self) {
         self.shell.with(|world, _| world.check.protected = world.rows());
     }
 
-    fn restore_command(&self) -> String {
+    pub fn restore_command(&self) -> String {
         format!("restore -f {}", self.shell.folder("accident"))
     }
 
-    fn delete_application(&self) {
+    pub fn delete_application(&self) {
         self.shell.with(|world, server| {
             world.application().delete(server, "db");
             for claim in world.setup.claims() {
@@ -185,13 +203,13 @@ impl User {
         self.insist(&command);
     }
 
-    fn reinstall(&mut self) {
+    pub fn reinstall(&mut self) {
         self.shell.story += "$ kubectl apply\n";
         self.shell.with(|world, server| world.apply_again(server));
     }
 
     /// As docs/accident.md says, an administrator retains the volumes first, and gets the file afterwards.
-    fn try_as_tenant(&mut self) {
+    pub fn try_as_tenant(&mut self) {
         self.shell.story += "$ kubectl patch pv; as a tenant:\n";
         self.shell.with(|world, server| {
             for volume in VOLUME.list(server) {
@@ -235,8 +253,7 @@ impl User {
             return;
         }
         let arguments = command.trim_start_matches("kubectl gc ").split(" --kubeconfig").next().unwrap();
-        // What the first run leaves may be a last copy, as far as the command can see.
-        for flag in ["", " --allow-data-loss"] {
+        for flag in ["", " --delete-snapshots", " --allow-data-loss"] {
             while self.shell.gc(&format!("{arguments}{flag}"), None).is_none() || self.shell.had_error {}
         }
         self.shell.with(|world, server| {
@@ -274,7 +291,7 @@ impl User {
         }
     }
 
-    /// Runs each printed restore and deletion until the old application starts on mixed disks, and finishes unchecked.
+    /// Runs each printed restore and deletion until the old application starts on mixed disks.
     fn press_on(&mut self) {
         for _ in 0..2 {
             let output = self.output.clone();
@@ -285,14 +302,16 @@ impl User {
                 }
             }
         }
-        self.finish_after_damage();
     }
 
-    /// Somebody finishes without a look at the data, if the application has started on an empty disk.
-    fn finish_after_damage(&mut self) {
-        if self.shell.with(|world, _| world.check.was_emptied && world.check.wiped.is_empty()) {
-            self.shell.gc("undo --finish -n shop", None);
-        }
+    /// Somebody finishes without a look at the data.
+    fn finish_unchecked(&mut self) {
+        self.shell.with(|world, _| {
+            if world.check.protected.iter().any(|row| world.disks.values().all(|rows| !rows.contains(row))) {
+                world.check.reached.insert(Situation::FinishedBesideLastCopy);
+            }
+        });
+        self.shell.gc("undo --finish -n shop", None);
     }
 
     /// Goes back to the safe point, after the application or its namespace has gone.

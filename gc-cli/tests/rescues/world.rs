@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use gc_api::ObjectExt;
 use gc_tests::sim::{ApiServer, Method, Request, Timestamp};
 
-use super::api::{CLASS, CONTENT, DATABASE, SNAPSHOT};
+use super::api::{CLAIM, CLASS, CONTENT, DATABASE, SNAPSHOT};
 use super::check::Check;
 use super::operator::Operator;
 use super::setup::Setup;
+use super::snapshots::SOURCE_PROTECTION;
 
 /// The contents of a disk or a snapshot.
 pub type Rows = BTreeSet<String>;
@@ -33,12 +34,17 @@ pub struct World {
     pub retained_by_hand: BTreeSet<String>,
     /// How often the running command has read each path.
     pub reads: BTreeMap<String, usize>,
+    pub has_driver_recovered: bool,
+    /// The disk of each replica before the accident.
+    pub originals: Vec<Backup>,
+    /// The rows with which each disk was provisioned.
+    pub first_rows: BTreeMap<String, Rows>,
     /// The UID of the application before the accident.
     first_application: String,
     settled_at: u64,
 }
 
-/// A snapshot in the storage system.
+/// The rows that a disk had at some moment, such as a snapshot in the storage system.
 pub struct Backup {
     pub disk: String,
     pub rows: Rows,
@@ -57,6 +63,9 @@ impl World {
             is_tenant: false,
             retained_by_hand: BTreeSet::new(),
             reads: BTreeMap::new(),
+            has_driver_recovered: false,
+            originals: Vec::new(),
+            first_rows: BTreeMap::new(),
             first_application: String::new(),
             settled_at: 0,
         };
@@ -75,11 +84,16 @@ impl World {
         world
             .disks
             .insert(mounted[setup.replicas - 1].clone(), ["old rows".into(), "newest rows".into()].into());
+        world.originals =
+            mounted.into_iter().map(|disk| Backup { rows: world.disks[&disk].clone(), disk }).collect();
+        // A backup is under way.
+        CLAIM.set_finalizer(server, "data-db-0", SOURCE_PROTECTION, true);
         world
     }
 
     pub fn before_request(&mut self, server: &mut ApiServer, request: &Request) {
         self.read_screen(server);
+        self.judge_request(server, request);
         let path = request.path();
         let mut is_due = self.settled_at != server.resource_version();
         if request.method == Method::Get {

@@ -1,0 +1,34 @@
+//! The situations that the default seeds must reach. A check that no seed reaches proves nothing.
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Situation {
+    /// The rows were compared after a rescue without obstacles.
+    Rescued,
+    RescuedAfterTenant,
+    ClaimReplaced,
+    /// The patch that retains the newer disk has met a conflict.
+    ReplacementConflicted,
+    WentBack,
+    /// The same, and another snapshot of the disk lacks rows.
+    WentBackPastDamage,
+    /// A failed snapshot was cut after the application had started.
+    LateCut,
+    Finished,
+    /// Plain `--finish` has run while only a snapshot had some rows.
+    FinishedBesideLastCopy,
+}
+
+pub const ALL: [Situation; 9] = {
+    use Situation::*;
+    [
+        Rescued,
+        RescuedAfterTenant,
+        ClaimReplaced,
+        ReplacementConflicted,
+        WentBack,
+        WentBackPastDamage,
+        LateCut,
+        Finished,
+        FinishedBesideLastCopy,
+    ]
+};

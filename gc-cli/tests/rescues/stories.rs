@@ -1,0 +1,138 @@
+//! Short stories that chance rarely tells. Each has one decisive command, whose requests can be failed one by one.
+
+use gc_api::json::Json;
+use gc_tests::random::Random;
+use serde_json::Value;
+
+use super::coverage::Situation;
+use super::setup::{Accident, Faults, Setup, Snapshots};
+use super::user::{Ending, User};
+
+#[derive(Clone, Copy, Debug)]
+pub enum Story {
+    /// An older replica overwrites the others, so each disk needs its snapshot.
+    Restore,
+    /// The same, after a tenant has tried.
+    Tenant,
+    /// The same, and the user finishes without a look at the data.
+    Finish,
+    /// The application has written to a newer disk, and gets the old one back.
+    Replace,
+    /// The same, while each first patch meets a conflict.
+    ConflictingReplace,
+    /// A second rescue has taken snapshots of the damage, and the user goes back.
+    GoBack,
+    /// The only snapshots have failed, and were cut after the damage.
+    GoBackToLateCut,
+}
+
+pub const ALL: [Story; 7] = {
+    use Story::*;
+    [Restore, Tenant, Finish, Replace, ConflictingReplace, GoBack, GoBackToLateCut]
+};
+
+pub struct Told {
+    pub ending: Ending,
+    /// The number of requests in the first run of the decisive command.
+    pub requests: usize,
+}
+
+const REPLICAS: Setup = Setup {
+    is_custom: false,
+    replicas: 2,
+    owns_claims: false,
+    promotes: Some(0),
+    wipes_in_finalizer: false,
+    copies_annotations: false,
+    binds_at_first_consumer: false,
+    snapshots: Snapshots::Prompt,
+    snapshots_die_with_volume: true,
+    accident: Accident::KeptApplication,
+    loses_first_disk: false,
+    faults: Faults::None,
+    has_tenant: false,
+    trash_s: None,
+    has_sync: false,
+    snapshots_recover: true,
+};
+
+impl Story {
+    fn setup(self) -> Setup {
+        match self {
+            Story::Restore | Story::Finish | Story::GoBack => REPLICAS,
+            Story::Tenant => Setup { accident: Accident::Application, has_tenant: true, ..REPLICAS },
+            Story::Replace => Setup { replicas: 1, ..REPLICAS },
+            Story::ConflictingReplace => Setup { replicas: 1, faults: Faults::Conflicts, ..REPLICAS },
+            Story::GoBackToLateCut => Setup { snapshots: Snapshots::Failing, ..REPLICAS },
+        }
+    }
+
+    pub fn tell(self, failing_request: Option<usize>) -> Told {
+        let mut user = User::new(0, self.setup(), Random::new(0));
+        user.shell.story += &format!("the story {self:?}\n");
+        user.have_accident();
+        let command = self.prepare(&mut user);
+        user.shell.failing_request = failing_request;
+        let mut output = user.shell.gc(&command, None);
+        let requests = user.shell.requests;
+        if user.shell.had_error {
+            output = user.shell.gc(&command, None);
+        }
+        self.judge(&user, &output.unwrap());
+        Told { ending: user.end(), requests }
+    }
+
+    /// Returns the arguments of the decisive command.
+    fn prepare(self, user: &mut User) -> String {
+        let restore = user.restore_command();
+        match self {
+            Story::Restore => restore,
+            Story::Tenant => {
+                user.try_as_tenant();
+                restore
+            }
+            Story::Finish => {
+                user.shell.gc(&restore, None);
+                "undo --finish -n shop".into()
+            }
+            Story::Replace | Story::ConflictingReplace => {
+                user.reinstall();
+                user.shell.with(|world, server| world.write_row(server));
+                user.begin_rescue();
+                restore + " --replace"
+            }
+            Story::GoBack | Story::GoBackToLateCut => {
+                for _ in 0..2 {
+                    user.shell.gc(&restore, None);
+                    user.delete_application();
+                }
+                restore + " --from-snapshots"
+            }
+        }
+    }
+
+    fn judge(self, user: &User, output: &Value) {
+        user.shell.with(|world, server| match self {
+            Story::Restore | Story::Tenant | Story::Finish => world.judge_first_rescue(server),
+            Story::Replace if world.mounted_disks(server) == [world.originals[0].disk.clone()] => {
+                world.check.reached.insert(Situation::ClaimReplaced);
+            }
+            Story::Replace => world.check.violations.push("NotReplaced: the old disk is not in use".into()),
+            Story::ConflictingReplace => {
+                if output["failed"].to_string().contains("has changed since the plan") {
+                    world.check.reached.insert(Situation::ReplacementConflicted);
+                }
+            }
+            Story::GoBack => world.judge_going_back(server),
+            Story::GoBackToLateCut => {
+                let mut remarks = output.items("objects").iter().flat_map(|entry| entry.items("remarks"));
+                if !remarks.any(|it| it["reason"] == "FromSnapshot" && it["warning"] == true) {
+                    world
+                        .check
+                        .violations
+                        .push("NoSafePoint: a late snapshot has passed for a safe point".into());
+                }
+            }
+        });
+    }
+}
