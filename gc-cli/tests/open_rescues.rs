@@ -62,6 +62,78 @@ fn last_copy_needs_its_own_flag() {
 }
 
 #[test]
+fn disk_without_a_claim_is_offered_back_first() {
+    let site = rescued();
+    site.apply("delete persistentvolumeclaim/data @shop");
+    for command in ["undo --finish -n shop --yes --delete-snapshots", "why pv/disk-data"] {
+        let output = site.run(command);
+        let (_, after) = output.split_once("kubectl gc restore pv/disk-data").expect(&output);
+        assert!(after.contains("undo --finish pv/disk-data --allow-data-loss"), "{output}");
+    }
+    let output = site.run("restore pv/disk-data --yes");
+    assert_eq!(site.volumes(), "disk-data Retain Bound", "{output}");
+}
+
+#[test]
+fn forgotten_rescue_is_named() {
+    let site = rescued();
+    for command in ["why pv/disk-data", "preview delete pvc/data", "delete pvc/data --dry-run"] {
+        let output = site.run(command);
+        assert!(output.contains("retained for a rescue") && output.contains("undo --finish"), "{output}");
+    }
+}
+
+const SLOW_OPERATOR: &str = r#"define Widget widgets.example.com
+    post /apis/example.com/v1/namespaces/shop/widgets {"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": "db", "finalizers": ["example.com/slow"]}}"#;
+const WIDGET: &str = "/apis/example.com/v1/namespaces/shop/widgets/db";
+
+#[test]
+fn disk_stays_open_until_the_deletion_ends() {
+    for site in [Site::new("disk shop/data Delete"), rescued()] {
+        site.apply(SLOW_OPERATOR);
+        let deletion = "delete widget/db --keep-volumes --yes --save DIR --timeout 1s";
+        site.run(deletion);
+        let output = site.run("undo --finish -n shop --yes");
+        assert_eq!(site.volumes(), "disk-data Retain Bound", "{output}");
+        site.front.with(|server| finalize(server, WIDGET));
+        let output = site.run(deletion) + &site.run("undo --finish -n shop --yes");
+        assert_eq!(site.volumes(), "disk-data Delete Bound", "{output}");
+    }
+}
+
+#[test]
+fn disk_stays_open_while_its_application_goes() {
+    let site = rescued();
+    site.apply(&format!("{SLOW_OPERATOR}\nuses pod/db @shop data"));
+    site.apply(&format!(r#"post {SETS} {{"metadata": {{"name": "db"}}}}"#));
+    site.apply("controls statefulset/db pod/db @shop");
+    site.front.with(|server| {
+        let uid = server.object("widgets.example.com", "shop", "db").unwrap()["metadata"]["uid"].clone();
+        let owner = json!({"apiVersion": "example.com/v1", "kind": "Widget", "name": "db", "uid": uid});
+        patch(server, &format!("{SETS}/db"), &json!({"metadata": {"ownerReferences": [owner]}}));
+        delete(server, WIDGET);
+    });
+    let output = site.run("undo --finish -n shop --allow-data-loss --yes");
+    assert_eq!(site.volumes(), "disk-data Retain Bound", "{output}");
+}
+
+#[test]
+fn lost_claim_drops_a_source_that_is_gone() {
+    for (source, stays) in [("gone", false), ("template", true)] {
+        let spec =
+            json!({"volumeName": "lost", "dataSource": {"kind": "PersistentVolumeClaim", "name": source}});
+        let metadata = json!({"name": "data", "annotations": {"pv.kubernetes.io/bind-completed": "yes"}});
+        let claim = json!({"metadata": metadata, "spec": spec});
+        let site =
+            Site::new(&format!("disk shop/template Delete\npost /api/v1/namespaces/shop/{CLAIMS} {claim}"));
+        site.apply("delete persistentvolumeclaim/data @shop");
+        let output = site.run("undo pvc/data --yes --save DIR");
+        let restored = site.front.with(|server| server.object(CLAIMS, "shop", "data")).expect(&output);
+        assert_eq!(restored["spec"]["dataSource"].is_object(), stays, "{output}");
+    }
+}
+
+#[test]
 fn ambiguous_name_still_retains() {
     let deletion = "delete persistentvolumeclaim/data @shop";
     let site = Site::new(&format!(

@@ -78,7 +78,7 @@ fn x10_declined_or_failed_snapshot_leaves_the_only_copy() {
     let failure = json!({"error": {"message": "quota exceeded"}});
     let (output, rows) = restore_beside_snapshots("--no-snapshot", &failure);
     assert!(output.contains("only copy") && rows.snapshot.is_none(), "{output}");
-    let (output, rows) = restore_beside_snapshots("", &failure);
+    let (output, rows) = restore_beside_snapshots("--timeout 3s", &failure);
     assert!(output.contains("only copy") && output.contains("quota exceeded") && rows.disk == 10, "{output}");
 }
 

@@ -100,7 +100,7 @@ impl KeepVolumes {
         let mark = if self.expects_loss(volume) || (earlier.is_none() && !storage.is_live(claim)) {
             Mark::Deleted
         } else if self.reach.has_operator {
-            Mark::Kept
+            Mark::Running
         } else {
             Mark::Temporary
         };
@@ -118,9 +118,17 @@ impl KeepVolumes {
         // The volume is retained already. It needs a mark only if an annotation records an earlier policy to put back.
         // If it has no marks, an earlier deletion has retained it, and only a restore may put that policy back.
         let marks = Marks::of(volume);
-        let is_recorded = parsed.retained_from().is_some();
-        let marks = if marks.is_empty() { self.own(mark.max(Mark::Kept)) } else { marks.with(own) };
-        marks.patch(volume).filter(|_| is_recorded)
+        let policy = parsed.retained_from()?;
+        let marks = if marks.is_empty() { self.own(mark.max(Mark::Running)) } else { marks.with(own) };
+        if parsed.earlier_policy().is_some() {
+            return marks.patch(volume);
+        }
+        // A rescue has given the volume a new claim, and marks count only for the recorded one.
+        let mut patch = parsed.patch(Change::Retain);
+        let record = format!("{},{}", policy.as_str(), parsed.claim_uid()?);
+        patch["metadata"]["annotations"][keys::EARLIER_POLICY] = record.into();
+        patch["metadata"]["annotations"][keys::COMMANDS] = marks.with_rescue().to_value();
+        Some(patch)
     }
 
     /// The earlier name of [`KeepVolumes::retain_patch`].
@@ -176,7 +184,8 @@ impl KeepVolumes {
                     None => others.patch(volume),
                 }
             } else {
-                others.with(self.own(mark.max(Mark::Kept))).patch(volume)
+                let ended = if mark == Mark::Deleted { Mark::Deleted } else { Mark::Kept };
+                others.with(self.own(ended)).patch(volume)
             };
             Review { volume, outcome, patch: patch.filter(|_| has_finished) }
         };

@@ -16,6 +16,8 @@ pub(crate) enum Mark {
     Temporary,
     /// An operator may delete the claim at any time.
     Kept,
+    /// The same, and the command has not seen the end of its deletion. Earlier builds read this as `Kept`.
+    Running,
     /// The plan has shown that the claim goes.
     Deleted,
 }
@@ -30,6 +32,7 @@ impl<'a> Marks<'a> {
         let parse = |entry: &'a str| match entry.split_once(':') {
             None => (entry, Mark::Temporary),
             Some((id, "deleted")) => (id, Mark::Deleted),
+            Some((id, "running")) => (id, Mark::Running),
             Some((id, _)) => (id, Mark::Kept),
         };
         let list = volume.annotation(keys::COMMANDS).unwrap_or_default();
@@ -73,6 +76,7 @@ impl<'a> Marks<'a> {
         let entries = self.0.iter().map(|(id, mark)| match mark {
             Mark::Temporary => (*id).to_owned(),
             Mark::Kept => format!("{id}:kept"),
+            Mark::Running => format!("{id}:running"),
             Mark::Deleted => format!("{id}:deleted"),
         });
         (!self.is_empty()).then(|| Vec::from_iter(entries).join(",")).into()

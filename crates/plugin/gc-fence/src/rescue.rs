@@ -5,7 +5,7 @@ use gc_api::json::Json;
 use gc_loss::volume::{Change, Reclaim, Volume, keys};
 use serde_json::Value;
 
-use crate::marks::Marks;
+use crate::marks::{Mark, Marks};
 
 /// What has become of the claim of a retained volume.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,6 +44,12 @@ pub fn returning_policy(volume: &Value, claim: ClaimState, occasion: Occasion<'_
         (Occasion::Finish { allows_data_loss }, ClaimState::Gone) => allows_data_loss,
     };
     returns.then_some(earlier)
+}
+
+/// Whether a run of `delete --keep-volumes` can still take the present claim of a whole volume along.
+pub fn has_unended_deletion(volume: &Value) -> bool {
+    Volume::new(volume).earlier_policy().is_some()
+        && Marks::of(volume).0.values().any(|mark| *mark != Mark::Kept)
 }
 
 /// Whether somebody else has set or applied the policy of a whole volume since the plugin has retained it.

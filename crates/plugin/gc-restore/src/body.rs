@@ -23,6 +23,10 @@ pub(crate) const REPLACED: &str = "kubectl-gc/replaced";
 /// On the snapshot of a safe point and its content: the name of the volume that stays retained while either exists.
 pub(crate) const GUARDED_VOLUME: &str = "kubectl-gc/volume";
 
+/// On the content of a safe point that no command has seen ready in time. On a claim that is made from such a content,
+/// it is never sent.
+pub(crate) const UNCONFIRMED: &str = "kubectl-gc/unconfirmed";
+
 pub(crate) const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 const TOKEN: &str = "kubernetes.io/service-account-token";
@@ -34,6 +38,13 @@ const BINDING_ANNOTATIONS: [&str; 5] = [
     "volume.kubernetes.io/selected-node",
     "volume.kubernetes.io/storage-provisioner",
     "volume.beta.kubernetes.io/storage-provisioner",
+];
+
+/// Each stands for work on the old object, so its controller would never remove it from a new one.
+const FINALIZERS_OF_PAST_WORK: [&str; 3] = [
+    "customresourcecleanup.apiextensions.k8s.io",
+    "batch.kubernetes.io/job-tracking",
+    "snapshot.storage.kubernetes.io/pvc-as-source-protection",
 ];
 
 /// The object to create, without owner references.
@@ -74,7 +85,7 @@ pub fn early_definition(saved: &Value) -> Value {
 }
 
 fn is_stale_finalizer(object: &Value, name: &str) -> bool {
-    matches!(name, "customresourcecleanup.apiextensions.k8s.io" | "batch.kubernetes.io/job-tracking")
+    FINALIZERS_OF_PAST_WORK.contains(&name)
         || object.is_terminating() && [FOREGROUND_FINALIZER, ORPHAN_FINALIZER].contains(&name)
 }
 
@@ -105,7 +116,10 @@ fn clean_kind(key: &Key, object: &Value, body: &mut Value) {
             remove(body, "/metadata/labels", &["kubernetes.io/legacy-token-invalid-since"]);
             remove(body, "/data", &["token", "ca.crt", "namespace"]);
         }
-        CLAIM => remove(body, "/metadata/annotations", &BINDING_ANNOTATIONS),
+        CLAIM => {
+            remove(body, "/metadata/annotations", &BINDING_ANNOTATIONS);
+            remove(body, "/metadata/annotations", &[UNCONFIRMED]);
+        }
         // With the old UID, a controller takes the claim or the snapshot for deleted, and may delete the data.
         VOLUME => {
             // The marks of the trash belong to the old object, but a person's exemption stays.

@@ -17,6 +17,7 @@ use crate::plan::{Action, Options, Remark};
 use crate::policy::{self, Return};
 use crate::reason::Reason;
 use crate::risk::{awaited_operator, is_stale};
+use crate::snapshots::source_key;
 use crate::status::Status;
 use crate::unfinished;
 use crate::view::{Owner, View};
@@ -88,6 +89,7 @@ pub(crate) struct Creation {
     pub(crate) replacements: Replacements,
     is_unfinished: bool,
     drops_volume: bool,
+    drops_source: bool,
 }
 
 impl<'a> Decision<'a> {
@@ -323,7 +325,8 @@ fn remarks_about_creation(archive: &Archive, item: &Item) -> Vec<Remark> {
         .is_terminating()
         .then(|| Remark::routine(Reason::WasTerminating, "saved while being deleted"));
     let source = item.object.annotation(FROM_SNAPSHOT).filter(|note| !note.is_empty());
-    let source = source.map(|note| Remark::note(Reason::FromSnapshot, note));
+    let is_warning = item.object.annotation(body::UNCONFIRMED).is_some();
+    let source = source.map(|note| Remark { is_warning, ..Remark::note(Reason::FromSnapshot, note) });
     was_terminating.into_iter().chain(notes).chain(source).collect()
 }
 
@@ -371,6 +374,7 @@ fn bind_volume<'a>(
         Binding::Drop(remark) => {
             creation.drops_volume = true;
             decision.remarks.push(remark);
+            drop_missing_source(view, item, decision, creation);
         }
         Binding::Reserve(volume, remark) => {
             decision.remarks.push(remark);
@@ -378,6 +382,23 @@ fn bind_volume<'a>(
         }
     }
     None
+}
+
+/// A claim that has lost its disk gets no new one if its `dataSource` is gone, and that field is immutable.
+fn drop_missing_source(view: &View<'_>, claim: &Item, decision: &mut Decision<'_>, creation: &mut Creation) {
+    let Some(source) = source_key(claim).filter(|source| view.restored(source).is_none()) else { return };
+    match view.live.get(&source) {
+        Seen::Absent | Seen::Unserved => {
+            creation.drops_source = true;
+            let message = format!("starts empty, because its source {source} is gone too");
+            decision.remarks.push(Remark::warning(Reason::VolumeLost, message));
+        }
+        Seen::Unknown(error) if error.is_temporary() => {
+            decision.wait =
+                Some(Remark::note(Reason::Unreadable, format!("cannot read {source}: {}", error.message)));
+        }
+        Seen::Unknown(_) | Seen::Present(_) => {}
+    }
 }
 
 /// The Endpoints of each Service that a webhook configuration calls.
@@ -597,6 +618,9 @@ pub(crate) fn create(view: &View<'_>, index: usize, creation: &Creation, history
     }
     if creation.drops_volume {
         remove(&mut body, "/spec", &["volumeName"]);
+    }
+    if creation.drops_source {
+        remove(&mut body, "/spec", &["dataSource", "dataSourceRef"]);
     }
     Some(Write {
         method: Method::Create,

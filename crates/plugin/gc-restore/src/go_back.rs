@@ -8,10 +8,16 @@ use gc_loss::volume::Volume;
 use serde_json::{Value, json};
 
 use crate::archive::{FROM_SNAPSHOT, Item};
-use crate::body::GUARDED_VOLUME;
+use crate::body::{GUARDED_VOLUME, UNCONFIRMED};
 use crate::key::{CLAIM, Key, SNAPSHOT_CONTENT, VOLUME, kind_of};
 use crate::object::{remove, set};
-use crate::snapshots::{GROUP, LABEL, TAKEN_FOR, guarded_volume, is_cut, is_original, source_of};
+use crate::snapshots::{
+    CLAIM_NAME, GROUP, LABEL, TAKEN_FOR, cut_time, describe_cut, guarded_volume, is_confirmed, is_cut,
+    is_original, name_prefix, source_of,
+};
+
+/// The node of a node-local snapshot. Its sidecar watches only the contents with this label.
+const MANAGED_BY: &str = "snapshot.storage.kubernetes.io/managed-by";
 
 /// Gives each claim among `objects` that has a safe point its snapshot as the source, and appends what that needs. `live`
 /// has the cluster's VolumeSnapshots, VolumeSnapshotContents and PersistentVolumes.
@@ -34,7 +40,7 @@ pub fn from_snapshots(objects: &mut Vec<Value>, live: &[Value]) -> Result<(), St
         }
         old_volumes.insert(claim.text("spec.volumeName").to_owned());
         let name = import_name(claim, content, live);
-        imports.extend(import(content, claim.namespace(), &name));
+        imports.extend(import(content, claim, &name));
         set_source(claim, content, &name);
     }
     if imports.is_empty() {
@@ -60,20 +66,30 @@ fn choose<'a>(claim: &Value, live: &'a [Value], saved_uids: &BTreeSet<String>) -
     let volume = claim["spec"]["volumeName"].as_str()?;
     let contents =
         live.iter().filter(|it| is_original(it) && is_cut(it) && guarded_volume(it) == Some(volume));
-    let of_deletion = contents.clone().filter_map(|content| {
+    let mut before_finalizer = Vec::new();
+    let mut of_deletion = Vec::new();
+    for content in contents.clone() {
         // `delete` takes its snapshot before a finalizer, and for no application.
-        let (claim_uid, application_uid) = content.annotation(TAKEN_FOR)?.split_once(',')?;
-        let is_before_finalizer = application_uid.is_empty();
-        let fits =
-            if is_before_finalizer { claim_uid == claim.uid() } else { saved_uids.contains(application_uid) };
-        fits.then_some((is_before_finalizer, content))
-    });
-    // An interrupted `delete` leaves the application running, so of its snapshots the last one counts.
-    let first = of_deletion.min_by_key(|(is_before_finalizer, content)| {
-        let created_s = content.created_s().unwrap_or_default();
-        if *is_before_finalizer { -created_s } else { created_s }
-    });
-    first.map(|(_, content)| content).or_else(|| contents.max_by_key(|content| content.created_s()))
+        match content.annotation(TAKEN_FOR).and_then(|uids| uids.split_once(',')) {
+            Some((claim_uid, "")) if claim_uid == claim.uid() => before_finalizer.push(content),
+            Some((_, application_uid))
+                if !application_uid.is_empty() && saved_uids.contains(application_uid) =>
+            {
+                of_deletion.push(content)
+            }
+            _ => {}
+        }
+    }
+    // An interrupted `delete` leaves the application running, so the snapshot of its last run counts.
+    let confirmed = before_finalizer.iter().copied().filter(|content| is_confirmed(content));
+    let last_before_finalizer = confirmed.max_by_key(|content| (content.created_s(), cut_time(content)));
+    let first = of_deletion
+        .into_iter()
+        .chain(before_finalizer)
+        .min_by_key(|content| (cut_time(content), content.created_s()));
+    let newest =
+        contents.max_by_key(|content| (is_confirmed(content), cut_time(content), content.created_s()));
+    last_before_finalizer.or(first).or(newest)
 }
 
 /// The same in each run, unless the snapshot of that name has gone: a content cannot be bound a second time.
@@ -81,7 +97,7 @@ fn import_name(claim: &Value, content: &Value, live: &[Value]) -> String {
     let id = content.uid().get(..8).unwrap_or_default();
     let mut number = 1;
     loop {
-        let name = format!("{}-safe-{id}-{number}", claim.name());
+        let name = format!("{}{id}-{number}", name_prefix(claim.name()));
         let earlier = live.iter().find(|it| kind_of(it) == SNAPSHOT_CONTENT && it.name() == name);
         let bound_to = earlier.map_or("", |earlier| earlier.text("spec.volumeSnapshotRef.uid"));
         if bound_to.is_empty() || live.iter().any(|it| it.uid() == bound_to && !it.is_terminating()) {
@@ -93,8 +109,10 @@ fn import_name(claim: &Value, content: &Value, live: &[Value]) -> String {
 
 /// A content and a snapshot for the copy of `original`, whose own snapshot can go with its namespace. With `Retain`,
 /// deleting them destroys nothing.
-fn import(original: &Value, namespace: &str, name: &str) -> [Value; 2] {
-    let annotations = json!({GUARDED_VOLUME: guarded_volume(original), FROM_SNAPSHOT: ""});
+fn import(original: &Value, claim: &Value, name: &str) -> [Value; 2] {
+    let namespace = claim.namespace();
+    let annotations =
+        json!({GUARDED_VOLUME: guarded_volume(original), CLAIM_NAME: claim.name(), FROM_SNAPSHOT: ""});
     let metadata = json!({"name": name, "labels": {LABEL: "true"}, "annotations": annotations});
     let mut content = json!({
         "apiVersion": original.api_version(), "kind": SNAPSHOT_CONTENT.1, "metadata": metadata,
@@ -107,6 +125,9 @@ fn import(original: &Value, namespace: &str, name: &str) -> [Value; 2] {
         if let Some(value) = original["spec"].get(field) {
             set(&mut content, &["spec", field], value.clone());
         }
+    }
+    if let Some(node) = original.label(MANAGED_BY) {
+        set(&mut content, &["metadata", "labels", MANAGED_BY], node);
     }
     let mut snapshot = json!({
         "apiVersion": original.api_version(), "kind": "VolumeSnapshot", "metadata": metadata,
@@ -126,7 +147,11 @@ fn set_source(claim: &mut Value, content: &Value, snapshot: &str) {
     if let Some(capacity) = claim["status"]["capacity"].get("storage").cloned() {
         set(claim, &["spec", "resources", "requests", "storage"], capacity);
     }
-    let note = format!("gets the data of its snapshot from {}", content.text("metadata.creationTimestamp"));
+    let mut note = format!("gets the data of its snapshot from {}", describe_cut(content));
+    if !is_confirmed(content) {
+        note += ", which is no safe point: it was not ready in time, and may have the damage too";
+        set(claim, &["metadata", "annotations", UNCONFIRMED], "true");
+    }
     set(claim, &["metadata", "annotations", FROM_SNAPSHOT], note);
 }
 
@@ -139,4 +164,38 @@ pub(crate) fn sources_of(claim: &Item) -> impl Iterator<Item = Key> {
             Key::new(SNAPSHOT_CONTENT, "", name),
         ]
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The object is created at the first second, and cut at the other one.
+    fn content(name: &str, taken_for: &str, [created_s, cut_s]: [i64; 2]) -> Value {
+        let unconfirmed = name.starts_with("late").then_some("true");
+        json!({
+            "apiVersion": "snapshot.storage.k8s.io/v1", "kind": "VolumeSnapshotContent",
+            "metadata": {
+                "name": name, "labels": {LABEL: "true"}, "creationTimestamp": format!("1970-01-01T00:00:{created_s:02}Z"),
+                "annotations": {GUARDED_VOLUME: "disk", TAKEN_FOR: taken_for, UNCONFIRMED: unconfirmed},
+            },
+            "status": {"readyToUse": true, "creationTime": cut_s * 1_000_000_000},
+        })
+    }
+
+    #[test]
+    fn x10_snapshot_from_before_the_damage_is_chosen() {
+        let claim = json!({"metadata": {"uid": "old"}, "spec": {"volumeName": "disk"}});
+        for live in [
+            [content("retried", "new,db", [1, 50]), content("good", "new,db", [5, 5])],
+            [content("good", "new,db", [1, 1]), content("second rescue", "newer,db", [5, 5])],
+            [content("interrupted", "old,", [1, 1]), content("good", "old,", [5, 5])],
+            [content("good", "old,", [1, 1]), content("late", "old,", [5, 50])],
+            [content("good", "old,", [1, 1]), content("after the finalizer", "new,db", [5, 5])],
+            [content("good", "other,other", [1, 1]), content("late", "other,other", [5, 50])],
+        ] {
+            assert_eq!(choose(&claim, &live, &["db".into()].into()).unwrap().name(), "good", "{live:?}");
+        }
+        assert_eq!(describe_cut(&content("late", "", [1, 50])), "1970-01-01T00:00:50Z");
+    }
 }

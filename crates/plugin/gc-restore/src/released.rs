@@ -74,6 +74,20 @@ fn from_template(key: &Key, template: &Value, spec: &Value) -> Value {
     claim
 }
 
+/// A manifest for the claim that a whole volume has lost, for a user who has no file. It lacks the labels and the owners
+/// of that claim. `None` if the volume names no claim.
+pub fn claim_for(volume: &Value) -> Option<Value> {
+    let claim = claim_of(volume)?;
+    let spec = &volume["spec"];
+    Some(json!({
+        "apiVersion": "v1", "kind": CLAIM.1, "metadata": {"namespace": claim.namespace, "name": claim.name},
+        "spec": {
+            "volumeName": volume.name(), "accessModes": spec["accessModes"], "resources": {"requests": spec["capacity"]},
+            "storageClassName": text(&spec["storageClassName"]), "volumeMode": spec["volumeMode"].as_str().unwrap_or("Filesystem"),
+        },
+    }))
+}
+
 /// `None` if the item is to be restored as it is.
 pub(crate) fn search(
     view: &View<'_>,

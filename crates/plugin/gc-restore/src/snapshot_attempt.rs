@@ -1,5 +1,6 @@
 //! Takes the snapshot of one disk at a safe point, or continues with that of an interrupted run.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use gc_api::ObjectExt;
@@ -10,11 +11,7 @@ use serde_json::Value;
 
 use crate::key::{CLAIM, Key, SNAPSHOT_CONTENT, VOLUME};
 use crate::live::RequestError;
-use crate::object::set;
-use crate::snapshots::{BESIDE_EMPTY, GROUP, can_continue, content_patch, is_cut, safe_point};
-
-/// The snapshot controller also reports errors that its next attempt clears, such as conflicts.
-const ERROR_PATIENCE: Duration = Duration::from_secs(15);
+use crate::snapshots::{GROUP, TAKEN_FOR, can_continue, content_patch, is_cut, safe_point, taken_for};
 
 /// What the caller does next. It passes the reply of a request to [`SnapshotAttempt::step`].
 #[derive(Debug, PartialEq, Eq)]
@@ -49,8 +46,6 @@ enum Awaited {
 /// Why a disk has no safe point yet.
 enum Obstacle {
     Passing(String),
-    /// The snapshot's status has this error.
-    Reported(String),
     Final(String),
 }
 
@@ -72,13 +67,12 @@ pub struct SnapshotAttempt {
     class: Value,
     receiver_uid: String,
     timeout: Duration,
-    is_beside_empty_disk: bool,
     awaited: Awaited,
     live_claim: Value,
     /// Null until it is created or found.
     snapshot: Value,
-    /// Since when the snapshot has shown an error without a break.
-    failing_since: Option<Duration>,
+    /// The names of the snapshots that existed before the first POST. `None` until then.
+    earlier_names: Option<BTreeSet<String>>,
 }
 
 impl SnapshotAttempt {
@@ -98,18 +92,19 @@ impl SnapshotAttempt {
             class,
             receiver_uid: receiver_uid.into(),
             timeout,
-            is_beside_empty_disk: false,
             awaited: Awaited::Claim,
             live_claim: Value::Null,
             snapshot: Value::Null,
-            failing_since: None,
+            earlier_names: None,
         }
     }
 
-    /// Records on the snapshot whether the application also gets an empty disk, which it can copy over this one.
+    /// Changes nothing.
     #[must_use]
-    pub fn beside_empty_disk(self, is_beside_empty_disk: bool) -> SnapshotAttempt {
-        SnapshotAttempt { is_beside_empty_disk, ..self }
+    #[doc(hidden)]
+    #[deprecated(note = "every snapshot counts as a possible last copy")]
+    pub fn beside_empty_disk(self, _is_beside_empty_disk: bool) -> SnapshotAttempt {
+        self
     }
 
     /// The VolumeSnapshot, once it is created or found.
@@ -131,11 +126,6 @@ impl SnapshotAttempt {
         match self.advance(reply) {
             Ok(step) => step,
             Err(Obstacle::Passing(_)) if now < self.timeout => SnapshotStep::Wait,
-            Err(Obstacle::Reported(cause)) => {
-                let since = *self.failing_since.get_or_insert(now);
-                let has_time = now < self.timeout.min(since + ERROR_PATIENCE);
-                if has_time { SnapshotStep::Wait } else { SnapshotStep::Done(Err(cause)) }
-            }
             Err(Obstacle::Passing(cause) | Obstacle::Final(cause)) => SnapshotStep::Done(Err(cause)),
         }
     }
@@ -157,10 +147,13 @@ impl SnapshotAttempt {
                 volume?;
                 Ok(self.ask(Awaited::EarlierSnapshots, SnapshotStep::List(self.snapshot_key())))
             }
-            (Awaited::EarlierSnapshots, earlier) => Ok(self.continue_or_create(&earlier.unwrap_or_default())),
+            // Without the permission, a second POST could take a second snapshot.
+            (Awaited::EarlierSnapshots, Err(error)) if error.code == 403 && self.earlier_names.is_none() => {
+                Ok(self.continue_or_create(&[]))
+            }
+            (Awaited::EarlierSnapshots, listed) => Ok(self.continue_or_create(items(&listed?))),
             (Awaited::NewSnapshot, created) => {
-                // The name is generated, so a second request could take a second snapshot.
-                self.snapshot = created.map_err(|error| Obstacle::Final(error.message))?;
+                self.snapshot = created?;
                 Ok(self.begin_round())
             }
             (Awaited::Snapshot, snapshot) => self.check_snapshot(snapshot?),
@@ -190,19 +183,22 @@ impl SnapshotAttempt {
         Ok(self.ask(Awaited::Volume, SnapshotStep::Read(self.volume.clone())))
     }
 
-    fn continue_or_create(&mut self, earlier: &Value) -> SnapshotStep {
-        // Without its mark, `undo --finish` would not know that the snapshot may be the last copy.
-        let mut marked = items(earlier)
+    /// Whether a POST of this attempt has created the snapshot, although it seemed to fail.
+    fn has_created(&self, snapshot: &Value) -> bool {
+        self.earlier_names.as_ref().is_some_and(|names| !names.contains(snapshot.name()))
+            && snapshot.annotation(TAKEN_FOR) == Some(&taken_for(&self.live_claim, &self.receiver_uid))
+    }
+
+    fn continue_or_create(&mut self, listed: &[Value]) -> SnapshotStep {
+        let own = listed
             .iter()
-            .filter(|it| !self.is_beside_empty_disk || it.annotation(BESIDE_EMPTY).is_some());
-        if let Some(snapshot) = marked.find(|it| can_continue(it, &self.live_claim, &self.receiver_uid)) {
+            .find(|it| self.has_created(it) || can_continue(it, &self.live_claim, &self.receiver_uid));
+        if let Some(snapshot) = own {
             self.snapshot = snapshot.clone();
             return self.begin_round();
         }
-        let mut body = safe_point(&self.live_claim, &self.class, &self.receiver_uid);
-        if self.is_beside_empty_disk {
-            set(&mut body, &["metadata", "annotations", BESIDE_EMPTY], "true");
-        }
+        self.earlier_names = Some(listed.iter().map(|snapshot| snapshot.name().into()).collect());
+        let body = safe_point(&self.live_claim, &self.class, &self.receiver_uid);
         self.ask(Awaited::NewSnapshot, SnapshotStep::Create(self.snapshot_key(), body))
     }
 
@@ -225,11 +221,12 @@ impl SnapshotAttempt {
         if is_cut(&self.snapshot) {
             return retained.map(|()| SnapshotStep::Done(Ok(())));
         }
+        // An error stays in the status until the snapshot is ready, so it does not show that waiting is in vain.
+        let mut cause = "it was not ready within --timeout".to_owned();
         if let Some(error) = self.snapshot["status"]["error"]["message"].as_str() {
-            return Err(Obstacle::Reported(error.into()));
+            cause += &format!(", and its last error was: {error}");
         }
-        self.failing_since = None;
-        Err(Obstacle::Passing("it was not ready within --timeout".into()))
+        Err(Obstacle::Passing(cause))
     }
 
     fn ask(&mut self, awaited: Awaited, request: SnapshotStep) -> SnapshotStep {
@@ -249,21 +246,47 @@ mod tests {
 
     use super::*;
 
+    fn attempt() -> SnapshotAttempt {
+        SnapshotAttempt::new("shop", "data", "disk", Value::Null, "", Duration::from_secs(120))
+    }
+
     #[test]
-    fn only_an_error_that_lasts_ends_the_wait() {
-        let mut attempt =
-            SnapshotAttempt::new("shop", "data", "disk", Value::Null, "", Duration::from_secs(120));
-        attempt.snapshot = json!({"metadata": {"name": "copy"}});
-        let mut round = |seconds, error: Option<&str>| {
+    fn error_in_the_status_ends_no_wait() {
+        let mut attempt = attempt();
+        attempt.snapshot = json!({"metadata": {"name": "copy"}, "status": {"error": {"message": "quota"}}});
+        let steps = [0, 119, 120].map(|seconds| {
             attempt.begin_round();
-            let snapshot = json!({"metadata": {"name": "copy"}, "status": {"error": {"message": error}}});
-            attempt.step(Ok(snapshot), Duration::from_secs(seconds))
-        };
-        for (seconds, error) in
-            [(0, Some("conflict")), (1, None), (20, Some("conflict")), (34, Some("quota"))]
-        {
-            assert_eq!(round(seconds, error), SnapshotStep::Wait);
+            attempt.step(Ok(attempt.snapshot.clone()), Duration::from_secs(seconds))
+        });
+        assert!(
+            matches!(&steps, [SnapshotStep::Wait, SnapshotStep::Wait, SnapshotStep::Done(Err(cause))] if cause.ends_with("quota"))
+        );
+    }
+
+    /// Plays a round up to the list of snapshots.
+    fn after_listing(attempt: &mut SnapshotAttempt, listed: Value) -> SnapshotStep {
+        attempt.begin_round();
+        attempt
+            .step(Ok(json!({"spec": {"volumeName": "disk"}, "status": {"phase": "Bound"}})), Duration::ZERO);
+        attempt.step(Ok(json!({"spec": {"persistentVolumeReclaimPolicy": "Retain"}})), Duration::ZERO);
+        attempt.step(Ok(listed), Duration::ZERO)
+    }
+
+    #[test]
+    fn failed_post_is_repeated_unless_it_arrived() {
+        let mut attempt = attempt();
+        let snapshot = |name| json!({"metadata": {"name": name, "annotations": {TAKEN_FOR: ","}}});
+        for code in [429, 504] {
+            assert!(matches!(
+                after_listing(&mut attempt, json!([snapshot("old")])),
+                SnapshotStep::Create(..)
+            ));
+            assert_eq!(
+                attempt.step(Err(RequestError::status(code, String::new())), Duration::ZERO),
+                SnapshotStep::Wait
+            );
         }
-        assert_eq!(round(35, Some("quota")), SnapshotStep::Done(Err("quota".into())));
+        let step = after_listing(&mut attempt, json!([snapshot("old"), snapshot("new")]));
+        assert!(matches!(step, SnapshotStep::Read(key) if key.name == "new"));
     }
 }

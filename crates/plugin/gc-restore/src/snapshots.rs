@@ -2,11 +2,12 @@
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
+use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use crate::archive::Item;
-use crate::body::GUARDED_VOLUME;
-use crate::key::{Key, SNAPSHOT_CONTENT, kind_of};
+use crate::body::{GUARDED_VOLUME, UNCONFIRMED};
+use crate::key::{CLAIM, Key, SNAPSHOT_CONTENT, kind_of};
 use crate::object::set;
 use crate::plan::Remark;
 use crate::reason::Reason;
@@ -21,9 +22,10 @@ pub const GROUP: &str = SNAPSHOT_CONTENT.0;
 pub(crate) const LABEL: &str = "kubectl-gc/safe-point";
 /// On a snapshot and its content: the UID of its claim, and the saved UID of the application that was to get the disk.
 pub(crate) const TAKEN_FOR: &str = "kubectl-gc/taken-for";
-
-/// On the same two, if the application was also to get an empty disk.
-pub(crate) const BESIDE_EMPTY: &str = "kubectl-gc/beside-empty-disk";
+/// On the same two: the name of the claim.
+pub(crate) const CLAIM_NAME: &str = "kubectl-gc/claim";
+/// The API server cuts `generateName` to this length.
+const NAME_PREFIX_MAX: usize = 58;
 
 /// The classes of the driver of a whole volume.
 pub fn classes_of<'a>(volume: &Value, classes: &'a [Value]) -> Vec<&'a Value> {
@@ -47,11 +49,22 @@ fn is_default(class: &Value) -> bool {
     class.annotation("snapshot.storage.kubernetes.io/is-default-class") == Some("true")
 }
 
+/// How the names of a claim's safe points begin.
+pub(crate) fn name_prefix(claim: &str) -> String {
+    let prefix: String = format!("{claim}-safe-").chars().take(NAME_PREFIX_MAX).collect();
+    prefix.trim_end_matches('.').into()
+}
+
+/// The claim of a safe point's snapshot or content.
+pub(crate) fn claim_name(object: &Value) -> Option<&str> {
+    object.annotation(CLAIM_NAME).or(object.at("spec.source.persistentVolumeClaimName").as_str())
+}
+
 /// A new VolumeSnapshot of a claim.
 pub fn manifest(claim: &Key, class: &Value) -> Value {
     json!({
         "apiVersion": class.api_version(), "kind": "VolumeSnapshot",
-        "metadata": {"generateName": format!("{}-safe-", claim.name), "labels": {LABEL: "true"}},
+        "metadata": {"generateName": name_prefix(&claim.name), "labels": {LABEL: "true"}},
         "spec": {"volumeSnapshotClassName": class.name(), "source": {"persistentVolumeClaimName": claim.name}},
     })
 }
@@ -65,7 +78,7 @@ pub fn safe_point(claim: &Value, class: &Value, receiver_uid: &str) -> Value {
     snapshot
 }
 
-fn taken_for(claim: &Value, receiver_uid: &str) -> String {
+pub(crate) fn taken_for(claim: &Value, receiver_uid: &str) -> String {
     format!("{},{receiver_uid}", claim.uid())
 }
 
@@ -100,13 +113,53 @@ pub fn retain_patch(content: &Value, volume: &str) -> Option<Value> {
     Some(patch)
 }
 
-/// Like [`retain_patch`], and records for which deletion its whole `snapshot` was taken.
+/// Like [`retain_patch`], and records for which deletion its whole `snapshot` was taken, and whether that is cut by now.
+/// Send it only while no application has the disk.
 pub fn content_patch(content: &Value, snapshot: &Value) -> Option<Value> {
-    let mut patch = retain_patch(content, snapshot.annotation(GUARDED_VOLUME).unwrap_or_default())?;
-    for key in [TAKEN_FOR, BESIDE_EMPTY] {
-        set(&mut patch, &["metadata", "annotations", key], snapshot.annotation(key));
-    }
+    let retaining = retain_patch(content, snapshot.annotation(GUARDED_VOLUME).unwrap_or_default());
+    let confirming = (is_cut(snapshot) && !is_confirmed(content)).then(|| patch_for(content));
+    let mut patch = retaining.or(confirming)?;
+    set(&mut patch, &["metadata", "annotations", TAKEN_FOR], snapshot.annotation(TAKEN_FOR));
+    set(&mut patch, &["metadata", "annotations", CLAIM_NAME], claim_name(snapshot));
+    set(&mut patch, &["metadata", "annotations", UNCONFIRMED], (!is_cut(snapshot)).then_some("true"));
     Some(patch)
+}
+
+/// Whether a command has seen the content ready before it let a program change the disk. A driver tries a failed
+/// snapshot again for ever, so any other one can have been cut after the damage.
+pub(crate) fn is_confirmed(content: &Value) -> bool {
+    content.annotation(UNCONFIRMED).is_none()
+}
+
+/// When a snapshot or a content was cut, if it is ready and its driver says so. That can be long after the creation of
+/// the object.
+pub(crate) fn cut_time(object: &Value) -> Option<Timestamp> {
+    match object.at("status.creationTime") {
+        _ if !is_cut(object) => None,
+        Value::String(time) => time.parse().ok(),
+        nanoseconds => Timestamp::from_nanosecond(nanoseconds.as_i64()?.into()).ok(),
+    }
+}
+
+/// The words that follow "a snapshot from".
+pub(crate) fn describe_cut(object: &Value) -> String {
+    cut_time(object).map_or_else(|| "an unknown time".into(), |time| format!("{time:.0}"))
+}
+
+/// Whether `--from-snapshots` has made this VolumeSnapshot.
+pub(crate) fn is_import(snapshot: &Value) -> bool {
+    snapshot.at("spec.source.volumeSnapshotContentName").is_string()
+}
+
+/// The snapshot or claim of its own namespace from which a claim is filled.
+pub(crate) fn source_key(claim: &Item) -> Option<Key> {
+    let kind = match claim.object.text("spec.dataSource.kind") {
+        "VolumeSnapshot" => (GROUP, "VolumeSnapshot"),
+        "PersistentVolumeClaim" => CLAIM,
+        _ => return None,
+    };
+    (claim.key.kind() == CLAIM)
+        .then(|| Key::new(kind, &claim.key.namespace, claim.object.text("spec.dataSource.name")))
 }
 
 /// Whether a content has a copy of its own. One that `--from-snapshots` has made only names that of another.
@@ -135,7 +188,7 @@ pub(crate) fn has_other_source(saved: &Value, live: &Value) -> bool {
     let volume = live.text("spec.volumeName");
     let has_saved_volume = !volume.is_empty() && volume == saved.text("spec.volumeName");
     // A template gives each claim the same source, but it never names a safe point.
-    let is_chosen = source != source_of(saved) || source.starts_with(&format!("{}-safe-", live.name()));
+    let is_chosen = source != source_of(saved) || source.starts_with(&name_prefix(live.name()));
     !source.is_empty() && is_chosen && !has_saved_volume && live.uid() != saved.uid()
 }
 
@@ -180,7 +233,7 @@ fn survivor(view: &View<'_>, claim: &Item, volume: &Key, live: &[Value]) -> Opti
                 || guarded_volume(object) == Some(&volume.name));
         (is_its_content || is_snapshot_of(object, &claim.key)) && is_cut(object) && !object.is_terminating()
     });
-    let newest = survivors.max_by_key(|object| object.created_s())?;
+    let newest = survivors.max_by_key(|object| (cut_time(object), object.created_s()))?;
     let advice = if guarded_volume(newest).is_some() {
         "restore --from-snapshots creates the claim from it"
     } else {
@@ -190,7 +243,7 @@ fn survivor(view: &View<'_>, claim: &Item, volume: &Key, live: &[Value]) -> Opti
     let message = format!(
         "a snapshot of its disk may have survived in {}, from {}; {advice}",
         Key::of(newest),
-        newest.text("metadata.creationTimestamp")
+        describe_cut(newest)
     );
     Some(Remark::warning(Reason::SnapshotSurvives, message))
 }

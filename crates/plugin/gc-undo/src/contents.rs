@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gc_api::ObjectExt;
+use gc_api::{ObjectExt, is_built_in};
 use gc_loss::volume::{Reclaim, Volume};
 use serde_json::Value;
 
@@ -100,6 +100,13 @@ impl Contents {
     pub fn has_gap(&self) -> bool {
         let has_failed = self.gaps.values().any(|gap| matches!(gap, Gap::Expired | Gap::Failed(_)));
         has_failed || !self.omissions.is_empty() || self.lacks_orphans
+    }
+
+    /// Whether a failed request may have hidden the claims of a member. Restored now, it would start on empty disks.
+    pub fn may_lack_claims(&self) -> bool {
+        let has_failed = matches!(self.gaps.get("persistentvolumeclaims"), Some(Gap::Failed(_)));
+        has_failed
+            && self.members.values().any(|it| it.id.kind == "StatefulSet" || !is_built_in(&it.id.group))
     }
 
     /// The namespaces among the members in which nothing was found but what Kubernetes puts into each.

@@ -159,7 +159,8 @@ impl Effect {
             Step::Release { objects, .. } => Unblocks(each("patch", objects, "")),
             Step::Finalize { .. } => Unblocks(each("update", &finding.objects, "/finalize")),
 
-            Step::ChangeVolume(volume, advice) if advice.destroys_data() => {
+            Step::ChangeVolume(volume, advice) if !advice.destroys_data() => Harmless(patch(volume)),
+            Step::ChangeVolume(volume, _) | Step::AbandonRescue(volume) => {
                 let otherwise =
                     Some(Destruction::ByRule { destroys: "the disk and its data", is_certain: true });
                 Destroys(patch(volume), Price { when: When::VolumeFreed, scope: Scope::Known, otherwise })
@@ -170,8 +171,10 @@ impl Effect {
                 let otherwise = Some(Destruction::ByRule { destroys, is_certain: true });
                 Destroys(patch(volume), Price { when: When::VolumeFreed, scope: Scope::Known, otherwise })
             }
-            Step::ChangeVolume(object, _) | Step::BindAgain(object) => Harmless(patch(object)),
-            Step::Undo(_) | Step::AskAboutVolumes(_) => Harmless(Vec::new()),
+            Step::BindAgain(object) => Harmless(patch(object)),
+            Step::Undo(_) | Step::RestoreClaimOf(_) | Step::FinishRescue(_) | Step::AskAboutVolumes(_) => {
+                Harmless(Vec::new())
+            }
             Step::DeleteWebhooks { configurations, .. } => {
                 Destroys(each("delete", configurations, ""), Price::unblocking(When::WebhookPasses))
             }

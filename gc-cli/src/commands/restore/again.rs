@@ -10,7 +10,7 @@ use crate::commands::shared::save::Saved;
 
 /// The arguments of `restore`.
 pub(super) struct Arguments {
-    /// Those that name the files.
+    /// Those that name the files, or the volumes that take their place.
     files: Vec<String>,
     /// Those that say which objects return.
     selection: Vec<String>,
@@ -39,6 +39,9 @@ impl Arguments {
         } = flags;
         let mut files: Vec<String> =
             files.iter().flat_map(|file| ["-f".into(), file.to_string_lossy().into()]).collect();
+        if files.is_empty() {
+            files.clone_from(&flags.words);
+        }
         files.extend(recursive.then(|| "-R".into()));
         let mut switches = switches(settings);
         switches.extend(from_snapshots.then(|| "--from-snapshots".into()));

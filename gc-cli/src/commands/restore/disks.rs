@@ -6,7 +6,7 @@ use gc_api::ObjectExt;
 use gc_api::json::Json;
 use gc_loss::volume::Volume;
 use gc_print::Command;
-use gc_restore::{Handover, Restore, from_snapshots};
+use gc_restore::{Handover, from_snapshots};
 use serde_json::Value;
 
 use crate::cluster::{Cluster, ClusterView};
@@ -19,14 +19,9 @@ use crate::output::report::Report;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-pub(super) fn plan(
-    restore: &Restore,
-    Handover { claim, volume, receiver_uid, .. }: &Handover,
-    classes: &[Value],
-) -> Disk {
+pub(super) fn plan(Handover { claim, volume, receiver_uid, .. }: &Handover, classes: &[Value]) -> Disk {
     let mut disk = Disk::new(&claim.namespace, &claim.name, volume.clone());
     disk.receiver_uid.clone_from(receiver_uid);
-    disk.is_beside_empty = restore.meets_empty_disk(claim);
     disk.choose_class(classes);
     disk
 }

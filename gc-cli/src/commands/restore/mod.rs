@@ -8,6 +8,7 @@ mod definitions;
 mod deployers;
 mod disks;
 mod execute;
+mod from_volumes;
 mod keep;
 mod leftovers;
 mod mixed;
@@ -56,7 +57,8 @@ use crate::select::manifests::{self, Manifest};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Flags {
-    /// Restore only these objects of the files, with their dependents.
+    /// Restore only these objects of the files, with their dependents. Without -f, pv/NAME creates the claim that a
+    /// retained volume has lost.
     #[arg(value_name = "TYPE/NAME")]
     words: Vec<String>,
     /// Files that kubectl gc delete has saved, or the output of kubectl get -o yaml or json. Also directories; - is the
@@ -136,11 +138,15 @@ pub(crate) fn run(
     mut driver: Driver<'_>,
     out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
-    if flags.filename.is_empty() {
+    let (files, mut words) = choose::separate(&flags.filename, &flags.words);
+    let manifests = if flags.filename.is_empty() {
+        from_volumes::claims(cluster, &std::mem::take(&mut words))?
+    } else {
+        read_files(&files, flags.recursive, out)?
+    };
+    if manifests.is_empty() {
         return Err(without_files(cluster, flags, out.style));
     }
-    let (files, words) = choose::separate(&flags.filename, &flags.words);
-    let manifests = read_files(&files, flags.recursive, out)?;
     let mut options = flags.settings.options(cluster, out.style);
     options.exported = exported(&manifests);
     options.selected = choose::choose(cluster, &manifests, &words, &flags.selector)?;

@@ -78,9 +78,7 @@ impl<'a> Plan<'a> {
         let discovery = (&cluster.discovery.resources[..], &cluster.discovery.failed[..]);
         let Prepared { restore, newcomers, holds, unchecked, handovers, snapshot_classes, released, .. } =
             prepare::run(cluster, Preparation::new(objects, discovery, options, unused))?;
-        let disks = Vec::from_iter(
-            handovers.iter().map(|handover| disks::plan(&restore, handover, &snapshot_classes)),
-        );
+        let disks = Vec::from_iter(handovers.iter().map(|handover| disks::plan(handover, &snapshot_classes)));
         let replaced = newcomers.iter().map(|it| format!("\n{} {:?}", it.object, it.replacement));
         let classes =
             disks.iter().filter_map(|disk| Some(format!("\nsnapshot {}", disk.class.as_ref()?.name())));

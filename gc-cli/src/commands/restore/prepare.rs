@@ -56,7 +56,7 @@ fn answer(cluster: &Cluster, need: Need) -> Result<Answer, Failure> {
                 .map(|claim| pods_of(cluster, &claim.namespace, &claim.name).unwrap_or_default());
             Answer::Pods(claims.iter().cloned().zip(pods).collect())
         }
-        Need::SnapshotClasses => Answer::SnapshotClasses(list_classes(cluster)),
+        Need::SnapshotClasses => Answer::SnapshotClasses(list_classes(cluster)?),
     })
 }
 

@@ -69,11 +69,15 @@ pub(crate) struct Flags {
     /// A file with the private key of the trash. Without it, the key is read from its Secret.
     #[arg(long, value_name = "FILE")]
     pub(super) trash_key: Option<PathBuf>,
-    /// End the rescues of a namespace, of the saved files in -f, or of pv/NAME...: put the reclaim policies back, and
-    /// remove the snapshots. With --dry-run, list the open rescues.
+    /// End the rescues of a namespace, of the saved files in -f, or of pv/NAME...: put the reclaim policies of bound
+    /// volumes back, and list what stays. This destroys nothing. With --dry-run, list the open rescues.
     #[arg(long, conflicts_with_all = ["kustomize", "selector", "helm", "since", "replace"])]
     pub(super) finish: bool,
-    /// With --finish, also destroy the disks and snapshots that may be the last copy of some data.
+    /// With --finish, also destroy the snapshots of the finished disks. They may be the only copy of what the
+    /// application has overwritten since.
+    #[arg(long, requires = "finish")]
+    pub(super) delete_snapshots: bool,
+    /// With --finish, also destroy all snapshots, and the disks without a claim. Each may be the last copy of some data.
     #[arg(long, requires = "finish")]
     pub(super) allow_data_loss: bool,
     /// Accepted so that the arguments of kubectl delete work here.

@@ -281,6 +281,10 @@ impl Session<'_, '_> {
     fn restore(mut self, cluster: &mut ClusterView, out: &mut Report<'_>) -> Result<bool, Failure> {
         self.name_left_volumes(out);
         let mut losses = caveats::tell(cluster, &self.undo, self.sources.as_ref(), out);
+        if self.undo.contents().may_lack_claims() {
+            return Err(Failure::new("the saved file may lack claims, so nothing was restored")
+                .hint("run this command again at once"));
+        }
         if self.flags.has_manifests()
             && let Some(sentence) = manifests::missing(cluster, &self.undo, out.style)
         {

@@ -27,7 +27,7 @@ mod reuse;
 mod trash;
 
 use gc_api::ObjectExt;
-use gc_api::json::text;
+use gc_api::json::{Json, text};
 use gc_graph::Uid;
 use jiff::Timestamp;
 use serde_json::Value;
@@ -202,6 +202,26 @@ impl<'a> Volume<'a> {
     /// Like [`Volume::policy_before_retain`], for the claim that it still names.
     pub fn earlier_policy(&self) -> Option<Reclaim> {
         self.policy_before_retain(self.claim_uid()?)
+    }
+
+    /// A clause that says since when a rescue keeps it retained. `None` if none does.
+    pub fn describe_rescue(&self) -> Option<String> {
+        self.retained_from()?;
+        // The server records only the last write of each manager.
+        let own =
+            self.object.managers().iter().filter(|entry| entry.text("manager").starts_with("kubectl-gc"));
+        Some(match own.filter_map(|entry| entry.time_s("time")).max() {
+            Some(time_s) => format!("retained for a rescue since {} or earlier", format_time(time_s)),
+            None => "retained for a rescue".into(),
+        })
+    }
+
+    /// The longest time, in seconds, for which claims can have used it. `None` if it is bound, or does not show that.
+    pub fn used_for_s(&self) -> Option<i64> {
+        let unbound_s =
+            self.object.time_s("status.lastPhaseTransitionTime").filter(|_| self.phase != Phase::Bound);
+        let ended_s = self.record.map(|record| record.since_s).or(unbound_s)?;
+        Some(ended_s - self.object.created_s()?)
     }
 
     fn annotation(&self, key: &str) -> Option<&'a str> {

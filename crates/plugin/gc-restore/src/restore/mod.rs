@@ -30,6 +30,7 @@ use crate::reason::Reason;
 use crate::review::review;
 use crate::selection::keep_selected;
 use crate::skip::is_record;
+use crate::snapshots::source_key;
 use crate::unfinished::receiver_of;
 use crate::view::View;
 use crate::volumes::volume_of;
@@ -160,6 +161,7 @@ impl Restore {
             keys.extend(item.owners.iter().flatten().chain(&item.deployer).cloned());
             keys.extend(item.embedded.iter().map(|it| it.owner.clone()));
             keys.extend(volume_of(item).into_iter().chain(token_account(item)).chain(kept::to_read(item)));
+            keys.extend(source_key(item));
             keys.extend(webhook_endpoints(&self.archive, item));
             if item.key.kind() == ENDPOINTS {
                 keys.insert(Key::new(SERVICE, &item.key.namespace, &item.key.name));

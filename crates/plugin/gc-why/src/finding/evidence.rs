@@ -26,7 +26,7 @@ pub(crate) enum Evidence {
     DataOf(ObjectId, String),
     InTrash(ObjectId, Fate),
     /// The plugin has retained this volume, and no claim has it.
-    RetainedForRestore(ObjectId),
+    RetainedForRescue(ObjectId, String),
     /// The claim of this marked volume is gone.
     ReleaseStopped(ObjectId),
     /// A claim of this storage class is pending, and volumes of the class are kept.

@@ -110,6 +110,12 @@ pub(crate) enum Step {
     AskAboutVolumes(Vec<ObjectId>),
     /// Take back the deletion of this claim.
     Undo(ObjectId),
+    /// Create the claim that this volume names.
+    RestoreClaimOf(ObjectId),
+    /// Put the policy of this bound volume back.
+    FinishRescue(ObjectId),
+    /// Destroy this rescued volume. The command shows its plan, and asks.
+    AbandonRescue(ObjectId),
     /// Let the volume controller bind this claim, which is Lost.
     BindAgain(ObjectId),
 

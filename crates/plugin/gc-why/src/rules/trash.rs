@@ -104,8 +104,8 @@ fn explain_state(facts: &Facts, object: &Value) -> Option<Finding> {
     if volume.is_legacy() {
         return Some(legacy(facts, &volume));
     }
-    if volume.earlier_policy().is_some() && volume.phase != Phase::Bound {
-        return Some(retained_for_restore(facts, &volume));
+    if let Some(since) = volume.describe_rescue() {
+        return Some(retained_for_rescue(facts, &volume, since));
     }
     let is_retained =
         volume.policy == Reclaim::Retain && volume.phase == Phase::Released && !volume.is_terminating();
@@ -204,11 +204,14 @@ fn in_trash(facts: &Facts, volume: &Volume<'_>, waiting_claim: Option<&Value>) -
     finding
 }
 
-fn retained_for_restore(facts: &Facts, volume: &Volume<'_>) -> Finding {
+fn retained_for_rescue(facts: &Facts, volume: &Volume<'_>, since: String) -> Finding {
     let mut finding = new_finding(TrashState::Reserved, volume);
-    finding.note(Evidence::RetainedForRestore(id_of(volume)));
-    if waiting_claim(facts, volume).is_none() {
-        advise_freeing(&mut finding, volume, &sharing(facts, volume), Advice::free(volume));
+    finding.note(Evidence::RetainedForRescue(id_of(volume), since));
+    if volume.phase == Phase::Bound {
+        finding.advise(Step::FinishRescue(id_of(volume)));
+    } else if volume.claim.is_some() && waiting_claim(facts, volume).is_none() {
+        finding.advise(Step::RestoreClaimOf(id_of(volume)));
+        finding.advise(Step::AbandonRescue(id_of(volume)));
     }
     finding
 }

@@ -31,9 +31,9 @@ pub(super) fn rows(view: &View, finding: &Finding, evidence: &Evidence) -> Vec<R
             volume,
             format!("the data is {}; that needs gc-daemon, so it stays while that is down or uninstalled", fate.describe(view.now_s)),
         )),
-        Evidence::RetainedForRestore(volume) => Reason.says(about(
+        Evidence::RetainedForRescue(volume, since) => Reason.says(about(
             volume,
-            "kubectl gc has set it to Retain; it stays, and costs money, until that claim is restored or you free it".into(),
+            format!("it is {since}; until that is finished, it outlives its claim, and costs money"),
         )),
         Evidence::ReleaseStopped(volume) => Reason.says(about(
             volume,

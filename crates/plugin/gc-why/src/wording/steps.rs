@@ -52,6 +52,18 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
         ),
 
         Step::Undo(claim) => Fix.runs("to bring the claim back, with its data", Command::kubectl("gc undo").word(&claim.uid).namespace(&claim.namespace)),
+        Step::RestoreClaimOf(volume) => Fix.runs(
+            "to get the data back, restore the claim's saved file or manifest; without one",
+            Command::kubectl("gc restore").word(&format!("pv/{}", volume.name)),
+        ),
+        Step::FinishRescue(volume) => Fix.runs(
+            "when you have checked the data, finish the rescue",
+            Command::kubectl("gc undo --finish").word(&format!("pv/{}", volume.name)),
+        ),
+        Step::AbandonRescue(volume) => Fix.runs(
+            "to destroy the disk, its data and its snapshots",
+            Command::kubectl("gc undo --finish").word(&format!("pv/{}", volume.name)).word("--allow-data-loss"),
+        ),
         Step::BindAgain(claim) => Fix.runs(
             "and then, because the claim is Lost",
             command::on("annotate", claim).word("pv.kubernetes.io/bind-completed-"),

@@ -32,7 +32,7 @@ pub(crate) struct Exposed {
 }
 
 impl Exposed {
-    pub(super) fn find(cluster: &Cluster, reach: &Reach, pairs: &[Pair<'_>]) -> Exposed {
+    pub(super) fn find(cluster: &Cluster, reach: &Reach, pairs: &[Pair<'_>]) -> Result<Exposed, Failure> {
         let mut exposed = Exposed::default();
         for Pair { volume, claim } in pairs {
             // No snapshot can be taken of a terminating claim.
@@ -43,8 +43,8 @@ impl Exposed {
                 exposed.disks.push(Disk::new(claim.namespace(), claim.name(), Value::clone(volume)));
             }
         }
-        safe_point::choose_classes(cluster, &mut exposed.disks);
-        exposed
+        safe_point::choose_classes(cluster, &mut exposed.disks)?;
+        Ok(exposed)
     }
 
     fn risk<'a>(&self, disks: impl IntoIterator<Item = &'a Disk>, style: &Style) -> String {
@@ -114,8 +114,18 @@ impl Exposed {
         self.disks.iter().filter_map(|disk| disk.snapshot.as_ref()).map(Value::graph_uid)
     }
 
-    pub(super) fn name_snapshots(&self, out: &mut Report<'_>) {
-        let copied: Vec<&Disk> = self.disks.iter().filter(|disk| disk.snapshot.is_some()).collect();
+    /// The deletion can have taken minutes, so each snapshot is read again.
+    pub(super) fn name_snapshots(&self, cluster: &Cluster, out: &mut Report<'_>) {
+        let cut = self.disks.iter().filter(|disk| disk.state == State::Cut);
+        let (copied, missing): (Vec<&Disk>, Vec<&Disk>) =
+            cut.partition(|disk| disk.has_lasting_snapshot(cluster));
+        if !missing.is_empty() {
+            let text = format!(
+                "The snapshots of {} are gone, no longer retained or unreadable, and a finalizer may have erased the disks.",
+                claim_names(missing, out.style)
+            );
+            out.conclude(Finding::new(Topic::Warning, text));
+        }
         if copied.is_empty() {
             return;
         }

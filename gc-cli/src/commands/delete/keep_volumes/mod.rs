@@ -72,7 +72,7 @@ impl KeptVolumes {
             let storage = read::storage(cluster, &self.rules)?;
             let row = |pair: Pair<'_>| Row::entry(pair.volume, State::planned(&self.rules, pair));
             let pairs = self.pairs(cluster, &storage)?;
-            self.exposed = Exposed::find(cluster, &self.rules.reach, &pairs);
+            self.exposed = Exposed::find(cluster, &self.rules.reach, &pairs)?;
             Ok(pairs.into_iter().map(row).collect())
         });
         match rows {
@@ -167,7 +167,7 @@ impl KeptVolumes {
         has_finished: bool,
         out: &mut Report<'_>,
     ) -> Result<(), Failure> {
-        self.exposed.name_snapshots(out);
+        self.exposed.name_snapshots(cluster, out);
         if has_finished && (self.resumes || self.rows.values().any(|row| row.state == State::PolicyRestored))
         {
             std::thread::sleep(SETTLE);

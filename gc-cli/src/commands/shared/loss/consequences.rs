@@ -18,6 +18,8 @@ pub(crate) struct Consequences {
     pub(crate) not_kept: BTreeMap<Uid, String>,
     /// The names of the lost or retained volumes whose storage a new claim may get, also with the policy Retain.
     pub(crate) exposed: BTreeSet<String>,
+    /// For each retained volume that only a rescue keeps, a clause that says since when.
+    pub(crate) rescued: BTreeMap<Uid, String>,
     /// Why the volumes cannot be listed, if they were needed.
     pub(crate) volume_error: Option<String>,
 }

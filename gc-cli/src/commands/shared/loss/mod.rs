@@ -77,7 +77,11 @@ impl<'a> Assessor<'a> {
         let trash::Outlook { kept_until, not_kept } =
             trash::outlook(cluster, &self.volumes(), &self.request.targets, &all);
         let exposed = self.exposed_volumes(&all);
-        Consequences { assessment: all, spared, kept_until, not_kept, exposed, volume_error }
+        let volumes = self.volumes();
+        let retained = volumes.iter().filter(|volume| all.retained.contains(&Uid::new(volume.uid)));
+        let rescued =
+            retained.filter_map(|volume| Some((Uid::new(volume.uid), volume.describe_rescue()?))).collect();
+        Consequences { assessment: all, spared, kept_until, not_kept, exposed, rescued, volume_error }
     }
 
     /// A selected volume is read alone, and the volumes of claims come from a list.

@@ -42,16 +42,36 @@ pub(crate) fn write_losses(
         out.blank();
     }
     write_unseen(cluster, consequences, out);
-    if !assessment.retained.is_empty() {
-        let names = cluster.names(&assessment.retained, out.style);
-        let sentence = format!("The data of these volumes stays, because their policy is Retain: {names}");
-        out.hanging("", "  ", &sentence);
-        out.blank();
-    }
+    write_retained(cluster, consequences, out);
     if !consequences.exposed.is_empty() {
         let names = out.style.list(&consequences.exposed);
         let sentence =
             format!("Warning: {RETAIN_WARNING}. To be safe, copy the files of these volumes: {names}");
+        out.hanging("", "  ", &sentence);
+        out.blank();
+    }
+}
+
+fn write_retained(cluster: &ClusterView, consequences: &Consequences, out: &mut Report<'_>) {
+    let Consequences { assessment, rescued, .. } = consequences;
+    let (of_rescues, others): (Vec<_>, Vec<_>) =
+        assessment.retained.iter().cloned().partition(|uid| rescued.contains_key(uid));
+    if !others.is_empty() {
+        let names = cluster.names(&others, out.style);
+        out.hanging(
+            "",
+            "  ",
+            &format!("The data of these volumes stays, because their policy is Retain: {names}"),
+        );
+        out.blank();
+    }
+    // The clause with the latest time is true of all.
+    if let Some(since) = rescued.values().max() {
+        let names = cluster.names(&of_rescues, out.style);
+        let program = out.style.program();
+        let sentence = format!(
+            "These volumes are {since}, so they stay and cost money until {program} undo --finish ends that: {names}"
+        );
         out.hanging("", "  ", &sentence);
         out.blank();
     }

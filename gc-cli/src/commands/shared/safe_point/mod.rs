@@ -4,12 +4,14 @@
 mod take;
 
 use gc_api::ObjectExt;
+use gc_api::json::Json;
 use gc_client::Error;
 use gc_restore::snapshots::{GROUP, class_for, classes_of};
 use serde_json::{Value, json};
 
 pub(crate) use self::take::take;
 use crate::cluster::Cluster;
+use crate::output::failure::Failure;
 use crate::output::style::Style;
 
 /// A disk, and how far its snapshot has come.
@@ -20,8 +22,6 @@ pub(crate) struct Disk {
     pub(crate) volume: Value,
     /// See [`gc_restore::Handover::receiver_uid`]. If it is empty, no earlier snapshot will do.
     pub(crate) receiver_uid: String,
-    /// Whether its application also gets an empty disk.
-    pub(crate) is_beside_empty: bool,
     /// The whole VolumeSnapshotClass, if the plan has a snapshot.
     pub(crate) class: Option<Value>,
     /// Whether its driver has several classes, and none is the default.
@@ -51,7 +51,6 @@ impl Disk {
             claim: claim.into(),
             volume,
             receiver_uid: String::new(),
-            is_beside_empty: false,
             class: None,
             has_ambiguous_class: false,
             snapshot: None,
@@ -79,6 +78,14 @@ impl Disk {
         claim.is_object() && !is_old && (self.volume.is_null() || used == Some(self.volume.name()))
     }
 
+    /// Whether a new read shows the content of its snapshot, with the policy Retain.
+    pub(crate) fn has_lasting_snapshot(&self, cluster: &Cluster) -> bool {
+        let Some(snapshot) = &self.snapshot else { return false };
+        let name = snapshot.text("status.boundVolumeSnapshotContentName");
+        let content = cluster.read_built_in(GROUP, "volumesnapshotcontents", "", name);
+        content["spec"]["deletionPolicy"] == "Retain" && !content.is_terminating()
+    }
+
     pub(crate) fn to_json(&self) -> Value {
         json!({
             "namespace": self.namespace, "claim": self.claim, "snapshotClass": self.class.as_ref().map(Value::name),
@@ -88,19 +95,25 @@ impl Disk {
 }
 
 /// Plans a snapshot of each disk for which there is a class.
-pub(crate) fn choose_classes(cluster: &Cluster, disks: &mut [Disk]) {
+pub(crate) fn choose_classes(cluster: &Cluster, disks: &mut [Disk]) -> Result<(), Failure> {
     if disks.is_empty() {
-        return;
+        return Ok(());
     }
-    let classes = list_classes(cluster);
+    let classes = list_classes(cluster)?;
     for disk in disks {
         disk.choose_class(&classes);
     }
+    Ok(())
 }
 
-pub(crate) fn list_classes(cluster: &Cluster) -> Vec<Value> {
-    let resource = "volumesnapshotclasses";
-    cluster.noting(&resource, list(cluster, resource, "")).unwrap_or_default()
+/// Fails for a passing cause, or a disk would go without the snapshot that it can have.
+pub(crate) fn list_classes(cluster: &Cluster) -> Result<Vec<Value>, Failure> {
+    match list(cluster, "volumesnapshotclasses", "") {
+        Err(Error::Status(status)) if matches!(status.code, 403 | 404) => Ok(Vec::new()),
+        listed => listed.map_err(|error| {
+            Failure::new("cannot list volumesnapshotclasses").because(error).hint("run the command again")
+        }),
+    }
 }
 
 /// The sentence that says how `disks` could have a snapshot, if only a default class is missing.
@@ -143,6 +156,10 @@ pub(crate) fn list(cluster: &Cluster, resource: &str, namespace: &str) -> Result
     let mut objects = Vec::new();
     if let Some(resource) = cluster.built_in(GROUP, resource) {
         cluster.client.list_objects(resource, namespace, &mut |object| objects.push(object))?;
+    } else if let Some((version, cause)) =
+        cluster.discovery.failed.iter().find(|(version, _)| gc_graph::group_of(version) == GROUP)
+    {
+        return Err(Error::Decode { request: format!("the discovery of {version}"), cause: cause.clone() });
     }
     Ok(objects)
 }

@@ -33,7 +33,6 @@ pub(crate) fn take(cluster: &Cluster, sender: &Sender, disks: &mut [Disk], timeo
             &disk.receiver_uid,
             timeout,
         );
-        let attempt = attempt.beside_empty_disk(disk.is_beside_empty);
         pending.push((disk, attempt));
     }
     loop {

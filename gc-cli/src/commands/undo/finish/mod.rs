@@ -1,5 +1,6 @@
 //! `kubectl gc undo --finish`: ends rescues, as [`gc_restore::finish`] decides.
 
+mod left;
 mod print;
 mod read;
 mod send;
@@ -7,9 +8,8 @@ mod send;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
-use gc_api::ObjectExt;
 use gc_fence::rescue::ClaimState;
-use gc_restore::finish::{Disk, Facts, Verdict};
+use gc_restore::finish::{Disk, Facts, MayDestroy, Verdict};
 use gc_threads::lock;
 use serde_json::{Value, json};
 
@@ -40,27 +40,37 @@ pub(super) fn run(
     }
     let facts =
         read::facts(cluster, &scope).map_err(|it| Failure::new("cannot read what is left").because(it))?;
-    let (ending, left): (Vec<Disk>, Vec<Disk>) =
-        scope.disks(cluster, &facts).into_iter().partition(|disk| match facts.verdict(disk) {
-            Verdict::Safe => true,
-            Verdict::LastCopy(_) => flags.allow_data_loss,
-            Verdict::Open(_) => false,
-        });
-    print::left(&facts, &left, out);
-    let mut plan = Plan { scope, facts, ending, allows_data_loss: flags.allow_data_loss };
+    let may_destroy = match flags {
+        Flags { allow_data_loss: true, .. } => MayDestroy::LastCopies,
+        Flags { delete_snapshots: true, .. } => MayDestroy::Snapshots,
+        _ => MayDestroy::Nothing,
+    };
+    let (mut ending, open): (Vec<Disk>, Vec<Disk>) =
+        scope.disks(cluster, &facts).into_iter().partition(|disk| may_destroy.finishes(&facts, disk));
+    left::open_disks(&facts, &open, out);
+    left::snapshots(&facts, &ending, may_destroy, out);
+    let ended = Vec::from_iter(ending.extract_if(.., |disk| !needs_write(&facts, disk, may_destroy)));
+    let mut plan = Plan { scope, facts, ending, may_destroy };
     let finished = driver.run(&mut plan, &flags.confirmation(), cluster, out)?;
     if out.format != Format::Text {
-        let finished = finished.unwrap_or_default();
-        let disks = plan.ending.iter().chain(&left);
+        let mut finished = finished.unwrap_or_default();
+        finished.extend(ended.iter().map(|disk| disk.name.clone()));
+        let disks = plan.ending.iter().chain(&ended).chain(&open);
         let rescues: Value =
             disks.map(|disk| print::json(&plan.facts, disk, finished.contains(&disk.name))).collect();
         out.add(json!({ "rescues": rescues }));
     } else if let Some(finished) = finished {
         out.tell(&format!("Finished the rescue of {}.", count(finished.len())));
-    } else if plan.ending.is_empty() && left.is_empty() {
+    } else if plan.ending.is_empty() && open.is_empty() {
         out.tell("No rescue is open.");
     }
-    Ok(!left.is_empty())
+    Ok(!open.is_empty())
+}
+
+/// False for a disk that an earlier run has finished, and whose snapshots stay.
+fn needs_write(facts: &Facts, disk: &Disk, may_destroy: MayDestroy) -> bool {
+    let patch = disk.volume_patch(facts.claim_state(disk), may_destroy == MayDestroy::LastCopies);
+    patch.is_some() || may_destroy.removes_snapshots(facts, disk)
 }
 
 fn count(disks: usize) -> String {
@@ -72,7 +82,7 @@ struct Plan {
     /// As they were shown.
     facts: Facts,
     ending: Vec<Disk>,
-    allows_data_loss: bool,
+    may_destroy: MayDestroy,
 }
 
 /// Why each disk that is not finished has failed in one round. `None` if it is no longer as it was shown.
@@ -81,13 +91,7 @@ type Failures = BTreeMap<String, Option<PatchError>>;
 impl Plan {
     /// Whether ending `disk` now does nothing that the user has not agreed to.
     fn is_agreed(&self, facts: &Facts, disk: &Disk) -> bool {
-        let Some(shown) = self.ending.iter().find(|shown| shown.name == disk.name) else { return false };
-        let verdict = facts.verdict(disk);
-        (verdict == Verdict::Safe || verdict == self.facts.verdict(shown))
-            && facts.claim_state(disk) == self.facts.claim_state(shown)
-            && facts.claim_of(disk).map(Value::uid) == self.facts.claim_of(shown).map(Value::uid)
-            && disk.volume.as_ref().map(Value::uid) == shown.volume.as_ref().map(Value::uid)
-            && disk.snapshots.iter().all(|it| shown.snapshots.iter().any(|known| known.uid() == it.uid()))
+        self.ending.iter().any(|shown| shown.name == disk.name && facts.is_as_shown(disk, &self.facts, shown))
     }
 
     fn round(&self, writes: &Writes<'_>) -> Result<Failures, Failure> {
@@ -113,10 +117,14 @@ impl Plan {
         // No precondition of a volume shows that a second deletion has just begun, so the snapshots go only after
         // another look at the claims.
         let is_read = read::read_claims(writes.cluster, &mut facts, &bound).is_ok();
-        let (staying, going): (Vec<&Disk>, Vec<&Disk>) =
+        let (mut staying, going): (Vec<&Disk>, Vec<&Disk>) =
             bound.iter().partition(|disk| is_read && facts.claim_state(disk) == ClaimState::Stays);
         for_each(&going, &failures, |disk| writes.retain_again(disk));
         for disk in going {
+            lock(&failures).entry(disk.name.clone()).or_default();
+        }
+        staying.retain(|disk| self.may_destroy.removes_snapshots(&self.facts, disk));
+        for disk in staying.extract_if(.., |disk| !self.is_agreed(&facts, disk)) {
             lock(&failures).entry(disk.name.clone()).or_default();
         }
         for_each(&staying, &failures, |disk| writes.remove_snapshots(disk));
@@ -144,7 +152,7 @@ impl Change for Plan {
     type Result = BTreeSet<String>;
 
     fn show(&self, _: &ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
-        print::plan(&self.facts, &self.ending, out);
+        print::plan(&self.facts, &self.ending, self.may_destroy, out);
         Ok(())
     }
 
@@ -154,7 +162,15 @@ impl Change for Plan {
 
     fn question(&self) -> Option<String> {
         let has_last_copy = self.ending.iter().any(|disk| self.facts.verdict(disk) != Verdict::Safe);
-        let loss = if has_last_copy { "destroy this data, and " } else { "" };
+        let has_snapshot =
+            self.ending.iter().any(|disk| self.may_destroy.removes_snapshots(&self.facts, disk));
+        let loss = if has_last_copy {
+            "destroy this data, and ".into()
+        } else if has_snapshot {
+            format!("destroy the snapshots, which {}, and ", print::ONLY_COPY)
+        } else {
+            String::new()
+        };
         (!self.ending.is_empty()).then(|| format!("{loss}finish the rescue of {}", count(self.ending.len())))
     }
 
@@ -175,7 +191,7 @@ impl Change for Plan {
         sender: &Sender,
         out: &mut Report<'_>,
     ) -> Result<BTreeSet<String>, Failure> {
-        let writes = Writes { cluster, sender, allows_data_loss: self.allows_data_loss };
+        let writes = Writes { cluster, sender, allows_data_loss: self.may_destroy == MayDestroy::LastCopies };
         let mut failures = self.round(&writes)?;
         for _ in 1..ROUNDS_MAX {
             if failures.values().any(|error| matches!(error, Some(PatchError::Stale(_)))) {

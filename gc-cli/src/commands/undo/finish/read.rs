@@ -102,10 +102,14 @@ pub(super) fn read_claims(cluster: &Cluster, facts: &mut Facts, disks: &[&Disk])
         })?;
     }
     let mut endangered = BTreeSet::new();
+    let mut staying_owners = BTreeSet::new();
     for claim in disks.iter().filter_map(|disk| facts.claim_of(disk)) {
-        if !staying_namespaces.contains(claim.namespace())
-            || !do_owners_stay(cluster, claim, OWNER_LEVELS_MAX)?
-        {
+        let mut stays = staying_namespaces.contains(claim.namespace());
+        // An operator can delete a claim that it does not own, but it owns the pods.
+        for object in facts.pods_of(claim).chain([claim]) {
+            stays &= do_owners_stay(cluster, object, OWNER_LEVELS_MAX, &mut staying_owners)?;
+        }
+        if !stays {
             endangered.insert(claim.uid().to_owned());
         }
     }
@@ -113,8 +117,17 @@ pub(super) fn read_claims(cluster: &Cluster, facts: &mut Facts, disks: &[&Disk])
     Ok(())
 }
 
-fn do_owners_stay(cluster: &Cluster, object: &Value, levels: usize) -> Result<bool, Error> {
+/// `staying` has the UIDs of the owners that need no second read.
+fn do_owners_stay(
+    cluster: &Cluster,
+    object: &Value,
+    levels: usize,
+    staying: &mut BTreeSet<String>,
+) -> Result<bool, Error> {
     for reference in object.owners().iter().filter(|_| 0 < levels) {
+        if staying.contains(reference.text("uid")) {
+            continue;
+        }
         let Some(resource) = cluster.kinds.resolve_in_group(reference.group(), reference.kind()) else {
             return Ok(false);
         };
@@ -125,10 +138,11 @@ fn do_owners_stay(cluster: &Cluster, object: &Value, levels: usize) -> Result<bo
         };
         if reference["uid"] != owner.uid()
             || owner.is_terminating()
-            || !do_owners_stay(cluster, &owner, levels - 1)?
+            || !do_owners_stay(cluster, &owner, levels - 1, staying)?
         {
             return Ok(false);
         }
+        staying.insert(owner.uid().into());
     }
     Ok(true)
 }

@@ -140,12 +140,12 @@ go_back_without_namespace() {
     restore_from_snapshots
 }
 
-# The damaged disks and the earlier snapshots may be last copies, so they go only with the flag.
+# The plain command ends with the status $1, and destroys nothing. The snapshots go with the flag $2.
 clean_up_safe_point() {
     said "undo --finish -n $ns"
-    gc 2 undo --finish --yes
+    gc "${1-2}" undo --finish --yes
     for replica in 0 1; do holds_rows $replica "$(snapshot_directory $replica)"; kept_disk $replica; done
-    gc 0 undo --finish --allow-data-loss --yes
+    gc 0 undo --finish "${2---allow-data-loss}" --yes
     for replica in 0 1; do
         soon gone "volumesnapshotcontent/$(content_field $replica .metadata.name)"
         [[ ! -e $(snapshot_directory $replica) ]] || fail "the snapshot of replica $replica is left behind"
@@ -170,6 +170,6 @@ second_rescue() {
 }
 
 second_rescue--clean_up() {
-    clean_up_safe_point
+    clean_up_safe_point 0 --delete-snapshots
     for replica in 0 1; do is "$(pv $replica)" .spec.persistentVolumeReclaimPolicy Delete; done
 }

@@ -158,7 +158,8 @@ not_restored() {
     k patch "$(pv old)" -p "spec: {persistentVolumeReclaimPolicy: Retain}
 metadata: {annotations: {kubectl-gc/reclaim-policy: 'Delete,$(volume old | cut -c 5-)'}}"
     gc 0 why "$(pv old)"; said "Kept for a restore"
-    follow "to destroy the disk"
+    said "undo --finish $(pv old) --allow-data-loss"
+    gc 0 undo --finish "$(pv old)" --allow-data-loss --yes
     destroyed old
 }
 
