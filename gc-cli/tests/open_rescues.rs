@@ -102,11 +102,41 @@ fn disk_stays_open_until_the_deletion_ends() {
 }
 
 #[test]
+fn earlier_mark_stays_open_while_an_operator_works() {
+    let site = Site::new(&format!("disk shop/data Delete\n{SLOW_OPERATOR}"));
+    site.run("delete widget/db --keep-volumes --yes --save DIR --timeout 1s");
+    site.apply(r#"patch pv/disk-data {"metadata": {"annotations": {"kubectl-gc/fence": "id:kept"}}}"#);
+    let output = site.run("undo --finish -n shop --yes");
+    assert_eq!(site.volumes(), "disk-data Retain Bound", "{output}");
+}
+
+#[test]
+fn restore_ends_a_deletion_that_was_given_up() {
+    let site = Site::new(&format!("disk shop/data Delete\n{SLOW_OPERATOR}"));
+    site.run("delete widget/db --keep-volumes --yes --save DIR --timeout 1s");
+    site.front.with(|server| finalize(server, WIDGET));
+    // The flag keeps the volume retained, as a snapshot would.
+    let output = site.run("restore -f DIR --replace --yes");
+    assert_eq!(site.volumes(), "disk-data Retain Bound", "{output}");
+    let output = site.run("undo --finish -n shop --yes");
+    assert_eq!(site.volumes(), "disk-data Delete Bound", "{output}");
+}
+
+#[test]
+fn volumes_of_replicas_return_together() {
+    let site = Site::new("disk shop/data-0 Delete\ndisk shop/data-1 Delete");
+    site.run("delete pvc --all --keep-volumes --yes --save DIR");
+    assert!(site.run("restore pv/disk-data-1 --yes").contains("add pv/disk-data-0"));
+    let output = site.run("restore pv/disk-data-1 pv/disk-data-0 --yes");
+    assert_eq!(site.volumes(), "disk-data-0 Retain Bound, disk-data-1 Retain Bound", "{output}");
+}
+
+#[test]
 fn disk_stays_open_while_its_application_goes() {
     let site = rescued();
     site.apply(&format!("{SLOW_OPERATOR}\nuses pod/db @shop data"));
     site.apply(&format!(r#"post {SETS} {{"metadata": {{"name": "db"}}}}"#));
-    site.apply("controls statefulset/db pod/db @shop");
+    site.apply("controls statefulsets.apps/db pod/db @shop");
     site.front.with(|server| {
         let uid = server.object("widgets.example.com", "shop", "db").unwrap()["metadata"]["uid"].clone();
         let owner = json!({"apiVersion": "example.com/v1", "kind": "Widget", "name": "db", "uid": uid});

@@ -30,7 +30,7 @@ pub(crate) struct Item {
     pub(crate) is_implied: bool,
     /// Whether the user has chosen another source for this claim, so that its saved volume is not needed.
     pub(crate) has_other_source: bool,
-    /// Whether its own volume is gone, and it gets that of another claim of its name, which may be empty.
+    /// Whether it gets the volume of a later claim of its name, which may be empty: its own is gone, or the files have both.
     pub(crate) has_substitute_volume: bool,
 }
 
@@ -140,8 +140,11 @@ impl Archive {
         };
         for (key, copies) in copies {
             let (is_implied, bare) = (copies.is_empty(), || json!({"apiVersion": "v1", "kind": "Namespace"}));
+            let volumes =
+                BTreeSet::from_iter(copies.iter().filter_map(|it| it["spec"]["volumeName"].as_str()));
+            let has_substitute_volume = 1 < volumes.len();
             let object = merge(copies, &archive.uids).unwrap_or_else(bare);
-            archive.push(Item { is_implied, ..archive.new_item(key, object) });
+            archive.push(Item { is_implied, has_substitute_volume, ..archive.new_item(key, object) });
         }
         archive.find_embedded();
         archive

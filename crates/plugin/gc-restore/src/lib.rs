@@ -60,7 +60,7 @@ pub use live::RequestError;
 pub use mixed::MixedDisks;
 pub use plan::{Action, Entry, Options, Remark};
 pub use reason::Reason;
-pub use released::{claim_for, claims_of_templates};
+pub use released::{claim_for, claims_of_templates, waiting_siblings};
 pub use releases::Release;
 pub use replace::{Newcomer, Replacement};
 pub use restore::{Answer, ForbiddenStatus, Handover, Need, Preparation, Prepared, Restore, Step};

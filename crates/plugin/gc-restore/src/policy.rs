@@ -2,7 +2,7 @@
 
 use gc_api::ObjectExt;
 use gc_fence::Marks;
-use gc_fence::rescue::{self, ClaimState, Occasion, returning_policy};
+use gc_fence::rescue::{self, ClaimState, Occasion, has_unended_deletion, returning_policy};
 use gc_loss::volume::{Change, Phase, Volume, keys};
 use gc_print::Command;
 use serde_json::Value;
@@ -56,7 +56,7 @@ fn objection(view: &View<'_>, claim: Option<&Item>, key: &Key, volume: &Value) -
             format!(", because {threat}; when the cause is repaired, and a later sync has kept the claim");
         return Some(until_finished(view, key, &ending));
     }
-    if view.live.guarded_volumes.contains(&key.name) {
+    if view.live.guarded_volumes.contains(&key.name) || view.options.replaces {
         return Some(open_rescue(view, claim, key));
     }
     view.postponed_receiver_of(&claim_of(volume)?)?;
@@ -73,13 +73,17 @@ fn open_rescue(view: &View<'_>, claim: Option<&Item>, key: &Key) -> Remark {
 
 /// The step for a volume once it is bound to a claim that stays.
 fn once_bound(view: &View<'_>, claim: Option<&Item>, key: &Key, volume: &Value) -> Return {
-    if let Some(objection) = objection(view, claim, key, volume) {
-        return Return::Leave(Some(objection));
-    }
     let ended = saved_marks(view, key);
+    let others = Marks::of(volume).without(&ended);
+    if let Some(objection) = objection(view, claim, key, volume) {
+        // The restore of its file ends a deletion that was given up, or the rescue could never be finished.
+        return match others.patch(volume).filter(|_| has_unended_deletion(volume)) {
+            Some(patch) => Return::Patch(patch, objection),
+            None => Return::Leave(Some(objection)),
+        };
+    }
     // Earlier builds have printed `kubectl get pv NAME -o yaml | kubectl gc restore -f -` to end a rescue.
     let is_piped = claim.is_none() && view.archive.item(key).is_some_and(|saved| view.is_exported(saved));
-    let others = Marks::of(volume).without(&ended);
     let occasion = if is_piped && !others.has_deletion() {
         Occasion::Finish { allows_data_loss: false }
     } else {

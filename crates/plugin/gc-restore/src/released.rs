@@ -1,8 +1,11 @@
 //! Finds the volume of a claim whose manifest names none, or one that is gone. A released volume still names its claim.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
 use gc_api::json::{items, text};
 use gc_api::{ObjectExt, quantity};
-use gc_loss::volume::{Fate, Volume};
+use gc_loss::volume::{Fate, Phase, Volume};
 use serde_json::{Value, json};
 
 use crate::archive::Item;
@@ -72,6 +75,25 @@ fn from_template(key: &Key, template: &Value, spec: &Value) -> Value {
         set(&mut claim, &["metadata", "labels", label], value.clone());
     }
     claim
+}
+
+/// The rescued volumes that the other replicas of a whole `volume` may need. Names such as `data-0` and `data-1` are all
+/// that shows replicas here. Of several volumes of one claim, the one counts that was created nearest in time.
+pub fn waiting_siblings<'a>(volume: &Value, all: &'a [Value]) -> Vec<&'a Value> {
+    let Some(own) = claim_of(volume) else { return Vec::new() };
+    let stem = |claim: &Key| claim.name.replace(char::is_numeric, "");
+    let mut nearest_last = Vec::from_iter(all);
+    nearest_last
+        .sort_by_key(|other| Reverse(other.created_s().zip(volume.created_s()).map(|(a, b)| a.abs_diff(b))));
+    let mut by_claim: BTreeMap<Key, &Value> =
+        nearest_last.into_iter().filter_map(|other| Some((claim_of(other)?, other))).collect();
+    by_claim.retain(|claim, other| {
+        let other = Volume::new(other);
+        let is_waiting =
+            other.phase != Phase::Bound && (other.is_in_trash || other.retained_from().is_some());
+        is_waiting && *claim != own && claim.namespace == own.namespace && stem(claim) == stem(&own)
+    });
+    by_claim.into_values().collect()
 }
 
 /// A manifest for the claim that a whole volume has lost, for a user who has no file. It lacks the labels and the owners

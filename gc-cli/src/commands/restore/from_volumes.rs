@@ -1,34 +1,59 @@
 //! `restore pv/NAME...` without a file: a retained volume still names its claim.
 
+use std::collections::BTreeSet;
+
+use gc_api::ObjectExt;
 use gc_loss::volume::{Phase, Volume};
-use gc_restore::claim_for;
+use gc_restore::{claim_for, waiting_siblings};
+use serde_json::Value;
 
 use super::choose::pairs;
 use crate::cluster::Cluster;
 use crate::output::failure::Failure;
 use crate::select::manifests::Manifest;
 
-/// A manifest for the claim of each volume in `words`. Empty unless all of them are volumes that have lost a claim.
+/// A manifest for the claim of each volume in `words`. Empty unless all of them are volumes that name a claim.
 pub(super) fn claims(cluster: &Cluster, words: &[String]) -> Result<Vec<Manifest>, Failure> {
-    let mut manifests: Vec<Manifest> = Vec::new();
+    let mut names = BTreeSet::new();
     for (word, name) in pairs(words)? {
         let is_volume = cluster.resource(word).is_some_and(|it| it.resource == "persistentvolumes");
         let Some(name) = name.filter(|_| is_volume) else { return Ok(Vec::new()) };
-        let volumes = cluster.list_volumes(|volume| Volume::new(volume).name == name)?;
-        // A deleted volume that is still bound is a case for `undo`.
-        let volume =
-            volumes.iter().map(Volume::new).find(|it| it.phase != Phase::Bound || !it.is_terminating());
-        let Some(object) = volume.and_then(|volume| claim_for(volume.object)) else { return Ok(Vec::new()) };
-        if let Some(other) = manifests.iter().find(|other| other.object["metadata"] == object["metadata"]) {
-            return Err(Failure::new(format!("{} and pv/{name} name the same claim", other.source))
-                .hint("choose one of them"));
-        }
-        manifests.push(Manifest {
-            source: format!("pv/{name}"),
-            object,
-            is_saved: false,
-            has_contents: false,
-        });
+        names.insert(name);
     }
+    let all = if names.is_empty() { Vec::new() } else { cluster.list_volumes(|_| true)? };
+    let mut chosen = Vec::from_iter(all.iter().filter(|volume| names.contains(volume.name())));
+    // A deleted volume that is still bound is a case for `undo`.
+    chosen.retain(|volume| Volume::new(volume).phase != Phase::Bound || !volume.is_terminating());
+    let manifests = Vec::from_iter(chosen.iter().filter_map(|volume| manifest(volume)));
+    if manifests.len() < names.len() {
+        return Ok(Vec::new());
+    }
+    check_replicas(&chosen, &all)?;
     Ok(manifests)
+}
+
+fn manifest(volume: &Value) -> Option<Manifest> {
+    Some(Manifest {
+        source: format!("pv/{}", volume.name()),
+        object: claim_for(volume)?,
+        is_saved: false,
+        has_contents: false,
+    })
+}
+
+/// Each replica needs exactly one disk. Otherwise an empty one could be copied over the restored ones.
+fn check_replicas(chosen: &[&Value], all: &[Value]) -> Result<(), Failure> {
+    let claim_name = |volume: &Value| Volume::new(volume).claim.map(|claim| claim.to_string());
+    let claims = BTreeSet::from_iter(chosen.iter().map(|volume| claim_name(volume)));
+    if claims.len() < chosen.len() {
+        return Err(Failure::new("two of these volumes name the same claim").hint("choose one of them"));
+    }
+    let siblings = chosen.iter().flat_map(|volume| waiting_siblings(volume, all));
+    let missing = siblings.filter(|sibling| !claims.contains(&claim_name(sibling)));
+    let missing = BTreeSet::from_iter(missing.map(|sibling| format!("pv/{}", sibling.name())));
+    if missing.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::refused("nothing was restored, because what may be another replica lacks its disk too")
+        .hint(format!("add {}", Vec::from_iter(missing).join(" "))))
 }

@@ -4,13 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::json::Json;
 use gc_api::{ObjectExt, claims_of};
+use gc_fence::Marks;
 use gc_fence::rescue::{ClaimState, Occasion, has_unended_deletion, is_retained_by_others, returning_policy};
 use gc_loss::volume::{Change, Phase, Reclaim, Volume};
 use serde_json::Value;
 
 use super::obstacle::{Obstacle, Verdict};
 use crate::object::set;
-use crate::snapshots::{claim_name, cut_time, guarded_volume, is_import, is_original, source_of};
+use crate::snapshots::{
+    claim_name, cut_time, guarded_volume, is_confirmed, is_import, is_original, source_of,
+};
 use crate::write::patch_for;
 
 /// Whole objects. The volumes must be read before the claims, so that a patch fails if a claim has gone in between.
@@ -27,6 +30,9 @@ pub struct Facts {
     pub pods: Vec<Value>,
     /// The UIDs of the claims whose namespace or owner, or the owner of one of whose pods, is not known to stay.
     pub endangered_claims: BTreeSet<String>,
+    /// The namespaces in which a custom resource may be terminating. Needed only where a disk
+    /// [was kept from an operator](Disk::was_kept_from_operator).
+    pub cleaning_namespaces: BTreeSet<String>,
 }
 
 /// What a rescue has left of one disk.
@@ -110,8 +116,13 @@ impl Facts {
             _ if volume.is_terminating() => Obstacle::VolumeIsGoing,
             ClaimState::Unsettled => Obstacle::ClaimIsGoing,
             ClaimState::Stays if has_unended_deletion(volume.object) => Obstacle::UnendedDeletion,
+            ClaimState::Stays
+                if disk.was_kept_from_operator() && self.cleaning_namespaces.contains(&disk.namespace) =>
+            {
+                Obstacle::OperatorCleansUp
+            }
             // The next step deletes the claim, and some storage systems destroy the snapshots with their disk.
-            ClaimState::Stays if disk.snapshots.iter().any(is_import) => Obstacle::GoingBack,
+            ClaimState::Stays if self.is_going_back(disk) => Obstacle::GoingBack,
             ClaimState::Stays => return None,
             ClaimState::Gone if volume.is_protected() => Obstacle::Protected,
             ClaimState::Gone if volume.claim.is_none() => Obstacle::MadeAvailable,
@@ -119,6 +130,12 @@ impl Facts {
             ClaimState::Gone if self.has_claim_named_like(disk) => Obstacle::Replaced,
             ClaimState::Gone => Obstacle::Unclaimed,
         })
+    }
+
+    /// An import that is older than the claim is left from an earlier attempt.
+    fn is_going_back(&self, disk: &Disk) -> bool {
+        let claimed_s = self.claim_of(disk).and_then(Value::created_s);
+        disk.snapshots.iter().any(|snapshot| is_import(snapshot) && claimed_s <= snapshot.created_s())
     }
 
     /// Whether a claim exists under the name of the disk's claim.
@@ -146,6 +163,11 @@ impl Facts {
 }
 
 impl Disk {
+    /// Whether `delete --keep-volumes` has retained it, because an operator may delete its claim.
+    pub fn was_kept_from_operator(&self) -> bool {
+        self.volume.as_ref().is_some_and(|volume| Marks::of(volume).has_deletion())
+    }
+
     fn is_awaited_by(&self, claim: &Value) -> bool {
         if claim.namespace() != self.namespace || claim["status"]["phase"] == "Bound" {
             return false;
@@ -184,10 +206,11 @@ impl Disk {
         Some(patch)
     }
 
-    /// When each of its snapshots that are ready was cut, in order.
+    /// When its snapshots were cut, in order, without those that were not ready in time.
     pub fn cut_times(&self) -> Vec<String> {
-        let mut times =
-            Vec::from_iter(self.snapshots.iter().filter(|it| is_original(it)).filter_map(cut_time));
+        let mut times = Vec::from_iter(
+            self.snapshots.iter().filter(|it| is_original(it) && is_confirmed(it)).filter_map(cut_time),
+        );
         times.sort_unstable();
         times.iter().map(|time| format!("{time:.0}")).collect()
     }

@@ -14,6 +14,7 @@ pub(super) enum Obstacle {
     Replaced,
     Unclaimed,
     UnendedDeletion,
+    OperatorCleansUp,
     GoingBack,
 }
 
@@ -42,10 +43,13 @@ impl Obstacle {
             Obstacle::OnlySnapshot => LastCopy("only a snapshot is left of the disk"),
             Obstacle::Replaced => LastCopy("the claim has another disk now"),
             Obstacle::Unclaimed => LastCopy("the claim is gone"),
-            // The user may have given these two up, so a flag must be able to end them.
-            Obstacle::UnendedDeletion => {
-                LastCopy("a delete --keep-volumes still runs, or has to be run again to its end")
-            }
+            // The user may have given these up, so a flag must be able to end them.
+            Obstacle::UnendedDeletion => LastCopy(
+                "a delete --keep-volumes has not ended; wait for it, or restore its saved file to give it up",
+            ),
+            Obstacle::OperatorCleansUp => LastCopy(
+                "a custom resource in its namespace may still be terminating, and its operator can delete the claim",
+            ),
             Obstacle::GoingBack => {
                 LastCopy("a restore --from-snapshots has begun to go back to its snapshot")
             }

@@ -86,9 +86,10 @@ fn volumes(cluster: &mut ClusterView) -> Answer {
         cluster.built_in("", "persistentvolumes").ok_or("persistentvolumes are not served")?.clone();
     let mut volumes = Vec::new();
     let listed = cluster.client.list_objects(&resource, "", &mut |mut volume| {
-        // These fields are most of a volume, and say nothing about its data.
-        for field in ["/status", "/metadata/managedFields"] {
-            volume.pointer_mut(field).map(Value::take);
+        // These fields are most of a volume, and say nothing about its data. The managers show the time of a rescue.
+        volume.pointer_mut("/status").map(Value::take);
+        if gc_loss::volume::Volume::new(&volume).retained_from().is_none() {
+            volume.pointer_mut("/metadata/managedFields").map(Value::take);
         }
         volumes.push(volume);
     });

@@ -54,11 +54,11 @@ fn shown_count(count: usize, out: &Report<'_>) -> usize {
 
 /// Each disk gets commands of its own, so that none destroys an original together with an empty one.
 fn unclaimed_disk(facts: &Facts, disk: &Disk, cause: &str, out: &mut Report<'_>) {
-    let mut finding = Finding::new(Topic::Warning, format!("{} stays", identify(disk, out)));
+    let mut finding = Finding::new(Topic::Warning, format!("Still open: {}", identify(disk, out)));
     if 0 < disk.snapshot_count() {
-        finding.text += &format!(" with {}", snapshots_of(disk));
+        finding.text += &format!(", with {}", snapshots_of(disk));
     }
-    finding.text += &format!(": {cause}. ");
+    finding.text += &format!("; {cause}. ");
     let restore = Command::plugin("restore").word(&format!("pv/{}", disk.name));
     if disk.volume.is_none() {
         finding.text += "To get its data, restore the saved file with --from-snapshots.";
@@ -66,7 +66,10 @@ fn unclaimed_disk(facts: &Facts, disk: &Disk, cause: &str, out: &mut Report<'_>)
         finding.text += "If this is the one that you need:";
         finding.commands.push(restore.word("--replace"));
     } else {
-        finding.text += "To get its data, restore the saved file, or only the claim:";
+        if 0 < disk.snapshot_count() {
+            finding.text += "For the snapshot, restore the saved file with --from-snapshots. ";
+        }
+        finding.text += "To get the disk, restore the saved file, or only the claim:";
         finding.commands.push(restore);
     }
     out.conclude(finding);

@@ -32,7 +32,7 @@ pub(super) fn snapshots_of(disk: &Disk) -> String {
     let count = disk.snapshot_count();
     let mut times = Vec::from_iter(disk.cut_times().iter().map(|time| format!("cut {time}")));
     if times.len() < count {
-        times.push(format!("{} not known to be cut", count - times.len()));
+        times.push(format!("{} not seen ready in time", count - times.len()));
     }
     match count {
         0 => "what is left of its snapshots".into(),

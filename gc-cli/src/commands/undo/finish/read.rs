@@ -1,15 +1,16 @@
 //! Reads what rescues have left. Every failed request is an error, because a missing claim would pass for a deleted one.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-use gc_api::ObjectExt;
 use gc_api::json::Json;
+use gc_api::{ObjectExt, is_built_in};
 use gc_client::Error;
-use gc_restore::claims_of_templates;
 use gc_restore::finish::{Disk, Facts};
+use gc_restore::{claims_of_templates, snapshots};
 use serde_json::Value;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, send_in_parallel};
 use crate::commands::restore::pairs;
 use crate::commands::shared::safe_point;
 use crate::commands::undo::flags::Flags;
@@ -114,7 +115,29 @@ pub(super) fn read_claims(cluster: &Cluster, facts: &mut Facts, disks: &[&Disk])
         }
     }
     facts.endangered_claims = endangered;
+    let exposed = disks.iter().filter(|disk| disk.was_kept_from_operator() && facts.claim_of(disk).is_some());
+    let mut namespaces: BTreeSet<String> = exposed.map(|disk| disk.namespace.clone()).collect();
+    namespaces.retain(|namespace| may_have_terminating_resource(cluster, namespace));
+    facts.cleaning_namespaces = namespaces;
     Ok(())
+}
+
+/// An operator can remove its pods first, and then nothing leads from a claim to its custom resource.
+fn may_have_terminating_resource(cluster: &Cluster, namespace: &str) -> bool {
+    let mut resources = Vec::from_iter(&cluster.discovery.resources);
+    resources.retain(|it| it.preferred && it.namespaced && it.can_list && it.can_delete);
+    resources.retain(|it| !is_built_in(&it.group) && it.group != snapshots::GROUP);
+    let is_found = AtomicBool::new(false);
+    send_in_parallel(resources, |resource| {
+        let mut has_terminating = false;
+        let listed =
+            cluster.client.list(resource, namespace, &mut |meta| has_terminating |= meta.being_deleted);
+        // Whoever may not list a kind has not deleted its objects with the plugin either.
+        let is_forbidden = matches!(&listed, Err(Error::Status(status)) if status.code == 403);
+        let has_failed = cluster.noting(resource, listed).is_none() && !is_forbidden;
+        is_found.fetch_or(has_terminating || has_failed, Ordering::Relaxed);
+    });
+    is_found.into_inner()
 }
 
 /// `staying` has the UIDs of the owners that need no second read.

@@ -58,7 +58,7 @@ is_owner() {
 
 # Creates the claim `data`. The other functions call its volume and its disk $1.
 claim() {
-    k apply -f - << END
+    k get storageclass "$ns" &> /dev/null || k apply -f - << END
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata: {name: $ns}
