@@ -34,6 +34,7 @@ mod scripts;
 mod selection;
 mod speed;
 mod storage;
+mod syncs;
 mod trash;
 mod trashed_volumes;
 mod tree;

@@ -44,17 +44,16 @@ fn has_patched(server: &mut ApiServer, volume: &str) -> bool {
 }
 
 #[test]
-fn x10_undo_leaves_other_deletions_in_the_trash() {
+fn x10_undo_retains_every_disk_of_the_name() {
     let site = Site::new("");
     let soon_s = Timestamp::now().as_second() + 600;
     let claims = ["first", "second", "third"].map(|volume| trash(&site, volume, soon_s));
     let output = site.run(&format!("undo {} --yes --save DIR", claims[1]));
     assert_eq!(
         site.volumes(),
-        "first Delete Available, second Retain Bound, third Delete Available",
+        "first Retain Available, second Retain Bound, third Retain Available",
         "{output}"
     );
-    assert!(!site.front.with(|server| has_patched(server, "first") || has_patched(server, "third")));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The requests of the simulated controllers and of kubectl. All objects are in the namespace `shop`, or in none.
+//! The requests of the simulated controllers and of kubectl. The kind of an object decides its namespace.
 
 use std::sync::Arc;
 
@@ -24,6 +24,10 @@ pub const DATABASE: Kind = Kind { name: "Database", api_version: "unknown.exampl
 pub const SNAPSHOT: Kind = Kind { name: "VolumeSnapshot", api_version: SNAPSHOT_API, ..POD };
 pub const CONTENT: Kind = Kind { name: "VolumeSnapshotContent", api_version: SNAPSHOT_API, namespace: "" };
 pub const CLASS: Kind = Kind { name: "VolumeSnapshotClass", ..CONTENT };
+pub const RECORD: Kind = Kind { name: "Secret", api_version: "v1", namespace: "gitops" };
+pub const APPLICATION: Kind = Kind { name: "Application", api_version: "argoproj.io/v1", ..RECORD };
+pub const APPLICATION_SET: Kind = Kind { name: "ApplicationSet", ..APPLICATION };
+pub const RELEASE: Kind = Kind { name: "HelmRelease", api_version: "helm.toolkit.fluxcd.io/v1", ..RECORD };
 
 impl Kind {
     fn plural(self) -> String {
@@ -39,7 +43,8 @@ impl Kind {
 
     fn collection(self) -> String {
         let root = if self.api_version == "v1" { "api" } else { "apis" };
-        let place = if self.namespace.is_empty() { "" } else { "/namespaces/shop" };
+        let place =
+            if self.namespace.is_empty() { String::new() } else { format!("/namespaces/{}", self.namespace) };
         format!("/{root}/{}{place}/{}", self.api_version, self.plural())
     }
 

@@ -16,9 +16,13 @@ pub enum Situation {
     Finished,
     /// Plain `--finish` has run while only a snapshot had some rows.
     FinishedBesideLastCopy,
+    /// The application has existed again, and its sync was paused in its ApplicationSet.
+    SetPaused,
+    /// A HelmRelease that deploys into another namespace was deleted.
+    ReleaseDeleted,
 }
 
-pub const ALL: [Situation; 9] = {
+pub const ALL: [Situation; 11] = {
     use Situation::*;
     [
         Rescued,
@@ -30,5 +34,7 @@ pub const ALL: [Situation; 9] = {
         LateCut,
         Finished,
         FinishedBesideLastCopy,
+        SetPaused,
+        ReleaseDeleted,
     ]
 };

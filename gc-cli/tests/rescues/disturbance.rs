@@ -53,6 +53,10 @@ impl Disturbance {
             _ => {}
         }
         let path = request.path();
+        if world.sync.is_some() && !is_search && self.random.below(60) == 0 && world.heal(server) {
+            world.check.has_synced = true;
+            self.story += &format!("(the sync heals before {:?} {path})\n", request.method);
+        }
         let is_failing = self.failing_request == Some(self.requests);
         self.requests += 1;
         let effect = if is_failing {

@@ -6,6 +6,7 @@
 
 mod agreement;
 mod api;
+mod beside_sync;
 mod check;
 mod coverage;
 mod disturbance;
@@ -15,6 +16,7 @@ mod shell;
 mod snapshots;
 mod storage;
 mod stories;
+mod sync;
 mod user;
 mod world;
 
@@ -33,9 +35,15 @@ const STACK_BYTES: usize = 4 << 20;
 const RARE: [u64; 9] = [65, 97, 164, 766, 772, 1_025, 20_225, 20_664, 9_550];
 
 fn seeds() -> Vec<u64> {
-    let Ok(text) = std::env::var("RESCUES") else { return (0..20).chain(RARE).collect() };
+    let Ok(text) = std::env::var("RESCUES") else {
+        return (0..20).chain((23..48).step_by(4)).chain(RARE).collect();
+    };
     let (from, to) = text.split_once("..").expect("RESCUES must be a range, such as 100..200");
     (from.parse().unwrap()..to.parse().unwrap()).collect()
+}
+
+fn play(seed: u64) -> Ending {
+    if seed % 4 == 3 { beside_sync::play(seed) } else { user::play(seed) }
 }
 
 fn in_parallel<T: Sync>(cases: &[T], play: impl Fn(&T) -> Ending + Sync) -> Vec<Ending> {
@@ -59,7 +67,7 @@ fn assert_all_pass(endings: &[Ending]) {
 #[test]
 fn x10_no_rescue_loses_data_unannounced() {
     let seeds = seeds();
-    let mut endings = in_parallel(&seeds, |seed| user::play(*seed));
+    let mut endings = in_parallel(&seeds, |seed| play(*seed));
     let mut losses: BTreeMap<_, usize> = BTreeMap::new();
     for ending in endings.iter().filter(|ending| !ending.excused.is_empty()) {
         *losses.entry(&ending.excused).or_default() += 1;

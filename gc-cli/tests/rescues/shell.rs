@@ -12,7 +12,7 @@ use gc_tests::sim::{ApiServer, FaultRule, Method};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::api::{CLAIM, CONTENT, POD, SNAPSHOT, VOLUME};
+use super::api::{APPLICATION, APPLICATION_SET, CLAIM, CONTENT, POD, RELEASE, SNAPSHOT, VOLUME};
 use super::disturbance::{Disturbance, error};
 use super::setup::{Setup, Snapshots};
 use super::world::World;
@@ -187,6 +187,12 @@ impl Shell {
             return self.gc(&rest.join(" "), None);
         }
         self.story += &format!("$ {command}\n");
+        for kind in [APPLICATION, APPLICATION_SET, RELEASE] {
+            if *verb == "patch" && rest[0].starts_with(&format!("{}.", kind.name.to_lowercase())) {
+                self.with(|_, server| kind.patch(server, "db", &patch_in(command)));
+                return None;
+            }
+        }
         let kind = match rest[0] {
             "pv" => VOLUME,
             "pvc" => CLAIM,

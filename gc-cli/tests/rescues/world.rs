@@ -10,6 +10,7 @@ use super::check::Check;
 use super::operator::Operator;
 use super::setup::Setup;
 use super::snapshots::SOURCE_PROTECTION;
+use super::sync::Sync;
 
 /// The contents of a disk or a snapshot.
 pub type Rows = BTreeSet<String>;
@@ -25,6 +26,7 @@ pub struct World {
     /// By the name of their content.
     pub copies: BTreeMap<String, Backup>,
     pub operator: Operator,
+    pub sync: Option<Sync>,
     pub check: Check,
     /// Whether terminating pods still hold their claims.
     pub pods_linger: bool,
@@ -58,6 +60,7 @@ impl World {
             disks: BTreeMap::new(),
             copies: BTreeMap::new(),
             operator: Operator::default(),
+            sync: None,
             check: Check::default(),
             pods_linger: false,
             is_tenant: false,
@@ -123,6 +126,7 @@ impl World {
         loop {
             self.settled_at = server.resource_version();
             server.settle(Timestamp::now());
+            self.run_sync(server);
             self.run_operator(server);
             self.note_planned_end(server);
             self.run_storage(server);

@@ -1,0 +1,111 @@
+//! Rescues beside Argo CD and Flux. The simulation in `rescues` plays whole ones.
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::json;
+
+use crate::storage::{CLAIMS, Site, delete, patch};
+
+const RECORD: &str = "/api/v1/namespaces/flux/secrets/sh.helm.release.v1.web.v1";
+const DELETION: &str = "delete persistentvolumeclaim/data @shop";
+
+/// A release whose record is in `flux`, and whose claim is in `shop`.
+fn release() -> Site {
+    let manifest = "apiVersion: v1\nkind: PersistentVolumeClaim\nmetadata: {name: data}";
+    let stored = json!({"name": "web", "namespace": "shop", "version": 1, "manifest": manifest});
+    let record = json!({
+        "metadata": {"name": "sh.helm.release.v1.web.v1", "labels": {"owner": "helm", "name": "web", "version": "1", "status": "deployed"}},
+        "type": "helm.sh/release.v1", "data": {"release": STANDARD.encode(STANDARD.encode(stored.to_string()))},
+    });
+    let site = Site::new(&format!(
+        "ns/flux\ndisk shop/data Delete\nuses pod/db @shop data\npost /api/v1/namespaces/flux/secrets {record}"
+    ));
+    let annotations = json!({"meta.helm.sh/release-name": "web", "meta.helm.sh/release-namespace": "shop"});
+    let marks =
+        json!({"metadata": {"annotations": annotations, "labels": {"app.kubernetes.io/managed-by": "Helm"}}});
+    site.front.with(|server| patch(server, &format!("/api/v1/namespaces/shop/{CLAIMS}/data"), &marks));
+    site
+}
+
+#[test]
+fn release_has_its_objects_in_its_target() {
+    let site = release();
+    let output = site.run("preview delete --helm web -n flux");
+    assert!(output.contains("DESTROYED FOR GOOD") && !output.contains("no longer have"), "{output}");
+    let output = site.run("delete --helm web -n flux --yes --allow-data-loss --save DIR");
+    assert!(output.contains("Helm cannot uninstall this release"), "{output}");
+
+    site.front
+        .with(|server| patch(server, RECORD, &json!({"metadata": {"labels": {"status": "uninstalling"}}})));
+    site.apply(DELETION);
+    site.front.with(|server| delete(server, RECORD));
+    let output = site.run("undo --helm web -n flux --yes --timeout=0 --save DIR");
+    assert_eq!(site.volumes(), "disk-data Retain Bound", "{output}");
+}
+
+#[test]
+fn claim_of_the_same_time_is_named() {
+    let site = release();
+    site.apply(&format!("cm/unknown @flux\ndelete cm/unknown @flux\n{DELETION}"));
+    let output = site.run("undo cm/unknown -n flux --yes --save DIR");
+    assert!(output.contains("pvc/data in shop") && output.contains("kubectl patch pv disk-data"), "{output}");
+}
+
+#[test]
+fn older_disk_of_the_same_name_is_named() {
+    let site = Site::new(&format!("disk shop/data Retain\n{DELETION}"));
+    // Creation times have whole seconds.
+    std::thread::sleep(std::time::Duration::from_secs(1));
+    let claim = json!({"metadata": {"name": "data"}, "spec": {"volumeName": "empty"}});
+    site.apply(&format!("post /api/v1/namespaces/shop/{CLAIMS} {claim}\nvolume pv/empty shop/data Retain"));
+    let newer = site.front.with(|server| server.object(CLAIMS, "shop", "data")).unwrap();
+    site.apply(DELETION);
+    let output = site.run("undo pvc/data --yes --save DIR");
+    assert_eq!(output.matches(", lived ").count(), 2, "{output}");
+    let output = site.run(&format!("undo {} --yes --save DIR", newer["metadata"]["uid"].as_str().unwrap()));
+    assert!(output.contains("kubectl gc restore pv/disk-data --replace"), "{output}");
+    let output = site.run("restore pv/disk-data --replace --yes --save DIR");
+    assert_eq!(site.volumes(), "disk-data Retain Bound, empty Retain Released", "{output}");
+}
+
+#[test]
+fn moved_kustomization_returns_only_by_name() {
+    let site = Site::new(
+        "define Kustomization kustomizations.kustomize.toolkit.fluxcd.io
+        kustomizations/old @shop
+        disk shop/data Delete
+        label persistentvolumeclaim/data @shop kustomize.toolkit.fluxcd.io/name=new",
+    );
+    let path = "/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/shop/kustomizations/old";
+    let status = json!({"status": {"inventory": {"entries": [{"id": "shop_data__PersistentVolumeClaim"}]}}});
+    site.front.with(|server| {
+        patch(server, &format!("{path}/status"), &status);
+        delete(server, path);
+    });
+    for (command, count) in
+        [("undo kustomization/old --save DIR", 0), ("restore -f DIR kustomization/old", 1)]
+    {
+        let output = site.run(&format!("{command} --yes"));
+        assert!(output.contains("fluxcd.io/new"), "{output}");
+        let live = site.front.with(|server| server.objects("kustomizations.kustomize.toolkit.fluxcd.io"));
+        assert_eq!(live.len(), count, "{output}");
+    }
+}
+
+#[test]
+fn application_does_not_start_on_newer_disks() {
+    let set = json!({"metadata": {"name": "db"}, "spec": {"replicas": 2, "volumeClaimTemplates": [{"metadata": {"name": "data"}}]}});
+    let site = Site::new(&format!(
+        "disk shop/data-db-0 Retain\ndisk shop/data-db-1 Retain\npost /apis/apps/v1/namespaces/shop/statefulsets {set}"
+    ));
+    site.run("delete sts,pvc --all --yes --save DIR");
+    for name in ["data-db-0", "data-db-1"] {
+        let claim = json!({"metadata": {"name": name}, "spec": {"volumeName": name}});
+        site.apply(&format!("post /api/v1/namespaces/shop/{CLAIMS} {claim}\nvolume pv/{name} shop/{name}"));
+    }
+    for (flags, count) in [("", 0), ("--replace --save DIR", 1)] {
+        let output = site.run(&format!("restore -f DIR --yes {flags}"));
+        assert_eq!(site.front.with(|server| server.objects("statefulsets.apps")).len(), count, "{output}");
+    }
+    assert!(site.volumes().ends_with("disk-data-db-0 Retain Bound, disk-data-db-1 Retain Bound"));
+}
