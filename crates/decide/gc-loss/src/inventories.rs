@@ -215,6 +215,14 @@ pub fn pruned_by(holder: &Value) -> (Vec<Reference>, Option<Question>) {
         .unwrap_or_default()
 }
 
+/// The objects of this cluster in the inventory of a whole object, whether or not its deletion takes them along.
+pub fn listed_by(holder: &Value) -> Vec<Reference> {
+    let own = INVENTORIES.iter().find(|row| row.kind == (holder.kind(), holder.group()));
+    own.filter(|row| !row.elsewhere.holds(holder))
+        .map(|row| row.entries.references(holder))
+        .unwrap_or_default()
+}
+
 /// Whether the finalizer of a whole object deletes objects in another cluster.
 pub fn prunes_elsewhere(holder: &Value) -> bool {
     active_inventory(holder).is_some_and(|row| row.elsewhere.holds(holder))

@@ -26,7 +26,7 @@ pub use deployer::Deployer;
 pub use deprecated::{KeptVolume, RETAIN_PATCH, Reprieve};
 pub use facts::{Answer, Cluster, Facts, Question};
 pub use gc_api::{Derived, Reference};
-pub use inventories::{pruned_by, prunes_elsewhere, pruning_finalizer};
+pub use inventories::{listed_by, pruned_by, prunes_elsewhere, pruning_finalizer};
 pub use metadata::{
     RUNS, Stake, belongs_to_runs, claim_uid_of_volume, is_ephemeral_claim, is_named_after_pod,
 };

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use gc_api::ObjectExt;
 use gc_api::json::text;
 use gc_core::ApiResource;
+use gc_deployers::helm::Release;
 use gc_fence::Marks;
 use gc_loss::volume::keys;
 use serde_json::{Value, json};
@@ -87,6 +88,8 @@ pub(crate) struct Archive {
     pub(crate) unselected_receivers: BTreeMap<Key, Key>,
     /// The saved objects that a selection leaves out. They are not in `items`.
     pub(crate) unselected: BTreeSet<Key>,
+    /// The Helm releases whose records are among them.
+    pub(crate) unselected_releases: Vec<Release>,
     /// The object that had each UID. Owners that were not saved are included.
     pub(crate) uids: BTreeMap<String, Key>,
     /// The items that would run again.
@@ -133,6 +136,7 @@ impl Archive {
             named,
             unselected_receivers: BTreeMap::new(),
             unselected: BTreeSet::new(),
+            unselected_releases: Vec::new(),
             finished: BTreeSet::new(),
             uids,
             scopes,
@@ -196,6 +200,7 @@ impl Archive {
             if selected.contains(&index) {
                 self.push(item);
             } else {
+                self.unselected_releases.extend(Release::of_record(&item.object));
                 self.unselected.insert(item.key);
             }
         }

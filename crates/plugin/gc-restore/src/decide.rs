@@ -169,13 +169,16 @@ fn missing<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history: &History)
     if let Some(skip) = handover::pod_skip(view, item) {
         return Decision::new(Action::Skip, [skip]);
     }
+    let successor = deployers::successor(view.live, item);
     if let Some(objection) = handover::objection(view, item)
+        .or_else(|| successor.clone().filter(|_| !view.archive.named.contains(&item.key)))
         .or_else(|| moved_on::objection(view, item))
         .or_else(|| deployers::remote_objection(view.archive, item))
     {
         return Decision::failed(objection);
     }
     let mut decision = Decision::new(Action::Create, remarks_about_creation(view.archive, item));
+    decision.remarks.extend(successor);
     let is_served = view.live.resource(item.key.kind(), item.api_version()).is_some();
     decision.wait = match seen {
         Seen::Present(old) => wait_for_operator(view, item, old)
@@ -206,6 +209,9 @@ fn missing<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history: &History)
     let claims = view.order.receivers.get(&item.key).into_iter().flatten();
     let unbound = claims.filter(|claim| view.awaits_reservation(claim));
     decision.needs.extend(unbound.filter_map(|claim| view.restored(claim)));
+    // `--replace` has to exchange these first.
+    let newer = moved_on::claims_on_newer_disks(view, &item.key);
+    decision.needs.extend(newer.into_iter().filter_map(|claim| view.restored(claim)));
     // The mark on a claim tells a later run that no application has had this disk yet.
     let is_unfinished = status::of(view, item) == Status::Due
         || !view.missing_receivers_of(&item.key).is_empty()

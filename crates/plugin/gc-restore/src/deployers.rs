@@ -4,7 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::{ObjectExt, Reference};
-use gc_loss::{Deployer, Question, pruned_by, prunes_elsewhere, pruning_finalizer};
+use gc_deployers::helm::Release;
+use gc_loss::{Deployer, listed_by, pruned_by, prunes_elsewhere, pruning_finalizer};
 use serde_json::Value;
 
 use crate::archive::{Archive, Item};
@@ -46,18 +47,16 @@ fn resolve(mark: Deployer<'_>, by_name: &BTreeMap<String, BTreeSet<Reference>>) 
 fn listed_items(archive: &Archive) -> BTreeMap<usize, Key> {
     let mut listed = BTreeMap::new();
     for holder in archive.items.iter().filter(|item| pruning_finalizer(&item.object).is_some()) {
-        let (entries, release) = pruned_by(&holder.object);
+        let (entries, _) = pruned_by(&holder.object);
         for entry in entries {
             let key = Key::of_reference(&entry);
             // An inventory does not say whether a kind has namespaces.
             let index = archive.find(&key).or_else(|| archive.find(&Key::new(key.kind(), "", &key.name)));
             listed.extend(index.map(|index| (index, holder.key.clone())));
         }
-        let Some(Question::Release { namespace, name }) = release else { continue };
+        let Some(release) = Release::uninstalled_by(&holder.object) else { continue };
         for (index, item) in archive.items.iter().enumerate() {
-            if item.object.annotation("meta.helm.sh/release-name") == Some(&name)
-                && item.object.annotation("meta.helm.sh/release-namespace") == Some(&namespace)
-            {
+            if release.has_deployed(&item.object) {
                 listed.insert(index, holder.key.clone());
             }
         }
@@ -84,4 +83,23 @@ pub(crate) fn remote_objection(archive: &Archive, item: &Item) -> Option<Remark>
                    undo there first";
     (was_deleted && prunes_elsewhere(&item.object) && !archive.named.contains(&item.key))
         .then(|| Remark::warning(Reason::OtherCluster, message))
+}
+
+/// The objects that show whether a saved deployer has a successor. Deployers often share cluster-scoped ones.
+pub(crate) fn inventory(item: &Item) -> impl Iterator<Item = Key> + use<> {
+    let leaves_marks = matches!(&*item.key.kind, "Kustomization" | "Application");
+    let listed = if leaves_marks { listed_by(&item.object) } else { Vec::new() };
+    listed.into_iter().filter(|entry| !entry.namespace.is_empty()).map(|entry| Key::of_reference(&entry))
+}
+
+/// The warning for a saved deployer whose objects have the mark of another one now, as after a move in Git.
+pub(crate) fn successor(live: &Live, item: &Item) -> Option<Remark> {
+    inventory(item).find_map(|key| {
+        let mark = Deployer::of(live.object(&key)?).filter(|mark| !mark.can_be(&item.key.reference()))?;
+        let message = format!(
+            "{} deploys {key} now; both would claim it, and deleting either can prune it",
+            Key::of_reference(&mark.reference()).with_namespace()
+        );
+        Some(Remark::warning(Reason::HasSuccessor, message))
+    })
 }

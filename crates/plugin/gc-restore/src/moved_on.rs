@@ -21,6 +21,9 @@ use crate::{applications, handover};
 
 /// Why a claim does not get its old disk, or a workload is not created.
 pub(crate) fn objection(view: &View<'_>, item: &Item) -> Option<Remark> {
+    if let Some(objection) = objection_to_newer_disks(view, item) {
+        return Some(objection);
+    }
     if item.key.kind() != CLAIM {
         return objection_to_workload(view, item);
     }
@@ -29,6 +32,27 @@ pub(crate) fn objection(view: &View<'_>, item: &Item) -> Option<Remark> {
     }
     let (application, _) = view.applications_of(&item.key).find(|(key, _)| is_newer(view, key))?;
     let message = format!("{application} was made again, and could overwrite the old data");
+    Some(Remark::warning(Reason::OwnerRecreated, message))
+}
+
+/// The claims of a missing application that have newer disks, while their own disks wait.
+pub(crate) fn claims_on_newer_disks<'a>(view: &View<'a>, application: &Key) -> Vec<&'a Key> {
+    let is_missing = view.restored(application).is_some() && view.staying(application).is_none();
+    let claims = view.order.receivers.get(application).filter(|_| is_missing).into_iter().flatten();
+    let bound = claims
+        .filter(|claim| view.staying(claim).is_some_and(|live| !live.text("spec.volumeName").is_empty()));
+    bound.filter(|claim| is_newer_claim(view, claim) && view.lacks_disk(claim)).collect()
+}
+
+/// Why such an application is not created. Its other claims are held too, or a sync would start it on mixed disks.
+fn objection_to_newer_disks(view: &View<'_>, item: &Item) -> Option<Remark> {
+    if view.options.replaces {
+        return None;
+    }
+    let mut applications = view.applications_of(&item.key).map(|(key, _)| key).chain([&item.key]);
+    let newer =
+        applications.find_map(|application| claims_on_newer_disks(view, application).first().copied())?;
+    let message = format!("held back, because {newer} was made again, and lacks the old data");
     Some(Remark::warning(Reason::OwnerRecreated, message))
 }
 
@@ -157,6 +181,7 @@ pub(crate) fn newer_objects<'a>(view: &View<'a>) -> BTreeSet<&'a Key> {
     for item in &view.archive.items {
         found.extend(obstacles_to_going_back(view, item));
         found.extend(fresh_controller(view, item));
+        found.extend(claims_on_newer_disks(view, &item.key));
         let Some(claims) = view.order.receivers.get(&item.key) else { continue };
         let is_obstacle = handover::is_recreated(view, item)
             || is_newer(view, &item.key) && !view.options.declines_snapshots;

@@ -40,7 +40,9 @@ fn pull_secrets(item: &Item) -> BTreeSet<Key> {
 /// The Secret with the latest revision of the Helm release of `item`, if it is saved but not selected.
 fn release_record(archive: &Archive, item: &Item) -> Option<Key> {
     let prefix = format!("sh.helm.release.v1.{}.v", item.object.annotation(HELM_RELEASE)?);
-    let first = Key::new(SECRET, item.object.annotation("meta.helm.sh/release-namespace")?, &prefix);
+    let release = archive.unselected_releases.iter().find(|release| release.has_deployed(&item.object));
+    let target = item.object.annotation("meta.helm.sh/release-namespace")?;
+    let first = Key::new(SECRET, release.map_or(target, |release| &release.storage_namespace), &prefix);
     let records = archive.unselected.range(&first..).map_while(|key| {
         let is_near = key.kind() == SECRET && key.namespace == first.namespace;
         Some((key.name.strip_prefix(&prefix).filter(|_| is_near)?.parse::<u32>().ok(), key))

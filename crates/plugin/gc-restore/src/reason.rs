@@ -66,6 +66,8 @@ reasons! {
     Finished,
     /// The claim is created from a snapshot.
     FromSnapshot,
+    /// Another Kustomization or Application deploys its objects now.
+    HasSuccessor,
     /// The object could finish a deletion.
     HeldBack,
     /// The object is an earlier revision of a workload.

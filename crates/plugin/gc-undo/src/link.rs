@@ -1,8 +1,8 @@
 //! The ways in which the deletion of one object leads to that of another.
 
 use gc_api::{ObjectExt, Reference};
+use gc_deployers::helm::Release;
 use gc_graph::group_of;
-use gc_loss::Question;
 use gc_loss::volume::Volume;
 use serde_json::Value;
 
@@ -16,8 +16,10 @@ pub(crate) enum Link {
     Namespace(String),
     /// The API group and the kind of a definition.
     Kind(String, String),
-    /// The namespace and the name of a Helm release.
+    /// The target namespace and the name of a Helm release, for its objects.
     Release(String, String),
+    /// Its storage namespace and its name, for its records.
+    Records(String, String),
     /// The UID of the service account of a token.
     Account(String),
     /// The follower itself, as an inventory lists it.
@@ -33,7 +35,10 @@ impl Link {
     pub(crate) fn word(&self) -> Option<&str> {
         match self {
             Link::Owner(word) | Link::Account(word) => Some(word),
-            Link::Kind(_, word) | Link::Release(_, word) | Link::Service(_, word) => Some(word),
+            Link::Kind(_, word)
+            | Link::Release(_, word)
+            | Link::Records(_, word)
+            | Link::Service(_, word) => Some(word),
             Link::Listed(follower) => Some(&follower.name),
             Link::Claim(_) => Some("PersistentVolume"),
             Link::Namespace(_) | Link::Labelled(_) => None,
@@ -61,9 +66,11 @@ fn owner(reference: &Value) -> Option<Owner> {
 pub(crate) fn of_follower(id: &Reference, object: &Value) -> Vec<Link> {
     let annotation = |key: &str| object.annotation(key).map(String::from);
     let release = match object.helm_release() {
-        Some(name) => Some((id.namespace.clone(), name.into())),
+        Some(name) => Some(Link::Records(id.namespace.clone(), name.into())),
         None if annotation("helm.sh/resource-policy").is_some() => None,
-        None => annotation("meta.helm.sh/release-namespace").zip(annotation("meta.helm.sh/release-name")),
+        None => annotation("meta.helm.sh/release-namespace")
+            .zip(annotation("meta.helm.sh/release-name"))
+            .map(|(namespace, name)| Link::Release(namespace, name)),
     };
     let built_in = match (&*id.group, &*id.kind) {
         ("", "Secret") => annotation("kubernetes.io/service-account.uid").map(Link::Account),
@@ -73,7 +80,6 @@ pub(crate) fn of_follower(id: &Reference, object: &Value) -> Vec<Link> {
         }
         _ => None,
     };
-    let release = release.map(|(namespace, name)| Link::Release(namespace, name));
     let labelled = gc_loss::deleted_by_label_with(object).map(Link::Labelled);
     [release, built_in, labelled].into_iter().flatten().collect()
 }
@@ -95,14 +101,20 @@ pub(crate) fn of_leader(id: &Reference, object: &Value) -> Vec<Link> {
         }
         _ => Vec::new(),
     };
-    let (listed, release) = gc_loss::pruned_by(object);
+    let (listed, _) = gc_loss::pruned_by(object);
     for entry in listed {
         // An inventory does not say whether a kind has namespaces.
         links.push(Link::Listed(Reference { namespace: String::new(), ..entry.clone() }));
         links.push(Link::Listed(entry));
     }
-    if let Some(Question::Release { namespace, name }) = release {
-        links.push(Link::Release(namespace, name));
-    }
+    links.extend(Release::uninstalled_by(object).iter().flat_map(of_release));
     links
+}
+
+/// The links to what the uninstallation of a release deletes.
+pub(crate) fn of_release(Release { name, storage_namespace, target_namespace }: &Release) -> [Link; 2] {
+    [
+        Link::Release(target_namespace.clone(), name.clone()),
+        Link::Records(storage_namespace.clone(), name.clone()),
+    ]
 }

@@ -49,7 +49,7 @@ impl<'a> Links<'a> {
                 !members.contains_key(uid)
                     && self.records.get(uid).is_some_and(|owner| owner.deleted_by.is_none())
             };
-            let release = leader.release.clone().map(|name| Link::Release(leader.id.namespace.clone(), name));
+            let release = leader.release_links();
             let owner = (!leader.orphans).then(|| Link::Owner(leader.uid.clone()));
             for link in leader.leads.iter().chain(&release).chain(&owner) {
                 let is_kept = |follower: &Record| {
@@ -92,7 +92,7 @@ fn follows(follower: &Record, link: &Link, leader: &Record) -> bool {
     });
     // These leaders stay until they have deleted their followers, and a later one can have the same name.
     let leader_waits = match link {
-        Link::Namespace(_) | Link::Release(..) | Link::Listed(_) => true,
+        Link::Namespace(_) | Link::Release(..) | Link::Records(..) | Link::Listed(_) => true,
         Link::Kind(group, kind) => (group, kind) == (&follower.id.group, &follower.id.kind),
         Link::Owner(_) | Link::Claim(_) | Link::Account(_) | Link::Service(..) | Link::Labelled(_) => false,
     };

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use gc_api::{ObjectExt, Reference, is_built_in};
+use gc_deployers::helm::Release;
 use serde_json::Value;
 
 use crate::link::{self, Link, Owner};
@@ -45,6 +46,8 @@ pub struct Record {
     pub(crate) owners: Vec<Owner>,
     pub(crate) follows: Vec<Link>,
     pub(crate) leads: Vec<Link>,
+    /// For a record of Helm that was read whole: where its release has its objects.
+    target_namespace: Option<String>,
     /// The whole object. Text takes a fraction of the memory of a [`Value`], and copies of the record share it.
     json: Option<Arc<str>>,
     json_version: u64,
@@ -71,6 +74,7 @@ impl Record {
             owners: link::owners(object),
             follows: link::of_follower(&id, object),
             leads: Vec::new(),
+            target_namespace: None,
             json: None,
             json_version: 0,
             id,
@@ -120,7 +124,18 @@ impl Record {
         self.leads = link::of_leader(&self.id, object);
         self.is_routine = is_routine(object);
         self.is_incidental = is_incidental(object);
+        if !self.is_superseded() {
+            self.target_namespace = Release::of_record(object).map(|release| release.target_namespace);
+        }
         self.json = Some(object.to_string().into());
+    }
+
+    /// The links to what has gone with the release whose uninstallation has begun with this object.
+    pub(crate) fn release_links(&self) -> Vec<Link> {
+        let Some(name) = &self.release else { return Vec::new() };
+        let storage_namespace = self.id.namespace.clone();
+        let target_namespace = self.target_namespace.clone().unwrap_or_else(|| storage_namespace.clone());
+        link::of_release(&Release { name: name.clone(), storage_namespace, target_namespace }).into()
     }
 
     /// Whether more than the metadata was read.
@@ -148,6 +163,11 @@ impl Record {
     /// The version just before the deletion, as far as that is known.
     pub fn before(&self) -> u64 {
         self.intact_at.unwrap_or(self.deleted_by.unwrap_or(0).saturating_sub(1))
+    }
+
+    /// When it was created, in seconds since the Unix epoch.
+    pub fn created_s(&self) -> Option<i64> {
+        self.created_s
     }
 
     /// Whether the very write that began the deletion is known.

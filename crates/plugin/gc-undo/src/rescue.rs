@@ -32,6 +32,8 @@ pub(crate) struct Endangered {
     /// Whether the arguments select its claim or namespace. Only then is it retained before the search if nobody can be
     /// asked.
     pub(crate) is_selected: bool,
+    /// When its claim began to go, in seconds since the Unix epoch.
+    pub(crate) since_s: i64,
 }
 
 impl LiveStorage {
@@ -51,13 +53,14 @@ impl LiveStorage {
             let released_s = released_s(&object).filter(|_| volume.phase == Phase::Released);
             let latest_s =
                 claim.and_then(Value::deleted_s).max(namespace.and_then(Value::deleted_s)).max(released_s);
-            if latest_s.is_none_or(|time_s| RECENT_S < now_s - time_s) || claim.is_some_and(is_routine) {
+            let Some(since_s) = latest_s else { continue };
+            if RECENT_S < now_s - since_s || claim.is_some_and(is_routine) {
                 continue;
             }
             let is_selected = is_named(&volume, selection)
                 || claim.is_some_and(|claim| selects(selection, "PersistentVolumeClaim", claim))
                 || namespace.is_some_and(|namespace| selects(selection, "Namespace", namespace));
-            endangered.push(Endangered { volume: object, is_selected });
+            endangered.push(Endangered { volume: object, is_selected, since_s });
         }
         endangered
     }

@@ -17,6 +17,10 @@ use crate::selection::Selection;
 use crate::source::{Answer, Read, Scope, Wanted};
 use crate::surroundings::Surroundings;
 
+/// A claim or a volume that goes within this time of a chosen deletion may belong to the same accident. A claim goes
+/// only after its pods.
+const SAME_ACCIDENT_S: i64 = 180;
+
 /// What the caller does next.
 #[derive(Debug)]
 pub enum Step {
@@ -394,7 +398,7 @@ impl Undo {
 
     /// Records the result of [`Step::ReadStorage`].
     pub fn observe_storage(&mut self, storage: LiveStorage) {
-        for Endangered { volume, is_selected } in
+        for Endangered { volume, is_selected, .. } in
             storage.endangered(&self.history.selection, self.history.now_s)
         {
             if is_selected || self.can_ask {
@@ -522,6 +526,26 @@ impl Undo {
     /// The live volumes of the members. `None` if they cannot be listed.
     pub fn volumes(&self) -> Option<&[Value]> {
         self.volumes.as_deref()
+    }
+
+    /// Whether this time, in seconds since the Unix epoch, is about that of a chosen deletion.
+    pub fn is_time_of_deletion(&self, time_s: i64) -> bool {
+        let mut periods = self.roots().map(|root| self.history.period(root));
+        periods.any(|period| (period.latest_s - time_s).abs() <= SAME_ACCIDENT_S)
+    }
+
+    /// The volumes in `storage` whose claims have begun to go at that time, although no known link leads to them. Those
+    /// of [`Undo::endangered`] are left out.
+    pub fn unlinked_volumes(&self, storage: LiveStorage) -> Vec<Value> {
+        let members = self.contents.members();
+        let linked = Storage::among(&members);
+        let mut found = storage.endangered(&Selection::default(), self.history.now_s);
+        found.retain(|Endangered { volume, since_s, .. }| {
+            self.is_time_of_deletion(*since_s)
+                && !linked.as_ref().is_some_and(|linked| linked.has(volume))
+                && self.endangered.iter().all(|known| Volume::new(known).uid != Volume::new(volume).uid)
+        });
+        found.into_iter().map(|it| it.volume).collect()
     }
 
     /// The volumes whose claims are going, and that were not offered, because nobody can be asked.

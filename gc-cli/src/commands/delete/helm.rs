@@ -12,7 +12,7 @@ use serde_json::Value;
 use crate::cluster::connection::Connection;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
-use crate::select::helm::Release;
+use crate::select::helm::{Release, ReleaseObjects};
 
 /// Helm, for one revision of one release.
 pub(crate) struct Helm {
@@ -24,17 +24,21 @@ pub(crate) struct Helm {
 }
 
 impl Helm {
-    /// Fails if Helm cannot be run, or does not see `release`.
-    pub(crate) fn new(connection: &Connection, release: &Release) -> Result<Helm, Failure> {
+    /// Fails if Helm cannot be run, or does not see the release.
+    pub(crate) fn new(connection: &Connection, objects: &ReleaseObjects) -> Result<Helm, Failure> {
+        if objects.misleads_helm {
+            return Err(Failure::refused("Helm cannot uninstall this release")
+                .hint("delete the object that has installed it, such as its HelmRelease"));
+        }
         let environment = connection.helm_environment().map_err(|flag| {
             Failure::new(format!("--helm cannot be combined with {flag}, which Helm lacks"))
                 .hint("use a context instead")
         })?;
-        let Release { name, namespace, revision, deployed, .. } = release;
+        let Release { id, revision, deployed, .. } = &objects.release;
         let helm = Helm {
             environment,
-            name: name.clone(),
-            namespace: namespace.clone(),
+            name: id.name.clone(),
+            namespace: id.storage_namespace.clone(),
             revision: *revision,
             deployed: *deployed,
         };

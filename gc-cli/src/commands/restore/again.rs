@@ -63,6 +63,12 @@ impl Arguments {
         self.command_with(&[])
     }
 
+    /// The same, and newer claims and Secrets make way. `--from-snapshots` cannot be combined with that.
+    pub(super) fn command_to_replace(&self) -> Command {
+        let is_decided = self.switches.iter().any(|it| it == "--replace" || it == "--from-snapshots");
+        self.command_for_all().words((!is_decided).then_some("--replace"))
+    }
+
     pub(super) fn command_with(&self, selection: &[String]) -> Command {
         self.files_only().words(selection).words(&self.switches)
     }

@@ -27,7 +27,7 @@ const UNMARK_ATTEMPTS_MAX: usize = 5;
 pub(super) struct Start<'p, 'a>(pub(super) &'p mut Plan<'a>);
 
 impl Change for Start<'_, '_> {
-    const DONE: &'static str = "started";
+    const DONE: &'static str = "started by this command";
     type Result = Progress;
 
     fn show(&self, _: &ClusterView, _: &mut Report<'_>) -> Result<(), Failure> {
@@ -204,7 +204,7 @@ impl Plan<'_> {
         }
         take(cluster, sender, &mut self.disks, self.settings.timeout);
         let reached: Vec<&Disk> = reached.into_iter().map(|index| &self.disks[index]).collect();
-        safe_point::show_risks(&reached, out);
+        safe_point::show_risks(cluster, &reached, out);
         reached.iter().all(|disk| disk.state == State::Cut)
     }
 

@@ -35,7 +35,7 @@ pub(super) fn advise(restore: &Restore, arguments: &Arguments, out: &mut Report<
         let is_created = restore.is_missing(application);
         if is_created && !rescued.is_empty() {
             let text = format!(
-                "Pause any sync that deploys {application}. To get only the rescued claims, and copy their data first:"
+                "To get only the rescued claims, and copy their data before anybody deploys {application}:"
             );
             out.todo(&text, arguments.command_with(&selection(&rescued)));
         }

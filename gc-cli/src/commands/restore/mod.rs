@@ -13,6 +13,7 @@ mod keep;
 mod leftovers;
 mod mixed;
 mod moved_on;
+mod namesakes;
 mod plan;
 mod prepare;
 mod print;
@@ -24,6 +25,7 @@ mod safe_point;
 mod safeguards;
 mod send;
 mod status;
+mod syncs;
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -262,23 +264,23 @@ fn carry_out<'a>(
     }
     let (warnings_are_errors, is_empty) = (driver.warnings_are_errors, plan.question().is_none());
     let result = run_to_end(cluster, &mut plan, confirmation, driver.reborrow(), out);
-    plan.advise_restart(cluster, result.as_ref().ok().and_then(Option::as_deref), out);
+    let mut syncs = plan.syncs(cluster);
+    let has_steps = moved_on::needs_pause(&plan);
+    if !has_steps {
+        syncs.keep_paused();
+    } else if let Some(pause) = syncs.pause("First", out.style) {
+        out.conclude(pause);
+    }
+    // Deleting the newer application stops its pods too.
+    if plan.has_asked_to_stop || plan.newer_objects().is_empty() {
+        plan.advise_restart(cluster, result.as_ref().ok().and_then(Option::as_deref), out);
+    }
     let result = result?;
     if result.is_some() {
         let left = plan.left_in_trash(cluster);
         offers.offer(cluster, left, driver, out)?;
     }
-    if confirmation.dry_run == DryRun::None {
-        let entries = result.as_ref().unwrap_or(&plan.entries);
-        safe_point::advise_finishing(
-            &plan.restore,
-            &plan.disks,
-            &plan.handovers,
-            plan.arguments,
-            entries,
-            out,
-        );
-    }
+    namesakes::name(&plan, out);
     deployers::advise_remote(&plan.entries, plan.arguments.files_only(), out);
     let has_new_owner = moved_on::advise(cluster, &plan, out);
     let can_replace = !has_new_owner && plan.offer_replacing(cluster, out);
@@ -303,7 +305,21 @@ fn carry_out<'a>(
     }
     let entries = result.as_ref().unwrap_or(&plan.entries);
     let has_next_step = refused::advise(&plan, entries, out) || has_new_owner;
-    Ok(conclude(entries, &plan, has_next_step, out))
+    let has_warning = conclude(entries, &plan, has_next_step, out);
+    if let Some(resume) = syncs.resume() {
+        out.conclude(resume);
+    }
+    if confirmation.dry_run == DryRun::None && !has_steps {
+        safe_point::advise_finishing(
+            &plan.restore,
+            &plan.disks,
+            &plan.handovers,
+            plan.arguments,
+            entries,
+            out,
+        );
+    }
+    Ok(has_warning)
 }
 
 /// Returns what has become of each object. `None` after a dry run, or if there was nothing to do.
@@ -317,8 +333,9 @@ fn run_to_end(
     let mut progress = driver.reborrow().run(plan, confirmation, cluster, out)?;
     while let Some(Progress::AtSafePoint) = progress {
         progress = driver.reborrow().run(&mut Start(plan), confirmation, cluster, out).inspect_err(|_| {
-            let text =
-                "The claims are back, and nothing runs on them. When you have copied the data, continue";
+            let users = safe_point::users(cluster, plan.disks.iter(), out.style);
+            let users = users.unwrap_or_else(|| "No pod runs on them at the moment.".into());
+            let text = format!("The claims are back. {users} When you have copied the data, continue");
             match plan.source {
                 Some(_) => out.advise(&format!("{text}:"), plan.arguments.command()),
                 None => out.tell(&format!("{text} with the same command.")),

@@ -12,38 +12,51 @@ use crate::commands::shared::mounts::scale_to_zero;
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 
+/// Whether the restore ends with steps that a sync would take back.
+pub(super) fn needs_pause(plan: &Plan<'_>) -> bool {
+    !plan.newer_objects().is_empty()
+        || !to_stop(plan).is_empty()
+        || plan.restore.mixed().any(|it| !it.is_named)
+}
+
 /// Returns whether there is a step.
 pub(super) fn advise(cluster: &Cluster, plan: &Plan<'_>, out: &mut Report<'_>) -> bool {
     let is_superseded = advise_naming(plan, out);
     advise_deleting(plan, out) || advise_stopping(cluster, plan, out) || is_superseded
 }
 
+/// The steps are the same however far a sync has come, because it can go on until the user has paused it. `--replace`
+/// takes care of the claims that appear meanwhile.
 fn advise_deleting(plan: &Plan<'_>, out: &mut Report<'_>) -> bool {
-    let newer = Vec::from_iter(plan.restore.newer_objects());
+    let newer = Vec::from_iter(plan.newer_objects());
     if newer.is_empty() {
         return false;
     }
-    let text = "The application exists again, and lacks the old data. Pause whatever makes it, such as the sync from \
-                Git, and delete it. This keeps its volumes, saves it, and asks:";
+    let text =
+        "Delete what exists again, and lacks the old data. This keeps its volumes, saves it, and asks:";
     for objects in newer.chunk_by(|first, next| first.namespace == next.namespace) {
         out.todo(text, Command::plugin("delete --keep-volumes").words(selection(objects)));
     }
-    out.todo("Then:", plan.arguments.command_for_all());
+    out.todo("Then:", plan.arguments.command_to_replace());
     true
 }
 
-/// For an application that the files lack, or that was never deleted.
+/// The applications that keep `--replace` from their claims. The files lack them, or they were never deleted.
+fn to_stop<'p>(plan: &'p Plan<'_>) -> BTreeSet<&'p Key> {
+    let refused = failed_with(plan, Reason::NotReplaced).into_iter().filter(|_| !plan.settings.no_snapshot);
+    refused.flat_map(|claim| plan.restore.running_with(claim)).collect()
+}
+
 fn advise_stopping(cluster: &Cluster, plan: &Plan<'_>, out: &mut Report<'_>) -> bool {
-    let refused = failed_with(plan, Reason::NotReplaced);
-    let running: BTreeSet<&Key> = refused.iter().flat_map(|claim| plan.restore.running_with(claim)).collect();
-    if running.is_empty() || plan.settings.no_snapshot {
+    let running = to_stop(plan);
+    if running.is_empty() {
         return false;
     }
     let sets = running.iter().filter(|key| key.group == "apps");
     let commands: Vec<Command> =
         sets.filter_map(|set| scale_to_zero(cluster, &set.namespace, &set.name)).collect();
-    let text = "The application has to start anew on all its old disks. Pause whatever manages it, such as \
-                its operator, and stop all its pods";
+    let text = "The application has to start anew on all its old disks. Pause its operator, if it has one, \
+                and stop all its pods";
     let ending = if commands.is_empty() { ", in a way that deletes no claim." } else { ":" };
     out.conclude(Finding::new(Topic::Todo, format!("{text}{ending}")).with(commands));
     out.todo("When the pods are gone:", plan.arguments.command());
@@ -51,12 +64,18 @@ fn advise_stopping(cluster: &Cluster, plan: &Plan<'_>, out: &mut Report<'_>) -> 
 }
 
 fn advise_naming(plan: &Plan<'_>, out: &mut Report<'_>) -> bool {
-    let held = failed_with(plan, Reason::Superseded);
-    if !held.is_empty() {
-        let text = "If its operator has not replaced the workload, name it:";
-        out.todo(text, plan.arguments.command_with(&selection(&held)));
+    let mut has_step = false;
+    for (reason, text) in [
+        (Reason::Superseded, "If its operator has not replaced the workload, name it:"),
+        (Reason::HasSuccessor, "If you want it back beside its successor, name it:"),
+    ] {
+        let held = failed_with(plan, reason);
+        if !held.is_empty() {
+            out.todo(text, plan.arguments.command_with(&selection(&held)));
+            has_step = true;
+        }
     }
-    !held.is_empty()
+    has_step
 }
 
 fn failed_with<'p>(plan: &'p Plan<'_>, reason: Reason) -> Vec<&'p Key> {

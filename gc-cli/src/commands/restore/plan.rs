@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Instant;
 
-use gc_api::ObjectExt;
+use gc_api::{ObjectExt, Reference};
 use gc_client::Error;
+use gc_deployers::sync::deployers_of;
 use gc_loss::volume::Volume;
 use gc_print::Command;
 use gc_restore::{Action, Entry, Handover, Key, Newcomer, Options, Preparation, Prepared, Reason, Restore};
@@ -14,6 +15,7 @@ use serde_json::Value;
 use super::again::Arguments;
 use super::read::{read_all, request_error};
 use super::safeguards::Holds;
+use super::syncs::Syncs;
 use super::{
     Settings, administrator, advise_keeping, deployers, disks, mixed, prepare, print, replace, safe_point,
     send,
@@ -56,11 +58,15 @@ pub(super) struct Plan<'a> {
     pub(super) source: Option<&'a Saved>,
     /// The volumes that the claims of the plan are to get, and whose earlier claims are gone or going.
     pub(super) released: Vec<Value>,
+    /// See [`Prepared::namesakes`].
+    pub(super) namesakes: Vec<Value>,
     /// The namespaces that were searched for leftover claims before the question.
     pub(super) checked_namespaces: Vec<String>,
     pub(super) unmounting: Unmounting,
     /// Whether the user was told to stop the pods of `unmounting`.
     pub(super) has_asked_to_stop: bool,
+    /// The syncs that the saved objects name.
+    deployers: BTreeSet<Reference>,
     digest: String,
     pub(super) started: Instant,
 }
@@ -75,9 +81,23 @@ impl<'a> Plan<'a> {
         unused: &BTreeSet<String>,
     ) -> Result<Plan<'a>, Failure> {
         let started = Instant::now();
+        let selected = objects
+            .iter()
+            .enumerate()
+            .filter(|(position, _)| options.selected.as_ref().is_none_or(|all| all.contains(position)));
+        let deployers = selected.flat_map(|(_, object)| deployers_of(object)).collect();
         let discovery = (&cluster.discovery.resources[..], &cluster.discovery.failed[..]);
-        let Prepared { restore, newcomers, holds, unchecked, handovers, snapshot_classes, released, .. } =
-            prepare::run(cluster, Preparation::new(objects, discovery, options, unused))?;
+        let Prepared {
+            restore,
+            newcomers,
+            holds,
+            unchecked,
+            handovers,
+            snapshot_classes,
+            released,
+            namesakes,
+            ..
+        } = prepare::run(cluster, Preparation::new(objects, discovery, options, unused))?;
         let disks = Vec::from_iter(handovers.iter().map(|handover| disks::plan(handover, &snapshot_classes)));
         let replaced = newcomers.iter().map(|it| format!("\n{} {:?}", it.object, it.replacement));
         let classes =
@@ -92,6 +112,7 @@ impl<'a> Plan<'a> {
             disks,
             holds: Holds { holds, unchecked },
             released,
+            namesakes,
             entries,
             newcomers,
             saved_newcomers: None,
@@ -99,6 +120,7 @@ impl<'a> Plan<'a> {
             checked_namespaces: Vec::new(),
             unmounting: Unmounting::default(),
             has_asked_to_stop: false,
+            deployers,
             digest,
             started,
         })
@@ -107,6 +129,31 @@ impl<'a> Plan<'a> {
     /// `undo` has no `--expect`, because its first steps change this plan.
     pub(super) fn of_undo(self, source: &'a Saved, unmounting: Unmounting) -> Plan<'a> {
         Plan { source: Some(source), unmounting, digest: String::new(), ..self }
+    }
+
+    /// The newer objects that the user has to delete, which are those that `--replace` does not exchange.
+    pub(super) fn newer_objects(&self) -> BTreeSet<&Key> {
+        let mut newer = self.restore.newer_objects();
+        newer.retain(|key| self.saved_newcomers.is_some() || self.newcomers.iter().all(|it| it.key != **key));
+        newer
+    }
+
+    /// Reads the syncs of the saved objects, and of the live applications that have to make way for them.
+    pub(super) fn syncs(&self, cluster: &Cluster) -> Syncs {
+        let mut applications = self.restore.newer_objects();
+        applications.retain(|key| key.kind != "PersistentVolumeClaim");
+        let claims =
+            self.entries.iter().filter(|entry| print::is_storage(entry) && entry.action != Action::Keep);
+        applications.extend(claims.flat_map(|claim| self.restore.running_with(&claim.key)));
+        Syncs::read(cluster, &self.deployers, &applications)
+    }
+
+    /// Whether a sync could start an application before its safe point, or take back what the restore does.
+    fn races_with_sync(&self) -> bool {
+        let mut remarks = self.entries.iter().flat_map(|entry| &entry.remarks);
+        !self.handovers.is_empty()
+            || !self.unmounting.is_empty()
+            || remarks.any(|remark| remark.kind == Reason::MayBeDeletedAgain && remark.is_warning)
     }
 
     /// The volumes to retain before the question.
@@ -284,6 +331,15 @@ impl Change for Plan<'_> {
         mixed::warn_about_named(&self.restore, out);
         self.warn_about_running(out);
         safe_point::advise_stopping_operators(&self.restore, out);
+        // With newer objects, the pause is among the steps at the end.
+        if self.races_with_sync()
+            && self.newer_objects().is_empty()
+            && let Some(pause) =
+                self.syncs(cluster).pause("Before you go on,", out.style).filter(|it| !it.commands.is_empty())
+        {
+            out.empty_line();
+            out.show("", &pause);
+        }
         Ok(())
     }
 

@@ -12,6 +12,7 @@ use crate::commands::shared::mounts::pods_of;
 use crate::commands::shared::safe_point::{Disk, State, ambiguity, claim_names};
 use crate::commands::shared::volumes::replica_risk;
 use crate::output::report::Report;
+use crate::output::style::Style;
 
 pub(super) fn show_plan(disks: &[Disk], out: &mut Report<'_>) {
     let classes: BTreeSet<String> =
@@ -25,8 +26,29 @@ pub(super) fn show_plan(disks: &[Disk], out: &mut Report<'_>) {
     }
 }
 
+/// A sentence about the pods that run on these disks now. `None` if the lists show none.
+pub(super) fn users<'a>(
+    cluster: &Cluster,
+    disks: impl Iterator<Item = &'a Disk>,
+    style: &Style,
+) -> Option<String> {
+    let mut names = BTreeSet::new();
+    for disk in disks {
+        let Some(pods) = pods_of(cluster, &disk.namespace, &disk.claim) else {
+            return Some("Whether a pod runs on the disks already is unknown.".into());
+        };
+        let running = pods
+            .iter()
+            .filter(|pod| !matches!(pod["status"]["phase"].as_str(), Some("Succeeded" | "Failed")));
+        names.extend(running.map(|pod| format!("pod/{}", pod.name())));
+    }
+    (!names.is_empty()).then(|| {
+        format!("The disks are in use already, and may have been changed by {}.", style.list(&names))
+    })
+}
+
 /// Says what the application can do to the `disks` that have just reached the safe point.
-pub(super) fn show_risks(disks: &[&Disk], out: &mut Report<'_>) {
+pub(super) fn show_risks(cluster: &Cluster, disks: &[&Disk], out: &mut Report<'_>) {
     let mut sentences = Vec::from_iter(ambiguity(disks.iter().copied()));
     let unconfirmed = disks.iter().find_map(|disk| match &disk.state {
         State::Unconfirmed(cause) => Some(format!("The snapshot of {} is unconfirmed: {cause}.", disk.claim)),
@@ -40,6 +62,7 @@ pub(super) fn show_risks(disks: &[&Disk], out: &mut Report<'_>) {
             "The application is about to get {doubt}the only copy of the data in {only_copies}."
         ));
     }
+    sentences.extend(users(cluster, disks.iter().copied(), out.style));
     sentences.extend(replica_risk(disks.iter().map(|disk| &*disk.claim)).map(String::from));
     if !sentences.is_empty() {
         out.tell(&sentences.join(" "));

@@ -307,6 +307,7 @@ impl Session<'_, '_> {
         caveats::name_uninstalled_releases(cluster, &self.undo, out);
         self.forget_returned_neighbors(cluster);
         self.name_left_neighbors(out);
+        storage::name_unlinked(cluster, &self.undo, out);
         storage::conclude(cluster, self.undo.endangered(), out);
         restored
     }

@@ -13,10 +13,6 @@ use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::output::style::Style;
 
-/// A volume that has entered the trash within this time of a chosen deletion may belong to the same accident. Its claim
-/// went only after its pods.
-const SAME_ACCIDENT_S: i64 = 180;
-
 /// Whether the data of a volume can expire if no restore takes it.
 pub(super) fn may_be_left_out(object: &Value) -> bool {
     let volume = Volume::new(object);
@@ -35,20 +31,11 @@ pub(super) fn name_left_out(
     let storage = Storage::among(needed);
     let is_left = |object: &&Value| !storage.as_ref().is_some_and(|storage| storage.has(object));
     let retained: Vec<Volume<'_>> = retained.into_iter().filter(is_left).map(Volume::new).collect();
-    let is_near = |since_s: i64| {
-        let mut periods = undo.roots().map(|root| undo.history().period(root));
-        periods.any(|period| (period.latest_s - since_s).abs() <= SAME_ACCIDENT_S)
-    };
     let mut kept: Vec<Volume<'_>> = kept.iter().filter(is_left).map(Volume::new).collect();
     kept.retain(|volume| {
-        volume.record.is_some_and(|it| is_near(it.since_s)) && retained.iter().all(|it| it.uid != volume.uid)
+        volume.record.is_some_and(|it| undo.is_time_of_deletion(it.since_s))
+            && retained.iter().all(|it| it.uid != volume.uid)
     });
-    // Whoever names no claim has had no accident with the disks of other namespaces.
-    if storage.is_none() && undo.history().selection.is_narrow() {
-        kept.retain(|volume| {
-            volume.claim.is_some_and(|claim| undo.roots().any(|root| root.home() == claim.namespace))
-        });
-    }
     if let Some(until) = kept.iter().filter_map(|volume| volume.fate(undo.history().now_s).until()).min() {
         let text = format!(
             "Deleted at about the same time, and not restored: {}. The trash destroys that data from {until} on. To \
@@ -82,6 +69,29 @@ pub(super) fn read(cluster: &Cluster, volumes: Vec<Value>, selection: &Selection
         storage.namespaces = list_metadata(cluster, "namespaces", "");
     }
     storage
+}
+
+/// Names the claims of any namespace that have begun to go at the time of the deletion. A program that the plugin does
+/// not know may have deleted them for it.
+pub(super) fn name_unlinked(cluster: &Cluster, undo: &Undo, out: &mut Report<'_>) {
+    let listed = cluster.list_volumes(|volume| Volume::new(volume).goes_with_claim());
+    let listed = cluster.noting(&"persistentvolumes", listed).unwrap_or_default();
+    let unlinked = undo.unlinked_volumes(read(cluster, listed, &Selection::default()));
+    let volumes = Vec::from_iter(unlinked.iter().map(Volume::new));
+    if out.style.shown_max() < volumes.len() {
+        let text = format!(
+            "{} other claims began to go at that time. To see them, and retain their disks:",
+            volumes.len()
+        );
+        out.todo(&text, Command::plugin("undo pvc -A"));
+    } else if !volumes.is_empty() {
+        let names = Vec::from_iter(volumes.iter().map(|volume| volume.name));
+        let text = format!(
+            "Also being deleted since that time: {}. If you need that data, run at once:",
+            name_claims_of(&volumes, out.style)
+        );
+        out.todo(&text, Command::patch_volumes(&names, &Advice::Retain));
+    }
 }
 
 fn list_metadata(cluster: &Cluster, resource: &str, namespace: &str) -> Vec<Value> {

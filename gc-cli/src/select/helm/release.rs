@@ -1,22 +1,15 @@
 //! Reads a release from the records that Helm keeps in the cluster.
 
-use std::io::Read;
-
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
-use flate2::read::GzDecoder;
 use gc_api::ObjectExt;
 use gc_core::api::escape_into;
+use gc_deployers::helm::{self, decode};
 use jiff::Timestamp;
 use serde_json::Value;
 
 use crate::cluster::Cluster;
 use crate::select::manifests::{self, Manifest};
 
-/// The limit for an unpacked record. A packed one has at most 1 MiB.
-const RECORD_BYTES_MAX: u64 = 128 << 20;
 const POLICY: &str = "helm.sh/resource-policy";
-const GZIP_START: [u8; 3] = [0x1f, 0x8b, 0x08];
 
 /// Where Helm keeps its records.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -42,10 +35,7 @@ impl Driver {
 
 /// The last revision of a release, which is the one that `helm uninstall` removes.
 pub(crate) struct Release {
-    pub(crate) name: String,
-    pub(crate) namespace: String,
-    /// The namespace that Flux has installed into. The command `helm` knows only `namespace`, where the records are.
-    pub(crate) target_namespace: String,
+    pub(crate) id: helm::Release,
     pub(crate) revision: i64,
     pub(crate) deployed: Option<Timestamp>,
     /// Empty if the release was uninstalled with `--keep-history`.
@@ -72,19 +62,21 @@ impl Release {
         let mut records =
             cluster.list_objects(&path).map_err(|error| cluster.describe_read_failure(resource, &error))?;
         records.retain(|record| record.label("name") == Some(name));
+        for record in &mut records {
+            record["kind"] = resource.kind.as_str().into();
+        }
         let revision = |record: &&Value| record.label("version")?.parse::<i64>().ok();
         let Some(last) = records.iter().max_by_key(revision) else { return Ok(None) };
         let source = format!("the record {}", last.name());
-        let stored = decode(last, driver).map_err(|cause| format!("{source} is damaged: {cause}"))?;
+        let stored = decode(last).map_err(|cause| format!("{source} is damaged: {cause}"))?;
+        let Some(id) = helm::Release::of_record(last) else { return Ok(None) };
         let manifest = stored["manifest"].as_str().filter(|_| stored["info"]["status"] != "uninstalled");
         let manifests = manifests::read_text(&source, manifest.unwrap_or_default(), pass_policy_to_items);
         for record in &mut records {
             *record = serde_json::json!({"apiVersion": "v1", "kind": resource.kind, "metadata": record["metadata"]});
         }
         Ok(Some(Release {
-            name: name.into(),
-            namespace: namespace.into(),
-            target_namespace: stored["namespace"].as_str().unwrap_or(namespace).into(),
+            id,
             revision: stored["version"].as_i64().unwrap_or_default(),
             deployed: stored["info"]["last_deployed"].as_str().and_then(|time| time.parse().ok()),
             manifests: manifests.map_err(|failure| failure.to_string())?,
@@ -101,14 +93,17 @@ impl Release {
 
     /// The namespace of a manifest's object, if its kind has namespaces.
     pub(crate) fn namespace_of<'a>(&'a self, manifest: &'a Manifest) -> &'a str {
-        if manifest.namespace().is_empty() { &self.namespace } else { manifest.namespace() }
+        if manifest.namespace().is_empty() { &self.id.target_namespace } else { manifest.namespace() }
+    }
+
+    /// Where the command `helm` looks for that object. It knows only the namespace of the records.
+    pub(crate) fn namespace_for_helm<'a>(&'a self, manifest: &'a Manifest) -> &'a str {
+        if manifest.namespace().is_empty() { &self.id.storage_namespace } else { manifest.namespace() }
     }
 
     /// Whether the label and the annotations of a live object say that it belongs to this release.
     pub(crate) fn owns(&self, object: &Value) -> bool {
-        object.label("app.kubernetes.io/managed-by") == Some("Helm")
-            && object.annotation("meta.helm.sh/release-name") == Some(&self.name)
-            && object.annotation("meta.helm.sh/release-namespace") == Some(&self.namespace)
+        object.label("app.kubernetes.io/managed-by") == Some("Helm") && self.id.has_deployed(object)
     }
 }
 
@@ -125,21 +120,6 @@ fn pass_policy_to_items(document: &mut Value) {
         }
         pass_policy_to_items(item);
     }
-}
-
-/// A record is JSON, usually in gzip, in base64. The API encodes the data of a Secret once more.
-fn decode(record: &Value, driver: Driver) -> Result<Value, String> {
-    let mut bytes = record["data"]["release"].as_str().ok_or("it has no data")?.as_bytes().to_vec();
-    for _ in 0..if driver == Driver::Secrets { 2 } else { 1 } {
-        bytes = STANDARD.decode(&bytes).map_err(|error| error.to_string())?;
-    }
-    if bytes.starts_with(&GZIP_START) {
-        let mut unpacked = Vec::new();
-        let mut decoder = GzDecoder::new(bytes.as_slice()).take(RECORD_BYTES_MAX);
-        decoder.read_to_end(&mut unpacked).map_err(|error| error.to_string())?;
-        bytes = unpacked;
-    }
-    serde_json::from_slice(&bytes).map_err(|error| error.to_string())
 }
 
 fn hooks(stored: &Value, wanted: &[&str]) -> Vec<String> {

@@ -23,6 +23,8 @@ pub(crate) struct ReleaseObjects {
     pub(crate) kept: Vec<Uid>,
     /// The objects that no longer say that they belong to the release. Only newer versions of Helm leave them.
     foreign: Vec<Uid>,
+    /// Whether `helm uninstall` would look for some of the objects in the wrong namespace.
+    pub(crate) misleads_helm: bool,
 }
 
 impl ReleaseObjects {
@@ -86,7 +88,11 @@ pub(crate) fn select(
     };
     let (records, kept) = (uids(&record_targets)?, uids(&kept_targets)?);
     deleted.extend(records.iter().cloned());
+    let misleads_helm = others.iter().zip(&targets).any(|(manifest, target)| {
+        target.resource.namespaced && target.namespace != release.namespace_for_helm(manifest)
+    });
     let objects = ReleaseObjects {
+        misleads_helm,
         release,
         deleted: Vec::from_iter(deleted),
         records,
@@ -124,6 +130,14 @@ fn read_release(cluster: &Cluster, name: &str) -> Result<Release, Failure> {
 }
 
 fn warn(cluster: &ClusterView, objects: &ReleaseObjects, out: &mut Report<'_>) {
+    if objects.misleads_helm {
+        let id = &objects.release.id;
+        out.warn(format!(
+            "a program such as Flux has installed this release into {}, and this is what it would delete; helm uninstall \
+             would delete the objects of these names in {} instead",
+            id.target_namespace, id.storage_namespace
+        ));
+    }
     if !objects.foreign.is_empty() {
         out.warn(format!(
             "these no longer have the label and annotations of the release; they count as deleted, although Helm \

@@ -141,6 +141,7 @@ impl Restore {
         let saved = self.archive.items.iter().map(|item| &item.key);
         let mut keys = self.related();
         for item in &self.archive.items {
+            keys.extend(deployers::inventory(item));
             // Only remarks depend on these, so they are not read again before each write.
             keys.extend(needs::to_read(&self.archive, item));
             keys.extend(status::definition_of(&self.live, item));

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use gc_api::{ObjectExt, is_built_in};
 use gc_core::ApiResource;
-use gc_loss::volume::Volume;
+use gc_loss::volume::{Phase, Volume};
 use serde_json::Value;
 
 use super::questions::{Answer, ForbiddenStatus, Need};
@@ -54,6 +54,8 @@ pub struct Prepared {
     pub snapshot_classes: Vec<Value>,
     /// The volumes that the claims are to get or may get, and whose earlier claims are gone or going.
     pub released: Vec<Value>,
+    /// Those of them that other claims of the same names have had. One of these can be the original.
+    pub namesakes: Vec<Value>,
 }
 
 /// Prepares one restore. The caller answers each [`Preparation::next_need`], and then calls [`Preparation::finish`].
@@ -102,6 +104,7 @@ impl<'a> Preparation<'a> {
                 handovers: Vec::new(),
                 snapshot_classes: Vec::new(),
                 released: Vec::new(),
+                namesakes: Vec::new(),
             },
         }
     }
@@ -238,10 +241,10 @@ impl<'a> Preparation<'a> {
         if self.next_need().is_some() {
             return None;
         }
-        // Earlier claims of the same name can have left other volumes, which this restore does not need.
         let needed = self.result.restore.needed_volumes();
         let undecided = self.result.restore.claims_with_undecided_volumes();
         let mut released = self.volumes.unwrap_or_default();
+        let namesakes = namesakes(&self.result.restore, &released);
         released.retain(|object| {
             let volume = Volume::new(object);
             // Retained, a terminating volume in the trash would go at once, and no file would name its disk.
@@ -250,7 +253,8 @@ impl<'a> Preparation<'a> {
                 volume.is_in_trash && claim_of(object).is_some_and(|claim| undecided.contains(&claim));
             (needed.contains(volume.name) || is_candidate) && volume.claim_uid().is_some() && !would_vanish
         });
-        Some(Prepared { released, ..self.result })
+        released.extend(namesakes.iter().cloned());
+        Some(Prepared { released, namesakes, ..self.result })
     }
 
     fn begin(&mut self, volumes: Result<Vec<Value>, RequestError>) {
@@ -299,6 +303,22 @@ impl<'a> Preparation<'a> {
         places.dedup_by_key(|(resource, namespace)| resource.path(namespace, ""));
         places.into_iter().map(|(resource, namespace)| (resource.clone(), namespace)).collect()
     }
+}
+
+/// The volumes that have lost another claim with the name of one that is to get its saved disk back.
+fn namesakes(restore: &Restore, volumes: &[Value]) -> Vec<Value> {
+    let view = restore.view();
+    let mut found = Vec::new();
+    for volume in volumes.iter().map(Volume::new).filter(|it| !it.is_terminating()) {
+        let Some(claim) = claim_of(volume.object).filter(|claim| view.lacks_disk(claim)) else { continue };
+        let is_saved_disk = restore.volume_of(&claim).as_deref() == Some(volume.name);
+        let has_lost_claim =
+            volume.claim_uid().is_some_and(|uid| view.staying(&claim).is_none_or(|live| live.uid() != uid));
+        if has_lost_claim && !is_saved_disk && (volume.phase != Phase::Bound || view.is_going(&claim)) {
+            found.push(volume.object.clone());
+        }
+    }
+    found
 }
 
 fn forbid_status(restore: &mut Restore, ForbiddenStatus { targets, is_inline, claims }: &ForbiddenStatus) {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use gc_api::ObjectExt;
 use gc_api::json::text;
-use gc_fence::{KeepVolumes, Outcome, Pair, Reach, Storage};
+use gc_fence::{KeepVolumes, Marks, Outcome, Pair, Reach, Storage};
 use gc_graph::Uid;
 use gc_loss::volume::{Reclaim, Volume};
 use serde_json::{Value, json};
@@ -66,6 +66,8 @@ pub(super) struct Row {
     policy: Option<Reclaim>,
     uid: Uid,
     is_terminating: bool,
+    /// Whether a rescue needs the disk, which may then be the original and not the one that is to go.
+    is_rescued: bool,
 }
 
 impl Row {
@@ -78,7 +80,8 @@ impl Row {
         let policy = Volume::new(volume).earlier_policy();
         let uid = volume.graph_uid();
         let is_terminating = volume.is_terminating();
-        (volume.name().into(), Row { state, claim, policy, uid, is_terminating })
+        let is_rescued = Marks::of(volume).has_rescue();
+        (volume.name().into(), Row { state, claim, policy, uid, is_terminating, is_rescued })
     }
 
     /// Replaces the planned state with what can be seen of the volume `name` without the marks of this command.
@@ -185,7 +188,7 @@ pub(super) fn result(
         out.paragraph(&format!("Put the reclaim policy back for {}.", style.list(&names)));
     }
     let mut kept = rows.clone();
-    kept.retain(|_, row| row.state == State::Kept && row.policy.is_some());
+    kept.retain(|_, row| row.state == State::Kept && row.policy.is_some() && !row.is_rescued);
     if !kept.is_empty() {
         let text = format!(
             "A restore brings back the disks of {}. To free the storage instead, which destroys that data:",

@@ -130,7 +130,13 @@ impl Appraiser {
                 let Ok(Some(release)) = release else { return Vec::new() };
                 let ids = release.deleted_manifests().map(|manifest| {
                     let id = ObjectId::of(&manifest.object);
-                    ObjectId::new(&id.api_version, &id.kind, release.namespace_of(manifest), &id.name, "")
+                    ObjectId::new(
+                        &id.api_version,
+                        &id.kind,
+                        release.namespace_for_helm(manifest),
+                        &id.name,
+                        "",
+                    )
                 });
                 self.read(cluster, &ids.collect::<Vec<_>>())
             }

@@ -123,7 +123,7 @@ fn release(cluster: &Cluster, namespace: &str, name: &str) -> Answer {
     let manifests = release.deleted_manifests().map(|manifest| {
         let mut object = manifest.object.clone();
         if manifest.namespace().is_empty() {
-            object["metadata"]["namespace"] = release.target_namespace.as_str().into();
+            object["metadata"]["namespace"] = release.id.target_namespace.as_str().into();
         }
         object
     });

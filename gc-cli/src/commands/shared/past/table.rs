@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use gc_core::explain::age;
 use gc_undo::{Deletion, History};
 
 use super::print::ago;
@@ -22,6 +23,7 @@ const NAME_COLUMNS_CUT: usize = 36;
 const HEADER: [&str; 7] = ["#", "WHEN", "NAMESPACE", "DELETED", "OBJECTS", "STATE", "UID"];
 const DELETED: usize = 3;
 const OBJECTS: usize = 4;
+const STATE: usize = 5;
 const UID: usize = 6;
 
 /// Writes the first deletions with their numbers, and returns how many those are.
@@ -49,6 +51,11 @@ pub(crate) fn table_from(
 ) {
     let mut rows = vec![HEADER.map(String::from).to_vec()];
     rows.extend((skipped + 1..).zip(deletions).map(|(number, deletion)| row(number, deletion, history)));
+    for (row, deletion) in rows.iter_mut().skip(1).zip(deletions) {
+        if let Some(lifetime_s) = lifetime_of_namesake(deletion, deletions, history) {
+            row[STATE] += &format!(", lived {}", age(lifetime_s));
+        }
+    }
     if !out.style.is_wide {
         let left = fit(&mut rows, out.style.layout.columns.unwrap_or(COLUMNS_MAX).min(COLUMNS_MAX));
         for (row, deletion) in rows.iter_mut().skip(1).zip(deletions) {
@@ -93,6 +100,14 @@ fn row(number: usize, deletion: &Deletion<'_>, history: &History) -> Vec<String>
         state.into(),
         and_more(headline.uid.clone(), roots.len() - 1),
     ]
+}
+
+/// How long a deleted object has existed, if another row has the same name. That tells the original from one that a
+/// sync has made.
+fn lifetime_of_namesake(deletion: &Deletion<'_>, all: &[Deletion<'_>], history: &History) -> Option<i64> {
+    let own = deletion.headline();
+    all.iter().flat_map(|other| &other.roots).find(|root| root.id == own.id && root.uid != own.uid)?;
+    Some((history.shown_period(own).latest_s - own.created_s()?).max(0))
 }
 
 /// The first namespace, and the number of the others.

@@ -5,7 +5,9 @@ mod patch;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::json::Json;
 use gc_client::{Error, ListQuery};
+use gc_core::explain::age;
 use gc_loss::volume::{DiskLoss, Volume, is_denied_by_trash};
 use gc_print::Command;
 
@@ -37,6 +39,12 @@ pub(crate) fn disk_loss(cluster: &Cluster, volume: &Volume<'_>) -> Option<DiskLo
 /// The command that ends the rescue of these volumes. It asks before it destroys anything.
 pub(crate) fn finish_command<'a>(volumes: impl IntoIterator<Item = &'a str>) -> Command {
     Command::plugin("undo --finish").words(volumes.into_iter().map(|name| format!("pv/{name}")))
+}
+
+/// When a volume was created, and how long it was in use. That tells an original from an empty disk of a sync.
+pub(crate) fn describe_life(volume: &Volume<'_>) -> String {
+    let usage = volume.used_for_s().map(|used_s| format!(", in use for up to {}", age(used_s)));
+    format!("created {}{}", volume.object.text("metadata.creationTimestamp"), usage.unwrap_or_default())
 }
 
 /// Names claims, each given as its namespace and its name, as in "pvc/data in app-01, app-02, app-03 and 13 more".

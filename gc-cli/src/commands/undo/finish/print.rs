@@ -2,14 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use gc_api::json::Json;
-use gc_core::explain::age;
 use gc_fence::rescue::ClaimState;
 use gc_loss::volume::{REUSE_WARNING, Volume};
 use gc_restore::finish::{Disk, Facts, MayDestroy, Verdict};
 use serde_json::{Value, json};
 
-use crate::commands::shared::volumes::name_claims;
+use crate::commands::shared::volumes::{describe_life, name_claims};
 use crate::output::report::Report;
 
 pub(super) const ONLY_COPY: &str = "may be the only copy of what the application has overwritten since";
@@ -52,10 +50,7 @@ pub(super) fn identify(disk: &Disk, out: &Report<'_>) -> String {
         text += &format!(" of {}", claims(&[disk], out));
     }
     if let Some(volume) = &disk.volume {
-        let usage =
-            Volume::new(volume).used_for_s().map(|used_s| format!(", in use for up to {}", age(used_s)));
-        text +=
-            &format!(" (created {}{})", volume.text("metadata.creationTimestamp"), usage.unwrap_or_default());
+        text += &format!(" ({})", describe_life(&Volume::new(volume)));
     }
     text
 }

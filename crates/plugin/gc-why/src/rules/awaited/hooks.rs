@@ -78,11 +78,13 @@ fn release_of<'a>(facts: &'a Facts, object: &'a Value) -> Option<&'a Value> {
     if object["kind"] == "Secret" && object.label("owner") == Some("helm") {
         return Some(object).filter(|it| it.label("status") == Some("uninstalling"));
     }
-    uninstalling(
-        facts,
-        object.annotation("meta.helm.sh/release-namespace").unwrap_or_default(),
-        object.annotation("meta.helm.sh/release-name").unwrap_or_default(),
-    )
+    let name = object.annotation("meta.helm.sh/release-name")?;
+    // The annotation has the target. Flux keeps the records beside its HelmRelease by default.
+    let places = [
+        object.annotation("meta.helm.sh/release-namespace"),
+        object.label("helm.toolkit.fluxcd.io/namespace"),
+    ];
+    places.into_iter().flatten().find_map(|namespace| uninstalling(facts, namespace, name))
 }
 
 /// Operators name a release after their object, and store it beside the object or in its target.
