@@ -122,6 +122,30 @@ fn restore_ends_a_deletion_that_was_given_up() {
     assert_eq!(site.volumes(), "disk-data Delete Bound", "{output}");
 }
 
+/// Answers yes, after another run has done the restore.
+struct LateAnswer<'a>(&'a Site);
+
+impl std::io::Read for LateAnswer<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
+        self.0.run("restore pv/disk-data --yes");
+        b"y\n".as_slice().read(buffer)
+    }
+}
+
+#[test]
+fn outdated_plan_takes_no_disk_from_its_claim() {
+    let site = Site::new("disk shop/data Retain\ndelete persistentvolumeclaim/data @shop");
+    let mut answer = std::io::BufReader::new(LateAnswer(&site));
+    // No controller runs afterwards, so a reservation would stay.
+    let (output, _) =
+        crate::world::run_with(&site.front, "restore pv/disk-data --timeout 2s", Some(&mut answer));
+    site.front.with(|server| {
+        let volume = server.object("persistentvolumes", "", "disk-data").unwrap();
+        let claim = server.object(CLAIMS, "shop", "data").unwrap();
+        assert_eq!(volume["spec"]["claimRef"]["uid"], claim["metadata"]["uid"], "{output}");
+    });
+}
+
 #[test]
 fn volumes_of_replicas_return_together() {
     let site = Site::new("disk shop/data-0 Delete\ndisk shop/data-1 Delete");

@@ -57,9 +57,14 @@ pub fn play(seed: u64) -> Ending {
 /// Returns the number of commands. Each restore prints the steps that are left.
 fn follow_advice(user: &mut User) -> usize {
     let mut steps = VecDeque::from([format!("kubectl gc {}", user.rescue)]);
-    let mut count = 0;
+    // `--finish` counts once, whether a step or a warning has it.
+    let mut count = 1;
     while let Some(command) = steps.pop_front().filter(|_| count <= COMMANDS_MAX) {
-        count += 1;
+        count += usize::from(!command.contains("--finish"));
+        // A deletion that names no claim ends while the pods are still stopping.
+        if command.contains(" delete ") && !command.contains("persistentvolumeclaim") {
+            user.shell.with(|world, _| world.pods_linger = true);
+        }
         let output = user.shell.paste(&command);
         if let Some(output) = output.filter(|it| it["existing"].is_array()) {
             steps = steps_in(&output);

@@ -137,7 +137,9 @@ impl Shell {
                 Some(output) => world.judge_output(server, output),
                 None => world.check.has_unfinished_run = true,
             }
-            world.pods_linger &= is_interrupted || self.had_error || arguments.contains("--finish");
+            let outlast_command =
+                arguments.contains("--finish") || arguments.starts_with("delete") && world.sync.is_some();
+            world.pods_linger &= is_interrupted || self.had_error || outlast_command;
             world.check.is_restoring = false;
             world.check.is_finishing = false;
             world.write_row(server);

@@ -121,10 +121,7 @@ fn busy_list_fits_on_one_screen() {
     let screen = output.split_once("or all:").unwrap().0;
     assert!(screen.lines().count() <= 24 && screen.lines().all(|line| line.len() <= 92), "{output}");
     assert_eq!(
-        screen
-            .lines()
-            .filter(|line| line.starts_with(char::is_numeric) && line.contains("gone, lived"))
-            .count(),
+        screen.lines().filter(|line| line.starts_with(char::is_numeric) && line.ends_with("gone")).count(),
         12
     );
     assert!(status == 0 && output.contains("Created 1 object"), "{output}");

@@ -75,7 +75,7 @@ fn choose<'a>(claim: &Value, live: &'a [Value], saved_uids: &BTreeSet<String>) -
             Some((_, application_uid))
                 if !application_uid.is_empty() && saved_uids.contains(application_uid) =>
             {
-                of_deletion.push(content)
+                of_deletion.push(content);
             }
             _ => {}
         }

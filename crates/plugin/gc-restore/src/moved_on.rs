@@ -115,7 +115,10 @@ pub(crate) fn running<'a>(view: &View<'a>, claim: &Key) -> impl Iterator<Item = 
 
 pub(crate) fn runs(view: &View<'_>, application: &Key, claims: &BTreeSet<Key>) -> bool {
     let Some(workloads) = &view.live.workloads else { return view.staying(application).is_some() };
+    // Nothing replaces the pods of a deleted application, and their claims go only after them.
+    let is_deleted = view.archive.find(application).is_some() && view.staying(application).is_none();
     workloads.iter().any(|object| match kind_of(object) {
+        POD if is_deleted && object.is_terminating() => false,
         POD => {
             let has_ended = matches!(object.text("status.phase"), "Succeeded" | "Failed");
             let mut used =

@@ -52,7 +52,7 @@ impl<'a> Plan<'a> {
             return Err(Failure::new("nothing was deleted"));
         }
         let release = selected.release.as_ref().filter(|_| flags.confirmation.dry_run != DryRun::Client);
-        let helm = release.map(|objects| Helm::new(connection, &objects)).transpose()?;
+        let helm = release.map(|objects| Helm::new(connection, objects)).transpose()?;
         let survey = selected.survey(cluster, flags);
         let before_hook = selected.data_before_hook(cluster, &survey);
         if let Some(kept_volumes) = &mut kept_volumes {

@@ -243,7 +243,11 @@ impl<'a> Execution<'a> {
     fn plan_again(&mut self, cluster: &mut ClusterView, style: &Style) -> Result<Survey, Failure> {
         let mut survey = self.survey(cluster)?;
         for _ in 1..SURVEYS_MAX {
-            if self.confirmed.gaps.covers_failures(cluster) {
+            // An operator can register its webhook again between two lists of a survey.
+            let mut stranded = survey.plan.stranded.iter().flat_map(|it| &it.objects);
+            let has_unlisted =
+                self.registrations.can_return() && stranded.any(|uid| Object::find(cluster, uid).is_none());
+            if self.confirmed.gaps.covers_failures(cluster) && !has_unlisted {
                 break;
             }
             thread::sleep(PAUSE_MAX);

@@ -50,6 +50,7 @@ use crate::args::{Confirmation, DryRun, Format};
 use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::driver::{Change, Driver, show_warnings};
 use crate::commands::shared::mounts::Unmounting;
+use crate::commands::shared::safe_point::State;
 use crate::commands::shared::save::{Saved, sibling};
 use crate::commands::shared::volumes::RetainOffers;
 use crate::output::failure::Failure;
@@ -265,7 +266,9 @@ fn carry_out<'a>(
     let (warnings_are_errors, is_empty) = (driver.warnings_are_errors, plan.question().is_none());
     let result = run_to_end(cluster, &mut plan, confirmation, driver.reborrow(), out);
     let mut syncs = plan.syncs(cluster);
-    let has_steps = moved_on::needs_pause(&plan);
+    let has_stopped_at_safe_point =
+        result.is_err() && plan.disks.iter().any(|disk| disk.state != State::Planned);
+    let has_steps = has_stopped_at_safe_point || moved_on::needs_pause(&plan);
     if !has_steps {
         syncs.keep_paused();
     } else if let Some(pause) = syncs.pause("First", out.style) {

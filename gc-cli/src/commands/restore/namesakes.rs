@@ -2,11 +2,10 @@
 
 use gc_api::ObjectExt;
 use gc_loss::volume::Volume;
-use gc_print::Command;
 use serde_json::Value;
 
 use super::plan::Plan;
-use crate::commands::shared::volumes::{describe_life, name_claims_of};
+use crate::commands::shared::volumes::{describe_life, name_claims_of, restore_command};
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 
@@ -22,7 +21,7 @@ pub(super) fn name(plan: &Plan<'_>, out: &mut Report<'_>) {
             volume.name,
             describe_life(&volume)
         );
-        let command = Command::plugin("restore").word(&format!("pv/{}", volume.name)).word("--replace");
+        let command = restore_command(volume.object, &plan.namesakes).word("--replace");
         out.conclude(Finding::new(Topic::Warning, text).with([command]));
     }
     let others = Vec::from_iter(newer.into_iter().chain(hidden).map(Volume::new));

@@ -1,6 +1,7 @@
 //! Says what does not come back.
 
 use gc_api::is_built_in;
+use gc_deployers::helm::Release;
 use gc_print::Command;
 use gc_undo::caveats::uninstalled_revision;
 use gc_undo::{Record, Undo, is_being_deleted};
@@ -91,13 +92,20 @@ pub(super) fn name_uninstalled_releases(cluster: &Cluster, undo: &Undo, out: &mu
         let Some(release) = &member.release else { continue };
         let object = member.object().unwrap_or_default();
         let Some(revision) = uninstalled_revision(member, &object) else { continue };
-        if read_live(cluster, member).is_none_or(|live| is_being_deleted(&live)) {
-            let text =
-                "Helm still takes the release for uninstalled; after the restore, run against this cluster:";
-            let command =
-                Command::helm("rollback").word(release).word(revision).namespace(&member.id.namespace);
-            out.conclude(Finding::new(Topic::Warning, text).with([command]));
+        if read_live(cluster, member).is_some_and(|live| !is_being_deleted(&live)) {
+            continue;
         }
+        let mut finding = Finding::new(Topic::Warning, "Helm still takes the release for uninstalled; ");
+        // The command `helm` would create the objects beside the records.
+        if Release::of_record(&object).is_some_and(|it| it.target_namespace != it.storage_namespace) {
+            finding.text += "leave that to the program that has installed it, such as Flux.";
+        } else {
+            finding.text += "after the restore, run against this cluster:";
+            finding
+                .commands
+                .push(Command::helm("rollback").word(release).word(revision).namespace(&member.id.namespace));
+        }
+        out.conclude(finding);
     }
 }
 

@@ -169,7 +169,7 @@ impl Disk {
     }
 
     fn is_awaited_by(&self, claim: &Value) -> bool {
-        if claim.namespace() != self.namespace || claim["status"]["phase"] == "Bound" {
+        if claim.namespace() != self.namespace {
             return false;
         }
         let is_bound = self.volume.as_ref().is_some_and(|volume| Volume::new(volume).phase == Phase::Bound);
@@ -177,7 +177,7 @@ impl Disk {
             "" => claim.name() == self.claim,
             named => named == self.name,
         };
-        wants_volume && !is_bound || self.is_source_of(claim)
+        wants_volume && !is_bound || self.is_source_of(claim) && claim["status"]["phase"] != "Bound"
     }
 
     fn is_source_of(&self, claim: &Value) -> bool {

@@ -21,7 +21,7 @@ use crate::body::{self, Allocation, token_account};
 use crate::bookkeeping::OBSERVED_GENERATION;
 use crate::decide::{Decision, History, Next, create, decide, request, webhook_endpoints};
 use crate::embedded::Replacements;
-use crate::key::{ENDPOINTS, Key, NAMESPACE, SERVICE, VOLUME};
+use crate::key::{CLAIM, ENDPOINTS, Key, NAMESPACE, SERVICE, VOLUME};
 use crate::live::{Live, RequestError, Seen, StatusWrite};
 use crate::mixed::MixedDisks;
 use crate::order::{Order, stage};
@@ -319,7 +319,9 @@ impl Restore {
     pub fn step(&mut self, now: Duration) -> Step {
         if self.owners_read_at.is_some_and(|read_at| OWNER_AGE_MAX < now.saturating_sub(read_at)) {
             let related = self.related();
-            self.live.reads.retain(|key, _| !related.contains(key) && key.kind() != NAMESPACE);
+            self.live
+                .reads
+                .retain(|key, _| !related.contains(key) && ![NAMESPACE, CLAIM].contains(&key.kind()));
             self.owners_read_at = None;
         }
         self.end_status_waits(now);
@@ -334,12 +336,13 @@ impl Restore {
         let view = self.view();
         let decisions = self.decisions(&view);
         let writes = self.next_writes(&view, &decisions, idle);
-        // A reservation hands a disk to whoever creates the claim, so the applications are read just before it.
+        // A reservation hands a disk to whoever creates the claim, so the applications are read just before it. So are
+        // the claims: if another run has restored one meanwhile, the reservation would take its disk away.
         let reserves =
             writes.iter().any(|write| matches!(decisions[write.item].next, Some(Next::Reserve(..))));
         if reserves && !self.has_read_applications {
             let applications: BTreeSet<Key> = self.saved_applications().cloned().collect();
-            self.live.reads.retain(|key, _| !applications.contains(key));
+            self.live.reads.retain(|key, _| !applications.contains(key) && key.kind() != CLAIM);
             self.has_read_applications = true;
             return self.step(now);
         }
@@ -361,6 +364,8 @@ impl Restore {
                 self.entry(index, it.action, vec![remark.clone()])
             });
             let (waits, unsettled) = (waits.collect(), self.unsettled(&view, &decisions));
+            // A sync can act during the pause, and the last steps depend on what it has created.
+            self.is_verified = false;
             return self.pause(waits, &unsettled);
         }
         if self.is_verified {

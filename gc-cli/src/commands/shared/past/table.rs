@@ -102,9 +102,10 @@ fn row(number: usize, deletion: &Deletion<'_>, history: &History) -> Vec<String>
     ]
 }
 
-/// How long a deleted object has existed, if another row has the same name. That tells the original from one that a
-/// sync has made.
+/// How long a deleted object with a disk has existed, if another row has the same name. That tells the original from
+/// one that a sync has made.
 fn lifetime_of_namesake(deletion: &Deletion<'_>, all: &[Deletion<'_>], history: &History) -> Option<i64> {
+    deletion.members.iter().find(|member| member.is_core("PersistentVolumeClaim"))?;
     let own = deletion.headline();
     all.iter().flat_map(|other| &other.roots).find(|root| root.id == own.id && root.uid != own.uid)?;
     Some((history.shown_period(own).latest_s - own.created_s()?).max(0))

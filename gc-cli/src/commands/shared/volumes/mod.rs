@@ -5,11 +5,14 @@ mod patch;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::ObjectExt;
 use gc_api::json::Json;
 use gc_client::{Error, ListQuery};
 use gc_core::explain::age;
 use gc_loss::volume::{DiskLoss, Volume, is_denied_by_trash};
 use gc_print::Command;
+use gc_restore::waiting_siblings;
+use serde_json::Value;
 
 pub(crate) use self::offer::{RetainOffers, retain};
 pub(crate) use self::patch::{PatchError, patch_volume};
@@ -39,6 +42,12 @@ pub(crate) fn disk_loss(cluster: &Cluster, volume: &Volume<'_>) -> Option<DiskLo
 /// The command that ends the rescue of these volumes. It asks before it destroys anything.
 pub(crate) fn finish_command<'a>(volumes: impl IntoIterator<Item = &'a str>) -> Command {
     Command::plugin("undo --finish").words(volumes.into_iter().map(|name| format!("pv/{name}")))
+}
+
+/// The command that gives a whole volume its claim back, together with those of its replicas among `others`.
+pub(crate) fn restore_command(volume: &Value, others: &[Value]) -> Command {
+    let volumes = [volume].into_iter().chain(waiting_siblings(volume, others));
+    Command::plugin("restore").words(BTreeSet::from_iter(volumes.map(|it| format!("pv/{}", it.name()))))
 }
 
 /// When a volume was created, and how long it was in use. That tells an original from an empty disk of a sync.

@@ -4,12 +4,11 @@ use std::collections::BTreeMap;
 
 use gc_api::ObjectExt;
 use gc_fence::rescue::ClaimState;
-use gc_print::Command;
 use gc_restore::finish::{Disk, Facts, MayDestroy, Verdict};
 use serde_json::Value;
 
 use super::print::{ONLY_COPY, claims, identify, snapshots_of};
-use crate::commands::shared::volumes::finish_command;
+use crate::commands::shared::volumes::{finish_command, restore_command};
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 
@@ -23,7 +22,7 @@ pub(super) fn open_disks(facts: &Facts, disks: &[Disk], out: &mut Report<'_>) {
     for disk in disks {
         match facts.verdict(disk) {
             Verdict::LastCopy(cause) if facts.claim_state(disk) == ClaimState::Gone => {
-                unclaimed.push((disk, cause))
+                unclaimed.push((disk, cause));
             }
             Verdict::LastCopy(cause) | Verdict::Open(cause) => waiting.entry(cause).or_default().push(disk),
             Verdict::Safe => {}
@@ -59,18 +58,18 @@ fn unclaimed_disk(facts: &Facts, disk: &Disk, cause: &str, out: &mut Report<'_>)
         finding.text += &format!(", with {}", snapshots_of(disk));
     }
     finding.text += &format!("; {cause}. ");
-    let restore = Command::plugin("restore").word(&format!("pv/{}", disk.name));
+    let restore = disk.volume.as_ref().map(|volume| restore_command(volume, &facts.volumes));
     if disk.volume.is_none() {
         finding.text += "To get its data, restore the saved file with --from-snapshots.";
     } else if facts.has_claim_named_like(disk) {
         finding.text += "If this is the one that you need:";
-        finding.commands.push(restore.word("--replace"));
+        finding.commands.extend(restore.map(|command| command.word("--replace")));
     } else {
         if 0 < disk.snapshot_count() {
             finding.text += "For the snapshot, restore the saved file with --from-snapshots. ";
         }
         finding.text += "To get the disk, restore the saved file, or only the claim:";
-        finding.commands.push(restore);
+        finding.commands.extend(restore);
     }
     out.conclude(finding);
     let text =

@@ -62,7 +62,7 @@ pub(super) fn plan(facts: &Facts, ending: &[Disk], may_destroy: MayDestroy, out:
         match facts.verdict(disk) {
             Verdict::LastCopy(cause) => last_copies.push((disk, cause)),
             Verdict::Safe | Verdict::Open(_) => {
-                safe.entry(effect(facts, disk, may_destroy)).or_default().push(disk)
+                safe.entry(effect(facts, disk, may_destroy)).or_default().push(disk);
             }
         }
     }
