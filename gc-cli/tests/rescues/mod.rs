@@ -31,8 +31,9 @@ const THREADS: usize = 64;
 const STACK_BYTES: usize = 4 << 20;
 /// Seeds whose sequences the first ones lack: finishing, going back, a failed snapshot before a finalizer, a second
 /// rescue after the application has written, a failed list of claims, a tenant's replicas, a conflict on a claim that
-/// the files lack, and finishing beside the disk of a newer application.
-const RARE: [u64; 9] = [65, 97, 164, 766, 772, 1_025, 20_225, 20_664, 9_550];
+/// the files lack, finishing beside the disk of a newer application, two saved claims of one name, and a plain restore
+/// after `--replace`.
+const RARE: [u64; 11] = [65, 97, 164, 766, 772, 1_025, 20_225, 20_664, 9_550, 117_452, 200_442];
 
 fn seeds() -> Vec<u64> {
     let Ok(text) = std::env::var("RESCUES") else {

@@ -31,7 +31,9 @@ fn saved_marks<'a>(view: &View<'a>, key: &Key) -> Marks<'a> {
 
 /// The patch that reserves a volume for its claim. Unless the deletion was planned, this begins a rescue.
 pub(crate) fn reservation(view: &View<'_>, key: &Key, volume: &Value) -> Value {
-    if saved_marks(view, key).has_deletion() && !Volume::new(volume).policy.destroys_data() {
+    // After `--replace`, the rescue stays open for later runs too.
+    let is_planned = saved_marks(view, key).has_deletion() && !view.options.replaces;
+    if is_planned && !Volume::new(volume).policy.destroys_data() {
         Volume::new(volume).patch(Change::ReserveForRestore)
     } else {
         rescue::reserve(volume)
