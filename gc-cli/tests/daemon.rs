@@ -100,7 +100,8 @@ fn x8_x1b_port_of_the_leader_is_forwarded() {
     let output = |args: &str| {
         let output = plugin.command(args).env("FORWARDED", &url["http://".len()..]).output().unwrap();
         let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-        text.replace(&url, "URL").replace(plugin.kubeconfig.to_str().unwrap(), "FILE")
+        let own = text.split(['/', ' ']).find(|word| word.starts_with("127.0.0.1:")).unwrap_or("URL");
+        text.replace(&format!("http://{own}"), "URL").replace(plugin.kubeconfig.to_str().unwrap(), "FILE")
     };
     expect![[r#"
         Forwarding to pod/b.
@@ -108,7 +109,7 @@ fn x8_x1b_port_of_the_leader_is_forwarded() {
         kubectl port-forward --address=127.0.0.1 --namespace kube-system pod/b 0:10262 --kubeconfig=FILE --context=test
         error: lost the connection to pod/b; run the command again
     "#]].assert_eq(&output("ui --no-browser"));
-    eventually("configmap/old was deleted at ", || output("why cm/old"));
+    eventually("configmap/old -n shop was deleted at ", || output("why cm/old"));
     change(&front, "lease default/gc2 1s node-0");
     assert!(output("ui --no-browser --daemon-lease=gc2").starts_with("Forwarding to pod/a."));
 }

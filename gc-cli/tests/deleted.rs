@@ -108,7 +108,9 @@ fn x1b_deleted_groups_all_pages_by_cause() {
             other       widgets.example.com/w   1         name only
             shop        namespace/shop          6         name only
 
-            The API server remembers at least the last 3d; an earlier deletion may have expired.
+            widgets.example.com/w -n other: The garbage collector has deleted it, because its owner configmap/it's did not exist.
+
+            Deletions from more than 3d ago may be missing; -o wide says more.
             exit status 0
         "#]],
     );
@@ -137,12 +139,10 @@ fn x1b_deleted_lists_every_object_on_request() {
             2026-12-19T22:10:05Z   job.batch/backup -n other            its time to live was over
             2026-12-19T22:10:05Z   pod/odd\u{1b}[31m -n other
 
+            widgets.example.com/w -n other: The garbage collector has deleted it, because its owner configmap/it's did not exist.
+
             namespace/shop
               Who did it   jq -c 'select(.verb == "delete") | select(.objectRef | .resource == "namespaces" and .name == "shop") | [.requestReceivedTimestamp, .user.username, .userAgent, .responseStatus.code]' audit.log
-
-            configmap/it's -n other
-              Not seen     either the owner reference has a wrong name, kind, namespace or UID, or the owner was deleted before the journal begins or while gc-daemon was not running
-              If deleted   jq -c 'select(.verb | startswith("delete")) | select(.objectRef | .resource == "configmaps" and .namespace == "other" and (.name == "it'\''s" or .name == null)) | [.requestReceivedTimestamp, .user.username, .userAgent, .responseStatus.code]' audit.log
 
             The API server remembers at least the last 3d; an earlier deletion may have expired.
             exit status 0
@@ -185,7 +185,7 @@ fn x1b_deleted_resolves_served_and_unserved_types() {
             pod/web -n shop
               Who did it   jq -c 'select((.verb | startswith("delete")) or .objectRef.subresource == "eviction") | select(.objectRef | .resource == "pods" and .namespace == "shop" and (.name == "web" or .name == null)) | [.requestReceivedTimestamp, .user.username, .userAgent, .responseStatus.code]' audit.log
 
-            The API server remembers at least the last 3d; an earlier deletion may have expired.
+            Deletions from more than 3d ago may be missing; -o wide says more.
             exit status 0
         "#]],
     );
@@ -375,12 +375,12 @@ fn x1b_deleted_begins_with_claims_and_their_volumes() {
             Found no such deletion in the recent past (CLUSTER).
 
             The disks:
-              pvc/logs, pvc/orders in shop: not retained, and will be destroyed after the claim is gone
-              pvc/uploads in shop: destroyed
-              pvc/unbound in shop: no volume of it is known
-              pvc/cache in shop: the volume is gone, and its disk may be destroyed
-              pvc/pending in shop: it has no volume
-              pvc/archive in shop: retained
+              persistentvolumeclaims logs, orders -n shop: not retained, and will be destroyed after the claim is gone
+              persistentvolumeclaim/uploads -n shop: destroyed
+              persistentvolumeclaim/unbound -n shop: no volume of it is known
+              persistentvolumeclaim/cache -n shop: the volume is gone, and its disk may be destroyed
+              persistentvolumeclaim/pending -n shop: it has no volume
+              persistentvolumeclaim/archive -n shop: retained
               2 more are not named; select fewer with -n or --since.
 
             To keep the disks, and take a deletion back, run at once:
@@ -401,10 +401,10 @@ fn x1b_deleted_does_not_guess_hidden_reclaim_policies() {
             Found no such deletion in the recent past (CLUSTER).
 
             The disks:
-              pvc/archive, pvc/logs, pvc/orders and 1 more in shop: unknown, because the volumes cannot be listed
-              pvc/uploads in shop: destroyed
-              pvc/unbound in shop: no volume of it is known
-              pvc/cache in shop: the volume is gone, and its disk may be destroyed
+              persistentvolumeclaims archive, logs, orders and 1 more -n shop: unknown, because the volumes cannot be listed
+              persistentvolumeclaim/uploads -n shop: destroyed
+              persistentvolumeclaim/unbound -n shop: no volume of it is known
+              persistentvolumeclaim/cache -n shop: the volume is gone, and its disk may be destroyed
               2 more are not named; select fewer with -n or --since.
 
             To keep the disks, and take a deletion back, run at once:

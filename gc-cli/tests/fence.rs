@@ -184,7 +184,7 @@ fn x10_terminating_volume_is_saved_and_restored() {
         Create 2 objects
           PersistentVolume                  disk-data
           PersistentVolumeClaim   -n shop   data
-          persistentvolumeclaim/data: the old volume had gone, and is only created again from the file, so its disk may be gone too
+          persistentvolumeclaim/data: its volume was retained, and is created again; it has the old data unless somebody has freed the disk since
           persistentvolumeclaim/data: bound to persistentvolume/disk-data again
           persistentvolume/disk-data: saved while being deleted
 

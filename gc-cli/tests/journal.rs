@@ -61,14 +61,7 @@ fn x1b_a_deleted_object_is_explained() {
         "pod/web-1-a",
         &entry("delete", "owners", &causes, causes[0]),
         &expect![[r#"
-            pod/web-1-a was deleted at 2026-12-19T22:10:05Z, because replicaset.apps/web-1 was deleted.
-
-            TIME                   DELETED
-            2026-12-19T22:10:01Z   deployment.apps/web
-            2026-12-19T22:10:02Z   replicaset.apps/web-1
-            2026-12-19T22:10:05Z   pod/web-1-a
-
-            A user or a controller deleted deployment.apps/web. The API server's audit log at 2026-12-19T22:10:01Z says who.
+            pod/web-1-a -n shop was deleted at 2026-12-19T22:10:05Z. It went with deployment.apps/web -n shop. A user or a controller has deleted that. The API server's audit log says who.
               jq -c 'select(.verb | startswith("delete")) | select(.objectRef | .resource == "deployments" and .apiGroup == "apps" and .namespace == "shop" and (.name == "web" or .name == null)) | [.requestReceivedTimestamp, .user.username, .userAgent, .responseStatus.code]' audit.log
             exit status 0
         "#]],
@@ -78,13 +71,7 @@ fn x1b_a_deleted_object_is_explained() {
         "pod/web-1-a",
         &entry("observedDeletion", "unknown", &namespace, ""),
         &expect![[r#"
-            pod/web-1-a was deleted at 2026-12-19T22:10:05Z, because namespace/shop was deleted.
-
-            TIME                   DELETED
-            2026-12-19T22:10:01Z   namespace/shop
-            2026-12-19T22:10:05Z   pod/web-1-a
-
-            A user or a controller deleted namespace/shop. The API server's audit log at 2026-12-19T22:10:01Z says who.
+            pod/web-1-a -n shop was deleted at 2026-12-19T22:10:05Z. It went with namespace/shop. A user or a controller has deleted that. The API server's audit log says who.
               jq -c 'select(.verb == "delete") | select(.objectRef | .resource == "namespaces" and .name == "shop") | [.requestReceivedTimestamp, .user.username, .userAgent, .responseStatus.code]' audit.log
             exit status 0
         "#]],
@@ -93,15 +80,16 @@ fn x1b_a_deleted_object_is_explained() {
         "pod/web-1-a",
         &entry("observedDeletion", "unknown", &[], "ReplicaSet/web-1"),
         &expect![[r#"
-        pod/web-1-a was deleted at 2026-12-19T22:10:05Z by a user or a controller, not by the garbage collector. Its owner was replicaset.apps/web-1.
-        exit status 0
-    "#]],
+            pod/web-1-a -n shop was deleted at 2026-12-19T22:10:05Z. A user or a controller has deleted it, not the garbage collector. The API server's audit log says who.
+              jq -c 'select((.verb | startswith("delete")) or .objectRef.subresource == "eviction") | select(.objectRef | .resource == "pods" and .namespace == "shop" and (.name == "web-1-a" or .name == null)) | [.requestReceivedTimestamp, .user.username, .userAgent, .responseStatus.code]' audit.log
+            exit status 0
+        "#]],
     );
     why(
         "6a4c1c2e-8f2b-4a55-9d3e-2f1b7c0d9e10",
         &entry("delete", "expired", &[], ""),
         &expect![[r#"
-            pod/web-1-a was deleted at 2026-12-19T22:10:05Z, because it had finished and its time to live was over.
+            pod/web-1-a -n shop was deleted at 2026-12-19T22:10:05Z. The TTL controller has deleted it, because its time to live was over.
             exit status 0
         "#]],
     );
@@ -109,9 +97,9 @@ fn x1b_a_deleted_object_is_explained() {
         "pod/web-1-a",
         &entry("delete", "expired", &[], ""),
         &expect![[r#"
-        pod/web-1-a was deleted at 2026-12-19T22:10:05Z, because it had finished and its time to live was over.
-        exit status 0
-    "#]],
+            pod/web-1-a -n shop was deleted at 2026-12-19T22:10:05Z. The TTL controller has deleted it, because its time to live was over.
+            exit status 0
+        "#]],
     );
 }
 
@@ -123,12 +111,7 @@ fn x1b_an_owner_that_never_existed_is_named() {
         "pod/web-1-a",
         &never_existed,
         &expect![[r#"
-            pod/web-1-a was deleted at 2026-12-19T22:10:05Z, because its owner replicaset.apps/web-1 did not exist.
-
-            TIME                   DELETED
-            2026-12-19T22:10:05Z   pod/web-1-a
-
-            The journal has no deletion of replicaset.apps/web-1: either the owner reference has a wrong name, kind, namespace or UID, or the owner was deleted before the journal begins or while gc-daemon was not running.
+            pod/web-1-a -n shop was deleted at 2026-12-19T22:10:05Z. The garbage collector has deleted it, because its owner replicaset.apps/web-1 did not exist.
             exit status 0
         "#]],
     );
@@ -136,9 +119,9 @@ fn x1b_an_owner_that_never_existed_is_named() {
         "pod/web-1-a",
         &entry("delete", "owners", &[], "ReplicaSet/web-1"),
         &expect![[r#"
-        pod/web-1-a was deleted at 2026-12-19T22:10:05Z, because its owners did not exist: replicaset.apps/web-1.
-        exit status 0
-    "#]],
+            pod/web-1-a -n shop was deleted at 2026-12-19T22:10:05Z. The garbage collector has deleted it, because its owner replicaset.apps/web-1 did not exist.
+            exit status 0
+        "#]],
     );
     why(
         "pod/web-1-a",
@@ -173,9 +156,9 @@ fn r5c_x1b_a_deletion_from_the_journal_file_is_explained() {
         "pod/web-1-a",
         &from_file,
         &expect![[r#"
-        pod/web-1-a was deleted at 2026-12-19T22:10:05Z, because it had finished and its time to live was over.
-        exit status 0
-    "#]],
+            pod/web-1-a -n shop was deleted at 2026-12-19T22:10:05Z. The TTL controller has deleted it, because its time to live was over.
+            exit status 0
+        "#]],
     );
 }
 
@@ -187,9 +170,9 @@ fn r5c_x1b_own_deletion_is_recognized_after_a_restart() {
         "pod/web-1-a",
         &json!([entry("observedDeletion", "unknown", &[], ""), own]),
         &expect![[r#"
-        pod/web-1-a was deleted at 2026-12-19T22:10:05Z, because it had finished and its time to live was over.
-        exit status 0
-    "#]],
+            pod/web-1-a -n shop was deleted at 2026-12-19T22:10:05Z. The TTL controller has deleted it, because its time to live was over.
+            exit status 0
+        "#]],
     );
 }
 
@@ -200,7 +183,8 @@ fn x1b_the_first_observation_of_a_deletion_counts() {
         "pod/web-1-a",
         &json!([after_restart, entry("observedDeletion", "unknown", &[], "ReplicaSet/web-1")]),
         &expect![[r#"
-            pod/web-1-a was deleted at 2026-12-19T22:10:05Z by a user or a controller, not by the garbage collector. Its owner was replicaset.apps/web-1.
+            pod/web-1-a -n shop was deleted at 2026-12-19T22:10:05Z. A user or a controller has deleted it, not the garbage collector. The API server's audit log says who.
+              jq -c 'select((.verb | startswith("delete")) or .objectRef.subresource == "eviction") | select(.objectRef | .resource == "pods" and .namespace == "shop" and (.name == "web-1-a" or .name == null)) | [.requestReceivedTimestamp, .user.username, .userAgent, .responseStatus.code]' audit.log
             exit status 0
         "#]],
     );

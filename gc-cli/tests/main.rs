@@ -9,6 +9,7 @@ mod delete;
 mod deleted;
 mod fence;
 mod formats;
+mod gone;
 mod health;
 mod held;
 mod incomplete;

@@ -262,7 +262,7 @@ fn tenant_leaves_the_application_to_an_administrator() {
     let output = site.run("undo sts/master sts/replica --yes --save DIR");
     assert!(!has_set(&site, "master") && !has_set(&site, "replica"), "{output}");
     let output = site.run("restore -f DIR --yes");
-    assert!(output.contains("about to get the only copy") && has_set(&site, "replica"), "{output}");
+    assert!(output.contains("will get the only copy") && has_set(&site, "replica"), "{output}");
     assert_eq!(site.volumes(), "disk-data-master-0 Retain Bound, disk-data-replica-0 Retain Bound");
 }
 
@@ -295,5 +295,5 @@ fn substitute_disk_keeps_its_safe_point() {
     let output = site.run("restore -f DIR pvc --yes");
     assert_eq!(site.volumes(), "master Retain Bound, replica Retain Bound", "{output}");
     let output = site.run("restore -f DIR --yes");
-    assert!(output.contains("about to get the only copy"), "{output}");
+    assert!(output.contains("will get the only copy"), "{output}");
 }

@@ -525,6 +525,11 @@ fn x1_missing_namespace_names_its_leftovers() {
         volume pv/disk-d shop/data
         forced shop
         $ why ns/shop
+        > namespace/shop was deleted 3d ago. A user or a controller has deleted it, not the garbage collector. The API server's audit log says who.
+        >
+        > To take that back, before the API server forgets it:
+        >   kubectl gc undo namespace/shop --kubeconfig=KUBECONFIG
+        >
         > namespace/shop does not exist.
         >
         > Left in the missing namespace: configmap/a -n shop, persistentvolumeclaim/data -n shop
@@ -546,7 +551,7 @@ fn x1_missing_namespace_names_its_leftovers() {
         forced shop
         forbidden configmaps
         $ why ns/shop
-        > namespace/shop was deleted 3d ago. No deletion that took it along was found. The API server's audit log says who did it.
+        > namespace/shop was deleted 3d ago. A user or a controller has deleted it, not the garbage collector. The API server's audit log says who.
         >
         > To take that back, before the API server forgets it:
         >   kubectl gc undo namespace/shop --kubeconfig=KUBECONFIG

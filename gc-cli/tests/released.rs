@@ -64,7 +64,7 @@ fn x10_volume_of_a_terminating_claim_can_be_saved() {
     let site =
         Site::new("disk shop/data Delete\nuses pod/db @shop data\ndelete persistentvolumeclaim/data @shop");
     expect![[r#"
-        The data of pvc/data in shop will be destroyed after its claim is gone.
+        The data of persistentvolumeclaim/data -n shop will be destroyed with it.
         Create 1 object
           PersistentVolumeClaim   -n shop   data
           persistentvolumeclaim/data: waits until the old object of this name is deleted, which has the finalizer kubernetes.io/pvc-protection; if that does not end, run:

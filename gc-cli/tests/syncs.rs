@@ -48,7 +48,11 @@ fn claim_of_the_same_time_is_named() {
     let site = release();
     site.apply(&format!("cm/unknown @flux\ndelete cm/unknown @flux\n{DELETION}"));
     let output = site.run("undo cm/unknown -n flux --yes --save DIR");
-    assert!(output.contains("pvc/data in shop") && output.contains("kubectl patch pv disk-data"), "{output}");
+    assert!(
+        output.contains("persistentvolumeclaim/data -n shop")
+            && output.contains("kubectl patch pv disk-data"),
+        "{output}"
+    );
 }
 
 #[test]

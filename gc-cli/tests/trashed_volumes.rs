@@ -63,7 +63,8 @@ fn x10_undo_retains_old_data_that_would_expire() {
     add_claim(&site, "new");
     for command in ["why pvc/data", "why ns/shop", "undo --save DIR"] {
         let output = site.run(command);
-        assert!(output.contains("old data of pvc/data in shop, and destroys it from 2100"), "{output}");
+        let says = |text: &str| output.contains(&format!("persistentvolumeclaim/data -n shop{text}"));
+        assert!(says(", and destroys it from 2100") || says(": kept until 2100"), "{output}");
     }
     let output = site.run("undo pvc/data --yes --save DIR");
     assert!(
@@ -286,10 +287,15 @@ fn x1_pending_claim_names_kept_volumes() {
           Fix      to see whose data that is, and how to free it:
                      kubectl gc why pv old --kubeconfig=KUBECONFIG
 
-        The trash has the old data of pvc/data in shop, and destroys it from 2100-01-01T00:00:00Z on. To bring it back:
-          kubectl gc undo -n shop --kubeconfig=KUBECONFIG
+        An earlier object of this name was deleted AGO ago. A user or a controller has deleted it, not the garbage collector.
+
+        The disks:
+          persistentvolumeclaim/data -n shop: kept until 2100-01-01T00:00:00Z, and then destroyed
+
+        To take that back:
+          kubectl gc undo persistentvolumeclaim/data -n shop --kubeconfig=KUBECONFIG
         exit status 0
-    "#]].assert_eq(&crate::world::run(&site.front, "why pvc/data -n shop").0);
+    "#]].assert_eq(&without_age(&crate::world::run(&site.front, "why pvc/data -n shop").0));
 }
 
 #[test]
@@ -373,4 +379,10 @@ fn x1_hidden_driver_object_prevents_a_promise() {
         why.contains("unless volume.longhorn.io/old still exists") && !why.contains("kept until"),
         "{why}"
     );
+}
+
+/// The age of a deletion depends on the machine.
+fn without_age(output: &str) -> String {
+    let (start, rest) = output.split_once(" was deleted ").expect(output);
+    format!("{start} was deleted AGO ago{}", rest.split_once(" ago").expect(output).1)
 }

@@ -76,6 +76,11 @@ impl ClusterView {
         }
     }
 
+    /// Turns the progress indicator off.
+    pub(crate) fn hide_progress(&mut self) {
+        self.cluster.progress = None;
+    }
+
     /// Runs discovery again.
     pub(crate) fn rediscover(&mut self) -> Result<(), Error> {
         (self.cluster.discovery, self.cluster.types) = Types::discover(&self.client)?;

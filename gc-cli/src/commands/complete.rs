@@ -1,14 +1,19 @@
 //! Shell completion. kubectl runs the script deploy/kubectl_complete-gc, which calls the hidden subcommand
 //! `__complete`.
 
+use std::collections::BTreeSet;
 use std::io::Write;
 
 use clap::{Arg, Args as _, Command, CommandFactory, FromArgMatches};
+use gc_client::ApiResource;
+use gc_undo::{History, Selection, Wanted};
 
 use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
 use crate::commands::Args;
+use crate::commands::shared::past::{self, Sources};
 use crate::output::failure::Failure;
+use crate::output::style::Style;
 
 const FILE_FLAGS: [&str; 5] = ["-f", "--filename", "-k", "--kustomize", "--kubeconfig"];
 
@@ -58,7 +63,7 @@ pub(crate) fn complete(
     let connection = typed_connection(connection, connection_flags, &connection_words);
     let connect = || Cluster::connect(connection.as_ref()?, None).ok();
     let values: Vec<String> = if is_namespace {
-        connect().and_then(|it| types_or_names(&it, &["namespaces"], word)).unwrap_or_default()
+        connect().and_then(|it| types_or_names(&it, &["namespaces"], word, None)).unwrap_or_default()
     } else if is_flag_value {
         Vec::new()
     } else if word.starts_with('-') {
@@ -68,7 +73,10 @@ pub(crate) fn complete(
         visible.map(|it| it.get_name().to_owned()).collect()
     } else if command.get_positionals().next().is_some() {
         // Ignore errors: if the cluster cannot be reached, there are simply no suggestions.
-        connect().and_then(|it| types_or_names(&it, &objects, word)).unwrap_or_default()
+        let is_about_past =
+            ["undo", "deleted"].contains(&command.get_name()) && !words.iter().any(|it| it == "--finish");
+        let past = connection.as_ref().filter(|_| is_about_past);
+        connect().and_then(|it| types_or_names(&it, &objects, word, past)).unwrap_or_default()
     } else {
         Vec::new()
     };
@@ -102,7 +110,13 @@ fn flags(command: &Command) -> impl Iterator<Item = String> {
     command.get_arguments().filter_map(|it| Some(format!("--{}", it.get_long()?)))
 }
 
-fn types_or_names(cluster: &Cluster, objects: &[&str], word: &str) -> Option<Vec<String>> {
+/// With the connection in `past`, the names are those of deleted objects.
+fn types_or_names(
+    cluster: &Cluster,
+    objects: &[&str],
+    word: &str,
+    past: Option<&Connection>,
+) -> Option<Vec<String>> {
     let (kind, prefix) = match (word.split_once('/'), objects) {
         (Some((kind, _)), _) => (kind, format!("{kind}/")),
         (None, [kind, ..]) if !kind.contains('/') => (*kind, String::new()),
@@ -113,10 +127,30 @@ fn types_or_names(cluster: &Cluster, objects: &[&str], word: &str) -> Option<Vec
     };
     let resource = cluster.resource(kind)?;
     let namespace = if resource.namespaced { cluster.namespace.as_str() } else { "" };
+    if let Some(connection) = past {
+        let names = deleted_names(cluster, connection, resource, namespace)?;
+        return Some(names.iter().map(|name| format!("{prefix}{name}")).collect());
+    }
     let mut names = Vec::new();
     cluster
         .client
         .list(resource, namespace, &mut |meta| names.push(format!("{prefix}{}", meta.name)))
         .ok()?;
     Some(names)
+}
+
+fn deleted_names(
+    cluster: &Cluster,
+    connection: &Connection,
+    resource: &ApiResource,
+    namespace: &str,
+) -> Option<BTreeSet<String>> {
+    let sources = Sources::find(cluster, connection, None).ok()?;
+    let mut selection = Selection::default();
+    selection.types = vec![Wanted::new(resource, "")];
+    selection.namespace = namespace.into();
+    let mut history = History::new(selection, cluster.now_s());
+    past::complete(&mut history, &sources, cluster, &Style::default());
+    let deleted = history.found.records.values().filter(|record| history.selection.selects(record));
+    Some(deleted.map(|record| record.id.name.clone()).collect())
 }

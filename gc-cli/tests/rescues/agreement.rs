@@ -42,7 +42,7 @@ impl World {
     pub fn read_warning(&mut self, server: &ApiServer, line: &str) {
         let may_lack_snapshot = !self.setup.can_take_snapshots() || self.is_tenant;
         let phrases = [
-            ("the only copy of the data in ", Reason::OnlyCopy, may_lack_snapshot),
+            ("the only copy of persistentvolumeclaim", Reason::OnlyCopy, may_lack_snapshot),
             ("over the rescued ones (", Reason::EmptyPeer, !line.contains("To take that risk")),
             (
                 "may erase the data in ",

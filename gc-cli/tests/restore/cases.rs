@@ -402,7 +402,7 @@ fn claims_take_only_their_own_retained_volumes() {
         saved {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: e}, spec: {volumeName: saved}}
         saved {apiVersion: v1, kind: PersistentVolume, metadata: {name: saved}, spec: {persistentVolumeReclaimPolicy: Retain, claimRef: {namespace: shop, name: e, uid: old}}}
         $ restore -f DIR/dump.yaml --yes
-        > The data of pvc/c in shop will be destroyed after its claim is gone.
+        > The data of persistentvolumeclaim/c -n shop will be destroyed with it.
         > Retained persistentvolume/doomed.
         > Create 5 objects
         >   PersistentVolume                  saved

@@ -3,6 +3,7 @@
 
 use gc_api::ObjectExt;
 use gc_api::json::text;
+use gc_loss::volume::Volume;
 use serde_json::Value;
 
 use crate::archive::Item;
@@ -71,10 +72,14 @@ fn unknown_disk(view: &View<'_>, claim: &Item, decision: &Decision<'_>, history:
     if !view.is_made_again(volume) || !(decision.is_pending() || history.done.is_some() || is_offered) {
         return None;
     }
-    let message =
-        "the old volume had gone, and is only created again from the file, so its disk may be gone too";
     // Nothing was to delete a volume that is saved as a precaution, so somebody has probably freed it.
-    Some(Remark { is_warning: kept::is_precaution(volume), ..Remark::note(Reason::DiskUnknown, message) })
+    let is_warning = kept::is_precaution(volume);
+    let message = if is_warning || Volume::new(&volume.object).policy.destroys_data() {
+        "the old volume had gone, and is only created again from the file, so its disk may be gone too"
+    } else {
+        "its volume was retained, and is created again; it has the old data unless somebody has freed the disk since"
+    };
+    Some(Remark { is_warning, ..Remark::note(Reason::DiskUnknown, message) })
 }
 
 fn differences(

@@ -49,6 +49,11 @@ impl<'a> Deletion<'a> {
         self.roots.iter().all(|root| root.is_recreated)
     }
 
+    /// Whether a root, or a member that no controller derives, has not come back.
+    pub fn lacks_object(&self) -> bool {
+        !self.is_recreated() || self.members.iter().any(|member| !member.is_routine && !member.is_recreated)
+    }
+
     /// Whether it is probably the work of a program, such as a pod of a pipeline, or a namespace without contents.
     pub fn is_incidental(&self) -> bool {
         self.roots.iter().all(|root| root.is_incidental || was_empty_namespace(root, &self.members))

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use crate::clock::Period;
 use crate::deletion::{Deletion, Grouping, Intent, group};
 use crate::findings::Findings;
+use crate::links::Links;
 use crate::record::Record;
 use crate::selection::Selection;
 use crate::source::{Answer, Origin, Query, Read, Scope};
@@ -172,6 +173,18 @@ impl History {
     /// The deletions of the wanted objects, the newest first. Each is what one command can have deleted.
     pub fn deletions_of(&self, is_wanted: &dyn Fn(&Record) -> bool) -> Vec<Deletion<'_>> {
         group(&self.found.records, is_wanted, Grouping::ByCommand, &self.found.clock, self.now_s)
+    }
+
+    /// For the UID of each deleted object, the first object of its deletion.
+    pub fn roots_by_member(&self) -> BTreeMap<&str, &Record> {
+        let links = Links::new(&self.found.records);
+        let mut roots = BTreeMap::new();
+        for root in self.deletions_of(&|_| true).into_iter().flat_map(|deletion| deletion.roots) {
+            for member in links.members([&*root.uid]) {
+                roots.entry(&*member.uid).or_insert(root);
+            }
+        }
+        roots
     }
 
     /// When the deletion of an object began.

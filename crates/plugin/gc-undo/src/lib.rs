@@ -2,6 +2,7 @@
 #![forbid(unsafe_code)]
 
 mod burst;
+pub mod cause;
 pub mod caveats;
 mod choice;
 mod clock;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use gc_api::{ObjectExt, Reference, is_built_in};
+use gc_api::{ObjectExt, ObjectId, Reference, is_built_in};
 use gc_deployers::helm::Release;
 use serde_json::Value;
 
@@ -42,6 +42,8 @@ pub struct Record {
     /// Whether its deletion is probably the work of a program, and not of a person.
     pub(crate) is_incidental: bool,
     pub(crate) created_s: Option<i64>,
+    /// The version of its creation, if a watch has shown that.
+    pub(crate) created_at: Option<u64>,
     pub(crate) deleted_s: Option<i64>,
     pub(crate) owners: Vec<Owner>,
     pub(crate) follows: Vec<Link>,
@@ -70,6 +72,7 @@ impl Record {
             release: None,
             trashed_s: None,
             created_s: object.created_s(),
+            created_at: None,
             deleted_s: None,
             owners: link::owners(object),
             follows: link::of_follower(&id, object),
@@ -136,6 +139,11 @@ impl Record {
         let storage_namespace = self.id.namespace.clone();
         let target_namespace = self.target_namespace.clone().unwrap_or_else(|| storage_namespace.clone());
         link::of_release(&Release { name: name.clone(), storage_namespace, target_namespace }).into()
+    }
+
+    /// Its API version, kind, name and UID.
+    pub fn object_id(&self) -> ObjectId {
+        ObjectId::new(&self.api_version, &self.id.kind, &self.id.namespace, &self.id.name, &self.uid)
     }
 
     /// Whether more than the metadata was read.

@@ -23,6 +23,8 @@ impl Replay {
         if kind == "ADDED" {
             self.clock.mark(version, object.created_s());
         }
+        let created_at =
+            if kind == "ADDED" { Some(version) } else { self.records.get(uid).and_then(|it| it.created_at) };
         // `helm rollback` makes the record of a release intact again.
         if !is_being_deleted(object) {
             self.records.remove(uid);
@@ -32,6 +34,7 @@ impl Replay {
             record.set_object(object);
             record
         });
+        record.created_at = created_at;
         if is_being_deleted(object) && record.deleted_by.is_none() {
             record.intact_at = Some(previous);
             self.clock.mark(version, object.deleted_s());

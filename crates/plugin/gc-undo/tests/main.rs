@@ -1,6 +1,7 @@
 //! The decisions of gc-undo, on events that the tests write.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod causes;
 mod steps;
 
 use gc_undo::caveats::Source;

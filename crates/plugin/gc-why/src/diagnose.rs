@@ -178,9 +178,7 @@ fn living(facts: &Facts, object: &Value) -> (Verdict, Vec<Finding>) {
         findings.iter().find(|it| matches!(it.cause, Cause::Unreclaimed { .. })).map(|it| it.outlook);
     let should_be_deleted = is_garbage || is_doomed || reclaim.is_some();
     let trash = findings.iter().find_map(|it| match it.cause {
-        Cause::Trash(
-            TrashState::Legacy | TrashState::Reserved | TrashState::InTheWay | TrashState::Exposed,
-        ) => None,
+        Cause::Trash(TrashState::Legacy | TrashState::Reserved | TrashState::InTheWay) => None,
         Cause::Trash(state) => Some(state),
         _ => None,
     });

@@ -125,6 +125,11 @@ impl Diagnosis {
         !self.causes.is_empty()
     }
 
+    /// Whether the cause is an event of the garbage collector: the object's owner was in another namespace.
+    pub fn has_owner_elsewhere(&self) -> bool {
+        self.causes.iter().any(|it| it.cause == Cause::InvalidOwner)
+    }
+
     /// Whether there is nothing to say, because the object is gone and has left no events.
     pub fn is_empty(&self) -> bool {
         let is_gone = matches!(self.verdict, Verdict::Gone | Verdict::Unread { is_gone: true });

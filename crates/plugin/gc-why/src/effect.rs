@@ -131,6 +131,7 @@ impl Effect {
             | Step::LetOwnerGoUnfinished(object)
             | Step::LetRecordedOwnerGo(object)
             | Step::StopWaiting(object)
+            | Step::DeleteAttachment(object)
             | Step::Detach(object) => Unblocks(delete(object)),
             Step::StartControlPlane => Unblocks(vec![Request::new("list", "pods", "kube-system", "")]),
             Step::Permit { access, is_closed, .. } | Step::Grant { access, is_closed, .. } => {

@@ -13,6 +13,9 @@ use crate::{live_page, verbosity};
 /// These endpoints need no authentication, so that the kubelet can probe them.
 const HEALTH_CHECKS: [&str; 3] = ["/healthz", "/livez", "/readyz"];
 
+pub(crate) const FOREIGN_HOST: &str =
+    "use localhost or an IP address in the URL; other names may belong to a hostile web site";
+
 /// Authorizes a request, given its action and its `Authorization` header. It is not called for health checks, or for
 /// the static files of the live page.
 type Admit<'a> = &'a dyn Fn(Action<'_>, &[u8]) -> Result<Viewer<'a>, Answer>;
@@ -50,8 +53,7 @@ pub(crate) fn answer(bytes: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
     // Check the `Host` header to prevent DNS rebinding. The secure port needs no such check, because it requires a
     // token.
     if !pages.is_secure && !allows_any_host && !values("host").all(is_local) {
-        let why = "use localhost or an IP address in the URL; other names may belong to a hostile web site";
-        return Answer::error(403, why);
+        return Answer::error(403, FOREIGN_HOST);
     }
     let authorization = values("authorization").next().unwrap_or_default();
     if path == verbosity::PATH {
@@ -85,7 +87,7 @@ pub(crate) fn answer(bytes: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
 
 /// Whether a `Host` header is `localhost` or an IP address. This prevents DNS rebinding: a hostile web site could
 /// resolve its name to a loopback address, and read the pages through the browser of a user who has forwarded the port.
-fn is_local(host: &[u8]) -> bool {
+pub(crate) fn is_local(host: &[u8]) -> bool {
     let host = std::str::from_utf8(host).unwrap_or_default();
     let name = host.rsplit_once(':').filter(|(_, port)| port.bytes().all(|it| it.is_ascii_digit()));
     let name = name.map_or(host, |(name, _)| name);

@@ -14,6 +14,7 @@ mod dispatch;
 mod fuzz;
 mod live_page;
 mod pages;
+mod relay;
 mod request;
 mod routes;
 mod server;
@@ -24,6 +25,7 @@ mod verbosity;
 pub use access::Access;
 pub use certificate::{Certificate, CertificateError, Files};
 pub use pages::{FlagValues, Pages, ToConfig};
+pub use relay::{ReadPast, relay};
 pub use server::{SECURE_CONNECTIONS_MAX, Security, Server};
 
 // The example in the README runs as a test.

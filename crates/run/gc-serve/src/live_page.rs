@@ -2,6 +2,7 @@
 //!
 //! The data names only objects that the client may list (R14b). The state is never locked during an access review.
 
+mod causes;
 mod held;
 mod volumes;
 
@@ -34,6 +35,7 @@ pub(crate) fn file(path: &str) -> Option<Answer> {
         "/ui/dom.js" => (SCRIPT, include_str!("live_page/dom.js")),
         "/ui/graph.js" => (SCRIPT, include_str!("live_page/graph.js")),
         "/ui/holds.js" => (SCRIPT, include_str!("live_page/holds.js")),
+        "/ui/past.js" => (SCRIPT, include_str!("live_page/past.js")),
         "/ui/problems.js" => (SCRIPT, include_str!("live_page/problems.js")),
         "/ui/stuck.js" => (SCRIPT, include_str!("live_page/stuck.js")),
         "/ui/volumes.js" => (SCRIPT, include_str!("live_page/volumes.js")),
@@ -83,6 +85,7 @@ pub(crate) fn data(path: &str, query: &Query, pages: &Pages, viewer: &Viewer<'_>
                         deletions["volumes"] = volumes;
                     }
                     mark_recreated(&mut deletions, pages);
+                    causes::explain_absent_owners(&mut deletions, pages, &|owner| view.is_visible(owner));
                     Answer::json(&deletions)
                 }
                 Err(error) => Answer::error(400, &error.to_string()),

@@ -4,6 +4,7 @@ mod flags;
 mod objects;
 
 use gc_api::ObjectExt;
+use gc_core::explain::age;
 use gc_core::journal::Deletions;
 use gc_print::Command;
 use gc_undo::{Deletion, History, Record};
@@ -17,6 +18,7 @@ use crate::cluster::daemon::Daemon;
 use crate::cluster::port_forward::PortForward;
 use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::past::disks::Disks;
+use crate::commands::shared::past::explain::{self, Explained};
 use crate::commands::shared::past::{self, Sources, journal, print};
 use crate::output::failure::Failure;
 use crate::output::json::time;
@@ -41,17 +43,23 @@ pub(crate) fn run(
     let sources = flags
         .check_types(cluster, out.style)
         .and_then(|()| Sources::find(cluster, connection, flags.daemon()));
-    let (mut history, limits) = match sources {
+    let (mut history, mut caveats) = match sources {
         Ok(sources) => {
             let history = past::search(cluster, &sources, causes, out.style);
-            let limits = print::limits(cluster, &history, Some(&sources), out.style);
-            (history, limits)
+            let reach = Some(print::reach(&history, Some(&sources)));
+            let omissions = print::omissions(cluster, &history, Some(&sources), out.style);
+            (history, Caveats { reach, omissions, of_journal: Vec::new() })
         }
         Err(failure) if noted.is_none() => return Err(failure),
         Err(failure) => {
-            (History::new(causes, cluster.now_s()), vec![format!("Only the journal was read: {failure}")])
+            let omissions = vec![format!("Only the journal was read: {failure}")];
+            (
+                History::new(causes, cluster.now_s()),
+                Caveats { reach: None, omissions, of_journal: Vec::new() },
+            )
         }
     };
+    caveats.of_journal = journal_gaps;
     history.add_journal(noted.as_ref().map(journal::entries).unwrap_or_default());
 
     let is_shown = |record: &Record| flags.words.is_empty() || shown.selects(record);
@@ -62,7 +70,7 @@ pub(crate) fn run(
     });
     rows.retain(|row| row.members.iter().any(|member| is_shown(member)));
     // A complete journal knows better whether a dependent went because of its owner, or only after it.
-    let is_complete = journal_gaps.is_empty();
+    let is_complete = caveats.of_journal.is_empty();
     let has_all_dependents =
         is_complete && noted.as_ref().is_some_and(|it| !it.objects.is_empty()) && !flags.because.is_empty();
     let is_listed = |record: &Record| {
@@ -70,17 +78,28 @@ pub(crate) fn run(
             has_all_dependents && record.object().is_some_and(|it| !it.owners().is_empty());
         is_shown(record) && !is_left_to_journal
     };
-    let objects = Objects::merge(cluster, &history, &rows, &is_listed, noted.as_ref());
+    let mut objects = Objects::merge(cluster, &history, &rows, &is_listed, noted.as_ref());
     let members = Vec::from_iter(rows.iter().flat_map(|row| &row.members).copied().filter(|it| is_shown(it)));
     let volumes = noted.as_ref().map(|noted| noted.volumes.clone()).unwrap_or_default();
     let whole_namespace = (!flags.is_narrow()).then_some(&*shown.namespace);
     let disks = Disks::read(cluster, &history, &members, volumes, whole_namespace, out.style);
 
-    let mut gaps = [limits, journal_gaps].concat();
+    // One named object gets its cause, whatever that is.
+    let is_named = !flags.type_and_name().1.is_empty();
+    let mut firsts = if is_named { members } else { explain::first_objects(&history, &rows) };
+    let expired = history.expired_rows(&|record| flags.is_narrow() || !record.is_routine);
+    firsts.extend(expired.iter().flat_map(|row| &row.roots));
+    let explained = explain::explain(cluster, &history, firsts, noted.as_ref());
+
+    let mut gaps = caveats.all();
     if out.format == Format::Text {
-        write(cluster, flags, &history, rows, &objects, &disks, out);
+        if !out.style.is_wide && !objects.all.is_empty() {
+            gaps = vec![caveats.in_one_line(&history)];
+        }
+        write(cluster, flags, &Found { history: &history, rows, expired, explained, objects, disks }, out);
     } else {
         gaps.retain(|_| !is_complete);
+        objects.add_explanations(&explained);
         let since = noted.map_or(time(flags.since.time_s(cluster.now_s())), |noted| noted.since.to_string());
         out.add(json!({
             "since": since, "gaps": gaps, "volumes": disks.items, "volumeCount": disks.count,
@@ -91,6 +110,42 @@ pub(crate) fn run(
         out.tell(&gaps.join(" "));
     }
     Ok(false)
+}
+
+/// The sentences about what the list may lack.
+struct Caveats {
+    /// How far back the API server and the trash reach. `None` if they were not read.
+    reach: Option<String>,
+    /// What they may lack within that time.
+    omissions: Vec<String>,
+    of_journal: Vec<String>,
+}
+
+impl Caveats {
+    fn all(&self) -> Vec<String> {
+        self.reach.iter().chain(&self.omissions).chain(&self.of_journal).cloned().collect()
+    }
+
+    /// Whoever has found their object needs no more than this.
+    fn in_one_line(&self, history: &History) -> String {
+        match history.remembered_s() {
+            Some(seconds) if self.omissions.is_empty() => {
+                format!("Deletions from more than {} ago may be missing; -o wide says more.", age(seconds))
+            }
+            _ => "This list may be incomplete; -o wide says why.".into(),
+        }
+    }
+}
+
+/// What the text shows.
+struct Found<'a> {
+    history: &'a History,
+    rows: Vec<Deletion<'a>>,
+    /// The deletions of which only the journal knows.
+    expired: Vec<Deletion<'a>>,
+    explained: Vec<Explained<'a>>,
+    objects: Objects,
+    disks: Disks,
 }
 
 /// The inner error says why there is no journal. One that `--daemon` names has to answer.
@@ -117,17 +172,11 @@ fn read_journal(
     }
 }
 
-fn write<'a>(
-    cluster: &Cluster,
-    flags: &Flags,
-    history: &'a History,
-    mut rows: Vec<Deletion<'a>>,
-    objects: &Objects,
-    disks: &Disks,
-    out: &mut Report<'_>,
-) {
-    let can_undo = rows.iter().any(|row| !row.is_recreated()) || disks.can_be_saved();
-    rows.extend(history.expired_rows(&|record| flags.is_narrow() || !record.is_routine));
+fn write(cluster: &Cluster, flags: &Flags, found: &Found<'_>, out: &mut Report<'_>) {
+    let Found { history, rows, expired, explained, objects, disks } = found;
+    let is_named = !flags.type_and_name().1.is_empty();
+    let can_undo = rows.iter().any(Deletion::lacks_object) || disks.can_be_saved();
+    let rows = [&rows[..], expired].concat();
     if !rows.is_empty() {
         past::table(cluster, &rows, history, out);
     } else if objects.all.is_empty() {
@@ -138,8 +187,11 @@ fn write<'a>(
     if flags.is_narrow() || out.style.is_wide {
         objects.write(cluster.searched_namespace(), out);
     }
-    if !flags.because.is_empty() || !flags.type_and_name().1.is_empty() || out.style.is_wide {
-        objects.write_causes(out);
+    let worth_telling =
+        explained.iter().filter(|it| is_named && it.record.has_object() || it.cause.is_wrong_reference());
+    explain::write(&Vec::from_iter(worth_telling), out);
+    if !flags.because.is_empty() || is_named || out.style.is_wide {
+        objects.write_causes(explained, out);
     }
     disks.write(out);
     if can_undo {

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
 use crate::commands::shared::audit;
+use crate::commands::shared::past::explain::Explained;
 use crate::commands::shared::past::print;
 use crate::output::json::time;
 use crate::output::report::Report;
@@ -60,6 +61,17 @@ impl Objects {
         Objects { causes, all }
     }
 
+    /// Gives the objects with a known cause the field `explanation`.
+    pub(super) fn add_explanations(&mut self, explained: &[Explained<'_>]) {
+        let causes: BTreeMap<&str, String> =
+            explained.iter().map(|it| (&*it.record.uid, it.cause.to_string())).collect();
+        for object in &mut self.all {
+            if let Some(cause) = causes.get(object.text("uid")) {
+                object["explanation"] = cause.as_str().into();
+            }
+        }
+    }
+
     pub(super) fn write(&self, namespace: &str, out: &mut Report<'_>) {
         let causes: BTreeMap<&str, &Value> = self.causes.iter().map(|it| (it.text("uid"), it)).collect();
         let mut rows = vec![["AT THE LATEST", "OBJECT", "NOTES"].map(String::from).to_vec()];
@@ -81,24 +93,24 @@ impl Objects {
     }
 
     /// Says for each cause, or else for a single object, how to find who has deleted it.
-    pub(super) fn write_causes(&self, out: &mut Report<'_>) {
+    pub(super) fn write_causes(&self, explained: &[Explained<'_>], out: &mut Report<'_>) {
         let single = self
             .all
             .last()
             .filter(|last| self.causes.is_empty() && self.all.iter().all(|it| it["name"] == last["name"]));
-        for root in self.causes.iter().chain(single) {
+        let is_garbage = |root: &&Value| {
+            explained.iter().any(|it| it.cause.is_wrong_reference() && root["uid"] == it.record.uid)
+        };
+        let roots = self.causes.iter().chain(single);
+        for root in roots.filter(|root| root["wasObserved"] != false && !is_garbage(root)) {
             let mut notes: Vec<Vec<Cell>> = Vec::new();
             if 0 < root.number("lost") {
                 let text = format!("the journal has dropped at least {} of its objects", root["lost"]);
                 notes.push(vec!["Missing".into(), text.into()]);
             }
-            let is_unseen = root["wasObserved"] == false;
-            if is_unseen {
-                notes.push(vec!["Not seen".into(), audit::WHY_MISSING.into()]);
-            }
             if root["reason"] != "expired" && root["resource"] != "" {
                 let query = audit::query(root.text("resource"), root.text("namespace"), root.text("name"));
-                notes.push(vec![if is_unseen { "If deleted" } else { "Who did it" }.into(), query]);
+                notes.push(vec!["Who did it".into(), query]);
             }
             if !notes.is_empty() {
                 out.paragraph(&name(root, ""));

@@ -26,6 +26,7 @@ use crate::commands::shared::driver::{Change, Rehearsal, Sender};
 use crate::commands::shared::mounts::Unmounting;
 use crate::commands::shared::safe_point::Disk;
 use crate::commands::shared::save::Saved;
+use crate::commands::shared::volumes::name_claims;
 use crate::output::failure::Failure;
 use crate::output::finding::{Finding, Topic};
 use crate::output::json;
@@ -260,13 +261,11 @@ impl<'a> Plan<'a> {
     fn warn_about_running(&self, out: &mut Report<'_>) {
         let claims =
             self.handovers.iter().filter(|handover| handover.receivers.is_empty()).map(|it| &it.claim);
-        let names =
-            Vec::from_iter(claims.filter(|it| !self.restore.running_with(it).is_empty()).map(|it| &it.name));
+        let claims = claims.filter(|claim| !self.restore.running_with(claim).is_empty());
+        let names = name_claims(claims.map(|claim| [&*claim.namespace, &*claim.name]), out.style);
         if self.settings.no_snapshot && !names.is_empty() {
-            let text = format!(
-                "The running application gets the only copy of the data in {}, and can overwrite it.",
-                out.style.list(names)
-            );
+            let text =
+                format!("The running application gets the only copy of {names}, and can overwrite it.");
             out.empty_line();
             out.show("", &Finding::new(Topic::Warning, text));
         }

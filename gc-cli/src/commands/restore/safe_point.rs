@@ -58,9 +58,7 @@ pub(super) fn show_risks(cluster: &Cluster, disks: &[&Disk], out: &mut Report<'_
     sentences.extend(unconfirmed);
     let only_copies = claim_names(disks.iter().copied().filter(|disk| disk.state != State::Cut), out.style);
     if !only_copies.is_empty() {
-        sentences.push(format!(
-            "The application is about to get {doubt}the only copy of the data in {only_copies}."
-        ));
+        sentences.push(format!("The application will get {doubt}the only copy of {only_copies}."));
     }
     sentences.extend(users(cluster, disks.iter().copied(), out.style));
     sentences.extend(replica_risk(disks.iter().map(|disk| &*disk.claim)).map(String::from));

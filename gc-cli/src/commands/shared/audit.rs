@@ -3,10 +3,6 @@
 use gc_print::{Cell, Command};
 use serde_json::json;
 
-/// Why an owner can be missing although the journal has no deletion of it.
-pub(crate) const WHY_MISSING: &str = "either the owner reference has a wrong name, kind, namespace or UID, or the owner \
-    was deleted before the journal begins or while gc-daemon was not running";
-
 /// A jq command that prints the time, the user, the client and the status of each request that could have deleted an
 /// object. `resource` is a name such as `deployments.apps`.
 pub(crate) fn query(resource: &str, namespace: &str, name: &str) -> Cell {

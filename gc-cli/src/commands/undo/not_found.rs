@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use gc_api::Reference;
 use gc_print::Command;
 use gc_undo::{Gap, History, Record, Selection, suggestions};
 
@@ -10,6 +11,7 @@ use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
 use crate::cluster::daemon::Daemon;
 use crate::commands::shared::past::{Sources, journal, print, table};
+use crate::commands::shared::volumes::advise_restoring;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::style::Style;
@@ -40,13 +42,20 @@ pub(super) fn explain(
         [name] => out.tell(&format!("{name} exists, and is not being deleted.")),
         names => out.tell(&format!("{} exist, and are not being deleted.", out.style.list(names))),
     }
+    let mut has_volume = false;
+    for wanted in
+        selection.types.iter().filter(|it| it.is_core("PersistentVolumeClaim") && !it.name.is_empty())
+    {
+        let claim = Reference::new("", &wanted.kind, selection.namespace_of(wanted), &wanted.name);
+        has_volume |= advise_restoring(cluster, &claim, out);
+    }
     let suggested = suggestions(history);
     for record in suggested.iter().take(SUGGESTIONS_MAX) {
         let when = print::ago(history.period(record), history.now_s);
         let text = format!("{} was deleted {when}. To take that back:", print::subject(record));
         out.advise(&text, print::undo_command(record));
     }
-    if suggested.is_empty() || SUGGESTIONS_MAX < suggested.len() {
+    if suggested.is_empty() && !has_volume || SUGGESTIONS_MAX < suggested.len() {
         show_others(cluster, history, out);
     }
     let mut missing = selection.missing(&[]);

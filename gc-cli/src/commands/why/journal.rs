@@ -1,24 +1,16 @@
-//! `kubectl gc why` for an object that does not exist any more: asks gc-daemon's journal why it was deleted (X1b).
+//! Finds the entry of gc-daemon's journal for an object that does not exist any more (X1b).
 
 use gc_core::Target;
-use gc_core::journal::{ActionName, DELETED_OBJECTS_MAX, DeletionRecord, Deletions, ReasonName, Record};
-use gc_print::Block;
-use serde_json::json;
+use gc_core::journal::{ActionName, DELETED_OBJECTS_MAX, Deletions, Record};
 
-use crate::args::Format;
+use crate::cluster::ClusterView;
 use crate::cluster::connection::Connection;
 use crate::cluster::daemon::{self, Daemon};
 use crate::cluster::port_forward::PortForward;
-use crate::cluster::{Cluster, ClusterView};
-use crate::commands::shared::audit::{self, WHY_MISSING};
 use crate::output::failure::Failure;
-use crate::output::report::Report;
-use crate::output::text::{self, printable};
 
 /// How far back the journal is searched for an object of a type that is not served: a week.
 const UNSERVED_WITHIN_S: u64 = 7 * 86_400;
-/// Without `--daemon`, only an object that is at most a day old is checked for a predecessor.
-const RECREATED_WITHIN_S: i64 = 86_400;
 
 /// An object that does not exist.
 pub(crate) enum Deleted<'a> {
@@ -66,14 +58,13 @@ pub(super) fn deletion_of(
     Ok(record.clone())
 }
 
-/// Explains the deletion of an object whose type is no longer served. `words` are `TYPE/NAME` or `TYPE NAME`. Returns
-/// `None`, and prints nothing, if the type is served or no journal knows such an object.
-pub(crate) fn why_unserved(
+/// The deletion of an object whose type is no longer served. `words` are `TYPE/NAME` or `TYPE NAME`. `None` if the type
+/// is served, or if no journal knows such an object.
+pub(super) fn deletion_of_unserved(
     cluster: &ClusterView,
     words: &[String],
     connection: &Connection,
-    out: &mut Report<'_>,
-) -> Option<()> {
+) -> Option<Record> {
     let (type_name, name) = match words {
         [word] => word.split_once('/')?,
         [type_name, name] => (type_name.as_str(), name.as_str()),
@@ -89,38 +80,20 @@ pub(crate) fn why_unserved(
         let newest = found.objects.iter().rfind(|it| ["", &cluster.namespace].contains(&&*it.namespace))?;
         daemon.get(&daemon::path("/debug/journal", &[("uid", &newest.uid)])).ok()
     })?;
-    report(cluster, deletion_among(&records)?, out);
-    Some(())
+    deletion_among(&records).cloned()
 }
 
-/// One line about an earlier object with the name of `target`, whose UID is `uid` and which was created at `created_s`.
-/// `None` if there was none, or if no journal can be read.
-pub(crate) fn earlier_object(
+/// The deletion of an earlier object with the name of `target`, whose own UID is `uid`.
+pub(super) fn earlier_deletion(
     cluster: &ClusterView,
     connection: &Connection,
     target: &Target,
     uid: &str,
-    created_s: i64,
-) -> Option<String> {
-    // Reaching gc-daemon starts `kubectl port-forward`. That is too slow for many objects, and seldom useful for old
-    // ones.
-    if cluster.daemon.is_none() && (cluster.selects_many || created_s < cluster.now_s() - RECREATED_WITHIN_S)
-    {
-        return None;
-    }
+) -> Option<Record> {
     let mut records: Vec<Record> =
         with_daemon(cluster, connection, |daemon| daemon.get(&path_of(target)).ok())?;
     records.retain(|record| record.uid != uid);
-    let record = deletion_among(&records)?;
-    let why = match record.causes.last() {
-        Some(root) if root.was_observed => format!(", because {} was deleted", name_of(root)),
-        Some(root) => format!(", because {} did not exist", name_of(root)),
-        None => String::new(),
-    };
-    let Record { uid, time, .. } = record;
-    Some(printable(&format!(
-        "An earlier object of this name, with the UID {uid}, was deleted at {time}{why}."
-    )))
+    deletion_among(&records).cloned()
 }
 
 /// Calls `ask` with the gc-daemon of `--daemon` or of the cluster, if there is one.
@@ -161,18 +134,6 @@ fn deletion_among(records: &[Record]) -> Option<&Record> {
     Some(records.iter().find(is_own).or_else(first_observed).unwrap_or(newest))
 }
 
-pub(super) fn report(cluster: &Cluster, record: &Record, out: &mut Report<'_>) {
-    out.separate();
-    match out.format {
-        Format::Text => write(cluster, record, out),
-        _ => out.add(json!({ "deletion": record })),
-    }
-}
-
-fn name_of(cause: &DeletionRecord) -> String {
-    text::name(&cause.kind, &cause.api_version, "", &cause.name, "")
-}
-
 /// Whether the journal record shows that its object was deleted.
 fn is_deletion(record: &Record) -> bool {
     match record.action {
@@ -183,48 +144,5 @@ fn is_deletion(record: &Record) -> bool {
         ActionName::Delete => !record.gone.is_empty() || record.answer == "accepted",
         ActionName::WouldDelete => !record.gone.is_empty(),
         ActionName::PatchOwnerReferences | ActionName::PatchFinalizers => false,
-    }
-}
-
-fn write(cluster: &Cluster, record: &Record, out: &mut Report<'_>) {
-    let name = |api_version: &str, kind: &str, name: &str| text::name(kind, api_version, "", name, "");
-    let object = match cluster.resource_named(&record.resource) {
-        Some(resource) => name(&resource.api_version(), &resource.kind, &record.name),
-        None => format!("{}/{}", record.resource, record.name),
-    };
-    let owners = record.owners.iter().map(|owner| name(&owner.api_version, &owner.kind, &owner.name));
-    let owners = owners.collect::<Vec<_>>().join(", ");
-    let by_others = "by a user or a controller, not by the garbage collector";
-    let why = match (record.causes.first(), record.reason) {
-        (_, ReasonName::Expired) => ", because it had finished and its time to live was over".to_owned(),
-        (Some(cause), _) if cause.was_observed => format!(", because {} was deleted", name_of(cause)),
-        (Some(cause), _) => format!(", because its owner {} did not exist", name_of(cause)),
-        (None, ReasonName::NamespaceDeleted) => ", because its namespace was deleted".to_owned(),
-        (None, ReasonName::Owners) => format!(", because its owners did not exist: {owners}"),
-        (None, _) if owners.is_empty() => format!(" {by_others}"),
-        (None, _) => format!(" {by_others}. Its owner was {owners}"),
-    };
-    out.lines("", &format!("{object} was deleted at {}{why}.", record.time));
-    let Some(first) = record.causes.last() else { return };
-    let deletions = record.causes.iter().rev().filter(|cause| cause.was_observed);
-    let deletions = deletions.map(|cause| vec![cause.time.clone(), name_of(cause)]);
-    let heading = vec!["TIME".to_owned(), "DELETED".to_owned()];
-    let rows = std::iter::once(heading).chain(deletions).chain([vec![record.time.clone(), object]]);
-    out.blank();
-    out.table("", &rows.collect::<Vec<_>>());
-    let (first_name, time) = (name_of(first), &first.time);
-    let advice = if first.was_observed {
-        format!("A user or a controller deleted {first_name}. The API server's audit log at {time} says who.")
-    } else {
-        format!("The journal has no deletion of {first_name}: {WHY_MISSING}.")
-    };
-    out.blank();
-    out.lines("", &advice);
-    if let Some(resource) =
-        cluster.kinds.resolve(&first.api_version, &first.kind).filter(|_| first.was_observed)
-    {
-        let namespace = if resource.namespaced { record.namespace.as_str() } else { "" };
-        let query = audit::query(&resource.to_string(), namespace, &first.name);
-        out.push(Block::Table("  ", vec![vec![query]]));
     }
 }

@@ -1,19 +1,22 @@
 //! `kubectl gc why` and `kubectl gc stuck`. gc-why diagnoses; this module selects the objects, and prints the answers.
 
+mod gone;
 mod journal;
 mod print;
-mod recent;
 pub(crate) mod snapshot;
 mod undo;
 
 use std::path::PathBuf;
 
-use gc_api::ObjectId;
+use gc_api::{ObjectExt, ObjectId};
 use gc_client::Error;
 use gc_core::Target;
-use gc_core::explain::ObjectHistory;
+use gc_core::journal::Record;
+use gc_undo::{History, Selection, Wanted};
 use gc_why::{Answer, Diagnosis, Facts, Question, Subject};
+use serde_json::json;
 
+use self::gone::Gone;
 use self::journal::Deleted;
 use self::print::print;
 use crate::args::{Format, Objects};
@@ -21,10 +24,15 @@ use crate::cluster::connection::Connection;
 use crate::cluster::daemon::Daemon;
 use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::diagnosis::{diagnose_with_backlog, new_facts};
-use crate::commands::shared::past::Sources;
+use crate::commands::shared::past::{self, Sources};
+use crate::commands::shared::volumes::advise_restoring;
 use crate::output::failure::{Failure, Kind};
 use crate::output::report::Report;
+use crate::output::style::Style;
 use crate::select::selector::{Selected, select};
+
+/// Without `--daemon`, only an object that is at most a day old is checked for a predecessor.
+const RECREATED_WITHIN_S: i64 = 86_400;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Flags {
@@ -51,34 +59,28 @@ pub(crate) fn why(
 ) -> Result<bool, Failure> {
     cluster.daemon = flags.daemon.as_deref().filter(|url| !url.is_empty()).map(Daemon::new).transpose()?;
     let mut facts = new_facts(cluster);
-    let mut notes: Vec<Option<String>> = Vec::new();
+    let mut selected: Vec<Selected> = Vec::new();
+    // A snapshot cannot repeat what the past says.
+    let reads_past = flags.snapshot.is_none();
     let (subjects, missing): (Vec<Subject>, _) = match select(cluster, &flags.objects, out) {
         Ok(selection) => {
             out.has_items = cluster.selects_many;
-            for Selected { target, meta, object } in &selection.found {
-                let created_s = object.as_ref().and_then(|it| ObjectHistory::new(it).created_s);
-                let ask =
-                    |created_s| journal::earlier_object(cluster, connection, target, &meta.uid, created_s);
-                let is_text = out.format == Format::Text;
-                notes.push(created_s.filter(|_| is_text).and_then(ask));
-            }
-            // A snapshot cannot repeat this.
-            if out.format == Format::Text && flags.snapshot.is_none() {
-                undo::offer_first(&selection.found, out);
-                undo::name_old_disks(cluster, &selection.found, out);
+            if out.format == Format::Text && reads_past {
+                selected.clone_from(&selection.found);
+                undo::offer_first(cluster, &selected, out);
             }
             let subjects = selection.found.into_iter().map(|it| existing(cluster, it, &mut facts));
             (subjects.collect(), selection.missing)
         }
-        Err(Failure { kind: Kind::UnknownUid(uid), .. }) if flags.snapshot.is_none() => {
-            journal::report(cluster, &journal::deletion_of(cluster, &Deleted::Uid(&uid), connection)?, out);
+        Err(Failure { kind: Kind::UnknownUid(uid), .. }) if reads_past => {
+            let entry = journal::deletion_of(cluster, &Deleted::Uid(&uid), connection)?;
+            explain_entry(cluster, &entry, out);
             return Ok(false);
         }
-        Err(failure)
-            if failure.kind == Kind::Failed && failure.request().is_none() && flags.snapshot.is_none() =>
-        {
-            let told = journal::why_unserved(cluster, &flags.objects.words, connection, out);
-            return told.ok_or(failure).map(|()| false);
+        Err(failure) if failure.kind == Kind::Failed && failure.request().is_none() && reads_past => {
+            let entry = journal::deletion_of_unserved(cluster, &flags.objects.words, connection);
+            explain_entry(cluster, &entry.ok_or(failure)?, out);
+            return Ok(false);
         }
         Err(failure) => (vec![unconvertible(cluster, &failure).ok_or(failure)?], Vec::new()),
     };
@@ -92,11 +94,14 @@ pub(crate) fn why(
     let (found, gone) = diagnoses.split_at(diagnoses.len() - missing.len());
     for (index, diagnosis) in found.iter().enumerate() {
         print(diagnosis, out.style.for_diagnosis(), out);
-        if let Some(Some(line)) = notes.get(index) {
-            out.blank();
-            out.lines("", line);
+        if let Some(object) = selected.get(index)
+            && !explain_predecessor(cluster, flags, connection, object, out)
+            && !cluster.selects_many
+        {
+            undo::name_old_disks(cluster, &object.target, out);
         }
     }
+    undo::offer_last(cluster, &selected, out);
     advise_freeing(found, out);
     for ((target, error), diagnosis) in missing.into_iter().zip(gone) {
         // Without `--daemon`, each look at the journal starts `kubectl port-forward`, which is too slow for many.
@@ -104,7 +109,9 @@ pub(crate) fn why(
             true => Err(error.into()),
             false => explain_deletion(cluster, flags, connection, &target, diagnosis, out),
         };
-        if told.is_err() || (diagnosis.has_cause() && out.format == Format::Text) {
+        // The cause of the deletion includes what the event of the garbage collector says.
+        let adds_cause = diagnosis.has_cause() && !diagnosis.has_owner_elsewhere();
+        if told.is_err() || (adds_cause && out.format == Format::Text) {
             print(diagnosis, out.style.for_diagnosis(), out);
         } else if out.format == Format::Text {
             // An event often says who has deleted the object, as for an evicted pod.
@@ -126,17 +133,73 @@ fn explain_deletion(
     diagnosis: &Diagnosis,
     out: &mut Report<'_>,
 ) -> Result<(), Failure> {
-    let noted = journal::deletion_of(cluster, &Deleted::Named(target), connection);
-    // A snapshot cannot repeat what the past says.
-    let reads_past = !cluster.selects_many && flags.snapshot.is_none() && !diagnosis.has_cause();
-    if reads_past
-        && let Ok(sources) = Sources::find(cluster, connection, flags.daemon.as_deref())
-        && recent::why_it_was_deleted(cluster, &sources, target, noted.as_ref().ok(), diagnosis, out)
-            .is_some()
-    {
-        return Ok(());
+    let entry = journal::deletion_of(cluster, &Deleted::Named(target), connection);
+    let reads_past = !cluster.selects_many && flags.snapshot.is_none();
+    let history = reads_past.then(|| read_history(cluster, flags, connection, target, out.style)).flatten();
+    let gone = Gone::new(cluster, history.as_ref(), entry.as_ref().ok(), Some(diagnosis));
+    match &gone {
+        Some(gone) if out.format == Format::Text => gone.write(cluster, out),
+        Some(gone) => {
+            let mut answer = diagnosis.to_json(out.style.for_diagnosis());
+            if !diagnosis.has_cause() {
+                answer = answer.get("notes").map_or(json!({}), |notes| json!({ "notes": notes }));
+            }
+            answer["deletion"] = gone.to_json(cluster);
+            out.add(answer);
+        }
+        None => {}
     }
-    noted.map(|noted| journal::report(cluster, &noted, out))
+    let is_forgotten_claim =
+        target.resource.kind == "PersistentVolumeClaim" && !gone.as_ref().is_some_and(Gone::can_be_undone);
+    let has_volume =
+        reads_past && is_forgotten_claim && advise_restoring(cluster, &id_of(target, "").reference(), out);
+    if gone.is_some() || has_volume && out.format == Format::Text { Ok(()) } else { entry.map(drop) }
+}
+
+/// Explains a deletion that only the journal is asked about.
+fn explain_entry(cluster: &Cluster, entry: &Record, out: &mut Report<'_>) {
+    match Gone::new(cluster, None, Some(entry), None) {
+        Some(gone) if out.format == Format::Text => gone.write(cluster, out),
+        Some(gone) => out.add(json!({ "deletion": gone.to_json(cluster) })),
+        None => {}
+    }
+}
+
+/// Says why an earlier object with the name of `selected` was deleted. Returns whether it offers `undo`.
+fn explain_predecessor(
+    cluster: &ClusterView,
+    flags: &Flags,
+    connection: &Connection,
+    Selected { target, meta, object }: &Selected,
+    out: &mut Report<'_>,
+) -> bool {
+    let Some(created_s) = object.as_ref().and_then(ObjectExt::created_s) else { return false };
+    // Searching the past, and starting `kubectl port-forward`, is too slow for many objects, and seldom useful for old ones.
+    let is_worth_searching = !cluster.selects_many && cluster.now_s() - RECREATED_WITHIN_S <= created_s;
+    if !is_worth_searching && cluster.daemon.is_none() {
+        return false;
+    }
+    let entry = journal::earlier_deletion(cluster, connection, target, &meta.uid);
+    // A terminating object would itself be the newest in the history.
+    let reads_past = is_worth_searching && !meta.being_deleted;
+    let history = reads_past.then(|| read_history(cluster, flags, connection, target, out.style)).flatten();
+    Gone::new(cluster, history.as_ref(), entry.as_ref(), None)
+        .is_some_and(|gone| gone.write_as_earlier(cluster, out))
+}
+
+/// The deleted objects with the name of `target`, and what can have taken them along. `None` if nothing can be listed.
+fn read_history(
+    cluster: &Cluster,
+    flags: &Flags,
+    connection: &Connection,
+    target: &Target,
+    style: &Style,
+) -> Option<History> {
+    let sources = Sources::find(cluster, connection, flags.daemon.as_deref()).ok()?;
+    let mut selection = Selection::default();
+    selection.types = vec![Wanted::new(&target.resource, &target.name)];
+    selection.namespace.clone_from(&target.namespace);
+    Some(past::search(cluster, &sources, selection, style))
 }
 
 /// Prints what blocks each terminating object, grouped by cause, oldest first. Returns whether any is terminating.

@@ -1,9 +1,11 @@
 //! When `why` offers `undo` for an object that exists.
 
 use gc_api::ObjectExt;
-use gc_core::explain::CLAIM_FINALIZER;
+use gc_core::Target;
+use gc_core::explain::{CLAIM_FINALIZER, VOLUME_FINALIZER};
 use gc_loss::volume::{Volume, keys};
 use gc_print::Command;
+use gc_undo::Record;
 use serde_json::Value;
 
 use crate::cluster::Cluster;
@@ -11,27 +13,68 @@ use crate::commands::shared::volumes::expiry;
 use crate::output::report::Report;
 use crate::select::selector::Selected;
 
+/// `kubectl gc deleted` lists the deletions of this period, and offers to take them back.
+const RECENT_S: i64 = 3_600;
+
 /// These deletions wait because data is in use, so the fix that follows is the one that loses it.
-pub(super) fn offer_first(selected: &[Selected], out: &mut Report<'_>) {
-    let has_data = |object: &&Value| {
-        let is_claim =
-            object.finalizers().any(|name| name == CLAIM_FINALIZER) && object["status"]["phase"] == "Bound";
-        object.is_terminating() && (is_claim || gc_restore::is_deletion_refused(object))
-    };
-    let objects = Vec::from_iter(selected.iter().filter_map(|it| it.object.as_ref()).filter(has_data));
-    let Some(first) = objects.first() else { return };
-    let mut command = Command::plugin("undo");
-    if objects.iter().all(|object| object.namespace() == first.namespace()) {
-        command = command
-            .words(objects.iter().map(|it| it.reference().type_and_name()))
-            .namespace(first.namespace());
+pub(super) fn offer_first(cluster: &Cluster, selected: &[Selected], out: &mut Report<'_>) {
+    let text = "If this deletion is a mistake, stop or delete nothing, and run at once:";
+    let objects = Vec::from_iter(objects(selected).filter(|object| is_losing_data(object)));
+    if !objects.is_empty() {
+        out.advise(text, command(&objects));
+    } else if let [Selected { target, .. }] = selected
+        && target.resource.kind == "PersistentVolumeClaim"
+        && is_terminating_namespace(cluster, &target.namespace)
+    {
+        // A namespace deletes its claims only after its pods.
+        out.advise(text, Command::plugin("undo").word(&format!("namespace/{}", target.namespace)));
     }
-    out.advise("If this deletion is a mistake, stop or delete nothing, and run at once:", command);
+}
+
+/// Any other recent deletion can be taken back too.
+pub(super) fn offer_last(cluster: &Cluster, selected: &[Selected], out: &mut Report<'_>) {
+    let recent =
+        Vec::from_iter(objects(selected).filter(|object| is_recent_deletion(object, cluster.now_s())));
+    if !recent.is_empty() && !objects(selected).any(is_losing_data) {
+        out.advise("If this deletion is a mistake:", command(&recent));
+    }
+}
+
+fn is_recent_deletion(object: &Value, now_s: i64) -> bool {
+    // The diagnosis of a volume in the trash has the command already, for its claim.
+    let is_in_trash = object.is("", "PersistentVolume") && Volume::new(object).is_in_trash;
+    Some(now_s - RECENT_S) <= object.deleted_s() && !Record::listed(object, 0).is_routine && !is_in_trash
+}
+
+fn objects(selected: &[Selected]) -> impl Iterator<Item = &Value> {
+    selected.iter().filter_map(|it| it.object.as_ref())
+}
+
+fn is_losing_data(object: &Value) -> bool {
+    let is_protected = object.finalizers().any(|name| [CLAIM_FINALIZER, VOLUME_FINALIZER].contains(&name));
+    let is_in_use = is_protected && object["status"]["phase"] == "Bound";
+    object.is_terminating() && (is_in_use || gc_restore::is_deletion_refused(object))
+}
+
+/// The answer is complete without this, and a tenant may not read namespaces.
+fn is_terminating_namespace(cluster: &Cluster, name: &str) -> bool {
+    let Some(namespaces) = cluster.built_in("", "namespaces") else { return false };
+    cluster.client.read(namespaces, "", name).is_ok_and(|namespace| namespace.being_deleted)
+}
+
+/// Names the objects if they are in one namespace. Otherwise `undo` lets the user choose.
+fn command(objects: &[&Value]) -> Command {
+    let namespace = objects.first().map_or("", |first| first.namespace());
+    if objects.iter().any(|object| object.namespace() != namespace) {
+        return Command::plugin("undo");
+    }
+    Command::plugin("undo")
+        .words(objects.iter().map(|it| it.reference().type_and_name()))
+        .namespace(namespace)
 }
 
 /// A claim or a namespace that a sync has made again looks healthy, while its old disks expire.
-pub(super) fn name_old_disks(cluster: &Cluster, selected: &[Selected], out: &mut Report<'_>) {
-    let [Selected { target, .. }] = selected else { return };
+pub(super) fn name_old_disks(cluster: &Cluster, target: &Target, out: &mut Report<'_>) {
     let (namespace, claim) = match &*target.resource.to_string() {
         "namespaces" => (&target.name, None),
         "persistentvolumeclaims" => (&target.namespace, Some(&target.name)),

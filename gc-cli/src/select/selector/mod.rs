@@ -33,6 +33,7 @@ pub(crate) struct Selection {
     pub(crate) kept: Vec<Uid>,
 }
 
+#[derive(Clone)]
 pub(crate) struct Selected {
     pub(crate) target: Target,
     pub(crate) meta: ObjectMeta,

@@ -150,7 +150,7 @@ fn causes(tab: &mut Tab) -> Result<(), Box<dyn Error>> {
 fn namespace_filter(tab: &mut Tab) -> Result<(), Box<dyn Error>> {
     tab.enter("namespace", "tenants")?;
     tab.wait_for("held", "Show all 24")?;
-    tab.wait_for("waiting", "Nothing is stuck in tenants")?;
+    tab.wait_for("quiet", "Nothing is stuck in tenants")?;
     tab.wait_for("deletions", "24 objects in tenants")?;
     tab.wait_for("found", "No object in tenants has this name")?;
     tab.wait_for("verdict", "50 deletions are held and 2 objects are still terminating")?;

@@ -41,8 +41,11 @@ pub fn run() -> Result<(), Box<dyn Error>> {
     let collector = Collector::start_with(&server.url(), directory.path(), &FLAGS)?;
     let mut tab =
         Tab::open(directory.path(), &format!("http://127.0.0.1:{}/ui?cluster=prod-eu", collector.port))?;
-    tab.wait_for("verdict", "Everything is well")?;
-    tab.wait_for_count("section[hidden]", 2)?;
+    // gc-daemon has only just started, and cannot read the past.
+    tab.wait_for("verdict", "nothing is stuck. Deletions before")?;
+    tab.wait_for_count("#verdict[data-level=good]", 0)?;
+    tab.wait_for("quiet", "No deletion is held. Nothing is stuck.")?;
+    tab.wait_for_count("section:not([hidden])", 1)?;
 
     let send = |request: Request| server.with(|server| drop(server.handle(Timestamp::now(), &request)));
     send(Request::new(Method::Delete, "/apis/apps/v1/namespaces/billing/deployments/postgres"));
@@ -59,7 +62,7 @@ pub fn run() -> Result<(), Box<dyn Error>> {
     }
     tab.wait_for("verdict", "2 volumes were destroyed and 1 claim is being deleted.")?;
     tab.wait_for("gone", "Volume of shop/orders-0destroyed, with its disk")?;
-    tab.wait_for("savable", "kubectl gc why persistentvolumeclaim/ledger-0 -n shop")?;
+    tab.wait_for("savable", "kubectl gc undo namespace/shop")?;
     tab.wait_for("savable", "1 held deletion has data")?;
     tab.wait_for("waiting", "PersistentVolumeClaim shop/ledger-0HoldsNamespace shop")?;
     tab.wait_for_count("figure", 1)?;
@@ -88,7 +91,7 @@ fn backlog_hides_nothing(server: &Front, tab: &mut Tab) -> Result<(), Box<dyn Er
     tab.enter("namespace", "billing")?;
     tab.wait_for_count(".holds li", 1)?;
     tab.enter("namespace", "quiet")?;
-    tab.wait_for("held", "None in quiet.")
+    tab.wait_for("quiet", "No deletion is held in quiet.")
 }
 
 /// An observer knows neither whether Rook runs, nor anything about an owner that it may not read.
@@ -115,7 +118,7 @@ pub fn without_opinion() -> Result<(), Box<dyn Error>> {
     )?;
     let mut tab = Tab::open(directory.path(), &format!("http://127.0.0.1:{}/ui", collector.port))?;
     tab.wait_for("verdict", "could not be checked")?;
-    tab.wait_for("problems", "None among the objects that are read.")?;
+    tab.wait_for("quiet", "The objects that are read have no other problem.")?;
     tab.wait_for("waiting", "kubectl gc why configmap/monitors -n shop")?;
     tab.wait_for("savable", "Claim shop/unbound")?;
     tab.wait_until(

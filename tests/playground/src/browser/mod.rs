@@ -3,6 +3,7 @@
 mod accident;
 mod data;
 mod large;
+mod past;
 mod tab;
 
 use std::env;
@@ -17,6 +18,7 @@ pub fn run() -> Result<(), Box<dyn Error>> {
     accident::in_dry_run()?;
     data::run()?;
     data::without_opinion()?;
+    past::run()?;
     large::run()?;
     println!("The live page works in Chromium. Screenshots: {}", tab::screenshots()?.display());
     Ok(())

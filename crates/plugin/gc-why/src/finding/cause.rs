@@ -112,8 +112,8 @@ pub(crate) enum TrashState {
     Legacy,
     /// It is kept, and a pending claim may need its storage.
     InTheWay,
-    /// A person has retained it, but a new claim may get its storage.
-    Exposed,
+    /// It is released, and has the policy Retain from a person or its class.
+    Retained,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -159,7 +159,7 @@ impl Cause {
                         | TrashState::Reserved
                         | TrashState::Legacy
                         | TrashState::InTheWay
-                        | TrashState::Exposed
+                        | TrashState::Retained
                 )
             )
     }

@@ -130,8 +130,10 @@ pub(crate) enum Evidence {
     OwnsItsClaim,
     /// The pod has got its reference after the deletion of this owner.
     LateReference(ObjectId),
+    /// A VolumeAttachment exists. Its status says whether the volume is attached.
     Attached {
         node: String,
+        is_attached: bool,
         lost: Option<LostNode>,
     },
     Budget {

@@ -245,6 +245,8 @@ pub(crate) enum Step {
     BringNodeBack(String),
     TaintNode(String),
     Detach(ObjectId),
+    /// For an attachment whose volume is not attached.
+    DeleteAttachment(ObjectId),
     FindMounts(String),
     /// With a pod that is not ready, or else the namespace.
     RepairBudgetPods(Option<ObjectId>, String),

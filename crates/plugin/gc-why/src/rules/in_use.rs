@@ -89,8 +89,15 @@ fn add_removal_of_users(facts: &Facts, finding: &mut Finding, sample: &[&Value],
 /// Kubernetes deletes a VolumeAttachment when the node no longer uses the volume. A user should not.
 fn attached(facts: &Facts, finding: &mut Finding, attachment: &Value) {
     let (node, lost) = (attachment.text("spec.nodeName"), lost_node(facts, attachment));
-    finding.note(Evidence::Attached { node: node.into(), lost });
-    let Some(lost) = lost else { return finding.advise(Step::FindMounts(node.into())) };
+    let is_attached = attachment["status"]["attached"] != false;
+    finding.note(Evidence::Attached { node: node.into(), is_attached, lost });
+    let Some(lost) = lost else {
+        finding.advise(Step::FindMounts(node.into()));
+        if !is_attached {
+            finding.advise(Step::DeleteAttachment(ObjectId::of(attachment)));
+        }
+        return;
+    };
     advise_on_node(finding, node, lost);
     if lost == LostNode::Gone {
         finding.advise(Step::Detach(ObjectId::of(attachment)));

@@ -109,8 +109,8 @@ fn explain_state(facts: &Facts, object: &Value) -> Option<Finding> {
     }
     let is_retained =
         volume.policy == Reclaim::Retain && volume.phase == Phase::Released && !volume.is_terminating();
-    if is_retained && object[EXPOSED_FIELD] == true {
-        return Some(new_finding(TrashState::Exposed, &volume));
+    if is_retained {
+        return Some(retained(facts, &volume));
     }
     if volume.policy != Reclaim::Delete {
         return None;
@@ -212,6 +212,25 @@ fn retained_for_rescue(facts: &Facts, volume: &Volume<'_>, since: String) -> Fin
     } else if volume.claim.is_some() && waiting_claim(facts, volume).is_none() {
         finding.advise(Step::RestoreClaimOf(id_of(volume)));
         finding.advise(Step::AbandonRescue(id_of(volume)));
+    }
+    finding
+}
+
+fn retained(facts: &Facts, volume: &Volume<'_>) -> Finding {
+    let mut finding = new_finding(TrashState::Retained, volume);
+    if volume.claim.is_some() {
+        finding.advise(Step::RestoreClaimOf(id_of(volume)));
+    }
+    if volume.is_protected() || waiting_claim(facts, volume).is_some() {
+        return finding;
+    }
+    // A provisioner deletes only the disks that it has created.
+    if volume.object.annotation("pv.kubernetes.io/provisioned-by").is_some() {
+        advise_freeing(&mut finding, volume, &sharing(facts, volume), Advice::FreeReleased(Reclaim::Delete));
+    } else {
+        finding.advise(Step::Hint(
+            "to free it, delete the volume; its disk then stays in the storage system, because no provisioner has made it",
+        ));
     }
     finding
 }

@@ -14,7 +14,7 @@ fn trash_title(state: TrashState) -> &'static str {
         TrashState::Reserved => "Kept for a restore",
         TrashState::InTheWay => "Kept, and perhaps in the way of this claim",
         TrashState::WithoutDisk => "Only the object is kept",
-        TrashState::Exposed => "Retained",
+        TrashState::Retained => "Retained",
         TrashState::Legacy => "Retained by an earlier gc-daemon",
     }
 }

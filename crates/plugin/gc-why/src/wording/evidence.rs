@@ -151,9 +151,13 @@ pub(super) fn rows(view: &View, finding: &Finding, evidence: &Evidence) -> Vec<R
             view.name(owner)
         )),
         Evidence::OwnsItsClaim => Reason.says("the pod is deleted in the foreground, and uses a claim that it owns"),
-        Evidence::Attached { node, lost: None } => Reason.says(format!("the volume is attached to node {node}")),
-        Evidence::Attached { node, lost: Some(lost) } => {
-            Reason.says(format!("the volume is attached to node {node}, and {}", lost_node(node, *lost)))
+        Evidence::Attached { node, is_attached, lost } => {
+            let state = match is_attached {
+                true => format!("the volume is attached to node {node}"),
+                false => format!("an attachment for node {node} exists, although it reports the volume as not attached"),
+            };
+            let loss = lost.map(|lost| format!(", and {}", lost_node(node, lost)));
+            Reason.says(state + &loss.unwrap_or_default())
         }
         Evidence::Budget { pods, healthy, needed, expected } => Reason.says(format!(
             "{} cannot be evicted: {healthy} of {expected} pods of the PodDisruptionBudget are healthy, and it needs {needed}",

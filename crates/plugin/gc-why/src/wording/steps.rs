@@ -347,8 +347,9 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
             Command::kubectl("taint node").word(node).word("node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"),
         ),
         Step::Detach(attachment) => on("or, if the machine no longer exists, let the driver detach the volume", "delete", attachment),
+        Step::DeleteAttachment(attachment) => on("if no pod there needs the volume, delete the attachment", "delete", attachment),
         Step::FindMounts(node) => Fix.runs(
-            "it is detached when no pod on that node mounts it any more",
+            "the attachment goes when no pod on that node needs the volume any more",
             Command::kubectl("get pods -A").word(&format!("--field-selector=spec.nodeName={node}")),
         ),
         Step::RepairBudgetPods(pod, namespace) => Fix.runs(

@@ -109,6 +109,7 @@ impl Diagnosis {
             Fate::Trash(TrashState::Kept(fate)) => format!("is in the trash. Its data is {}.", fate.describe(self.view.now_s)),
             Fate::Trash(TrashState::WithoutDisk) => "has lost its claim and its disk.".into(),
             Fate::Trash(TrashState::Blocked) => "is in the trash, and is not freed. It needs manual action.".into(),
+            Fate::Trash(TrashState::Retained) => "has lost its claim, and stays because of its reclaim policy Retain.".into(),
             Fate::Trash(_) => "has lost its claim, but is not released.".into(),
             Fate::AfterHook => "is not deleted yet, because Helm waits for a hook.".into(),
             Fate::MissesPods => "is not being deleted, but pods are missing.".into(),

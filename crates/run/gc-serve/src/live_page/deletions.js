@@ -1,12 +1,14 @@
 // The deletions of the last hour, with the causes and counts of `kubectl gc deleted`. A cause opens the list of the
 // objects that went with it.
 
-import { button, command, html, note, number, plural, show, svg, time, title } from "./dom.js";
+import { button, command, html, note, number, plural, replaceBox, show, svg, time, title } from "./dom.js";
+import { readPast } from "./past.js";
 import { chosenNamespace, get } from "./server.js";
 
 /// The lengths of an open list. Each "Show more" takes the next one.
 const LIMITS = [10, 200, 2000, 8000];
 const CAUSES_MAX = 10;
+const PAST_ROWS_MAX = 12;
 /// More causes are read than shown, because the runs of CronJobs share one row.
 const CAUSES_READ = 200;
 /// /ui/deleted can read the journal's files. The pause after a request is this multiple of its duration, up to a limit.
@@ -18,6 +20,10 @@ const RUNS = "runs";
 
 /// A CronJob names its Jobs after the minute of their schedule.
 const isRun = ({ resource, name }) => resource === "jobs.batch" && /-[23]\d{7}$/.test(name);
+
+/// A cluster deletes objects of these resources all day.
+const ROUTINE = /^(pods|endpoints|events|leases|jobs|replicasets|controllerrevisions|endpointslices|certificatesigningrequests)(\.|$)/;
+const isRoutine = ({ resource }) => ROUTINE.test(resource);
 
 /// Spans the time from the first deletion to the last. One or two bars would say no more than the text.
 function chart({ start, stepSeconds, counts }) {
@@ -82,7 +88,7 @@ function objectsOf(cause, list) {
     refresh();
   };
   return [
-    objectList(list.objects.filter(({ uid }) => uid !== cause.uid)),
+    objectList(list.objects.filter(({ uid }) => uid !== cause.uid), !cause.wasObserved),
     rest > 0 ? note(`and ${number(rest)} more. `, next ? button(`more-${cause.uid}`, "Show more", more) : "") : "",
   ];
 }
@@ -99,47 +105,73 @@ function rows(key, name, details, count, content, action = "") {
     open.has(key) ? html("tr", {}, html("td", { colspan: 2, class: "along" }, content())) : "");
 }
 
-const reasons = { expired: ", its time to live had passed", owners: ", its owners are gone" };
+/// An object that has taken nothing along.
+function singleRow(name, details, action) {
+  return html("tbody", {}, html("tr", {},
+    html("th", { scope: "row" }, name, html("small", {}, details), action), html("td", { class: "count" }, "0")));
+}
+
+const place = ({ namespace }) => namespace && `in ${namespace} · `;
+
 function causeRows({ list, ...cause }) {
   const details = [
-    cause.namespace && `in ${cause.namespace} · `,
+    place(cause),
     time(cause.time),
-    cause.wasObserved ? reasons[cause.reason] ?? "" : ", an owner that does not exist",
+    cause.reason === "expired" ? ", its time to live had passed" : "",
     cause.isTerminating ? " · still terminating" : "",
     cause.lost > 0 ? ` · at least ${number(cause.lost)} more are no longer in the journal` : "",
+    cause.explanation ? ` · For each: ${cause.explanation}` : "",
   ];
-  return rows(cause.uid, title({ ...cause, namespace: "" }), details, cause.count, () => objectsOf(cause, list),
+  const name = title({ ...cause, namespace: "" });
+  return rows(cause.uid, cause.wasObserved ? name : `Dependents of ${name}`, details, cause.count, () => objectsOf(cause, list),
     cause.wasObserved ? undo(cause) : "");
 }
 
-function render({ error, namespace, count, since, timeline, causes, causeCount, others, otherCount }) {
+/// A row of `kubectl gc deleted`.
+function pastRows(row) {
+  const first = row.release ? `Helm release ${row.release}` : title({ ...row, namespace: "" });
+  const name = row.rootCount > 1 ? `${first} and ${number(row.rootCount - 1)} more` : first;
+  const details = [place(row), time(row.time), row.isTerminating ? " · still terminating" : "", row.explanation ? ` · ${row.explanation}` : ""];
+  const action = row.command ? command(row.command) :
+    html("small", {}, row.isForgotten ? "the API server has forgotten it" : "it exists again");
+  if (row.uids.length === 1) return singleRow(name, details, action);
+  const rest = row.uids.length - row.objects.length;
+  const content = () => [objectList(row.objects), rest > 0 ? note(`and ${number(rest)} more`) : ""];
+  return rows(row.uid, name, details, row.uids.length - row.rootCount, content, action);
+}
+
+function render({ error, namespace, count, since, timeline, causes, causeCount, others, otherCount, past }) {
   if (error) return note(error);
   if (count === undefined) return note("Loading…");
-  const where = namespace && ` in ${namespace}`;
-  // A page that is opened after an accident begins with an empty journal.
-  const earlier = note("To find earlier deletions, and take one back, run at once: ", command("kubectl gc undo"));
-  if (count + causes.length === 0) return [note(`No deletion was seen${where} since ${since}.`), earlier];
-  const newest = () => [objectList(others, true), otherCount > others.length ? note("These are the newest. To find another, search for its name.") : ""];
-  const runs = causes.filter(isRun);
-  const shown = causes.filter((cause) => !isRun(cause)).slice(0, CAUSES_MAX);
-  const hidden = causeCount - runs.length - shown.length;
+  // The past knows more than the journal, such as what Helm has taken along. But it is read only now and then.
+  const known = new Set(past.rows.flatMap((row) => row.uids));
+  const isNew = ({ uid }) => !known.has(uid);
+  const newCauses = causes.filter((cause) => isNew(cause) && !past.rows.some((row) => row.absentOwners.includes(cause.uid)));
+  const runs = newCauses.filter(isRun);
+  const named = newCauses.filter((cause) => !isRun(cause));
+  const singles = others.filter((object) => isNew(object) && !isRoutine(object));
+  const routine = others.filter((object) => isNew(object) && isRoutine(object));
+  const routineCount = routine.length + otherCount - others.length;
+  const hidden = causeCount - causes.length + Math.max(0, named.length - CAUSES_MAX) + Math.max(0, past.rows.length - PAST_ROWS_MAX);
+  const newest = () => [objectList(routine, true), otherCount > others.length ? note("These are among the newest. To find another, search for its name.") : ""];
   const pods = runs.reduce((sum, run) => sum + run.count, 0);
-return [
-    html("p", {}, html("strong", {}, plural(count, "object")), `${where} since ${since}`),
-    chart(timeline),
+  return [
     html("table", {},
-      html("thead", {}, html("tr", {}, html("th", { scope: "col" }, "Because this was deleted"), html("th", { scope: "col", class: "count" }, "Went with it"))),
-      shown.map(causeRows),
+      html("thead", {}, html("tr", {}, html("th", { scope: "col" }, "Deleted"), html("th", { scope: "col", class: "count" }, "Went with it"))),
+      past.rows.slice(0, PAST_ROWS_MAX).map(pastRows),
+      named.slice(0, CAUSES_MAX).map(causeRows),
+      singles.map((object) => singleRow(title({ ...object, namespace: "" }), [place(object), time(object.time)], undo(object))),
       runs.length > 0 ? rows(RUNS, "Runs of CronJobs", plural(runs.length, "Job"), pods, () => objectList(runs)) : "",
       hidden > 0 ? html("tbody", {}, html("tr", {},
-        html("td", { colspan: 2, class: "note" }, `and ${plural(hidden, "smaller cause")}`))) : "",
-      otherCount > 0 ? rows(OTHERS, causeCount > 0 ? "Other deletions" : "Single deletions", "not caused by another one", otherCount, newest) : ""),
-    earlier,
+        html("td", { colspan: 2, class: "note" }, `and ${plural(hidden, "more deletion")}; choose a namespace to see them`))) : "",
+      routineCount > 0 ? rows(OTHERS, "Other deletions", "not caused by another one", routineCount, newest) : ""),
+    count > 0 ? [note(`Seen since ${since}: ${plural(count, "object")}${namespace && ` in ${namespace}`}`), chart(timeline)] : "",
+    past.gaps.length > 0 ? note(past.gaps.join(" ")) : "",
   ];
 }
 
 /// Shows the deletions, and asks for them again if `version` has changed. Calls `onChange` when an answer arrives.
-/// Returns the answers so far for the whole cluster and for the chosen namespace.
+/// Returns the answers so far: of the journal for the whole cluster and for the chosen namespace, and of the past.
 export function showDeletions(version, onChange) {
   refresh = onChange;
   const [namespace, used] = [chosenNamespace(), new Map()];
@@ -151,6 +183,12 @@ export function showDeletions(version, onChange) {
   answers = used;
   // In minutes, so that the data does not change at each request.
   const since = chosen.since && time(Math.max(Date.parse(chosen.since), Date.parse(chosen.completeSince)));
-  show("deletions", { ...chosen, volumes: "", namespace, since, causes, open: [...open] }, render);
-  return { everywhere, chosen };
+  const noteworthy = [...everywhere.causes ?? [], ...everywhere.others ?? []].filter((object) => !isRoutine(object));
+  const past = readPast(JSON.stringify([noteworthy.map(({ uid }) => uid), everywhere.volumes?.counts]), onChange);
+  const chosenRows = past.rows.filter((row) => !namespace || row.namespaces.includes(namespace));
+  const isEmpty = chosen.count === 0 && causes.length + chosenRows.length === 0;
+  replaceBox("deletions", isEmpty ? [`No deletion was seen${namespace && ` in ${namespace}`}.`, ...past.gaps].join(" ") : undefined);
+  const data = { ...chosen, volumes: "", namespace, since, causes, past: { rows: chosenRows, gaps: past.gaps }, open: [...open] };
+  show("deletions", data, render);
+  return { everywhere, chosen, past };
 }

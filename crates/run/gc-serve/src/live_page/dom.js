@@ -29,12 +29,14 @@ export const note = (...text) => html("p", { class: "note" }, text);
 export const command = (...text) => html("code", { class: "command", tabindex: "0" }, text);
 export const withheld = (count) => note(`${number(count)} not shown, because you have no permission.`);
 
-/// The command that asks the plugin about an object. There is none if its name would need quotes in a shell.
-export function why({ apiVersion, kind, namespace, name }) {
+/// A command of the plugin for one object. There is none if its name would need quotes in a shell.
+function plugin(verb, { apiVersion, kind, namespace, name }) {
   const type = [kind.toLowerCase(), ...apiVersion.split("/").slice(0, -1)].join(".");
   const isPlain = /^[a-z][\w.-]*$/.test(type) && /^[\w.:-]+$/.test(name) && /^[\w-]*$/.test(namespace);
-  return isPlain ? command(`kubectl gc why ${type}/${name}${namespace && ` -n ${namespace}`}`) : "";
+  return isPlain ? command(`kubectl gc ${verb} ${type}/${name}${namespace && ` -n ${namespace}`}`) : "";
 }
+export const why = (object) => plugin("why", object);
+export const undo = (object) => plugin("undo", object);
 
 /// A button that looks like a link. Its `id` lets it keep the focus when the page is updated.
 export function button(id, text, onClick, attributes = {}) {
@@ -53,4 +55,13 @@ export function show(id, data, render) {
   const focused = element.contains(document.activeElement) && key(document.activeElement);
   element.replaceChildren(...present(render(data)));
   if (focused) [...element.querySelectorAll("a, button")].find((it) => key(it) === focused)?.focus({ preventScroll: true });
+}
+
+/// The sentences that stand for the empty boxes, by the IDs of these.
+const emptyBoxes = new Map();
+/// With a `sentence`, hides the box around `id`, and says that in a line at the end of the page. An empty one says nothing.
+export function replaceBox(id, sentence) {
+  byId(id).parentElement.hidden = sentence !== undefined;
+  emptyBoxes.set(id, sentence);
+  show("quiet", [...emptyBoxes.values()].filter((it) => it).join(" "), (text) => text);
 }

@@ -1,6 +1,6 @@
 // The deletions that --cascade-limit holds, or that a dry run would have held.
 
-import { button, byId, command, html, link, note, number, plural, show, time, withheld } from "./dom.js";
+import { button, byId, command, html, link, note, number, plural, replaceBox, show, time, withheld } from "./dom.js";
 import { chosenNamespace } from "./server.js";
 
 /// This many rows are shown until the user asks for all.
@@ -62,14 +62,14 @@ export function showHolds(status) {
   // Real holds need a decision, so they come first. All others go to the end of the page.
   const [section, place] = [byId("held").parentElement, byId(count > 0 && !isDryRun ? "first" : "last")];
   if (section.parentElement !== place) place.append(section);
+  const isEmpty = selected === 0 && items.length === 0;
+  const none = hasCascadeLimit || count > 0 ? `No deletion ${isDryRun ? "would be" : "is"} held${namespace && ` in ${namespace}`}.` : "";
+  replaceBox("held", isEmpty ? none : undefined);
   show("held", { count, selected, items, isDryRun, hasCascadeLimit, namespace, showsAll }, () => {
     if (selected > 0 && items.length === 0) return withheld(selected);
     const unlisted = selected > items.length ?
       note(`${number(selected - items.length)} more are not listed. Choose a namespace, or run `, html("code", {}, "kubectl gc held"), ".") : "";
-    if (items.length === 0) {
-      if (hasCascadeLimit || count > 0) return note(`None${namespace && ` in ${namespace}`}.`);
-      return note(`${isDryRun ? "Unknown" : "None"}, because --cascade-limit is not set.`);
-    }
+    if (isEmpty) return "";
     const toggle = () => {
       showsAll = !showsAll;
       showHolds(status);

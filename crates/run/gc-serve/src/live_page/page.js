@@ -8,7 +8,7 @@ import { showProblems } from "./problems.js";
 import { find } from "./search.js";
 import { address, chosenNamespace, readEvents, useToken } from "./server.js";
 import { showStuck, unread } from "./stuck.js";
-import { judgeVolumes, showVolumes } from "./volumes.js";
+import { judgeVolumes, showVolumes, withPast } from "./volumes.js";
 
 const RECONNECT_MS = 2000;
 
@@ -19,8 +19,20 @@ function showVerdict(level, text, secondLine = "") {
 
 const sentence = (parts) => parts.filter((part) => part).join(", ").replace(/, ([^,]*)$/, " and $1");
 
+/// Says what the page cannot know about the last hour. `isBlind` is set if it has seen nothing from before its start.
+function ignorance({ since, completeSince }, past) {
+  if (!since) return { isBlind: true, text: "" };
+  const known = [completeSince, past.since].filter((it) => it).map(Date.parse);
+  if (Math.min(...known) <= Date.parse(since)) return { isBlind: false, text: "" };
+  const text = `Deletions before ${time(Math.min(...known))} are unknown`;
+  return {
+    read: { isBlind: false, text: `${text}.` },
+    loading: { isBlind: true, text: "Earlier deletions are being read…" },
+  }[past.state] ?? { isBlind: true, text: `${text}; to find the last of them, run kubectl gc undo.` };
+}
+
 /// Data comes first. What a dry run would have held is no problem, so it is left out.
-function judge(status, problems, deletions) {
+function judge(status, problems, deletions, past) {
   const held = status.isDryRun ? 0 : status.heldCascades.count;
   // A busy cluster always has terminating objects, so they count only if one has waited for long.
   const stuck = status.terminatingCount && status.allTerminatingCount;
@@ -41,14 +53,15 @@ function judge(status, problems, deletions) {
     status.notReady ? ["bad", `Garbage is not collected: ${status.notReady}`] :
     status.writeAccess?.state === "denied" ? ["bad", `Permissions are missing: ${status.writeAccess.message}.`] :
     list ? ["warning", `Garbage is collected, but ${list}.`] : ["good", `Garbage is collected, and ${quiet}.`];
-  const incomplete = gaps && `Incomplete: ${gaps}.`;
-const { parts, isUrgent } = judgeVolumes(deletions.volumes);
+  const { isBlind, text: unknown } = ignorance(deletions, past);
+  const incomplete = [gaps && `Incomplete: ${gaps}.`, unknown].filter((part) => part).join(" ");
+  const { parts, isUrgent } = judgeVolumes(withPast(deletions.volumes, past, ""));
   if (parts.length > 0) {
     const rest = level !== "good" ? state : status.isDryRun ? "Only observing." : "";
     return showVerdict(isUrgent || level === "bad" ? "bad" : "warning", `${sentence(parts)}.`, [rest, incomplete].filter((part) => part).join(" "));
   }
-  const isWell = level === "good" && !status.isDryRun && deletions.volumes;
-  return showVerdict(level, isWell ? `Everything is well. ${state}` : state, incomplete);
+  const isWell = level === "good" && !status.isDryRun && !unknown && deletions.volumes;
+  return showVerdict(level === "good" && isBlind ? "none" : level, isWell ? `Everything is well. ${state}` : state, incomplete);
 }
 
 function showAbout({ cluster, version, leader }) {
@@ -75,9 +88,9 @@ function showLatest() {
   const { status, stuck, deletions } = latest;
   // The event shows when /ui/deleted may have a new answer. Its period also moves, so it is asked once a minute.
   const version = JSON.stringify([deletions.count, status.allTerminatingCount, stuck.causes.map(({ objects }) => objects), new Date().getMinutes()]);
-  const { everywhere, chosen } = showDeletions(version, showLatest);
-  showVolumes(chosen.volumes, status.isDryRun ? { items: [] } : status.heldCascades);
-  judge(status, showProblems(status), everywhere);
+  const { everywhere, chosen, past } = showDeletions(version, showLatest);
+  showVolumes(withPast(chosen.volumes, past, chosenNamespace()), status.isDryRun ? { items: [] } : status.heldCascades);
+  judge(status, showProblems(status), everywhere, past);
 }
 
 function update(event) {

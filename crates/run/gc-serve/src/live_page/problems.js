@@ -1,6 +1,6 @@
 // Everything that keeps objects from being deleted, other than holds and finalizers.
 
-import { html, note, number, show, time, withheld } from "./dom.js";
+import { html, note, number, replaceBox, show, time, withheld } from "./dom.js";
 
 /// Returns the number of problems.
 export function showProblems(status) {
@@ -16,7 +16,9 @@ export function showProblems(status) {
     ["is malformed", status.malformedObjects],
   ].filter(([, { count }]) => count > 0);
   const isPartial = status.watchedNamespace || status.ignoredKindCount;
-  show("problems", lists, () => lists.length === 0 ? note(isPartial ? "None among the objects that are read." : "There are none.") :
+  const none = isPartial ? "The objects that are read have no other problem." : "There is no other problem.";
+  replaceBox("problems", lists.length === 0 ? none : undefined);
+  show("problems", lists, () =>
     lists.map(([what, { count, items }]) => items.length === 0 ? withheld(count) : [
       items.map((it) => problem(it, what)),
       count > items.length ? note(`${number(count - items.length)} more of these are not listed.`) : "",

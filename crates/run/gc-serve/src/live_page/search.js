@@ -9,7 +9,7 @@ const DELETED_MAX = 10;
 function deletedObjects({ count, objects, causes }) {
   const row = (object) => {
     const cause = object.cause !== object.uid && causes.find(({ uid }) => uid === object.cause);
-    const because = cause ? `, because ${title(cause)} ${cause.wasObserved ? "was deleted" : "does not exist"}` : "";
+    const because = !cause ? "" : cause.wasObserved ? `, because ${title(cause)} was deleted` : `. ${cause.explanation}`;
     return html("li", {}, html("div", {}, title(object),
       html("small", {}, `${object.isTerminating ? "terminating since" : "deleted"} ${time(object.time)}${because}`)));
   };

@@ -19,7 +19,7 @@ async function request(address, signal) {
   const headers = token ? { Authorization: `Bearer ${token}` } : {};
   const response = await fetch(address, { headers, signal });
   if (response.status === 401) byId("login").hidden = false;
-  if (!response.ok) throw new Error((await response.text()).trim());
+  if (!response.ok) throw Object.assign(new Error((await response.text()).trim()), { status: response.status });
   return response;
 }
 

@@ -1,6 +1,6 @@
 // The objects that are being deleted, by what their metadata shows. Only the plugin reads enough to say why.
 
-import { html, link, note, number, plural, show, why, withheld } from "./dom.js";
+import { html, link, note, number, plural, replaceBox, show, why, withheld } from "./dom.js";
 import { chosenNamespace } from "./server.js";
 
 function age(seconds) {
@@ -48,7 +48,8 @@ export function showStuck({ count, causeCount, causes }, status) {
   const where = namespace && ` in ${namespace}`;
   const gaps = unread(status);
   const nothing = gaps ? `No stuck object was seen${where}, but ${gaps}.` : `Nothing is stuck${where}.`;
-  show("waiting", { count, causeCount, data, nothing }, () => count + data.length === 0 ? note(nothing) : [
+  replaceBox("waiting", count + data.length === 0 ? nothing : undefined);
+  show("waiting", { count, causeCount, data, where }, () => [
     html("p", {}, html("strong", {}, plural(count, "object")), `${where} ${count === 1 ? "is" : "are"} being deleted.`),
     data.map((cause) => cause.objects.length === 0 ? withheld(cause.count) : article(cause)),
     causeCount > data.length ? note(`and ${plural(causeCount - data.length, "other cause")}`) : "",

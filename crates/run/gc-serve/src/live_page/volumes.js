@@ -1,7 +1,8 @@
 // What has become of deleted claims and their volumes. Whether data is at risk, and what saves it, is left to the plugin.
 
-import { button, byId, command, html, link, note, number, path, plural, show, time, title, why } from "./dom.js";
+import { button, byId, html, link, note, number, path, plural, show, time, title, undo } from "./dom.js";
 import { hasData } from "./holds.js";
+import { isSameDisk } from "./past.js";
 
 /// This many rows of a list are shown until the user asks for all.
 const ROWS = 4;
@@ -22,6 +23,21 @@ const fates = {
   claimDeleted: "claim is gone",
 };
 const sum = (counts, names) => names.reduce((total, name) => total + (counts[name] ?? 0), 0);
+
+/// Adds the disks of the past in a namespace, which is empty for all. The journal is more up to date, but knows a
+/// volume's claim only if the volume is named after it.
+export function withPast({ counts = {}, items = [] } = {}, past, namespace) {
+  const all = { counts: { ...counts }, items: items.map((item) => ({ ...item })) };
+  for (const disk of past.volumes.filter(({ claim }) => !namespace || claim?.namespace === namespace)) {
+    const known = all.items.filter((item) => isSameDisk(item, disk));
+    known.forEach((item) => { item.claim ??= disk.claim; });
+    // The journal counts the disks that it does not name.
+    if (known.length > 0 || items.length < sum(counts, Object.keys(counts))) continue;
+    all.items.push(disk);
+    all.counts[disk.fate] = (all.counts[disk.fate] ?? 0) + 1;
+  }
+  return all;
+}
 
 /// The parts of the first line that concern data, and whether a user should act now.
 export function judgeVolumes({ counts = {}, items = [] } = {}) {
@@ -44,12 +60,14 @@ export function judgeVolumes({ counts = {}, items = [] } = {}) {
 function row({ time: since, fate, claim, volume, cause, keptUntil }) {
   const name = !claim ? `Volume ${volume.name}` : `${volume ? "Volume of" : "Claim"} ${path(claim)}`;
   const existing = !GONE.includes(fate) && (OF_CLAIMS.includes(fate) ? claim : volume);
+  // No claim can come back into a deleted namespace.
+  const deleted = cause?.kind === "Namespace" ? cause : fate === "volumeTerminating" ? volume : claim ?? volume;
   const details = [time(since), cause && `with ${title(cause)}`, keptUntil && `kept until ${time(keptUntil)}`];
   return html("li", { title: volume?.name ?? "" },
     html("div", {},
       existing ? link(existing, name) : html("b", {}, name),
       html("small", {}, html("strong", { class: fate }, keptUntil ? "volume is in the trash" : fates[fate]), details.map((detail) => detail ? ` · ${detail}` : ""))),
-    existing ? why(existing) : "");
+    existing ? undo(deleted) : "");
 }
 
 /// The lists that show all their rows.
@@ -70,13 +88,12 @@ function list(id, names, { counts, items }, update) {
 function savable(volumes, held, hasMore, update) {
   return [
     sum(volumes.counts, TERMINATING) === 0 ? "" : html("article", {},
-      note("To see which data these deletions destroy, and how to keep it: ", command("kubectl gc stuck")),
+      note("If one of these deletions is a mistake, run its command at once. It offers to keep the disk."),
       list("terminating", TERMINATING, volumes, update)),
     held === 0 ? "" : html("article", {}, html("p", {},
       html("b", {}, `${hasMore ? "At least " : ""}${plural(held, "held deletion")} ${held === 1 ? "has" : "have"} data.`), " To save it, keep the objects: ",
       button("to-holds", "see the held deletions", () => byId("h-held").scrollIntoView()), ".")),
     sum(volumes.counts, WITHOUT_CLAIM) === 0 ? "" : html("article", {},
-      note("To see which of these claims can be brought back: ", command("kubectl gc undo")),
       list("remaining", WITHOUT_CLAIM, volumes, update)),
   ];
 }

@@ -104,6 +104,13 @@ impl Disks {
         self.items.iter().any(|disk| disk.risk == Risk::CanBeSaved)
     }
 
+    /// Like [`Disks::can_be_saved`], for the claims and volumes among `members`.
+    pub(crate) fn can_be_saved_among(&self, members: &[&Record]) -> bool {
+        let savable = self.items.iter().filter(|disk| disk.risk == Risk::CanBeSaved);
+        let mut objects = savable.flat_map(|disk| disk.item.claim.iter().chain(&disk.item.volume));
+        objects.any(|object| members.iter().any(|member| Uid::new(&member.uid) == object.uid))
+    }
+
     /// Writes one line for each state, or with `-o wide` for each disk.
     pub(crate) fn write(&self, out: &mut Report<'_>) {
         let mut sorted = Vec::from_iter(&self.items);
@@ -220,8 +227,9 @@ fn item_of(record: &Record, history: &History) -> Option<DeletedVolume> {
 fn names(disks: &[&Disk], style: &Style) -> String {
     let claims = disks.iter().filter_map(|disk| disk.item.claim.as_ref());
     let by_volume = disks.iter().filter(|disk| disk.item.claim.is_none() || style.is_wide);
-    let volumes =
-        Vec::from_iter(by_volume.filter_map(|disk| Some(format!("pv/{}", disk.item.volume.as_ref()?.name))));
+    let volumes = Vec::from_iter(
+        by_volume.filter_map(|disk| Some(format!("persistentvolume/{}", disk.item.volume.as_ref()?.name))),
+    );
     let mut parts =
         vec![name_claims(claims.map(|it| [&*it.namespace, &*it.name]), style), style.list(&volumes)];
     parts.retain(|part| !part.is_empty());

@@ -1,6 +1,8 @@
 //! Searches the past for deletions, for `undo`, `deleted`, `why` and `delete`.
 
+pub(crate) mod causes;
 pub(crate) mod disks;
+pub(crate) mod explain;
 pub(crate) mod journal;
 pub(crate) mod print;
 mod sources;
@@ -30,7 +32,8 @@ pub(crate) fn search(cluster: &Cluster, sources: &Sources, selection: Selection,
     history
 }
 
-fn complete(history: &mut History, sources: &Sources, cluster: &Cluster, style: &Style) {
+/// Answers the reads that the history asks for.
+pub(crate) fn complete(history: &mut History, sources: &Sources, cluster: &Cluster, style: &Style) {
     while let Some(read) = history.next_read() {
         let answer = sources.answer(cluster, &read, &history.found.records, style);
         history.observe(&read, answer, cluster.now_s());

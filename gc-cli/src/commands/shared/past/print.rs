@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use gc_api::Reference;
 use gc_core::explain::age;
+use gc_loss::volume::Volume;
 use gc_print::Command;
 use gc_undo::{Deletion, Gap, History, Period, Record};
 use serde_json::{Value, json};
@@ -37,6 +39,13 @@ pub(crate) fn subject(record: &Record) -> String {
     }
 }
 
+/// The claim of a deleted volume, whose own name is often only a UID.
+pub(crate) fn claim_of(record: &Record) -> Option<Reference> {
+    let object = Some(record).filter(|it| it.is_core("PersistentVolume"))?.object()?;
+    let claim = Volume::new(&object).claim?;
+    Some(Reference::new("", "PersistentVolumeClaim", claim.namespace, claim.name))
+}
+
 pub(crate) fn title(deletion: &Deletion<'_>) -> String {
     and_more(subject(deletion.headline()), deletion.roots.len() - 1)
 }
@@ -65,8 +74,18 @@ pub(crate) fn limits(
     sources: Option<&Sources>,
     style: &Style,
 ) -> Vec<String> {
-    let trash = sources.and_then(|sources| sources.trash.as_ref()?.as_ref().ok());
-    let reach = match (trash, history.remembered_s()) {
+    [vec![reach(history, sources)], omissions(cluster, history, sources, style)].concat()
+}
+
+/// From when on the sources have the deletions, in seconds since the Unix epoch.
+pub(crate) fn known_since_s(history: &History, sources: &Sources) -> i64 {
+    let of_server_s = history.now_s - history.remembered_s().unwrap_or(0);
+    sources.open_trash().map_or(of_server_s, |trash| trash.since_s().min(of_server_s))
+}
+
+/// The first of the [`limits`]: how far back the search has reached.
+pub(crate) fn reach(history: &History, sources: Option<&Sources>) -> String {
+    match (sources.and_then(Sources::open_trash), history.remembered_s()) {
         (Some(trash), Some(seconds)) => format!(
             "The API server remembers at least the last {}. The trash reaches back to {}.",
             age(seconds),
@@ -82,11 +101,19 @@ pub(crate) fn limits(
         (None, None) => {
             "The API server remembers only the recent past, and how far back could not be measured.".into()
         }
-    };
-    let mut sentences = vec![reach];
-    sentences.extend(sources.and_then(Sources::trash_failure));
+    }
+}
+
+/// The other [`limits`]: what the search may have missed within that time.
+pub(crate) fn omissions(
+    cluster: &Cluster,
+    history: &History,
+    sources: Option<&Sources>,
+    style: &Style,
+) -> Vec<String> {
+    let mut sentences = Vec::from_iter(sources.and_then(Sources::trash_failure));
     sentences.extend(history.omissions.iter().cloned());
-    if !history.sampled.is_empty() && trash.is_none() {
+    if !history.sampled.is_empty() && sources.and_then(Sources::open_trash).is_none() {
         let names = resource_names(history.sampled.iter().map(String::as_str).collect(), style.shown_max());
         sentences.push(format!("Objects that existed only briefly can be missing among {names}."));
     }

@@ -78,7 +78,7 @@ impl Sources {
         style: &Style,
     ) -> Option<Answer> {
         if read.origin == Origin::Trash {
-            let trash = self.trash.as_ref()?.as_ref().ok()?;
+            let trash = self.open_trash()?;
             let source =
                 TrashSource { trash, resources: &self.server.resources, now_s: cluster.now_s(), style };
             return Some(source.answer(&read.query, known));
@@ -90,6 +90,11 @@ impl Sources {
             answer.found.gaps.extend(failed.map(|(version, cause)| (version, Gap::Failed(cause))));
         }
         Some(answer)
+    }
+
+    /// `None` if the cluster has no trash, or if that cannot be opened.
+    pub(crate) fn open_trash(&self) -> Option<&Trash> {
+        self.trash.as_ref()?.as_ref().ok()
     }
 
     /// Whether the user may not find out if the cluster has a trash.

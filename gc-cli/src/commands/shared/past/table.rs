@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use gc_core::explain::age;
-use gc_undo::{Deletion, History};
+use gc_undo::{Deletion, History, Record};
 
-use super::print::ago;
+use super::print::{ago, claim_of};
 use crate::cluster::Cluster;
 use crate::output::report::Report;
 use crate::output::text::{self, and_more, printable};
@@ -20,6 +20,8 @@ const NAME_COLUMNS_MIN: usize = 20;
 const NAME_COLUMNS_KEPT: usize = 50;
 /// A longer name is cut to fit its row, but to no less than this.
 const NAME_COLUMNS_CUT: usize = 36;
+/// The spaces between two columns.
+const GAP: usize = 3;
 const HEADER: [&str; 7] = ["#", "WHEN", "NAMESPACE", "DELETED", "OBJECTS", "STATE", "UID"];
 const DELETED: usize = 3;
 const OBJECTS: usize = 4;
@@ -65,6 +67,7 @@ pub(crate) fn table_from(
                 row[DELETED] = if is_kept { name } else { abbreviate(&name, left.max(NAME_COLUMNS_CUT)) };
             }
         }
+        join_last_columns(&mut rows, left);
     }
     out.separate();
     out.table("", &rows);
@@ -113,18 +116,19 @@ fn lifetime_of_namesake(deletion: &Deletion<'_>, all: &[Deletion<'_>], history: 
 
 /// The first namespace, and the number of the others.
 fn namespaces(deletion: &Deletion<'_>) -> String {
-    let homes: BTreeSet<&str> =
-        deletion.roots.iter().map(|root| root.home()).filter(|it| !it.is_empty()).collect();
-    let first = homes.first().copied().unwrap_or_default();
-    if homes.len() <= 1 { first.into() } else { format!("{first} +{}", homes.len() - 1) }
+    let home = |root: &&Record| claim_of(root).map_or_else(|| root.home().into(), |claim| claim.namespace);
+    let homes: BTreeSet<String> = deletion.roots.iter().map(home).filter(|it| !it.is_empty()).collect();
+    let first = homes.first().cloned().unwrap_or_default();
+    if homes.len() <= 1 { first } else { format!("{first} +{}", homes.len() - 1) }
 }
 
 /// Shortens the kind, because the user chooses by the name.
 fn short_name(cluster: &Cluster, deletion: &Deletion<'_>) -> String {
     let headline = deletion.headline();
-    let name = match &headline.release {
-        Some(release) => format!("Helm {release}"),
-        None => {
+    let name = match (&headline.release, claim_of(headline)) {
+        (Some(release), _) => format!("Helm {release}"),
+        (None, Some(claim)) => format!("volume of {}", claim.name),
+        (None, None) => {
             let short = cluster.types.short_name(&headline.id.group, &headline.id.kind);
             format!("{}/{}", short.unwrap_or(&headline.id.kind).to_lowercase(), headline.id.name)
         }
@@ -148,9 +152,23 @@ fn fit(rows: &mut [Vec<String>], columns: usize) -> usize {
     columns.saturating_sub(width_without_names(rows))
 }
 
+/// Makes one cell of the name and what follows it. A name of more than `columns` then widens only its own row.
+fn join_last_columns(rows: &mut [Vec<String>], columns: usize) {
+    let width = |rows: &[Vec<String>], column: usize| {
+        let widths = rows.iter().filter_map(|row| Some(row.get(column)?.chars().count()));
+        widths.filter(|width| column != DELETED || *width <= columns).max().unwrap_or(0) + GAP
+    };
+    let widths = [DELETED, DELETED + 1, DELETED + 2].map(|column| width(rows, column));
+    for row in rows {
+        let cells = row.split_off(DELETED).into_iter().zip(widths);
+        let padded = cells.map(|(cell, width)| format!("{:width$}", cell + &" ".repeat(GAP)));
+        row.push(padded.collect::<String>().trim_end().into());
+    }
+}
+
 fn width_without_names(rows: &[Vec<String>]) -> usize {
     let others = (0..rows.first().map_or(0, Vec::len)).filter(|column| *column != DELETED);
-    others.map(|column| rows.iter().map(|row| row[column].len()).max().unwrap_or(0) + 3).sum()
+    others.map(|column| rows.iter().map(|row| row[column].len()).max().unwrap_or(0) + GAP).sum()
 }
 
 /// Cuts out the middle, because the kind is at the start, and what tells names apart is usually at the end.

@@ -10,6 +10,7 @@ use gc_restore::snapshots::{GROUP, class_for, classes_of};
 use serde_json::{Value, json};
 
 pub(crate) use self::take::take;
+use super::volumes::name_claims;
 use crate::cluster::Cluster;
 use crate::output::failure::Failure;
 use crate::output::style::Style;
@@ -127,7 +128,7 @@ pub(crate) fn ambiguity<'a>(disks: impl IntoIterator<Item = &'a Disk>) -> Option
 }
 
 pub(crate) fn claim_names<'a>(disks: impl IntoIterator<Item = &'a Disk>, style: &Style) -> String {
-    style.list(disks.into_iter().map(|disk| &disk.claim))
+    name_claims(disks.into_iter().map(|disk| [&*disk.namespace, &*disk.claim]), style)
 }
 
 /// The VolumeSnapshots of some namespaces, and all VolumeSnapshotContents, as far as the user may list them.

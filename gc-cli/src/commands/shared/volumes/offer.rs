@@ -92,13 +92,15 @@ impl Change for Retain {
 
     fn show(&self, cluster: &ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
         let volumes: Vec<Volume<'_>> = self.volumes.iter().map(Volume::new).collect();
-        let mut by_fate: BTreeMap<String, Vec<&Volume<'_>>> = BTreeMap::new();
+        let mut by_fate: BTreeMap<Option<String>, Vec<&Volume<'_>>> = BTreeMap::new();
         let expiries = volumes.iter().filter_map(|volume| volume.fate(cluster.now_s()).until()).collect();
         for volume in &volumes {
             by_fate.entry(fate(cluster, volume, &expiries)).or_default().push(volume);
         }
         out.empty_line();
         for (fate, volumes) in by_fate {
+            let claims = if volumes.len() == 1 { "it" } else { "them" };
+            let fate = fate.unwrap_or_else(|| format!(" will be destroyed with {claims}"));
             out.lines("", &format!("The data of {}{fate}.", name_claims_of(volumes, out.style)));
         }
         let exposed =
@@ -169,20 +171,22 @@ fn count(volumes: usize) -> String {
     if volumes == 1 { "1 volume".into() } else { format!("{volumes} volumes") }
 }
 
-/// The end of a sentence about the data of a volume. All `expiries` share one sentence.
-fn fate(cluster: &Cluster, volume: &Volume<'_>, expiries: &BTreeSet<String>) -> String {
+/// The end of a sentence about the data of a volume. All `expiries` share one sentence. `None` if the data goes with the
+/// claim.
+fn fate(cluster: &Cluster, volume: &Volume<'_>, expiries: &BTreeSet<String>) -> Option<String> {
     let now_s = cluster.now_s();
-    match volume.fate(now_s) {
-        // The trash may keep the disk for a while, but the requests to find that out would delay the rescue.
-        Fate::DestroyedWithClaim => " will be destroyed after its claim is gone".into(),
-        fate => match (disk_loss(cluster, volume), fate, expiries.first()) {
-            (Some(loss), ..) => format!(": {loss}"),
-            (None, Fate::KeptUntil(_), Some(first)) if 1 < expiries.len() => {
-                format!(" is kept until {first} or later, and then destroyed")
-            }
-            (None, ..) => format!(" is {}", fate.describe(now_s)),
-        },
+    let fate = volume.fate(now_s);
+    // The trash may keep the disk for a while, but the requests to find that out would delay the rescue.
+    if fate == Fate::DestroyedWithClaim {
+        return None;
     }
+    Some(match (disk_loss(cluster, volume), fate, expiries.first()) {
+        (Some(loss), ..) => format!(": {loss}"),
+        (None, Fate::KeptUntil(_), Some(first)) if 1 < expiries.len() => {
+            format!(" is kept until {first} or later, and then destroyed")
+        }
+        (None, ..) => format!(" is {}", fate.describe(now_s)),
+    })
 }
 
 /// Replaces `object` with the newest version that the server has shown.

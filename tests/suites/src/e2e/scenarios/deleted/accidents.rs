@@ -50,7 +50,7 @@ fn replay(lab: &mut Lab) -> Result<()> {
     for is_from_file in [false, true] {
         if is_from_file {
             lab.restart_daemon()?;
-            lab.until("kubectl gc deleted", &["gc-daemon was restarted at"])?;
+            lab.until("kubectl gc deleted -o wide", &["gc-daemon was restarted at"])?;
         }
         check_namespace(lab)?;
         check_definition(lab)?;
@@ -58,7 +58,7 @@ fn replay(lab: &mut Lab) -> Result<()> {
     }
     lab.api().create_namespace("shop")?;
     lab.api().create_owned(&kinds::config_map(), "shop", "settings-7", &[])?;
-    let earlier = ["An earlier object of this name", "because namespace/shop was deleted."];
+    let earlier = ["An earlier object of this name", "It went with namespace/shop."];
     lab.until("kubectl gc why cm/settings-7 -n shop", &earlier).map(drop)
 }
 

@@ -33,7 +33,7 @@ pub fn are_reported(world: &mut World<'_>) -> Result<()> {
     // The journal file knows which claim was ephemeral, and which disk was destroyed.
     lab.until(
         "kubectl gc deleted -n shop -o wide",
-        &[&format!("pvc/uploads in shop, pv/{uploads}: destroyed")],
+        &[&format!("persistentvolumeclaim/uploads -n shop, persistentvolume/{uploads}: destroyed")],
     )
     .map(drop)
 }
@@ -100,7 +100,10 @@ fn destroy(lab: &Lab) -> Result<String> {
     ensure(log.matches("observed the deletion").count() == 2, || {
         format!("an ephemeral claim is logged:\n{log}")
     })?;
-    lab.until("kubectl gc deleted -n shop", &["The disks:\n  pvc/uploads in shop: destroyed\n\n"])?;
+    lab.until(
+        "kubectl gc deleted -n shop",
+        &["The disks:\n  persistentvolumeclaim/uploads -n shop: destroyed\n\n"],
+    )?;
     Ok(volume)
 }
 
@@ -111,13 +114,16 @@ fn save(lab: &Lab) -> Result<()> {
     // The controller binds a claim to an existing volume only every 15 s.
     lab.api().patch_existing(&format!("{CLAIMS}/orders"), &json!({ "spec": { "volumeName": volume } }))?;
     lab.api().delete(&format!("{CLAIMS}/orders"), Propagation::Background)?;
-    lab.until("kubectl gc deleted", &["pvc/orders in shop: not retained", "To keep the disks"])?;
+    lab.until(
+        "kubectl gc deleted",
+        &["persistentvolumeclaim/orders -n shop: not retained", "To keep the disks"],
+    )?;
     wait_for_line(&lab.daemon, &["the claim shop/orders;", "to keep the data, run: "])?;
     let log = lab.daemon.process.whole_log();
     let line = log.lines().find(|line| line.contains("the claim shop/orders;"));
     let command = line.and_then(|line| line.split_once(", run: ")).unwrap_or_default().1;
     lab.until(command, &[&format!("{volume} patched")])?;
-    lab.until("kubectl gc deleted", &["pvc/orders in shop: retained"]).map(drop)
+    lab.until("kubectl gc deleted", &["persistentvolumeclaim/orders -n shop: retained"]).map(drop)
 }
 
 /// Deletes a namespace that gets stuck. The page must have the causes and the counts of the plugin.

@@ -22,7 +22,7 @@ application_is_back() {
 
 namespace() {
     delete_application
-    gc 0 why secret/key; said "It belonged to namespace/$ns"
+    gc 0 why secret/key; said "It went with namespace/$ns"
     gc 0 deleted secrets; said secret/old
     gc 3 undo --yes; absent "namespace/$ns"
     gc 2 undo "namespace/$ns" --yes --save saved.yaml; said "not selected: secret/old"

@@ -26,7 +26,7 @@ END
 
 # The namespace and the subject of each row in the last output.
 rows() { sed -nE 's/^[0-9]+ .* ago +([^ ]+) +([^ ]+).*/\1 \2/p' output; }
-disks() { grep '^  pvc/' output; }
+disks() { grep '^  persistentvolumeclaim/' output; }
 
 # The first answers are those without a source of ours. No later one may lack anything of them.
 ask_commands() {
@@ -57,13 +57,13 @@ account--alone() {
     sleep 4
     k delete namespace "$ns"; in_trash old
     ask_commands
-    grep "namespace/$ns" first.rows; grep "pvc/data in $ns: kept until" first.disks
+    grep "namespace/$ns" first.rows; grep "persistentvolumeclaim/data -n $ns: kept until" first.disks
 }
 
 account--with_sources() {
     forward_ports
     announce gc-daemon; ask_commands; soon page_has_the_disk
-    gc 0 deleted; said "The journal begins"
+    gc 0 deleted -o wide; said "The journal begins"
     announce gc-daemon-trash; ask_commands; said "The trash reaches back"
 }
 
@@ -71,4 +71,61 @@ account--after_restart() {
     soon is_observing; forward_ports
     ask_commands; soon page_has_the_disk
     kubectl -n kube-system delete pods gc-daemon gc-daemon-trash
+}
+
+# The cause and the offered command of each accident below, from `why`, `deleted` and the page.
+page() { curl -fsS "$(grep -o 'http://[0-9.:]*' ui.log)/ui/past" | jq -r ".rows[] | select(.namespaces | index(\"$ns\")) | $1"; }
+
+# agree OBJECT CAUSE [COMMAND]. Only a journal makes a cause certain, so "probably" is left out.
+agree() {
+    gc 0 deleted "$1"; sed -i 's/probably //' output; said "$2"
+    [[ -z ${3:-} ]] || said "kubectl gc undo"
+    gc '[02]' why "$1"; sed -i 's/probably //' output
+    [[ $(grep -cF -- "$2" output) == 1 ]] || fail "why does not say once: $2"
+    [[ -z ${3:-} ]] || { said "$3"; grep -F -- "$3" page.commands; }
+}
+
+compare_causes() {
+    kubectl-gc ui --no-browser > ui.log 2>&1 &
+    trap 'kill $!' EXIT
+    soon grep -s "The page is at" ui.log
+    page .command > page.commands; page .explanation > page.causes
+    local stale="The garbage collector has deleted it, because its owner configmap/owner has another UID"
+    agree secret/stale "$stale" "kubectl gc undo secret/stale -n $ns"
+    agree secret/foreign "its owner configmap/foreign is in another namespace ($ns-other)"; said "kubectl gc undo secret/foreign"
+    sed 's/probably //' page.causes | grep -F "$stale"
+    agree deployment/app "the Helm release web -n $ns was uninstalled" "kubectl gc undo --helm web -n $ns"
+    agree configmap/again "A user or a controller has deleted it"
+    gc 2 why "$(pv old)"; said "kubectl gc undo persistentvolume/$(volume old)"
+    grep -F "kubectl gc undo persistentvolume/$(volume old)" page.commands
+}
+
+# Creates a Secret whose owner is the ConfigMap $2 with the UID $3, and waits until the collector has deleted it.
+wrong_reference() {
+    k create -f - << END
+apiVersion: v1
+kind: Secret
+metadata: {name: $1, ownerReferences: [{apiVersion: v1, kind: ConfigMap, name: $2, uid: $3}]}
+END
+    soon gone "secret/$1"
+}
+
+causes--alone() {
+    soon is_observing
+    begin; claim old; chart; helm install web chart -n "$ns"
+    k create configmap owner; k create configmap again
+    kubectl create namespace "$ns-other"
+    k delete "$(pv old)" --wait=false
+    helm uninstall web -n "$ns"
+    wrong_reference stale owner 00000000-0000-0000-0000-000000000001
+    wrong_reference foreign foreign "$(kubectl -n "$ns-other" create configmap foreign -o 'jsonpath={.metadata.uid}')"
+    k delete configmap again; k create configmap again
+    compare_causes
+    gc 0 why secret/stale; said "has probably deleted"
+}
+
+# The case `account` has announced the sources.
+causes--with_sources() {
+    forward_ports
+    compare_causes
 }

@@ -24,8 +24,16 @@ pub fn trash(world: &mut World<'_>) -> Result<()> {
     lab.run(&["everything--before"])?;
     let standby = start(&lab, &daemon, "second", "1h")?;
     let observer = start_observer(&lab, &daemon)?;
-    lab.run(&["later--before", "many--before", "killed--before", "downtime--prepare", "account--alone"])?;
+    lab.run(&[
+        "later--before",
+        "many--before",
+        "killed--before",
+        "downtime--prepare",
+        "account--alone",
+        "causes--alone",
+    ])?;
     lab.run(&["account--with_sources"])?;
+    lab.run(&["causes--with_sources"])?;
     drop(observer);
     let observer = start_observer(&lab, &daemon)?;
     lab.run(&["account--after_restart"])?;

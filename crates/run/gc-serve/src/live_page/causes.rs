@@ -1,0 +1,43 @@
+//! Says why the objects of an owner that was never seen deleted are gone.
+
+use gc_api::ObjectId;
+use gc_api::json::Json;
+use gc_graph::{Coordinate, Uid};
+use gc_threads::lock;
+use gc_undo::cause::{Clues, JournalClues, OwnerState};
+use serde_json::Value;
+
+use crate::pages::Pages;
+
+/// Gives each such cause in `/ui/deleted` the field `explanation`, which is about any one of its dependents.
+pub(super) fn explain_absent_owners(
+    deletions: &mut Value,
+    pages: &Pages,
+    is_visible: &dyn Fn(&Coordinate) -> bool,
+) {
+    let causes = deletions.get_mut("causes").and_then(Value::as_array_mut).into_iter().flatten();
+    for cause in causes.filter(|cause| cause["wasObserved"] == false) {
+        let [api_version, kind, name, uid] = ["apiVersion", "kind", "name", "uid"].map(|it| cause.text(it));
+        let owner = ObjectId::new(api_version, kind, "", name, uid);
+        // The owner was absent in the namespace of its dependents, so one that exists is in another.
+        let state = match find(pages, &owner) {
+            Some(live) if is_visible(&live) => OwnerState::Elsewhere(live.namespace),
+            Some(_) | None => OwnerState::Missing,
+        };
+        let mut journal = JournalClues::default();
+        journal.absent_owner = Some(owner);
+        let mut clues = Clues::default();
+        clues.add_journal(journal);
+        for owner in clues.unread_owners() {
+            owner.state = state.clone();
+        }
+        cause["explanation"] = clues.cause().to_string().into();
+    }
+}
+
+fn find(pages: &Pages, owner: &ObjectId) -> Option<Coordinate> {
+    let state = lock(&pages.sources.state);
+    let node = state.graph().get(&Uid::new(&owner.uid))?;
+    let is_named = node.kind() == owner.kind && node.name() == owner.name;
+    (is_named && !node.is_virtual() && !node.namespace().is_empty()).then(|| node.coordinate())
+}

@@ -1,0 +1,215 @@
+//! `kubectl gc ui`: opens gc-daemon's web UI. If no port can be forwarded to a gc-daemon in the cluster, the command
+//! runs its own gc-daemon in-process, in dry-run mode (X8). It adds the past that `deleted` reads to either.
+
+mod past;
+
+use std::ffi::OsString;
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
+use std::process::{Command, Stdio};
+use std::sync::Arc;
+use std::thread::{self, JoinHandle};
+use std::time::Duration;
+
+use crossbeam_channel::{Receiver, RecvTimeoutError, Sender};
+use gc_client::{Config, Error};
+use gc_daemon::flags::Flags;
+use gc_serve::ReadPast;
+use serde_json::Value;
+
+use crate::args::Ui;
+use crate::cluster::connection::Connection;
+use crate::cluster::daemon::{self, Daemon};
+use crate::cluster::port_forward::PortForward;
+use crate::cluster::{Cluster, ClusterView};
+use crate::output::coverage::Coverage;
+use crate::output::failure::Failure;
+use crate::output::report::Report;
+use crate::output::style::Style;
+
+/// How often the command looks whether its gc-daemon has started or ended.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// The gc-daemon behind the page.
+struct Backend {
+    address: SocketAddr,
+    /// Ends with `kubectl port-forward`, or with the in-process gc-daemon.
+    thread: JoinHandle<Result<(), Failure>>,
+}
+
+/// Receives the data of `/ui/past`, or the reason why that cannot be read.
+type PastRequest = Sender<Result<Value, String>>;
+
+/// Opens the web UI. Blocks until the user interrupts the program, or until `kubectl port-forward` or the in-process
+/// gc-daemon fails.
+pub(crate) fn ui(
+    cluster: &mut ClusterView,
+    connection: &Connection,
+    args: &Ui,
+    out: &mut Report<'_>,
+) -> Result<(), Failure> {
+    let config = connection.config()?;
+    let context = config.context().to_owned();
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, args.port)).map_err(|error| {
+        Failure::new(format!("--port {}", args.port)).because(error).hint("use a free port")
+    })?;
+    // The in-process gc-daemon stops when this function returns and drops `_stop`.
+    let (_stop, stopped) = crossbeam_channel::bounded(0);
+    let backend = match PortForward::start(cluster, connection, 0) {
+        Ok(forward) => {
+            out.lines("", &format!("Forwarding to {}.", forward.pod));
+            forwarded(forward)?
+        }
+        Err(reason) => {
+            out.lines("", &format!("Watching the cluster from this machine: {reason}."));
+            let config = fit_to_permissions(cluster, config, out)?;
+            in_process(cluster, config, stopped)?
+        }
+    };
+    let requests = start_relay(&listener, backend.address)?;
+    open(cluster, &format!("http://{}{}", listener.local_addr()?, page(cluster, &context)), args, out)?;
+
+    // Nobody looks at the terminal while the page searches the past.
+    cluster.hide_progress();
+    let daemon = Daemon::new(&format!("http://{}", backend.address))?;
+    while !backend.thread.is_finished() {
+        match requests.recv_timeout(POLL_INTERVAL) {
+            // The browser may have closed the connection meanwhile.
+            Ok(request) => drop(request.send(read_past(cluster, connection, &daemon, out.style))),
+            Err(RecvTimeoutError::Timeout) => {}
+            Err(RecvTimeoutError::Disconnected) => break,
+        }
+    }
+    join(backend.thread)
+}
+
+fn read_past(
+    cluster: &mut ClusterView,
+    connection: &Connection,
+    daemon: &Daemon,
+    style: &Style,
+) -> Result<Value, String> {
+    // Definitions come and go while the page is open.
+    cluster.rediscover().map_err(|error| error.to_string())?;
+    past::read(cluster, connection, daemon, style).map_err(|failure| failure.to_string())
+}
+
+/// Returns the requests for `/ui/past`. The caller answers one at a time, so that many tabs do not burden the cluster.
+fn start_relay(listener: &TcpListener, daemon: SocketAddr) -> Result<Receiver<PastRequest>, Failure> {
+    let (sender, requests) = crossbeam_channel::bounded(0);
+    let ask: Arc<ReadPast> = Arc::new(move || {
+        let (request, answer) = crossbeam_channel::bounded(1);
+        sender
+            .send(request)
+            .ok()
+            .and_then(|()| answer.recv().ok())
+            .unwrap_or_else(|| Err("kubectl gc ui has ended".into()))
+    });
+    gc_serve::relay(listener, daemon, &ask)
+        .map_err(|error| Failure::new("cannot start a thread").because(error))?;
+    Ok(requests)
+}
+
+fn forwarded(mut forward: PortForward) -> Result<Backend, Failure> {
+    let address = forward.url.trim_start_matches("http://").parse();
+    let address = address
+        .map_err(|error| Failure::new(format!("kubectl forwards to {}", forward.url)).because(error))?;
+    let wait = move || {
+        forward.wait();
+        Err(Failure::new(format!("lost the connection to {}", forward.pod)).hint("run the command again"))
+    };
+    Ok(Backend { address, thread: spawn("port-forward", wait)? })
+}
+
+fn spawn(
+    name: &str,
+    run: impl FnOnce() -> Result<(), Failure> + Send + 'static,
+) -> Result<JoinHandle<Result<(), Failure>>, Failure> {
+    let thread = thread::Builder::new().name(name.into()).spawn(run);
+    thread.map_err(|error| Failure::new("cannot start a thread").because(error))
+}
+
+fn join(thread: JoinHandle<Result<(), Failure>>) -> Result<(), Failure> {
+    thread.join().unwrap_or_else(|_| Err(Failure::new("the dry run has panicked")))
+}
+
+/// gc-daemon does not know the name of its cluster.
+fn page(cluster: &Cluster, context: &str) -> String {
+    daemon::path("/ui", &[("cluster", context), ("namespace", cluster.searched_namespace())])
+}
+
+/// Limits the watches of a tenant to one namespace, and finds the resources that are forbidden there.
+fn fit_to_permissions(
+    cluster: &mut ClusterView,
+    config: Config,
+    out: &mut Report<'_>,
+) -> Result<Config, Failure> {
+    // A list of everything would make an administrator wait for nothing.
+    let is_forbidden = |resource: &&str| {
+        let listed = cluster.list_objects(&format!("/api/v1/{resource}?limit=1"));
+        matches!(listed, Err(Error::Status(status)) if status.code == 403)
+    };
+    if !["pods", "configmaps", "persistentvolumeclaims"].iter().any(is_forbidden) {
+        return Ok(config);
+    }
+    cluster.list_all()?;
+    for line in cluster.footer(out.style) {
+        out.lines("", &line);
+    }
+    if cluster.searched_namespace().is_empty() && cluster.gaps.only_at_home().is_empty() {
+        return Ok(config);
+    }
+    Ok(config.watching_only(&cluster.namespace))
+}
+
+/// The resources that an observer of one namespace does not watch.
+fn ignored(cluster: &Cluster) -> Vec<String> {
+    let resources =
+        cluster.discovery.resources.iter().filter(|it| it.preferred && it.can_watch && it.can_delete);
+    let unread = resources.filter(|it| !it.namespaced || cluster.gaps.forbidden().contains(&it.to_string()));
+    unread.map(ToString::to_string).collect()
+}
+
+/// Starts a dry run, and waits until it listens.
+fn in_process(cluster: &Cluster, config: Config, stopped: Receiver<()>) -> Result<Backend, Failure> {
+    let address = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()?;
+    let bind = format!("--metrics-bind-address={address}");
+    let flags = ["gc-daemon", "--dry-run", "--controllers=garbage-collector-controller", &bind];
+    let mut flags = Flags::from_args(flags.map(OsString::from)).map_err(|exit| Failure::new(exit.text))?;
+    if !config.watched_namespace().is_empty() {
+        // The flag refuses definitions, which a collector needs in order to delete safely. This one deletes nothing.
+        flags.gc_ignored_resources = ignored(cluster);
+        flags.values.insert("gc-ignored-resources".into(), flags.gc_ignored_resources.join(","));
+    }
+    #[cfg(unix)]
+    gc_daemon::open_files::raise_limit();
+    let run = move || gc_daemon::daemon::daemon_with_config(&flags, &config, &stopped).map_err(Failure::new);
+    let thread = spawn("event-loop", run)?;
+    while TcpStream::connect(address).is_err() {
+        if thread.is_finished() {
+            return Err(join(thread).err().unwrap_or_else(|| Failure::new("the dry run has ended")));
+        }
+        thread::sleep(POLL_INTERVAL);
+    }
+    Ok(Backend { address, thread })
+}
+
+fn open(cluster: &Cluster, url: &str, args: &Ui, out: &mut Report<'_>) -> Result<(), Failure> {
+    out.lines("", &format!("The page is at {url} until you press Ctrl-C."));
+    out.print(cluster)?;
+    let (program, arguments) = match std::env::consts::OS {
+        "macos" => ("open", vec![url]),
+        // Explorer splits its argument at `=`, and `start` of cmd at `&`.
+        "windows" => ("rundll32", vec!["url.dll,FileProtocolHandler", url]),
+        _ => ("xdg-open", vec![url]),
+    };
+    if !args.no_browser {
+        // Ignore errors: the URL has been printed, so the user can open it by hand.
+        let _ = Command::new(program)
+            .args(arguments)
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .spawn();
+    }
+    Ok(())
+}

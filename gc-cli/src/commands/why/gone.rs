@@ -1,0 +1,163 @@
+//! `kubectl gc why` for an object that is gone: what the API server, the trash and the journal remember of it.
+
+use gc_api::ObjectId;
+use gc_core::journal::{self, Volumes};
+use gc_print::{Block, Cell, Command};
+use gc_undo::cause::{Cause, Clues, Trigger};
+use gc_undo::{Deletion, History, Links, Record};
+use gc_why::Diagnosis;
+use serde_json::{Value, json};
+
+use crate::cluster::Cluster;
+use crate::commands::shared::audit;
+use crate::commands::shared::past::disks::Disks;
+use crate::commands::shared::past::{self, causes, print};
+use crate::output::report::Report;
+use crate::output::style::Style;
+
+/// The deletion of one object, as far as the sources know it.
+pub(super) struct Gone<'a> {
+    id: ObjectId,
+    past: Option<Past<'a>>,
+    entry: Option<&'a journal::Record>,
+    cause: Cause,
+}
+
+/// An object that the history has, and that can be taken back.
+struct Past<'a> {
+    history: &'a History,
+    record: &'a Record,
+    /// The first object of its deletion.
+    root: &'a Record,
+}
+
+impl<'a> Past<'a> {
+    /// The newest selected object, unless the journal's `entry` is about a later one.
+    fn newest(history: &'a History, entry: Option<&journal::Record>) -> Option<Past<'a>> {
+        let record = history.deletions().first()?.first;
+        let other_time = entry.filter(|it| it.uid != record.uid).and_then(|it| it.time.parse().ok());
+        if Some(history.period(record).latest_s) < other_time.map(jiff::Timestamp::as_second) {
+            return None;
+        }
+        let root = history.roots_by_member().get(&*record.uid).copied().unwrap_or(record);
+        let root = if history.has_stale_owners(record) { record } else { root };
+        Some(Past { history, record, root })
+    }
+
+    fn row(&self) -> Deletion<'a> {
+        let members = Links::new(&self.history.found.records).members([&*self.root.uid]);
+        Deletion { first: self.root, roots: vec![self.root], members, period: self.history.period(self.root) }
+    }
+
+    fn disks(&self, cluster: &Cluster, style: &Style) -> Disks {
+        Disks::read(cluster, self.history, &self.row().members, Volumes::default(), None, style)
+    }
+
+    fn undo_command(&self, disks: &Disks) -> Option<Command> {
+        let is_lost = !self.root.is_recreated || disks.can_be_saved();
+        (is_lost && !self.root.is_routine).then(|| print::undo_command(self.root))
+    }
+}
+
+impl<'a> Gone<'a> {
+    /// `None` if neither the history nor the journal knows a deletion.
+    pub(super) fn new(
+        cluster: &Cluster,
+        history: Option<&'a History>,
+        entry: Option<&'a journal::Record>,
+        diagnosis: Option<&Diagnosis>,
+    ) -> Option<Gone<'a>> {
+        let past = history.and_then(|history| Past::newest(history, entry));
+        let entry = entry.filter(|entry| past.as_ref().is_none_or(|past| past.record.uid == entry.uid));
+        let (id, mut clues) = match &past {
+            Some(Past { history, record, root }) => (record.object_id(), Clues::of(history, record, root)),
+            None => (id_of(cluster, entry?), Clues::default()),
+        };
+        if let Some(entry) = entry {
+            clues.add_journal(causes::of_entry(cluster, entry));
+        }
+        causes::read_owners(cluster, std::slice::from_mut(&mut clues));
+        if diagnosis.is_some_and(Diagnosis::has_owner_elsewhere) {
+            clues.add_invalid_namespace();
+        }
+        Some(Gone { id, past, entry, cause: clues.cause() })
+    }
+
+    /// Whether a source has the whole object.
+    pub(super) fn can_be_undone(&self) -> bool {
+        self.past.is_some()
+    }
+
+    pub(super) fn to_json(&self, cluster: &Cluster) -> Value {
+        let mut deletion = self.entry.map_or(json!({}), |entry| json!(entry));
+        if let Some(Past { history, record, root }) = &self.past {
+            print::add_fields(&mut deletion, &print::to_json(cluster, history, record));
+            if deletion["causes"][0].is_null() {
+                let leader = Some(root).filter(|root| root.uid != record.uid);
+                deletion["causes"] = leader.iter().map(|it| print::to_json(cluster, history, it)).collect();
+            }
+        }
+        deletion["explanation"] = self.cause.to_string().into();
+        deletion
+    }
+
+    /// Says when and why the object was deleted, what went with it, and how to take that back.
+    pub(super) fn write(&self, cluster: &Cluster, out: &mut Report<'_>) {
+        out.separate();
+        let past = self.past.as_ref().filter(|past| !past.root.is_routine);
+        let query = self.audit_query(cluster);
+        let who = if query.is_some() { " The API server's audit log says who." } else { "" };
+        out.lines("", &format!("{} was deleted {}. {}{who}", self.id.shown(""), self.when(), self.cause));
+        // While the object can be brought back, that comes first.
+        if let Some(query) = query.filter(|_| past.is_none() || out.style.is_wide) {
+            out.push(Block::Table("  ", vec![vec![query]]));
+        }
+        let Some(past) = past else { return };
+        let row = past.row();
+        if 1 < row.members.len() {
+            past::table(cluster, &[row], past.history, out);
+        }
+        let disks = past.disks(cluster, out.style);
+        disks.write(out);
+        // The object itself is missing, even if a sync has made the first of its deletion again.
+        let command = past.undo_command(&disks).unwrap_or_else(|| print::undo_command(past.record));
+        let deadline = if past.root.trashed_s.is_some() { "it expires" } else { "the API server forgets it" };
+        out.advise(&format!("To take that back, before {deadline}:"), command);
+    }
+
+    /// The same, in short, for the predecessor of an object that exists. Returns whether it offers `undo`.
+    pub(super) fn write_as_earlier(&self, cluster: &Cluster, out: &mut Report<'_>) -> bool {
+        out.blank();
+        out.lines("", &format!("An earlier object of this name was deleted {}. {}", self.when(), self.cause));
+        let Some(past) = &self.past else { return false };
+        let disks = past.disks(cluster, out.style);
+        let Some(command) = past.undo_command(&disks) else { return false };
+        disks.write(out);
+        out.advise("To take that back:", command);
+        true
+    }
+
+    fn when(&self) -> String {
+        match (self.entry, &self.past) {
+            (Some(entry), _) => format!("at {}", entry.time),
+            (None, Some(past)) => print::ago(past.history.period(past.record), past.history.now_s),
+            (None, None) => String::new(),
+        }
+    }
+
+    /// Finds who has begun the deletion. `None` if the cause says that already.
+    fn audit_query(&self, cluster: &Cluster) -> Option<Cell> {
+        let first = self.cause.leader.as_ref().map_or(&self.id, |leader| &leader.id);
+        let resource = cluster.kinds.resolve(&first.api_version, &first.kind)?;
+        let is_open = matches!(self.cause.trigger, Trigger::Request | Trigger::Unknown(_));
+        is_open.then(|| audit::query(&resource.to_string(), &first.namespace, &first.name))
+    }
+}
+
+fn id_of(cluster: &Cluster, entry: &journal::Record) -> ObjectId {
+    // kubectl accepts the plural in place of a kind that is no longer served.
+    let (plural, group) = entry.resource.split_once('.').unwrap_or((&entry.resource, ""));
+    let served = cluster.resource_named(&entry.resource).map(|it| (it.api_version(), it.kind.clone()));
+    let (api_version, kind) = served.unwrap_or_else(|| (format!("{group}/"), plural.to_owned()));
+    ObjectId::new(&api_version, &kind, &entry.namespace, &entry.name, &entry.uid)
+}

@@ -1,0 +1,100 @@
+//! The page of `kubectl gc ui`, if that is started only after the accidents.
+
+use std::error::Error;
+use std::fs;
+use std::io::{BufRead, BufReader};
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+
+use gc_tests::http::Front;
+use gc_tests::sim::{ApiServer, Method, Request, Timestamp};
+use serde_json::json;
+
+use super::tab::Tab;
+use crate::collector::kubeconfig;
+use crate::directory::Directory;
+use crate::play::programs;
+
+const WORLD: &str = "pvc/orders @shop
+    pv/disk-1
+    deploy/web @blog
+    secret/sh.helm.release.v1.web.v1 @blog
+    cm/settings @db
+    secret/tls @mail owners=[cm/settings]";
+const CLAIM: &str = "/api/v1/namespaces/shop/persistentvolumeclaims/orders";
+const VOLUME: &str = "/api/v1/persistentvolumes/disk-1";
+const DEPLOYMENT: &str = "/apis/apps/v1/namespaces/blog/deployments/web";
+const RELEASE: &str = "/api/v1/namespaces/blog/secrets/sh.helm.release.v1.web.v1";
+
+/// A running `kubectl gc ui`. Dropping it ends the process.
+struct Ui(Child);
+
+impl Ui {
+    /// Also returns the address of the page.
+    fn start(server: &str, directory: &Path) -> Result<(Ui, String), Box<dyn Error>> {
+        let config = directory.join("kubeconfig");
+        fs::write(&config, kubeconfig(server))?;
+        let mut command = Command::new(programs().join("kubectl-gc"));
+        command.args(["ui", "--no-browser", "--kubeconfig"]).arg(config).stdout(Stdio::piped());
+        let mut ui = Ui(command.spawn()?);
+        let output = BufReader::new(ui.0.stdout.as_mut().ok_or("kubectl gc ui has no output")?);
+        let address =
+            |line: String| line.split(' ').find(|word| word.starts_with("http://")).map(String::from);
+        let url = output.lines().map_while(Result::ok).find_map(address).ok_or("kubectl gc ui has ended")?;
+        Ok((ui, url))
+    }
+}
+
+impl Drop for Ui {
+    fn drop(&mut self) {
+        self.0.kill().ok();
+        self.0.wait().ok();
+    }
+}
+
+/// A namespace loses its disk, Helm uninstalls a release, and a Secret goes because its owner is in another namespace.
+fn accidents() -> Result<ApiServer, Box<dyn Error>> {
+    let mut server = ApiServer::started_at(1, Timestamp::now());
+    server.load(Timestamp::now(), WORLD)?;
+    let claim = server.object("persistentvolumeclaims", "shop", "orders").unwrap_or_default();
+    let reference = json!({"namespace": "shop", "name": "orders", "uid": claim["metadata"]["uid"]});
+    let annotations = json!({"meta.helm.sh/release-name": "web", "meta.helm.sh/release-namespace": "blog"});
+    let labels = json!({"owner": "helm", "name": "web", "status": "uninstalling"});
+    let unprotected = json!({"metadata": {"finalizers": null}});
+    for request in [
+        Request::merge_patch(
+            VOLUME,
+            &json!({"spec": {"claimRef": reference, "persistentVolumeReclaimPolicy": "Delete"}}),
+        ),
+        Request::merge_patch(CLAIM, &json!({"spec": {"volumeName": "disk-1"}})),
+        Request::merge_patch(DEPLOYMENT, &json!({"metadata": {"annotations": annotations}})),
+        Request::merge_patch(RELEASE, &json!({"metadata": {"labels": labels}})),
+        Request::new(Method::Delete, DEPLOYMENT),
+        Request::new(Method::Delete, RELEASE),
+        Request::new(Method::Delete, "/api/v1/namespaces/mail/secrets/tls"),
+        Request::new(Method::Delete, "/api/v1/namespaces/shop"),
+        Request::new(Method::Delete, CLAIM),
+        Request::merge_patch(CLAIM, &unprotected),
+        Request::new(Method::Delete, VOLUME),
+        Request::merge_patch(VOLUME, &unprotected),
+    ] {
+        server.handle(Timestamp::now(), &request);
+    }
+    server.settle(Timestamp::now());
+    Ok(server)
+}
+
+pub fn run() -> Result<(), Box<dyn Error>> {
+    let server = Front::start(accidents()?)?;
+    let directory = Directory::new("play-browser")?;
+    let (_ui, url) = Ui::start(&server.url(), directory.path())?;
+    let mut tab = Tab::open(directory.path(), &url)?;
+    tab.wait_for("verdict", "1 volume was deleted.")?;
+    tab.wait_for("gone", "Volume of shop/orders")?;
+    tab.wait_for("deletions", "kubectl gc undo namespace/shop")?;
+    tab.wait_for("deletions", "Helm release web")?;
+    tab.wait_for("deletions", "kubectl gc undo --helm web -n blog")?;
+    tab.wait_for("deletions", "its owner configmap/settings is in another namespace (db)")?;
+    tab.wait_for_count("section:not([hidden]) > #held", 0)?;
+    tab.screenshot("past")
+}
