@@ -1,7 +1,8 @@
 //! One model of a PersistentVolume, for gc-daemon and the plugin.
 //!
 //! [`Volume`] parses the object once. [`Fate`] says what happens to its data, [`Change`] has every patch that our
-//! programs send, and [`Problem`] and [`Advice`] have what they tell a person.
+//! programs send, and [`Problem`] and [`Advice`] have what they tell a person. [`VolumeClaim`] and [`Snapshot`] are views
+//! of the objects around a volume.
 //!
 //! ```
 //! use gc_loss::volume::{Fate, Volume};
@@ -14,6 +15,7 @@
 
 mod advice;
 mod change;
+mod claim;
 mod class;
 mod disk;
 mod driver_object;
@@ -24,6 +26,7 @@ mod legacy;
 mod probe;
 mod problem;
 mod reuse;
+mod snapshot;
 mod trash;
 
 use gc_api::ObjectExt;
@@ -34,6 +37,7 @@ use serde_json::Value;
 
 pub use self::advice::Advice;
 pub use self::change::{Change, is_stored};
+pub use self::claim::{ClaimPhase, ClaimSource, VolumeClaim};
 pub use self::class::StorageClass;
 pub use self::disk::Disk;
 pub use self::driver_object::{DiskLoss, DriverObject};
@@ -42,6 +46,7 @@ pub(crate) use self::legacy::legacy_period_s;
 pub use self::probe::{POLICY_NAME, is_denied_by_trash};
 pub use self::problem::Problem;
 pub use self::reuse::{Doubt, Evidence, RETAIN_WARNING, REUSE_WARNING};
+pub use self::snapshot::Snapshot;
 pub use self::trash::{Countdown, Mark, Record};
 
 /// The finalizers that keep a deleted volume until its provisioner has destroyed the disk.

@@ -11,7 +11,7 @@ use crate::facts::Question;
 use crate::metadata::is_ephemeral_claim;
 use crate::rule::Class;
 use crate::storage::BACKENDS;
-use crate::volume::{Evidence, Reclaim, Volume, bound_claim, placeholder_reason};
+use crate::volume::{Evidence, Reclaim, Volume, VolumeClaim, bound_claim, placeholder_reason};
 
 const VOLUME_DATA: &str = "the volume and its data";
 const NOT_ERASED: &str = "the files stay until the next claim gets them, because the trash does not free this volume; to \
@@ -59,12 +59,12 @@ impl<'a> Walk<'a> {
 
     fn visit_claim_without_volumes(&mut self, claim: Node<'a>, error: &str) {
         let Some(object) = self.read(Question::Object(claim.uid())) else { return };
-        let is_unbound = object.is_ok_and(|object| text(&object["spec"]["volumeName"]).is_empty());
+        let is_unbound = object.is_ok_and(|object| VolumeClaim::new(object).volume.is_none());
         if !is_unbound && !is_ephemeral_claim(claim) {
             let named = object.ok().map(|object| Claim {
                 namespace: claim.namespace().into(),
                 name: claim.name().into(),
-                volume: text(&object["spec"]["volumeName"]).into(),
+                volume: VolumeClaim::new(object).volume.unwrap_or_default().into(),
                 size: text(&object["status"]["capacity"]["storage"]).into(),
             });
             let loss = Loss::new(claim.uid(), Class::Volume, VOLUME_DATA);
