@@ -1,4 +1,4 @@
-//! Checks that links and names of Rust items in the documentation, and the pages that code and manifests name, exist.
+//! Checks that links, file names and names of Rust items in the documentation, and the pages that code and manifests name, exist.
 //! Also checks the quoting of its commands.
 
 use std::fs;
@@ -99,6 +99,34 @@ fn missing_files_and_anchors_are_noticed() {
     let readme = root().join("README.md");
     let results: Vec<_> = relative_links(page).map(|link| (link, resolves(link, root(), &readme))).collect();
     assert_eq!(results, [("README.md#gc-daemon", true), ("#none", false), ("none.md", false)]);
+}
+
+/// The names of source files and pages that a page has in backticks, such as `decide/mod.rs`.
+fn quoted_files(page: &str) -> impl Iterator<Item = &str> {
+    let quoted = prose(page).flat_map(|line| line.split('`').skip(1).step_by(2));
+    quoted.filter(|text| {
+        let is_path = text.chars().all(|c| c.is_alphanumeric() || "/._-".contains(c));
+        let extension = Path::new(text).extension().and_then(|extension| extension.to_str());
+        is_path && matches!(extension, Some("rs" | "md" | "js" | "sh" | "tsv"))
+    })
+}
+
+#[test]
+fn file_names_in_backticks_exist() {
+    let files = text_files();
+    let mut checked = 0;
+    let mut missing = Vec::new();
+    for (path, page) in files.iter().filter(|(path, _)| is_markdown(path)) {
+        for name in quoted_files(page) {
+            checked += 1;
+            // A page can leave out the folders that its context makes clear.
+            if !files.iter().any(|(file, _)| file.ends_with(name.trim_start_matches("../"))) {
+                missing.push(format!("{}: {name}", path.display()));
+            }
+        }
+    }
+    assert!(50 < checked, "only {checked} names were found");
+    assert!(missing.is_empty(), "there are no such files: {missing:#?}");
 }
 
 /// Whether `text` contains `words`, and not only as a part of a longer identifier.

@@ -20,7 +20,7 @@ impl Traffic {
     /// Sends a request. As in gc-daemon, a write fails while `GraphBuilder::is_collecting` is false (S7).
     ///
     /// During an outage, the request fails at once, except that reads hang if `Link::keeps_reads` is set. Writes never
-    /// hang here, although they can with a real server; see "Known gaps" in SAFETY.md.
+    /// hang here, although they can with a real server; see docs/gaps.md.
     pub(super) fn send(request: Request, is_collecting: bool, link: &mut Link) -> Traffic {
         let is_read = matches!(request, Request::Read(_));
         if !is_read && !is_collecting {

@@ -149,7 +149,7 @@ impl Running {
     }
 
     /// Whether the tracker has a blocker with this name, and no event is on its way. The deletion of an earlier
-    /// Node with this name would seem to confirm a false 404, which is a known gap in SAFETY.md.
+    /// Node with this name would seem to confirm a false 404, which is a known gap in docs/gaps.md.
     fn is_shown_for_good(&self, name: &str, server: &ApiServer) -> bool {
         let Watch { version, received } = &self.watches[1];
         let mut unsent =

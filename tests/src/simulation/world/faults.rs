@@ -298,7 +298,7 @@ fn restore(world: &mut World<'_>, chance: &mut Random) -> String {
         }
     };
     // While the collector is paused, restore only if no attempt is running and all its watches are open. Otherwise the
-    // collector could trust a response from before the restore, or miss the restore (SAFETY.md, "Known gaps").
+    // collector could trust a response from before the restore, or miss the restore (docs/gaps.md).
     let is_stopped = world.link.now < world.paused_until;
     let is_between = |collector: &Collector| {
         let asks_nothing =
