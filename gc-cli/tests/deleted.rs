@@ -108,7 +108,7 @@ fn x1b_deleted_groups_all_pages_by_cause() {
             other       widgets.example.com/w   1         name only
             shop        namespace/shop          6         name only
 
-            widgets.example.com/w -n other: The garbage collector has deleted it, because its owner configmap/it's did not exist.
+            widgets.example.com/w -n other: The garbage collector has deleted it, because its owner configmap/it's was not found.
 
             Deletions from more than 3d ago may be missing; -o wide says more.
             exit status 0
@@ -139,7 +139,7 @@ fn x1b_deleted_lists_every_object_on_request() {
             2026-12-19T22:10:05Z   job.batch/backup -n other            its time to live was over
             2026-12-19T22:10:05Z   pod/odd\u{1b}[31m -n other
 
-            widgets.example.com/w -n other: The garbage collector has deleted it, because its owner configmap/it's did not exist.
+            widgets.example.com/w -n other: The garbage collector has deleted it, because its owner configmap/it's was not found.
 
             namespace/shop
               Who did it   jq -c 'select(.verb == "delete") | select(.objectRef | .resource == "namespaces" and .name == "shop") | [.requestReceivedTimestamp, .user.username, .userAgent, .responseStatus.code]' audit.log

@@ -3,7 +3,7 @@
 use expect_test::expect;
 use serde_json::json;
 
-use crate::storage::Site;
+use crate::storage::{Site, patch};
 use crate::world::{check, run, start};
 
 #[test]
@@ -20,13 +20,13 @@ fn wrong_reference_is_the_likely_cause() {
         delete secret/c @shop
         delete secret/d @shop
         $ why secret/a
-        > secret/a -n shop was deleted at most 3d ago. The garbage collector has probably deleted it, because its owner configmap/missing did not exist.
+        > secret/a -n shop was deleted at most 3d ago. The garbage collector has probably deleted it, because its owner configmap/missing was not found.
         >
         > To take that back, before the API server forgets it:
         >   kubectl gc undo secret/a -n shop --kubeconfig=KUBECONFIG
         > exit status 0
         $ why secret/b
-        > secret/b -n shop was deleted at most 3d ago. The garbage collector has probably deleted it, because its owner configmap/replaced has another UID than the reference names.
+        > secret/b -n shop was deleted at most 3d ago. The garbage collector has probably deleted it, because its owner configmap/replaced was not found; the present one has another UID.
         >
         > To take that back, before the API server forgets it:
         >   kubectl gc undo secret/b -n shop --kubeconfig=KUBECONFIG
@@ -48,8 +48,8 @@ fn wrong_reference_is_the_likely_cause() {
         > 1   at most 3d ago   shop        secret/a and 3 more   4         gone
         >
         > secret/c -n shop: The garbage collector has probably deleted it, because its owner configmap/foreign is in another namespace (db), and so counts as deleted.
-        > secret/a -n shop: The garbage collector has probably deleted it, because its owner configmap/missing did not exist.
-        > secret/b -n shop: The garbage collector has probably deleted it, because its owner configmap/replaced has another UID than the reference names.
+        > secret/a -n shop: The garbage collector has probably deleted it, because its owner configmap/missing was not found.
+        > secret/b -n shop: The garbage collector has probably deleted it, because its owner configmap/replaced was not found; the present one has another UID.
         >
         > To save the objects before they expire, and take a deletion back:
         >   kubectl gc undo --kubeconfig=KUBECONFIG
@@ -75,7 +75,7 @@ fn predecessor_is_explained_without_a_journal() {
         Site::new("secret/key @shop owners=[cm/missing#old]\ndelete secret/key @shop\nsecret/key @shop");
     let output = site.run("why secret/key");
     assert!(output.contains("An earlier object of this name was deleted"), "{output}");
-    assert!(output.contains("because its owner configmap/missing did not exist."), "{output}");
+    assert!(output.contains("because its owner configmap/missing was not found."), "{output}");
 }
 
 #[test]
@@ -115,6 +115,17 @@ fn forgotten_claim_leads_to_its_volume() {
     }
     site.run("restore pv/disk --yes");
     assert_eq!(site.volumes(), "disk Retain Bound");
+}
+
+#[test]
+fn disk_in_use_gets_no_second_claim() {
+    let site = forgotten_claim(&json!({}));
+    site.apply("disk shop/other Retain");
+    let csi = json!({"driver": "ebs.csi.aws.com", "volumeHandle": "vol-1"});
+    site.front
+        .with(|server| patch(server, "/api/v1/persistentvolumes/disk-other", &json!({"spec": {"csi": csi}})));
+    let output = site.run("restore pv/disk --yes");
+    assert!(output.contains("the claim shop/other has the disk of pv/disk"), "{output}");
 }
 
 #[test]

@@ -111,7 +111,7 @@ fn x1b_an_owner_that_never_existed_is_named() {
         "pod/web-1-a",
         &never_existed,
         &expect![[r#"
-            pod/web-1-a -n shop was deleted at 2026-12-19T22:10:05Z. The garbage collector has deleted it, because its owner replicaset.apps/web-1 did not exist.
+            pod/web-1-a -n shop was deleted at 2026-12-19T22:10:05Z. The garbage collector has deleted it, because its owner replicaset.apps/web-1 was not found.
             exit status 0
         "#]],
     );
@@ -119,7 +119,7 @@ fn x1b_an_owner_that_never_existed_is_named() {
         "pod/web-1-a",
         &entry("delete", "owners", &[], "ReplicaSet/web-1"),
         &expect![[r#"
-            pod/web-1-a -n shop was deleted at 2026-12-19T22:10:05Z. The garbage collector has deleted it, because its owner replicaset.apps/web-1 did not exist.
+            pod/web-1-a -n shop was deleted at 2026-12-19T22:10:05Z. The garbage collector has deleted it, because its owner replicaset.apps/web-1 was not found.
             exit status 0
         "#]],
     );

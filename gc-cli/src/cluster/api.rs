@@ -6,10 +6,10 @@ use std::fmt::Display;
 use std::sync::Mutex;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use gc_api::ObjectExt;
 use gc_api::ServedBy;
+use gc_api::{ObjectExt, Reference};
 use gc_client::{ApiResource, Client, Discovery, Error, Options, Request};
-use gc_core::Kinds;
+use gc_core::{Kinds, Target};
 use serde_json::Value;
 
 use super::connection::Connection;
@@ -82,6 +82,21 @@ impl Cluster {
     pub(crate) fn resource_named(&self, name: &str) -> Option<&ApiResource> {
         let (resource, group) = name.split_once('.').unwrap_or((name, ""));
         self.built_in(group, resource)
+    }
+
+    /// Where the requests for an object go, in the preferred version of its kind.
+    pub(crate) fn locate(
+        &self,
+        Reference { group, kind, namespace, name }: &Reference,
+    ) -> Result<Target, Error> {
+        let Some(resource) = self.kinds.resolve_in_group(group, kind) else {
+            return Err(Error::Invalid {
+                request: name.clone(),
+                cause: format!("the server has no kind {kind}"),
+            });
+        };
+        let namespace = if resource.namespaced { namespace.clone() } else { String::new() };
+        Ok(Target { resource: resource.clone(), namespace, name: name.clone() })
     }
 
     /// The namespace that the names of the selected objects omit. With `--all-namespaces`, there is none.

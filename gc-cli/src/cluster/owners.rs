@@ -1,7 +1,7 @@
 //! Reads the owners of an object, and classifies them as the garbage collector does.
 
-use gc_client::{ApiResource, Error, ObjectMeta, OwnerReference};
-use gc_core::{Class, FOREGROUND_FINALIZER, Facts, ORPHAN_FINALIZER, Verdict, policy_of_finalizers, verdict};
+use gc_client::{ApiResource, ObjectMeta, OwnerReference};
+use gc_core::{Class, Facts, Verdict, policy_of_finalizers, verdict};
 use gc_why_client::{OwnerState, read_owner};
 
 use crate::cluster::Cluster;
@@ -46,22 +46,6 @@ fn state_of(
         _ => state.to_string(),
     };
     (state.class(), words)
-}
-
-/// Whether an owner is known to be gone or in foreground deletion, so that it does not keep `dependent`.
-pub(crate) fn is_known_gone(cluster: &Cluster, reference: &OwnerReference, dependent: &ObjectMeta) -> bool {
-    let Some(resource) = cluster.kinds.resolve(&reference.api_version, &reference.kind) else { return false };
-    let namespace = if resource.namespaced { dependent.namespace.as_str() } else { "" };
-    match cluster.client.read(resource, namespace, &reference.name) {
-        Ok(owner) => {
-            let is_waiting =
-                owner.has_finalizer(FOREGROUND_FINALIZER) && !owner.has_finalizer(ORPHAN_FINALIZER);
-            owner.uid != reference.uid || (owner.being_deleted && is_waiting)
-        }
-        Err(error) => {
-            matches!(error, Error::Status(status) if status.proves_absent(resource, &reference.name))
-        }
-    }
 }
 
 /// Describes an owner that a GET did not find. The owner is either gone or in another namespace. The garbage collector

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
 use gc_graph::{Graph, Node};
-use gc_loss::volume::{Change, Phase, Volume, keys};
+use gc_loss::volume::{Change, Phase, Volume, VolumeClaim, keys};
 use gc_loss::{bound_claim, is_ephemeral_claim, managed_reason, placeholder_reason};
 use serde_json::Value;
 
@@ -73,7 +73,7 @@ impl KeepVolumes {
         let has_data = |claim: &Value| !graph.get(&claim.graph_uid()).is_some_and(is_ephemeral_claim);
         let with_volume: BTreeSet<_> = storage.volumes.iter().filter_map(bound_claim).collect();
         let mut bound =
-            storage.claims.iter().filter(|claim| claim["status"]["phase"] == "Bound" && has_data(claim));
+            storage.claims.iter().filter(|claim| VolumeClaim::new(claim).is_bound() && has_data(claim));
         if let Some(object) = bound.find(|claim| {
             self.reach.namespaces.contains(claim.namespace()) && !with_volume.contains(&claim.graph_uid())
         }) {

@@ -20,6 +20,7 @@ pub(crate) const POD: Kind<'_> = ("", "Pod");
 pub(crate) const REPLICA_SET: Kind<'_> = ("apps", "ReplicaSet");
 pub(crate) const SECRET: Kind<'_> = ("", "Secret");
 pub(crate) const SERVICE: Kind<'_> = ("", "Service");
+pub(crate) const SNAPSHOT: Kind<'_> = ("snapshot.storage.k8s.io", "VolumeSnapshot");
 pub(crate) const SNAPSHOT_CONTENT: Kind<'_> = ("snapshot.storage.k8s.io", "VolumeSnapshotContent");
 pub(crate) const STATEFUL_SET: Kind<'_> = ("apps", "StatefulSet");
 pub(crate) const VOLUME: Kind<'_> = ("", "PersistentVolume");

@@ -2,11 +2,18 @@
 
 use gc_api::ObjectExt;
 use gc_api::json::items;
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 /// Whether an object cannot have both owner references: they name the same owner, or two controllers.
 pub(crate) fn conflict(first: &Value, second: &Value) -> bool {
     first["uid"] == second["uid"] || first["controller"] == true && second["controller"] == true
+}
+
+/// Adds a reference, unless the object has this owner or another controller already.
+pub(crate) fn add_reference(references: &mut Vec<Value>, new: Value) {
+    if !references.iter().any(|it| conflict(it, &new)) {
+        references.push(new);
+    }
 }
 
 /// Whether both are the same object, and not only objects with the same name.
@@ -51,4 +58,9 @@ pub(crate) fn contains(whole: &Value, part: &Value) -> bool {
         }
         _ => whole == part,
     }
+}
+
+/// A patch that changes nothing yet, and applies only to this version of `live`.
+pub(crate) fn patch_for(live: &Value) -> Value {
+    json!({"metadata": {"uid": live["metadata"]["uid"], "resourceVersion": live["metadata"]["resourceVersion"]}})
 }

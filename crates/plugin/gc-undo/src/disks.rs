@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use gc_api::ObjectExt;
 use gc_loss::volume::Volume;
 use gc_loss::{managed_reason, placeholder_reason};
 use serde_json::Value;
@@ -61,4 +62,88 @@ pub fn danger(volume: &Value, now_s: i64) -> Option<String> {
     placeholder_reason(volume)
         .map(String::from)
         .or_else(|| managed_reason(volume, &[]).filter(|_| is_changed))
+}
+
+/// Whether the data of a whole volume can expire if no restore takes it.
+pub fn can_expire(volume: &Value) -> bool {
+    let volume = Volume::new(volume);
+    volume.goes_with_claim() || volume.is_in_trash && volume.policy.destroys_data()
+}
+
+/// The disks that may belong to an accident, and that its restore lacks.
+pub struct LeftOut<'a> {
+    /// Those that the command has retained.
+    pub retained: Vec<Volume<'a>>,
+    /// Those that went into the trash at the time of the deletion.
+    pub kept: Vec<Volume<'a>>,
+}
+
+impl<'a> LeftOut<'a> {
+    /// `needed` are the objects that are restored. `is_time_of_deletion` gets seconds since the Unix epoch.
+    pub fn find(
+        needed: &[&Record],
+        retained: &[&'a Value],
+        kept: &'a [Value],
+        is_time_of_deletion: impl Fn(i64) -> bool,
+    ) -> LeftOut<'a> {
+        let storage = Storage::among(needed);
+        let is_left = |object: &&Value| !storage.as_ref().is_some_and(|storage| storage.has(object));
+        let retained: Vec<Volume<'_>> = retained.iter().copied().filter(is_left).map(Volume::new).collect();
+        let mut kept: Vec<Volume<'_>> = kept.iter().filter(is_left).map(Volume::new).collect();
+        kept.retain(|volume| volume.record.is_some_and(|record| is_time_of_deletion(record.since_s)));
+        kept.retain(|volume| retained.iter().all(|other| other.uid != volume.uid));
+        LeftOut { retained, kept }
+    }
+}
+
+/// What has to happen before a terminating claim or volume can go, so that it can be created again.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Release {
+    /// Its claim is gone, or is handled as a member of the deletion.
+    Nothing,
+    /// The pods of the claim must go on running, because of this [`danger`].
+    NotYet(String),
+    /// The pods of the claim may be stopped.
+    StopPods {
+        /// Whether only the volume was deleted, so that the user has to delete the claim too.
+        needs_deletion: bool,
+    },
+}
+
+impl Release {
+    /// `record` is the whole `volume`, or its claim. `claim` is the object that has the name of that claim now.
+    pub fn decide(
+        record: &Record,
+        volume: &Value,
+        claim: &Value,
+        members: &[&Record],
+        now_s: i64,
+    ) -> Release {
+        let Some(uid) = Volume::new(volume).claim_uid().filter(|uid| *uid == claim.uid()) else {
+            return Release::Nothing;
+        };
+        if record.uid != uid && members.iter().any(|member| member.uid == uid) {
+            return Release::Nothing;
+        }
+        match danger(volume, now_s) {
+            Some(danger) => Release::NotYet(danger),
+            None => Release::StopPods { needs_deletion: !claim.is_terminating() },
+        }
+    }
+}
+
+/// The `pods` of a claim that the deletion of `members` does not stop by itself.
+pub fn surviving_pods(mut pods: Vec<Value>, members: &[&Record]) -> Vec<Value> {
+    pods.retain(|pod| members.iter().all(|member| member.uid != pod.uid()));
+    pods
+}
+
+/// The live objects that go while a claim is released, and that nothing would make again. They must be saved before the
+/// user is told to delete anything.
+pub fn companions(volume: &Value, claim: &Value, pods: &[Value]) -> Vec<Value> {
+    // Otherwise nothing would name the disk any more.
+    let volume = Some(volume).filter(|volume| volume.is_terminating());
+    let claim = Some(claim).filter(|claim| !claim.is_terminating());
+    let bare_pods = pods.iter().filter(|pod| pod.controller().is_none());
+    volume.into_iter().chain(claim).chain(bare_pods).cloned().collect()
 }

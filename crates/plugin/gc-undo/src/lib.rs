@@ -8,6 +8,7 @@ mod choice;
 mod clock;
 mod contents;
 mod deletion;
+pub mod disk_state;
 pub mod disks;
 mod findings;
 mod history;

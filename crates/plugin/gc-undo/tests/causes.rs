@@ -47,8 +47,11 @@ fn journal(change: impl Fn(&mut JournalClues)) -> Option<JournalClues> {
 fn owners_as_they_are_now_give_the_likely_cause() {
     let events = [("DELETED", config_map("it", &["owner"]))];
     for (now, expected) in [
-        (OwnerState::Missing, "has probably deleted it, because its owner configmap/owner did not exist."),
-        (OwnerState::Replaced, "has probably deleted it, because its owner configmap/owner has another UID"),
+        (OwnerState::Missing, "has probably deleted it, because its owner configmap/owner was not found."),
+        (
+            OwnerState::Replaced,
+            "has probably deleted it, because its owner configmap/owner was not found; the present one has another UID",
+        ),
         (OwnerState::Elsewhere("db".into()), "configmap/owner is in another namespace (db)"),
         (OwnerState::Exists, "A user or a controller has deleted it, not the garbage collector."),
         (OwnerState::Unknown, "Whether the garbage collector has deleted it is unknown"),
@@ -96,7 +99,7 @@ fn wrong_reference_of_an_owner_is_named_too() {
     assert_eq!(
         cause(&events, &OwnerState::Missing, None),
         "It went with configmap/owner -n shop. The garbage collector has probably deleted that, because its owner \
-         configmap/stale did not exist."
+         configmap/stale was not found."
     );
 }
 

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod causes;
+mod disks;
 mod steps;
 
 use gc_undo::caveats::Source;

@@ -5,6 +5,7 @@ mod approval;
 pub mod checks;
 pub mod controllers;
 mod deletion;
+pub mod gaps;
 pub mod hooks;
 mod index;
 mod indirect;

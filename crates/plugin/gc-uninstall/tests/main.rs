@@ -3,6 +3,7 @@
 
 mod checks;
 mod examples;
+mod gaps;
 mod needs;
 mod random;
 mod references;

@@ -4,14 +4,16 @@ use std::collections::BTreeMap;
 
 use gc_api::ObjectId;
 use gc_client::{ObjectMeta, OwnerReference};
+use gc_core::Class;
 use gc_core::Target;
 use gc_core::explain::{FinalizerEntry, KnownFinalizer};
 use gc_core::owner::{OwnerError, metadata};
 use gc_edit::{Editor, Fate, OwnerEditor, Refusal};
 use gc_graph::group_of;
+use gc_why_client::read_owner;
 use serde_json::{Value, json};
 
-use crate::cluster::owners::{is_known_gone, judge};
+use crate::cluster::owners::judge;
 use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::diagnosis;
 use crate::commands::shared::ttl::stays_until;
@@ -187,7 +189,9 @@ impl Subject<'_> {
         let (others, _) = cluster.gaps.tolerate(|| judge(cluster, &after));
         let (classes, states): (Vec<_>, Vec<_>) =
             others.iter().map(|(it, (class, state))| (*class, format!("{} ({state})", shown(it)))).unzip();
-        let (states, is_gone) = (states.join(", "), is_known_gone(cluster, removed, meta));
+        let states = states.join(", ");
+        let class = read_owner(&cluster.client, &cluster.kinds, removed, &meta.namespace).class();
+        let is_gone = matches!(class, Some(Class::Dangling | Class::Waiting));
         let (metadata, fate) = editor
             .remove(removed, is_gone, &classes)
             .map_err(|refusal| self.refuse(cluster, refusal, &states))?;

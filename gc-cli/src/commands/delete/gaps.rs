@@ -1,9 +1,8 @@
-//! Decides which resources may be missing from a plan.
+//! The resources that are missing from a plan. [`gc_uninstall::gaps`] decides whether it may be applied.
 
 use std::collections::BTreeSet;
 
-use gc_api::is_built_in;
-use gc_graph::Node;
+use gc_uninstall::gaps::{Doomed, Unlisted};
 
 use super::Flags;
 use crate::cluster::{Cluster, ClusterView, Fault};
@@ -23,27 +22,17 @@ pub(super) struct Gaps {
 
 impl Gaps {
     pub(super) fn accept(cluster: &ClusterView, survey: &Survey, flags: &Flags) -> Gaps {
-        let nodes = survey.plan.preview.deleted.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
-        let names = nodes.filter(|it| it.kind() == "APIService").filter_map(|it| it.name().split_once('.'));
-        let deleted: BTreeSet<String> = names.map(|(version, group)| format!("{group}/{version}")).collect();
-        let is_accepted = |what: &String| {
-            let version = cluster.resource_named(what).map(|it| it.api_version());
-            flags.allow_unlisted || deleted.contains(version.as_ref().unwrap_or(what))
-        };
-        Gaps {
-            unavailable: outages(cluster).into_iter().filter(is_accepted).collect(),
-            forbidden: BTreeSet::new(),
-        }
+        let doomed = doomed(cluster, survey);
+        let mut unavailable = outages(cluster);
+        unavailable.retain(|name| flags.allow_unlisted || doomed.includes_api_of(&unlisted(cluster, name)));
+        Gaps { unavailable, forbidden: BTreeSet::new() }
     }
 
     /// For a user who is asked. A script needs `--allow-unlisted`, and so does the deletion of a namespace.
     pub(super) fn accept_forbidden(&mut self, cluster: &ClusterView, survey: &Survey) {
-        let is_custom = |name: &String| {
-            cluster.resource_named(name).is_some_and(|it| it.namespaced && !cluster.is_part_of_kubernetes(it))
-        };
-        if is_local(cluster, survey) {
-            self.forbidden = cluster.gaps.forbidden().into_iter().filter(is_custom).collect();
-        }
+        let names = cluster.gaps.forbidden();
+        let forbidden = Vec::from_iter(names.iter().map(|name| unlisted(cluster, name)));
+        self.forbidden = doomed(cluster, survey).acceptable(&forbidden);
     }
 
     /// Whether only accepted requests have failed.
@@ -70,33 +59,36 @@ impl Gaps {
 
 /// The failures that come from an unavailable aggregated API or conversion webhook.
 fn outages(cluster: &Cluster) -> BTreeSet<String> {
-    let is_outage = |(what, fault): &(String, Fault)| {
-        let is_extension = cluster.resource_named(what).is_some_and(|it| !is_built_in(&it.group));
-        cluster.discovery.failed.iter().any(|(version, _)| version == what)
-            || (is_extension && matches!(fault, Fault::Outage(_)))
-    };
-    cluster.gaps.failures().into_iter().filter(is_outage).map(|(what, _)| what).collect()
+    let mut names = BTreeSet::new();
+    for (name, fault) in cluster.gaps.failures() {
+        let has_discovery_failed = cluster.discovery.failed.iter().any(|(version, _)| *version == name);
+        if unlisted(cluster, &name).is_outage(has_discovery_failed, matches!(fault, Fault::Outage(_))) {
+            names.insert(name);
+        }
+    }
+    names
 }
 
-fn is_local(cluster: &ClusterView, survey: &Survey) -> bool {
-    let mut nodes = survey.plan.preview.deleted.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
-    nodes.all(|it| !it.namespace().is_empty())
+fn unlisted<'a>(cluster: &'a Cluster, name: &'a str) -> Unlisted<'a> {
+    let resource = cluster.resource_named(name);
+    let is_part_of_kubernetes = resource.is_some_and(|it| cluster.is_part_of_kubernetes(it));
+    Unlisted { name, resource, is_part_of_kubernetes }
 }
 
-/// Fails if the user may not list something. A tenant passes if only namespaced objects are deleted, and no data can be
-/// hidden.
+fn doomed<'a>(cluster: &'a ClusterView, survey: &'a Survey) -> Doomed<'a> {
+    Doomed { graph: cluster.inventory.graph(), uids: &survey.plan.preview.deleted }
+}
+
+/// Fails if the user may not list something that the plan needs.
 pub(super) fn check_permissions(
     cluster: &ClusterView,
     survey: &Survey,
     flags: &Flags,
     gaps: &Gaps,
 ) -> Result<(), Failure> {
-    let forbidden = &cluster.gaps.forbidden() - &gaps.forbidden;
-    let unlisted: Vec<&str> = if is_local(cluster, survey) {
-        forbidden.iter().map(String::as_str).filter(|name| can_hide_data(cluster, name)).collect()
-    } else {
-        forbidden.union(&survey.unchecked).map(String::as_str).collect()
-    };
+    let names = &cluster.gaps.forbidden() - &gaps.forbidden;
+    let forbidden = Vec::from_iter(names.iter().map(|name| unlisted(cluster, name)));
+    let unlisted = Vec::from_iter(doomed(cluster, survey).refused(&forbidden, &survey.unchecked));
     if unlisted.is_empty() || flags.allow_unlisted {
         return Ok(());
     }
@@ -105,15 +97,4 @@ pub(super) fn check_permissions(
         shorten(unlisted, 3)
     ))
     .hint("to delete anyway, add --allow-unlisted"))
-}
-
-/// Whether objects of a resource can have data, or own objects that the plan would then lack.
-fn can_hide_data(cluster: &ClusterView, name: &str) -> bool {
-    let Some(resource) = cluster.resource_named(name) else { return true };
-    let mut owners = cluster.inventory.graph().nodes().flat_map(Node::named_owners);
-    // Pods show which claims are in use.
-    matches!(name, "persistentvolumeclaims" | "secrets" | "configmaps" | "pods")
-        || !resource.namespaced
-        || owners.any(|([_, kind, _], _)| kind == resource.kind)
-        || !cluster.is_part_of_kubernetes(resource)
 }

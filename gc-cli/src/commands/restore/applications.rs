@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
+use gc_loss::volume::VolumeClaim;
 use gc_print::Command;
+use gc_restore::unmount::Mounted;
 use gc_restore::{Action, Entry, Key};
 use gc_undo::disks;
 use serde_json::Value;
@@ -12,7 +14,7 @@ use serde_json::Value;
 use super::plan::Plan;
 use super::print::is_storage;
 use crate::cluster::Cluster;
-use crate::commands::shared::mounts::{Mounted, pods_of};
+use crate::commands::shared::mounts::pods_of;
 use crate::commands::shared::safe_point::State;
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
@@ -39,10 +41,9 @@ impl Plan<'_> {
             self.new_claims().filter(|it| !it.uid.is_empty())
         {
             let claim = read_claim(cluster, namespace, name);
-            let volume_name = claim.text("spec.volumeName");
-            if !claim.is_terminating() || volume_name.is_empty() {
+            let Some(volume_name) = VolumeClaim::new(&claim).volume.filter(|_| claim.is_terminating()) else {
                 continue;
-            }
+            };
             let volume = cluster.read_built_in("", "persistentvolumes", "", volume_name);
             let stays_named = !volume.is_terminating() || self.restore.is_saved(&volume.reference());
             if volume.is_null() || !stays_named || disks::danger(&volume, cluster.now_s()).is_some() {

@@ -3,8 +3,7 @@
 use std::time::{Duration, Instant};
 
 use gc_api::ObjectExt;
-use gc_api::json::Json;
-use gc_loss::volume::Volume;
+use gc_loss::volume::{ClaimSource, Volume, VolumeClaim};
 use gc_print::Command;
 use gc_restore::{Handover, from_snapshots};
 use serde_json::Value;
@@ -48,7 +47,7 @@ pub(super) fn retain_new_volumes(
 ) -> Result<(), Failure> {
     let started = Instant::now();
     let mut claims = claims_from_snapshots(cluster, objects);
-    let is_pending = |claim: &Value| claim.text("spec.volumeName").is_empty();
+    let is_pending = |claim: &Value| VolumeClaim::new(claim).volume.is_none();
     if claims.iter().any(is_pending) {
         out.tell("Waiting for the new disks ...");
         out.print(cluster)?;
@@ -75,9 +74,10 @@ pub(super) fn retain_new_volumes(
 /// As they are in the cluster.
 fn claims_from_snapshots(cluster: &Cluster, objects: &[Value]) -> Vec<Value> {
     let mut claims = Vec::new();
-    for saved in objects.iter().filter(|object| object.text("spec.dataSource.kind") == "VolumeSnapshot") {
+    for saved in objects {
+        let Some(source @ ClaimSource::Snapshot(_)) = VolumeClaim::new(saved).data_source() else { continue };
         let live = cluster.read_built_in("", "persistentvolumeclaims", saved.namespace(), saved.name());
-        if live.text("spec.dataSource.name") == saved.text("spec.dataSource.name") {
+        if VolumeClaim::new(&live).data_source() == Some(source) {
             claims.push(live);
         }
     }

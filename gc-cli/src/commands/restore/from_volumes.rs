@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
+use gc_api::json::Json;
 use gc_loss::volume::{Phase, Volume};
 use gc_restore::{claim_for, waiting_siblings};
 use serde_json::Value;
@@ -28,6 +29,7 @@ pub(super) fn claims(cluster: &Cluster, words: &[String]) -> Result<Vec<Manifest
     if manifests.len() < names.len() {
         return Ok(Vec::new());
     }
+    check_disks_are_unused(&chosen, &all)?;
     check_replicas(&chosen, &all)?;
     Ok(manifests)
 }
@@ -39,6 +41,22 @@ fn manifest(volume: &Value) -> Option<Manifest> {
         is_saved: false,
         has_contents: false,
     })
+}
+
+/// Kubernetes would let two claims write to one disk, even if each is meant to have it alone.
+fn check_disks_are_unused(chosen: &[&Value], all: &[Value]) -> Result<(), Failure> {
+    for volume in chosen.iter().map(|volume| Volume::new(volume)) {
+        if volume.phase == Phase::Bound || volume.object.has("spec.accessModes", "ReadWriteMany") {
+            continue;
+        }
+        let mut bound = all.iter().map(Volume::new).filter(|other| other.phase == Phase::Bound);
+        if let Some(claim) = bound.find(|other| other.has_storage_of(&volume)).and_then(|other| other.claim) {
+            let message =
+                format!("nothing was restored, because the claim {claim} has the disk of pv/{}", volume.name);
+            return Err(Failure::refused(message).hint("two claims on one disk can corrupt its data"));
+        }
+    }
+    Ok(())
 }
 
 /// Each replica needs exactly one disk. Otherwise an empty one could be copied over the restored ones.

@@ -1,11 +1,11 @@
-//! A namespace that was finalized by force can still have terminating claims. They go as soon as it exists again.
+//! Reads and words what [`gc_restore::leftovers`] decides: the claims that go as soon as their namespace exists again.
 
 use gc_api::ObjectExt;
 use gc_client::Error;
-use gc_core::Target;
-use gc_loss::volume::{Advice, Phase, Volume};
+use gc_loss::volume::{Advice, Volume};
 use gc_print::Command;
-use gc_restore::{Action, Entry, Method, Write};
+use gc_restore::leftovers::{self, ClaimRead, Verdict, new_namespaces};
+use gc_restore::{Entry, Write};
 use serde_json::Value;
 
 use crate::cluster::Cluster;
@@ -65,15 +65,10 @@ pub(super) fn volumes_at_risk(
 /// Why `write` must not be sent, if it creates a namespace that somebody has finalized by force while the restore asked
 /// or waited. `checked` has the namespaces that [`volumes_at_risk`] has searched before the question.
 pub(super) fn late_objection(cluster: &Cluster, write: &Write, checked: &[String]) -> Option<String> {
-    let Target { resource, name, .. } = &write.target;
-    let is_new_namespace =
-        write.method == Method::Create && resource.group.is_empty() && resource.kind == "Namespace";
-    if !is_new_namespace || checked.contains(name) || !is_missing(cluster, name) {
-        return None;
-    }
+    let name = leftovers::unchecked_namespace(write, checked).filter(|name| is_missing(cluster, name))?;
     let claims = match list_endangered_volumes(cluster, std::slice::from_ref(name)) {
         Ok(volumes) => claim_names(&volumes),
-        // A user who can read neither volumes nor claims is not stopped. SAFETY.md lists this gap.
+        // A user who can read neither volumes nor claims is not stopped. docs/gaps.md lists this gap.
         Err(_) => list_leftover_claims(cluster, name).ok()?,
     };
     if claims.is_empty() {
@@ -88,19 +83,21 @@ pub(super) fn late_objection(cluster: &Cluster, write: &Write, checked: &[String
 
 /// Refuses to go on if one of the `volumes` at risk is still not retained, unless the user has declined to retain it.
 pub(super) fn check_retained(
-    mut volumes: Vec<Value>,
+    volumes: Vec<Value>,
     offers: &RetainOffers<'_>,
     out: &mut Report<'_>,
 ) -> Result<(), Failure> {
-    volumes.retain(|volume| Volume::new(volume).goes_with_claim());
-    if volumes.is_empty() {
-        return Ok(());
+    match leftovers::verdict(volumes, |volume| offers.was_declined(volume)) {
+        Verdict::Safe => Ok(()),
+        Verdict::Declined(volumes) => {
+            advise_retaining(&volumes, out);
+            Ok(())
+        }
+        Verdict::Refused(volumes) => {
+            advise_retaining(&volumes, out);
+            Err(refusal().hint("retain the volumes first, or ask somebody who may change them"))
+        }
     }
-    advise_retaining(&volumes, out);
-    if volumes.iter().all(|volume| offers.was_declined(volume)) {
-        return Ok(());
-    }
-    Err(refusal().hint("retain the volumes first, or ask somebody who may change them"))
 }
 
 /// Names the claims of volumes that are not retained, and the command that retains them.
@@ -119,13 +116,6 @@ pub(super) fn refusal() -> Failure {
     Failure::refused("nothing was restored, because that could destroy data")
 }
 
-fn new_namespaces(entries: &[Entry]) -> impl Iterator<Item = &String> {
-    let is_new_namespace = |entry: &&Entry| {
-        entry.action == Action::Create && entry.key.group.is_empty() && entry.key.kind == "Namespace"
-    };
-    entries.iter().filter(is_new_namespace).map(|entry| &entry.key.name)
-}
-
 fn is_missing(cluster: &Cluster, namespace: &str) -> bool {
     cluster.read_built_in("", "namespaces", "", namespace).is_null()
 }
@@ -135,26 +125,19 @@ fn claim_names(volumes: &[Value]) -> Vec<String> {
 }
 
 fn list_endangered_volumes(cluster: &Cluster, namespaces: &[String]) -> Result<Vec<Value>, Error> {
-    let is_candidate = |object: &Value| {
-        let volume = Volume::new(object);
-        let is_inside =
-            volume.claim.is_some_and(|claim| namespaces.iter().any(|name| name == claim.namespace));
-        let is_released = volume.phase == Phase::Released;
-        is_inside && !is_released && volume.goes_with_claim()
-    };
-    let mut volumes = cluster.list_volumes(is_candidate)?;
-    volumes.retain(|volume| may_have_leftover_claim(cluster, &Volume::new(volume)));
+    let mut volumes = cluster.list_volumes(|volume| leftovers::is_exposed(volume, namespaces))?;
+    volumes.retain(|volume| read_claim(cluster, &Volume::new(volume)).may_be_left_over());
     Ok(volumes)
 }
 
-/// A claim that cannot be read counts as left over, because retaining its volume can be taken back.
-fn may_have_leftover_claim(cluster: &Cluster, volume: &Volume<'_>) -> bool {
-    let Some(claim) = volume.claim else { return false };
-    let Some(claims) = cluster.built_in("", "persistentvolumeclaims") else { return true };
+fn read_claim(cluster: &Cluster, volume: &Volume<'_>) -> ClaimRead {
+    let Some(claim) = volume.claim else { return ClaimRead::Absent };
+    let Some(claims) = cluster.built_in("", "persistentvolumeclaims") else { return ClaimRead::Unknown };
     match cluster.client.read(claims, claim.namespace, claim.name) {
-        Ok(metadata) => metadata.being_deleted,
-        Err(Error::Status(status)) => status.code != 404,
-        Err(_) => true,
+        Ok(metadata) if metadata.being_deleted => ClaimRead::Terminating,
+        Ok(_) => ClaimRead::Staying,
+        Err(Error::Status(status)) if status.code == 404 => ClaimRead::Absent,
+        Err(_) => ClaimRead::Unknown,
     }
 }
 
@@ -193,8 +176,7 @@ fn list_leftover_claims(cluster: &Cluster, namespace: &str) -> Result<Vec<String
     let mut claims = Vec::new();
     let Some(resource) = cluster.built_in("", "persistentvolumeclaims") else { return Ok(claims) };
     cluster.client.list_objects(resource, namespace, &mut |json| {
-        let volume = json["spec"]["volumeName"].as_str().unwrap_or_default();
-        if json.is_terminating() && !volume.is_empty() {
+        if let Some(volume) = leftovers::volume_at_stake(&json) {
             claims.push(format!("{} (volume {volume})", json.name()));
         }
     })?;

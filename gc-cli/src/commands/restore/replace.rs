@@ -8,12 +8,13 @@ use gc_client::Error;
 use gc_core::Propagation;
 use gc_graph::Uid;
 use gc_restore::Newcomer;
+use gc_restore::unmount::Mounted;
 use serde_json::Value;
 
 use super::print::count;
 use crate::cluster::Cluster;
 use crate::commands::shared::driver::{DeleteOptions, Sender};
-use crate::commands::shared::mounts::{Mounted, pods_of};
+use crate::commands::shared::mounts::pods_of;
 use crate::commands::shared::save::{Saved, save_copies};
 use crate::commands::shared::volumes::{PatchError, patch_volume};
 use crate::output::failure::Failure;

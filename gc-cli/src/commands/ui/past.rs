@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
 use gc_core::journal::Volumes;
+use gc_print::Command;
 use gc_undo::{Deletion, History, Record, Selection};
 use serde_json::{Value, json};
 
@@ -75,6 +76,13 @@ fn to_json(
     let is_lost = !row.is_recreated() || disks.can_be_saved_among(&row.members);
     let missing = row.members.iter().copied().find(|member| !member.is_routine && !member.is_recreated);
     let lost = if is_lost { Some(headline) } else { missing };
+    let namespaces = BTreeSet::from_iter(row.members.iter().map(|member| member.home()));
+    let command = lost.map(|record| match row.roots[..] {
+        [_] => print::undo_command(record),
+        // The command for one of them would leave the others out, so the user chooses from a list.
+        _ => Command::plugin("undo")
+            .namespace(namespaces.first().filter(|_| namespaces.len() == 1).unwrap_or(&"")),
+    });
     let objects = row.members.iter().take(OBJECTS_MAX).map(|it| print::to_json(cluster, history, it));
 
     let mut fields = print::to_json(cluster, history, headline);
@@ -83,9 +91,9 @@ fn to_json(
     fields["claim"] =
         json!(print::claim_of(headline).map(|claim| format!("{}/{}", claim.namespace, claim.name)));
     fields["rootCount"] = row.roots.len().into();
-    fields["namespaces"] = json!(BTreeSet::from_iter(row.members.iter().map(|member| member.home())));
+    fields["namespaces"] = json!(namespaces);
     fields["explanation"] = json!(explanation);
-    fields["command"] = json!(lost.map(|record| style.renderer.line(&print::undo_command(record))));
+    fields["command"] = json!(command.map(|command| style.renderer.line(&command)));
     fields["absentOwners"] =
         owners.iter().flat_map(|object| object.owners()).map(|it| it["uid"].clone()).collect();
     fields["uids"] = row.members.iter().map(|member| &*member.uid).collect();

@@ -105,7 +105,7 @@ impl Session<'_, '_> {
             }
             match step {
                 Step::ReadStorage => {
-                    let mut volumes = cluster.list_volumes(storage::may_be_left_out).unwrap_or_default();
+                    let mut volumes = cluster.list_volumes(gc_undo::disks::can_expire).unwrap_or_default();
                     self.kept_volumes =
                         volumes.extract_if(.., |it| !Volume::new(it).goes_with_claim()).collect();
                     self.undo.observe_storage(storage::read(
@@ -271,7 +271,7 @@ impl Session<'_, '_> {
     fn name_left_volumes(&self, out: &mut Report<'_>) {
         let mut needed: Vec<&Record> = self.undo.contents().members();
         needed.extend(self.undo.neighbors().into_iter().flat_map(|neighbors| &neighbors.members));
-        storage::name_left_out(&self.undo, &needed, self.offers.retained(), &self.kept_volumes, out);
+        storage::name_left_out(&self.undo, &needed, &self.offers.retained(), &self.kept_volumes, out);
         if let Some(finding) = storage::endangered(self.undo.endangered(), out.style) {
             out.empty_line();
             out.show("", &finding);

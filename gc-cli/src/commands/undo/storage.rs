@@ -3,7 +3,7 @@
 use gc_client::{Error, ListQuery};
 use gc_loss::volume::{Advice, Volume};
 use gc_print::Command;
-use gc_undo::disks::Storage;
+use gc_undo::disks::LeftOut;
 use gc_undo::{LiveStorage, Record, Selection, Undo};
 use serde_json::Value;
 
@@ -13,29 +13,17 @@ use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::output::style::Style;
 
-/// Whether the data of a volume can expire if no restore takes it.
-pub(super) fn may_be_left_out(object: &Value) -> bool {
-    let volume = Volume::new(object);
-    volume.goes_with_claim() || volume.is_in_trash && volume.policy.destroys_data()
-}
-
 /// Names the disks that may belong to the same accident, and that the `needed` objects lack: those that this command
 /// has `retained`, and the `kept` ones of that time. No printed command destroys them.
 pub(super) fn name_left_out(
     undo: &Undo,
     needed: &[&Record],
-    retained: Vec<&Value>,
+    retained: &[&Value],
     kept: &[Value],
     out: &mut Report<'_>,
 ) {
-    let storage = Storage::among(needed);
-    let is_left = |object: &&Value| !storage.as_ref().is_some_and(|storage| storage.has(object));
-    let retained: Vec<Volume<'_>> = retained.into_iter().filter(is_left).map(Volume::new).collect();
-    let mut kept: Vec<Volume<'_>> = kept.iter().filter(is_left).map(Volume::new).collect();
-    kept.retain(|volume| {
-        volume.record.is_some_and(|it| undo.is_time_of_deletion(it.since_s))
-            && retained.iter().all(|it| it.uid != volume.uid)
-    });
+    let LeftOut { retained, kept } =
+        LeftOut::find(needed, retained, kept, |time_s| undo.is_time_of_deletion(time_s));
     if let Some(until) = kept.iter().filter_map(|volume| volume.fate(undo.history().now_s).until()).min() {
         let text = format!(
             "Deleted at about the same time, and not restored: {}. The trash destroys that data from {until} on. To \

@@ -3,13 +3,15 @@
 use std::collections::BTreeMap;
 
 use gc_api::ObjectExt;
-use gc_loss::volume::{ClaimRef, Volume};
-use gc_undo::{Record, disks};
+use gc_loss::volume::{ClaimRef, Volume, VolumeClaim};
+use gc_restore::unmount::Mounted;
+use gc_undo::Record;
+use gc_undo::disks::{Release, companions, surviving_pods};
 use serde_json::Value;
 
 use crate::cluster::Cluster;
 use crate::commands::restore::urge_retaining;
-use crate::commands::shared::mounts::{Mounted, pods_of};
+use crate::commands::shared::mounts::pods_of;
 use crate::commands::shared::past::print;
 use crate::output::report::Report;
 
@@ -64,12 +66,11 @@ pub(super) fn explain(
 fn ask_administrator(cluster: &Cluster, mut claims: Vec<&Record>, members: &[&Record], out: &mut Report<'_>) {
     claims.retain(|record| record.is_core("PersistentVolumeClaim"));
     let objects: Vec<Value> = claims.iter().filter_map(|claim| claim.object()).collect();
-    let volumes: Vec<&str> =
-        objects.iter().filter_map(|claim| claim["spec"]["volumeName"].as_str()).collect();
+    let volumes: Vec<&str> = objects.iter().filter_map(|claim| VolumeClaim::new(claim).volume).collect();
     if !volumes.is_empty() {
         let is_held = claims.iter().all(|claim| {
             let pods = pods_of(cluster, &claim.id.namespace, &claim.id.name).unwrap_or_default();
-            pods.iter().any(|pod| members.iter().all(|member| member.uid != pod.uid()))
+            !surviving_pods(pods, members).is_empty()
         });
         let danger =
             format!("The volume of {} cannot be read, and may go with it.", print::names(claims, out.style));
@@ -80,27 +81,18 @@ fn ask_administrator(cluster: &Cluster, mut claims: Vec<&Record>, members: &[&Re
 impl Obstacles {
     /// `record` is the volume or its claim.
     fn add(&mut self, cluster: &Cluster, record: &Record, volume: &Value, members: &[&Record]) {
-        let Some(ClaimRef { namespace, name, uid: Some(uid) }) = Volume::new(volume).claim else { return };
-        let is_member = |uid: &str| members.iter().any(|member| member.uid == uid);
+        let Some(ClaimRef { namespace, name, uid: Some(_) }) = Volume::new(volume).claim else { return };
         let claim = cluster.read_built_in("", "persistentvolumeclaims", namespace, name);
-        if claim.uid() != uid || record.uid != uid && is_member(uid) {
-            return;
-        }
-        if let Some(danger) = disks::danger(volume, cluster.now_s()) {
-            let shown = format!("persistentvolumeclaim/{name} -n {namespace}");
-            return self.endangered.entry(danger).or_default().push(shown);
-        }
-        // Otherwise nothing would name the disk any more.
-        if volume.is_terminating() {
-            self.companions.push(volume.clone());
-        }
-        let needs_deletion = !claim.is_terminating();
-        self.companions.extend(needs_deletion.then_some(claim));
-        let mut pods = pods_of(cluster, namespace, name);
-        if let Some(pods) = &mut pods {
-            pods.retain(|pod| !is_member(pod.uid()));
-        }
-        self.companions.extend(pods.iter().flatten().filter(|pod| pod.controller().is_none()).cloned());
+        let needs_deletion = match Release::decide(record, volume, &claim, members, cluster.now_s()) {
+            Release::Nothing => return,
+            Release::NotYet(danger) => {
+                let shown = format!("persistentvolumeclaim/{name} -n {namespace}");
+                return self.endangered.entry(danger).or_default().push(shown);
+            }
+            Release::StopPods { needs_deletion } => needs_deletion,
+        };
+        let pods = pods_of(cluster, namespace, name).map(|pods| surviving_pods(pods, members));
+        self.companions.extend(companions(volume, &claim, pods.as_deref().unwrap_or_default()));
         let volume = Some(volume.clone());
         self.mounted.push(Mounted {
             namespace: namespace.into(),

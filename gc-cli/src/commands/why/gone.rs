@@ -54,7 +54,7 @@ impl<'a> Past<'a> {
     }
 
     fn undo_command(&self, disks: &Disks) -> Option<Command> {
-        let is_lost = !self.root.is_recreated || disks.can_be_saved();
+        let is_lost = !self.root.is_recreated || disks.may_wait_for_undo();
         (is_lost && !self.root.is_routine).then(|| print::undo_command(self.root))
     }
 }
@@ -131,8 +131,8 @@ impl<'a> Gone<'a> {
         out.lines("", &format!("An earlier object of this name was deleted {}. {}", self.when(), self.cause));
         let Some(past) = &self.past else { return false };
         let disks = past.disks(cluster, out.style);
-        let Some(command) = past.undo_command(&disks) else { return false };
         disks.write(out);
+        let Some(command) = past.undo_command(&disks) else { return false };
         out.advise("To take that back:", command);
         true
     }

@@ -1,8 +1,11 @@
 //! The state machine of a restore: it says what to read and to write, and the caller sends the requests.
 
+mod checks;
+pub mod leftovers;
 mod preparation;
-mod prepare;
 mod questions;
+mod replies;
+mod report;
 mod safe_point;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,27 +18,29 @@ use serde_json::Value;
 
 pub use self::preparation::{Preparation, Prepared};
 pub use self::questions::{Answer, ForbiddenStatus, Need};
+pub use self::report::Entry;
 pub use self::safe_point::Handover;
-use crate::archive::Archive;
-use crate::body::{self, Allocation, token_account};
-use crate::bookkeeping::OBSERVED_GENERATION;
-use crate::decide::{Decision, History, Next, create, decide, request, webhook_endpoints};
-use crate::embedded::Replacements;
+use crate::decide::creation::webhook_endpoints;
+use crate::decide::findings::{Failure, Finding, Findings, Wait};
+use crate::decide::request::{create, request};
+use crate::decide::write::Write;
+use crate::decide::{Action, Decision, History, Next, decide, prerequisites, status};
+use crate::disks::mixed::MixedDisks;
+use crate::disks::snapshots::source_key;
 use crate::key::{CLAIM, ENDPOINTS, Key, NAMESPACE, SERVICE, VOLUME};
-use crate::live::{Live, RequestError, Seen, StatusWrite};
-use crate::mixed::MixedDisks;
-use crate::order::{Order, stage};
-use crate::plan::{Action, Entry, Options, Remark};
-use crate::reason::Reason;
-use crate::review::review;
-use crate::selection::keep_selected;
-use crate::skip::is_record;
-use crate::snapshots::source_key;
-use crate::unfinished::receiver_of;
-use crate::view::View;
-use crate::volumes::volume_of;
-use crate::write::{Method, Write, expects_apply};
-use crate::{deployers, finished, kept, needs, status};
+use crate::live::cluster::{Live, RequestError, Seen, StatusWrite};
+use crate::live::skip::is_record;
+use crate::live::view::View;
+use crate::live::{deployers, kept_volumes};
+use crate::options::Options;
+use crate::saved::archive::Archive;
+use crate::saved::body::token_account;
+use crate::saved::claims::volume_of;
+use crate::saved::completed_runs;
+use crate::saved::embedded::Replacements;
+use crate::saved::order::{Order, stage};
+use crate::saved::progress_mark::receiver_of;
+use crate::saved::selection::keep_selected;
 
 /// Owners are read again before a write if the last read is older. The user may have thought long about the plan.
 const OWNER_AGE_MAX: Duration = Duration::from_secs(5);
@@ -51,15 +56,6 @@ const BINDING_WAIT_MAX: Duration = Duration::from_secs(35);
 const STATUS_WAIT: Duration = Duration::from_secs(5);
 const PAUSE_MIN: Duration = Duration::from_millis(100);
 const PAUSE_MAX: Duration = Duration::from_secs(2);
-/// After this number of patches of one object, the next waits for a pause. Somebody else may be undoing them.
-const PATCHES_MAX: u32 = 8;
-
-/// The reason of a warning, and that of a note which it makes untrue.
-const CONTRADICTIONS: [(Reason, Reason); 3] = [
-    (Reason::VolumeWiped, Reason::VolumeRebound),
-    (Reason::StatusOverwritten, Reason::StatusRestored),
-    (Reason::StatusRefused, Reason::StatusRestored),
-];
 
 /// What the caller does next.
 #[derive(Debug)]
@@ -74,6 +70,13 @@ pub enum Step {
     Done(Vec<Entry>),
 }
 
+/// What the history of an item gets when its write succeeds.
+struct Sent {
+    action: Action,
+    remarks: Findings,
+    replacements: Replacements,
+}
+
 /// One restore.
 pub struct Restore {
     archive: Archive,
@@ -81,8 +84,8 @@ pub struct Restore {
     live: Live,
     options: Options,
     histories: Vec<History>,
-    /// The action, the remarks and the changes in templates of each write in flight.
-    sent: BTreeMap<usize, (Action, Vec<Remark>, Replacements)>,
+    /// The write in flight for each item.
+    sent: BTreeMap<usize, Sent>,
     /// The live objects that were deleting what they have deployed, when they were last read.
     pruning: BTreeSet<Key>,
     /// The applications that were found to have both empty and rescued disks.
@@ -107,7 +110,7 @@ impl Restore {
         options: Options,
     ) -> Restore {
         let mut archive = Archive::new(objects, resources, &options);
-        archive.finished = finished::find(&archive);
+        archive.finished = completed_runs::find(&archive);
         if options.selected.is_some() {
             keep_selected(&mut archive);
         }
@@ -143,7 +146,7 @@ impl Restore {
         for item in &self.archive.items {
             keys.extend(deployers::inventory(item));
             // Only remarks depend on these, so they are not read again before each write.
-            keys.extend(needs::to_read(&self.archive, item));
+            keys.extend(prerequisites::to_read(&self.archive, item));
             keys.extend(status::definition_of(&self.live, item));
         }
         keys.retain(|key| self.live.needs_read(key));
@@ -161,7 +164,9 @@ impl Restore {
         for item in &self.archive.items {
             keys.extend(item.owners.iter().flatten().chain(&item.deployer).cloned());
             keys.extend(item.embedded.iter().map(|it| it.owner.clone()));
-            keys.extend(volume_of(item).into_iter().chain(token_account(item)).chain(kept::to_read(item)));
+            keys.extend(
+                volume_of(item).into_iter().chain(token_account(item)).chain(kept_volumes::to_read(item)),
+            );
             keys.extend(source_key(item));
             keys.extend(webhook_endpoints(&self.archive, item));
             if item.key.kind() == ENDPOINTS {
@@ -246,57 +251,16 @@ impl Restore {
         decisions
     }
 
-    fn needs(&self, index: usize, needed: usize) -> Remark {
-        let key = &self.archive.items[needed].key;
-        let message = match &self.histories[needed].failure {
-            Some(cause) if cause.kind == Reason::VolumeUnknown => {
-                format!("waits with {key} for an administrator")
-            }
-            _ => format!("needs {key}, which is not restored"),
-        };
-        match self.histories[index].done {
-            Some(Action::Create) => Remark::warning(Reason::Unfinished, format!("created, but {message}")),
-            _ => Remark::warning(Reason::NeedsOther, message),
+    /// Why an item fails with the one that it needs.
+    fn needs(&self, index: usize, needed: usize) -> Failure {
+        Failure::NeedsOther {
+            other: self.archive.items[needed].key.clone(),
+            waits_for_administrator: matches!(
+                self.histories[needed].failure,
+                Some(Finding::Failure(Failure::Administrator(_)))
+            ),
+            is_created: self.histories[index].done == Some(Action::Create),
         }
-    }
-
-    fn entry(&self, index: usize, action: Action, mut remarks: Vec<Remark>) -> Option<Entry> {
-        for (warning, outdated) in CONTRADICTIONS {
-            if remarks.iter().any(|remark| remark.kind == warning) {
-                remarks.retain(|remark| remark.kind != outdated);
-            }
-        }
-        let item = &self.archive.items[index];
-        let uid = self.live.object(&item.key).map(Value::uid).unwrap_or_default().to_owned();
-        let entry =
-            Entry { key: item.key.clone(), api_version: item.api_version().into(), uid, action, remarks };
-        (!item.is_implied || action != Action::Keep).then_some(entry)
-    }
-
-    /// What the restore would do with each object.
-    pub fn plan(&self) -> Vec<Entry> {
-        let view = self.view();
-        let decisions = self.decisions(&view).into_iter().enumerate();
-        let entry = |(index, it): (usize, Decision<'_>)| {
-            let review = review(&view, &self.archive.items[index], &it, &self.histories[index]);
-            self.entry(index, it.action, it.wait.into_iter().chain(it.remarks).chain(review).collect())
-        };
-        decisions.filter_map(entry).collect()
-    }
-
-    /// Describes all planned changes, with the contents of the objects, for a digest.
-    pub fn fingerprint(&self) -> String {
-        let mut lines = Vec::new();
-        for entry in self.plan().into_iter().filter(|it| matches!(it.action, Action::Create | Action::Update))
-        {
-            let Some(item) = self.archive.find(&entry.key).map(|index| &self.archive.items[index]) else {
-                continue;
-            };
-            let remarks: Vec<&str> = entry.remarks.iter().map(|it| it.message.as_str()).collect();
-            let (body, owners) = (body::fresh(&item.key, &item.object), &item.owners);
-            lines.push(format!("{:?} {body} {owners:?} {remarks:?}", entry.action));
-        }
-        lines.join("\n")
     }
 
     /// The requests that a server can check in a dry run: all but those that need a missing namespace or definition.
@@ -350,7 +314,9 @@ impl Restore {
             let sent = writes.iter().map(|write| {
                 let Decision { action, remarks, delay, creation, .. } = &decisions[write.item];
                 let replacements = creation.as_ref().map(|it| it.replacements.clone()).unwrap_or_default();
-                (write.item, (*action, remarks.iter().chain(delay).cloned().collect(), replacements))
+                let mut remarks = remarks.clone();
+                remarks.extend(delay.clone());
+                (write.item, Sent { action: *action, remarks, replacements })
             });
             (self.sent, self.is_verified) = (sent.collect(), false);
             self.has_read_applications = false;
@@ -361,7 +327,7 @@ impl Restore {
         if self.is_settling() || decisions.iter().any(is_awaited) && idle < self.options.timeout {
             let waits = decisions.iter().enumerate().filter_map(|(index, it)| {
                 let remark = it.wait.as_ref().or(it.delay.as_ref()).filter(|_| it.is_pending())?;
-                self.entry(index, it.action, vec![remark.clone()])
+                self.entry(index, it.action, vec![remark.remark(&self.options)])
             });
             let (waits, unsettled) = (waits.collect(), self.unsettled(&view, &decisions));
             // A sync can act during the pause, and the last steps depend on what it has created.
@@ -399,10 +365,10 @@ impl Restore {
         let is_patient = |limit: Duration| idle < limit.min(self.options.timeout);
         let is_ready =
             |it: &Decision<'_>| it.next.is_some() && !(it.delay.is_some() && is_patient(WEBHOOK_WAIT_MAX));
-        let holds_back = |it: &Decision<'_>| {
-            let reason = it.wait.as_ref().map(|wait| wait.kind);
-            reason == Some(Reason::StatusSettling)
-                || reason == Some(Reason::NotServed) && is_patient(DEFINITION_WAIT_MAX)
+        let holds_back = |it: &Decision<'_>| match it.wait {
+            Some(Finding::Wait(Wait::StatusSettling)) => true,
+            Some(Finding::Wait(Wait::NotServed { .. })) => is_patient(DEFINITION_WAIT_MAX),
+            _ => false,
         };
         let stages = || self.archive.items.iter().map(stage).zip(decisions).enumerate();
         let first =
@@ -442,148 +408,6 @@ impl Restore {
         let pause = if self.is_settling() { PAUSE_MIN } else { self.pause };
         self.pause = (pause * 2).min(PAUSE_MAX);
         Step::Pause(pause, waits)
-    }
-
-    fn result(&self, view: &View<'_>, decisions: Vec<Decision<'_>>) -> Vec<Entry> {
-        let in_vain = |wait: Remark| Remark { is_warning: true, is_routine: false, ..wait };
-        let entry = |(index, (decision, history)): (usize, (Decision<'_>, &History))| {
-            let needed = decision.needs.first().map(|needed| self.needs(index, *needed));
-            let review = review(view, &self.archive.items[index], &decision, history);
-            let (action, mut remarks): (Action, Vec<Remark>) = match (decision.action, history.done) {
-                (_, done) if decision.waits_for_binding() => {
-                    let done_so_far = history.remarks.iter().filter(|it| !is_about_policy(it)).cloned();
-                    (done.unwrap_or(Action::Keep), done_so_far.chain(decision.wait.map(in_vain)).collect())
-                }
-                (Action::Create | Action::Update, _) => {
-                    let timed_out = |it: Remark| in_vain(it).reworded(|text| format!("timed out: {text}"));
-                    (Action::Fail, decision.wait.map(timed_out).or(needed).into_iter().collect())
-                }
-                (Action::Keep, Some(done)) if decision.remarks.iter().any(is_about_policy) => {
-                    let done_so_far = history.remarks.iter().filter(|it| !is_about_policy(it)).cloned();
-                    (done, done_so_far.chain(decision.remarks).collect())
-                }
-                // Somebody has bound the claim to another volume during the restore.
-                (Action::Keep, Some(done)) if decision.remarks.iter().any(|it| it.is_warning) => {
-                    (done, decision.remarks)
-                }
-                (Action::Keep | Action::Skip, Some(done)) => (done, history.remarks.clone()),
-                (action, _) => (action, decision.remarks),
-            };
-            // No command saves a volume that has gone since its claim was created.
-            let gone =
-                volume_of(&self.archive.items[index]).filter(|it| matches!(self.live.get(it), Seen::Absent));
-            let advice = remarks.iter_mut().find(|it| it.kind == Reason::VolumeLost && it.command.is_some());
-            if let Some((volume, advice)) = gone.zip(advice) {
-                *advice = crate::volumes::lost(&volume, "is gone");
-            }
-            if action != Action::Fail {
-                remarks.extend(review.into_iter().chain(history.managers_refusal.clone()));
-            }
-            self.entry(index, action, remarks)
-        };
-        decisions.into_iter().zip(&self.histories).enumerate().filter_map(entry).collect()
-    }
-
-    /// Records the reply to a write: the object as the server has returned it, or an error.
-    pub fn written(&mut self, write: &Write, reply: Result<Value, RequestError>) {
-        let (key, sent) = (key_of(&write.target), self.sent.remove(&write.item));
-        let (Some(history), Some(item)) =
-            (self.histories.get_mut(write.item), self.archive.items.get(write.item))
-        else {
-            return;
-        };
-        let error = match reply {
-            Ok(object) => {
-                let is_first = history.done.is_none() || write.method == Method::Create;
-                // The reservation of a volume precedes the claim, and does not count as its creation.
-                if let Some((action, remarks, replacements)) =
-                    sent.filter(|(action, ..)| key == item.key || *action == Action::Update)
-                {
-                    record(history, action, remarks);
-                    history.replacements.extend(replacements);
-                }
-                if is_first && key == item.key {
-                    (self.progress_at, self.pause) = (None, PAUSE_MIN);
-                }
-                match write.method {
-                    Method::Create
-                        if self.order.stateful.contains(&key)
-                            && !status::has_status(item)
-                            && expects_apply(&item.object) =>
-                    {
-                        self.live.status_writes.insert(key.clone(), StatusWrite::Recent(None));
-                    }
-                    Method::Create => {
-                        self.live.status_writes.entry(key.clone()).or_insert(StatusWrite::Due);
-                    }
-                    Method::PatchStatus if self.order.stateful.contains(&key) => {
-                        history.status_writes += 1;
-                        self.live.status_writes.insert(key.clone(), StatusWrite::Recent(None));
-                    }
-                    Method::PatchStatus => _ = self.live.status_writes.insert(key.clone(), StatusWrite::Done),
-                    Method::Patch => {}
-                }
-                count_patch(history, "somebody else keeps undoing the change");
-                self.live.reads.insert(key, Ok(Some(object)));
-                return;
-            }
-            Err(error) => error,
-        };
-        self.live.reads.remove(&key);
-        // The status is there, and only its repair has failed. The result names the conditions that it lacks.
-        if write.method == Method::PatchStatus && 0 < history.status_writes && error.code != 409 {
-            history.status_writes += 1;
-            return;
-        }
-        let is_refused =
-            |it: &Allocation| !history.refused.contains(it) && it.is_refused(&key, &error.message);
-        let refused: Vec<Allocation> = Allocation::ALL.into_iter().filter(is_refused).collect();
-        match (error.code, write.method) {
-            _ if !refused.is_empty() => history.refused.extend(refused),
-            // The kind has no such subresource, so the status was stored with the object.
-            (404, Method::PatchStatus) => _ = self.live.status_writes.insert(key, StatusWrite::Done),
-            (422, _) if error.message.contains(OBSERVED_GENERATION) && !history.is_zero_refused => {
-                history.is_zero_refused = true;
-            }
-            (409, _) | (404, Method::Patch) => count_patch(history, &error.message),
-            _ if error.is_temporary() => history.setback = Some(Remark::note(Reason::Refused, error.message)),
-            (_, Method::PatchStatus) => {
-                self.live.status_writes.insert(key, StatusWrite::Refused(error.message));
-            }
-            // Only the patch of the field managers is refused, so the object counts as restored.
-            (_, Method::Patch) if write.body["metadata"]["managedFields"].is_array() => {
-                let message = format!("a server-side apply will need --force-conflicts: {}", error.message);
-                let remark = if expects_apply(&item.object) { Remark::warning } else { Remark::note };
-                history.managers_refusal = Some(remark(Reason::FieldsKept, message));
-            }
-            _ => history.failure = Some(Remark::warning(Reason::Refused, error.message)),
-        }
-    }
-}
-
-fn is_about_policy(remark: &Remark) -> bool {
-    [Reason::PolicyRestored, Reason::StillRetained].contains(&remark.kind)
-}
-
-fn record(history: &mut History, action: Action, mut remarks: Vec<Remark>) {
-    if action == Action::Create {
-        history.remarks.clear();
-    }
-    if remarks.iter().any(|it| is_about_policy(it) && !history.remarks.contains(it)) {
-        history.remarks.retain(|it| !is_about_policy(it));
-    }
-    let done = history.done.map_or(action, |done| done.min(action));
-    remarks.retain(|it| {
-        !(history.remarks.contains(it) || done == Action::Create && it.kind == Reason::Continued)
-    });
-    history.remarks.extend(remarks);
-    history.done = Some(done);
-}
-
-fn count_patch(history: &mut History, message: &str) {
-    history.patches += 1;
-    if PATCHES_MAX <= history.patches {
-        history.setback = Some(Remark::note(Reason::Conflict, message));
     }
 }
 

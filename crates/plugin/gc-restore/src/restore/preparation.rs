@@ -5,19 +5,19 @@ use std::collections::BTreeSet;
 
 use gc_api::{ObjectExt, is_built_in};
 use gc_core::ApiResource;
-use gc_loss::volume::{Phase, Volume};
+use gc_loss::volume::{Phase, Volume, VolumeClaim};
 use serde_json::Value;
 
 use super::questions::{Answer, ForbiddenStatus, Need};
 use super::{Handover, Restore};
-use crate::access::Grant;
-use crate::hold::Hold;
-use crate::live::RequestError;
-use crate::plan::Options;
-use crate::released::claims_of_templates;
-use crate::replace::Newcomer;
-use crate::snapshots::class_for;
-use crate::volumes::{claim_of, volume_of};
+use crate::decide::access::Grant;
+use crate::decide::hold::Hold;
+use crate::decide::replace::Newcomer;
+use crate::disks::claim_manifests::claims_of_templates;
+use crate::disks::snapshots::class_for;
+use crate::live::cluster::RequestError;
+use crate::options::Options;
+use crate::saved::claims::{claim_of, volume_of};
 
 /// The answer that is due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -347,7 +347,7 @@ fn may_have_claims(object: &Value) -> bool {
 fn volume_name(object: &Value) -> Option<&str> {
     match object.kind() {
         "PersistentVolume" => Some(object.name()),
-        "PersistentVolumeClaim" => object["spec"]["volumeName"].as_str(),
+        "PersistentVolumeClaim" => VolumeClaim::new(object).volume,
         _ => None,
     }
 }

@@ -8,8 +8,8 @@ use gc_loss::volume::DiskLoss;
 use serde_json::Value;
 
 use crate::key::Key;
-use crate::live::RequestError;
-use crate::releases::Release;
+use crate::live::cluster::RequestError;
+use crate::saved::helm_history::Release;
 
 /// What the caller reads next. It replies with the [`Answer`] of the same name. An empty argument needs no request.
 #[derive(Debug)]

@@ -4,25 +4,23 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectExt;
-use gc_api::json::Json;
 use gc_fence::Marks;
-use gc_loss::volume::Volume;
+use gc_loss::volume::{Volume, VolumeClaim};
 use serde_json::Value;
 
 use super::Restore;
-use crate::archive::Item;
-use crate::decide::Next;
-use crate::disks::{is_labelled_for, own_claims};
+use crate::decide::findings::{AdministratorsPart, Failure, Finding};
+use crate::decide::write::{Method, Write};
+use crate::decide::{Action, Next, moved_on};
+use crate::disks::mixed::{self, MixedDisks};
+use crate::disks::{snapshots, surviving_snapshots};
 use crate::key::{CLAIM, Key, STATEFUL_SET, VOLUME, is_custom, kind_of};
-use crate::live::ListedClaim;
-use crate::mixed::{self, MixedDisks};
-use crate::plan::{Action, Remark};
-use crate::reason::Reason;
-use crate::unfinished::is_unfinished;
-use crate::view::View;
-use crate::volumes::{volume_of, was_bound};
-use crate::write::{Method, Write};
-use crate::{applications, moved_on, snapshots};
+use crate::live::cluster::ListedClaim;
+use crate::live::view::View;
+use crate::saved::applications;
+use crate::saved::archive::Item;
+use crate::saved::claims::{is_labelled_for, own_claims, volume_of};
+use crate::saved::progress_mark::is_unfinished;
 
 /// A rescued disk that goes to a custom resource, or to StatefulSets with several replicas.
 #[derive(Clone, Debug)]
@@ -47,6 +45,7 @@ impl Handover {
 
 impl Restore {
     /// The namespaces whose claims [`Restore::match_claims`] needs.
+    #[doc(hidden)]
     pub fn namespaces_of_applications(&self) -> BTreeSet<String> {
         let created = self.created().into_iter().map(|index| &self.archive.items[index].key);
         let with_disks =
@@ -66,6 +65,7 @@ impl Restore {
 
     /// Finds the disks that the files lack among the live `claims`. A second `undo` does not save the claims that the
     /// first one has brought back. `volumes` are as for [`Restore::match_volumes`].
+    #[doc(hidden)]
     pub fn match_claims(&mut self, claims: Vec<Value>, volumes: &[Value]) {
         let mut listed = BTreeMap::new();
         for claim in claims.into_iter().filter(|claim| !claim.is_terminating()) {
@@ -75,7 +75,7 @@ impl Restore {
                     self.order.receivers.entry(item.key.clone()).or_default().insert(key.clone());
                 }
             }
-            let volume = volumes.iter().find(|volume| volume.name() == claim.text("spec.volumeName"));
+            let volume = volumes.iter().find(|volume| VolumeClaim::new(&claim).names(volume.name()));
             listed.insert(key, ListedClaim { volume: volume.cloned().unwrap_or_default(), claim });
         }
         self.live.claims = Some(listed);
@@ -83,6 +83,7 @@ impl Restore {
 
     /// Finds the applications that the restore does not create. `workloads` has the StatefulSets, Deployments and pods in
     /// the namespaces of applications. Call it after [`Restore::match_claims`].
+    #[doc(hidden)]
     pub fn match_workloads(&mut self, workloads: Vec<Value>) {
         let sets = workloads.iter().filter(|object| kind_of(object) == STATEFUL_SET);
         let claims = self.live.claims.iter().flat_map(BTreeMap::values).map(|listed| &listed.claim);
@@ -115,8 +116,8 @@ impl Restore {
                 is_back && (is_marked || self.live.guarded_volumes.contains(&key.name))
             }
             None => {
-                item.is_from_snapshot()
-                    || self.live.guarded_volumes.contains(item.object.text("spec.volumeName"))
+                let unused = VolumeClaim::new(&item.object).volume;
+                item.is_from_snapshot() || unused.is_some_and(|name| self.live.guarded_volumes.contains(name))
             }
         };
         let claims = self.archive.items.iter().filter(|item| item.key.kind() == CLAIM);
@@ -126,6 +127,7 @@ impl Restore {
 
     /// Holds back each application that would get both empty and rescued disks, unless the user has named it. A hold
     /// lasts for the whole run, because the plan has no safe point for that application.
+    #[doc(hidden)]
     pub fn hold_mixed(&mut self) {
         if self.order.receivers.is_empty() {
             return;
@@ -134,7 +136,8 @@ impl Restore {
         let keys = returning.iter().map(|index| &self.archive.items[*index].key).collect();
         let found = mixed::find(&self.view(), &keys);
         for index in returning {
-            self.histories[index].failure = mixed::objection(&found, &self.archive.items[index]);
+            self.histories[index].failure =
+                mixed::objection(&found, &self.archive.items[index]).map(Finding::from);
         }
         self.mixed.extend(found.into_iter().map(|it| (it.application.clone(), it)));
     }
@@ -143,23 +146,23 @@ impl Restore {
     /// are bound, and so before their snapshots.
     pub(super) fn hold_for_administrator(&mut self) {
         let mut hidden = self.claims_with_hidden_volumes();
-        hidden.retain(|claim| self.archive.item(claim).is_some_and(|saved| was_bound(&saved.object)));
+        hidden.retain(|claim| {
+            self.archive.item(claim).is_some_and(|saved| VolumeClaim::new(&saved.object).was_bound())
+        });
         let unsaved = self.unsaved_waiting_claims();
         if hidden.is_empty() && unsaved.is_empty() || self.options.declines_snapshots {
             return;
         }
         for index in self.created() {
             let Some(claims) = self.order.receivers.get(&self.archive.items[index].key) else { continue };
-            let message = if let Some(claim) = claims.intersection(&unsaved).next() {
-                format!(
-                    "{claim} still waits for its disk; as an administrator, restore or undo that claim too"
-                )
+            let part = if let Some(claim) = claims.intersection(&unsaved).next() {
+                AdministratorsPart::UnsavedClaim(claim.clone())
             } else if claims.iter().any(|claim| hidden.contains(claim)) {
-                "left to the administrator, so that its disks can be copied before it starts; do not create it meanwhile".into()
+                AdministratorsPart::Application
             } else {
                 continue;
             };
-            self.histories[index].failure = Some(Remark::warning(Reason::VolumeUnknown, message));
+            self.histories[index].failure = Some(Failure::Administrator(part).into());
         }
     }
 
@@ -168,7 +171,8 @@ impl Restore {
         let mut waiting = BTreeSet::new();
         for (key, ListedClaim { claim, volume }) in self.live.claims.iter().flatten() {
             let is_saved = self.archive.item(key).and_then(volume_of).is_some();
-            let is_pending = claim["spec"]["volumeName"].is_string() && claim["status"]["phase"] != "Bound";
+            let parsed = VolumeClaim::new(claim);
+            let is_pending = parsed.volume.is_some() && !parsed.is_bound();
             let may_be_released =
                 volume.is_null() || Volume::new(volume).claim_uid().is_some_and(|uid| uid != claim.uid());
             if !is_saved && is_unfinished(claim) && is_pending && may_be_released {
@@ -201,30 +205,33 @@ impl Restore {
         returning
     }
 
-    /// What [`Restore::hold_mixed`] and the steps have found.
+    /// The applications that are held back, because they would get both empty and rescued disks.
     pub fn mixed(&self) -> impl Iterator<Item = &MixedDisks> {
         self.mixed.values()
     }
 
     /// Whether the disk of this claim, or another one of its application, may be empty.
+    #[doc(hidden)]
     pub fn meets_empty_disk(&self, claim: &Key) -> bool {
         mixed::may_be_empty(&self.view(), claim) || self.mixed().any(|mixed| mixed.rescued.contains(claim))
     }
 
     /// Keeps a volume from getting its policy back, because its snapshots may go with it.
+    #[doc(hidden)]
     pub fn guard_volume(&mut self, name: &str) {
         self.live.guarded_volumes.insert(name.into());
     }
 
     /// The names of the saved volumes whose safe points can be cleaned up after this restore. The snapshot of a lost disk
     /// is its last copy, unless the user has gone back to it.
+    #[doc(hidden)]
     pub fn surviving_volumes(&self) -> BTreeSet<String> {
         let view = self.view();
         let mut names = BTreeSet::new();
         for item in &self.archive.items {
-            let Some(name) = item.object["spec"]["volumeName"].as_str() else { continue };
+            let Some(name) = VolumeClaim::new(&item.object).volume else { continue };
             let is_in_use =
-                self.live.object(&item.key).is_some_and(|live| live["spec"]["volumeName"] == name);
+                self.live.object(&item.key).is_some_and(|live| VolumeClaim::new(live).names(name));
             let is_made_again =
                 self.archive.item(&Key::new(VOLUME, "", name)).is_some_and(|it| view.is_made_again(it));
             let is_in_use = is_in_use && view.postponed_receiver_of(&item.key).is_none();
@@ -238,6 +245,7 @@ impl Restore {
     /// The disks that the plan hands over. Their claims are created before their receivers, so the safe point is reached
     /// when a step has a write with which a handover [begins](Handover::begins_with). The caller can drop the writes of
     /// that step, take its time, and call [`Restore::resume`].
+    #[doc(hidden)]
     pub fn handovers(&self) -> Vec<Handover> {
         let view = self.view();
         let mut handovers: Vec<Handover> = Vec::new();
@@ -304,6 +312,7 @@ impl Restore {
     }
 
     /// Whether a saved claim has lost its disk.
+    #[doc(hidden)]
     pub fn has_lost_disks(&self) -> bool {
         let view = self.view();
         self.archive.items.iter().any(|item| view.is_lost(&item.key))
@@ -311,10 +320,11 @@ impl Restore {
 
     /// Names the snapshots of saved disks, and guards the volumes of earlier safe points. `live` has the cluster's
     /// VolumeSnapshots and VolumeSnapshotContents.
+    #[doc(hidden)]
     pub fn match_snapshots(&mut self, live: &[Value]) {
         let view = self.view();
         let remarks: Vec<_> =
-            self.archive.items.iter().map(|item| snapshots::remark(&view, item, live)).collect();
+            self.archive.items.iter().map(|item| surviving_snapshots::of_claim(&view, item, live)).collect();
         for (history, remark) in self.histories.iter_mut().zip(remarks) {
             history.snapshot_remark = remark;
         }
@@ -343,7 +353,7 @@ fn volume_with_data(view: &View<'_>, claim: &Key) -> Option<Value> {
         let live = listed(view, claim)?;
         // The source that the user has chosen is a copy already.
         let has_copy = saved.is_some_and(|it| it.has_other_source);
-        return (!has_copy && live.claim["spec"]["volumeName"].is_string()).then(|| live.volume.clone());
+        return (!has_copy && VolumeClaim::new(&live.claim).volume.is_some()).then(|| live.volume.clone());
     };
     if view.restored(claim).is_none() || view.is_lost(claim) {
         return None;

@@ -51,10 +51,11 @@ impl Display for Cause {
     }
 }
 
+/// The state is that of now, which can differ from that at the deletion.
 fn why_lost(Owner { id, state }: &Owner) -> String {
     let owner = name(id);
     match state {
-        OwnerState::Replaced => format!("its owner {owner} has another UID than the reference names"),
+        OwnerState::Replaced => format!("its owner {owner} was not found; the present one has another UID"),
         OwnerState::Elsewhere(namespace) if namespace.is_empty() => {
             format!("its owner {owner} is in another namespace, and so counts as deleted")
         }
@@ -62,7 +63,7 @@ fn why_lost(Owner { id, state }: &Owner) -> String {
             format!("its owner {owner} is in another namespace ({namespace}), and so counts as deleted")
         }
         OwnerState::Missing | OwnerState::Exists | OwnerState::Unknown => {
-            format!("its owner {owner} did not exist")
+            format!("its owner {owner} was not found")
         }
     }
 }

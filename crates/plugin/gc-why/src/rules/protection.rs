@@ -7,6 +7,7 @@ use gc_api::{ObjectExt, ObjectId};
 use gc_core::explain::Outlook;
 use gc_graph::Uid;
 use gc_loss::bound_claim;
+use gc_loss::volume::VolumeClaim;
 use serde_json::Value;
 
 use crate::case::{Living, Undeleted};
@@ -107,7 +108,7 @@ pub(super) fn unlabelled_volume(
     {
         return Vec::new();
     }
-    let volume = facts.get("persistentvolumes", "", claim.text("spec.volumeName")).ok();
+    let volume = facts.get("persistentvolumes", "", VolumeClaim::new(claim).volume.unwrap_or_default()).ok();
     let ids = volume.filter(|it| !is_labelled(it) && !it.is_terminating()).map(ObjectId::of).into_iter();
     ids.map(|id| Finding {
         steps: vec![Step::ProtectVolume(id.clone())],

@@ -1,11 +1,10 @@
 //! Volumes that the trash keeps, and claims that wait for one.
 
-use gc_api::json::Json;
 use gc_api::{ObjectExt, ObjectId};
 use gc_core::explain::{Outlook, VOLUME_FINALIZER};
 use gc_loss::volume::{
-    self, Advice, Disk, DiskLoss, DriverObject, Fate, PROVISIONER_FINALIZERS, Phase, Problem, RETAIN_WARNING,
-    Reclaim, Volume,
+    self, Advice, ClaimPhase, Disk, DiskLoss, DriverObject, Fate, PROVISIONER_FINALIZERS, Phase, Problem,
+    RETAIN_WARNING, Reclaim, Volume, VolumeClaim,
 };
 use serde::Deserialize;
 use serde_json::Value;
@@ -27,7 +26,7 @@ enum Sharing {
 
 /// For a volume, or a claim that lacks one.
 pub(super) fn living(Living { facts, object, .. }: &Living<'_>) -> Vec<Finding> {
-    if lacks_its_volume(object) && object.text("spec.volumeName").is_empty() {
+    if lacks_its_volume(object) && VolumeClaim::new(object).volume.is_none() {
         return Vec::from_iter(in_the_way(facts, object));
     }
     if lacks_its_volume(object) {
@@ -130,14 +129,15 @@ fn explain_state(facts: &Facts, object: &Value) -> Option<Finding> {
 }
 
 fn of_waiting_claim(facts: &Facts, claim: &Value) -> Option<Finding> {
-    let volume = Volume::new(facts.get(VOLUMES, "", claim.text("spec.volumeName")).ok()?);
+    let volume =
+        Volume::new(facts.get(VOLUMES, "", VolumeClaim::new(claim).volume.unwrap_or_default()).ok()?);
     let is_kept = volume.is_in_trash && volume.policy == Reclaim::Delete;
     is_kept.then(|| correct_for_lost_disk(facts, &volume, in_trash(facts, &volume, Some(claim))))
 }
 
 /// The kept volumes of a pending claim's class.
 fn in_the_way(facts: &Facts, claim: &Value) -> Option<Finding> {
-    let class = claim.text("spec.storageClassName");
+    let class = VolumeClaim::new(claim).storage_class().unwrap_or_default();
     let volumes = facts.list(VOLUMES, "").ok()?.iter().map(Volume::new);
     let kept = volumes.filter(|volume| volume.class_name() == class && is_kept_without_claim(facts, volume));
     let kept: Vec<ObjectId> = kept.map(|volume| id_of(&volume)).collect();
@@ -182,8 +182,8 @@ fn in_trash(facts: &Facts, volume: &Volume<'_>, waiting_claim: Option<&Value>) -
     for problem in waiting.iter().chain(&obstacle) {
         add_problem(&mut finding, volume, problem);
     }
-    let lost_claim =
-        waiting_claim.filter(|claim| claim.text("status.phase") == "Lost" && !volume.is_terminating());
+    let lost_claim = waiting_claim
+        .filter(|claim| VolumeClaim::new(claim).phase == Some(ClaimPhase::Lost) && !volume.is_terminating());
     if let Some(claim) = lost_claim {
         finding.advise(Step::BindAgain(ObjectId::of(claim)));
     }
@@ -319,13 +319,13 @@ fn on_same_disk<'a>(facts: &'a Facts, volume: &Volume<'_>) -> Option<Vec<Volume<
 /// A restore from a backup can create the claim in another namespace, so all are searched.
 fn waiting_claim<'a>(facts: &'a Facts, volume: &Volume<'_>) -> Option<&'a Value> {
     let claims = facts.list(CLAIMS, "").ok()?;
-    claims.iter().find(|claim| lacks_its_volume(claim) && claim.text("spec.volumeName") == volume.name)
+    claims.iter().find(|claim| lacks_its_volume(claim) && VolumeClaim::new(claim).names(volume.name))
 }
 
 /// A claim that is created from the output of `kubectl get` counts as bound already, and so becomes Lost.
 fn lacks_its_volume(object: &Value) -> bool {
     ObjectId::of(object).is("", "PersistentVolumeClaim")
-        && ["Pending", "Lost"].contains(&object.text("status.phase"))
+        && matches!(VolumeClaim::new(object).phase, Some(ClaimPhase::Pending | ClaimPhase::Lost))
         && !object.is_terminating()
 }
 

@@ -28,6 +28,8 @@ pub(crate) enum Habit {
     HarmlessAnnotations(&'static str),
     /// Objects and keys of this domain finish a deletion although they are paused.
     IgnoresPause(&'static str),
+    /// This label of a deployed object names the namespace that has the records of its Helm release by default.
+    ReleaseNamespaceLabel(&'static str),
     /// A key of this domain pauses its controller if it has this name and value.
     Pause { domain: &'static str, name: &'static str, value: &'static str },
     /// An object also counts as paused if the object of `resource` that this label names is paused.

@@ -62,6 +62,7 @@ pub(super) static VENDORS: &[(&str, &[Habit])] = &[
         Deployer { manager: "kustomize-controller", own: Some("fluxcd.io") },
         Deployer { manager: "helm-controller", own: Some("fluxcd.io") },
         IgnoresPause("fluxcd.io"),
+        ReleaseNamespaceLabel("helm.toolkit.fluxcd.io/namespace"),
         Remote { path: "spec.kubeConfig.secretRef.name", local: &[] },
         deployed("kustomize.toolkit.fluxcd.io/name", "Flux Kustomization", "is not suspended"),
         deployed("helm.toolkit.fluxcd.io/name", "HelmRelease", "is upgraded or corrects drift"),

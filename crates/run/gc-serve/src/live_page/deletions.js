@@ -186,7 +186,7 @@ export function showDeletions(version, onChange) {
   const noteworthy = [...everywhere.causes ?? [], ...everywhere.others ?? []].filter((object) => !isRoutine(object));
   const past = readPast(JSON.stringify([noteworthy.map(({ uid }) => uid), everywhere.volumes?.counts]), onChange);
   const chosenRows = past.rows.filter((row) => !namespace || row.namespaces.includes(namespace));
-  const isEmpty = chosen.count === 0 && causes.length + chosenRows.length === 0;
+  const isEmpty = past.state !== "loading" && chosen.count === 0 && causes.length + chosenRows.length === 0;
   replaceBox("deletions", isEmpty ? [`No deletion was seen${namespace && ` in ${namespace}`}.`, ...past.gaps].join(" ") : undefined);
   const data = { ...chosen, volumes: "", namespace, since, causes, past: { rows: chosenRows, gaps: past.gaps }, open: [...open] };
   show("deletions", data, render);

@@ -6,7 +6,7 @@ use gc_api::ObjectExt;
 use gc_client::Error;
 use gc_fence::{KeepVolumes, Storage};
 use gc_loss::bound_claim;
-use gc_loss::volume::Volume;
+use gc_loss::volume::{Volume, VolumeClaim};
 use serde_json::Value;
 
 use super::print::name_of;
@@ -42,7 +42,7 @@ pub(super) fn storage(cluster: &mut ClusterView, rules: &KeepVolumes) -> Result<
         }
     }
     storage.claims.iter().for_each(|claim| cluster.observe_object(&claims, claim));
-    let is_bound = |claim: &&Value| claim["spec"]["volumeName"].is_string();
+    let is_bound = |claim: &&Value| VolumeClaim::new(claim).volume.is_some();
     if let Some(claim) = storage.claims.iter().find(is_bound).filter(|_| is_forbidden) {
         return Err(cannot_keep(&name_of(claim, &cluster.namespace), "you may not read persistentvolumes"));
     }
@@ -83,11 +83,11 @@ pub(super) fn terminating_namespaces(cluster: &Cluster, storage: &Storage) -> Na
 fn add_new_volumes(cluster: &Cluster, storage: &mut Storage) {
     storage.volumes.retain(|volume| {
         bound_claim(volume).is_some()
-            || !storage.claims.iter().any(|claim| claim["spec"]["volumeName"] == volume.name())
+            || !storage.claims.iter().any(|claim| VolumeClaim::new(claim).names(volume.name()))
     });
     let listed: BTreeSet<&str> = storage.volumes.iter().map(Value::name).collect();
     let named: BTreeSet<&str> =
-        storage.claims.iter().filter_map(|claim| claim["spec"]["volumeName"].as_str()).collect();
+        storage.claims.iter().filter_map(|claim| VolumeClaim::new(claim).volume).collect();
     let new = named.difference(&listed).map(|name| cluster.read_built_in("", "persistentvolumes", "", name));
     storage.volumes.extend(Vec::from_iter(new.filter(Value::is_object)));
 }

@@ -1,7 +1,6 @@
 //! Answers the question of gc-why what a deletion destroys, with the model that `preview delete` uses.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use gc_api::{ObjectId, is_built_in};
 use gc_client::Error;
@@ -15,7 +14,7 @@ use gc_why_client::object_id;
 use super::candidates::{Candidates, can_have_data};
 use super::holders;
 use super::requests;
-use crate::cluster::{Cluster, ClusterView, Gap};
+use crate::cluster::{ClusterView, Gap};
 use crate::commands::shared::loss::{Assessor, Request};
 use crate::output::style::Style;
 use crate::select::helm::{Driver, Release};
@@ -149,7 +148,7 @@ impl Appraiser {
         let (known, open): (Vec<&ObjectId>, Vec<_>) = objects.iter().partition(|id| exists(cluster, id));
         let mut uids: Vec<Uid> = known.iter().map(|id| Uid::new(&id.uid)).collect();
         let (open, targets): (Vec<&ObjectId>, Vec<Target>) =
-            open.into_iter().filter_map(|id| Some((id, target(cluster, id)?))).unzip();
+            open.into_iter().filter_map(|id| Some((id, cluster.locate(&id.reference()).ok()?))).unzip();
         for ((id, target), reply) in open.iter().zip(&targets).zip(cluster.read_each(&targets)) {
             match reply {
                 Ok((meta, _)) => {
@@ -260,16 +259,10 @@ fn exists(cluster: &ClusterView, id: &ObjectId) -> bool {
     cluster.inventory.graph().get(&Uid::new(&id.uid)).is_some_and(|node| !node.is_virtual())
 }
 
-fn target(cluster: &Cluster, id: &ObjectId) -> Option<Target> {
-    let resource = Arc::clone(cluster.kinds.resolve(&id.api_version, &id.kind)?);
-    let namespace = if resource.namespaced { id.namespace.clone() } else { String::new() };
-    Some(Target { resource, namespace, name: id.name.clone() })
-}
-
 /// Removes a finalizer from the inventory's copy of an object. Returns the UID of a volume that then goes without its
 /// disk, because no provisioner holds it any more.
 fn remove_finalizer(cluster: &mut ClusterView, id: &ObjectId, finalizer: &str) -> Option<Uid> {
-    let Target { resource, namespace, name } = target(cluster, id)?;
+    let Target { resource, namespace, name } = cluster.locate(&id.reference()).ok()?;
     let mut meta = cluster.client.read(&resource, &namespace, &name).ok()?;
     meta.finalizers.retain(|other| other != finalizer);
     cluster.observe(&resource, &meta);

@@ -1,38 +1,26 @@
-//! What has become of the disks of deleted claims. The past names the claims, and the cluster shows their volumes.
+//! Reads and words what [`gc_undo::disk_state`] decides: what has become of the disks of deleted claims.
 
 use std::collections::BTreeMap;
 
-use gc_api::ObjectExt;
-use gc_api::json::Json;
-use gc_core::journal::{DeletedVolume, Fate, Volumes};
-use gc_graph::{Coordinate, Uid};
-use gc_loss::volume::{Advice, RETAIN_WARNING, Volume, keys};
+use gc_core::journal::{DeletedVolume, Volumes};
+use gc_graph::Uid;
+use gc_loss::volume::{Advice, RETAIN_WARNING, Volume};
 use gc_print::Command;
+use gc_undo::disk_state::{DiskState, Risk, Stakes};
 use gc_undo::{History, Record};
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 
 use crate::cluster::Cluster;
 use crate::commands::shared::volumes::{disk_loss, name_claims};
 use crate::output::report::Report;
 use crate::output::style::Style;
 
-/// In the order in which they are printed.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "camelCase")]
-enum Risk {
-    /// The volume exists, and its policy is not known to be `Retain`.
-    CanBeSaved,
-    /// The volume is gone, or the claim is gone and no volume is known.
-    Gone,
-    /// The volume is retained or has another claim, or the terminating claim has no volume.
-    None,
-}
-
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Disk {
     #[serde(flatten)]
     item: DeletedVolume,
+    #[serde(serialize_with = "as_word")]
     risk: Risk,
     /// Empty if the volume is gone or cannot be read.
     reclaim_policy: String,
@@ -45,6 +33,17 @@ pub(crate) struct Disk {
     /// Disks in the same state share a line.
     #[serde(skip)]
     state: String,
+    #[serde(skip)]
+    may_wait_for_undo: bool,
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+fn as_word<S: Serializer>(risk: &Risk, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_str(match risk {
+        Risk::CanBeSaved => "canBeSaved",
+        Risk::Gone => "gone",
+        Risk::None => "none",
+    })
 }
 
 pub(crate) struct Disks {
@@ -60,38 +59,27 @@ impl Disks {
         cluster: &Cluster,
         history: &History,
         members: &[&Record],
-        mut noted: Volumes,
+        noted: Volumes,
         whole_namespace: Option<&str>,
         style: &Style,
     ) -> Disks {
-        for kind in ["PersistentVolumeClaim", "PersistentVolume"] {
-            noted.extend(members.iter().filter(|it| it.is_core(kind)).filter_map(|it| item_of(it, history)));
-        }
-        let closing = members.iter().filter(|it| it.is_core("Namespace") && it.is_terminating());
-        let closing: BTreeMap<&str, i64> =
-            closing.map(|it| (it.home(), history.period(it).latest_s)).collect();
-        if noted.items.is_empty() && closing.is_empty() && whole_namespace.is_none() {
+        let stakes = Stakes::new(history, members, noted);
+        if stakes.is_empty() && whole_namespace.is_none() {
             return Disks { items: Vec::new(), count: 0 };
         }
         // Each line says so if the volumes cannot be listed.
         let objects = cluster.list_volumes(|_| true).ok();
         let live: Vec<Volume<'_>> = objects.iter().flatten().map(Volume::new).collect();
-        // A namespace deletes its claims only after its pods.
-        noted.extend(live.iter().filter(|volume| volume.goes_with_claim()).filter_map(|volume| {
-            let time_s = closing.get(volume.claim?.namespace)?;
-            Some(DeletedVolume::of_volume(*time_s, Fate::NamespaceTerminating, volume))
-        }));
-        noted
-            .add_trashed(&live, &|namespace| whole_namespace.is_some_and(|it| ["", namespace].contains(&it)));
-        if objects.is_some() {
-            noted.compare(&live);
-        }
+        let noted = stakes.compare(objects.is_some().then_some(&live), whole_namespace);
         let by_uid: BTreeMap<Uid, &Volume<'_>> = live.iter().map(|it| (Uid::new(it.uid), it)).collect();
         let mut items = Vec::new();
         for item in noted.items {
             let mut disk = match item.volume.as_ref().and_then(|volume| by_uid.get(&volume.uid)) {
                 Some(volume) => Disk::with_volume(cluster, item, volume),
-                None => Disk::without_volume(item, objects.is_some()),
+                None => {
+                    let state = DiskState::without_volume(&item, history, objects.is_some());
+                    Disk::new(item, &state, None)
+                }
             };
             let command = retain(&disk.item).filter(|_| disk.risk == Risk::CanBeSaved);
             disk.item.retain_command = command.map(|it| style.renderer.line(&it)).unwrap_or_default();
@@ -102,6 +90,11 @@ impl Disks {
 
     pub(crate) fn can_be_saved(&self) -> bool {
         self.items.iter().any(|disk| disk.risk == Risk::CanBeSaved)
+    }
+
+    /// Whether a disk may still have the data of its deleted claim.
+    pub(crate) fn may_wait_for_undo(&self) -> bool {
+        self.items.iter().any(|disk| disk.may_wait_for_undo)
     }
 
     /// Like [`Disks::can_be_saved`], for the claims and volumes among `members`.
@@ -147,81 +140,47 @@ impl Disks {
 }
 
 impl Disk {
-    fn new(item: DeletedVolume, risk: Risk, state: &str) -> Disk {
-        let state = state.into();
+    fn new(item: DeletedVolume, state: &DiskState, volume: Option<&Volume<'_>>) -> Disk {
         Disk {
             item,
-            risk,
-            state,
-            reclaim_policy: String::new(),
-            is_exposed_despite_retain: false,
+            risk: state.risk(volume),
+            state: describe(state),
+            may_wait_for_undo: state.may_wait_for_undo(),
+            reclaim_policy: volume.map(|volume| volume.policy.as_str().into()).unwrap_or_default(),
+            is_exposed_despite_retain: volume.is_some_and(Volume::is_exposed_despite_retain),
             kept_until: None,
         }
     }
 
-    fn without_volume(item: DeletedVolume, are_volumes_listed: bool) -> Disk {
-        let (risk, state) = match item.fate {
-            Fate::Destroyed => (Risk::Gone, "destroyed"),
-            Fate::VolumeDeleted => (Risk::Gone, "the volume is gone, and its disk may be destroyed"),
-            Fate::ClaimDeleted if item.volume.is_none() => (Risk::Gone, "no volume of it is known"),
-            _ if are_volumes_listed => (Risk::None, "it has no volume"),
-            _ => (Risk::CanBeSaved, "unknown, because the volumes cannot be listed"),
-        };
-        Disk::new(item, risk, state)
-    }
-
     fn with_volume(cluster: &Cluster, item: DeletedVolume, volume: &Volume<'_>) -> Disk {
-        let claims = item.claim.as_ref().zip(volume.claim_uid());
-        if claims.is_some_and(|(own, present)| own.uid != Uid::new(present)) {
-            return Disk::new(item, Risk::None, "the volume belongs to another claim now");
-        }
-        let loss = disk_loss(cluster, volume);
-        let kept_until = volume.fate(cluster.now_s()).until().filter(|_| loss.is_none());
-        let is_claim_gone = matches!(item.fate, Fate::VolumeRemains | Fate::VolumeReclaiming);
-        let risk = if volume.policy.destroys_data() { Risk::CanBeSaved } else { Risk::None };
-        let disk = match loss {
-            Some(loss) => Disk::new(item, if loss.is_certain { Risk::Gone } else { risk }, &loss.to_string()),
-            None if risk == Risk::None => Disk::new(item, risk, "retained"),
-            None if kept_until.is_some() => Disk::new(item, risk, "kept"),
-            None if !volume.goes_with_claim() => Disk::new(item, risk, "kept, without a time limit"),
-            None if volume.object.label(keys::LABEL) == Some("true") => {
-                Disk::new(item, risk, "not retained, but a running trash keeps it for a while")
-            }
-            None if is_claim_gone => Disk::new(item, risk, "not retained, and may be destroyed already"),
-            None => Disk::new(item, risk, "not retained, and will be destroyed after the claim is gone"),
-        };
-        Disk {
-            reclaim_policy: volume.policy.as_str().into(),
-            is_exposed_despite_retain: volume.is_exposed_despite_retain(),
-            kept_until,
-            ..disk
+        let now_s = cluster.now_s();
+        match DiskState::with_volume(&item, volume, now_s, || disk_loss(cluster, volume)) {
+            // The volume says nothing about this claim any more.
+            state @ DiskState::Taken => Disk::new(item, &state, None),
+            state @ DiskState::Lost(_) => Disk::new(item, &state, Some(volume)),
+            state => Disk { kept_until: volume.fate(now_s).until(), ..Disk::new(item, &state, Some(volume)) },
         }
     }
 }
 
-/// `record` is a claim or a volume. `None` if it has had no data of its own.
-fn item_of(record: &Record, history: &History) -> Option<DeletedVolume> {
-    let object = record.object().filter(|_| !record.is_routine)?;
-    let time_s = history.shown_period(record).latest_s;
-    if record.is_core("PersistentVolume") {
-        let volume = Volume::new(&object);
-        let claim = volume.claim_uid().and_then(|uid| history.found.records.get(uid));
-        let fate = if record.is_terminating() { Fate::VolumeTerminating } else { Fate::VolumeDeleted };
-        return claim
-            .is_none_or(|it| !it.is_routine)
-            .then(|| DeletedVolume::of_volume(time_s, fate, &volume));
-    }
-    let coordinate = |kind: &str, namespace: &str, name: &str, uid: &str| Coordinate {
-        api_version: "v1".into(),
-        kind: kind.into(),
-        namespace: namespace.into(),
-        name: name.into(),
-        uid: Uid::new(uid),
+fn describe(state: &DiskState) -> String {
+    let words = match state {
+        DiskState::Destroyed => "destroyed",
+        DiskState::VolumeGone => "the volume is gone, and its disk may be destroyed",
+        DiskState::RetainedVolumeGone => "the volume is gone, but had the policy Retain, so its disk stays",
+        DiskState::NoVolumeKnown => "no volume of it is known",
+        DiskState::NoVolume => "it has no volume",
+        DiskState::Unknown => "unknown, because the volumes cannot be listed",
+        DiskState::Taken => "the volume belongs to another claim now",
+        DiskState::Lost(loss) => return loss.to_string(),
+        DiskState::Retained => "retained",
+        DiskState::KeptForNow => "kept",
+        DiskState::KeptWithoutLimit => "kept, without a time limit",
+        DiskState::LeftToTrash => "not retained, but a running trash keeps it for a while",
+        DiskState::Reclaiming => "not retained, and may be destroyed already",
+        DiskState::Doomed => "not retained, and will be destroyed after the claim is gone",
     };
-    let claim = coordinate(&record.id.kind, &record.id.namespace, &record.id.name, &record.uid);
-    let volume = coordinate("PersistentVolume", "", object.text("spec.volumeName"), "");
-    let fate = if record.is_terminating() { Fate::ClaimTerminating } else { Fate::ClaimDeleted };
-    (!volume.name.is_empty()).then(|| DeletedVolume::new(time_s, fate, Some(claim), Some(volume)))
+    words.into()
 }
 
 fn names(disks: &[&Disk], style: &Style) -> String {

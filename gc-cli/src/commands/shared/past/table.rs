@@ -84,6 +84,8 @@ fn row(number: usize, deletion: &Deletion<'_>, history: &History) -> Vec<String>
         "name only"
     } else if history.only_in_trash.contains(&headline.uid) {
         "in the trash"
+    } else if deletion.is_recreated() && deletion.lacks_object() {
+        "partly back"
     } else if deletion.is_recreated() {
         "exists again"
     } else if roots.iter().any(|root| root.is_terminating()) {

@@ -4,8 +4,8 @@
 mod take;
 
 use gc_api::ObjectExt;
-use gc_api::json::Json;
 use gc_client::Error;
+use gc_loss::volume::{Snapshot, VolumeClaim};
 use gc_restore::snapshots::{GROUP, class_for, classes_of};
 use serde_json::{Value, json};
 
@@ -73,7 +73,7 @@ impl Disk {
     /// Whether its claim exists again, and has no other volume.
     pub(crate) fn is_back(&self, cluster: &Cluster) -> bool {
         let claim = self.read_claim(cluster);
-        let used = claim["spec"]["volumeName"].as_str();
+        let used = VolumeClaim::new(&claim).volume;
         // The claim of a deleted volume stays until the user deletes it too.
         let is_old = self.volume.is_terminating() && self.volume["spec"]["claimRef"]["uid"] == claim.uid();
         claim.is_object() && !is_old && (self.volume.is_null() || used == Some(self.volume.name()))
@@ -82,9 +82,9 @@ impl Disk {
     /// Whether a new read shows the content of its snapshot, with the policy Retain.
     pub(crate) fn has_lasting_snapshot(&self, cluster: &Cluster) -> bool {
         let Some(snapshot) = &self.snapshot else { return false };
-        let name = snapshot.text("status.boundVolumeSnapshotContentName");
+        let name = Snapshot::new(snapshot).bound_content().unwrap_or_default();
         let content = cluster.read_built_in(GROUP, "volumesnapshotcontents", "", name);
-        content["spec"]["deletionPolicy"] == "Retain" && !content.is_terminating()
+        Snapshot::new(&content).is_retained() && !content.is_terminating()
     }
 
     pub(crate) fn to_json(&self) -> Value {

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use gc_api::ObjectExt;
 use gc_client::Error;
 use gc_core::Target;
-use gc_restore::{Key, RequestError, SnapshotAttempt, SnapshotStep};
+use gc_restore::{RequestError, SnapshotAttempt, SnapshotStep};
 use serde_json::Value;
 
 use super::{Disk, State, list};
@@ -54,11 +54,16 @@ fn round(cluster: &Cluster, sender: &Sender, attempt: &mut SnapshotAttempt, star
         let reply = match step {
             SnapshotStep::Wait => return State::Pending,
             SnapshotStep::Done(result) => return result.map_or_else(State::Unconfirmed, |()| State::Cut),
-            SnapshotStep::Read(key) => target(cluster, key)
+            SnapshotStep::Read(key) => cluster
+                .locate(&key.reference())
                 .and_then(|it| cluster.client.read_object(&it.resource, &it.namespace, &it.name)),
             SnapshotStep::List(key) => list(cluster, "volumesnapshots", &key.namespace).map(Value::Array),
-            SnapshotStep::Create(key, body) => target(cluster, key).and_then(|it| sender.create(&it, &body)),
-            SnapshotStep::Patch(key, body) => target(cluster, key).and_then(|it| patch(sender, &it, &body)),
+            SnapshotStep::Create(key, body) => {
+                cluster.locate(&key.reference()).and_then(|it| sender.create(&it, &body))
+            }
+            SnapshotStep::Patch(key, body) => {
+                cluster.locate(&key.reference()).and_then(|it| patch(sender, &it, &body))
+            }
         };
         let reply = reply.map_err(|error| match &error {
             Error::Status(status) => RequestError::status(status.code, error.to_string()),
@@ -74,11 +79,4 @@ fn patch(sender: &Sender, target: &Target, body: &Value) -> Result<Value, Error>
         return sender.patch(target, body);
     }
     patch_volume(sender, target, body).map_err(|error| error.into_error(target))
-}
-
-fn target(cluster: &Cluster, Key { group, kind, namespace, name, .. }: Key) -> Result<Target, Error> {
-    match cluster.kinds.resolve_in_group(&group, &kind) {
-        Some(resource) => Ok(Target { resource: resource.clone(), namespace, name }),
-        None => Err(Error::Invalid { request: name, cause: format!("the server has no kind {kind}") }),
-    }
 }

@@ -9,11 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
 use gc_fence::rescue::ClaimState;
-use gc_restore::finish::{Disk, Facts, MayDestroy, Verdict};
+use gc_restore::finish::{Agreement, Disk, MayDestroy, Scope};
 use gc_threads::lock;
 use serde_json::{Value, json};
 
-use self::read::Scope;
 use self::send::Writes;
 use super::flags::Flags;
 use crate::args::{DryRun, Format};
@@ -33,7 +32,7 @@ pub(super) fn run(
     driver: Driver<'_>,
     out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
-    let scope = Scope::new(cluster, flags)?;
+    let scope = read::scope(cluster, flags)?;
     if scope.is_everything() && !cluster.is_all_namespaces && flags.dry_run == DryRun::None {
         return Err(Failure::new("--finish needs -n NAMESPACE, -f FILE, pv/NAME or -A")
             .hint("to list all open rescues, add --dry-run"));
@@ -46,31 +45,25 @@ pub(super) fn run(
         _ => MayDestroy::Nothing,
     };
     let (mut ending, open): (Vec<Disk>, Vec<Disk>) =
-        scope.disks(cluster, &facts).into_iter().partition(|disk| may_destroy.finishes(&facts, disk));
+        scope.disks(&facts).into_iter().partition(|disk| may_destroy.finishes(&facts, disk));
     left::open_disks(&facts, &open, out);
     left::snapshots(&facts, &ending, may_destroy, out);
-    let ended = Vec::from_iter(ending.extract_if(.., |disk| !needs_write(&facts, disk, may_destroy)));
-    let mut plan = Plan { scope, facts, ending, may_destroy };
+    let ended = Vec::from_iter(ending.extract_if(.., |disk| !may_destroy.needs_write(&facts, disk)));
+    let mut plan = Plan { scope, agreed: Agreement { facts, ending, may_destroy } };
     let finished = driver.run(&mut plan, &flags.confirmation(), cluster, out)?;
     if out.format != Format::Text {
         let mut finished = finished.unwrap_or_default();
         finished.extend(ended.iter().map(|disk| disk.name.clone()));
-        let disks = plan.ending.iter().chain(&ended).chain(&open);
+        let disks = plan.agreed.ending.iter().chain(&ended).chain(&open);
         let rescues: Value =
-            disks.map(|disk| print::json(&plan.facts, disk, finished.contains(&disk.name))).collect();
+            disks.map(|disk| print::json(&plan.agreed.facts, disk, finished.contains(&disk.name))).collect();
         out.add(json!({ "rescues": rescues }));
     } else if let Some(finished) = finished {
         out.tell(&format!("Finished the rescue of {}.", count(finished.len())));
-    } else if plan.ending.is_empty() && open.is_empty() {
+    } else if plan.agreed.ending.is_empty() && open.is_empty() {
         out.tell("No rescue is open.");
     }
     Ok(!open.is_empty())
-}
-
-/// False for a disk that an earlier run has finished, and whose snapshots stay.
-fn needs_write(facts: &Facts, disk: &Disk, may_destroy: MayDestroy) -> bool {
-    let patch = disk.volume_patch(facts.claim_state(disk), may_destroy == MayDestroy::LastCopies);
-    patch.is_some() || may_destroy.removes_snapshots(facts, disk)
 }
 
 fn count(disks: usize) -> String {
@@ -79,27 +72,19 @@ fn count(disks: usize) -> String {
 
 struct Plan {
     scope: Scope,
-    /// As they were shown.
-    facts: Facts,
-    ending: Vec<Disk>,
-    may_destroy: MayDestroy,
+    agreed: Agreement,
 }
 
 /// Why each disk that is not finished has failed in one round. `None` if it is no longer as it was shown.
 type Failures = BTreeMap<String, Option<PatchError>>;
 
 impl Plan {
-    /// Whether ending `disk` now does nothing that the user has not agreed to.
-    fn is_agreed(&self, facts: &Facts, disk: &Disk) -> bool {
-        self.ending.iter().any(|shown| shown.name == disk.name && facts.is_as_shown(disk, &self.facts, shown))
-    }
-
     fn round(&self, writes: &Writes<'_>) -> Result<Failures, Failure> {
         // The user may have thought long about the question.
         let mut facts = read::facts(writes.cluster, &self.scope)?;
-        let mut disks = self.scope.disks(writes.cluster, &facts);
-        disks.retain(|disk| self.ending.iter().any(|shown| shown.name == disk.name));
-        let changed = disks.extract_if(.., |disk| !self.is_agreed(&facts, disk));
+        let mut disks = self.scope.disks(&facts);
+        disks.retain(|disk| self.agreed.includes(disk));
+        let changed = disks.extract_if(.., |disk| !self.agreed.covers(&facts, disk));
         let failures = Mutex::new(changed.map(|disk| (disk.name, None)).collect());
         let (bound, unbound): (Vec<&Disk>, Vec<&Disk>) =
             disks.iter().partition(|disk| facts.claim_state(disk) == ClaimState::Stays);
@@ -123,8 +108,8 @@ impl Plan {
         for disk in going {
             lock(&failures).entry(disk.name.clone()).or_default();
         }
-        staying.retain(|disk| self.may_destroy.removes_snapshots(&self.facts, disk));
-        for disk in staying.extract_if(.., |disk| !self.is_agreed(&facts, disk)) {
+        staying.retain(|disk| self.agreed.removes_snapshots(disk));
+        for disk in staying.extract_if(.., |disk| !self.agreed.covers(&facts, disk)) {
             lock(&failures).entry(disk.name.clone()).or_default();
         }
         for_each(&staying, &failures, |disk| writes.remove_snapshots(disk));
@@ -152,7 +137,7 @@ impl Change for Plan {
     type Result = BTreeSet<String>;
 
     fn show(&self, _: &ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
-        print::plan(&self.facts, &self.ending, self.may_destroy, out);
+        print::plan(&self.agreed.facts, &self.agreed.ending, self.agreed.may_destroy, out);
         Ok(())
     }
 
@@ -161,17 +146,16 @@ impl Change for Plan {
     }
 
     fn question(&self) -> Option<String> {
-        let has_last_copy = self.ending.iter().any(|disk| self.facts.verdict(disk) != Verdict::Safe);
-        let has_snapshot =
-            self.ending.iter().any(|disk| self.may_destroy.removes_snapshots(&self.facts, disk));
-        let loss = if has_last_copy {
+        let has_snapshot = self.agreed.ending.iter().any(|disk| self.agreed.removes_snapshots(disk));
+        let loss = if self.agreed.has_last_copy() {
             "destroy this data, and ".into()
         } else if has_snapshot {
             format!("destroy the snapshots, which {}, and ", print::ONLY_COPY)
         } else {
             String::new()
         };
-        (!self.ending.is_empty()).then(|| format!("{loss}finish the rescue of {}", count(self.ending.len())))
+        (!self.agreed.ending.is_empty())
+            .then(|| format!("{loss}finish the rescue of {}", count(self.agreed.ending.len())))
     }
 
     /// After a write that fails, the rest of the disk's rescue stays open.
@@ -191,7 +175,8 @@ impl Change for Plan {
         sender: &Sender,
         out: &mut Report<'_>,
     ) -> Result<BTreeSet<String>, Failure> {
-        let writes = Writes { cluster, sender, allows_data_loss: self.may_destroy == MayDestroy::LastCopies };
+        let writes =
+            Writes { cluster, sender, allows_data_loss: self.agreed.may_destroy == MayDestroy::LastCopies };
         let mut failures = self.round(&writes)?;
         for _ in 1..ROUNDS_MAX {
             if failures.values().any(|error| matches!(error, Some(PatchError::Stale(_)))) {
@@ -204,6 +189,7 @@ impl Change for Plan {
             out.fail(Failure::new(format!("cannot finish the rescue of pv/{name}")).because(cause));
         }
         Ok(self
+            .agreed
             .ending
             .iter()
             .map(|disk| disk.name.clone())

@@ -2,7 +2,7 @@
 
 use gc_api::ObjectExt;
 use gc_client::Error;
-use gc_core::{Propagation, Target};
+use gc_core::Propagation;
 use gc_fence::rescue::ClaimState;
 use gc_restore::finish::{Disk, release_patch};
 use gc_restore::unmarking;
@@ -19,32 +19,22 @@ pub(super) struct Writes<'a> {
 }
 
 impl Writes<'_> {
-    fn target(&self, object: &Value) -> Result<Target, PatchError> {
-        let resource =
-            self.cluster.kinds.resolve_in_group(object.group(), object.kind()).ok_or_else(|| {
-                PatchError::Failed(Error::Invalid {
-                    request: object.name().into(),
-                    cause: "unknown kind".into(),
-                })
-            })?;
-        Ok(Target {
-            resource: resource.clone(),
-            namespace: object.namespace().into(),
-            name: object.name().into(),
-        })
-    }
-
     pub(super) fn put_policy_back(&self, disk: &Disk, claim: ClaimState) -> Result<(), PatchError> {
         let (Some(volume), Some(patch)) = (&disk.volume, disk.volume_patch(claim, self.allows_data_loss))
         else {
             return Ok(());
         };
-        patch_volume(self.sender, &self.target(volume)?, &patch).map(drop)
+        patch_volume(
+            self.sender,
+            &self.cluster.locate(&volume.reference()).map_err(PatchError::Failed)?,
+            &patch,
+        )
+        .map(drop)
     }
 
     pub(super) fn retain_again(&self, disk: &Disk) -> Result<(), PatchError> {
         let Some(volume) = &disk.volume else { return Ok(()) };
-        let target = self.target(volume)?;
+        let target = self.cluster.locate(&volume.reference()).map_err(PatchError::Failed)?;
         let mut live =
             self.cluster.client.read_object(&target.resource, "", &target.name).map_err(classify)?;
         retain(self.cluster, self.sender, &target, &mut live)
@@ -52,20 +42,29 @@ impl Writes<'_> {
 
     pub(super) fn unmark(&self, claim: &Value) -> Result<(), PatchError> {
         let Some(patch) = unmarking(claim) else { return Ok(()) };
-        self.sender.patch(&self.target(claim)?, &patch).map(drop).map_err(classify)
+        self.sender
+            .patch(&self.cluster.locate(&claim.reference()).map_err(PatchError::Failed)?, &patch)
+            .map(drop)
+            .map_err(classify)
     }
 
     pub(super) fn remove_snapshots(&self, disk: &Disk) -> Result<(), PatchError> {
         for object in &disk.snapshots {
             if let Some(patch) = release_patch(object) {
-                self.sender.patch(&self.target(object)?, &patch).map_err(classify)?;
+                self.sender
+                    .patch(&self.cluster.locate(&object.reference()).map_err(PatchError::Failed)?, &patch)
+                    .map_err(classify)?;
             }
         }
         // The UID is enough: the data of a snapshot never changes, and each deletion makes the snapshot controller
         // change the other object of the pair.
         let options = DeleteOptions { policy: Propagation::Background, grace_period_s: None, version: None };
         for object in &disk.snapshots {
-            match self.sender.delete(&self.target(object)?, &object.graph_uid(), options) {
+            match self.sender.delete(
+                &self.cluster.locate(&object.reference()).map_err(PatchError::Failed)?,
+                &object.graph_uid(),
+                options,
+            ) {
                 Err(Error::Status(status)) if status.code == 404 => {}
                 sent => sent.map_err(classify)?,
             }

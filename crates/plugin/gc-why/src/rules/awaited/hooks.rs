@@ -79,12 +79,11 @@ fn release_of<'a>(facts: &'a Facts, object: &'a Value) -> Option<&'a Value> {
         return Some(object).filter(|it| it.label("status") == Some("uninstalling"));
     }
     let name = object.annotation("meta.helm.sh/release-name")?;
-    // The annotation has the target. Flux keeps the records beside its HelmRelease by default.
-    let places = [
-        object.annotation("meta.helm.sh/release-namespace"),
-        object.label("helm.toolkit.fluxcd.io/namespace"),
-    ];
-    places.into_iter().flatten().find_map(|namespace| uninstalling(facts, namespace, name))
+    // The annotation has the target, but a deployer can keep the records beside its own object.
+    let labelled =
+        known!(Habit::ReleaseNamespaceLabel(label) => label).filter_map(|label| object.label(label));
+    let mut places = object.annotation("meta.helm.sh/release-namespace").into_iter().chain(labelled);
+    places.find_map(|namespace| uninstalling(facts, namespace, name))
 }
 
 /// Operators name a release after their object, and store it beside the object or in its target.

@@ -2,6 +2,7 @@
 
 use gc_api::json::Json;
 use gc_api::{ObjectExt, ObjectId, is_built_in};
+use gc_loss::volume::{Snapshot, VolumeClaim};
 use serde_json::Value;
 
 use crate::case::{Case, Trail};
@@ -56,7 +57,7 @@ pub(crate) fn known_users(case: &Case<'_>, object: &Value, trail: &mut Trail) {
     // A source is in use only until its copy is ready.
     let is_copied = |user: &Value| {
         case.finalizer.contains("as-source")
-            && (user.at("status.readyToUse") == true || user.text("status.phase") == "Bound")
+            && (Snapshot::new(user).is_ready() || VolumeClaim::new(user).is_bound())
     };
     let Ok(all) = case.facts.list(&resource, &id.namespace) else { return };
     // The users of a namespaced object can be in other namespaces too.

@@ -133,7 +133,8 @@ fn create_databases(lab: &Lab) -> Result<()> {
 
 fn check_namespace(lab: &Lab) -> Result<()> {
     let text = lab.until("kubectl gc deleted -n shop", &["namespace/shop ", "kubectl gc undo -n shop"])?;
-    ensure(text.matches(" ago ").count() == 1, || format!("more than one cause:\n{text}"))?;
+    let rows = text.lines().filter(|line| line.starts_with(char::is_numeric));
+    ensure(rows.count() == 1, || format!("more than one cause:\n{text}"))?;
     let text = lab.shell("kubectl gc deleted --because namespace/shop")?;
     let listed = text.matches("with namespace/shop").count();
     ensure(listed == IN_SHOP, || format!("{listed} objects are listed:\n{text}"))?;

@@ -82,22 +82,30 @@ agree() {
     [[ -z ${3:-} ]] || said "kubectl gc undo"
     gc '[02]' why "$1"; sed -i 's/probably //' output
     [[ $(grep -cF -- "$2" output) == 1 ]] || fail "why does not say once: $2"
-    [[ -z ${3:-} ]] || { said "$3"; grep -F -- "$3" page.commands; }
+    [[ -z ${3:-} ]] || { said "$3"; page_offers "${1#*/}" "$3"; }
+}
+
+# page_offers NAME COMMAND. For a row with several deletions, the page offers the command of `deleted` instead.
+page_offers() {
+    local row wanted=$2
+    row=$(jq -c "first(.[] | select(any(.objects[]; .name == \"$1\")))" page.rows)
+    [[ $(jq .rootCount <<< "$row") == 1 ]] || wanted="kubectl gc undo -n $ns"
+    [[ $(jq -r .command <<< "$row") == "$wanted" ]] || fail "the page does not offer $wanted for $1: $(cat page.rows)"
 }
 
 compare_causes() {
     kubectl-gc ui --no-browser > ui.log 2>&1 &
     trap 'kill $!' EXIT
     soon grep -s "The page is at" ui.log
-    page .command > page.commands; page .explanation > page.causes
-    local stale="The garbage collector has deleted it, because its owner configmap/owner has another UID"
+    page . | jq -s . > page.rows; page .explanation > page.causes
+    local stale="The garbage collector has deleted it, because its owner configmap/owner was not found; the present one has another UID"
     agree secret/stale "$stale" "kubectl gc undo secret/stale -n $ns"
     agree secret/foreign "its owner configmap/foreign is in another namespace ($ns-other)"; said "kubectl gc undo secret/foreign"
     sed 's/probably //' page.causes | grep -F "$stale"
     agree deployment/app "the Helm release web -n $ns was uninstalled" "kubectl gc undo --helm web -n $ns"
     agree configmap/again "A user or a controller has deleted it"
     gc 2 why "$(pv old)"; said "kubectl gc undo persistentvolume/$(volume old)"
-    grep -F "kubectl gc undo persistentvolume/$(volume old)" page.commands
+    page_offers "$(volume old)" "kubectl gc undo persistentvolume/$(volume old)"
 }
 
 # Creates a Secret whose owner is the ConfigMap $2 with the UID $3, and waits until the collector has deleted it.

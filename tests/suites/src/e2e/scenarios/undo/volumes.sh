@@ -155,7 +155,7 @@ manifest() {
 
 not_restored() {
     begin; trashed_claim old
-    k patch "$(pv old)" -p "spec: {persistentVolumeReclaimPolicy: Retain}
+    k patch "$(pv old)" --field-manager kubectl-gc -p "spec: {persistentVolumeReclaimPolicy: Retain}
 metadata: {annotations: {kubectl-gc/reclaim-policy: 'Delete,$(volume old | cut -c 5-)'}}"
     gc 0 why "$(pv old)"; said "Kept for a restore"
     said "undo --finish $(pv old) --allow-data-loss"

@@ -1,0 +1,70 @@
+//! Turns a decision into its request.
+
+use crate::decide::status::{self, Status};
+use crate::decide::write::{Method, Write};
+use crate::decide::{Creation, Decision, History, Next};
+use crate::disks::policy;
+use crate::live::view::View;
+use crate::object::{remove, set};
+use crate::saved::{body, bookkeeping, embedded, progress_mark};
+
+/// The request that creates an item.
+pub(crate) fn create(view: &View<'_>, index: usize, creation: &Creation, history: &History) -> Option<Write> {
+    let item = &view.archive.items[index];
+    view.live.resource(item.key.kind(), item.api_version())?;
+    let mut body = body::fresh(&item.key, &item.object);
+    embedded::replace(&mut body, &creation.replacements);
+    if !status::keeps_bookkeeping(view, item) {
+        bookkeeping::remove_bookkeeping(&mut body);
+    }
+    if status::has_status(item) {
+        set(&mut body, &["status"], status::to_write(view, item, history.is_zero_refused));
+    }
+    let status = (status::of(view, item) == Status::Due).then(|| body["status"].clone());
+    history.refused.iter().for_each(|allocation| allocation.remove_from(&mut body));
+    if !creation.references.is_empty() {
+        set(&mut body, &["metadata", "ownerReferences"], creation.references.clone());
+    }
+    if creation.is_unfinished {
+        progress_mark::mark(&mut body);
+        let missing =
+            view.missing_receivers_of(&item.key).first().map(|index| &view.archive.items[*index].key);
+        if let Some(receiver) = missing.or(view.postponed_receiver_of(&item.key)) {
+            progress_mark::name_receiver(&mut body, receiver);
+        }
+    }
+    if creation.drops_volume {
+        remove(&mut body, "/spec", &["volumeName"]);
+    }
+    if creation.drops_source {
+        remove(&mut body, "/spec", &["dataSource", "dataSourceRef"]);
+    }
+    Some(Write {
+        method: Method::Create,
+        target: view.live.target(&item.key, item.api_version())?,
+        body,
+        item: index,
+        status,
+    })
+}
+
+/// The request for `decision.next`.
+pub(crate) fn request(
+    view: &View<'_>,
+    index: usize,
+    decision: &Decision<'_>,
+    history: &History,
+) -> Option<Write> {
+    let item = &view.archive.items[index];
+    let (method, target, body) = match decision.next.as_ref()? {
+        Next::Create => return create(view, index, decision.creation.as_ref()?, history),
+        Next::Patch(method, body) => {
+            (*method, view.live.target(&item.key, item.api_version())?, body.clone())
+        }
+        Next::Revert(key, body) => (Method::Patch, view.live.target(key, "v1")?, body.clone()),
+        Next::Reserve(key, volume) => {
+            (Method::Patch, view.live.target(key, "v1")?, policy::reservation(view, key, volume))
+        }
+    };
+    Some(Write { method, target, body, item: index, status: None })
+}

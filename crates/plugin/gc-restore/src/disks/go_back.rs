@@ -1,0 +1,189 @@
+//! `--from-snapshots`: changes saved claims so that they are created from the snapshots of their safe point.
+
+use std::collections::BTreeSet;
+
+use gc_api::ObjectExt;
+use gc_api::json::Json;
+use gc_loss::volume::{Snapshot, Volume, VolumeClaim};
+use serde_json::{Value, json};
+
+use crate::disks::findings::{GoBackRefusal, SnapshotSource};
+use crate::disks::snapshots::{
+    CLAIM_NAME, GROUP, LABEL, TAKEN_FOR, cut_time, guarded_volume, is_confirmed, is_cut, is_original,
+    name_prefix,
+};
+use crate::key::{CLAIM, Key, SNAPSHOT_CONTENT, VOLUME, kind_of};
+use crate::object::{remove, set};
+use crate::saved::archive::FROM_SNAPSHOT;
+use crate::saved::body::{GUARDED_VOLUME, UNCONFIRMED};
+
+/// The node of a node-local snapshot. Its sidecar watches only the contents with this label.
+const MANAGED_BY: &str = "snapshot.storage.kubernetes.io/managed-by";
+
+/// Gives each claim among `objects` that has a safe point its snapshot as the source, and appends what that needs. `live`
+/// has the cluster's VolumeSnapshots, VolumeSnapshotContents and PersistentVolumes.
+///
+/// # Errors
+///
+/// A sentence, if no claim has a snapshot, or one would not get its data.
+pub fn from_snapshots(objects: &mut Vec<Value>, live: &[Value]) -> Result<(), String> {
+    let saved_uids: BTreeSet<String> = objects.iter().map(|object| object.uid().to_owned()).collect();
+    let mut imports = Vec::new();
+    let mut old_volumes = BTreeSet::new();
+    for claim in objects.iter_mut().filter(|object| kind_of(object) == CLAIM) {
+        let Some(content) = choose(claim, live, &saved_uids) else { continue };
+        if let Some(volume) = live.iter().find(|object| is_reserved_for(object, claim)) {
+            let refusal = GoBackRefusal::VolumeReserved { claim: Key::of(claim), volume: Key::of(volume) };
+            return Err(refusal.to_string());
+        }
+        old_volumes.insert(VolumeClaim::new(claim).volume.unwrap_or_default().to_owned());
+        let name = import_name(claim, content, live);
+        imports.extend(import(content, claim, &name));
+        set_source(claim, content, &name);
+    }
+    if imports.is_empty() {
+        return Err(GoBackRefusal::NoSnapshot.to_string());
+    }
+    // Created again, an old volume would be bound to the claim in place of a new one.
+    for volume in objects.iter_mut().filter(|it| kind_of(it) == VOLUME && old_volumes.contains(it.name())) {
+        set(volume, &["metadata", "annotations", FROM_SNAPSHOT], "");
+    }
+    objects.append(&mut imports);
+    Ok(())
+}
+
+fn is_reserved_for(volume: &Value, claim: &Value) -> bool {
+    let parsed = Volume::new(volume);
+    let reference = parsed.claim.filter(|it| it.uid.is_none() && !parsed.is_in_trash);
+    reference.is_some_and(|it| it.namespace == claim.namespace() && it.name == claim.name())
+}
+
+/// The first snapshot since the deletion in the files. Later ones can have the damage, and earlier ones lack data. If no
+/// snapshot names that deletion, it is the newest.
+fn choose<'a>(claim: &Value, live: &'a [Value], saved_uids: &BTreeSet<String>) -> Option<&'a Value> {
+    let volume = VolumeClaim::new(claim).volume?;
+    let contents =
+        live.iter().filter(|it| is_original(it) && is_cut(it) && guarded_volume(it) == Some(volume));
+    let mut before_finalizer = Vec::new();
+    let mut of_deletion = Vec::new();
+    for content in contents.clone() {
+        // `delete` takes its snapshot before a finalizer, and for no application.
+        match content.annotation(TAKEN_FOR).and_then(|uids| uids.split_once(',')) {
+            Some((claim_uid, "")) if claim_uid == claim.uid() => before_finalizer.push(content),
+            Some((_, application_uid))
+                if !application_uid.is_empty() && saved_uids.contains(application_uid) =>
+            {
+                of_deletion.push(content);
+            }
+            _ => {}
+        }
+    }
+    // An interrupted `delete` leaves the application running, so the snapshot of its last run counts.
+    let confirmed = before_finalizer.iter().copied().filter(|content| is_confirmed(content));
+    let last_before_finalizer = confirmed.max_by_key(|content| (content.created_s(), cut_time(content)));
+    let first = of_deletion
+        .into_iter()
+        .chain(before_finalizer)
+        .min_by_key(|content| (cut_time(content), content.created_s()));
+    let newest =
+        contents.max_by_key(|content| (is_confirmed(content), cut_time(content), content.created_s()));
+    last_before_finalizer.or(first).or(newest)
+}
+
+/// The same in each run, unless the snapshot of that name has gone: a content cannot be bound a second time.
+fn import_name(claim: &Value, content: &Value, live: &[Value]) -> String {
+    let id = content.uid().get(..8).unwrap_or_default();
+    let mut number = 1;
+    loop {
+        let name = format!("{}{id}-{number}", name_prefix(claim.name()));
+        let earlier = live.iter().find(|it| kind_of(it) == SNAPSHOT_CONTENT && it.name() == name);
+        let reference = earlier.and_then(|earlier| Snapshot::new(earlier).snapshot_reference());
+        let bound_to = reference.map_or("", |reference| reference.text("uid"));
+        if bound_to.is_empty() || live.iter().any(|it| it.uid() == bound_to && !it.is_terminating()) {
+            return name;
+        }
+        number += 1;
+    }
+}
+
+/// A content and a snapshot for the copy of `original`, whose own snapshot can go with its namespace. With `Retain`,
+/// deleting them destroys nothing.
+fn import(original: &Value, claim: &Value, name: &str) -> [Value; 2] {
+    let namespace = claim.namespace();
+    let annotations =
+        json!({GUARDED_VOLUME: guarded_volume(original), CLAIM_NAME: claim.name(), FROM_SNAPSHOT: ""});
+    let metadata = json!({"name": name, "labels": {LABEL: "true"}, "annotations": annotations});
+    let mut content = json!({
+        "apiVersion": original.api_version(), "kind": SNAPSHOT_CONTENT.1, "metadata": metadata,
+        "spec": {
+            "deletionPolicy": "Retain", "source": {"snapshotHandle": Snapshot::new(original).copy()},
+            "volumeSnapshotRef": {"namespace": namespace, "name": name},
+        },
+    });
+    for field in ["driver", "sourceVolumeMode", "volumeSnapshotClassName"] {
+        if let Some(value) = original["spec"].get(field) {
+            set(&mut content, &["spec", field], value.clone());
+        }
+    }
+    if let Some(node) = original.label(MANAGED_BY) {
+        set(&mut content, &["metadata", "labels", MANAGED_BY], node);
+    }
+    let mut snapshot = json!({
+        "apiVersion": original.api_version(), "kind": "VolumeSnapshot", "metadata": metadata,
+        "spec": {"source": {"volumeSnapshotContentName": name}},
+    });
+    set(&mut snapshot, &["metadata", "namespace"], namespace);
+    [content, snapshot]
+}
+
+fn set_source(claim: &mut Value, content: &Value, snapshot: &str) {
+    remove(claim, "/spec", &["volumeName", "selector"]);
+    // The server would fill in the second field, and a later run would report that as a difference.
+    for field in ["dataSource", "dataSourceRef"] {
+        set(claim, &["spec", field], json!({"apiGroup": GROUP, "kind": "VolumeSnapshot", "name": snapshot}));
+    }
+    // A provisioner refuses a claim that is smaller than the disk was.
+    if let Some(capacity) = claim["status"]["capacity"].get("storage").cloned() {
+        set(claim, &["spec", "resources", "requests", "storage"], capacity);
+    }
+    let source = SnapshotSource { cut: cut_time(content), is_confirmed: is_confirmed(content) };
+    if !source.is_confirmed {
+        set(claim, &["metadata", "annotations", UNCONFIRMED], "true");
+    }
+    set(claim, &["metadata", "annotations", FROM_SNAPSHOT], source.to_string());
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The object is created at the first second, and cut at the other one.
+    fn content(name: &str, taken_for: &str, [created_s, cut_s]: [i64; 2]) -> Value {
+        let unconfirmed = name.starts_with("late").then_some("true");
+        json!({
+            "apiVersion": "snapshot.storage.k8s.io/v1", "kind": "VolumeSnapshotContent",
+            "metadata": {
+                "name": name, "labels": {LABEL: "true"}, "creationTimestamp": format!("1970-01-01T00:00:{created_s:02}Z"),
+                "annotations": {GUARDED_VOLUME: "disk", TAKEN_FOR: taken_for, UNCONFIRMED: unconfirmed},
+            },
+            "status": {"readyToUse": true, "creationTime": cut_s * 1_000_000_000},
+        })
+    }
+
+    #[test]
+    fn x10_snapshot_from_before_the_damage_is_chosen() {
+        let claim = json!({"metadata": {"uid": "old"}, "spec": {"volumeName": "disk"}});
+        for live in [
+            [content("retried", "new,db", [1, 50]), content("good", "new,db", [5, 5])],
+            [content("good", "new,db", [1, 1]), content("second rescue", "newer,db", [5, 5])],
+            [content("interrupted", "old,", [1, 1]), content("good", "old,", [5, 5])],
+            [content("good", "old,", [1, 1]), content("late", "old,", [5, 50])],
+            [content("good", "old,", [1, 1]), content("after the finalizer", "new,db", [5, 5])],
+            [content("good", "other,other", [1, 1]), content("late", "other,other", [5, 50])],
+        ] {
+            assert_eq!(choose(&claim, &live, &["db".into()].into()).unwrap().name(), "good", "{live:?}");
+        }
+        let source = SnapshotSource { cut: cut_time(&content("late", "", [1, 50])), is_confirmed: true };
+        assert!(source.to_string().ends_with("1970-01-01T00:00:50Z"));
+    }
+}

@@ -1,0 +1,14 @@
+//! Disks and snapshots: which volume a claim gets, how long that stays retained, and its safe point.
+
+pub(crate) mod binding;
+pub(crate) mod claim_manifests;
+pub(crate) mod earlier_volumes;
+pub(crate) mod findings;
+pub mod finish;
+pub(crate) mod go_back;
+pub(crate) mod mixed;
+pub(crate) mod policy;
+pub(crate) mod snapshot_attempt;
+pub mod snapshots;
+pub(crate) mod surviving_snapshots;
+pub mod unmount;

@@ -1,0 +1,171 @@
+//! What was read from the cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use gc_core::{ApiResource, Target};
+use gc_graph::group_of;
+use gc_loss::volume::DiskLoss;
+use serde_json::Value;
+
+use crate::key::{Key, Kind};
+use crate::saved::archive::ByKind;
+
+/// Why a request has failed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RequestError {
+    pub(crate) code: u16,
+    pub(crate) message: String,
+}
+
+impl RequestError {
+    /// The server has answered with this HTTP status.
+    pub fn status(code: u16, message: String) -> RequestError {
+        RequestError { code, message }
+    }
+
+    /// There is no answer. The server may have carried out the request.
+    pub fn unanswered(message: String) -> RequestError {
+        RequestError { code: 0, message }
+    }
+
+    /// Whether the same request may succeed later.
+    pub(crate) fn is_temporary(&self) -> bool {
+        // Admission refuses objects with these words until a controller has caught up.
+        let waits_for_controller = ["status unknown for quota", "error looking up service account"];
+        let is_in_deletion = ["because it is being terminated", "definition is terminating"];
+        let says = |words: [&str; 2]| words.iter().any(|it| self.message.contains(it));
+        matches!(self.code, 0 | 404 | 408 | 409 | 429 | 500..)
+            || says(waits_for_controller)
+            || says(is_in_deletion)
+    }
+}
+
+/// What is known about a name.
+#[derive(Clone, Copy)]
+pub(crate) enum Seen<'a> {
+    Present(&'a Value),
+    Absent,
+    /// The server has no such kind.
+    Unserved,
+    Unknown(&'a RequestError),
+}
+
+/// What has become of the request that gives a custom resource its saved status.
+pub(crate) enum StatusWrite {
+    /// This run has created the object, and the request is next.
+    Due,
+    /// The object has disks, and has just got its status, or needs none. The next step fills in the time.
+    Recent(Option<Duration>),
+    Done,
+    /// The user lacks the permission. `has_live_claims` says whether claims in the cluster have the object's label.
+    Forbidden {
+        has_live_claims: bool,
+    },
+    /// With the server's message.
+    Refused(String),
+}
+
+/// A claim that was in the cluster at the time of the plan, and was not terminating.
+pub(crate) struct ListedClaim {
+    pub(crate) claim: Value,
+    /// Null if it has none, or that cannot be read.
+    pub(crate) volume: Value,
+}
+
+pub(crate) struct Live {
+    /// The claims in the namespaces of applications, if they were listed.
+    pub(crate) claims: Option<BTreeMap<Key, ListedClaim>>,
+    /// The StatefulSets, Deployments and pods in these namespaces. `None` if they cannot be listed.
+    pub(crate) workloads: Option<Vec<Value>>,
+    /// The names of the volumes on which a safe point depends, or is about to.
+    pub(crate) guarded_volumes: BTreeSet<String>,
+    /// The UIDs of the volumes that this run has last seen with the policy Retain.
+    pub(crate) seen_retained: BTreeSet<String>,
+    /// The volumes whose driver has destroyed the disk. They count as absent, so that no claim gets them.
+    pub(crate) lost_disks: BTreeMap<Key, DiskLoss>,
+    pub(crate) status_writes: BTreeMap<Key, StatusWrite>,
+    /// The resources of each kind, the preferred version first.
+    resources: ByKind<Vec<Arc<ApiResource>>>,
+    /// The API groups whose discovery has failed.
+    unavailable: BTreeMap<String, RequestError>,
+    pub(crate) reads: BTreeMap<Key, Result<Option<Value>, RequestError>>,
+}
+
+impl Live {
+    pub(crate) fn new() -> Live {
+        Live {
+            claims: None,
+            workloads: None,
+            guarded_volumes: BTreeSet::new(),
+            seen_retained: BTreeSet::new(),
+            lost_disks: BTreeMap::new(),
+            status_writes: BTreeMap::new(),
+            resources: ByKind::new(),
+            unavailable: BTreeMap::new(),
+            reads: BTreeMap::new(),
+        }
+    }
+
+    pub(crate) fn set_resources(&mut self, resources: &[ApiResource], failed: &[(String, String)]) {
+        self.resources = ByKind::new();
+        let (preferred, others): (Vec<_>, Vec<_>) = resources.iter().partition(|it| it.preferred);
+        for resource in preferred.into_iter().chain(others) {
+            self.resources
+                .or_insert((&resource.group, &resource.kind), Vec::new())
+                .push(resource.clone().into());
+        }
+        let unavailable = failed.iter().map(|(version, cause)| {
+            let message = format!("the API {version} is not available: {cause}");
+            (group_of(version).to_owned(), RequestError::status(503, message))
+        });
+        self.unavailable = unavailable.collect();
+    }
+
+    /// The resource for `kind` in exactly this version.
+    pub(crate) fn resource(&self, kind: Kind<'_>, api_version: &str) -> Option<&Arc<ApiResource>> {
+        let version = api_version.rsplit('/').next().unwrap_or_default();
+        self.resources.get(kind)?.iter().find(|it| it.version == version)
+    }
+
+    /// Where an object is, in `api_version` if the server has it.
+    pub(crate) fn target(&self, key: &Key, api_version: &str) -> Option<Target> {
+        let resource =
+            self.resource(key.kind(), api_version).or_else(|| self.resources.get(key.kind())?.first())?;
+        Some(Target {
+            resource: Arc::clone(resource),
+            namespace: key.namespace.clone(),
+            name: key.name.clone(),
+        })
+    }
+
+    /// Whether the object's operator may still be making its first writes.
+    pub(crate) fn is_settling(&self, key: &Key) -> bool {
+        matches!(self.status_writes.get(key), Some(StatusWrite::Recent(_)))
+    }
+
+    pub(crate) fn needs_read(&self, key: &Key) -> bool {
+        !self.reads.contains_key(key) && self.resources.get(key.kind()).is_some()
+    }
+
+    pub(crate) fn get(&self, key: &Key) -> Seen<'_> {
+        match self.reads.get(key) {
+            _ if self.resources.get(key.kind()).is_none() => {
+                self.unavailable.get(&key.group).map_or(Seen::Unserved, Seen::Unknown)
+            }
+            _ if self.lost_disks.contains_key(key) => Seen::Absent,
+            Some(Ok(Some(object))) => Seen::Present(object),
+            Some(Ok(None)) | None => Seen::Absent,
+            Some(Err(error)) => Seen::Unknown(error),
+        }
+    }
+
+    pub(crate) fn object(&self, key: &Key) -> Option<&Value> {
+        if let Seen::Present(object) = self.get(key) { Some(object) } else { None }
+    }
+
+    pub(crate) fn objects(&self) -> impl Iterator<Item = (&Key, &Value)> {
+        self.reads.iter().filter_map(|(key, read)| Some((key, read.as_ref().ok()?.as_ref()?)))
+    }
+}

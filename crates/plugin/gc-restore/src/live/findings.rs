@@ -1,0 +1,122 @@
+//! What a look at the cluster finds: why an object is left out, what becomes of its owners, and who may delete it again.
+
+use std::collections::BTreeMap;
+
+use gc_loss::volume::DiskLoss;
+
+use crate::key::Key;
+use crate::live::cluster::RequestError;
+
+/// Why a saved object is left out.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) enum Skip {
+    /// It was saved as a precaution while it was terminating, and still is.
+    StillTerminating,
+    /// An Event, or an object that nobody can create.
+    Record,
+    /// A ReplicaSet or ControllerRevision that only the history of its controller needs.
+    EarlierRevision,
+    /// `is_chosen` says whether the user has selected it all the same.
+    MadeByController {
+        is_chosen: bool,
+    },
+    PodOfJob,
+    PodLeftToOperator,
+    /// The claim has lost `volume`. With `is_waiting`, a live claim still waits for that volume.
+    ClaimLeftToOperator {
+        volume: Key,
+        is_waiting: bool,
+    },
+    /// All its owners are left out. One of them has this kind.
+    OwnerSkipped {
+        kind: String,
+    },
+    /// It has run to its end.
+    Finished {
+        kind: String,
+    },
+    /// Its claim gets its data from a snapshot.
+    VolumeNotNeeded,
+    /// The user has made the claim again from this snapshot or claim.
+    OtherSource {
+        source: String,
+    },
+    DiskDestroyed(DiskLoss),
+    PolicyDestroysDisk,
+    EarlierSafePoint,
+    WouldTakeSnapshot,
+    /// The service account of a token.
+    AccountMissing(Key),
+    /// A record of a Helm release that has moved on. With `has_only_records`, the user wants nothing else.
+    ReleaseChanged {
+        release: String,
+        has_only_records: bool,
+    },
+}
+
+/// What becomes of a reference to the owner with this key.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) enum OwnerFinding {
+    /// The reference cannot name an owner of this object.
+    Invalid {
+        kind: String,
+        name: String,
+    },
+    Finished(Key),
+    Skipped(Key),
+    Terminating(Key),
+    Unreadable(Key, RequestError),
+    Forbidden(Key),
+    Unselected(Key),
+    Missing(Key),
+    /// The owner lacks its saved status, so its operator must not get the disk.
+    Withheld(Key),
+    /// The owner waits for this object.
+    Later(Key),
+    /// A live object gets the owner's new UID.
+    Replaced(Key),
+    /// A live object gets the reference back that a garbage collector has removed.
+    Returned(Key),
+}
+
+/// What a deployer, such as Argo CD, means for an object. A `verdict` comes from [`gc_loss::Deployer::verdict`].
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) enum DeployerFinding {
+    /// The object deploys to another cluster.
+    OtherCluster,
+    /// The object is a deployer, and `successor` deploys its `object` now.
+    HasSuccessor {
+        successor: Key,
+        object: Key,
+    },
+    /// The object is a deployer whose controller has survived.
+    Generated {
+        controller: Key,
+    },
+    MayPrune {
+        verdict: String,
+    },
+    Deployed {
+        verdict: String,
+    },
+    Unknown {
+        verdict: String,
+    },
+}
+
+/// Who may delete an object again.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Suspect {
+    OperatorOf(Key),
+    Object(Key),
+    /// A deployer that was not found.
+    Named {
+        kind: String,
+        name: String,
+    },
+    /// A field manager.
+    Program(String),
+}
+
+/// Each suspect, with the first object that it may delete.
+pub(crate) type Threats = BTreeMap<Suspect, Key>;

@@ -1,0 +1,121 @@
+//! How a restored object differs from the saved one.
+
+use super::list;
+use super::reason::Reason;
+use super::remark::Remark;
+use crate::decide::findings::{ObjectFinding, Prerequisite, UidPlace};
+use crate::key::Key;
+use crate::saved::body::Allocation;
+
+pub(super) fn object(finding: &ObjectFinding) -> Remark {
+    match finding {
+        ObjectFinding::WasTerminating => Remark::routine(Reason::WasTerminating, "saved while being deleted"),
+        ObjectFinding::BareNamespace => {
+            Remark::note(Reason::NamespaceMissing, "not saved, so it gets no labels or annotations")
+        }
+        ObjectFinding::NewToken => Remark::note(Reason::NewToken, "gets a new token"),
+        ObjectFinding::RunsAgain => Remark::note(Reason::RunsAgain, "runs again from the beginning"),
+        ObjectFinding::FromSnapshot { note, is_confirmed } => {
+            Remark::note(Reason::FromSnapshot, note).warning_if(!is_confirmed)
+        }
+        ObjectFinding::Reallocated(Allocation::ClusterIp) => {
+            Remark::note(Reason::NewClusterIP, "the saved cluster IP is not available, and is replaced")
+        }
+        ObjectFinding::Reallocated(Allocation::NodePorts) => {
+            Remark::warning(Reason::NewNodePorts, "a saved node port is not available; all are replaced")
+        }
+        ObjectFinding::NewLoadBalancer { old_address } => Remark::note(
+            Reason::NewLoadBalancer,
+            format!("gets a new load balancer, whose address may not be {old_address}"),
+        ),
+        ObjectFinding::DataDestroyed(what) => Remark::warning(
+            Reason::DataDestroyed,
+            format!("only the object comes back, not what its deletion destroys: {what}"),
+        ),
+        ObjectFinding::FinalizerMayErase(finalizer) => {
+            let message = format!(
+                "its finalizer {finalizer} may have erased data while the disks were mounted, or outside the cluster; \
+                 check the data"
+            );
+            Remark::warning(Reason::FinalizerUnknown, message)
+        }
+        ObjectFinding::FinalizerUnknown(finalizer) => {
+            let message = format!(
+                "only the object comes back, not what its finalizer {finalizer} may remove outside the cluster; check \
+                 that it works"
+            );
+            Remark::note(Reason::FinalizerUnknown, message)
+        }
+        ObjectFinding::Lacks(prerequisite, keys) => lacks(*prerequisite, &list(keys)),
+        ObjectFinding::OldUid { owner, paths, place } => old_uid(owner, paths, *place),
+        ObjectFinding::Continued => {
+            Remark::note(Reason::Continued, "an earlier restore was interrupted, or left it incomplete")
+        }
+        ObjectFinding::DefaultAccount => {
+            Remark::note(Reason::DefaultAccount, "a controller made it; gets the saved settings")
+        }
+        ObjectFinding::SavedWithoutManagers => Remark::note(
+            Reason::FieldsUnowned,
+            "saved without field managers; if you use Helm 4 or server-side apply, apply once without changes, or the \
+             next apply cannot remove or rename anything",
+        ),
+        ObjectFinding::ManagersReturned => Remark::note(
+            Reason::Continued,
+            "this plugin has created it, and gives its fields back to their managers",
+        ),
+        ObjectFinding::ManagersRefused { error, expects_apply } => {
+            let message = format!("a server-side apply will need --force-conflicts: {}", error.message);
+            Remark::note(Reason::FieldsKept, message).warning_if(*expects_apply)
+        }
+        ObjectFinding::Changed(fields) => Remark::warning(
+            Reason::Changed,
+            format!("created, but the cluster has changed or dropped {}", list(fields)),
+        ),
+        ObjectFinding::Differs { fields, is_expected } => {
+            let message =
+                format!("differs from the saved object in {}, and is not overwritten", list(fields));
+            Remark::note(Reason::Differs, message).warning_if(!is_expected)
+        }
+        ObjectFinding::Amended { fields, is_created } => {
+            let verb = if *is_created { "added or updated" } else { "added" };
+            Remark::routine(Reason::Amended, format!("the cluster has {verb} {}", list(fields)))
+        }
+    }
+}
+
+fn lacks(prerequisite: Prerequisite, names: &str) -> Remark {
+    match prerequisite {
+        Prerequisite::Unsaved => Remark::warning(
+            Reason::NeedsMissing,
+            format!("needs what is neither saved nor in the cluster: {names}"),
+        ),
+        Prerequisite::Unselected => {
+            Remark::warning(Reason::NeedsMissing, format!("needs what is saved, but not selected: {names}"))
+        }
+        Prerequisite::PullSecret => Remark::note(
+            Reason::PullSecretMissing,
+            format!("pulls its images without {names}, which the cluster lacks"),
+        ),
+        Prerequisite::HelmRecord => Remark::warning(
+            Reason::ReleaseMissing,
+            format!("Helm does not know the release without {names}; restore it too"),
+        ),
+        Prerequisite::Claim => Remark::warning(
+            Reason::ClaimsMissing,
+            format!("starts with new claims, because these are neither saved nor in the cluster: {names}"),
+        ),
+    }
+}
+
+fn old_uid(owner: &Key, paths: &[String], place: UidPlace) -> Remark {
+    let advice = match place {
+        UidPlace::ClaimTemplate => {
+            "; its new claims can be collected at once, so delete it with `kubectl delete --cascade=orphan`, and run \
+             this command again"
+        }
+        UidPlace::Template => "; what is made from this template can be collected at once",
+        UidPlace::OperatorsRecord | UidPlace::Other => "",
+    };
+    let remark = if place == UidPlace::OperatorsRecord { Remark::routine } else { Remark::warning };
+    remark(Reason::OldUID, format!("has the old UID of {owner} in {}{advice}", list(paths)))
+}

@@ -1,0 +1,70 @@
+//! Why an object is left out.
+
+use super::reason::Reason;
+use super::remark::Remark;
+use crate::live::findings::Skip;
+
+pub(super) fn skip(skip: &Skip) -> Remark {
+    match skip {
+        Skip::StillTerminating => Remark::warning(
+            Reason::StillTerminating,
+            "was terminating before the deletion, and still exists; run this command again when it is gone",
+        ),
+        Skip::Record => Remark::note(Reason::Record, "only a record of the past"),
+        Skip::EarlierRevision => Remark::note(
+            Reason::History,
+            "an earlier revision, which no controller makes again; to keep it for kubectl rollout undo, \
+             restore with --include-controlled",
+        ),
+        Skip::MadeByController { is_chosen } => {
+            let advice = if *is_chosen { "; to restore them, add --include-controlled" } else { "" };
+            Remark::note(Reason::Recreated, format!("a controller makes new ones{advice}"))
+        }
+        Skip::PodOfJob => Remark::note(Reason::Recreated, "a restored Job makes new ones"),
+        Skip::PodLeftToOperator => Remark::note(Reason::Recreated, "left to its operator"),
+        Skip::ClaimLeftToOperator { volume, is_waiting } => {
+            let mut message = format!("its data is lost with {volume}; a new claim is left to its operator");
+            if *is_waiting {
+                message +=
+                    ", once you have deleted the present one, which waits for that volume, and its pods";
+            }
+            Remark::warning(Reason::VolumeLost, message)
+        }
+        Skip::OwnerSkipped { kind } => {
+            Remark::note(Reason::OwnerSkipped, format!("owned by a {kind} that is skipped"))
+        }
+        Skip::Finished { kind } if kind.contains("Backup") => Remark::note(
+            Reason::Finished,
+            "finished backups; only the files have these records now, and --include-finished runs them again",
+        ),
+        Skip::Finished { .. } => {
+            Remark::note(Reason::Finished, "finished; to run them again, add --include-finished")
+        }
+        Skip::VolumeNotNeeded => Remark::note(Reason::OtherSource, "not needed by the new claim"),
+        Skip::OtherSource { source } => {
+            Remark::note(Reason::OtherSource, format!("was made again from {source}, and stays as it is"))
+        }
+        Skip::DiskDestroyed(loss) => Remark::warning(Reason::VolumeLost, loss.to_string()),
+        Skip::PolicyDestroysDisk => Remark::warning(
+            Reason::VolumeLost,
+            "the reclaim policy destroys the data when the claim is deleted",
+        ),
+        Skip::EarlierSafePoint => {
+            Remark::note(Reason::Snapshot, "an earlier safe point, which cannot be taken again")
+        }
+        Skip::WouldTakeSnapshot => Remark::warning(
+            Reason::Snapshot,
+            "would take a new snapshot instead of bringing back the old one",
+        ),
+        Skip::AccountMissing(account) => Remark::warning(
+            Reason::AccountMissing,
+            format!("Kubernetes would delete the token, because {account} is gone"),
+        ),
+        Skip::ReleaseChanged { release, has_only_records } => {
+            let message = format!(
+                "the Helm release {release} was installed or changed since, and Helm would mix the two histories"
+            );
+            Remark::note(Reason::ReleaseChanged, message).warning_if(*has_only_records)
+        }
+    }
+}

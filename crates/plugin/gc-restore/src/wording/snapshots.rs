@@ -1,0 +1,75 @@
+//! Snapshots.
+
+use std::fmt;
+
+use jiff::Timestamp;
+
+use super::reason::Reason;
+use super::remark::Remark;
+use crate::disks::findings::{GoBackRefusal, SnapshotFault, SnapshotSource};
+use crate::key::Key;
+
+pub(super) fn survivor(snapshot: &Key, cut: Option<Timestamp>, is_safe_point: bool) -> Remark {
+    let advice = if is_safe_point {
+        "restore --from-snapshots creates the claim from it"
+    } else {
+        "a claim that you create from it stays as it is"
+    };
+    // Some storage systems destroy the snapshots with their disk, and the objects stay as they were.
+    let message =
+        format!("a snapshot of its disk may have survived in {snapshot}, from {}; {advice}", time(cut));
+    Remark::warning(Reason::SnapshotSurvives, message)
+}
+
+/// The words that follow "a snapshot from".
+fn time(cut: Option<Timestamp>) -> String {
+    cut.map_or_else(|| "an unknown time".into(), |time| format!("{time:.0}"))
+}
+
+impl fmt::Display for SnapshotSource {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "gets the data of its snapshot from {}", time(self.cut))?;
+        if !self.is_confirmed {
+            f.write_str(", which is no safe point: it was not ready in time, and may have the damage too")?;
+        }
+        Ok(())
+    }
+}
+
+impl fmt::Display for GoBackRefusal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            GoBackRefusal::VolumeReserved { claim, volume } => write!(
+                f,
+                "{claim} would get {volume} instead, which is reserved for it; first restore it without --from-snapshots"
+            ),
+            GoBackRefusal::NoSnapshot => f.write_str(
+                "no claim in the files has a snapshot that is ready; after several deletions, try the file of an \
+                 earlier one",
+            ),
+        }
+    }
+}
+
+impl fmt::Display for SnapshotFault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            SnapshotFault::Request(message) => f.write_str(message),
+            SnapshotFault::RetainRefused(message) => write!(f, "cannot retain its volume: {message}"),
+            SnapshotFault::VolumeNotRetained => {
+                f.write_str("the server has not stored the policy Retain of its volume")
+            }
+            SnapshotFault::ContentNotRetained => {
+                f.write_str("the server has not stored the policy Retain of its content")
+            }
+            SnapshotFault::ClaimNotBound => f.write_str("the claim is not bound, or is terminating"),
+            SnapshotFault::OtherVolume => f.write_str("the claim has another volume"),
+            SnapshotFault::OtherResponse => f.write_str("the response is not the snapshot"),
+            SnapshotFault::NoContent => f.write_str("it has no content"),
+            SnapshotFault::NotReady { last_error: None } => f.write_str("it was not ready within --timeout"),
+            SnapshotFault::NotReady { last_error: Some(error) } => {
+                write!(f, "it was not ready within --timeout, and its last error was: {error}")
+            }
+        }
+    }
+}
