@@ -44,7 +44,7 @@ pub(super) fn decide<'a>(view: &View<'a>, item: &Item, live: &Value, history: &H
     if is_unfinished {
         add_saved_references(view, item, &mut wanted, &mut decision);
         decision.needs.extend(view.missing_receivers_of(&item.key));
-        decision.remarks.push(ObjectFinding::Continued);
+        decision.findings.push(ObjectFinding::Continued);
         if status::of(view, item) == Status::Due {
             set(&mut patch, &["status"], status::to_write(view, item, history.is_zero_refused));
             return Decision { next: Some(Next::Patch(Method::PatchStatus, patch)), ..decision };
@@ -64,7 +64,7 @@ pub(super) fn decide<'a>(view: &View<'a>, item: &Item, live: &Value, history: &H
         account_settings(&item.object)
             .into_iter()
             .for_each(|(path, value)| set(&mut patch, path, value.clone()));
-        decision.remarks.push(ObjectFinding::DefaultAccount);
+        decision.findings.push(ObjectFinding::DefaultAccount);
     }
     if view.live.is_settling(&item.key) {
         decision.wait = Some(Wait::StatusSettling.into());
@@ -84,7 +84,7 @@ pub(super) fn decide<'a>(view: &View<'a>, item: &Item, live: &Value, history: &H
         set(&mut patch, &["metadata", "managedFields"], managers);
         // After `--replace`, this only completes a change that was shown.
         if history.done != Some(Action::Update) && !is_unfinished {
-            decision.remarks.push(ObjectFinding::ManagersReturned);
+            decision.findings.push(ObjectFinding::ManagersReturned);
         }
     }
     if patch != patch_for(live) {
@@ -105,8 +105,8 @@ fn complete_volume<'a>(view: &View<'a>, item: &Item, live: &Value, decision: &mu
                 *decision = Decision::failed(objection);
                 return true;
             }
-            decision.remarks.push(rebinds(&key, volume));
-            decision.remarks.extend(policy::announce(view, item, &key, volume));
+            decision.findings.push(rebinds(&key, volume));
+            decision.findings.extend(policy::announce(view, item, &key, volume));
             decision.next = Some(Next::Reserve(key, volume));
         }
         Some(LastStep::Bound) => {
@@ -141,7 +141,7 @@ fn repaired_references(
                 Owner::Saved(owner) => decision.needs.push(owner),
                 Owner::Undecided(_) | Owner::Dropped(_) => {}
             }
-            decision.remarks.push(OwnerFinding::Replaced(key.clone()));
+            decision.findings.push(OwnerFinding::Replaced(key.clone()));
         }
         add_reference(&mut repaired, reference);
     }
@@ -168,7 +168,7 @@ fn add_lost_references(
             Owner::Saved(owner) => decision.needs.push(owner),
             Owner::Undecided(_) | Owner::Dropped(_) => continue,
         }
-        decision.remarks.push(OwnerFinding::Returned(key.clone()));
+        decision.findings.push(OwnerFinding::Returned(key.clone()));
     }
 }
 
@@ -177,8 +177,8 @@ fn add_saved_references(view: &View<'_>, item: &Item, wanted: &mut Vec<Value>, d
         match handover::owner(view, item, reference, key) {
             Owner::Ready(reference) => add_reference(wanted, reference),
             Owner::Saved(owner) => decision.needs.push(owner),
-            Owner::Undecided(remark) => decision.wait = Some(remark.into()),
-            Owner::Dropped(remark) => decision.remarks.push(remark),
+            Owner::Undecided(finding) => decision.wait = Some(finding.into()),
+            Owner::Dropped(finding) => decision.findings.push(finding),
         }
     }
 }

@@ -36,8 +36,8 @@ pub(super) fn decide<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history:
         return Decision::failed(objection);
     }
     let mut decision = Decision::new(Action::Create);
-    decision.remarks.extend(effects_of_creation(view.archive, item));
-    decision.remarks.extend(successor);
+    decision.findings.extend(effects_of_creation(view.archive, item));
+    decision.findings.extend(successor);
     let is_served = view.live.resource(item.key.kind(), item.api_version()).is_some();
     let wait = match seen {
         Seen::Present(old) => {
@@ -75,18 +75,18 @@ pub(super) fn decide<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history:
             Owner::Ready(reference) => add_reference(&mut creation.references, reference),
             Owner::Saved(_) if view.order.is_early[index] => creation.is_unfinished = true,
             Owner::Saved(owner) => decision.needs.push(owner),
-            Owner::Undecided(remark) => decision.wait = decision.wait.or(Some(remark.into())),
-            Owner::Dropped(remark) => decision.remarks.push(remark),
+            Owner::Undecided(finding) => decision.wait = decision.wait.or(Some(finding.into())),
+            Owner::Dropped(finding) => decision.findings.push(finding),
         }
     }
     for embedded in &item.embedded {
         replace_embedded(view, index, embedded, &mut decision, &mut creation.replacements);
     }
-    decision.remarks.extend(status::at_creation(view, item));
-    decision.remarks.extend(unverified_disk(view.archive, item));
-    decision.remarks.extend(prerequisites::missing_claims(view, item));
-    decision.remarks.extend(unowned_fields(item));
-    decision.remarks.extend(history.refused.iter().copied().map(ObjectFinding::Reallocated));
+    decision.findings.extend(status::at_creation(view, item));
+    decision.findings.extend(unverified_disk(view.archive, item));
+    decision.findings.extend(prerequisites::missing_claims(view, item));
+    decision.findings.extend(unowned_fields(item));
+    decision.findings.extend(history.refused.iter().copied().map(ObjectFinding::Reallocated));
     decision.delay = unready_service(view, item).map(Finding::from);
     let next = bind_volume(view, item, &mut decision, &mut creation).unwrap_or(Next::Create);
     decision.next = (is_served && decision.is_pending() && decision.needs.is_empty()).then_some(next);
@@ -152,7 +152,7 @@ fn replace_embedded(
     replacements: &mut Replacements,
 ) {
     let old = text(&reference["uid"]).to_owned();
-    let remark = match view.owner(reference, Some(owner)) {
+    let finding = match view.owner(reference, Some(owner)) {
         Owner::Ready(new) => {
             replacements.insert(old, Some(new));
             return;
@@ -161,10 +161,10 @@ fn replace_embedded(
             OwnerFinding::Later(owner.clone())
         }
         Owner::Saved(saved) => return decision.needs.push(saved),
-        Owner::Undecided(remark) => return decision.wait = decision.wait.take().or(Some(remark.into())),
-        Owner::Dropped(remark) => remark,
+        Owner::Undecided(finding) => return decision.wait = decision.wait.take().or(Some(finding.into())),
+        Owner::Dropped(finding) => finding,
     };
-    decision.remarks.push(Finding::InTemplate(remark, path.clone()));
+    decision.findings.push(Finding::InTemplate(finding, path.clone()));
     replacements.insert(old, None);
 }
 
@@ -201,7 +201,7 @@ fn bind_volume<'a>(
     let key = volume_of(item)?;
     if let Some(volume) = view.restored(&key).filter(|it| !view.is_settled(*it)) {
         decision.needs.push(volume);
-        decision.remarks.extend(view.archive.item(&key).map(|saved| rebinds(&key, &saved.object)));
+        decision.findings.extend(view.archive.item(&key).map(|saved| rebinds(&key, &saved.object)));
         return None;
     }
     // The volume is restored as soon as the old claim is gone, and this claim waits for that.
@@ -224,18 +224,18 @@ fn bind_volume<'a>(
         None => binding(item, &key, seen),
     };
     if let (Seen::Present(volume), Binding::Keep(_) | Binding::Reserve(..)) = (seen, &binding) {
-        decision.remarks.extend(policy::announce(view, item, &key, volume));
+        decision.findings.extend(policy::announce(view, item, &key, volume));
     }
     match binding {
-        Binding::Keep(remark) => decision.remarks.extend(remark),
-        Binding::Fail(remark) => *decision = Decision::failed(remark),
-        Binding::Drop(remark) => {
+        Binding::Keep(finding) => decision.findings.extend(finding),
+        Binding::Fail(finding) => *decision = Decision::failed(finding),
+        Binding::Drop(finding) => {
             creation.drops_volume = true;
-            decision.remarks.push(remark);
+            decision.findings.push(finding);
             drop_missing_source(view, item, decision, creation);
         }
-        Binding::Reserve(volume, remark) => {
-            decision.remarks.push(remark);
+        Binding::Reserve(volume, finding) => {
+            decision.findings.push(finding);
             return Some(Next::Reserve(key, volume));
         }
     }
@@ -248,7 +248,7 @@ fn drop_missing_source(view: &View<'_>, claim: &Item, decision: &mut Decision<'_
     match view.live.get(&source) {
         Seen::Absent | Seen::Unserved => {
             creation.drops_source = true;
-            decision.remarks.push(Loss::SourceGone(source));
+            decision.findings.push(Loss::SourceGone(source));
         }
         Seen::Unknown(error) if error.is_temporary() => {
             decision.wait = Some(Wait::Unreadable(Some(source), error.clone()).into());

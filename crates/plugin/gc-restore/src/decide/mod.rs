@@ -54,8 +54,8 @@ pub enum Action {
 pub(crate) struct History {
     /// `Create` or `Update`, after a write has succeeded.
     pub(crate) done: Option<Action>,
-    /// The remarks about the writes that have succeeded.
-    pub(crate) remarks: Findings,
+    /// The findings of the writes that have succeeded.
+    pub(crate) findings: Findings,
     /// An error that ends the attempts.
     pub(crate) failure: Option<Finding>,
     /// Why the item is left out, although the files alone give no reason.
@@ -68,10 +68,10 @@ pub(crate) struct History {
     pub(crate) replacements: Replacements,
     /// The server's error for the patch of `managedFields`. That patch is not sent again.
     pub(crate) managers_refusal: Option<Finding>,
-    /// The warning from the search for a released volume.
-    pub(crate) volume_warning: Option<DiskFinding>,
+    /// The finding of the search for a released volume.
+    pub(crate) volume_finding: Option<DiskFinding>,
     /// Says that a snapshot of its disk exists.
-    pub(crate) snapshot_remark: Option<DiskFinding>,
+    pub(crate) snapshot_finding: Option<DiskFinding>,
     /// How many writes of its status have succeeded.
     pub(crate) status_writes: u32,
     /// Whether the schema forbids an `observedGeneration` of 0.
@@ -82,7 +82,7 @@ pub(crate) struct History {
 
 pub(crate) struct Decision<'a> {
     pub(crate) action: Action,
-    pub(crate) remarks: Findings,
+    pub(crate) findings: Findings,
     /// The items that have to be restored before this one is complete.
     pub(crate) needs: Vec<usize>,
     /// Something that the restore cannot hasten, and that prevents the next write.
@@ -103,7 +103,7 @@ pub(crate) enum Next<'a> {
     Revert(Key, Value),
 }
 
-/// How the object to create differs from [`body::fresh`].
+/// How the object to create differs from [`fresh`](crate::saved::body::fresh).
 #[derive(Default)]
 pub(crate) struct Creation {
     references: Vec<Value>,
@@ -115,13 +115,13 @@ pub(crate) struct Creation {
 
 impl<'a> Decision<'a> {
     fn new(action: Action) -> Decision<'a> {
-        let remarks = Findings::default();
-        Decision { action, remarks, needs: Vec::new(), wait: None, delay: None, next: None, creation: None }
+        let findings = Findings::default();
+        Decision { action, findings, needs: Vec::new(), wait: None, delay: None, next: None, creation: None }
     }
 
     fn because(action: Action, finding: impl Into<Finding>) -> Decision<'a> {
         let mut decision = Decision::new(action);
-        decision.remarks.push(finding);
+        decision.findings.push(finding);
         decision
     }
 

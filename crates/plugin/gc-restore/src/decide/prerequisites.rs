@@ -16,7 +16,7 @@ use crate::live::view::View;
 use crate::saved::archive::{Archive, Item};
 use crate::saved::claims::claims_of_replicas;
 
-/// The objects whose absence leads to a remark about `item`.
+/// The objects whose absence leads to a finding about `item`.
 pub(crate) fn to_read(archive: &Archive, item: &Item) -> impl Iterator<Item = Key> + use<> {
     required(item)
         .into_iter()

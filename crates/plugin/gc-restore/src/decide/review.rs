@@ -22,12 +22,12 @@ use crate::saved::{body, bookkeeping, embedded};
 
 /// Names the differences, old UIDs and missing configuration of one object, or of the one that is about to be created.
 pub(crate) fn review(view: &View<'_>, item: &Item, decision: &Decision<'_>, history: &History) -> Findings {
-    let mut remarks = Findings::default();
-    remarks.extend(history.volume_warning.iter().chain(&history.snapshot_remark).cloned());
+    let mut findings = Findings::default();
+    findings.extend(history.volume_finding.iter().chain(&history.snapshot_finding).cloned());
     if !matches!(decision.action, Action::Skip | Action::Fail) {
-        remarks.extend(status::refusal(view, item));
-        remarks.extend(threat::to_object(view, item));
-        remarks.extend(unknown_disk(view, item, decision, history));
+        findings.extend(status::refusal(view, item));
+        findings.extend(threat::to_object(view, item));
+        findings.extend(unknown_disk(view, item, decision, history));
     }
     match (decision.action, view.live.object(&item.key)) {
         (Action::Create, _) => {
@@ -38,29 +38,29 @@ pub(crate) fn review(view: &View<'_>, item: &Item, decision: &Decision<'_>, hist
             if !view.options.include_status {
                 remove(&mut body, "", &["status"]);
             }
-            remarks.extend(old_uids::find(view, item, &body));
-            remarks.extend(prerequisites::missing(view, item));
+            findings.extend(old_uids::find(view, item, &body));
+            findings.extend(prerequisites::missing(view, item));
         }
         (Action::Keep | Action::Update, Some(live)) if !item.is_implied => {
             // An operator makes and relabels its pods as it sees fit.
             let is_operators_pod = item.key.kind() == POD && item.controller().is_some_and(is_custom);
             let is_complete = decision.action == Action::Keep || decision.waits_for_binding();
             if is_complete && !is_operators_pod {
-                remarks.extend(differences(view, item, live, decision, history));
+                findings.extend(differences(view, item, live, decision, history));
             }
-            remarks.extend(old_uids::find(view, item, live));
-            remarks.extend(status::overwritten(view, item, live));
+            findings.extend(old_uids::find(view, item, live));
+            findings.extend(status::overwritten(view, item, live));
             if !is_same(&item.object, live) {
-                remarks.extend(prerequisites::missing(view, item));
+                findings.extend(prerequisites::missing(view, item));
             }
         }
-        (Action::Fail, Some(live)) => remarks.extend(waits_in_vain(view, item, live)),
+        (Action::Fail, Some(live)) => findings.extend(waits_in_vain(view, item, live)),
         _ => {}
     }
-    remarks
+    findings
 }
 
-/// The remark for a claim that this run gives a volume which had to be created again, or offers to.
+/// The finding for a claim that this run gives a volume which had to be created again, or offers to.
 fn unknown_disk(
     view: &View<'_>,
     claim: &Item,
@@ -68,7 +68,7 @@ fn unknown_disk(
     history: &History,
 ) -> Option<DiskFinding> {
     let volume = view.archive.item(&volume_of(claim)?)?;
-    let is_offered = decision.remarks.iter().any(Finding::is_detached_volume);
+    let is_offered = decision.findings.iter().any(Finding::is_detached_volume);
     if !view.is_made_again(volume) || !(decision.is_pending() || history.done.is_some() || is_offered) {
         return None;
     }
@@ -86,7 +86,7 @@ fn differences(
     decision: &Decision<'_>,
     history: &History,
 ) -> Findings {
-    let known = Vec::from_iter(history.remarks.iter().chain(decision.remarks.iter()));
+    let known = Vec::from_iter(history.findings.iter().chain(decision.findings.iter()));
     let is_loss_known = known.iter().any(|finding| finding.is_lost_volume());
     let has_other_volume = is_loss_known || known.iter().any(|finding| finding.is_detached_volume());
     let mut saved = item.object.clone();
@@ -117,7 +117,7 @@ fn differences(
         lost.append(&mut amended);
     }
     amended.extend(added_metadata);
-    let mut remarks = Findings::default();
+    let mut findings = Findings::default();
     if !is_same(&item.object, live) {
         if lacks_owner(view, item, live) {
             lost.push("metadata.ownerReferences".into());
@@ -131,12 +131,12 @@ fn differences(
                 fields.extend(absent_fields("status", status, &live["status"]));
             }
             if moved_on::has_started_afresh(view, item) {
-                remarks.push(StatusFinding::StartedAfresh);
+                findings.push(StatusFinding::StartedAfresh);
                 lost.extend(fields);
             } else if is_expected && !fields.is_empty() {
                 lost.extend(fields);
             } else if !is_created && !contains(&live["status"], status) {
-                remarks.push(StatusFinding::Other);
+                findings.push(StatusFinding::Other);
             }
         }
     }
@@ -145,29 +145,29 @@ fn differences(
         && !VolumeClaim::new(live).names(&volume.name)
         && !is_loss_known
     {
-        remarks.push(Loss::HasOtherVolume(volume));
+        findings.push(Loss::HasOtherVolume(volume));
     }
-    remarks.extend(waits_in_vain(view, item, live));
+    findings.extend(waits_in_vain(view, item, live));
     let is_hidden = |key: &Key| matches!(view.live.get(key), Seen::Unknown(error) if !error.is_temporary());
     if let Some(volume) = volume_of(item).filter(is_hidden)
         && !VolumeClaim::new(live).names(&volume.name)
     {
         lost.retain(|field| !matches!(field.as_str(), "spec" | "spec.volumeName"));
-        remarks.push(Loss::MayHaveOtherVolume(volume));
+        findings.push(Loss::MayHaveOtherVolume(volume));
     }
     if !lost.is_empty() && is_created {
-        remarks.push(ObjectFinding::Changed(lost));
+        findings.push(ObjectFinding::Changed(lost));
     } else if !lost.is_empty() {
         let is_expected = is_expected_difference(view, item, live, &lost);
-        remarks.push(ObjectFinding::Differs { fields: lost, is_expected });
+        findings.push(ObjectFinding::Differs { fields: lost, is_expected });
     }
     if !amended.is_empty() {
-        remarks.push(ObjectFinding::Amended { fields: amended, is_created });
+        findings.push(ObjectFinding::Amended { fields: amended, is_created });
     }
-    remarks
+    findings
 }
 
-/// The warning for a claim that was restored by somebody who could not see that its volume is gone.
+/// The finding for a claim that was restored by somebody who could not see that its volume is gone.
 fn waits_in_vain(view: &View<'_>, item: &Item, live: &Value) -> Option<Loss> {
     let volume = volume_of(item)?;
     let claim = VolumeClaim::new(live);

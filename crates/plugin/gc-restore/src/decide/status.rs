@@ -146,7 +146,7 @@ pub(crate) fn lost_conditions(
     lost
 }
 
-/// The warning for an object whose operator has not let the written status stand.
+/// The finding for an object whose operator has not let the written status stand.
 pub(crate) fn overwritten(view: &View<'_>, item: &Item, live: &Value) -> Option<StatusFinding> {
     let is_written = matches!(view.live.status_writes.get(&item.key), Some(StatusWrite::Done));
     if !is_written || !view.order.stateful.contains(&item.key) {
@@ -157,7 +157,7 @@ pub(crate) fn overwritten(view: &View<'_>, item: &Item, live: &Value) -> Option<
     (!conditions.is_empty()).then_some(StatusFinding::Overwritten { conditions })
 }
 
-/// The remark for an object whose deletion has effects that no restore takes back.
+/// The finding for an object whose deletion has effects that no restore takes back.
 fn outside_loss(view: &View<'_>, item: &Item) -> Option<ObjectFinding> {
     // Other rules look at the volumes themselves, and a manifest was never deleted.
     if matches!(item.key.kind(), CLAIM | VOLUME) || item.object.uid().is_empty() {
@@ -195,7 +195,7 @@ fn is_subresource(view: &View<'_>, item: &Item) -> Option<bool> {
     Some(version["subresources"]["status"].is_object())
 }
 
-/// The warning for an object whose status cannot be written.
+/// The finding for an object whose status cannot be written.
 pub(crate) fn refusal(view: &View<'_>, item: &Item) -> Option<StatusFinding> {
     let Status::Refused(cause) = of(view, item) else { return None };
     Some(StatusFinding::Refused(cause.map(String::from)))

@@ -83,10 +83,10 @@ fn once_bound(view: &View<'_>, claim: Option<&Item>, key: &Key, volume: &Value) 
         return Return::Patch(patch, PolicyFinding::Returns(key.clone(), policy));
     }
     let cause = if others.has_deletion() { Retention::OtherDeletion } else { open_rescue(claim) };
-    let remark = PolicyFinding::Retained(key.clone(), cause);
+    let finding = PolicyFinding::Retained(key.clone(), cause);
     match others.patch(volume) {
-        Some(patch) => Return::Patch(patch, remark),
-        None => Return::Leave(Some(remark)),
+        Some(patch) => Return::Patch(patch, finding),
+        None => Return::Leave(Some(finding)),
     }
 }
 
@@ -94,8 +94,8 @@ fn once_bound(view: &View<'_>, claim: Option<&Item>, key: &Key, volume: &Value) 
 pub(crate) fn announce(view: &View<'_>, claim: &Item, key: &Key, volume: &Value) -> Option<PolicyFinding> {
     Volume::new(volume).policy_before_retain(claim.object.uid())?;
     match once_bound(view, Some(claim), key, volume) {
-        Return::Patch(_, remark) | Return::Wait(remark) => Some(remark),
-        Return::Leave(remark) => remark,
+        Return::Patch(_, finding) | Return::Wait(finding) => Some(finding),
+        Return::Leave(finding) => finding,
     }
 }
 

@@ -89,7 +89,7 @@ pub(crate) fn inventory(item: &Item) -> impl Iterator<Item = Key> + use<> {
     listed.into_iter().filter(|entry| !entry.namespace.is_empty()).map(|entry| Key::of_reference(&entry))
 }
 
-/// The warning for a saved deployer whose objects have the mark of another one now, as after a move in Git.
+/// The finding for a saved deployer whose objects have the mark of another one now, as after a move in Git.
 pub(crate) fn successor(live: &Live, item: &Item) -> Option<DeployerFinding> {
     inventory(item).find_map(|key| {
         let mark = Deployer::of(live.object(&key)?).filter(|mark| !mark.can_be(&item.key.reference()))?;

@@ -2,7 +2,7 @@
 //!
 //! The hidden methods are public only because released programs may call them. New callers use the `Preparation`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::{ObjectExt, Reference};
 use gc_core::{ApiResource, Target};
@@ -153,39 +153,43 @@ impl Restore {
     #[doc(hidden)]
     pub fn match_volumes(&mut self, volumes: Result<&[Value], &RequestError>) {
         self.respect_other_sources();
+        let stale = self.hold_stale_statuses(volumes.unwrap_or_default());
         let view = self.view();
-        let mut stale_statuses = Vec::new();
         let mut found = Vec::new();
-        for item in &self.archive.items {
-            let is_searched = !item.has_other_source;
-            let objection =
-                stale_status::objection(&view, item, volumes.unwrap_or_default()).filter(|_| is_searched);
-            found.push(if is_searched && objection.is_none() {
-                earlier_volumes::search(&view, item, volumes)
-            } else {
-                None
-            });
-            stale_statuses.push(objection);
-        }
-        for (history, objection) in self.histories.iter_mut().zip(stale_statuses) {
-            if let Some(objection) = objection {
-                history.failure = Some(objection.into());
-            }
+        for (index, item) in self.archive.items.iter().enumerate() {
+            let is_searched = !item.has_other_source && !stale.contains(&index);
+            found.push(if is_searched { earlier_volumes::search(&view, item, volumes) } else { None });
         }
         for ((item, history), found) in self.archive.items.iter_mut().zip(&mut self.histories).zip(found) {
             match found {
                 Some(Found::Claim(claim)) => item.object = claim,
-                Some(Found::Substitute(claim, warning)) => {
+                Some(Found::Substitute(claim, finding)) => {
                     item.object = claim;
                     item.has_substitute_volume = true;
-                    history.volume_warning = Some(warning.into());
+                    history.volume_finding = Some(finding.into());
                 }
                 Some(Found::Needless) => item.is_implied = true,
-                Some(Found::Warning(remark)) => history.volume_warning = Some(remark),
-                Some(Found::Failure(remark)) => history.failure = Some(remark.into()),
+                Some(Found::Warning(finding)) => history.volume_finding = Some(finding),
+                Some(Found::Failure(finding)) => history.failure = Some(finding.into()),
                 None => {}
             }
         }
+    }
+
+    /// Holds back the items of each custom resource whose saved status may be older than its disks, and returns them.
+    fn hold_stale_statuses(&mut self, volumes: &[Value]) -> BTreeSet<usize> {
+        let view = self.view();
+        let mut objections = BTreeMap::new();
+        for (index, item) in self.archive.items.iter().enumerate().filter(|(_, item)| !item.has_other_source)
+        {
+            if let Some(objection) = stale_status::objection(&view, item, volumes) {
+                objections.insert(index, objection);
+            }
+        }
+        for (index, objection) in &objections {
+            self.histories[*index].failure = Some(objection.clone().into());
+        }
+        objections.into_keys().collect()
     }
 
     /// Leaves a claim alone that the user has made again from a snapshot. Its old volume is neither reserved nor created
@@ -207,9 +211,9 @@ impl Restore {
                 skips.push((volume, Skip::VolumeNotNeeded));
             }
         }
-        for (index, remark) in skips {
+        for (index, finding) in skips {
             self.archive.items[index].has_other_source = true;
-            self.histories[index].skip = Some(remark);
+            self.histories[index].skip = Some(finding);
         }
     }
 
@@ -223,7 +227,7 @@ impl Restore {
             match self.live.object(&key).or(saved).and_then(|volume| loss_of(&Volume::new(volume))) {
                 Some(loss) if loss.is_certain => _ = self.live.lost_disks.insert(key, loss),
                 Some(loss) => {
-                    history.volume_warning = Some(DiskFinding::MayBeDestroyed(loss));
+                    history.volume_finding = Some(DiskFinding::MayBeDestroyed(loss));
                 }
                 None => {}
             }
@@ -296,9 +300,9 @@ impl Restore {
     pub fn hold_back(&mut self, grants: &[Grant], terminating: &[(String, Value)]) -> Vec<Hold> {
         let created = self.created();
         let holds = hold::holds(&self.archive, &self.live, &created, grants, terminating);
-        for (index, remark) in hold::failures(&self.archive, &self.live, &holds) {
+        for (index, finding) in hold::failures(&self.archive, &self.live, &holds) {
             if created.contains(&index) {
-                self.histories[index].failure = Some(remark.into());
+                self.histories[index].failure = Some(finding.into());
             }
         }
         holds
@@ -328,7 +332,7 @@ impl Restore {
     pub(super) fn claims_with_undecided_volumes(&self) -> BTreeSet<Key> {
         let mut claims = BTreeSet::new();
         for (item, history) in self.archive.items.iter().zip(&self.histories) {
-            let has_warning = history.volume_warning.as_ref().is_some_and(DiskFinding::asks_for_choice);
+            let has_warning = history.volume_finding.as_ref().is_some_and(DiskFinding::asks_for_choice);
             let has_failure =
                 matches!(&history.failure, Some(Finding::Disk(finding)) if finding.asks_for_choice());
             if has_warning || has_failure {

@@ -73,7 +73,7 @@ pub enum Step {
 /// What the history of an item gets when its write succeeds.
 struct Sent {
     action: Action,
-    remarks: Findings,
+    findings: Findings,
     replacements: Replacements,
 }
 
@@ -312,11 +312,11 @@ impl Restore {
         }
         if !writes.is_empty() {
             let sent = writes.iter().map(|write| {
-                let Decision { action, remarks, delay, creation, .. } = &decisions[write.item];
+                let Decision { action, findings, delay, creation, .. } = &decisions[write.item];
                 let replacements = creation.as_ref().map(|it| it.replacements.clone()).unwrap_or_default();
-                let mut remarks = remarks.clone();
-                remarks.extend(delay.clone());
-                (write.item, Sent { action: *action, remarks, replacements })
+                let mut findings = findings.clone();
+                findings.extend(delay.clone());
+                (write.item, Sent { action: *action, findings, replacements })
             });
             (self.sent, self.is_verified) = (sent.collect(), false);
             self.has_read_applications = false;
@@ -326,8 +326,8 @@ impl Restore {
             |it: &Decision<'_>| it.is_pending() && !(it.waits_for_binding() && BINDING_WAIT_MAX <= idle);
         if self.is_settling() || decisions.iter().any(is_awaited) && idle < self.options.timeout {
             let waits = decisions.iter().enumerate().filter_map(|(index, it)| {
-                let remark = it.wait.as_ref().or(it.delay.as_ref()).filter(|_| it.is_pending())?;
-                self.entry(index, it.action, vec![remark.remark(&self.options)])
+                let finding = it.wait.as_ref().or(it.delay.as_ref()).filter(|_| it.is_pending())?;
+                self.entry(index, it.action, vec![finding.remark(&self.options)])
             });
             let (waits, unsettled) = (waits.collect(), self.unsettled(&view, &decisions));
             // A sync can act during the pause, and the last steps depend on what it has created.

@@ -27,10 +27,10 @@ impl Restore {
             Ok(object) => {
                 let is_first = history.done.is_none() || write.method == Method::Create;
                 // The reservation of a volume precedes the claim, and does not count as its creation.
-                if let Some(Sent { action, remarks, replacements }) =
+                if let Some(Sent { action, findings, replacements }) =
                     sent.filter(|sent| key == item.key || sent.action == Action::Update)
                 {
-                    record(history, action, remarks);
+                    record(history, action, findings);
                     history.replacements.extend(replacements);
                 }
                 if is_first && key == item.key {
@@ -92,18 +92,18 @@ impl Restore {
     }
 }
 
-fn record(history: &mut History, action: Action, mut remarks: Findings) {
+fn record(history: &mut History, action: Action, mut findings: Findings) {
     if action == Action::Create {
-        history.remarks = Findings::default();
+        history.findings = Findings::default();
     }
-    if remarks.iter().any(|it| it.is_about_policy() && !history.remarks.contains(it)) {
-        history.remarks.retain(|it| !it.is_about_policy());
+    if findings.iter().any(|it| it.is_about_policy() && !history.findings.contains(it)) {
+        history.findings.retain(|it| !it.is_about_policy());
     }
     let done = history.done.map_or(action, |done| done.min(action));
-    remarks.retain(|it| {
-        !(history.remarks.contains(it) || done == Action::Create && it.only_completes_creation())
+    findings.retain(|it| {
+        !(history.findings.contains(it) || done == Action::Create && it.only_completes_creation())
     });
-    history.remarks.extend(remarks);
+    history.findings.extend(findings);
     history.done = Some(done);
 }
 

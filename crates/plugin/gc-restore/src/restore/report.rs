@@ -63,7 +63,7 @@ impl Restore {
         let mut entries = Vec::new();
         for (index, decision) in self.decisions(&view).into_iter().enumerate() {
             let review = review(&view, &self.archive.items[index], &decision, &self.histories[index]);
-            let remarks = self.word(decision.wait.into_iter().chain(decision.remarks).chain(review));
+            let remarks = self.word(decision.wait.into_iter().chain(decision.findings).chain(review));
             entries.extend(self.entry(index, decision.action, remarks));
         }
         entries
@@ -110,11 +110,11 @@ impl Restore {
     fn outcome(&self, index: usize, decision: Decision<'_>) -> (Action, Vec<Remark>) {
         let history = &self.histories[index];
         let waits_for_binding = decision.waits_for_binding();
-        let is_about_policy = decision.remarks.iter().any(Finding::is_about_policy);
+        let is_about_policy = decision.findings.iter().any(Finding::is_about_policy);
         let wait = decision.wait.map(|wait| wait.remark(&self.options));
-        let latest = self.word(decision.remarks);
+        let latest = self.word(decision.findings);
         // The last word on a policy replaces the earlier ones.
-        let mut earlier = self.word(history.remarks.iter().filter(|it| !it.is_about_policy()).cloned());
+        let mut earlier = self.word(history.findings.iter().filter(|it| !it.is_about_policy()).cloned());
         match (decision.action, history.done) {
             (_, done) if waits_for_binding => {
                 earlier.extend(wait.map(Remark::in_vain));
@@ -131,7 +131,7 @@ impl Restore {
             }
             // Somebody has bound the claim to another volume during the restore.
             (Action::Keep, Some(done)) if latest.iter().any(|it| it.is_warning) => (done, latest),
-            (Action::Keep | Action::Skip, Some(done)) => (done, self.word(history.remarks.clone())),
+            (Action::Keep | Action::Skip, Some(done)) => (done, self.word(history.findings.clone())),
             (action, _) => (action, latest),
         }
     }

@@ -323,10 +323,10 @@ impl Restore {
     #[doc(hidden)]
     pub fn match_snapshots(&mut self, live: &[Value]) {
         let view = self.view();
-        let remarks: Vec<_> =
+        let findings: Vec<_> =
             self.archive.items.iter().map(|item| surviving_snapshots::of_claim(&view, item, live)).collect();
-        for (history, remark) in self.histories.iter_mut().zip(remarks) {
-            history.snapshot_remark = remark;
+        for (history, finding) in self.histories.iter_mut().zip(findings) {
+            history.snapshot_finding = finding;
         }
         for volume in live.iter().filter_map(snapshots::guarded_volume) {
             self.guard_volume(volume);

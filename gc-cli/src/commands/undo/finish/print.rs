@@ -15,7 +15,11 @@ pub(super) const ONLY_COPY: &str = "may be the only copy of what the application
 /// What happens to a disk, as the start of a row.
 fn effect(facts: &Facts, disk: &Disk, may_destroy: MayDestroy) -> String {
     let claim = facts.claim_state(disk);
+    let is_in_trash = disk.volume.as_ref().is_some_and(|volume| Volume::new(volume).is_in_trash);
     let volume = match disk.returning_policy(claim, true) {
+        Some(_) if claim == ClaimState::Gone && is_in_trash => {
+            Some("destroy the disk when its time in the trash is over".to_owned())
+        }
         Some(_) if claim == ClaimState::Gone => Some("destroy the disk".to_owned()),
         Some(policy) => Some(format!("put the policy {} back", policy.as_str())),
         None => disk.volume.as_ref().map(|it| format!("keep the policy {}", Volume::new(it).policy.as_str())),

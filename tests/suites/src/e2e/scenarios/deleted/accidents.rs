@@ -139,7 +139,7 @@ fn check_namespace(lab: &Lab) -> Result<()> {
     let listed = text.matches("with namespace/shop").count();
     ensure(listed == IN_SHOP, || format!("{listed} objects are listed:\n{text}"))?;
     check_audit_query(lab, &text)?;
-    lab.until("kubectl gc why pod/web-0 -n shop", &["because namespace/shop was deleted."]).map(drop)
+    lab.until("kubectl gc why pod/web-0 -n shop", &["It went with namespace/shop."]).map(drop)
 }
 
 fn check_definition(lab: &Lab) -> Result<()> {
@@ -155,8 +155,9 @@ fn check_definition(lab: &Lab) -> Result<()> {
         ensure(listed == count, || format!("{listed} objects are listed:\n{text}"))?;
         check_audit_query(lab, &text)?;
     }
-    lab.until("kubectl gc why database/orders -n data", &[&format!("because {DEFINITION} was deleted.")])?;
-    let text = lab.until("kubectl gc why secret/orders-1 -n data", &[&format!("deleted {DEFINITION}.")])?;
+    let cause = format!("It went with {DEFINITION}.");
+    lab.until("kubectl gc why database/orders -n data", &[&cause])?;
+    let text = lab.until("kubectl gc why secret/orders-1 -n data -o wide", &[&cause])?;
     check_audit_query(lab, &text)
 }
 

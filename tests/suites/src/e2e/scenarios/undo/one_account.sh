@@ -74,7 +74,7 @@ account--after_restart() {
 }
 
 # The cause and the offered command of each accident below, from `why`, `deleted` and the page.
-page() { curl -fsS "$(grep -o 'http://[0-9.:]*' ui.log)/ui/past" | jq -r ".rows[] | select(.namespaces | index(\"$ns\")) | $1"; }
+page() { curl -fsS "$(grep -o 'http://[0-9.:]*' ui.log)/ui/past" | jq -r ".rows[] | select(.namespaces + [.claim] | index(\"$ns\") or index(\"$ns/data\")) | $1"; }
 
 # agree OBJECT CAUSE [COMMAND]. Only a journal makes a cause certain, so "probably" is left out.
 agree() {

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# The safe point beside the real snapshot-controller, and "Go back to a snapshot" of docs/volumes.md. The cases check
+# The safe point beside the real snapshot-controller, and "Go back to a snapshot" of docs/rescue.md. The cases check
 # the rows on the disks.
 
 define_snapshots() {
@@ -83,7 +83,7 @@ damage_replicas() { for replica in 0 1; do echo damaged > "../disks/$(volume $re
 
 # Prints the code block number $1 of the manual's section, for this namespace.
 going_back_block() {
-    sed -n '/^## Go back to a snapshot/,/^## /p' "$DOCS/volumes.md" |
+    sed -n '/^### Go back to a snapshot/,/^## /p' "$DOCS/rescue.md" |
         awk -v block="$1" '/^```/ { fences++; next } fences == 2 * block - 1' |
         sed "s/^[$] //; s/shop/$ns/; s/FILE/accident.yaml/"
 }
@@ -109,7 +109,7 @@ content_field() { jq -er "$2" "$1.content"; }
 snapshot_directory() { echo "../disks/$(content_field "$1" .status.snapshotHandle)"; }
 
 restore_from_snapshots() {
-    going_back_command 2 &
+    going_back_command 3 &
     replicas_have_rows
     wait $!
     is "pv/$(field pvc/data-db-0 .spec.volumeName)" .spec.persistentVolumeReclaimPolicy Retain
@@ -118,8 +118,8 @@ restore_from_snapshots() {
 go_back() {
     replicated_database "$1"; rescue_replicas; damage_replicas
     find_snapshots
-    eval "$(going_back_block 3)" | grep data-db-1
-    going_back_command 1
+    eval "$(going_back_block 1)" | grep data-db-1
+    going_back_command 2
     restore_from_snapshots
 }
 

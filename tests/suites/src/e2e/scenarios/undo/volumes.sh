@@ -159,7 +159,9 @@ not_restored() {
 metadata: {annotations: {kubectl-gc/reclaim-policy: 'Delete,$(volume old | cut -c 5-)'}}"
     gc 0 why "$(pv old)"; said "Kept for a restore"
     said "undo --finish $(pv old) --allow-data-loss"
-    gc 0 undo --finish "$(pv old)" --allow-data-loss --yes
+    gc 0 undo --finish "$(pv old)" --allow-data-loss --yes; said "when its time in the trash is over"
+    is "$(pv old)" .spec.persistentVolumeReclaimPolicy Delete; in_trash old; kept_disk old
+    gc 0 why "$(pv old)"; follow "to destroy the disk"
     destroyed old
 }
 
