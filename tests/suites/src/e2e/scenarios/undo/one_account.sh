@@ -16,7 +16,7 @@ forward_ports() {
 #!/bin/sh
 case "\$*" in
     port-forward*pod/gc-daemon-trash*) echo "Forwarding from $(address | cut -d / -f 3) -> 10262" ;;
-    port-forward*) echo "Forwarding from $(observer) -> 10262" ;;
+    port-forward*) echo "Forwarding from $(observer) -> 10262"; exec sleep 60 ;;
     *) exec $(command -v kubectl) "\$@" ;;
 esac
 END
@@ -74,7 +74,10 @@ account--after_restart() {
 }
 
 # The cause and the offered command of each accident below, from `why`, `deleted` and the page.
-page() { curl -fsS "$(grep -o 'http://[0-9.:]*' ui.log)/ui/past" | jq -r ".rows[] | select(.namespaces + [.claim] | index(\"$ns\") or index(\"$ns/data\")) | $1"; }
+page() {
+    curl -fsS "$(grep -o 'http://[0-9.:]*' ui.log)/ui/past" |
+        jq -r ".rows[] | select(any(.objects[]; .namespace == \"$ns\" or .name == \"$(volume old)\")) | $1"
+}
 
 # agree OBJECT CAUSE [COMMAND]. Only a journal makes a cause certain, so "probably" is left out.
 agree() {
@@ -89,11 +92,12 @@ agree() {
 page_offers() {
     local row wanted=$2
     row=$(jq -c "first(.[] | select(any(.objects[]; .name == \"$1\")))" page.rows)
-    [[ $(jq .rootCount <<< "$row") == 1 ]] || wanted="kubectl gc undo -n $ns"
+    [[ $(jq .rootCount <<< "$row") == 1 ]] || wanted="kubectl gc undo$(jq -r '.namespaces | select(length == 1) | " -n " + .[0]' <<< "$row")"
     [[ $(jq -r .command <<< "$row") == "$wanted" ]] || fail "the page does not offer $wanted for $1: $(cat page.rows)"
 }
 
 compare_causes() {
+    rm -f ui.log
     kubectl-gc ui --no-browser > ui.log 2>&1 &
     trap 'kill $!' EXIT
     soon grep -s "The page is at" ui.log

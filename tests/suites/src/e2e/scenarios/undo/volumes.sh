@@ -176,9 +176,9 @@ three_deletions() {
     begin; trashed_claim first; trashed_claim second; trashed_claim third
     local chosen
     chosen=$(volume second)
-    gc 0 undo "${chosen#pvc-}" --yes
+    gc 2 undo "${chosen#pvc-}" --yes; said "had another disk before: $(pv first)"
     is_back second
-    for other in first third; do in_trash "$other"; has_policy "$other" Delete || fail "$other is retained"; done
+    for other in first third; do kept_disk "$other"; has_policy "$other" Retain || fail "$other is not retained"; done
 }
 
 # These are the annotations and the field manager of the earlier trash.
