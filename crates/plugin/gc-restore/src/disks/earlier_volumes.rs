@@ -149,7 +149,8 @@ fn unlisted(error: &RequestError) -> Found {
 
 /// Kubernetes leaves a claim pending if it asks for more than the volume that it names can give.
 fn bind(item: &Item, live: Option<&Value>, volume: &Value, now_s: i64) -> Found {
-    let (mut claim, has) = (item.object.clone(), &volume["spec"]);
+    let mut claim = item.object.clone();
+    let has = &volume["spec"];
     set(&mut claim, &["spec", "volumeName"], volume.name());
     // Otherwise the claim would get today's default class.
     if live.is_none() && VolumeClaim::new(&claim).storage_class().is_none() {

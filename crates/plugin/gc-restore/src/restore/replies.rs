@@ -17,7 +17,8 @@ const PATCHES_MAX: u32 = 8;
 impl Restore {
     /// Records the reply to a write: the object as the server has returned it, or an error.
     pub fn written(&mut self, write: &Write, reply: Result<Value, RequestError>) {
-        let (key, sent) = (key_of(&write.target), self.sent.remove(&write.item));
+        let key = key_of(&write.target);
+        let sent = self.sent.remove(&write.item);
         let (Some(history), Some(item)) =
             (self.histories.get_mut(write.item), self.archive.items.get(write.item))
         else {

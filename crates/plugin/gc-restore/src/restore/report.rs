@@ -78,7 +78,8 @@ impl Restore {
                 continue;
             };
             let remarks: Vec<&str> = entry.remarks.iter().map(|it| it.message.as_str()).collect();
-            let (body, owners) = (body::fresh(&item.key, &item.object), &item.owners);
+            let body = body::fresh(&item.key, &item.object);
+            let owners = &item.owners;
             lines.push(format!("{:?} {body} {owners:?} {remarks:?}", entry.action));
         }
         lines.join("\n")
