@@ -45,7 +45,10 @@ pub(crate) struct PatchAttempt {
 enum Sent {
     Nothing,
     Read,
+    /// A patch of the version that was read.
     Patch,
+    /// A patch that removes the references that the graph shows.
+    PatchFromGraph,
 }
 
 impl PatchAttempt {
@@ -66,26 +69,31 @@ impl PatchAttempt {
         keeps_finalizer: impl FnOnce(&mut State) -> Option<Outcome>,
         reply: Option<Reply>,
     ) -> Step {
+        let is_patch = matches!(self.sent, Sent::Patch | Sent::PatchFromGraph);
         match (self.sent, require_uid(reply)) {
             (Sent::Read, Some(Reply::NotFound { proof: true })) => {
                 Step::Done(state.gone(&self.object, &self.target, request_evidence))
             }
             (Sent::Nothing, _) => Step::Call(self.first_request(state)),
             (Sent::Read, Some(Reply::Object(live))) => self.patch(state, keeps_finalizer, &live),
-            (Sent::Patch, Some(Reply::Object(_) | Reply::Deleted)) => forget(match &self.change {
+            // The graph may have been stale, so the object can still have another reference to the same owner.
+            (Sent::PatchFromGraph, Some(Reply::Object(live))) if self.reason_to_skip(&live).is_none() => {
+                self.patch(state, keeps_finalizer, &live)
+            }
+            (_, Some(Reply::Object(_) | Reply::Deleted)) if is_patch => forget(match &self.change {
                 Change::RemoveFinalizer(finalizer) => Why::FinalizerRemoved(finalizer),
                 Change::RemoveOwners(_) => Why::ReferencesRemoved(1),
                 Change::Unblock(owners) => Why::ReferencesUnblocked(owners.len()),
             }),
-            (Sent::Patch, Some(Reply::UnsupportedMediaType)) if self.conflicts < CONFLICTS_MAX => {
+            (_, Some(Reply::UnsupportedMediaType)) if is_patch && self.conflicts < CONFLICTS_MAX => {
                 self.conflicts += 1;
                 state.stop_strategic_merge(&self.target.resource);
                 Step::Call(self.first_request(state))
             }
             // 409 and 422 mean a failed precondition, and a 404 may come from a webhook (D16). Reread the object to
             // find out whether it was changed, recreated or deleted.
-            (Sent::Patch, Some(Reply::Conflict | Reply::Invalid(_) | Reply::NotFound { .. }))
-                if self.conflicts < CONFLICTS_MAX =>
+            (_, Some(Reply::Conflict | Reply::Invalid(_) | Reply::NotFound { .. }))
+                if is_patch && self.conflicts < CONFLICTS_MAX =>
             {
                 self.conflicts += 1;
                 Step::Call(self.read())
@@ -102,7 +110,7 @@ impl PatchAttempt {
     /// Whether `reply` shows that the object's resourceVersion is no longer `graph_version`.
     pub(crate) fn shows_stale_graph(&self, reply: Option<&Reply>) -> bool {
         self.graph_version.is_some_and(|version| match (self.sent, reply) {
-            (Sent::Patch, Some(Reply::Conflict | Reply::Invalid(_))) => true,
+            (Sent::Patch | Sent::PatchFromGraph, Some(Reply::Conflict | Reply::Invalid(_))) => true,
             (Sent::Read, Some(Reply::Object(live))) => live.resource_version != version.to_string(),
             _ => false,
         })
@@ -114,7 +122,7 @@ impl PatchAttempt {
         if let Change::RemoveOwners(owners) = &self.change
             && let Some(patch) = patch::remove_owners(state, target, uid, self.graph_version, owners)
         {
-            self.sent = Sent::Patch;
+            self.sent = Sent::PatchFromGraph;
             return patch;
         }
         self.read()

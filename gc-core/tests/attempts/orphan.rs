@@ -64,6 +64,23 @@ fn kubernetes_56348_custom_resources_are_released() {
     "#]]);
 }
 
+/// Found by simulation. A JSON patch removes references by their index, and the graph lacks the second one.
+#[test]
+fn o1_release_removes_a_second_reference_that_the_graph_lacks() {
+    check(expect![[r#"
+        both cm/o @ns uid=o rv=5 finalizers=[orphan] deleting
+        live w/1 @ns uid=1 rv=4 owners=[cm/o#o! cm/other#p cm/o#o] finalizers=[x] deleting
+        after #2 graph w/1 @ns uid=1 rv=3 owners=[cm/o#o!]
+        orphan o
+        > read ns/o -> o v5; search -> Widget.example.com/v1 ns/1 (1); read widgets.example.com ns/1 -> 1 v4
+        > patch widgets.example.com ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"1"}} -> 415
+        > patch widgets.example.com ns/1 1 test ownerReferences/0/uid=o remove ownerReferences/0 -> 1 v4'
+        > patch widgets.example.com ns/1 1 v4' remove ownerReferences/1 -> 1 v4''
+        > - 1: stays; 1 owner references removed; patch ns/o o v5 remove finalizers/0 -> o v5'
+        > = finalizer orphan removed
+    "#]]);
+}
+
 #[test]
 fn o1_unconfirmed_absence_of_a_dependent_is_retried() {
     check(expect![[r#"
