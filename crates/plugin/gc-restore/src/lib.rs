@@ -18,6 +18,7 @@ pub use decide::field_managers::{FIELD_MANAGER, PATCH_MANAGER};
 pub use decide::hold::{Hold, is_deletion_refused, waits_for_controller};
 pub use decide::replace::{Newcomer, Replacement};
 pub use decide::write::{Method, Write, unmarking};
+pub use disks::chosen_volumes::{ChoiceError, check_chosen_volumes};
 pub use disks::claim_manifests::{claim_for, claims_of_templates};
 pub use disks::earlier_volumes::waiting_siblings;
 pub use disks::go_back::from_snapshots;

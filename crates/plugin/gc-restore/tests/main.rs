@@ -1,6 +1,7 @@
 //! Steps a restore with a clock that the test sets. gc-cli tests the rest, against the simulated API server.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
+mod chosen_volumes;
 mod finish;
 mod leftovers;
 mod status;

@@ -64,12 +64,6 @@ pub fn danger(volume: &Value, now_s: i64) -> Option<String> {
         .or_else(|| managed_reason(volume, &[]).filter(|_| is_changed))
 }
 
-/// Whether the data of a whole volume can expire if no restore takes it.
-pub fn can_expire(volume: &Value) -> bool {
-    let volume = Volume::new(volume);
-    volume.goes_with_claim() || volume.is_in_trash && volume.policy.destroys_data()
-}
-
 /// The disks that may belong to an accident, and that its restore lacks.
 pub struct LeftOut<'a> {
     /// Those that the command has retained.

@@ -3,9 +3,8 @@
 use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
-use gc_api::json::Json;
 use gc_loss::volume::{Phase, Volume};
-use gc_restore::{claim_for, waiting_siblings};
+use gc_restore::{ChoiceError, check_chosen_volumes, claim_for};
 use serde_json::Value;
 
 use super::choose::pairs;
@@ -29,8 +28,7 @@ pub(super) fn claims(cluster: &Cluster, words: &[String]) -> Result<Vec<Manifest
     if manifests.len() < names.len() {
         return Ok(Vec::new());
     }
-    check_disks_are_unused(&chosen, &all)?;
-    check_replicas(&chosen, &all)?;
+    check_chosen_volumes(&chosen, &all).map_err(failure)?;
     Ok(manifests)
 }
 
@@ -43,35 +41,19 @@ fn manifest(volume: &Value) -> Option<Manifest> {
     })
 }
 
-/// Kubernetes would let two claims write to one disk, even if each is meant to have it alone.
-fn check_disks_are_unused(chosen: &[&Value], all: &[Value]) -> Result<(), Failure> {
-    for volume in chosen.iter().map(|volume| Volume::new(volume)) {
-        if volume.phase == Phase::Bound || volume.object.has("spec.accessModes", "ReadWriteMany") {
-            continue;
+fn failure(error: ChoiceError<'_>) -> Failure {
+    match error {
+        ChoiceError::DiskInUse { volume, claim } => Failure::refused(format!(
+            "nothing was restored, because the claim {claim} has the disk of pv/{volume}"
+        ))
+        .hint("two claims on one disk can corrupt its data"),
+        ChoiceError::SameClaim => {
+            Failure::new("two of these volumes name the same claim").hint("choose one of them")
         }
-        let mut bound = all.iter().map(Volume::new).filter(|other| other.phase == Phase::Bound);
-        if let Some(claim) = bound.find(|other| other.has_storage_of(&volume)).and_then(|other| other.claim) {
-            let message =
-                format!("nothing was restored, because the claim {claim} has the disk of pv/{}", volume.name);
-            return Err(Failure::refused(message).hint("two claims on one disk can corrupt its data"));
+        ChoiceError::MissingReplicas(volumes) => {
+            let words = Vec::from_iter(volumes.iter().map(|name| format!("pv/{name}")));
+            Failure::refused("nothing was restored, because what may be another replica lacks its disk too")
+                .hint(format!("add {}", words.join(" ")))
         }
     }
-    Ok(())
-}
-
-/// Each replica needs exactly one disk. Otherwise an empty one could be copied over the restored ones.
-fn check_replicas(chosen: &[&Value], all: &[Value]) -> Result<(), Failure> {
-    let claim_name = |volume: &Value| Volume::new(volume).claim.map(|claim| claim.to_string());
-    let claims = BTreeSet::from_iter(chosen.iter().map(|volume| claim_name(volume)));
-    if claims.len() < chosen.len() {
-        return Err(Failure::new("two of these volumes name the same claim").hint("choose one of them"));
-    }
-    let siblings = chosen.iter().flat_map(|volume| waiting_siblings(volume, all));
-    let missing = siblings.filter(|sibling| !claims.contains(&claim_name(sibling)));
-    let missing = BTreeSet::from_iter(missing.map(|sibling| format!("pv/{}", sibling.name())));
-    if missing.is_empty() {
-        return Ok(());
-    }
-    Err(Failure::refused("nothing was restored, because what may be another replica lacks its disk too")
-        .hint(format!("add {}", Vec::from_iter(missing).join(" "))))
 }

@@ -105,7 +105,8 @@ impl Session<'_, '_> {
             }
             match step {
                 Step::ReadStorage => {
-                    let mut volumes = cluster.list_volumes(gc_undo::disks::can_expire).unwrap_or_default();
+                    let mut volumes =
+                        cluster.list_volumes(|it| Volume::new(it).can_expire()).unwrap_or_default();
                     self.kept_volumes =
                         volumes.extract_if(.., |it| !Volume::new(it).goes_with_claim()).collect();
                     self.undo.observe_storage(storage::read(

@@ -36,6 +36,11 @@ impl Volume<'_> {
         self.claim_uid().is_some() && self.policy.destroys_data() && !self.is_in_trash
     }
 
+    /// Whether its data is to be destroyed, with its claim or after its time in the trash.
+    pub fn can_expire(&self) -> bool {
+        self.goes_with_claim() || self.is_in_trash && self.policy.destroys_data()
+    }
+
     /// Whether it has to be retained now, for its data to be there in `margin_s` seconds.
     pub fn is_at_risk(&self, now_s: i64, margin_s: i64) -> bool {
         match self.fate(now_s) {

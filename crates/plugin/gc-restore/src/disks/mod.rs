@@ -1,6 +1,7 @@
 //! Disks and snapshots: which volume a claim gets, how long that stays retained, and its safe point.
 
 pub(crate) mod binding;
+pub(crate) mod chosen_volumes;
 pub(crate) mod claim_manifests;
 pub(crate) mod earlier_volumes;
 pub(crate) mod findings;

@@ -149,7 +149,7 @@ fn of_its_own(archive: &Archive, live: &Live, item: &Item, options: &Options) ->
         Some(Skip::PodOfJob)
     } else if let Some(loss) = live.lost_disks.get(key) {
         Some(Skip::DiskDestroyed(loss.clone()))
-    } else if key.kind() == VOLUME && may_have_lost_its_disk(object) {
+    } else if key.kind() == VOLUME && Volume::new(object).can_expire() {
         Some(Skip::PolicyDestroysDisk)
     } else if object.annotation(GUARDED_VOLUME).is_some()
         && !item.is_from_snapshot()
@@ -202,10 +202,4 @@ fn is_result_of(archive: &Archive, item: &Item, owner: &Key) -> bool {
     is_custom(owner)
         && archive.finished.contains(owner)
         && matches!(item.key.kind(), CLAIM | SECRET | ("", "ConfigMap"))
-}
-
-/// Whether a saved volume was to be destroyed, with its claim or after its time in the trash.
-fn may_have_lost_its_disk(saved: &Value) -> bool {
-    let volume = Volume::new(saved);
-    volume.goes_with_claim() || volume.is_in_trash && volume.policy.destroys_data()
 }
