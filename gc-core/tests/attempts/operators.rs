@@ -143,9 +143,63 @@ fn o1_recorded_owner_releases_what_appears_during_releases() {
     assert_eq!(rounds[1..], [["l1"]]);
 }
 
+/// Runs the releases of one attempt beside an operator that replaces each released dependent. The release of `d` has
+/// `outcome_of_d`. Returns how many others were released.
+fn release_beside_operator(world: &mut World, second: u64, outcome_of_d: &Outcome) -> usize {
+    let now = Duration::from_secs(3_600 + second);
+    world.state.set_now(now);
+    if 0 < world.state.recorded_len() {
+        let renewal = RecordEvent::Written { generation: 1, owners: recorded_owners() };
+        world.state.apply_record_event(&renewal, &mut Vec::new());
+    }
+    let mut attempt = gc_core::OrphanAttempt::new(Uid::new("o"));
+    let mut released = 0;
+    while let gc_core::OrphanStep::Release(releases) = attempt.step(&mut world.state, now, None) {
+        for uid in releases.iter().map(gc_core::ReleaseAttempt::uid) {
+            if *uid == Uid::new("d") {
+                attempt.released(uid, outcome_of_d.clone());
+                continue;
+            }
+            released += 1;
+            world.line(&format!("both cm/{uid} @ns uid={uid} rv=4"));
+            world.line(&format!(
+                "both cm/r{second}-{released} @ns uid=r{second}-{released} rv=3 owners=[cm/o#o]"
+            ));
+        }
+    }
+    released
+}
+
+const WITH_SIBLING: &str = "both cm/s @ns uid=s rv=3 owners=[cm/o#o]";
+
+/// kube-controller-manager releases the sibling's replacement every 1,000 s.
+#[test]
+fn o1_refused_dependent_breeds_siblings_ever_more_slowly() {
+    let mut world = recorded(&format!("{ORPHANING}\n{WITH_SIBLING}"));
+    let refusal = Outcome::Retry("refused".into());
+    let rounds = (0..90).filter(|minute| 0 < release_beside_operator(&mut world, 60 * minute, &refusal));
+    assert_eq!(Vec::from_iter(rounds), [0, 1, 2, 3, 5, 9, 17, 32, 47, 62, 77]);
+
+    let success = Outcome::Forget(Why::ReferencesRemoved(1));
+    assert_eq!(release_beside_operator(&mut world, 60 * 90, &success), 2, "the pause delays no deletion");
+}
+
+/// Each change of the owner causes an attempt, and most operators write its status after they have created a pod.
+#[test]
+fn o1_unrecorded_owner_pauses_for_less_than_a_minute() {
+    let mut world = World::new(&format!("{ORPHANING}\n{WITH_SIBLING}"));
+    let refusal = Outcome::Retry("refused".into());
+    let rounds = (0..240).filter(|second| 0 < release_beside_operator(&mut world, *second, &refusal));
+    assert_eq!(Vec::from_iter(rounds), [0, 1, 2, 4, 8, 16, 32, 64, 109, 154, 199]);
+}
+
+fn recorded_owners() -> Owners {
+    Owners::from([("ns".into(), [Uid::new("o")].into())])
+}
+
 fn recorded(script: &str) -> World {
     let mut world = World::new(script);
-    let owners = Owners::from([("ns".into(), [Uid::new("o")].into())]);
+    let owners = recorded_owners();
     for event in [
         RecordEvent::Elected { capacity: 4 },
         RecordEvent::Read { generation: 1, owners: owners.clone() },

@@ -26,6 +26,8 @@ pub enum Story {
     Operator,
     /// The same, but admission refuses the release of one pod, which keeps changing. The owner never goes.
     RefusedPod,
+    /// The same, and the operator changes the owner after it has replaced pods, as if it wrote its status.
+    ChangingOwner,
     /// A deletion begins in a namespace without the webhook, and only its time counts. Before all this, a pod of yet
     /// another namespace has waited for the webhook.
     Bystander,
@@ -44,6 +46,7 @@ pub fn all() -> Vec<Case> {
         Case { delay: Duration::from_millis(800), ..operator },
         Case { owners: 5, pods: 6, delay: short, ..operator },
         Case { pods: 2, delay: Duration::ZERO, story: Story::RefusedPod, ..orphan },
+        Case { pods: 2, delay: Duration::ZERO, story: Story::ChangingOwner, ..orphan },
         Case { delay: short, ..orphan },
         Case { owners: 10, pods: 6, ..orphan },
         Case { owners: 40, pods: 6, story: Story::Bystander, ..orphan },
@@ -61,6 +64,7 @@ impl fmt::Display for Case {
             Story::Nothing => "",
             Story::Operator => ", an operator",
             Story::RefusedPod => ", an operator and a refused pod",
+            Story::ChangingOwner => ", an operator, a refused pod and a changing owner",
             Story::Bystander => ", a bystander",
         };
         write!(f, "{policy}, namespaces={namespaces} owners={owners} pods={pods} webhook={delay:?}{story}")

@@ -59,7 +59,7 @@ fn problem(case: &Case, reference: &Played, ours: &Played) -> Option<&'static st
     // An intended difference: gc-daemon releases the pods that appear meanwhile, where the reference deletes them.
     let second_round = if 0 < ours.created { case.delay } else { Duration::ZERO };
     let time_max = match (case.story, case.policy) {
-        (Story::RefusedPod, _) => return None,
+        (Story::RefusedPod | Story::ChangingOwner, _) => return None,
         (Story::Bystander, _) => BYSTANDER_MAX,
         (_, Propagation::Orphan) => {
             reference.time.mul_f64(ORPHAN_RATIO_MAX) + second_round + play::POLL_INTERVAL

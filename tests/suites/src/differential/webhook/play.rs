@@ -54,8 +54,10 @@ pub fn play(api: &Api, name: &str, case: &Case) -> Result<Played> {
 
     let mut played = match case.story {
         Story::Nothing => Played { time: delete(&tenants, case.policy)?, ..Played::default() },
-        Story::Operator => beside_operator(&tenants, || delete(&tenants, case.policy))?,
-        Story::RefusedPod => beside_operator(&tenants, || orphan_refused_pod(&tenants))?,
+        Story::Operator => beside_operator(&tenants, case.story, || delete(&tenants, case.policy))?,
+        Story::RefusedPod | Story::ChangingOwner => {
+            beside_operator(&tenants, case.story, || orphan_refused_pod(&tenants))?
+        }
         Story::Bystander => {
             delete(slice::from_ref(&forerunner), case.policy)?;
             tenants.iter().try_for_each(|tenant| tenant.delete_owners(case.policy))?;
@@ -102,21 +104,29 @@ fn orphan_refused_pod(tenants: &[Tenant<'_>]) -> Result<Duration> {
 }
 
 /// Replaces released pods until `deletion` has returned its time.
-fn beside_operator(tenants: &[Tenant<'_>], deletion: impl FnOnce() -> Result<Duration>) -> Result<Played> {
+fn beside_operator(
+    tenants: &[Tenant<'_>],
+    story: Story,
+    deletion: impl FnOnce() -> Result<Duration>,
+) -> Result<Played> {
     let has_ended = AtomicBool::new(false);
     thread::scope(|scope| {
-        let operator = threads::spawn_scoped(scope, "operator", || run_operator(tenants, &has_ended))?;
+        let operator = threads::spawn_scoped(scope, "operator", || run_operator(tenants, story, &has_ended))?;
         let time = deletion();
         has_ended.store(true, Ordering::Relaxed);
         Ok(Played { time: time?, created: threads::join(operator)??, lost: 0 })
     })
 }
 
-fn run_operator(tenants: &[Tenant<'_>], has_ended: &AtomicBool) -> Result<usize> {
+fn run_operator(tenants: &[Tenant<'_>], story: Story, has_ended: &AtomicBool) -> Result<usize> {
     let mut created = 0;
     while !has_ended.load(Ordering::Relaxed) {
         for tenant in tenants {
-            created += tenant.create_missing_pods()?.len();
+            let replacements = tenant.create_missing_pods()?;
+            created += replacements.len();
+            if story == Story::ChangingOwner && !replacements.is_empty() {
+                tenant.patch_owners(&json!({ "annotations": { "status": created.to_string() } }))?;
+            }
         }
         interrupt::sleep(OPERATOR_PACE)?;
     }

@@ -68,6 +68,14 @@ impl<'a> Tenant<'a> {
         self.api.patch_existing(&self.pod_path(name), &json!({ "metadata": metadata }))
     }
 
+    pub fn patch_owners(&self, metadata: &Value) -> Result<()> {
+        for owner in &self.owners {
+            let path = kinds::config_map().path(&self.namespace, owner.meta("name"));
+            self.api.patch_existing(&path, &json!({ "metadata": metadata }))?;
+        }
+        Ok(())
+    }
+
     /// How many of the first pods are gone.
     pub fn lost_pods(&self) -> Result<usize> {
         let pods = self.pods()?;
