@@ -215,8 +215,8 @@ fn r7_common_mistakes_get_their_fix() {
         config: users[dev].user.password: its value was left out (REDACTED) by `kubectl config view`; write the file with `kubectl config view --raw`
         config: users[dev].user.token: it begins with the word Bearer; remove this word
         config: users[dev].user.tokenFile: $HOME/token: no such file; ~ and $VARIABLES are not expanded here; write the full path
-        config: users[dev].user.client-certificate-data: the client certificate expired at 2021-12-31T00:00:00Z; get a new kubeconfig from the administrator of the cluster (with kubeadm: kubeadm certs renew admin.conf)
-        config: users[dev].user.client-certificate-data: the client certificate is not valid before 2990-01-01T00:00:00Z (check the clock of this machine); get a new kubeconfig from the administrator of the cluster (with kubeadm: kubeadm certs renew admin.conf)
+        config: users[dev].user.client-certificate-data: the client certificate expired at 2021-12-31T00:00:00Z; get a new kubeconfig for the same account from the administrator of the cluster
+        config: users[dev].user.client-certificate-data: the client certificate is not valid before 2990-01-01T00:00:00Z (check the clock of this machine); get a new kubeconfig for the same account from the administrator of the cluster
     "#]].assert_eq(&cases.map(|(cluster, user)| error(cluster, user)).concat());
 }
 

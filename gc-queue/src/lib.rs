@@ -47,7 +47,7 @@
 //!
 //! # Failures and rate limits
 //!
-//! [`Guard::retry`] adds the item again. The delay grows with each failure, until [`Guard::finish_ok`] resets the
+//! [`Guard::retry`] adds the item again. The delay grows with each failure, until a success resets the
 //! failure count. The first retry is delayed too, by the base delay (kubernetes#108343). A plain add is never delayed.
 //!
 //! | The work | Call | Failure count | The item is added again |

@@ -1,3 +1,8 @@
+//! Deletes the objects whose owners are all absent.
+//!
+//! It does not remember Orphan deletions, so it also deletes an object that still names its owner after one. Stop it
+//! before you restore the server from a backup.
+
 use std::collections::BTreeSet;
 
 use gc_graph::{Coordinate, Effect, Graph, Observation, OwnerReference, SourceId, Uid};

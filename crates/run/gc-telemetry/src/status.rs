@@ -144,7 +144,7 @@ impl fmt::Display for Status {
             writeln!(f, "permissions: {}", printable(&access.to_string()))?;
         }
         if let Some(expiry) = &self.certificate_expiry {
-            writeln!(f, "client certificate: valid until {expiry}")?;
+            writeln!(f, "expiry of the client certificate: {expiry}")?;
         }
         self.leader.iter().try_for_each(|leader| writeln!(f, "leader: {}", printable(leader)))?;
         if let Some(trash) = self.trash.as_ref().filter(|trash| !trash.volumes_not_kept.is_empty()) {

@@ -128,7 +128,7 @@ pub(crate) fn check_validity(pem: &PemText) -> Result<(), ConfigError> {
     let Some(why) = error.as_ref().and_then(explain_validity) else { return Ok(()) };
     Err(pem.location.error(
         &format!("the client certificate {why}"),
-        "get a new kubeconfig from the administrator of the cluster (with kubeadm: kubeadm certs renew admin.conf)",
+        "get a new kubeconfig for the same account from the administrator of the cluster",
     ))
 }
 
