@@ -54,6 +54,7 @@ impl State {
         coordinates.rotate_left(next);
         let mut oldest_proof = self.now();
         let (mut impossible, mut last_absent) = (None, None);
+        let mut has_other_absent = false;
         for coordinate in coordinates {
             if self.is_impossible(&coordinate) {
                 impossible = Some(coordinate);
@@ -69,6 +70,7 @@ impl State {
                 return self.graph.choose_coordinate(&coordinate, effects);
             };
             oldest_proof = oldest_proof.min(absent_since);
+            has_other_absent |= coordinate != *last;
             last_absent = Some(coordinate);
         }
         let has_impossible = impossible.is_some();
@@ -79,6 +81,10 @@ impl State {
         if !has_impossible {
             self.owners.absent_prefixes.remove(&last.uid);
             self.change(oldest_proof, effects, |graph, effects| graph.virtual_delete_all(&last.uid, effects));
+        } else if has_other_absent {
+            // The proof may come from the attempt for one dependent, which has not queued the others.
+            let dependents = self.graph.get(&last.uid).into_iter().flat_map(Node::dependents);
+            effects.extend(dependents.map(|dependent| Effect::AttemptToDelete(dependent.uid())));
         }
     }
 

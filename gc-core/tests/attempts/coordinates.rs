@@ -6,6 +6,8 @@ use gc_core::{ApiResource, Finding, Kinds, Options, State};
 use gc_graph::Uid;
 use gc_graph::fixture::Fixture;
 
+use super::world::check;
+
 /// Adds `dependents` to the graph, and records that their owner (UID `u`) is absent at its first coordinate. Returns
 /// that coordinate and the one to read next, as `first -> next`.
 fn next_coordinate(dependents: &str) -> String {
@@ -63,4 +65,22 @@ fn g9_reference_alternate_owner() {
         Node.v1 p (u) -> xxx.v1 p (u)
     "#]]
     .assert_eq(&cases.map(next_coordinate).concat());
+}
+
+/// Found by simulation. The attempt for `1` has proved the owner absent, so no further read is needed. But the
+/// invalid reference keeps the virtual node in the graph.
+#[test]
+fn g9_skipped_coordinate_queues_its_dependents() {
+    check(expect![[r#"
+        both node/invalid uid=i owners=[cm/o#u]
+        both cm/1 @ns uid=1 owners=[cm/o#u]
+        both cm/2 @ns uid=2 owners=[cm/o#u]
+        attempt 1
+        > read ns/1 -> 1 v1; read ns/o -> 404; delete ns/1 1 v1 Background -> ok; = deleted (Background)
+        attempt u
+        > = ConfigMap.v1 o (u) cannot be read
+        apply
+        effects
+        > AttemptToDelete(Uid("i")); AttemptToDelete(Uid("1")); AttemptToDelete(Uid("2"))
+    "#]]);
 }
