@@ -148,11 +148,11 @@ fn r5c_causes_before_a_restart_come_from_the_file() {
     let flags = ["--journal-file", &file.path];
     let mut world = World::with(CHAIN, &flags, |_| {});
     world.delete("cm/top @ns", "Background");
-    let text = eventually("the file has the last deletion", DEADLINE, || {
-        std::fs::read_to_string(&file.path).ok().filter(|it| it.contains(r#""name":"bottom""#))
+    // The entries are written when the responses arrive, which can be in any order.
+    let middle = eventually("the file has both deletions", DEADLINE, || {
+        let text = std::fs::read_to_string(&file.path).ok().filter(|it| it.contains(r#""name":"bottom""#))?;
+        text.lines().flat_map(serde_json::from_str::<Value>).find(|it| it["name"] == "middle")
     });
-    let middle =
-        text.lines().flat_map(serde_json::from_str::<Value>).find(|it| it["name"] == "middle").unwrap();
     world.restart();
     let since = deleted(&world, "")["startedAt"].as_str().unwrap().to_owned();
     let owner = json!({ "apiVersion": "v1", "kind": "ConfigMap", "name": "middle", "uid": middle["uid"] });
