@@ -125,11 +125,29 @@ fn s2_definition_can_be_deleted_and_created_again() {
     world.becomes(&["cm/new @ns owners=[thing/owner]", "crd/things.example.com", "thing/owner @ns"]);
     world.fence("thing");
 
-    // Recreate the CRD again, but only after the daemon has noticed its deletion and stopped the watch.
+    // Recreate the CRD again, but only after the daemon has noticed its deletion and stopped the watch. The new list
+    // may have shown the last fence, so the watch need not be open yet. Then `cm/new` stays until Things are back.
+    let stops = world.daemon.log_count("is no longer served");
+    world.delete("crd/things.example.com", "Background");
+    world.until("the watch has stopped", |world| stops < world.daemon.log_count("is no longer served"));
+    world.server(define_things);
+    world.load("thing/owner @ns owners=[cm/nobody#u]\ncm/newest @ns owners=[thing/owner]");
+    world.becomes(&["crd/things.example.com"]);
+}
+
+#[test]
+fn s2_unwatched_deletion_counts_when_the_kind_returns() {
+    let world = World::new("");
+    world.fault(FaultRule::new("*/things?*watch=*", status(500, "", "on purpose")));
+    world.server(|server| load_with_things(server, "thing/owner @ns\ncm/child @ns owners=[thing/owner]"));
+    world.until("the things are listed", |world| world.requests().iter().any(|entry| entry.code == 500));
     world.delete("crd/things.example.com", "Background");
     world.daemon.wait_for_log("is no longer served");
+    world.fence("cm");
+    assert!(world.show().contains("cm/child"), "nothing has proved that its owner is gone");
+
+    world.no_more_faults();
     world.server(define_things);
-    world.load("thing/owner @ns owners=[cm/nobody#u]\ncm/new @ns owners=[thing/owner]");
     world.becomes(&["crd/things.example.com"]);
 }
 

@@ -66,6 +66,13 @@ fn scenarios_against_wrong_deletes_run_in_the_gate() {
 }
 
 #[test]
+fn scenarios_of_the_gate_run_once() {
+    let commands = commands(&[Tier::Gate]);
+    let runs: usize = commands.chunks(1).map(|command| scenarios(command).len()).sum();
+    assert_eq!(runs, scenarios(&commands).len());
+}
+
+#[test]
 fn every_suite_and_mode_runs_in_a_step() {
     let commands = commands(&ALL_TIERS);
     let runs = |is_wanted: fn(&Command) -> bool| commands.iter().any(is_wanted);
@@ -86,7 +93,7 @@ fn every_suite_and_mode_runs_in_a_step() {
 fn releases_need_no_random_seed_or_compared_time() {
     for command in commands(&[Tier::Gate, Tier::Extra]) {
         let is_chance = match &command {
-            Command::Chaos(flags) => flags.seed.is_none(),
+            Command::Chaos(flags) => flags.seed.is_none() || !flags.no_time_limits,
             Command::Conformance(flags) => flags.seed.is_none(),
             Command::Fuzz(flags) => flags.seed.is_none() || flags.cases.is_none(),
             Command::Simulate(flags) => flags.from != 0 || flags.minutes.is_some(),

@@ -18,15 +18,16 @@ use crate::support::rig::{Extras, Program, Rig, binaries_of, start_controllers};
 /// Builds the servers. With `--run`, starts them and waits for Ctrl-C or SIGTERM.
 pub fn run(flags: &flags::Rig) -> Result<bool> {
     if !flags.run {
-        let binaries = binaries_of(
-            &flags.servers,
-            &[
-                Program::KubeControllerManager,
-                Program::Kubectl,
-                Program::Provisioner,
-                Program::SnapshotController,
-            ],
-        )?;
+        let mut programs = vec![
+            Program::KubeControllerManager,
+            Program::Kubectl,
+            Program::Provisioner,
+            Program::SnapshotController,
+        ];
+        if flags.with_tests {
+            programs.push(Program::E2eTest);
+        }
+        let binaries = binaries_of(&flags.servers, &programs)?;
         println!("{}", binaries.dir().display());
     } else if let Some(controllers) = &flags.controllers {
         run_with_controllers(&flags.servers, controllers)?;

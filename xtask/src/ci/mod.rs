@@ -9,7 +9,7 @@ use signal_hook::consts::{SIGINT, SIGTERM};
 use xtask::steps::{self, Step, Tier};
 
 use crate::workspace;
-use runner::Runner;
+use runner::{Mode, Runner};
 
 /// `cargo xtask ci`
 #[derive(clap::Args, Debug)]
@@ -52,11 +52,12 @@ pub fn run(flags: &Flags) -> Result<bool, String> {
     }
     let logs = workspace::root().join("target/ci");
     std::fs::create_dir_all(&logs).map_err(|error| format!("cannot create {}: {error}", logs.display()))?;
-    let outcome = Runner::new(&logs, &is_interrupted, &mut |line| println!("{line}")).run(&steps);
+    let mode = if names.is_empty() && !flags.quick { Mode::Parallel } else { Mode::Serial };
+    let outcome = Runner::new(mode, &logs, &is_interrupted, &mut |line| println!("{line}")).run(&steps);
     Ok(outcome.inspect_err(|failure| println!("ci: FAILED {failure}")).is_ok())
 }
 
-/// Chosen steps all run in the foreground, one after the other.
+/// The named steps and those that they need, or else the gate.
 fn choose(mut steps: Vec<Step>, names: &[String], is_quick: bool) -> Result<Vec<Step>, String> {
     let known: Vec<&str> = steps.iter().map(|step| step.name).collect();
     if let Some(name) = names.iter().find(|name| !known.contains(&name.as_str())) {
@@ -67,11 +68,10 @@ fn choose(mut steps: Vec<Step>, names: &[String], is_quick: bool) -> Result<Vec<
         return Ok(steps);
     }
     let mut wanted: Vec<&str> = names.iter().map(String::as_str).collect();
-    for step in steps.iter_mut().rev() {
+    for step in steps.iter().rev() {
         if wanted.contains(&step.name) || (is_quick && step.is_quick) {
             wanted.extend(step.needs.iter().chain([&step.name]));
         }
-        step.background = None;
     }
     steps.retain(|step| wanted.contains(&step.name));
     Ok(steps)
@@ -88,18 +88,15 @@ mod tests {
 
     #[test]
     fn chosen_steps_bring_what_they_need() {
-        assert_eq!(
-            chosen(&["chaos", "e2e"], false).unwrap(),
-            ["tools", "build", "optimized", "e2e", "chaos"]
-        );
-        assert_eq!(chosen(&["doc"], true).unwrap(), ["format", "clippy", "test", "doc"]);
+        assert_eq!(chosen(&["chaos", "e2e"], false).unwrap(), ["tools", "build", "e2e", "chaos"]);
+        assert_eq!(chosen(&["doc"], true).unwrap(), ["format", "test", "clippy", "doc"]);
         let gate = chosen(&[], false).unwrap();
         assert_eq!(
             gate.join(" "),
-            "tools format clippy lint build rig optimized test playground differential \
-             e2e-waiting deploy small-worlds simulate compat programs conformance e2e gctest chaos"
+            "tools format lint build rig test conformance e2e-waiting e2e gctest e2e-answers differential deploy \
+             playground e2e-rescues chaos clippy compat programs optimized small-worlds simulate"
         );
-        assert_eq!(chosen(&["fairness"], false).unwrap(), ["optimized", "fairness"]);
+        assert_eq!(chosen(&["all-worlds"], false).unwrap(), ["optimized", "all-worlds"]);
         assert!(
             chosen(&["e3e"], false).unwrap_err().starts_with("there is no step \"e3e\"; use tools, format")
         );
@@ -130,19 +127,11 @@ mod tests {
     }
 
     #[test]
-    fn needed_steps_have_ended_in_time() {
+    fn steps_wait_only_for_earlier_steps() {
         let steps = steps::all("true");
-        let place = |name| steps.iter().position(|step| step.name == name);
-        let place = |name| if name == "the end" { steps.len() } else { place(name).unwrap() };
-        for (begins, step) in steps.iter().enumerate() {
-            assert!(
-                step.background.is_none_or(|background| begins < place(background.ends_before)),
-                "{step:?}"
-            );
-            for needed in step.needs.iter().map(|name| place(name)) {
-                let ends =
-                    steps[needed].background.map_or(needed + 1, |background| place(background.ends_before));
-                assert!(ends <= begins, "{step:?}");
+        for (index, step) in steps.iter().enumerate() {
+            for name in step.waits_for() {
+                assert!(steps[..index].iter().any(|earlier| earlier.name == name), "{step:?}");
             }
         }
     }

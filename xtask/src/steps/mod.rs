@@ -8,13 +8,12 @@ const PROGRAMS: &str =
     "GC_DAEMON_BINARY=$PWD/target/ci/gc-daemon KUBECTL_GC_BINARY=$PWD/target/ci/kubectl-gc";
 const DAEMON: &str = "--daemon $PWD/target/ci/gc-daemon";
 const CLI: &str = "--cli $PWD/target/ci/kubectl-gc";
-/// The program of the step `optimized`.
-const OPTIMIZED: &str = "--daemon $PWD/target/ci/optimized/gc-daemon";
-/// Stands for `cargo xtask`, which would wait for the lock of a build in the background.
+/// Stands for `cargo xtask`, which would wait for the lock of a build in another step.
 const SUITES: &str = "target/ci/suites";
-const OPTIMIZED_SUITES: &str = "target/ci/optimized/suites";
+/// The simulation, from the step `optimized`.
+const SIMULATE: &str = "target/ci/optimized/suites simulate";
 
-/// All steps, in their order.
+/// All steps. Each comes after those that it waits for.
 pub fn all(test_command: &str) -> Vec<Step> {
     [gate::steps(test_command), slow::extra(), slow::scheduled()].concat()
 }
@@ -32,10 +31,13 @@ pub struct Step {
     pub name: &'static str,
     /// Lines for bash, in the root of the workspace. Each must succeed.
     pub commands: Vec<String>,
-    /// The steps that must run first, if this one is chosen by name.
+    /// The steps whose results this one uses. They also run if only this one is chosen.
     pub needs: &'static [&'static str],
-    /// `None` for a step in the foreground.
-    pub background: Option<Background>,
+    /// More steps that must have passed before this one begins in the whole gate, where steps run side by side.
+    pub after: Vec<&'static str>,
+    /// Whether the step gets only CPU time that no other step needs, so that it makes no test miss a deadline. It must
+    /// have no short deadline itself.
+    pub is_idle: bool,
     /// Whether `--quick` runs the step.
     pub is_quick: bool,
     /// When the step runs.
@@ -53,33 +55,37 @@ pub enum Tier {
     Scheduled,
 }
 
-/// How a step runs beside later steps.
-#[derive(Clone, Copy, Debug)]
-pub struct Background {
-    /// The step that waits for this one.
-    pub ends_before: &'static str,
-    /// Whether the step gets only CPU time that no other step needs, so that it makes no test miss a deadline. It must
-    /// have no short deadline itself.
-    pub is_idle: bool,
-}
-
 impl Step {
-    /// A step of the gate that runs in the foreground.
+    /// A step of the gate that waits for no other step.
     pub fn new(name: &'static str, commands: &[&str]) -> Step {
         let commands = commands.iter().map(|&command| command.to_owned()).collect();
-        Step { name, commands, needs: &[], background: None, is_quick: false, tier: Tier::Gate }
+        Step {
+            name,
+            commands,
+            needs: &[],
+            after: Vec::new(),
+            is_idle: false,
+            is_quick: false,
+            tier: Tier::Gate,
+        }
     }
 
-    /// Runs the step in the background.
+    /// Lets the step wait for one more step.
     #[must_use]
-    pub fn until(self, ends_before: &'static str) -> Step {
-        Step { background: Some(Background { ends_before, is_idle: false }), ..self }
+    pub fn after(mut self, step: &'static str) -> Step {
+        self.after.push(step);
+        self
     }
 
-    /// Runs the step in the background, at the lowest priority.
+    /// Runs the step at the lowest priority.
     #[must_use]
-    pub fn idle_until(self, ends_before: &'static str) -> Step {
-        Step { background: Some(Background { ends_before, is_idle: true }), ..self }
+    pub fn idle(self) -> Step {
+        Step { is_idle: true, ..self }
+    }
+
+    /// The steps that must have passed before this one begins in the whole gate.
+    pub fn waits_for(&self) -> impl Iterator<Item = &'static str> {
+        self.needs.iter().chain(&self.after).copied()
     }
 
     fn needs(self, needs: &'static [&'static str]) -> Step {

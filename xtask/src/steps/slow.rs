@@ -1,7 +1,7 @@
 //! The checks that are no part of the gate.
 
 use super::gate::CHAOS;
-use super::{CLI, DAEMON, OPTIMIZED, OPTIMIZED_SUITES, PROGRAMS, SUITES, Step, Tier, repeat_flag};
+use super::{CLI, DAEMON, PROGRAMS, SIMULATE, SUITES, Step, Tier, repeat_flag};
 
 /// With those of the gate, these are all chaos scenarios but the ones about fairness.
 const OTHER_CHAOS: [&str; 5] =
@@ -41,7 +41,7 @@ pub(super) fn extra() -> Vec<Step> {
         // With the oldest client-go and Go language that gctest supports.
         Step::new("gctest-oldest", &["CGO_ENABLED=0 go -C contrib/gctest vet -trimpath ."]),
         // Takes longer if a change of the decisions hides a mistake from the seed that found it before.
-        Step::new("mistakes", &[&format!("{OPTIMIZED_SUITES} simulate --mistakes")]).needs(&["optimized"]),
+        Step::new("mistakes", &[&format!("{SIMULATE} --mistakes")]).needs(&["optimized"]),
         // The same macros serve the other versions of k8s-openapi, each of which takes as long to build.
         Step::new(
             "k8s-openapi",
@@ -56,24 +56,24 @@ pub(super) fn extra() -> Vec<Step> {
 
 /// Checks that can fail without a change, or that take very long. They must not stop a merge or a release.
 pub(super) fn scheduled() -> Vec<Step> {
-    let chaos = format!("{OPTIMIZED_SUITES} chaos {OPTIMIZED}");
+    // `chaos`, `soak` and `bench` have limits for times and memory, so they build gc-daemon with the profile `dist`.
+    let chaos = "cargo xtask chaos";
     let faults = [&CHAOS[..], &OTHER_CHAOS].concat();
     let steps = [
         // A failure prints its seed or its input.
         Step::new(
             "new-seeds",
             &[
-                &format!("{OPTIMIZED_SUITES} simulate --from {NEW_SEED} --seeds 50000"),
+                &format!("{SIMULATE} --from {NEW_SEED} --seeds 50000"),
                 &format!("PROPTEST_RNG_SEED={NEW_SEED} cargo test --workspace --locked"),
                 &format!("first={NEW_SEED}; RESCUES=$first..$((first+1000)) cargo test --workspace --locked rescues::"),
-                &format!("{OPTIMIZED_SUITES} fuzz"),
+                "cargo xtask fuzz",
             ],
         )
         .needs(&["optimized"]),
-        Step::new("faults", &[&format!("{chaos} {}", repeat_flag("--only", &faults))]).needs(&["optimized"]),
-        Step::new("fairness", &[&format!("{chaos} --only fair-")]).needs(&["optimized"]),
-        Step::new("operators", &[&format!("{OPTIMIZED_SUITES} differential --operators {OPTIMIZED}")])
-            .needs(&["tools", "optimized"]),
+        Step::new("faults", &[&format!("{chaos} {}", repeat_flag("--only", &faults))]),
+        Step::new("fairness", &[&format!("{chaos} --only fair-")]),
+        Step::new("operators", &["cargo xtask differential --operators"]).needs(&["tools"]),
         Step::new(
             "previews",
             &[
@@ -87,10 +87,9 @@ pub(super) fn scheduled() -> Vec<Step> {
         with_servers("kine", "--storage kine"),
         with_servers("kubernetes-1-35", "--kubernetes 1.35"),
         with_servers("kubernetes-1-37", "--kubernetes 1.37"),
-        Step::new("all-worlds", &[&format!("{OPTIMIZED_SUITES} simulate --small-worlds all")])
+        Step::new("all-worlds", &[&format!("{SIMULATE} --small-worlds all")])
             .needs(&["optimized"]),
-        Step::new("soak", &[&format!("{OPTIMIZED_SUITES} soak {OPTIMIZED}")]).needs(&["optimized"]),
-        // This builds gc-daemon with the profile `dist`, because larger code takes more resident memory.
+        Step::new("soak", &["cargo xtask soak"]),
         Step::new("bench", &["cargo xtask bench --quick"]),
         // With the versions of docs/dev/testing.md.
         Step::new(

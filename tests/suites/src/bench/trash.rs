@@ -1,7 +1,7 @@
 //! `cargo xtask bench-trash`: the time and memory of `kubectl gc undo` with a full trash, over a slow link.
 
 use std::fs;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -19,7 +19,7 @@ use crate::support::cargo::{build_release_cli, build_release_daemon, run_optimiz
 use crate::support::compaction::compact;
 use crate::support::dirs::RunDir;
 use crate::support::failure::{Doing, Failure, Result, ensure};
-use crate::support::net::free_ports;
+use crate::support::net::ReservedPort;
 use crate::support::poll::{Poll, eventually};
 use crate::support::process::{Process, tied};
 use crate::support::proxy::{Mode, Proxy};
@@ -80,8 +80,8 @@ pub fn run(flags: &Flags) -> Result<bool> {
     fill(&dir.file("trash"), &key, flags.mebibytes << 20)?;
     compact(rig.etcd_address(), VERSIONS + 10)?;
 
-    let [port] = free_ports()?;
-    let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
+    let port = ReservedPort::new()?;
+    let address = port.address();
     let _daemon = start_daemon(&rig, &daemon, &dir, address)?;
     let proxy = Proxy::start(address, 0)?;
     proxy.set(Mode::Far(LATENCY));

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 
-use crate::chaos::scenario_run::{Figures, Setup, check_idle};
+use crate::chaos::scenario_run::{Figures, Setup};
 use crate::support::collector::{Launcher, Program};
 use crate::support::failure::{Doing, Result, ensure};
 use crate::support::interrupt::sleep;
@@ -72,7 +72,7 @@ pub fn long_list(setup: &mut Setup<'_>) -> Result<Figures> {
             cpu.as_secs_f64(),
             collector.process.peak_bytes()? >> 20
         ));
-        ensure(cpu <= LIST_CPU_MAX, || format!("a list cost {cpu:?}"))?;
+        ensure(!setup.limits_cpu || cpu <= LIST_CPU_MAX, || format!("a list cost {cpu:?}"))?;
         sleep(IDLE)?;
         let share = collector.process.cpu_share(IDLE)?;
         figures.peak_bytes = figures.peak_bytes.max(collector.process.peak_bytes()?);
@@ -81,7 +81,7 @@ pub fn long_list(setup: &mut Setup<'_>) -> Result<Figures> {
         // gc-daemon keeps retrying the list with the oversized object, so it is idle only after this one.
         if list == List::OfManyObjects {
             figures.idle_cpu = Some(share);
-            check_idle(share)?;
+            setup.check_idle(share)?;
         }
     }
     Ok(figures)

@@ -41,6 +41,7 @@ use crate::support::failure::{Result, ensure};
 use crate::support::flags;
 use crate::support::interrupt;
 use crate::support::kinds;
+use crate::support::poll;
 use crate::support::rig::{Extras, Rig, binaries_of};
 use crate::support::suite::{self, Tally};
 
@@ -56,6 +57,9 @@ pub const IDLE_CPU_MAX: f64 = 0.05;
 /// faults, an object needs only a few requests. While connections are cut, each of about sixty watches may restart
 /// every second.
 pub const REQUESTS_MAX: (usize, usize) = (12, 100);
+
+/// With `--no-time-limits`, each deadline is this many times as long. It then only ends a scenario that hangs.
+const SLOWDOWN_WITHOUT_LIMITS: u32 = 5;
 
 /// An audit policy that records each deletion with its body, and the metadata of all other requests of gc-daemon.
 const AUDIT_POLICY: &str = r#"{
@@ -91,6 +95,9 @@ pub fn run(flags: &flags::Chaos) -> Result<bool> {
         return Ok(true);
     }
     let daemon = flags.suite.daemon.clone().map_or_else(build_release_daemon, Ok)?;
+    if flags.no_time_limits {
+        poll::slow_down(SLOWDOWN_WITHOUT_LIMITS);
+    }
     let run_dir = RunDir::new("gc-chaos")?;
     let pki = Pki::new(run_dir.path())?;
     let extras = Extras {
@@ -115,9 +122,18 @@ pub fn run(flags: &flags::Chaos) -> Result<bool> {
         for scenario in &chosen {
             let namespace = format!("chaos-{round}-{}", scenario.name);
             let dir = run_dir.subdirectory(&namespace)?;
-            let (rig, daemon, restarts) = (&mut rig, &daemon, flags.restarts);
-            let mut setup =
-                Setup { rig, api: &api, pki: &pki, daemon, dir: &dir, seed, objects, pause, restarts };
+            let mut setup = Setup {
+                rig: &mut rig,
+                api: &api,
+                pki: &pki,
+                daemon: &daemon,
+                dir: &dir,
+                seed,
+                objects,
+                pause,
+                restarts: flags.restarts,
+                limits_cpu: !flags.no_time_limits,
+            };
             let has_passed = suite::run(scenario.name, || {
                 let figures = match scenario.run {
                     Run::WithUsers(fault) => ScenarioRun::play(&mut setup, &namespace, fault),

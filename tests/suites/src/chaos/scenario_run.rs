@@ -57,9 +57,18 @@ pub struct Setup<'g> {
     pub pause: Duration,
     /// The number of rounds in the scenario `restarts`. Each round restarts the API server once or twice.
     pub restarts: u32,
+    /// Whether a scenario fails if gc-daemon uses too much CPU time.
+    pub limits_cpu: bool,
 }
 
 impl Setup<'_> {
+    /// Checks the CPU usage of an idle gc-daemon, which is given as a share of one core.
+    pub fn check_idle(&self, share: f64) -> Result<()> {
+        ensure(!self.limits_cpu || share <= IDLE_CPU_MAX, || {
+            format!("an idle daemon uses {:.1} % of a processor", share * 100.0)
+        })
+    }
+
     /// A launcher for gc-daemon that logs into the scenario's directory.
     pub fn launcher(&self, kubeconfig: PathBuf) -> Launcher {
         Launcher::new(Program::Daemon(self.daemon.into()), kubeconfig, self.dir)
@@ -204,7 +213,7 @@ impl ScenarioRun<'_, '_> {
         }
         let share = self.daemon.running()?.process.cpu_share(IDLE)?;
         self.figures.idle_cpu = Some(share);
-        check_idle(share)?;
+        self.setup.check_idle(share)?;
         let comparison = compare(users)?;
         ensure(comparison.is_done(), || comparison.describe())
     }
@@ -274,7 +283,7 @@ impl ScenarioRun<'_, '_> {
         let share = share * measured.div_duration_f64(measured.max(QUIET_MIN));
         let most = self.figures.quiet_cpu.unwrap_or_default().max(share);
         self.figures.quiet_cpu = Some(most);
-        ensure(share <= QUIET_CPU_MAX, || {
+        ensure(!self.setup.limits_cpu || share <= QUIET_CPU_MAX, || {
             format!("gc-daemon retries too often and uses {:.1} % of a CPU", share * 100.0)
         })
     }
@@ -332,11 +341,6 @@ impl ScenarioRun<'_, '_> {
 
 /// The name of the garbage objects that test whether gc-daemon is collecting.
 const CANARY: &str = "canary";
-
-/// Checks the CPU usage of an idle gc-daemon, which is given as a share of one core.
-pub fn check_idle(share: f64) -> Result<()> {
-    ensure(share <= IDLE_CPU_MAX, || format!("an idle daemon uses {:.1} % of a processor", share * 100.0))
-}
 
 /// The logs of all gc-daemon processes of a scenario.
 fn logs(dir: &Path) -> Result<Vec<PathBuf>> {

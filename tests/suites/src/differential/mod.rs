@@ -76,7 +76,7 @@ use crate::differential::generate::{Class, Feature, Generator};
 use crate::differential::model::{Snapshot, Step, text};
 use crate::differential::pair::{Pair, SettleTimes, Settled};
 use crate::differential::side::Side;
-use crate::support::cargo::{build_cli, build_daemon};
+use crate::support::cargo::{build_cli, build_daemon, build_release_daemon};
 use crate::support::chart;
 use crate::support::collector::{Launcher, Program};
 use crate::support::dirs::{self, RunDir};
@@ -144,7 +144,9 @@ struct Checks {
 /// Starts both servers and their collectors sequentially, because processes must be started on the main thread (see
 /// [`crate::support::process`]).
 fn start(flags: &flags::Differential, run_dir: &RunDir) -> Result<(Pair, Option<DryRun>)> {
-    let daemon = flags.daemon.clone().map_or_else(build_daemon, Ok)?;
+    // Only the cases with operators compare times.
+    let build = if flags.operators { build_release_daemon } else { build_daemon };
+    let daemon = flags.daemon.clone().map_or_else(build, Ok)?;
     let mut dry_run = None;
     let mut start_side = |name, collector| {
         // No controller would remove the protection finalizer of claims.

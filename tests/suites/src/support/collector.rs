@@ -10,7 +10,7 @@ use gc_client::Config;
 use crate::support::api::Api;
 use crate::support::failure::{Failure, Result};
 use crate::support::kubeconfig;
-use crate::support::net;
+use crate::support::net::ReservedPort;
 use crate::support::poll::{Poll, eventually, eventually_to};
 use crate::support::process::{Process, tied};
 
@@ -163,6 +163,7 @@ pub struct Collector {
     api: Api,
     /// The base URL of the collector's HTTP server.
     pub url: String,
+    _port: ReservedPort,
 }
 
 impl Launcher {
@@ -209,12 +210,12 @@ impl Launcher {
         let mut settings = self.settings.clone();
         change(&mut settings);
         self.started += 1;
-        let [port] = net::free_ports()?;
+        let port = ReservedPort::new()?;
         let (mut command, config) = match &self.program {
-            Program::Daemon(binary) => daemon(binary, port, &settings),
+            Program::Daemon(binary) => daemon(binary, port.number, &settings),
             Program::Reference(reference) => {
                 let own_kubeconfig = self.dir.join(format!("collector-{}.kubeconfig", self.started));
-                reference.prepare(port, &own_kubeconfig, &settings.duty)?
+                reference.prepare(port.number, &own_kubeconfig, &settings.duty)?
             }
         };
         command.args(["--leader-elect=false", "--concurrent-gc-syncs", &settings.workers.to_string()]);
@@ -224,7 +225,7 @@ impl Launcher {
         let process = Process::start("the collector", command, &log)?;
         let is_reference = matches!(self.program, Program::Reference(_));
         let (api, url) = (Api::connect(&config)?, config.server().to_owned());
-        Ok(Collector { is_reference, duty: settings.duty, process, api, url })
+        Ok(Collector { is_reference, duty: settings.duty, process, api, url, _port: port })
     }
 }
 

@@ -15,6 +15,9 @@ pub struct Rig {
     /// With --run: also start kube-controller-manager with these controllers, such as '*,-garbage-collector-controller'
     #[arg(long, value_name = "LIST", requires = "run", allow_hyphen_values = true)]
     pub controllers: Option<String>,
+    /// Also build Kubernetes' own tests, which `conformance` runs
+    #[arg(long, conflicts_with = "run")]
+    pub with_tests: bool,
     #[command(flatten)]
     pub servers: Servers,
 }
@@ -164,6 +167,9 @@ pub struct Chaos {
     /// How many rounds the scenario "restarts" has; each restarts the API server once or twice
     #[arg(long, value_name = "N", default_value_t = 3)]
     pub restarts: u32,
+    /// Check the objects, the requests and the memory, but not the times; for a busy machine or a debug build
+    #[arg(long)]
+    pub no_time_limits: bool,
 }
 
 /// `cargo xtask soak`

@@ -1,13 +1,17 @@
 //! Ports, servers and proxies on the loopback interface.
 
 use std::mem::ManuallyDrop;
-use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream, UdpSocket};
+use std::ops::Range;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::{io, thread};
 
-use crate::support::failure::{Doing, Result};
+use crate::support::failure::{Doing, Failure, Result};
 use crate::support::threads;
+
+/// Below the ports that the system hands out by itself.
+const RESERVABLE_PORTS: Range<u16> = 20_000..30_000;
 
 /// Listens on a free port.
 pub fn listen() -> Result<(TcpListener, SocketAddr)> {
@@ -17,11 +21,33 @@ pub fn listen() -> Result<(TcpListener, SocketAddr)> {
     Ok((listener, address))
 }
 
-/// Finds `N` free ports. The ports are not reserved: another process may take one before the caller binds it.
-pub fn free_ports<const N: usize>() -> Result<[u16; N]> {
-    // All listeners stay open until the end, otherwise the same port could be returned twice.
-    let listeners = (0..N).map(|_| listen()).collect::<Result<Vec<_>>>()?;
-    Ok(std::array::from_fn(|index| listeners[index].1.port()))
+/// A port for a server in another process. No other suite takes it, also while that server starts or is down.
+pub struct ReservedPort {
+    pub number: u16,
+    /// The reservation: only one process can bind the UDP port with the same number.
+    _socket: UdpSocket,
+}
+
+impl ReservedPort {
+    pub fn new() -> Result<ReservedPort> {
+        // A port that was just given up may still get the requests of an earlier test, so each is used in turn.
+        static NEXT: AtomicUsize = AtomicUsize::new(0);
+        let first_of_process = std::process::id() as usize * 100;
+        for _ in RESERVABLE_PORTS {
+            let index = (first_of_process + NEXT.fetch_add(1, Ordering::Relaxed)) % RESERVABLE_PORTS.len();
+            let number = RESERVABLE_PORTS.start + u16::try_from(index).unwrap_or_default();
+            if let Ok(socket) = UdpSocket::bind((Ipv4Addr::LOCALHOST, number))
+                && TcpListener::bind((Ipv4Addr::LOCALHOST, number)).is_ok()
+            {
+                return Ok(ReservedPort { number, _socket: socket });
+            }
+        }
+        Err(Failure::new("no free port on loopback"))
+    }
+
+    pub fn address(&self) -> SocketAddr {
+        SocketAddr::from((Ipv4Addr::LOCALHOST, self.number))
+    }
 }
 
 /// Starts a server that runs until the process ends, and calls `handle` in a new thread for each connection. Errors of

@@ -35,6 +35,12 @@ impl Case {
         self.policy == Some(Orphan)
     }
 
+    /// Whether the operator creates garbage as fast as a collector deletes it. The faster collector then causes more
+    /// writes, which is no fault.
+    pub fn recreates_garbage(&self) -> bool {
+        self.habits.contains(&Recreates) && self.habits.contains(&NoticesLate)
+    }
+
     /// Whether gc-daemon may leave the objects with these names.
     pub fn accepts(&self, left: &BTreeSet<String>) -> bool {
         let has_expected = self.remaining.iter().all(|name| left.contains(*name));

@@ -22,7 +22,7 @@ const LATENCIES: [Duration; 2] = [Duration::ZERO, Duration::from_millis(50)];
 const PACES: [Duration; 3] =
     [Duration::from_millis(20), Duration::from_millis(100), Duration::from_millis(400)];
 /// gc-daemon and the operators may send this many times the writes that are sent with the reference.
-const WRITES_RATIO_MAX: u64 = 2;
+const WRITES_RATIO_MAX: f64 = 2.0;
 /// How much longer than with the reference a case may take, on average. This covers the noise of a busy machine.
 const DELAY_MAX: Duration = Duration::from_millis(1_500);
 
@@ -34,6 +34,16 @@ struct Runs(Vec<Played>);
 impl Runs {
     fn writes(&self) -> u64 {
         self.0.iter().map(|it| it.writes).sum()
+    }
+
+    /// The number of writes that is compared: in total, or for each dependent that has existed.
+    fn cost(&self, case: &Case) -> f64 {
+        if !case.recreates_garbage() {
+            return self.writes() as f64;
+        }
+        // Each run begins with one dependent.
+        let dependents: u64 = self.0.iter().map(|it| 1 + it.created).sum();
+        self.writes() as f64 / dependents as f64
     }
 
     fn most_left(&self) -> usize {
@@ -87,9 +97,29 @@ fn problem(case: &Case, reference: &Runs, ours: &Runs) -> Option<String> {
     if let Some(wrong) = ours.0.iter().find(|it| !case.accepts(&it.left)) {
         return Some(format!("{:?} are left", wrong.left));
     }
-    if WRITES_RATIO_MAX * reference.writes() < ours.writes() {
+    if WRITES_RATIO_MAX * reference.cost(case) < ours.cost(case) {
         return Some("too many writes".into());
     }
     let is_slow = reference.mean_time() + DELAY_MAX < ours.mean_time();
     is_slow.then(|| "too slow".into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn runs(writes: u64, created: u64, left: &[&str]) -> Runs {
+        let left = left.iter().map(|&name| name.to_owned()).collect();
+        Runs(vec![Played { writes, created, busy: Duration::ZERO, left }])
+    }
+
+    #[test]
+    fn only_recreated_garbage_excuses_more_writes() {
+        let case = |name| CASES.iter().find(|case| case.name == name).unwrap();
+        let judge = |name, ours| problem(case(name), &runs(9, 4, &[]), &ours);
+        assert_eq!(judge("recreate-background", runs(29, 14, &[])), None);
+        assert_eq!(judge("recreate-background", runs(29, 4, &[])).unwrap(), "too many writes");
+        assert_eq!(judge("recreate-background", runs(9, 4, &["child"])).unwrap(), r#"{"child"} are left"#);
+        assert_eq!(judge("recreate-foreground", runs(29, 14, &[])).unwrap(), "too many writes");
+    }
 }

@@ -53,11 +53,13 @@ pub struct Operator<'a> {
     waits: BTreeMap<String, Instant>,
     /// The number of write requests, including those that the server has refused.
     pub writes: u64,
+    /// The number of objects that it has created.
+    pub created: u64,
 }
 
 impl<'a> Operator<'a> {
     pub fn new(api: &'a Api, namespace: &'a str, habits: &'a [Habit]) -> Operator<'a> {
-        Operator { api, namespace, habits, owner: None, waits: BTreeMap::new(), writes: 0 }
+        Operator { api, namespace, habits, owner: None, waits: BTreeMap::new(), writes: 0, created: 0 }
     }
 
     /// One round.
@@ -159,6 +161,7 @@ impl<'a> Operator<'a> {
         };
         let response =
             self.api.send(method, path, "application/json", format, body.to_string().as_bytes())?;
+        self.created += u64::from(response.code == 201);
         // The cache is always a little behind, so an object can be gone or exist already.
         ensure(matches!(response.code, 200 | 201 | 404 | 409), || {
             format!("{path}: {}", String::from_utf8_lossy(&response.body))

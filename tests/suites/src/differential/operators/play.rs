@@ -26,6 +26,8 @@ const DEADLINE: Duration = Duration::from_secs(20);
 pub struct Played {
     /// The write requests of the collector and the operator, including refused ones.
     pub writes: u64,
+    /// The objects that the operator has created.
+    pub created: u64,
     /// The time from the start to the last change.
     pub busy: Duration,
     /// The names of the objects that are left.
@@ -81,7 +83,7 @@ fn run(api: &Api, cache: &Cache, namespace: &str, case: &Case, pace: Duration) -
         // The reference can delete the dependents of an orphaning owner, so its end is not always accepted.
         let is_over = case.accepts(&left) || case.is_orphaning() && !view.objects.contains_key("owner");
         if is_over && busy + QUIET <= start.elapsed() || DEADLINE <= start.elapsed() {
-            return Ok(Played { writes: operator.writes, busy, left });
+            return Ok(Played { writes: operator.writes, created: operator.created, busy, left });
         }
         interrupt::sleep(pace / 2)?;
         operator.reconcile(&view)?;

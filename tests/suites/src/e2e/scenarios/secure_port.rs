@@ -10,8 +10,9 @@ use crate::e2e::world::{DEADLINE, World};
 use crate::support::api::Api;
 use crate::support::dirs::RunDir;
 use crate::support::failure::{Doing, Failure, Result};
+use crate::support::net::ReservedPort;
 use crate::support::poll::Poll;
-use crate::support::{kinds, kubeconfig, net};
+use crate::support::{kinds, kubeconfig};
 
 /// Manifests for two service accounts. Only `prometheus` is bound to the role in `deploy/rbac.yaml` that allows reading
 /// metrics.
@@ -34,7 +35,8 @@ subjects:
 
 pub fn checks_permissions(world: &mut World<'_>) -> Result<()> {
     world.create_manifests(ACCOUNTS)?;
-    let [port] = net::free_ports()?;
+    let reserved = ReservedPort::new()?;
+    let port = reserved.number;
     let flags = ["--bind-address=127.0.0.1", &format!("--secure-port={port}")];
     let _instance = world.start_instance(&flags)?;
     let (prometheus, stranger) = (token(world, "prometheus")?, token(world, "stranger")?);
@@ -104,7 +106,8 @@ pub fn hides_objects(world: &mut World<'_>) -> Result<()> {
         world.config_map("gone-own").create()?,
     ];
     [&own, &private].into_iter().try_for_each(|it| world.delete(it, Propagation::Background))?;
-    let [port] = net::free_ports()?;
+    let reserved = ReservedPort::new()?;
+    let port = reserved.number;
     let instance = world.start_instance(&["--bind-address=127.0.0.1", &format!("--secure-port={port}")])?;
     gone.iter().try_for_each(|it| world.delete(it, Propagation::Background))?;
     // The tenant's object `probe` has an owner reference with the UID of `gone-private` and a made-up name. The journal

@@ -19,7 +19,7 @@ use crate::support::collector::Reference;
 use crate::support::dirs::{self, RunDir};
 use crate::support::failure::{Doing, Result};
 use crate::support::kubeconfig;
-use crate::support::net;
+use crate::support::net::ReservedPort;
 use crate::support::poll::{Poll, eventually};
 use crate::support::process::{Process, tied};
 
@@ -78,9 +78,9 @@ pub struct Rig {
 struct ServerConfig {
     binaries: Binaries,
     extras: Extras,
-    etcd: SocketAddr,
-    etcd_peer_port: u16,
-    apiserver_port: u16,
+    etcd_port: ReservedPort,
+    etcd_peer_port: ReservedPort,
+    apiserver_port: ReservedPort,
     dir: RunDir,
 }
 
@@ -92,9 +92,14 @@ impl Rig {
 
     /// Like `start`, with the options in `extras`.
     pub fn start_with(binaries: Binaries, extras: Extras) -> Result<Rig> {
-        let (dir, [etcd_port, etcd_peer_port, apiserver_port]) = (RunDir::new("gc-rig")?, net::free_ports()?);
-        let etcd = SocketAddr::from(([127, 0, 0, 1], etcd_port));
-        let config = ServerConfig { binaries, extras, etcd, etcd_peer_port, apiserver_port, dir };
+        let config = ServerConfig {
+            binaries,
+            extras,
+            etcd_port: ReservedPort::new()?,
+            etcd_peer_port: ReservedPort::new()?,
+            apiserver_port: ReservedPort::new()?,
+            dir: RunDir::new("gc-rig")?,
+        };
         let (api, apiserver, etcd) = config.start_servers().map_err(|failure| {
             dirs::keep();
             failure.context("the API server did not start")
@@ -125,15 +130,16 @@ impl Rig {
     /// Starts a second kube-apiserver with the same users and the same certificate. Does not wait until it is ready.
     /// `etcd` is either [`Rig::etcd_address`] or the address of a proxy in front of etcd.
     pub fn start_replica(&self, etcd: SocketAddr) -> Result<Replica> {
-        let [port] = net::free_ports()?;
-        let process = self.config.start_apiserver("replica", "replica-audit.log", etcd, port)?;
-        let api = Api::load(&self.config.write_kubeconfig("replica-admin.kubeconfig", "admin", port)?)?;
-        Ok(Replica { process, api })
+        let port = ReservedPort::new()?;
+        let process = self.config.start_apiserver("replica", "replica-audit.log", etcd, port.number)?;
+        let api =
+            Api::load(&self.config.write_kubeconfig("replica-admin.kubeconfig", "admin", port.number)?)?;
+        Ok(Replica { process, api, _port: port })
     }
 
     /// The address on which etcd listens for clients.
     pub fn etcd_address(&self) -> SocketAddr {
-        self.config.etcd
+        self.config.etcd_port.address()
     }
 
     /// Starts etcd or kine again after it was killed, with the existing data. Does not wait until it is ready.
@@ -144,7 +150,7 @@ impl Rig {
 
     /// The address that kube-apiserver listens on.
     pub fn address(&self) -> SocketAddr {
-        SocketAddr::from(([127, 0, 0, 1], self.config.apiserver_port))
+        self.config.apiserver_port.address()
     }
 
     /// The kubeconfig of an administrator.
@@ -194,6 +200,7 @@ pub struct Replica {
     pub process: Process,
     /// A client with the permissions of an administrator.
     pub api: Api,
+    _port: ReservedPort,
 }
 
 impl ServerConfig {
@@ -203,7 +210,7 @@ impl ServerConfig {
         let etcd = self.start_storage()?;
         let mut apiserver = self.start_first_apiserver()?;
         for user in ["admin", "daemon"] {
-            self.write_kubeconfig(&format!("{user}.kubeconfig"), user, self.apiserver_port)?;
+            self.write_kubeconfig(&format!("{user}.kubeconfig"), user, self.apiserver_port.number)?;
         }
         Ok((self.wait_until_ready(&mut apiserver)?, apiserver, etcd))
     }
@@ -230,8 +237,8 @@ impl ServerConfig {
     }
 
     fn start_etcd(&self) -> Result<Process> {
-        let etcd_url = format!("http://{}", self.etcd);
-        let peer_url = format!("http://127.0.0.1:{}", self.etcd_peer_port);
+        let etcd_url = format!("http://{}", self.etcd_port.address());
+        let peer_url = format!("http://{}", self.etcd_peer_port.address());
         let mut etcd = tied(self.binaries.path(Program::Etcd));
         etcd.arg("--data-dir").arg(self.dir.file("etcd"));
         etcd.args(["--listen-client-urls", &etcd_url, "--advertise-client-urls", &etcd_url]);
@@ -248,14 +255,19 @@ impl ServerConfig {
         let data = self.dir.file("etcd");
         fs::create_dir_all(&data).doing(|| format!("cannot create {}", data.display()))?;
         let mut kine = tied(self.binaries.path(Program::Kine));
-        kine.current_dir(&data).args(["--listen-address", &self.etcd.to_string()]);
+        kine.current_dir(&data).args(["--listen-address", &self.etcd_port.address().to_string()]);
         // By default, a compaction keeps 1000 old revisions. Keep none, so that tests can expire a resourceVersion.
         kine.args(["--metrics-bind-address", "0", "--compact-min-retain", "0"]);
         Process::start("kine", kine, &self.dir.file("kine.log"))
     }
 
     fn start_first_apiserver(&self) -> Result<Process> {
-        self.start_apiserver("kube-apiserver", "audit.log", self.etcd, self.apiserver_port)
+        self.start_apiserver(
+            "kube-apiserver",
+            "audit.log",
+            self.etcd_port.address(),
+            self.apiserver_port.number,
+        )
     }
 
     fn start_apiserver(&self, name: &str, audit_log: &str, etcd: SocketAddr, port: u16) -> Result<Process> {
