@@ -312,3 +312,15 @@ fn f1_slow_releases_do_not_wait_for_answers() {
     world.delete("cm/owner @others", "Orphan");
     others_are_collected(&world);
 }
+
+/// A namespace has 16 slots for orphaning owners. The others must come back when a slot is free.
+#[test]
+fn f2_owners_without_a_slot_are_not_forgotten() {
+    let pair = |n: usize| format!("cm/owner-{n} @ns\nsecret/dependent-{n} @ns owners=[cm/owner-{n}]\n");
+    let world = World::new(&(0..40).map(pair).collect::<String>());
+    world.fault(delay("*/dependent-*", 500).for_method(Method::Patch));
+    (0..40).for_each(|n| world.delete(&format!("cm/owner-{n} @ns"), "Orphan"));
+    world.until("all owners are gone", |world| !world.show().contains("cm/owner"));
+    assert_eq!(world.show().matches("secret/dependent").count(), 40);
+    assert!(!world.show().contains("owners="));
+}

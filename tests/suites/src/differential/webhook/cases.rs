@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use gc_client::Propagation::{self, Background, Orphan};
+use gc_client::Propagation::{self, Background, Foreground, Orphan};
 
 #[derive(Clone, Copy)]
 pub struct Case {
@@ -28,9 +28,24 @@ pub enum Story {
     RefusedPod,
     /// The same, and the operator changes the owner after it has replaced pods, as if it wrote its status.
     ChangingOwner,
+    /// As `ChangingOwner`, and the collector restarts after the deletion has begun.
+    Restart,
+    /// As `ChangingOwner`, but admission refuses the removal of the owner's finalizer instead.
+    RefusedOwner,
     /// A deletion begins in a namespace without the webhook, and only its time counts. Before all this, a pod of yet
     /// another namespace has waited for the webhook.
     Bystander,
+}
+
+impl Story {
+    /// Whether admission keeps the owner for ever, so that only the number of new pods counts.
+    pub fn is_stuck(self) -> bool {
+        self == Story::RefusedPod || self.changes_owner()
+    }
+
+    pub fn changes_owner(self) -> bool {
+        matches!(self, Story::ChangingOwner | Story::Restart | Story::RefusedOwner)
+    }
 }
 
 pub fn all() -> Vec<Case> {
@@ -47,13 +62,19 @@ pub fn all() -> Vec<Case> {
         Case { owners: 5, pods: 6, delay: short, ..operator },
         Case { pods: 2, delay: Duration::ZERO, story: Story::RefusedPod, ..orphan },
         Case { pods: 2, delay: Duration::ZERO, story: Story::ChangingOwner, ..orphan },
+        Case { pods: 4, delay: Duration::ZERO, story: Story::Restart, ..orphan },
+        Case { pods: 3, delay: Duration::ZERO, story: Story::RefusedOwner, ..orphan },
         Case { delay: short, ..orphan },
         Case { owners: 10, pods: 6, ..orphan },
         Case { owners: 40, pods: 6, story: Story::Bystander, ..orphan },
+        // The API server calls the webhook twice for the DELETE of a pod without a node.
+        Case { policy: Foreground, pods: 20, delay: Duration::from_millis(1_300), ..orphan },
+        Case { pods: 200, delay: Duration::from_millis(400), ..background },
         Case { delay: short, ..background },
         background,
         Case { namespaces: 20, pods: 3, ..background },
         Case { pods: 100, story: Story::Bystander, ..background },
+        Case { namespaces: 50, pods: 3, delay: short, story: Story::Bystander, ..background },
     ]
 }
 
@@ -65,6 +86,8 @@ impl fmt::Display for Case {
             Story::Operator => ", an operator",
             Story::RefusedPod => ", an operator and a refused pod",
             Story::ChangingOwner => ", an operator, a refused pod and a changing owner",
+            Story::Restart => ", an operator, a refused pod and a restart",
+            Story::RefusedOwner => ", an operator and a refused owner",
             Story::Bystander => ", a bystander",
         };
         write!(f, "{policy}, namespaces={namespaces} owners={owners} pods={pods} webhook={delay:?}{story}")

@@ -5,22 +5,27 @@ mod cases;
 mod play;
 mod tenant;
 
+use std::path::Path;
 use std::time::Duration;
-
-use gc_client::Propagation;
 
 use self::cases::{Case, Story};
 use self::play::{Played, play};
 use crate::differential::pair::Pair;
+use crate::differential::side::Side;
+use crate::support::collector::Collector;
 use crate::support::failure::Result;
 use crate::support::suite::Tally;
 
 /// gc-daemon may take this many times as long as the reference.
-const ORPHAN_RATIO_MAX: f64 = 1.2;
-/// With Background, it leaves a quarter of its workers to other namespaces.
-const BACKGROUND_RATIO_MAX: f64 = 1.5;
+const TIME_RATIO_MAX: f64 = 1.2;
+/// While an owner is stuck, its operator may create this many times the pods that it creates with the reference.
+const STUCK_RATIO_MAX: usize = 2;
 /// The time that a deletion in a namespace without the webhook may take.
 const BYSTANDER_MAX: Duration = Duration::from_secs(3);
+/// If more namespaces wait for the webhook than writes may be in flight, that deletion can wait for this many calls.
+const CROWDED_BYSTANDER_CALLS: u32 = 2;
+/// The writes in flight with the default flags.
+const WRITES_MAX: usize = 35;
 const STOP_DEADLINE: Duration = Duration::from_secs(60);
 
 /// Prints one line for each case whose description contains `filter`. Replaces the collectors of `pair`.
@@ -29,15 +34,15 @@ pub fn run(pair: &mut Pair, filter: &str, tally: &mut Tally) -> Result<()> {
     pair.left.supervisor.kill();
     pair.right.supervisor.kill();
     pair.both(|side| side.api().create_manifests(include_str!("../obstacles/admission.yaml")))?;
-    let _reference = pair.left.start_reference(&[])?;
+    let side_of_daemon = pair.right.name;
     for (number, case) in cases::all().iter().enumerate() {
         if !case.to_string().contains(filter) {
             continue;
         }
-        // A new process has learned nothing from the previous case.
-        let collector = pair.right.start_daemon(&daemon)?;
-        let (reference, ours) = pair.both(|side| play(side.api(), &format!("webhook-{number}"), case))?;
-        collector.stop(STOP_DEADLINE)?;
+        let (reference, ours) = pair.both(|side| {
+            let daemon = (side.name == side_of_daemon).then_some(daemon.as_path());
+            play_with_new_collector(side, daemon, &format!("webhook-{number}"), case)
+        })?;
         let problem = problem(case, &reference, &ours);
         tally.add(problem.is_none());
         match problem {
@@ -48,9 +53,30 @@ pub fn run(pair: &mut Pair, filter: &str, tally: &mut Tally) -> Result<()> {
     Ok(())
 }
 
+/// A new process has learned nothing from the previous case. Without `daemon`, the reference collects.
+fn play_with_new_collector(side: &Side, daemon: Option<&Path>, name: &str, case: &Case) -> Result<Played> {
+    let start = || daemon.map_or_else(|| side.start_reference(&[]), |daemon| side.start_daemon(daemon));
+    let mut collector = Some(start()?);
+    let mut restart = || {
+        stop(collector.take())?;
+        collector = Some(start()?);
+        Ok(())
+    };
+    let played = play(side.api(), name, case, &mut restart)?;
+    stop(collector)?;
+    Ok(played)
+}
+
+fn stop(collector: Option<Collector>) -> Result<()> {
+    collector.map_or(Ok(()), |collector| collector.stop(STOP_DEADLINE))
+}
+
 fn problem(case: &Case, reference: &Played, ours: &Played) -> Option<&'static str> {
     if 0 < ours.lost {
         return Some("orphaned pods were deleted");
+    }
+    if case.story.is_stuck() {
+        return (STUCK_RATIO_MAX * reference.created < ours.created).then_some("too many new pods");
     }
     // A race decides whether the operator sees the last releases while their owner still exists.
     if reference.created + case.owners * case.pods < ours.created {
@@ -58,13 +84,12 @@ fn problem(case: &Case, reference: &Played, ours: &Played) -> Option<&'static st
     }
     // An intended difference: gc-daemon releases the pods that appear meanwhile, where the reference deletes them.
     let second_round = if 0 < ours.created { case.delay } else { Duration::ZERO };
-    let time_max = match (case.story, case.policy) {
-        (Story::RefusedPod | Story::ChangingOwner, _) => return None,
-        (Story::Bystander, _) => BYSTANDER_MAX,
-        (_, Propagation::Orphan) => {
-            reference.time.mul_f64(ORPHAN_RATIO_MAX) + second_round + play::POLL_INTERVAL
+    let time_max = match case.story {
+        Story::Bystander if WRITES_MAX <= case.namespaces => {
+            case.delay * CROWDED_BYSTANDER_CALLS + BYSTANDER_MAX
         }
-        _ => reference.time.mul_f64(BACKGROUND_RATIO_MAX),
+        Story::Bystander => BYSTANDER_MAX,
+        _ => reference.time.mul_f64(TIME_RATIO_MAX) + second_round + play::POLL_INTERVAL,
     };
     (time_max < ours.time).then_some("too slow")
 }

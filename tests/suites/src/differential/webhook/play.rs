@@ -25,6 +25,10 @@ const WARM_UP: Duration = Duration::from_secs(5);
 const CHANGE_INTERVAL: Duration = Duration::from_secs(2);
 /// The number of these changes, for one minute.
 const CHANGES: u32 = 30;
+/// The collector restarts after this many changes.
+const CHANGES_BEFORE_RESTART: u32 = 1;
+/// The operator stops at this number of new pods, so that it cannot overload the API server.
+const CREATED_MAX: usize = 300;
 const WEBHOOKS: &str = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations";
 
 #[derive(Default)]
@@ -42,8 +46,11 @@ impl fmt::Display for Played {
     }
 }
 
+/// Stops the collector, and starts another one.
+pub type Restart<'a> = &'a mut dyn FnMut() -> Result<()>;
+
 /// The names of all namespaces begin with `name`.
-pub fn play(api: &Api, name: &str, case: &Case) -> Result<Played> {
+pub fn play(api: &Api, name: &str, case: &Case, restart: Restart<'_>) -> Result<Played> {
     let create = |number| Tenant::create(api, format!("{name}-{number}"), case.owners, case.pods);
     let tenants: Vec<Tenant<'_>> = (0..case.namespaces).map(create).collect::<Result<_>>()?;
     let forerunner = Tenant::create(api, format!("{name}-forerunner"), 1, 1)?;
@@ -55,8 +62,8 @@ pub fn play(api: &Api, name: &str, case: &Case) -> Result<Played> {
     let mut played = match case.story {
         Story::Nothing => Played { time: delete(&tenants, case.policy)?, ..Played::default() },
         Story::Operator => beside_operator(&tenants, case.story, || delete(&tenants, case.policy))?,
-        Story::RefusedPod | Story::ChangingOwner => {
-            beside_operator(&tenants, case.story, || orphan_refused_pod(&tenants))?
+        Story::RefusedPod | Story::ChangingOwner | Story::Restart | Story::RefusedOwner => {
+            beside_operator(&tenants, case.story, || orphan_with_refusal(&tenants, case.story, restart))?
         }
         Story::Bystander => {
             delete(slice::from_ref(&forerunner), case.policy)?;
@@ -66,14 +73,14 @@ pub fn play(api: &Api, name: &str, case: &Case) -> Result<Played> {
         }
     };
 
-    // The reference also runs during the next case, and must have no work left.
+    // The next collector must find no work that is left from this case.
     api.delete(&format!("{WEBHOOKS}/{name}"), Propagation::Background)?;
     drop(webhook);
     for tenant in &tenants {
         if case.policy == Propagation::Orphan {
             played.lost += tenant.lost_pods()?;
         }
-        tenant.delete_pods()?;
+        tenant.remove_all()?;
     }
     Ok(played)
 }
@@ -90,12 +97,20 @@ fn delete(tenants: &[Tenant<'_>], policy: Propagation) -> Result<Duration> {
     Ok(began.elapsed())
 }
 
-fn orphan_refused_pod(tenants: &[Tenant<'_>]) -> Result<Duration> {
+fn orphan_with_refusal(tenants: &[Tenant<'_>], story: Story, restart: Restart<'_>) -> Result<Duration> {
+    let refused = json!({ "labels": { "refused": "UPDATE" } });
     for tenant in tenants {
-        tenant.patch_first_pod(&json!({ "labels": { "refused": "UPDATE" } }))?;
+        if story == Story::RefusedOwner {
+            tenant.patch_owners(&refused)?;
+        } else {
+            tenant.patch_first_pod(&refused)?;
+        }
         tenant.delete_owners(Propagation::Orphan)?;
     }
     for change in 0..CHANGES {
+        if story == Story::Restart && change == CHANGES_BEFORE_RESTART {
+            restart()?;
+        }
         interrupt::sleep(CHANGE_INTERVAL)?;
         let metadata = json!({ "annotations": { "status": change.to_string() } });
         tenants.iter().try_for_each(|tenant| tenant.patch_first_pod(&metadata))?;
@@ -120,11 +135,11 @@ fn beside_operator(
 
 fn run_operator(tenants: &[Tenant<'_>], story: Story, has_ended: &AtomicBool) -> Result<usize> {
     let mut created = 0;
-    while !has_ended.load(Ordering::Relaxed) {
+    while !has_ended.load(Ordering::Relaxed) && created < CREATED_MAX {
         for tenant in tenants {
             let replacements = tenant.create_missing_pods()?;
             created += replacements.len();
-            if story == Story::ChangingOwner && !replacements.is_empty() {
+            if story.changes_owner() && !replacements.is_empty() {
                 tenant.patch_owners(&json!({ "annotations": { "status": created.to_string() } }))?;
             }
         }
@@ -142,7 +157,7 @@ fn start_webhook(api: &Api, name: &str, namespaces: &[&str], delay: Duration) ->
     let selected = json!({ "key": "kubernetes.io/metadata.name", "operator": "In", "values": namespaces });
     let webhook = json!({
         "name": "hangs.example.com", "clientConfig": { "url": format!("https://{}", server.address) },
-        "failurePolicy": "Ignore", "timeoutSeconds": delay.as_secs().max(1),
+        "failurePolicy": "Ignore", "timeoutSeconds": delay.as_millis().div_ceil(1_000).max(1),
         "sideEffects": "None", "admissionReviewVersions": ["v1"],
         "namespaceSelector": { "matchExpressions": [selected] },
         "rules": [{ "apiGroups": [""], "apiVersions": ["v1"], "resources": ["pods"], "operations": ["UPDATE", "DELETE"] }],

@@ -59,7 +59,7 @@ impl<'a> Tenant<'a> {
     }
 
     pub fn has_ended(&self, policy: Propagation) -> Result<bool> {
-        let left = if policy == Propagation::Orphan { self.live_owners()? } else { self.pods()? };
+        let left = if policy == Propagation::Background { self.pods()? } else { self.live_owners()? };
         Ok(left.is_empty())
     }
 
@@ -82,8 +82,14 @@ impl<'a> Tenant<'a> {
         Ok(self.first_pods.iter().filter(|name| !pods.iter().any(|pod| pod.meta("name") == *name)).count())
     }
 
-    pub fn delete_pods(&self) -> Result<()> {
-        self.api.delete(&self.pod_path(""), Propagation::Background).map(drop)
+    /// Deletes the pods, and ends the deletion of each owner.
+    pub fn remove_all(&self) -> Result<()> {
+        self.api.delete(&self.pod_path(""), Propagation::Background)?;
+        for owner in &self.owners {
+            let path = kinds::config_map().path(&self.namespace, owner.meta("name"));
+            self.api.merge_patch(&path, &json!({ "metadata": { "finalizers": null } }))?;
+        }
+        Ok(())
     }
 
     fn live_owners(&self) -> Result<Vec<Value>> {
