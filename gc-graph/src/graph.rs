@@ -344,7 +344,10 @@ impl Graph {
         if check || needs_new_check || needs_attempt {
             self.queue(index, effects);
         }
-        if flags & ORPHANING != 0 {
+        // An operator can write the status of an orphaning owner at any rate, which must not end the owner's back-off.
+        // A list can hide the start of a second deletion with Orphan.
+        let is_changed = flags != before & METADATA_FLAGS;
+        if flags & ORPHANING != 0 && (is_changed || self.source_mut(seen.source).listing) {
             effects.push(Effect::AttemptToOrphan(self.store.to_uid(index)));
         }
     }

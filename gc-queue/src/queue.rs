@@ -398,7 +398,10 @@ impl<T: Eq + Hash + Clone> Queue<T> {
     fn finish(&self, slot: u32, last_step: LastStep) {
         let needs_time = matches!(
             last_step,
-            LastStep::AddAfter(_) | LastStep::ForgetAndAddAfter(_) | LastStep::AddRateLimited(_)
+            LastStep::AddAfter(_)
+                | LastStep::ForgetAndAddAfter(_)
+                | LastStep::AddRateLimited(_)
+                | LastStep::AddCapped(_)
         );
         let (mut state, now) = self.lock_at(needs_time);
         state.queue.done_slot(now, slot, last_step);
@@ -540,6 +543,31 @@ impl<T: Eq + Hash + Clone> Guard<'_, T> {
     /// Ends the processing after a failure, and adds the item again with a rate limit.
     pub fn retry(mut self) {
         self.last_step = LastStep::AddRateLimited(Duration::ZERO);
+    }
+
+    /// Like [`retry`](Self::retry), for an item whose back-off must not grow beyond `back_off_max`. The wait for a
+    /// [`TokenBucket`](crate::TokenBucket) can still be longer, so many such items cannot exceed its rate.
+    ///
+    /// ```
+    /// use gc_queue::{Clock, Config, Limit, Queue, RateLimiter, TokenBucket};
+    /// use std::time::Duration;
+    ///
+    /// let [second, minute, hour] = [1, 60, 3_600].map(Duration::from_secs);
+    /// let back_off = Limit::Exponential { base: hour, max: hour };
+    /// let bucket = Limit::TokenBucket(TokenBucket::per_second(1, 1));
+    /// let rate_limiter = RateLimiter::new(Limit::MaxOf(vec![back_off, bucket]));
+    /// let queue = Queue::new(Config { rate_limiter, clock: Clock::Manual, ..Config::default() });
+    /// for item in 0..100 {
+    ///     queue.add(item);
+    ///     queue.get().unwrap().retry_capped(minute);
+    /// }
+    /// queue.advance(minute - second);
+    /// assert_eq!(queue.len(), 0);
+    /// queue.advance(second);
+    /// assert_eq!(queue.len(), 61, "the others wait for a token");
+    /// ```
+    pub fn retry_capped(mut self, back_off_max: Duration) {
+        self.last_step = LastStep::AddCapped(back_off_max);
     }
 
     /// Ends the processing, and adds the item again after a delay, or at the back of its flow if the delay is zero.

@@ -163,7 +163,12 @@ impl RateLimiter {
     ///
     /// `now` is the time since any fixed start, which must be the same in all calls.
     pub fn when(&mut self, now: Duration, requeues: u32) -> Duration {
-        let delay = self.limit.when(to_nanos(now), requeues).min(self.max_delay);
+        self.when_capped(now, requeues, Duration::MAX)
+    }
+
+    /// Like [`when`](Self::when). `back_off_max` caps the delays that depend on `requeues`, but not the wait for a token.
+    pub(crate) fn when_capped(&mut self, now: Duration, requeues: u32, back_off_max: Duration) -> Duration {
+        let delay = self.limit.when(to_nanos(now), requeues, back_off_max).min(self.max_delay);
         self.jitter.as_mut().map_or(delay, |jitter| jitter.stretch(delay))
     }
 
@@ -175,16 +180,18 @@ impl RateLimiter {
 }
 
 impl Limit {
-    fn when(&mut self, now: Nanos, requeues: u32) -> Duration {
-        match self {
+    fn when(&mut self, now: Nanos, requeues: u32, back_off_max: Duration) -> Duration {
+        let back_off = match self {
             Self::Exponential { base, max } => exponential(*base, *max, requeues),
-            Self::TokenBucket(bucket) => Duration::from_nanos(bucket.take(now)),
             Self::FastSlow { fast, max_fast_attempts, .. } if requeues < *max_fast_attempts => *fast,
             Self::FastSlow { slow, .. } => *slow,
+            Self::TokenBucket(bucket) => return Duration::from_nanos(bucket.take(now)),
             Self::MaxOf(limits) => {
-                limits.iter_mut().map(|limit| limit.when(now, requeues)).max().unwrap_or(Duration::ZERO)
+                let delays = limits.iter_mut().map(|limit| limit.when(now, requeues, back_off_max));
+                return delays.max().unwrap_or(Duration::ZERO);
             }
-        }
+        };
+        back_off.min(back_off_max)
     }
 
     fn give_back(&mut self) {

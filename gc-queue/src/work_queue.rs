@@ -133,6 +133,8 @@ pub(crate) enum LastStep {
     ForgetAndAddAfter(Duration),
     /// With the minimum delay.
     AddRateLimited(Duration),
+    /// Rate-limited, with the maximum of the back-off.
+    AddCapped(Duration),
 }
 
 const NOT_PROCESSING: u32 = u32::MAX;
@@ -421,7 +423,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
 
     pub(crate) fn rate_limit(&mut self, now: Duration, item: T, flow: u64, at_least: Duration) -> bool {
         let hash = Hash32::of(&self.hasher, &item);
-        self.admit(now, item, hash, flow).is_some_and(|slot| self.rate_limit_slot(slot, at_least))
+        self.admit(now, item, hash, flow)
+            .is_some_and(|slot| self.rate_limit_slot(slot, at_least, Duration::MAX))
     }
 
     /// Whether adding the item to `flow` would change nothing: the item is already pending, and would keep its flow.
@@ -466,9 +469,16 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             LastStep::Add if !self.shutting_down => _ = self.make_pending(slot, self.now),
             LastStep::AddAfter(delay) if !self.shutting_down => _ = self.delay_slot(slot, delay),
             LastStep::AddRateLimited(at_least) if !self.shutting_down => {
-                _ = self.rate_limit_slot(slot, at_least);
+                _ = self.rate_limit_slot(slot, at_least, Duration::MAX);
             }
-            LastStep::Nothing | LastStep::Add | LastStep::AddAfter(_) | LastStep::AddRateLimited(_) => {}
+            LastStep::AddCapped(back_off_max) if !self.shutting_down => {
+                _ = self.rate_limit_slot(slot, Duration::ZERO, back_off_max);
+            }
+            LastStep::Nothing
+            | LastStep::Add
+            | LastStep::AddAfter(_)
+            | LastStep::AddRateLimited(_)
+            | LastStep::AddCapped(_) => {}
         }
         let entry = &mut self.entries[slot as usize];
         let place = std::mem::replace(&mut entry.processing_at, NOT_PROCESSING);
@@ -490,7 +500,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         }
     }
 
-    fn rate_limit_slot(&mut self, slot: u32, at_least: Duration) -> bool {
+    fn rate_limit_slot(&mut self, slot: u32, at_least: Duration, back_off_max: Duration) -> bool {
         self.counters.retries_total += 1;
         let entry = &mut self.entries[slot as usize];
         let (requeues, elapsed_delays, flow) = (entry.requeues, entry.elapsed_delays, entry.flow);
@@ -503,7 +513,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         let held_token = self.release_token(slot);
         let rate_limiter = self.ready.rate_limiter(flow);
         let counted = if rate_limiter.ignores_early_retries { elapsed_delays } else { requeues };
-        let delay = rate_limiter.when(Duration::from_nanos(self.now), u32::from(counted)).max(at_least);
+        let now = Duration::from_nanos(self.now);
+        let delay = rate_limiter.when_capped(now, u32::from(counted), back_off_max).max(at_least);
         if delay.is_zero() {
             self.entries[slot as usize].elapsed_delays = elapsed_delays.saturating_add(1);
             return self.make_pending(slot, self.now);

@@ -278,7 +278,9 @@ impl OrphanRecord {
             };
             entry.allow_another_attempt();
             entry.missed.clone_from(&swept.dependents);
-            if swept.is_terminating && entry.has_released {
+            // An orphaning owner releases these itself, when its back-off has ended.
+            let is_orphaning = view.graph.get(uid).is_some_and(Node::is_orphaning);
+            if is_orphaning || swept.is_terminating && entry.has_released {
                 // The owner's operator would replace these after each release. They keep the owner in the record.
                 entry.missed.retain(|dependent| !view.shows_reference(&dependent.uid, uid));
             }

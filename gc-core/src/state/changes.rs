@@ -16,6 +16,11 @@ impl State {
         self.observe_late(seen, effects);
         self.cascades.groups.definitions.observe(seen, seen.being_deleted, &self.graph, self.clock.now());
         self.change(self.clock.received_at(), effects, |graph, effects| graph.observe(seen, effects));
+        if seen.has_orphan_finalizer
+            && let Some(owner) = self.graph.get_by_text(seen.uid).filter(|it| it.is_orphaning())
+        {
+            self.owners.record_orphaned(owner.coordinate(), &owner.version().to_string());
+        }
     }
 
     /// Applies a `DELETED` watch event.
@@ -118,15 +123,8 @@ impl State {
         self.update_owner_cache(since, effects, first);
     }
 
-    /// Records the orphaning and absent owners in `effects[first..]`, and removes the `Absent` effects.
+    /// Records the absent owners in `effects[first..]`, and removes the `Absent` effects.
     fn update_owner_cache(&mut self, since: Duration, effects: &mut Vec<Effect>, first: usize) {
-        for effect in effects.iter().skip(first) {
-            if let Effect::AttemptToOrphan(uid) = effect
-                && let Some(node) = self.graph.get(uid)
-            {
-                self.owners.record_orphaned(node.coordinate(), &node.version().to_string());
-            }
-        }
         for absent in effects.extract_if(first.., |effect| matches!(effect, Effect::Absent(_))) {
             if let Effect::Absent(owner) = absent {
                 let is_namespaced = self.kinds.is_namespaced(&owner.api_version, &owner.kind);

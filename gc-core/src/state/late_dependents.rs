@@ -4,7 +4,6 @@
 //! never cause an attempt of their owner. If the owner waits for a search, they are released last.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use gc_graph::{Effect, Node, Observation, Uid};
 use hashbrown::HashSet;
@@ -13,30 +12,11 @@ use serde::{Deserialize, Serialize};
 use super::State;
 use super::lookup::is_orphaning_in;
 
-/// With the retry that follows it, the longest pause is still shorter than kube-controller-manager's back-off of 1,000 s.
-const RECORDED_PAUSE_MAX: Duration = Duration::from_secs(15 * 60);
-/// Without a record, the next process would not know that the late dependents must stay. So the pause ends before the
-/// owner's back-off of a minute does.
-const UNRECORDED_PAUSE_MAX: Duration = Duration::from_secs(45);
-
 /// The late dependents by their owner. The size is bounded by that of the graph.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct LateDependents {
     /// Has each orphaning owner whose releases have begun.
     of_orphaning: BTreeMap<Uid, BTreeMap<Uid, Arrival>>,
-    /// Has each owner that has stayed after a release of its late dependents.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pauses: BTreeMap<Uid, Pause>,
-}
-
-/// The time in which the late dependents of an owner are released only if that can end its deletion.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-struct Pause {
-    /// The dependents whose releases have failed.
-    failed: Vec<Uid>,
-    began_at: Duration,
-    /// When the owner's first pause began.
-    stuck_since: Duration,
 }
 
 /// How a dependent has got its reference to an owner that is deleted with Orphan.
@@ -68,22 +48,14 @@ impl LateDependents {
         self.of_orphaning.get(owner).and_then(|late| late.get(dependent)) == Some(&Arrival::Created)
     }
 
-    /// Begins a pause, because an operator may replace the released dependents again and again while the `failed` ones
-    /// keep the owner.
-    pub(crate) fn pause(&mut self, owner: &Uid, failed: Vec<Uid>, now: Duration) {
-        let stuck_since = self.pauses.get(owner).map_or(now, |pause| pause.stuck_since);
-        self.pauses.insert(owner.clone(), Pause { failed, began_at: now, stuck_since });
-    }
-
     /// The part on which attempts depend.
     #[cfg(any(test, feature = "fixture"))]
     pub(super) fn print(&self) -> String {
-        format!("late {:?} {:?}\n", self.of_orphaning, self.pauses)
+        format!("late {:?}\n", self.of_orphaning)
     }
 
     pub(super) fn forget(&mut self, owner: &Uid) {
         self.of_orphaning.remove(owner);
-        self.pauses.remove(owner);
     }
 }
 
@@ -93,7 +65,6 @@ impl State {
     pub(super) fn observe_late(&mut self, seen: &Observation<'_>, effects: &mut Vec<Effect>) {
         if !(self.late.of_orphaning.is_empty() || seen.being_deleted && seen.has_orphan_finalizer) {
             let owner = Uid::new(seen.uid);
-            self.late.pauses.remove(&owner);
             for (dependent, arrival) in self.late.of_orphaning.remove(&owner).unwrap_or_default() {
                 if self.needs_release(&owner, arrival) {
                     effects.push(Effect::AttemptToDelete(dependent));
@@ -137,15 +108,10 @@ impl State {
         }
     }
 
-    /// The dependents that have caused the owner's pause. Empty if it has none, or if that is over. A pause lasts as long
-    /// as the owner has been stuck before it.
-    pub(crate) fn paused_by(&self, owner: &Uid) -> &[Uid] {
-        let Some(pause) = self.late.pauses.get(owner) else { return &[] };
-        let is_recorded = self.orphan_record.is_stored(owner);
-        let length_max = if is_recorded { RECORDED_PAUSE_MAX } else { UNRECORDED_PAUSE_MAX };
-        let stuck_for = pause.began_at.saturating_sub(pause.stuck_since);
-        let ends_at = pause.began_at + length_max.min(stuck_for);
-        if self.now() < ends_at { &pause.failed } else { &[] }
+    /// Whether this orphaning owner has got a dependent since its releases began. An operator is then likely to replace
+    /// each dependent that an attempt releases, so the owner should be retried rarely.
+    pub fn has_late_dependents(&self, owner: &Uid) -> bool {
+        self.late.has_any(owner)
     }
 
     /// Whether a late dependent loses its reference while another finalizer keeps the orphaned owner. Otherwise it loses
@@ -168,7 +134,7 @@ impl State {
     /// Always `None`.
     #[cfg(any(test, feature = "fixture"))]
     #[deprecated(note = "late dependents have no deadline")]
-    pub fn next_overdue(&self) -> Option<Duration> {
+    pub fn next_overdue(&self) -> Option<std::time::Duration> {
         None
     }
 
@@ -182,7 +148,6 @@ impl State {
     pub fn prune_late_dependents(&mut self) {
         let graph = &self.graph;
         self.late.of_orphaning.retain(|owner, _| graph.get(owner).is_some_and(Node::is_orphaning));
-        self.late.pauses.retain(|owner, _| self.late.of_orphaning.contains_key(owner));
         for late in self.late.of_orphaning.values_mut() {
             late.retain(|dependent, _| graph.get(dependent).is_some());
         }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use gc_core::api::MetaRef;
 use gc_core::orphan_record::{Owners, RecordEvent, SweepList};
 use gc_core::{ApiResource, Outcome, Why};
-use gc_graph::{OwnerReference, Uid};
+use gc_graph::{Effect, OwnerReference, Uid};
 
 use super::world::World;
 
@@ -143,54 +143,27 @@ fn o1_recorded_owner_releases_what_appears_during_releases() {
     assert_eq!(rounds[1..], [["l1"]]);
 }
 
-/// Runs the releases of one attempt beside an operator that replaces each released dependent. The release of `d` has
-/// `outcome_of_d`. Returns how many others were released.
-fn release_beside_operator(world: &mut World, second: u64, outcome_of_d: &Outcome) -> usize {
-    let now = Duration::from_secs(3_600 + second);
-    world.state.set_now(now);
-    if 0 < world.state.recorded_len() {
-        let renewal = RecordEvent::Written { generation: 1, owners: recorded_owners() };
-        world.state.apply_record_event(&renewal, &mut Vec::new());
-    }
-    let mut attempt = gc_core::OrphanAttempt::new(Uid::new("o"));
-    let mut released = 0;
-    while let gc_core::OrphanStep::Release(releases) = attempt.step(&mut world.state, now, None) {
-        for uid in releases.iter().map(gc_core::ReleaseAttempt::uid) {
-            if *uid == Uid::new("d") {
-                attempt.released(uid, outcome_of_d.clone());
-                continue;
-            }
-            released += 1;
-            world.line(&format!("both cm/{uid} @ns uid={uid} rv=4"));
-            world.line(&format!(
-                "both cm/r{second}-{released} @ns uid=r{second}-{released} rv=3 owners=[cm/o#o]"
-            ));
-        }
-    }
-    released
+#[test]
+fn o2_changes_of_the_owner_keep_its_back_off() {
+    let mut world = recorded(&format!("{ORPHANING}\n#1 403"));
+    world.orphan("o");
+    world.effects();
+    world.line("both cm/o @ns uid=o rv=3 finalizers=[orphan] deleting");
+    assert!(!world.effects().contains("AttemptToOrphan"));
+    world.line("both cm/o @ns uid=o rv=4 finalizers=[x] deleting");
+    world.line("both cm/o @ns uid=o rv=5 finalizers=[x,orphan] deleting");
+    assert!(world.effects().contains("AttemptToOrphan"), "a second deletion");
 }
 
-const WITH_SIBLING: &str = "both cm/s @ns uid=s rv=3 owners=[cm/o#o]";
-
-/// kube-controller-manager releases the sibling's replacement every 1,000 s.
 #[test]
-fn o1_refused_dependent_breeds_siblings_ever_more_slowly() {
-    let mut world = recorded(&format!("{ORPHANING}\n{WITH_SIBLING}"));
-    let refusal = Outcome::Retry("refused".into());
-    let rounds = (0..90).filter(|minute| 0 < release_beside_operator(&mut world, 60 * minute, &refusal));
-    assert_eq!(Vec::from_iter(rounds), [0, 1, 2, 3, 5, 9, 17, 32, 47, 62, 77]);
-
-    let success = Outcome::Forget(Why::ReferencesRemoved(1));
-    assert_eq!(release_beside_operator(&mut world, 60 * 90, &success), 2, "the pause delays no deletion");
-}
-
-/// Each change of the owner causes an attempt, and most operators write its status after they have created a pod.
-#[test]
-fn o1_unrecorded_owner_pauses_for_less_than_a_minute() {
-    let mut world = World::new(&format!("{ORPHANING}\n{WITH_SIBLING}"));
-    let refusal = Outcome::Retry("refused".into());
-    let rounds = (0..240).filter(|second| 0 < release_beside_operator(&mut world, *second, &refusal));
-    assert_eq!(Vec::from_iter(rounds), [0, 1, 2, 4, 8, 16, 32, 64, 109, 154, 199]);
+fn o2_only_late_dependents_need_a_long_back_off() {
+    let mut world = recorded(&format!("{ORPHANING}\n#1 403"));
+    let owner = Uid::new("o");
+    world.orphan("o");
+    assert!(!world.state.has_late_dependents(&owner));
+    world.line("both cm/late @ns uid=l rv=3 owners=[cm/o#o]");
+    world.line("both cm/late @ns uid=l rv=4");
+    assert!(world.state.has_late_dependents(&owner), "its replacement can follow at any time");
 }
 
 fn recorded_owners() -> Owners {
@@ -260,14 +233,32 @@ fn o4_stop_waits_for_no_refused_dependent() {
     world.line("gone cm/o @ns uid=o");
     world.state.set_now(Duration::from_secs(3_600));
 
+    sweep_finds_dependent(&mut world);
+    assert!(!world.state.is_record_settled(), "each sweep gets one attempt");
+    world.orphan("o");
+    assert!(world.state.is_record_settled());
+    assert_eq!(world.state.recorded_len(), 1);
+}
+
+/// Runs a sweep whose lists show `d` with its owner `o`, and returns the effects.
+fn sweep_finds_dependent(world: &mut World) -> Vec<Effect> {
     let mut sweep = world.state.due_sweep().unwrap();
     let resource = ApiResource { namespaced: true, ..ApiResource::new("", "v1", "configmaps", "ConfigMap") };
     let owner_references = &[OwnerReference { uid: "o", ..OwnerReference::default() }];
     let dependent = MetaRef { namespace: "ns", name: "d", uid: "d", owner_references, ..MetaRef::default() };
     sweep.add(&SweepList { resource: resource.into(), namespace: "ns".into() }, &dependent);
-    apply(&mut world, RecordEvent::Swept(Box::new(sweep)));
-    assert!(!world.state.is_record_settled(), "each sweep gets one attempt");
-    world.orphan("o");
-    assert!(world.state.is_record_settled());
-    assert_eq!(world.state.recorded_len(), 1);
+    let mut effects = Vec::new();
+    world.state.apply_record_event(&RecordEvent::Swept(Box::new(sweep)), &mut effects);
+    effects
+}
+
+#[test]
+fn o4_sweep_leaves_known_dependents_to_their_owner() {
+    let mut world = recorded(ORPHANING);
+    world.state.set_now(Duration::from_secs(3_600));
+    assert_eq!(sweep_finds_dependent(&mut world), []);
+
+    world.line("gone cm/o @ns uid=o");
+    world.state.set_now(Duration::from_secs(7_200));
+    assert_eq!(sweep_finds_dependent(&mut world), [Effect::AttemptToOrphan(Uid::new("o"))]);
 }

@@ -231,7 +231,9 @@ impl Model {
         } else if is_changed {
             self.queue_if_waiting(uid, effects);
         }
-        if has(&object, "orphan") {
+        let goes_on_orphaning =
+            known.is_some_and(|known| has(known, "orphan") && known.is_malformed == object.is_malformed);
+        if has(&object, "orphan") && (!goes_on_orphaning || self.listing.contains(&source)) {
             effects.required.push(Effect::AttemptToOrphan(uid.clone()));
         }
     }

@@ -14,11 +14,8 @@ use gc_telemetry::sources::{GraphChanges, Sources};
 use crate::scheduling::Scheduling;
 use crate::settings::Settings;
 
-/// The longest back-off of an object that cannot be deleted, as in client-go.
-const DELETE_BACK_OFF_MAX: Duration = Duration::from_secs(1_000);
-/// The longest back-off of an owner whose dependents cannot be orphaned (O2). It is short, because no watch event
-/// requeues the owner when somebody repairs or deletes such a dependent.
-const ORPHAN_BACK_OFF_MAX: Duration = Duration::from_secs(60);
+/// The longest back-off of an object, as in client-go.
+const BACK_OFF_MAX: Duration = Duration::from_secs(1_000);
 
 /// What the controllers own, and only they change. Pass it to [`run_event_loop`](crate::run_event_loop).
 #[derive(Debug)]
@@ -48,8 +45,8 @@ impl ControllerState {
         let health = Arc::new(Health::new(start));
         let owned = ControllerState {
             state: Arc::new(Mutex::new(State::new(settings.reloadable.options.clone()))),
-            to_delete: queue(DELETE_BACK_OFF_MAX),
-            to_orphan: queue(ORPHAN_BACK_OFF_MAX),
+            to_delete: queue(),
+            to_orphan: queue(),
             namespaces: Queue::default(),
             scheduling: Arc::new(Scheduling::new(settings)),
             start,
@@ -76,10 +73,9 @@ impl ControllerState {
 }
 
 /// Creates a queue with client-go's rate limits for controllers: an exponential back-off per object, and a token bucket
-/// for the whole queue. `back_off_max` caps only the back-off. If it also capped the bucket's delay, a tenant could get
-/// more retries per second by creating more failing objects (F2).
-fn queue(back_off_max: Duration) -> Queue<Uid> {
-    let back_off = Limit::Exponential { base: Duration::from_millis(5), max: back_off_max };
+/// for the whole queue.
+fn queue() -> Queue<Uid> {
+    let back_off = Limit::Exponential { base: Duration::from_millis(5), max: BACK_OFF_MAX };
     let limit = Limit::MaxOf(vec![back_off, Limit::TokenBucket(TokenBucket::per_second(10, 100))]);
     // A watch event can requeue an object before its back-off ends. Such an early retry must not lengthen the back-off,
     // or a tenant could delay the object by causing many events (F2).

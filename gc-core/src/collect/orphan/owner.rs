@@ -51,8 +51,6 @@ impl From<Step> for OrphanStep {
 #[derive(Clone, Debug, Default)]
 pub struct OrphanAttempt {
     uid: Uid,
-    /// Whether the attempt has repeated the failed releases that have caused a pause.
-    has_retried_failed: bool,
     /// Whether the attempt has begun to release the dependents in the graph.
     has_begun: bool,
     /// Dependents in the graph that wait for their release.
@@ -75,8 +73,6 @@ pub struct OrphanAttempt {
     /// The outcome of a failed release, which determines when the owner is retried. If several releases fail,
     /// [`OrphanAttempt::released`] chooses one outcome.
     failure: Option<Outcome>,
-    /// The dependents whose releases have failed.
-    failed: Vec<Uid>,
     /// Removes the finalizer, after the last release.
     removal: Option<PatchAttempt>,
     /// The reply to the read of the owner, saved during the search for dependents.
@@ -107,13 +103,18 @@ impl OrphanAttempt {
         size_of::<OrphanAttempt>() + finalizers.sum::<usize>()
     }
 
+    /// Whether the attempt has tried to release a dependent that appeared during the deletion. An operator may replace
+    /// it at once, so if the attempt fails, the caller should retry with back-off, whatever the outcome says.
+    pub fn has_tried_late_dependents(&self) -> bool {
+        self.has_tried_late
+    }
+
     /// Records the outcome of the release of one dependent.
     pub fn released(&mut self, dependent: &Uid, outcome: Outcome) {
         if matches!(outcome, Outcome::Forget(_)) {
             return;
         }
         self.missed.remove(dependent);
-        self.failed.push(dependent.clone());
         // Retries outrank `WaitForKind`, so that one unserved kind does not delay the other dependents.
         let rank = |outcome: &Outcome| match outcome {
             Outcome::WaitForKind { .. } => (0, Duration::ZERO),
@@ -153,9 +154,6 @@ impl OrphanAttempt {
         }
         if let Some(failure) = self.failure.take() {
             state.orphan_record.count_failed_release(&self.uid);
-            if self.has_tried_late && !self.is_paused() {
-                state.late.pause(&self.uid, std::mem::take(&mut self.failed), state.clock.now());
-            }
             // O2: the finalizer stays until every dependent has been released.
             return self.after_failure(state, failure).into();
         }
@@ -210,9 +208,6 @@ impl OrphanAttempt {
             return stays(&owner, Wait { delay, reason: "it is not in the orphan record yet".into() });
         }
         if !self.has_begun {
-            if let Some(step) = self.retry_failed(state) {
-                return step;
-            }
             self.has_begun = true;
             state.late.begin_releases(&self.uid);
             // No search follows for a recorded owner, and kube-controller-manager does not read the record.
@@ -248,28 +243,10 @@ impl OrphanAttempt {
         (!releases.is_empty()).then_some(OrphanStep::Release(releases))
     }
 
-    /// During a pause, the attempt goes on only if the failed releases succeed now.
-    fn retry_failed(&mut self, state: &State) -> Option<OrphanStep> {
-        if self.has_retried_failed {
-            return None;
-        }
-        let mut failed = state.paused_by(&self.uid).to_vec();
-        failed.retain(|dependent| is_owned(state, dependent, &self.uid) == Some(true));
-        self.to_release = failed.into_iter();
-        let releases = self.next_releases(state);
-        self.has_retried_failed = !releases.is_empty();
-        self.has_retried_failed.then_some(OrphanStep::Release(releases))
-    }
-
-    /// Whether the attempt has only repeated the releases that have caused a pause.
-    fn is_paused(&self) -> bool {
-        self.has_retried_failed && !self.has_begun
-    }
-
     /// After a failed release, the owner may stay until somebody removes its finalizer. The next process
     /// would then delete the late dependents, so they cannot wait for the search.
     fn release_unprotected(&mut self, state: &State) -> Option<OrphanStep> {
-        if self.failure.is_none() || self.has_begun_late || self.is_paused() {
+        if self.failure.is_none() || self.has_begun_late {
             return None;
         }
         self.has_begun_late = true;

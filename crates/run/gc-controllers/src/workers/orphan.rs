@@ -21,6 +21,15 @@ use crate::searches::Owner;
 const SEARCH_DELAY: Duration = Duration::from_secs(1);
 /// An orphaning owner is requeued when the search for its dependents ends, or after this timeout.
 const SEARCH_TIME_MAX: Duration = Duration::from_secs(60);
+/// The longest back-off of an owner without late dependents (O2). It is short, because no watch event requeues the owner
+/// when an outage ends, or when admission allows a release again.
+const BACK_OFF_MAX: Duration = Duration::from_secs(60);
+
+/// The longest back-off of this owner. Beside an operator, each retry causes new objects, so the back-off grows like that
+/// of kube-controller-manager.
+pub(super) fn back_off_max(shared: &Shared, owner: &Uid) -> Duration {
+    if shared.state().has_late_dependents(owner) { Duration::MAX } else { BACK_OFF_MAX }
+}
 
 /// Runs or resumes one attempt. Returns `None` if the program stops first.
 pub(super) fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
@@ -65,11 +74,11 @@ fn run_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
         let step = shared.step_and_record_if(is_recorded, recorded, reply.take(), step);
         recorded = AttemptStep::next(id());
         match step {
-            OrphanStep::Done(outcome) => return Some(outcome),
+            OrphanStep::Done(outcome) => return Some(with_back_off(&attempt, outcome)),
             _ if shared.context.is_stopping() => return None,
             OrphanStep::Call(request) => match send_for_owner(shared, uid, &request) {
                 Ok(answer) => reply = Some(answer),
-                Err(not_sent) => return Some(not_sent.outcome(&request)),
+                Err(not_sent) => return Some(with_back_off(&attempt, not_sent.outcome(&request))),
             },
             // A dry run removes no finalizer, so it needs no proof that the watches have missed no dependent.
             OrphanStep::Search(_) if shared.context.writer.is_none() => {
@@ -90,6 +99,14 @@ fn run_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
                 }
             }
         }
+    }
+}
+
+/// With a fixed delay, such as that of a 429, an operator would go on replacing late dependents at a fixed rate.
+fn with_back_off(attempt: &OrphanAttempt, outcome: Outcome) -> Outcome {
+    match outcome {
+        Outcome::RetryAfter(_, reason) if attempt.has_tried_late_dependents() => Outcome::Retry(reason),
+        outcome => outcome,
     }
 }
 

@@ -6,20 +6,26 @@ use std::time::Duration;
 
 use gc_core::Outcome;
 use gc_graph::Uid;
-use gc_queue::Queue;
 use gc_telemetry::failures::FAILURES_MIN;
 use gc_threads::{ThreadError, lock};
 use log::{debug, trace, warn};
 
 use super::advice::with_account_advice;
 use super::delete::attempt_to_delete;
-use super::orphan::attempt_to_orphan;
+use super::orphan::{self, attempt_to_orphan};
 use super::queues::queue_deletes;
 use super::shared::Shared;
 
 /// Additional workers for each queue. The requests of one resource can occupy `--concurrent-gc-syncs` workers. If that
 /// resource stops responding, the spare workers still serve the other resources (F1).
 const SPARE_WORKERS: usize = 2;
+
+/// What a worker does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Job {
+    Delete,
+    Orphan,
+}
 
 /// The workers of both queues.
 #[derive(Debug)]
@@ -62,19 +68,20 @@ fn start_missing(
 ) -> Result<(), ThreadError> {
     for i in workers.len()..wanted {
         let (queue, body): (_, fn(&Shared)) = match i % 2 {
-            0 => ("delete", |shared| work(shared, &shared.to_delete, attempt_to_delete)),
-            _ => ("orphan", |shared| {
-                work(shared, &shared.to_orphan, |shared, uid, _| attempt_to_orphan(shared, uid));
-            }),
+            0 => ("delete", |shared| work(shared, Job::Delete)),
+            _ => ("orphan", |shared| work(shared, Job::Orphan)),
         };
         workers.push(spawn(&format!("{queue}-{}", i / 2), body)?);
     }
     Ok(())
 }
 
-/// The worker loop. `attempt` returns `None` if the program stops before there is an outcome. It sets its last
-/// parameter to [`gc_core::DeleteAttempt::polls_owner`].
-fn work(shared: &Shared, queue: &Queue<Uid>, attempt: fn(&Shared, &Uid, &mut bool) -> Option<Outcome>) {
+/// The worker loop.
+fn work(shared: &Shared, job: Job) {
+    let queue = match job {
+        Job::Delete => &shared.to_delete,
+        Job::Orphan => &shared.to_orphan,
+    };
     // The event loop starts the workers while collection is still paused.
     shared.pause.wait();
     shared.context.run_worker(queue, |item| {
@@ -87,7 +94,11 @@ fn work(shared: &Shared, queue: &Queue<Uid>, attempt: fn(&Shared, &Uid, &mut boo
             return item.finish_ok();
         }
         let mut polls_owner = false;
-        let outcome = match attempt(shared, &item, &mut polls_owner) {
+        let outcome = match job {
+            Job::Delete => attempt_to_delete(shared, &item, &mut polls_owner),
+            Job::Orphan => attempt_to_orphan(shared, &item),
+        };
+        let outcome = match outcome {
             Some(Outcome::Retry(reason)) => Outcome::Retry(with_account_advice(&reason)),
             Some(outcome) => outcome,
             None => return,
@@ -106,7 +117,11 @@ fn work(shared: &Shared, queue: &Queue<Uid>, attempt: fn(&Shared, &Uid, &mut boo
         match outcome {
             Outcome::Retry(reason) => {
                 shared.failures.record(&item, attempts, Some(&reason));
-                item.retry();
+                let back_off_max = match job {
+                    Job::Delete => Duration::MAX,
+                    Job::Orphan => orphan::back_off_max(shared, &item),
+                };
+                item.retry_capped(back_off_max);
             }
             // Do not clear the last error from the status page: the object is only postponed, and may fail again.
             Outcome::RetryAfter(delay, _) => item.requeue_after(delay),
