@@ -81,10 +81,10 @@ pub struct Flags {
     #[arg(long, value_name = "NAME", help_heading = "API server", value_parser = values::context_name)]
     pub(crate) context: Option<String>,
 
-    /// How many objects are processed at the same time, 1 to 1000.
+    /// How many objects of a kind and namespace are deleted at once, 1 to 1000.
     ///
-    /// This is the number of workers that delete objects, and also of those that orphan dependents. With more workers,
-    /// large deletions take less time, but the load on the API server is higher.
+    /// Other kinds and namespaces can add as many requests again. With a higher number, large deletions take less time,
+    /// but the load on the API server is higher.
     #[arg(long, value_name = "N", help_heading = "Garbage collection", default_value = "20", allow_negative_numbers = true, value_parser = values::workers)]
     pub concurrent_gc_syncs: usize,
 

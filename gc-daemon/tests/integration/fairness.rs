@@ -324,3 +324,31 @@ fn f2_owners_without_a_slot_are_not_forgotten() {
     assert_eq!(world.show().matches("secret/dependent").count(), 40);
     assert!(!world.show().contains("owners="));
 }
+
+/// The first answers take longer than a read may. The other objects must neither fail nor be tried again and again.
+#[test]
+fn f1_objects_wait_quietly_for_slow_deletes() {
+    let dependents = String::from_iter((0..100).map(|n| format!("\nsecret/s-{n} @ns owners=[cm/owner]")));
+    let world = World::new(&format!("cm/owner @ns{dependents}"));
+    world.fault(delay("*/secrets/*", 3_000).for_method(Method::Delete).times(20));
+    world.delete("cm/owner @ns", "Background");
+    world.becomes(&[]);
+    world.settle();
+    assert_eq!(world.count_where(|it| it.method == Method::Delete), 100);
+    assert_eq!(world.daemon.metric("gc_requests_total{verb=\"DELETE\",code=\"200\"}"), Some(100.0));
+    let adds = world.queue_metric("attempt_to_delete", "adds_total");
+    assert!(adds < 400.0, "{adds} attempts");
+}
+
+#[test]
+fn f1_hanging_deletes_leave_places_for_others() {
+    let dependents = String::from_iter((0..100).map(|n| format!("\ncm/d-{n} @ns owners=[cm/owner]")));
+    let others = "cm/owner @others\ncm/dependent @others owners=[cm/owner]";
+    let world = World::new(&format!("cm/owner @ns{dependents}\n{others}"));
+    world.fault(FaultRule::new("*/ns/configmaps/*", NEVER).for_method(Method::Delete));
+    world.delete("cm/owner @ns", "Background");
+    world.until("deletes hang", |world| 20 <= world.count_where(|it| it.method == Method::Delete));
+    world.delete("cm/owner @others", "Background");
+    others_are_collected(&world);
+    assert_eq!(world.count_where(|it| it.method == Method::Delete), 21);
+}

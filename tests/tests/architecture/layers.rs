@@ -125,12 +125,10 @@ fn no_decision_depends_on_a_report() {
 }
 
 /// Whether an item of another crate schedules work or reports it. The sender of a request may name how the request has
-/// ended, who waits for it, and how long.
+/// ended, and who waits for it.
 fn schedules_or_reports(path: &[String]) -> bool {
     match path.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-        ["gc_fair", "RequestEnd" | "LATE_AFTER" | "Waiter", ..] | ["gc_core", "journal", "Reason", ..] => {
-            false
-        }
+        ["gc_fair", "RequestEnd" | "Waiter", ..] | ["gc_core", "journal", "Reason", ..] => false,
         ["gc_fair" | "gc_queue" | "gc_telemetry" | "gc_threads" | "log", ..] => true,
         ["gc_core", "journal" | "recording" | "explain", ..] => true,
         _ => false,

@@ -7,20 +7,18 @@ use gc_api::{ApiResource, Target};
 use hashbrown::{HashMap, HashSet};
 
 use crate::postponed::Postponed;
-use crate::slow_writes::{SlowWrites, Waiter};
 
 /// A request counts as late after this time. API servers answer within milliseconds, but a webhook that does not
 /// respond delays each request by ten seconds or more.
 pub const LATE_AFTER: Duration = Duration::from_millis(500);
-/// The request timeout for a resource that has not been slow recently. It is short, because each request blocks a
-/// worker, and many resources can stop answering at once. This value also caps each sample in a namespace's average
-/// response time.
+/// The timeout of a read of a resource that has not been slow recently. It is short, because each read blocks a worker,
+/// and many resources can stop answering at once.
 const TIMEOUT_MIN: Duration = Duration::from_secs(2);
 /// The request timeout is the duration of the slowest recent request times this factor, so that requests to a slow
 /// resource can still succeed.
 const TIMEOUT_FACTOR: u32 = 4;
 /// How long a slow request is remembered. During this time, it can raise the timeout of its resource and make its
-/// namespace or object count as slow.
+/// object count as slow.
 const SLOWNESS_LASTS: Duration = Duration::from_secs(60);
 /// After each answer, a resource counts as healthy for this long, and its requests may occupy all workers.
 const TRUSTED_FOR: Duration = Duration::from_secs(1);
@@ -42,19 +40,17 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 /// The maximum number of circuits (one per resource), which no real cluster reaches. Tenants cannot add circuits,
 /// because requests only go to resources that discovery returns.
 const CIRCUITS_MAX: usize = 10_000;
-/// The maximum number of namespaces in [`Circuit::unanswered`] and [`CircuitBreaker::response_times`]. A full map is
-/// cleared, after which all namespaces count as healthy again.
+/// The maximum number of namespaces in [`Circuit::unanswered`]. A full map is cleared, after which all namespaces count
+/// as healthy again.
 const NAMESPACES_MAX: usize = 10_000;
 /// The maximum number of names in [`SlowObjects`]. A full set is cleared.
 const SLOW_OBJECTS_MAX: usize = 1_000;
 /// An entry in [`Circuit::waiting`] expires if its namespace does not call `admit` again within this time.
 const WAITS_FOR: Duration = Duration::from_millis(200);
-/// A namespace counts as slow if its average response time exceeds this.
-const SLOW_AFTER: Duration = Duration::from_millis(750);
 
 /// Decides whether a request may be sent, based on how its resource has responded recently.
 ///
-/// | The resource | Requests in flight |
+/// | The resource | Reads in flight |
 /// |---|---|
 /// | is healthy: it has answered within the last second | as many as there are workers |
 /// | has not answered within the last second, but is not broken | half of the free workers |
@@ -70,11 +66,8 @@ const SLOW_AFTER: Duration = Duration::from_millis(750);
 /// If a resource has the maximum number of requests in flight, the waiting namespace with the fewest requests in flight
 /// sends the next one.
 ///
-/// A tenant can also create objects that the API server needs seconds to change. Therefore, all slow namespaces
-/// together may use half of the workers, or three quarters while one of them has less than its fair share. The
-/// limit is not per namespace, because all namespaces are slow when the API server is overloaded.
-///
-/// These rules do not apply to writes that are known to be slow; see [`CircuitBreaker::admit_slow_write`].
+/// A write can wait for a webhook, which says nothing about its resource. So only failures and a 429 postpone writes;
+/// see [`CircuitBreaker::admit_write`].
 ///
 /// The caller starts at least two more threads than `workers`, so that spare threads remain if a resource hangs while
 /// it occupies all workers. If many resources hang at once, one thread is reserved for healthy resources.
@@ -97,9 +90,6 @@ const SLOW_AFTER: Duration = Duration::from_millis(750);
 #[derive(Clone, Debug)]
 pub struct CircuitBreaker {
     circuits: HashMap<Arc<ApiResource>, Circuit>,
-    /// The average response time by namespace. Namespaces whose average is far below [`SLOW_AFTER`] have no entry.
-    response_times: HashMap<String, ResponseTime>,
-    slow_writes: SlowWrites,
     workers: usize,
 }
 
@@ -119,6 +109,15 @@ pub enum Admission {
         /// Whether to log a warning that the resource is broken. True at most once per minute for each resource.
         should_warn: bool,
     },
+}
+
+/// Who waits for the answer to a write.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Waiter {
+    /// A worker, which other objects need too.
+    Worker,
+    /// A thread that the caller has taken from the share of the namespace, so that no other namespace waits for it.
+    OwnThread,
 }
 
 /// How a request ended.
@@ -183,24 +182,10 @@ struct SlowObjects {
     postponed: Postponed,
 }
 
-/// The average response time of one namespace's requests.
-#[derive(Clone, Debug, Default)]
-struct ResponseTime {
-    average: Duration,
-    /// When the last request ended.
-    ended_at: Duration,
-    postponed: Postponed,
-}
-
 impl CircuitBreaker {
     /// Creates a circuit breaker for this number of workers.
     pub fn new(workers: usize) -> CircuitBreaker {
-        CircuitBreaker {
-            circuits: HashMap::new(),
-            response_times: HashMap::new(),
-            slow_writes: SlowWrites::default(),
-            workers: workers.max(1),
-        }
+        CircuitBreaker { circuits: HashMap::new(), workers: workers.max(1) }
     }
 
     /// Like [`CircuitBreaker::admit`], for a read. Report its result with [`CircuitBreaker::finish_read`].
@@ -218,73 +203,35 @@ impl CircuitBreaker {
         admission
     }
 
-    /// Decides for a write that may take [`SLOW_WRITE_TIMEOUT`](crate::SLOW_WRITE_TIMEOUT). A write on its own thread
-    /// always may, except after a 429. Those of workers may if the last write to the resource was slow in some
-    /// namespace, until one of their own namespace fails. They share three quarters of the workers.
-    /// Report the result with [`CircuitBreaker::finish_slow_write`].
+    /// Decides whether a write may be sent. It never returns [`Admission::Wait`]: [`WritePlaces`](crate::WritePlaces)
+    /// limits the writes in flight. Report the result with [`CircuitBreaker::finish_write`].
     ///
-    /// For `None`, use [`CircuitBreaker::admit`] and [`CircuitBreaker::finish_write`].
-    pub fn admit_slow_write(&mut self, target: &Target, waiter: Waiter, now: Duration) -> Option<Admission> {
+    /// All writes wait after a 429. Those of workers also wait, except for probes, while their resource is broken and
+    /// their own namespace has failed. Otherwise all objects of a large cascade would fail, and get a long back-off.
+    pub fn admit_write(&mut self, target: &Target, waiter: Waiter, now: Duration) -> Admission {
+        let is_busy = self.is_busy(target, now);
         let circuit = self.circuit(&target.resource);
-        if now < circuit.busy_until {
-            return None;
+        let own = circuit.unanswered.get(&target.namespace);
+        let has_failed = own.is_some_and(|it| it.has_failed && now < it.at + NAMESPACE_PROBE_INTERVAL);
+        let is_failing = waiter == Waiter::Worker && circuit.broken_since.is_some() && has_failed;
+        if is_busy || is_failing && now < circuit.probe_at {
+            let (delay, should_warn) = circuit.postpone(now);
+            return Admission::Postpone { delay, should_warn };
         }
-        if waiter == Waiter::OwnThread {
-            return Some(Admission::Send);
+        if is_failing {
+            circuit.probe_at = now + PROBE_INTERVAL;
         }
-        let has_failed = circuit.has_failed_in(&target.namespace);
-        let is_expected = self.slow_writes.is_expected(target, now);
-        // A webhook usually applies to many namespaces, and each would otherwise have to time out first.
-        let is_possible = !has_failed && self.slow_writes.is_expected_of(&target.resource, now);
-        if !is_expected && !is_possible {
-            return None;
-        }
-        let free = self.workers.saturating_sub(self.untrusted_requests(now));
-        if self.slow_writes.take_worker(&target.namespace, free) {
-            return Some(Admission::Send);
-        }
-        // A namespace that may be healthy does not wait for a place, but tries with a short timeout.
-        let postponed = self.slow_writes.postponed(target).filter(|_| is_expected)?;
-        Some(postpone_quietly(postponed, now))
+        Admission::Send
     }
 
-    /// Whether the last write to any resource in this namespace was slow, and the next is worth the wait.
-    pub fn has_slow_writes(&self, namespace: &str, now: Duration) -> bool {
-        self.slow_writes.is_expected_in(namespace, now)
-    }
-
-    /// Like [`CircuitBreaker::finish`], for a write.
+    /// Like [`CircuitBreaker::finish`], for a write. Its duration does not lengthen the timeout of reads.
     pub fn finish_write(&mut self, target: &Target, sent_at: Duration, now: Duration, end: RequestEnd) {
-        if end != RequestEnd::NotSent {
-            self.slow_writes.observe(target, now.saturating_sub(sent_at), now);
-        }
-        match end {
-            RequestEnd::Answered => self.slow_writes.set_failing(target, false),
-            RequestEnd::Busy(_) => self.slow_writes.set_failing(target, true),
-            // The timeout may have been too short.
-            RequestEnd::Failed | RequestEnd::NotSent => {}
-        }
-        self.finish(target, sent_at, now, end);
+        self.circuit(&target.resource).finish(&target.namespace, sent_at, now, end);
     }
 
-    /// Records the result of a write that [`CircuitBreaker::admit_slow_write`] has admitted.
-    pub fn finish_slow_write(
-        &mut self,
-        target: &Target,
-        waiter: Waiter,
-        sent_at: Duration,
-        now: Duration,
-        end: RequestEnd,
-    ) {
-        if waiter == Waiter::OwnThread {
-            // It has occupied no worker, so it must not make the other requests of its namespace count as slow.
-            return self.circuit(&target.resource).finish(&target.namespace, sent_at, now, end);
-        }
-        self.slow_writes.release_worker(&target.namespace);
-        self.finish_write(target, sent_at, now, end);
-        if end == RequestEnd::Failed {
-            self.slow_writes.set_failing(target, true);
-        }
+    /// Whether the delay of a 429 still lasts.
+    pub(crate) fn is_busy(&self, target: &Target, now: Duration) -> bool {
+        self.circuits.get(&target.resource).is_some_and(|circuit| now < circuit.busy_until)
     }
 
     /// The number of requests in flight to resources that are not healthy.
@@ -300,17 +247,10 @@ impl CircuitBreaker {
 
     /// Decides whether a request for `target` may be sent now.
     pub fn admit(&mut self, target: &Target, now: Duration) -> Admission {
-        let workers = self.workers.saturating_sub(self.slow_writes.occupied_workers()).max(1);
+        let workers = self.workers;
         let namespace = target.namespace.as_str();
         let is_broken =
             self.circuits.get(&target.resource).is_some_and(|circuit| circuit.is_broken_for(namespace, now));
-        if !is_broken
-            && self.is_slow(namespace, now)
-            && !self.may_slow_namespace_send(namespace, now)
-            && let Some(slow) = self.response_times.get_mut(namespace)
-        {
-            return postpone_quietly(&mut slow.postponed, now);
-        }
         let occupied = self.untrusted_requests(now);
         let free = workers.saturating_sub(occupied);
         let circuit = self.circuit(&target.resource);
@@ -362,19 +302,10 @@ impl CircuitBreaker {
         })
     }
 
-    /// The timeout of a request that is sent now.
+    /// The timeout of a read that is sent now.
     pub fn response_timeout(&self, resource: &ApiResource, now: Duration) -> Duration {
         let slowest = self.circuits.get(resource).map_or(Duration::ZERO, |circuit| circuit.slowest(now));
         slowest.saturating_mul(TIMEOUT_FACTOR).max(TIMEOUT_MIN)
-    }
-
-    /// The timeout of a write that [`CircuitBreaker::admit`] has admitted. Such writes can occupy all workers, so the
-    /// timeout grows only for a namespace whose own writes were slow.
-    pub fn write_timeout(&self, target: &Target, now: Duration) -> Duration {
-        match self.slow_writes.has_occurred(target, now) {
-            true => self.response_timeout(&target.resource, now),
-            false => TIMEOUT_MIN,
-        }
     }
 
     /// Postpones an item that was waiting for the result of another worker's request to `resource`. Call this when that
@@ -406,16 +337,15 @@ impl CircuitBreaker {
     pub fn finish(&mut self, target: &Target, sent_at: Duration, now: Duration, end: RequestEnd) {
         let Some(circuit) = self.circuits.get_mut(&target.resource) else { return };
         circuit.finish(&target.namespace, sent_at, now, end);
-        if end != RequestEnd::NotSent {
-            self.add_response_time(&target.namespace, now.saturating_sub(sent_at), now);
+        let took = now.saturating_sub(sent_at);
+        if LATE_AFTER <= took && end != RequestEnd::NotSent {
+            circuit.slowest = Some((took.max(circuit.slowest(now)), now));
         }
     }
 
     /// Clears all state except the requests in flight. Call this when a different API server may be responding, for
     /// example after a lost connection.
     pub fn reset(&mut self) {
-        self.response_times.clear();
-        self.slow_writes.reset();
         for circuit in self.circuits.values_mut() {
             *circuit = Circuit { in_flight: std::mem::take(&mut circuit.in_flight), ..Circuit::default() };
         }
@@ -442,41 +372,6 @@ impl CircuitBreaker {
     pub fn recently_broken_len(&self, now: Duration, age_max: Duration) -> usize {
         let has_failed = |it: &Circuit| it.broken_since.is_some_and(|at| now.saturating_sub(at) <= age_max);
         self.circuits.values().filter(|it| has_failed(it) || it.has_late_request(now)).count()
-    }
-
-    fn is_slow(&self, namespace: &str, now: Duration) -> bool {
-        self.response_times.get(namespace).is_some_and(|slow| {
-            SLOW_AFTER < slow.average && now.saturating_sub(slow.ended_at) < SLOWNESS_LASTS
-        })
-    }
-
-    fn may_slow_namespace_send(&self, namespace: &str, now: Duration) -> bool {
-        let in_flight = self.circuits.values().flat_map(|circuit| &circuit.in_flight);
-        let mut slow: Vec<&str> =
-            in_flight.map(|(_, it)| it.as_str()).filter(|it| self.is_slow(it, now)).collect();
-        let (total, own) = (slow.len(), slow.iter().filter(|it| **it == namespace).count());
-        slow.sort_unstable();
-        slow.dedup();
-        let namespaces = slow.len() + usize::from(own == 0);
-        let places = (self.workers / 2).max(1);
-        // A namespace below its fair share need not wait for namespaces that exceed their share.
-        let is_below_share = own < (places / namespaces).max(1) && total < self.workers * 3 / 4;
-        total < places || is_below_share
-    }
-
-    fn add_response_time(&mut self, namespace: &str, took: Duration, now: Duration) {
-        let average = self.response_times.get(namespace).map_or(Duration::ZERO, |slow| slow.average);
-        // A moving average. Samples are capped, so that one outlier does not make a namespace slow.
-        let average = (average * 7 + took.min(TIMEOUT_MIN)) / 8;
-        if average <= SLOW_AFTER / 8 {
-            self.response_times.remove(namespace);
-            return;
-        }
-        if NAMESPACES_MAX <= self.response_times.len() {
-            self.response_times.clear();
-        }
-        let slow = self.response_times.entry_ref(namespace).or_default();
-        (slow.average, slow.ended_at) = (average, now);
     }
 
     fn circuit(&mut self, resource: &Arc<ApiResource>) -> &mut Circuit {
@@ -589,11 +484,7 @@ impl Circuit {
         if let Some(place) = self.in_flight.iter().position(|(at, it)| *at == sent_at && it == namespace) {
             self.in_flight.remove(place);
         }
-        let took = now.saturating_sub(sent_at);
-        let is_late = LATE_AFTER <= took;
-        if is_late && end != RequestEnd::NotSent {
-            self.slowest = Some((took.max(self.slowest(now)), now));
-        }
+        let is_late = LATE_AFTER <= now.saturating_sub(sent_at);
         if let RequestEnd::Failed | RequestEnd::Busy(_) = end {
             self.add_unanswered(namespace, now, true);
         }

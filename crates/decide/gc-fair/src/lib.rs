@@ -2,21 +2,24 @@
 #![doc = include_str!("../README.md")]
 
 mod breaker;
+mod deprecated;
 mod limits;
 pub mod memory;
 mod postponed;
 mod searches;
 mod shares;
 mod slots;
-mod slow_writes;
+mod write_places;
 
-pub use breaker::{Admission, CircuitBreaker, LATE_AFTER, RequestEnd};
+pub use breaker::{Admission, CircuitBreaker, LATE_AFTER, RequestEnd, Waiter};
+#[allow(deprecated)]
+pub use deprecated::SLOW_WRITE_TIMEOUT;
 pub use limits::Class;
 pub use postponed::Postponed;
 pub use searches::{Search, SearchSchedule, SearchStatus};
 pub use shares::Shares;
 pub use slots::{Slot, Slots};
-pub use slow_writes::{SLOW_WRITE_TIMEOUT, Waiter};
+pub use write_places::{WRITE_TIMEOUT, WritePlaces};
 
 /// Groups of at least this many similar holds or volumes are listed last, so that they do not hide the others.
 pub const BACKLOG_MIN: usize = 5;

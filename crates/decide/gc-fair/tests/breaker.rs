@@ -248,58 +248,6 @@ fn f1_a_slow_resource_may_use_all_workers() {
     assert_eq!(send_all(&mut breaker, &pods, ms(800)), WORKERS);
 }
 
-/// The API server can take seconds to change an object, and a tenant can create many such objects. Their requests must
-/// not occupy all workers.
-#[test]
-fn f2_slow_objects_leave_workers_to_other_namespaces() {
-    let mut breaker = CircuitBreaker::new(WORKERS);
-    let at = |namespace: &str, kind| Target { namespace: namespace.into(), ..resource(kind) };
-    let (hostile, other) = (at("hostile", "pods"), at("other", "pods"));
-    let answer_other = |breaker: &mut CircuitBreaker, now| {
-        assert_eq!(breaker.admit(&other, now), Admission::Send);
-        answer(breaker, &other, now, now + ms(1));
-    };
-    answer_other(&mut breaker, ms(0));
-    let mut occupied = send_all(&mut breaker, &hostile, ms(1));
-    assert_eq!(occupied, WORKERS, "nobody knows yet that they are slow");
-    for second in 1..10 {
-        let now = ms(1 + second * 1_000);
-        (0..occupied).for_each(|_| answer(&mut breaker, &hostile, now - ms(1_000), now));
-        occupied = send_all(&mut breaker, &hostile, now);
-        assert_eq!(occupied, WORKERS / 2);
-        answer_other(&mut breaker, now + ms(1));
-    }
-}
-
-/// An overloaded API server is slow for everybody. A namespace with few objects must not wait for one with thousands.
-#[test]
-fn f2_slow_namespaces_share_their_workers() {
-    let mut breaker = CircuitBreaker::new(WORKERS);
-    let at = |namespace: &str| Target { namespace: namespace.into(), ..resource("pods") };
-    let mut in_flight = [0, 0];
-    for second in 0..20 {
-        let now = ms(second * 1_000);
-        for (namespace, in_flight) in ["large", "small"].into_iter().zip(&mut in_flight) {
-            (0..*in_flight).for_each(|_| answer(&mut breaker, &at(namespace), now - ms(1_000), now));
-            *in_flight = send_all(&mut breaker, &at(namespace), now);
-        }
-    }
-    assert_eq!(in_flight, [5, 5]);
-}
-
-/// A latency of 300 ms must not throttle a namespace, because the cause may be an API server that is slow for
-/// everybody.
-#[test]
-fn f2_moderately_slow_namespace_may_use_all_workers() {
-    let (mut breaker, pods) = (CircuitBreaker::new(WORKERS), resource("pods"));
-    breaker.admit(&pods, ms(0));
-    answer(&mut breaker, &pods, ms(0), ms(300));
-    for round in 1..30 {
-        assert_eq!(send_all(&mut breaker, &pods, ms(round * 300)), WORKERS);
-        (0..WORKERS).for_each(|_| answer(&mut breaker, &pods, ms(round * 300), ms((round + 1) * 300)));
-    }
-}
-
 #[test]
 fn f2_retry_delay_is_limited_for_many_objects() {
     let (mut breaker, pods) = (CircuitBreaker::new(WORKERS), resource("pods"));
@@ -429,17 +377,6 @@ fn f1_request_counts_until_its_own_end() {
 }
 
 #[test]
-fn f2_slow_namespaces_leave_a_quarter_of_workers() {
-    let (mut breaker, pods) = (CircuitBreaker::new(WORKERS), resource("pods"));
-    let slow = ["a", "b", "c"].map(|it| in_namespace(&pods, it));
-    breaker.admit(&slow[0], ms(0));
-    slow.iter().cycle().take(24).for_each(|it| answer(&mut breaker, it, ms(0), ms(2_000)));
-    answer(&mut breaker, &pods, ms(61_998), ms(61_999));
-    assert_eq!(send_all(&mut breaker.clone(), &slow[0], ms(62_000)), WORKERS, "it was slow a minute ago");
-    assert_eq!(slow.map(|it| send_all(&mut breaker, &it, ms(61_999))), [10, 5, 0]);
-}
-
-#[test]
 fn f3_full_breaker_keeps_only_resources_in_flight() {
     let (mut breaker, hanging, busy) = (CircuitBreaker::new(WORKERS), resource("hanging"), resource("busy"));
     breaker.admit(&hanging, ms(0));
@@ -451,81 +388,61 @@ fn f3_full_breaker_keeps_only_resources_in_flight() {
     assert_eq!((breaker.admit(&busy, ms(1_001)), breaker.broken_len(ms(1_001))), (Admission::Send, 1));
 }
 
-/// A breaker whose only write has timed out after 2 s.
-fn after_a_timeout(target: &Target) -> CircuitBreaker {
+#[test]
+fn f1_slow_writes_restrict_nothing() {
     let mut breaker = CircuitBreaker::new(WORKERS);
-    assert_eq!(breaker.admit_slow_write(target, Waiter::Worker, ms(0)), None);
-    breaker.admit(target, ms(0));
-    breaker.finish_write(target, ms(0), ms(2_000), RequestEnd::Failed);
-    breaker
-}
-
-fn send_slow_writes(breaker: &mut CircuitBreaker, target: &Target, now: Duration) -> usize {
-    (0..100)
-        .take_while(|_| breaker.admit_slow_write(target, Waiter::Worker, now) == Some(Admission::Send))
-        .count()
+    let pods = resource("pods");
+    for round in 0..3 {
+        let now = ms(round * 20_000);
+        assert_eq!(breaker.admit_write(&pods, Waiter::Worker, now), Admission::Send);
+        assert_eq!(breaker.broken_len(now + ms(19_000)), 0);
+        breaker.finish_write(&pods, now, now + ms(20_000), RequestEnd::Answered);
+    }
+    assert_eq!(breaker.response_timeout(&pods.resource, ms(60_000)), ms(2_000));
+    assert_eq!(send_all(&mut breaker, &pods, ms(60_000)), WORKERS);
 }
 
 #[test]
-fn f1_slow_writes_leave_a_quarter_of_workers() {
+fn f1_failing_writes_restrict_only_their_namespace() {
+    let mut breaker = CircuitBreaker::new(WORKERS);
     let pods = resource("pods");
-    let mut breaker = after_a_timeout(&pods);
-    assert_eq!(send_slow_writes(&mut breaker, &pods, ms(2_000)), 15);
-    assert_eq!(breaker.admit_slow_write(&pods, Waiter::OwnThread, ms(2_000)), Some(Admission::Send));
+    breaker.finish_write(&pods, ms(0), ms(10_000), RequestEnd::Failed);
+    assert_eq!(delay(breaker.admit_write(&pods, Waiter::Worker, ms(10_000))), ms(1_000));
+    assert_eq!(breaker.admit_write(&pods, Waiter::OwnThread, ms(10_000)), Admission::Send);
+    assert_eq!(
+        breaker.admit_write(&in_namespace(&pods, "other"), Waiter::Worker, ms(10_000)),
+        Admission::Send
+    );
 
-    let other = in_namespace(&pods, "other");
-    assert_eq!(breaker.admit(&other, ms(9_000)), Admission::Send);
-    answer(&mut breaker, &other, ms(9_000), ms(9_001));
-    assert_eq!(send_all(&mut breaker.clone(), &other, ms(9_001)), 5);
-
-    breaker.finish_slow_write(&pods, Waiter::Worker, ms(2_000), ms(12_000), RequestEnd::Answered);
-    assert_eq!(send_slow_writes(&mut breaker, &pods, ms(12_000)), 1);
-    assert_eq!(breaker.broken_len(ms(20_000)), 0);
+    assert_eq!(breaker.admit_write(&pods, Waiter::Worker, ms(11_000)), Admission::Send, "a probe");
+    assert_eq!(delay(breaker.admit_write(&pods, Waiter::Worker, ms(11_000))), ms(1_000));
+    breaker.finish_write(&pods, ms(11_000), ms(11_001), RequestEnd::Answered);
+    assert_eq!(breaker.admit_write(&pods, Waiter::Worker, ms(11_001)), Admission::Send);
 }
 
 #[test]
-fn f1_failure_or_fast_answer_ends_slow_writes() {
-    let pods = resource("pods");
-    for (now, end) in
-        [(12_000, RequestEnd::Failed), (12_000, RequestEnd::Busy(ms(1))), (2_010, RequestEnd::Answered)]
-    {
-        let mut breaker = after_a_timeout(&pods);
-        breaker.admit_slow_write(&pods, Waiter::Worker, ms(2_000));
-        breaker.finish_slow_write(&pods, Waiter::Worker, ms(2_000), ms(now), end);
-        assert_eq!(breaker.admit_slow_write(&pods, Waiter::Worker, ms(13_000)), None, "{end:?}");
-        breaker.finish_write(&pods, ms(13_000), ms(23_000), RequestEnd::Answered);
-        assert!(breaker.has_slow_writes("ns", ms(23_000)));
-        assert!(!breaker.has_slow_writes("ns", ms(83_000)));
+fn f1_all_writes_wait_after_a_429() {
+    for waiter in [Waiter::Worker, Waiter::OwnThread] {
+        let mut breaker = CircuitBreaker::new(WORKERS);
+        let pods = resource("pods");
+        breaker.finish_write(&in_namespace(&pods, "other"), ms(0), ms(0), RequestEnd::Busy(ms(3_000)));
+        assert_eq!(delay(breaker.admit_write(&pods, waiter, ms(1_000))), ms(2_000));
+        assert_eq!(breaker.admit_write(&pods, waiter, ms(3_000)), Admission::Send);
     }
 }
 
 #[test]
-fn f1_own_threads_wait_only_after_429() {
+#[allow(deprecated)]
+fn earlier_functions_for_writes_still_work() {
+    let mut breaker = CircuitBreaker::new(1);
     let pods = resource("pods");
-    let mut breaker = CircuitBreaker::new(WORKERS);
-    for end in [RequestEnd::Answered, RequestEnd::Failed].repeat(30) {
-        assert_eq!(breaker.admit_slow_write(&pods, Waiter::OwnThread, ms(0)), Some(Admission::Send));
-        breaker.finish_slow_write(&pods, Waiter::OwnThread, ms(0), ms(800), end);
-    }
-    // The owners of these pods can be read.
-    let owners = resource("owners");
-    breaker.admit(&owners, ms(800));
-    answer(&mut breaker, &owners, ms(800), ms(1_500));
-    assert_eq!(send_all(&mut breaker, &owners, ms(1_500)), WORKERS);
+    assert_eq!(breaker.admit_slow_write(&pods, Waiter::Worker, ms(0)), None);
+    assert_eq!(send_all(&mut breaker, &pods, ms(0)), 1);
+    assert_eq!(breaker.write_timeout(&pods, ms(0)), gc_fair::SLOW_WRITE_TIMEOUT);
+    breaker.finish_write(&pods, ms(0), ms(1), RequestEnd::Answered);
+    assert_eq!(send_all(&mut breaker, &pods, ms(1)), 1);
 
-    breaker.finish_slow_write(&pods, Waiter::OwnThread, ms(2_000), ms(2_000), RequestEnd::Busy(ms(1_000)));
-    assert_eq!(breaker.admit_slow_write(&pods, Waiter::OwnThread, ms(2_999)), None);
-    assert_eq!(breaker.admit_slow_write(&pods, Waiter::OwnThread, ms(3_000)), Some(Admission::Send));
-}
-
-#[test]
-fn f1_second_slow_namespace_leaves_workers_too() {
-    let first = resource("pods");
-    let mut breaker = after_a_timeout(&first);
-    let second = in_namespace(&first, "second");
-    assert_eq!(send_slow_writes(&mut breaker, &second, ms(2_000)), 15);
-    assert_eq!(breaker.admit_slow_write(&second, Waiter::Worker, ms(2_000)), None);
-    assert_eq!(breaker.write_timeout(&second, ms(2_000)), ms(2_000));
-    assert_eq!(breaker.write_timeout(&first, ms(2_000)), ms(8_000));
-    assert_eq!(send_slow_writes(&mut breaker, &in_namespace(&first, "third"), ms(2_000)), 1);
+    assert_eq!(breaker.admit_slow_write(&pods, Waiter::OwnThread, ms(2)), Some(Admission::Send));
+    breaker.finish_slow_write(&pods, Waiter::OwnThread, ms(2), ms(2), RequestEnd::Busy(ms(1_000)));
+    assert_eq!(breaker.admit_slow_write(&pods, Waiter::OwnThread, ms(3)), None);
 }

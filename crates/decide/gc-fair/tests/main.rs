@@ -3,3 +3,4 @@
 
 mod breaker;
 mod slots;
+mod write_places;

@@ -17,23 +17,22 @@ pub(crate) struct Admitted<'a> {
     _token: Option<RateToken<'a>>,
 }
 
-/// Blocks until `request` may be sent. `wait_max` limits the wait for the circuit breaker.
+/// Blocks until `request` may be sent.
 ///
 /// # Errors
 ///
-/// The circuit breaker postpones the request, the wait has timed out, or the program stops.
+/// The circuit breaker postpones the request, or the program stops.
 pub(crate) fn admit<'a>(
     context: &'a Context,
     permits: &'a Permits,
     request: &Request,
     waiter: Waiter,
-    wait_max: Duration,
 ) -> Result<Admitted<'a>, NotSent> {
     // Wait for the rate limit before taking a permit. Otherwise the circuit breaker would count the wait as the server's
     // response time.
     let token = context.reaches_server(request).then(|| context.client.wait_for_token());
     let _token = token.transpose().map_err(|_| NotSent::Stopping)?;
-    Ok(Admitted { permit: permits.acquire(request, waiter, wait_max)?, _token })
+    Ok(Admitted { permit: permits.acquire(request, waiter)?, _token })
 }
 
 impl Admitted<'_> {

@@ -38,6 +38,7 @@ mod trash;
 pub mod ttl;
 mod watch;
 mod workers;
+mod write_places;
 
 pub use context::{Context, THREADS_STOP_WITHIN};
 pub use controllers::Controllers;

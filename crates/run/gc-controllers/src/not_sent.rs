@@ -18,8 +18,6 @@ pub(crate) enum NotSent {
     NameIsBeingRead(Duration),
     /// The attempt needs a slot, and none is free.
     NoSlot(Duration),
-    /// A write has waited too long for a permit.
-    TooManyInFlight,
     /// The workers were paused after the decision to write.
     Paused,
     Stopping,
@@ -49,7 +47,6 @@ impl NotSent {
                 Outcome::RetryAfter(delay, format!("{target} is being read for another UID"))
             }
             NotSent::NoSlot(delay) => wait_for_slot(delay),
-            NotSent::TooManyInFlight => retry(&format!("too many requests for {resource} are in flight")),
             NotSent::Paused => retry("collection is paused"),
             NotSent::Stopping => retry("the program stops"),
         }

@@ -1,10 +1,10 @@
-//! Limits the concurrent requests for each resource, so that an unresponsive resource cannot occupy all workers (F1).
+//! Limits the concurrent reads for each resource, so that an unresponsive resource cannot occupy all workers (F1).
 
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use gc_core::{ApiResource, Request, Target};
-use gc_fair::{Admission, CircuitBreaker, RequestEnd, SLOW_WRITE_TIMEOUT, Waiter};
+use gc_fair::{Admission, CircuitBreaker, RequestEnd, WRITE_TIMEOUT, Waiter};
 use gc_threads::lock;
 use log::warn;
 
@@ -41,7 +41,6 @@ pub(crate) struct Permit<'p> {
 enum RequestKind {
     Read,
     Write,
-    SlowWrite(Waiter),
 }
 
 impl Permits {
@@ -51,44 +50,32 @@ impl Permits {
         Permits { breaker, request_ended: Condvar::new(), start: Instant::now() }
     }
 
-    /// Blocks until a permit is available, which usually takes milliseconds.
+    /// For a read, blocks until a permit is available, which usually takes milliseconds. A write never waits here.
     ///
     /// # Errors
     ///
-    /// The circuit breaker postpones the request, or has no permit for it within `wait_max`.
-    pub(crate) fn acquire(
-        &self,
-        request: &Request,
-        waiter: Waiter,
-        wait_max: Duration,
-    ) -> Result<Permit<'_>, NotSent> {
+    /// The circuit breaker postpones the request.
+    pub(crate) fn acquire(&self, request: &Request, waiter: Waiter) -> Result<Permit<'_>, NotSent> {
         let target = request.target();
         let resource = &target.resource;
-        let began = self.start.elapsed();
+        let kind = if let Request::Read(_) = request { RequestKind::Read } else { RequestKind::Write };
         let mut breaker = lock(&self.breaker);
         loop {
             let sent_at = self.start.elapsed();
-            let (kind, admission) = if let Request::Read(_) = request {
-                (RequestKind::Read, breaker.admit_read(target, sent_at))
-            } else if let Some(admission) = breaker.admit_slow_write(target, waiter, sent_at) {
-                (RequestKind::SlowWrite(waiter), admission)
-            } else {
-                (RequestKind::Write, breaker.admit(target, sent_at))
+            let admission = match kind {
+                RequestKind::Read => breaker.admit_read(target, sent_at),
+                RequestKind::Write => breaker.admit_write(target, waiter, sent_at),
             };
             match admission {
                 Admission::Send => {
                     let response_timeout = match kind {
-                        RequestKind::SlowWrite(_) => SLOW_WRITE_TIMEOUT,
-                        RequestKind::Write => breaker.write_timeout(target, sent_at),
                         RequestKind::Read => breaker.response_timeout(resource, sent_at),
+                        RequestKind::Write => WRITE_TIMEOUT,
                     };
                     // Another permit may be free, so wake a waiting worker.
                     self.wake(breaker, resource);
                     let (target, end) = (target.clone(), RequestEnd::Failed);
                     return Ok(Permit { permits: self, target, kind, sent_at, end, response_timeout });
-                }
-                Admission::Wait if wait_max <= sent_at.saturating_sub(began) => {
-                    return Err(NotSent::TooManyInFlight);
                 }
                 Admission::Wait => {
                     let waited = self.request_ended.wait_timeout(breaker, WAIT_MAX);
@@ -157,40 +144,7 @@ impl Drop for Permit<'_> {
         match self.kind {
             RequestKind::Read => breaker.finish_read(&self.target, self.sent_at, now, self.end),
             RequestKind::Write => breaker.finish_write(&self.target, self.sent_at, now, self.end),
-            RequestKind::SlowWrite(waiter) => {
-                breaker.finish_slow_write(&self.target, waiter, self.sent_at, now, self.end);
-            }
         }
         self.permits.wake(breaker, &self.target.resource);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use gc_fair::LATE_AFTER;
-    use gc_tests::experiment::config_maps;
-
-    use super::*;
-
-    /// Waiting for a permit must time out. Otherwise, the data that justified a write could become stale before the
-    /// write is sent.
-    #[test]
-    fn s7_waiting_for_a_permit_has_a_timeout() {
-        let target = Target { resource: Arc::new(config_maps()), namespace: "ns".into(), name: "web".into() };
-        let (uid, policy) = (gc_graph::Uid::new("web"), gc_core::Propagation::Background);
-        let delete = Request::Delete { target, uid, resource_version: "1".into(), policy };
-        let permits = Permits::new(2);
-        permits.acquire(&delete, Waiter::Worker, LATE_AFTER).unwrap().finish(RequestEnd::Answered);
-        let first = permits.acquire(&delete, Waiter::Worker, LATE_AFTER).unwrap();
-        // Complete a newer request, so that the circuit breaker does not trip while `first` stays in flight.
-        permits.acquire(&delete, Waiter::Worker, LATE_AFTER).unwrap().finish(RequestEnd::Answered);
-        let second = permits.acquire(&delete, Waiter::Worker, LATE_AFTER).unwrap();
-        assert!(matches!(
-            permits.acquire(&delete, Waiter::Worker, LATE_AFTER),
-            Err(NotSent::TooManyInFlight)
-        ));
-        first.finish(RequestEnd::NotSent);
-        second.finish(RequestEnd::NotSent);
-        assert!(permits.acquire(&delete, Waiter::Worker, LATE_AFTER).is_ok());
     }
 }

@@ -18,7 +18,7 @@ use gc_client::wire::Parts;
 use gc_client::{Client, DeleteOptions, Error, PatchType, Terminating, Writer};
 use gc_core::journal::Reason;
 use gc_core::{Reply, Request, Target};
-use gc_fair::{LATE_AFTER, RequestEnd, Waiter};
+use gc_fair::{RequestEnd, Waiter};
 use gc_protection::{Change, Write};
 
 use crate::admission::admit;
@@ -54,9 +54,7 @@ pub(crate) fn send_unless_paused(
     parts: Parts<'_>,
 ) -> Result<Reply, NotSent> {
     let is_write = !matches!(request, Request::Read(_));
-    // The evidence for a write is valid for only a few seconds, so a write must not wait long for its permit.
-    let wait_max = if is_write { LATE_AFTER } else { Duration::MAX };
-    let admitted = admit(context, permits, request, waiter, wait_max)?;
+    let admitted = admit(context, permits, request, waiter)?;
     // The event loop pauses the workers when it has lost the API server, or when the server's data was restored. That
     // may have happened since the decision.
     if is_write && pause.is_paused() {

@@ -24,7 +24,8 @@ const DELETE_CONFLICTS_MIN: usize = 5;
 /// retry is cheap, because it uses the cached proofs of absence.
 const LONG_CONFLICTS_MAX: usize = 1;
 
-/// Runs one attempt. Returns `None` if the program stops first. Sets `polls_owner` to [`DeleteAttempt::polls_owner`].
+/// Runs one attempt. Returns `None` if the program stops first, or if the object now waits for a place for its write.
+/// Sets `polls_owner` to [`DeleteAttempt::polls_owner`].
 pub(super) fn attempt_to_delete(shared: &Shared, uid: &Uid, polls_owner: &mut bool) -> Option<Outcome> {
     // An instance that is elected leader again can still have items queued from its last term. Postpone them until the
     // event loop has loaded the cascades that the previous leader held (R5g).
@@ -86,10 +87,15 @@ fn run_delete(
                 reply = Some(answer);
             }
             Next::Send => {
+                let place = match &request {
+                    Request::Read(_) => None,
+                    write => Some(shared.write_places.take_or_add_waiting(write.target(), uid)?),
+                };
                 let answer = match send(shared, &attempt, &request) {
                     Ok(answer) => answer,
                     Err(not_sent) => return Some(not_sent.outcome(&request)),
                 };
+                drop(place);
                 report_refusal(shared, &request, &answer);
                 conflicts += usize::from(is_conflict(&answer));
                 if owner_reads.has_slot() && LONG_CONFLICTS_MAX < conflicts {

@@ -1,5 +1,6 @@
 //! The worker threads. Each takes UIDs from a queue, and requeues or forgets them according to the attempt's outcome.
 
+use std::iter::repeat_n;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
@@ -13,11 +14,11 @@ use log::{debug, trace, warn};
 use super::advice::with_account_advice;
 use super::delete::attempt_to_delete;
 use super::orphan::{self, attempt_to_orphan};
-use super::queues::queue_deletes;
+use super::queues::{queue_deletes, queue_waiting_write};
 use super::shared::Shared;
 
-/// Additional workers for each queue. The requests of one resource can occupy `--concurrent-gc-syncs` workers. If that
-/// resource stops responding, the spare workers still serve the other resources (F1).
+/// The minimum number of additional workers for each queue. The reads of one resource can occupy
+/// `--concurrent-gc-syncs` workers. If that resource stops responding, the spare workers still serve the others (F1).
 const SPARE_WORKERS: usize = 2;
 
 /// What a worker does.
@@ -43,35 +44,44 @@ impl Workers {
 
     /// The number of workers for both queues together.
     pub(crate) fn wanted(&self) -> usize {
-        2 * (self.shared.context.settings.concurrent_gc_syncs + SPARE_WORKERS)
+        jobs(self.shared.context.settings.concurrent_gc_syncs).count()
     }
 
     /// Starts the workers that do not run yet. Can be retried after an error.
     pub(crate) fn start_missing(&mut self) -> Result<(), ThreadError> {
-        let wanted = self.wanted();
-        start_missing(&mut self.threads, wanted, |name, body| {
+        let jobs = jobs(self.shared.context.settings.concurrent_gc_syncs);
+        start_missing(&mut self.threads, jobs, |name, job| {
             let shared = Arc::clone(&self.shared);
-            gc_threads::spawn(name, move || body(&shared))
+            gc_threads::spawn(name, move || work(&shared, job))
         })
     }
 }
 
-/// Starts workers until there are `wanted`, alternating between the two queues.
+/// The job of each worker. They alternate at first, so that both queues have workers if threads are scarce.
+fn jobs(concurrent_syncs: usize) -> impl Iterator<Item = Job> {
+    let orphaning = concurrent_syncs + SPARE_WORKERS;
+    // Writes that wait for a webhook can occupy up to seven eighths of these; see `gc_fair::WritePlaces`.
+    let deleting = orphaning.max(2 * concurrent_syncs);
+    let alternating = repeat_n([Job::Delete, Job::Orphan], orphaning).flatten();
+    alternating.chain(repeat_n(Job::Delete, deleting - orphaning))
+}
+
+/// Starts a worker for each of the `jobs` that has none yet.
 ///
 /// # Errors
 ///
-/// Returns the error of `spawn`, which is called with each thread's name and body.
+/// Returns the error of `spawn`, which is called with each thread's name and job.
 fn start_missing(
     workers: &mut Vec<JoinHandle<()>>,
-    wanted: usize,
-    spawn: impl Fn(&str, fn(&Shared)) -> Result<JoinHandle<()>, ThreadError>,
+    jobs: impl Iterator<Item = Job>,
+    spawn: impl Fn(&str, Job) -> Result<JoinHandle<()>, ThreadError>,
 ) -> Result<(), ThreadError> {
-    for i in workers.len()..wanted {
-        let (queue, body): (_, fn(&Shared)) = match i % 2 {
-            0 => ("delete", |shared| work(shared, Job::Delete)),
-            _ => ("orphan", |shared| work(shared, Job::Orphan)),
+    for (number, job) in jobs.enumerate().skip(workers.len()) {
+        let queue = match job {
+            Job::Delete => "delete",
+            Job::Orphan => "orphan",
         };
-        workers.push(spawn(&format!("{queue}-{}", i / 2), body)?);
+        workers.push(spawn(&format!("{queue}-{number}"), job)?);
     }
     Ok(())
 }
@@ -95,7 +105,11 @@ fn work(shared: &Shared, job: Job) {
         }
         let mut polls_owner = false;
         let outcome = match job {
-            Job::Delete => attempt_to_delete(shared, &item, &mut polls_owner),
+            Job::Delete => {
+                let outcome = attempt_to_delete(shared, &item, &mut polls_owner);
+                queue_waiting_write(shared);
+                outcome
+            }
             Job::Orphan => attempt_to_orphan(shared, &item),
         };
         let outcome = match outcome {
@@ -158,14 +172,15 @@ mod tests {
     fn f4_workers_without_a_thread_start_later() {
         let mut workers = Vec::new();
         let spawn = |name: &str, _| gc_threads::spawn(name, || ());
-        let spawn_only_one = |name: &str, body| match name {
-            "delete-0" => spawn(name, body),
+        let spawn_only_one = |name: &str, job| match name {
+            "delete-0" => spawn(name, job),
             _ => Err(ThreadError::cannot_start(name, &std::io::ErrorKind::WouldBlock.into())),
         };
-        assert!(start_missing(&mut workers, 4, spawn_only_one).is_err());
+        assert!(start_missing(&mut workers, jobs(3), spawn_only_one).is_err());
         assert_eq!(workers.len(), 1);
-        assert_eq!(start_missing(&mut workers, 4, spawn), Ok(()));
+        assert_eq!(start_missing(&mut workers, jobs(3), spawn), Ok(()));
         let names: Vec<_> = workers.iter().filter_map(|worker| worker.thread().name()).collect();
-        assert_eq!(names, ["delete-0", "orphan-0", "delete-1", "orphan-1"]);
+        assert_eq!(names[..3], ["delete-0", "orphan-1", "delete-2"]);
+        assert_eq!(names[9..], ["orphan-9", "delete-10"]);
     }
 }

@@ -62,6 +62,13 @@ pub(super) fn queue_deletes(shared: &Shared, uids: &[Uid]) {
     }
 }
 
+/// Queues an object that has waited for a place for its write, if one is free now.
+pub(super) fn queue_waiting_write(shared: &Shared) {
+    if let Some(uid) = shared.write_places.next_waiting() {
+        queue_deletes(shared, &[uid]);
+    }
+}
+
 /// Queues an owner whose check may scan all references to it. A tenant can cause such checks again and again, so
 /// the delay grows with the number of references (F2).
 fn queue_rate_limited(shared: &Shared, owner: Uid, flow: u64) {
@@ -79,6 +86,7 @@ fn queue_rate_limited(shared: &Shared, owner: Uid, flow: u64) {
 pub(crate) fn drop_all_items(shared: &Shared) {
     shared.to_delete.retain(|_| false);
     shared.to_orphan.retain(|_| false);
+    shared.write_places.retain_waiting(|_| false);
     lock(&shared.polls).clear();
     shared.failures.clear();
     shared.scheduling.permits.reset();
@@ -95,5 +103,10 @@ pub(crate) fn drop_stale_items(shared: &Shared) {
             lock(&shared.polls).retain(|uid, _| state.graph().get(uid).is_some());
         }
     }
-    shared.searches.drop_old_results(lock(&shared.state).graph());
+    let state = lock(&shared.state);
+    shared.searches.drop_old_results(state.graph());
+    shared.write_places.retain_waiting(|uid| state.graph().get(uid).is_some());
+    drop(state);
+    // A dropped item has no attempt, whose end would have queued the next waiting object.
+    queue_waiting_write(shared);
 }

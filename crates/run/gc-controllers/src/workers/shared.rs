@@ -33,6 +33,7 @@ use crate::searches::Searches;
 use crate::send::send_unless_paused;
 use crate::slots::{SharedSlots, SlotGuard};
 use crate::state::{ControllerState, Reports};
+use crate::write_places::SharedPlaces;
 
 /// The maximum number of owners in the orphan record. They take 40 to 140 KB, and an object's annotations may have 256.
 const RECORDED_OWNERS_MAX: usize = 1_000;
@@ -67,6 +68,7 @@ pub(crate) struct Shared {
     /// poll. These attempts increase the back-off, but do not count as failures.
     pub(super) polls: Mutex<HashMap<Uid, u32>>,
     pub(super) slots: SharedSlots,
+    pub(super) write_places: SharedPlaces,
     /// Hashes a namespace name to its flow ID for fair queuing.
     hasher: RandomState,
 }
@@ -84,6 +86,7 @@ impl Shared {
                 scheduling.waiting_owners.clone(),
             ),
             slots: SharedSlots::new(context.settings.concurrent_gc_syncs),
+            write_places: SharedPlaces::new(context.settings.concurrent_gc_syncs),
             state,
             to_delete,
             to_orphan,
