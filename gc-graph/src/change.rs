@@ -248,7 +248,8 @@ pub enum Effect {
     /// unobserved owner by different coordinates, and the next one must be checked. It also happens if an owner
     /// with many dependents enters foreground deletion again.
     AttemptToDeleteRateLimited(Uid),
-    /// Add the object to the attempt-to-orphan queue.
+    /// Add the object to the attempt-to-orphan queue. It has begun orphaning, or a list has shown it. Other changes do
+    /// not cause this effect, so retry a failed attempt.
     AttemptToOrphan(Uid),
     /// Remember that no object with this coordinate exists.
     Absent(Box<Coordinate>),
