@@ -40,6 +40,13 @@ groups:
       severity: critical
     annotations:
       summary: No instance of gc-daemon leads. Dependents of deleted objects stay.
+  - alert: GcDaemonPermissionsMissing
+    expr: max by (instance) (gc_permissions_missing{job="gc-daemon"}) > 0
+    for: 5m
+    labels:
+      severity: warning
+    annotations:
+      summary: gc-daemon at {{ $labels.instance }} may not delete or patch pods. While it leads, garbage stays.
   - alert: GcDaemonQueueSlow
     expr: |
       histogram_quantile(0.99, sum by (name, le) (

@@ -53,6 +53,25 @@ tests:
   - eval_time: 65m
     alertname: GcDaemonCertificateExpires
 
+- name: one of two instances lacks permissions for ten minutes
+  interval: 1m
+  input_series:
+  - series: gc_permissions_missing{job="gc-daemon", instance="a"}
+    values: 0x20
+  - series: gc_permissions_missing{job="gc-daemon", instance="b"}
+    values: 1x10 0x10
+  alert_rule_test:
+  - eval_time: 2m
+    alertname: GcDaemonPermissionsMissing
+  - eval_time: 8m
+    alertname: GcDaemonPermissionsMissing
+    exp_alerts:
+    - exp_labels: { severity: warning, instance: b }
+      exp_annotations:
+        summary: gc-daemon at b may not delete or patch pods. While it leads, garbage stays.
+  - eval_time: 15m
+    alertname: GcDaemonPermissionsMissing
+
 - name: nothing runs
   interval: 1m
   input_series:

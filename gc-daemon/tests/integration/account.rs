@@ -33,11 +33,13 @@ fn r2c_missing_permissions_are_reported_until_granted() {
     assert!(world.daemon.page("/status").1.contains(message));
     assert!(world.daemon.page("/readyz").1.contains(message));
     assert_eq!(state(&world), "denied");
+    assert_eq!(world.daemon.metric("gc_permissions_missing"), Some(1.0));
     world.fence("cm");
 
     world.server(|server| server.faults[0].effect = answer(true));
     world.daemon.wait_for_log("this account may delete and patch all resources");
     world.until("the report has ended", |world| world.daemon.page("/readyz").1 == "ok");
+    assert_eq!(world.daemon.metric("gc_permissions_missing"), Some(0.0));
 }
 
 #[test]
@@ -53,6 +55,7 @@ fn r2c_read_only_dry_run_is_not_degraded() {
     world.daemon.wait_for_log("may not delete or patch pods cluster-wide, which is fine for a dry run");
     assert_eq!(world.daemon.log_count("WARN"), 0);
     assert_eq!(world.daemon.page("/readyz").1, "ok");
+    assert_eq!(world.daemon.metric("gc_permissions_missing"), Some(0.0));
     assert!(world.written().is_empty());
 }
 

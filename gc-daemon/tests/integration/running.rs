@@ -76,6 +76,7 @@ fn r2_metrics_have_kube_controller_managers_names() {
         gc_observed_data_deletions_total counter
         gc_observed_deletions_total counter
         gc_orphaning_owners_waiting gauge
+        gc_permissions_missing gauge
         gc_requests_total counter
         gc_trash_bytes gauge
         gc_trash_unrecorded_resources gauge

@@ -7,6 +7,7 @@ use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
 
 use super::page::Page;
+use crate::account::WriteAccess;
 use crate::cascades::LARGE;
 use crate::sources::Sources;
 
@@ -34,6 +35,9 @@ impl Collector for StateCollector {
                 "When the client certificate of the kubeconfig expires, in seconds since the Unix epoch";
             page.gauge("gc_client_certificate_expiration_timestamp_seconds", help, expiry.as_second())?;
         }
+        let help = "1 if the account may not delete or patch pods, except with --dry-run, else 0";
+        let is_denied = matches!(self.0.health.account().write_access, Some(WriteAccess::Denied(_)));
+        page.gauge("gc_permissions_missing", help, usize::from(is_denied && !self.0.health.is_dry_run()))?;
         page.gauge("gc_dry_run", "1 with --dry-run, else 0", usize::from(self.0.health.is_dry_run()))
     }
 }
