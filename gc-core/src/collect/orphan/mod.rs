@@ -9,14 +9,19 @@
 //! has the resourceVersion of that read as a precondition. The patch therefore fails if the user has changed the policy
 //! since the search began.
 
+mod dependents;
 mod other_owners;
 mod owner;
 mod release;
+mod releases;
+mod removal;
 mod search;
+mod step;
 
-pub use owner::{OrphanAttempt, OrphanStep};
+pub use owner::OrphanAttempt;
 pub use release::ReleaseAttempt;
 pub use search::{DependentSearch, FoundDependents};
+pub use step::OrphanStep;
 
 /// The maximum number of dependents in one batch of releases, and in one search result. The limit bounds memory: an
 /// owner may have 100,000 dependents, and each release takes a few hundred bytes.

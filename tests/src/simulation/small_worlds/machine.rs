@@ -57,7 +57,7 @@ pub(super) struct Worked {
 
 #[derive(Clone, Debug)]
 enum Doing {
-    Delete(DeleteAttempt, Request),
+    Delete(Box<DeleteAttempt>, Request),
     Orphan(OrphanAttempt, Request),
     Release(OrphanAttempt, Vec<(ReleaseAttempt, Request)>),
 }
@@ -267,7 +267,7 @@ impl CollectorTable {
             Doing::Orphan(attempt, _) | Doing::Release(attempt, _) => attempt.uid().clone(),
         };
         let ended = match doing {
-            Doing::Delete(attempt, _) => delete(attempt, &mut state, now, Some(reply)),
+            Doing::Delete(attempt, _) => delete(*attempt, &mut state, now, Some(reply)),
             Doing::Orphan(attempt, _) => orphan(attempt, &mut state, now, Some(reply)),
             Doing::Release(attempt, releases) => release(attempt, releases, which, &mut state, now, reply),
         };
@@ -401,7 +401,7 @@ enum Ended {
 
 fn delete(mut attempt: DeleteAttempt, state: &mut State, now: Duration, reply: Option<Reply>) -> Ended {
     match attempt.step(state, now, reply) {
-        Step::Call(request) => Ended::Goes(Box::new(Doing::Delete(attempt, request))),
+        Step::Call(request) => Ended::Goes(Box::new(Doing::Delete(Box::new(attempt), request))),
         Step::Done(outcome) => Ended::Done(outcome),
     }
 }
