@@ -18,6 +18,13 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 use signal_hook::low_level::raise;
 
+/// glibc's allocator has eight heaps for each core and a cache for each thread, and each keeps the memory that was freed
+/// there. With a hundred threads, that is more than the program uses. A dynamically linked program keeps glibc's, so that
+/// memory profilers work.
+#[cfg(all(target_os = "linux", target_env = "gnu", target_feature = "crt-static"))]
+#[global_allocator]
+static ALLOCATOR: dlmalloc::GlobalDlmalloc = dlmalloc::GlobalDlmalloc;
+
 /// Exits with 0 after a signal or a completed command, 1 after an error, and 2 for an invalid flag (R8).
 fn main() -> ExitCode {
     if std::env::args_os().nth(1).is_some_and(|command| command == "replay") {

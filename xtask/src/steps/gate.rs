@@ -89,6 +89,12 @@ fn with_servers() -> Vec<Step> {
 /// Steps without deadlines. They begin after `playground`, which would otherwise wait for their lock of target/debug.
 fn computing() -> Vec<Step> {
     let clippy = "cargo clippy --workspace --all-targets --locked -- -D warnings";
+    let programs = [
+        // As `cargo install` builds them: without the features that a build of the whole workspace enables.
+        "cargo check --package gc-daemon --package gc-cli --locked",
+        // The static program has its own allocator.
+        "cargo rustc --profile check --package gc-daemon --bin gc-daemon --locked -- -C target-feature=+crt-static",
+    ];
     let simulator = [
         "cargo build --package suites --locked --profile simulation",
         "mkdir -p target/ci/optimized",
@@ -97,8 +103,7 @@ fn computing() -> Vec<Step> {
     let steps = [
         Step::new("clippy", &[clippy]).quick().after("playground"),
         Step::new("compat", &[".ci/compat --oldest-and-newest"]).after("clippy"),
-        // As `cargo install` builds them: without the features that a build of the whole workspace enables.
-        Step::new("programs", &["cargo check --package gc-daemon --package gc-cli --locked"]).after("compat"),
+        Step::new("programs", &programs).after("compat"),
         // It has a directory of its own, and uses the time in which the tests wait.
         Step::new("optimized", &simulator).after("build"),
         Step::new("small-worlds", &[&format!("{SIMULATE} --small-worlds")]).needs(&["optimized"]),
