@@ -108,10 +108,11 @@ impl State {
         }
     }
 
-    /// Whether this orphaning owner has got a dependent since its releases began. An operator is then likely to replace
-    /// each dependent that an attempt releases, so the owner should be retried rarely.
-    pub fn has_late_dependents(&self, owner: &Uid) -> bool {
-        self.late.has_any(owner)
+    /// Whether this orphaning owner should be retried rarely. If it has got a dependent since its releases began, an
+    /// operator is likely to replace each one that an attempt releases. But only the orphan record tells the next process
+    /// that such dependents must stay, so without it they must not wait long.
+    pub fn needs_long_back_off(&self, owner: &Uid) -> bool {
+        self.late.has_any(owner) && self.orphan_record.is_stored(owner)
     }
 
     /// Whether a late dependent loses its reference while another finalizer keeps the orphaned owner. Otherwise it loses

@@ -160,10 +160,19 @@ fn o2_only_late_dependents_need_a_long_back_off() {
     let mut world = recorded(&format!("{ORPHANING}\n#1 403"));
     let owner = Uid::new("o");
     world.orphan("o");
-    assert!(!world.state.has_late_dependents(&owner));
+    assert!(!world.state.needs_long_back_off(&owner));
     world.line("both cm/late @ns uid=l rv=3 owners=[cm/o#o]");
     world.line("both cm/late @ns uid=l rv=4");
-    assert!(world.state.has_late_dependents(&owner), "its replacement can follow at any time");
+    assert!(world.state.needs_long_back_off(&owner), "its replacement can follow at any time");
+}
+
+/// After a restart, nothing would keep the late dependent if somebody has removed the owner's finalizer.
+#[test]
+fn o2_unrecorded_owner_keeps_a_short_back_off() {
+    let mut world = World::new(&format!("{ORPHANING}\n#1 403"));
+    world.orphan("o");
+    world.line("both cm/late @ns uid=l rv=3 owners=[cm/o#o]");
+    assert!(!world.state.needs_long_back_off(&Uid::new("o")));
 }
 
 fn recorded_owners() -> Owners {

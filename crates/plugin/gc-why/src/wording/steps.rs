@@ -30,7 +30,7 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
     vec![match step {
         Step::Wait => Fix.says("wait"),
         Step::WaitOrReadLog => Fix.says("wait, or look at the controller's log"),
-        Step::WaitForRetry => Fix.says("wait for the next attempt; if the same error stays, remove its cause"),
+        Step::WaitForRetry => Fix.says("wait for the next attempt, which can take 17 minutes; if the same error stays, remove its cause"),
         Step::WaitForGracePeriod(end_s) => Fix.says(format!("wait until the end of the grace period at {}", format_time(*end_s))),
         Step::WaitForKubelet => Fix.says("wait; the kubelet needs some seconds to remove the pod"),
         Step::WaitForNamespaceController => {

@@ -21,14 +21,14 @@ use crate::searches::Owner;
 const SEARCH_DELAY: Duration = Duration::from_secs(1);
 /// An orphaning owner is requeued when the search for its dependents ends, or after this timeout.
 const SEARCH_TIME_MAX: Duration = Duration::from_secs(60);
-/// The longest back-off of an owner without late dependents (O2). It is short, because no watch event requeues the owner
+/// The usual limit for the back-off of an owner (O2). It is short, because no watch event requeues the owner
 /// when an outage ends, or when admission allows a release again.
 const BACK_OFF_MAX: Duration = Duration::from_secs(60);
 
 /// The longest back-off of this owner. Beside an operator, each retry causes new objects, so the back-off grows like that
 /// of kube-controller-manager.
 pub(super) fn back_off_max(shared: &Shared, owner: &Uid) -> Duration {
-    if shared.state().has_late_dependents(owner) { Duration::MAX } else { BACK_OFF_MAX }
+    if shared.state().needs_long_back_off(owner) { Duration::MAX } else { BACK_OFF_MAX }
 }
 
 /// Runs or resumes one attempt. Returns `None` if the program stops first.
