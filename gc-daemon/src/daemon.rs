@@ -29,7 +29,7 @@ use crate::{config_file, reload};
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The number of in-flight requests that the client allows per garbage collector worker. The delete queue has this many
-/// threads for each, and their writes leave an eighth of these requests to others.
+/// threads for each, and their writes leave an eighth of these requests to other resources.
 const IN_FLIGHT_PER_WORKER: usize = 2;
 
 /// The timeout for releasing the Lease at shutdown, in addition to the unused part of [`THREADS_STOP_WITHIN`].

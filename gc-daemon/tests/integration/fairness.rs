@@ -351,4 +351,6 @@ fn f1_hanging_deletes_leave_places_for_others() {
     world.delete("cm/owner @others", "Background");
     others_are_collected(&world);
     assert_eq!(world.count_where(|it| it.method == Method::Delete), 21);
+    world
+        .until("the others count as delayed", |world| world.daemon.page("/status").1.contains(" 80 delayed"));
 }

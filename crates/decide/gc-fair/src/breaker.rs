@@ -156,6 +156,8 @@ struct Circuit {
     /// For each namespace, when its last request failed or was sent as a probe. The entry is removed when the server
     /// answers a request that the namespace has sent since then.
     unanswered: HashMap<String, Unanswered>,
+    /// When a late write last failed, unless a write was answered since then. Reads can work meanwhile.
+    write_timed_out_at: Option<Duration>,
     /// The slow objects of each namespace. Each slow read removes the entries older than [`SLOWNESS_LASTS`].
     slow_objects: HashMap<String, SlowObjects>,
     postponed: Postponed,
@@ -226,7 +228,13 @@ impl CircuitBreaker {
 
     /// Like [`CircuitBreaker::finish`], for a write. Its duration does not lengthen the timeout of reads.
     pub fn finish_write(&mut self, target: &Target, sent_at: Duration, now: Duration, end: RequestEnd) {
-        self.circuit(&target.resource).finish(&target.namespace, sent_at, now, end);
+        let circuit = self.circuit(&target.resource);
+        circuit.finish(&target.namespace, sent_at, now, end);
+        match end {
+            RequestEnd::Answered => circuit.write_timed_out_at = None,
+            RequestEnd::Failed if sent_at + LATE_AFTER <= now => circuit.write_timed_out_at = Some(now),
+            RequestEnd::Failed | RequestEnd::Busy(_) | RequestEnd::NotSent => {}
+        }
     }
 
     /// Whether the delay of a 429 still lasts.
@@ -357,7 +365,7 @@ impl CircuitBreaker {
     }
 
     /// The number of broken resources, without those whose last failure is older than `age_max`. A resource stays broken
-    /// until it answers, and the objects that needed it may be gone.
+    /// until it answers, and the objects that needed it may be gone. A resource also counts while its writes time out.
     ///
     /// ```
     /// # use gc_api::Target;
@@ -371,7 +379,11 @@ impl CircuitBreaker {
     /// ```
     pub fn recently_broken_len(&self, now: Duration, age_max: Duration) -> usize {
         let has_failed = |it: &Circuit| it.broken_since.is_some_and(|at| now.saturating_sub(at) <= age_max);
-        self.circuits.values().filter(|it| has_failed(it) || it.has_late_request(now)).count()
+        let times_out = |it: &Circuit| it.write_timed_out_at.is_some_and(|at| now < at + SLOWNESS_LASTS);
+        self.circuits
+            .values()
+            .filter(|it| has_failed(it) || times_out(it) || it.has_late_request(now))
+            .count()
     }
 
     fn circuit(&mut self, resource: &Arc<ApiResource>) -> &mut Circuit {

@@ -15,11 +15,11 @@ pub const WRITE_TIMEOUT: Duration = Duration::from_secs(35);
 
 /// Counts the writes in flight, and keeps the objects that wait for a place. `T` identifies an object.
 ///
-/// | A write may begin if there are fewer than | With 20 workers |
-/// |---|---|
-/// | `workers` writes to its resource in its namespace, | 20 |
-/// | and one and a half times as many in all, | 30 |
-/// | or if it is the only one there, and its resource has fewer than seven quarters of `workers` | 35 |
+/// | Writes to the same resource in flight | A write may begin if there are fewer than | With 20 workers |
+/// |---|---|---|
+/// | In the same namespace | `workers` of those, and one and a half times as many in all | 20 and 30 |
+/// | Only in other namespaces | seven quarters of `workers` in all | 35 |
+/// | None | Always | |
 ///
 /// The caller starts twice as many threads as `workers`, so that some remain for other resources.
 #[derive(Clone, Debug)]
@@ -93,7 +93,8 @@ impl<T: Clone + Eq + Hash> WritePlaces<T> {
         }
         match self.turns.iter_mut().find(|turn| turn.group.has(target)) {
             Some(turn) => turn.objects.push_back(object),
-            None => self.turns.push_back(Turn { group: Group::of(target), objects: [object].into() }),
+            // A new group goes first, so that a healthy namespace need not wait for all the slow ones.
+            None => self.turns.push_front(Turn { group: Group::of(target), objects: [object].into() }),
         }
     }
 
@@ -123,7 +124,7 @@ impl<T: Clone + Eq + Hash> WritePlaces<T> {
     fn is_free(&self, resource: &Arc<ApiResource>, namespace: &str) -> bool {
         let of_resource = self.in_flight.iter().filter(|group| group.resource == *resource);
         match of_resource.clone().filter(|group| group.namespace == namespace).count() {
-            0 => of_resource.count() < (self.workers * 7).div_ceil(4),
+            0 => of_resource.count() == 0 || self.in_flight.len() < (self.workers * 7).div_ceil(4),
             own => own < self.workers && self.in_flight.len() < self.workers * 3 / 2,
         }
     }

@@ -421,6 +421,17 @@ fn f1_failing_writes_restrict_only_their_namespace() {
 }
 
 #[test]
+fn f1_answered_reads_hide_no_hanging_writes() {
+    let mut breaker = CircuitBreaker::new(WORKERS);
+    let pods = resource("pods");
+    breaker.finish_write(&pods, ms(0), ms(10_000), RequestEnd::Failed);
+    answer(&mut breaker, &pods, ms(11_000), ms(11_001));
+    assert_eq!([20_000, 70_000].map(|now| breaker.recently_broken_len(ms(now), Duration::MAX)), [1, 0]);
+    breaker.finish_write(&pods, ms(20_000), ms(20_001), RequestEnd::Answered);
+    assert_eq!(breaker.recently_broken_len(ms(20_001), Duration::MAX), 0);
+}
+
+#[test]
 fn f1_all_writes_wait_after_a_429() {
     for waiter in [Waiter::Worker, Waiter::OwnThread] {
         let mut breaker = CircuitBreaker::new(WORKERS);

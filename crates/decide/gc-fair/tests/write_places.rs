@@ -31,6 +31,9 @@ fn f1_webhook_for_all_resources_leaves_threads() {
     let mut places = WritePlaces::new(20);
     let taken = ["pods", "secrets", "services"].map(|it| take_all(&mut places, &target(it, "a")));
     assert_eq!(taken, [20, 10, 1]);
+    let taken =
+        ["b", "c", "d"].map(|it| ["pods", "secrets"].map(|kind| take_all(&mut places, &target(kind, it))));
+    assert_eq!(taken, [[1, 1], [1, 1], [0, 0]]);
 }
 
 #[test]
@@ -59,11 +62,11 @@ fn f2_only_slow_writes_end_a_turn() {
         let mut places = WritePlaces::new(1);
         let [a, b, c, d] = ["a", "b", "c", "d"].map(|it| target("pods", it));
         assert!(places.take(&a) && places.take(&b));
-        for (target, object) in [(&c, "c1"), (&c, "c2"), (&d, "d1")] {
+        for (target, object) in [(&d, "d1"), (&c, "c1"), (&c, "c2")] {
             places.add_waiting(target, object);
         }
         places.release(&a, SLOW);
-        assert_eq!(places.next_waiting(), Some("c1"));
+        assert_eq!(places.next_waiting(), Some("c1"), "the newest namespace");
         assert!(places.take(&c));
         places.release(&c, took);
         assert_eq!(places.next_waiting(), Some(expected));

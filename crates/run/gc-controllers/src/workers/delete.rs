@@ -17,6 +17,9 @@ use crate::not_sent::NotSent;
 
 /// The retry delay for delete attempts while the event loop has not yet loaded the previous leader's held cascades.
 const INHERIT_DELAY: Duration = Duration::from_secs(1);
+/// An object without a place for its write is requeued when one is free, or after this time. Meanwhile the queue counts
+/// it as delayed.
+const PLACE_WAIT_MAX: Duration = Duration::from_secs(1_000);
 /// If a failed attempt ends with this many rejected DELETE requests in a row, the object changes faster than a request
 /// can travel. One conflict is normal, and so is a second one with a lagging watch.
 const DELETE_CONFLICTS_MIN: usize = 5;
@@ -24,8 +27,7 @@ const DELETE_CONFLICTS_MIN: usize = 5;
 /// retry is cheap, because it uses the cached proofs of absence.
 const LONG_CONFLICTS_MAX: usize = 1;
 
-/// Runs one attempt. Returns `None` if the program stops first, or if the object now waits for a place for its write.
-/// Sets `polls_owner` to [`DeleteAttempt::polls_owner`].
+/// Runs one attempt. Returns `None` if the program stops first. Sets `polls_owner` to [`DeleteAttempt::polls_owner`].
 pub(super) fn attempt_to_delete(shared: &Shared, uid: &Uid, polls_owner: &mut bool) -> Option<Outcome> {
     // An instance that is elected leader again can still have items queued from its last term. Postpone them until the
     // event loop has loaded the cascades that the previous leader held (R5g).
@@ -89,7 +91,10 @@ fn run_delete(
             Next::Send => {
                 let place = match &request {
                     Request::Read(_) => None,
-                    write => Some(shared.write_places.take_or_add_waiting(write.target(), uid)?),
+                    write => match shared.write_places.take_or_add_waiting(write.target(), uid) {
+                        Some(place) => Some(place),
+                        None => return Some(wait_for_place()),
+                    },
                 };
                 let answer = match send(shared, &attempt, &request) {
                     Ok(answer) => answer,
@@ -110,6 +115,10 @@ fn run_delete(
             }
         }
     }
+}
+
+fn wait_for_place() -> Outcome {
+    Outcome::RetryAfter(PLACE_WAIT_MAX, "it waits until other writes have ended".into())
 }
 
 /// Returns the reason for the retry, with advice, if an attempt has failed because its object keeps changing (D11).

@@ -60,7 +60,7 @@ impl Workers {
 /// The job of each worker. They alternate at first, so that both queues have workers if threads are scarce.
 fn jobs(concurrent_syncs: usize) -> impl Iterator<Item = Job> {
     let orphaning = concurrent_syncs + SPARE_WORKERS;
-    // Writes that wait for a webhook can occupy up to seven eighths of these; see `gc_fair::WritePlaces`.
+    // Writes that wait for a webhook leave an eighth of these to other resources; see `gc_fair::WritePlaces`.
     let deleting = orphaning.max(2 * concurrent_syncs);
     let alternating = repeat_n([Job::Delete, Job::Orphan], orphaning).flatten();
     alternating.chain(repeat_n(Job::Delete, deleting - orphaning))
