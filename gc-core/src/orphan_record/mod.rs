@@ -14,7 +14,7 @@ mod sweep;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use gc_graph::{Coordinate, Effect, Graph, Observation, Uid};
+use gc_graph::{Coordinate, Effect, Graph, Node, Observation, Uid};
 use serde::{Deserialize, Serialize};
 
 use crate::PROOF_AGE_MAX;
@@ -272,6 +272,12 @@ impl OrphanRecord {
             RecordEvent::Unusable { .. } => {
                 // Only this process knows the owners now.
                 self.sweeps.hurry();
+                // The record no longer protects their late dependents, so their long back-off must end.
+                for (uid, entry) in &self.entries {
+                    if entry.is_stored && view.graph.get(uid).is_some_and(Node::is_orphaning) {
+                        effects.push(Effect::AttemptToOrphan(uid.clone()));
+                    }
+                }
                 self.access = Access::Unusable;
                 self.compare(&Owners::new());
                 self.give_up_unstored(effects);

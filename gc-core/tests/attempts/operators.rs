@@ -175,6 +175,17 @@ fn o2_unrecorded_owner_keeps_a_short_back_off() {
     assert!(!world.state.needs_long_back_off(&Uid::new("o")));
 }
 
+#[test]
+fn o4_unusable_record_ends_a_long_back_off() {
+    let mut world = recorded(&format!("{ORPHANING}\n#1 403"));
+    world.orphan("o");
+    world.line("both cm/late @ns uid=l rv=3 owners=[cm/o#o]");
+    let mut effects = Vec::new();
+    world.state.apply_record_event(&RecordEvent::Unusable { generation: 1 }, &mut effects);
+    assert_eq!(effects, [Effect::AttemptToOrphan(Uid::new("o"))]);
+    assert!(!world.state.needs_long_back_off(&Uid::new("o")));
+}
+
 fn recorded_owners() -> Owners {
     Owners::from([("ns".into(), [Uid::new("o")].into())])
 }
