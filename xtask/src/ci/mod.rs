@@ -93,8 +93,8 @@ mod tests {
         let gate = chosen(&[], false).unwrap();
         assert_eq!(
             gate.join(" "),
-            "tools format lint build rig test conformance e2e-waiting e2e gctest e2e-answers differential deploy \
-             playground e2e-rescues chaos clippy compat programs optimized small-worlds simulate"
+            "tools format lint build rig test conformance e2e-waiting e2e chaos e2e-answers differential deploy \
+             playground gctest e2e-rescues clippy compat programs optimized small-worlds simulate"
         );
         assert_eq!(chosen(&["all-worlds"], false).unwrap(), ["optimized", "all-worlds"]);
         assert!(

@@ -76,17 +76,18 @@ fn with_servers() -> Vec<Step> {
     let chaos = format!("{GO_MEMORY} {SUITES} chaos {DAEMON} {scenarios} --seed 1 --no-time-limits");
     vec![
         e2e("e2e", "--skip", &elsewhere).after("test").after("conformance"),
-        gctest().after("e2e"),
+        Step::new("chaos", &[&chaos]).needs(&["build"]).after("e2e"),
         e2e("e2e-answers", "--only", &ANSWERS).after("test").after("e2e-waiting"),
         Step::new("differential", &[&differential]).needs(&["tools", "build"]).after("e2e-answers"),
         Step::new("deploy", &[&deploy]).needs(&["tools", "build"]).after("differential"),
         playground().after("test"),
-        e2e("e2e-rescues", "--only", &RESCUES).after("playground").after("rig"),
-        Step::new("chaos", &[&chaos]).needs(&["build"]).after("e2e-rescues"),
+        gctest().after("playground").after("rig"),
+        e2e("e2e-rescues", "--only", &RESCUES).after("gctest"),
     ]
 }
 
-/// Steps without deadlines. They begin after `playground`, which would otherwise wait for their lock of target/debug.
+/// Steps without deadlines. Those that lock target/debug begin after `playground` and `gctest`, which run cargo too, and
+/// would otherwise wait for a step that gets no CPU time.
 fn computing() -> Vec<Step> {
     let clippy = "cargo clippy --workspace --all-targets --locked -- -D warnings";
     let programs = [
@@ -101,7 +102,7 @@ fn computing() -> Vec<Step> {
         "cp target/simulation/suites target/ci/optimized/",
     ];
     let steps = [
-        Step::new("clippy", &[clippy]).quick().after("playground"),
+        Step::new("clippy", &[clippy]).quick().after("gctest"),
         Step::new("compat", &[".ci/compat --oldest-and-newest"]).after("clippy"),
         Step::new("programs", &programs).after("compat"),
         // It has a directory of its own, and uses the time in which the tests wait.
