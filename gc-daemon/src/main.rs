@@ -1,5 +1,8 @@
-#![forbid(unsafe_code)]
+#![deny(unsafe_code)]
 //! The program `gc-daemon`.
+
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod static_glibc;
 
 use std::error::Error;
 use std::fmt::Display;
@@ -27,6 +30,13 @@ static ALLOCATOR: dlmalloc::GlobalDlmalloc = dlmalloc::GlobalDlmalloc;
 
 /// Exits with 0 after a signal or a completed command, 1 after an error, and 2 for an invalid flag (R8).
 fn main() -> ExitCode {
+    // This comes first, because no other thread may run yet.
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    if cfg!(target_feature = "crt-static")
+        && let Err(reason) = static_glibc::use_built_in_name_services()
+    {
+        return exit_code(Err(reason));
+    }
     if std::env::args_os().nth(1).is_some_and(|command| command == "replay") {
         // For `--help` or a usage error, clap prints a message and exits with 0 or 2.
         let args = replay::Args::parse_from(std::env::args_os().skip(2));

@@ -86,10 +86,27 @@ fn no_dependency_is_an_async_runtime() {
 }
 
 #[test]
+fn only_one_call_is_unsafe() {
+    const UNSAFE_FILE: &str = "gc-daemon/src/static_glibc.rs";
+    assert!(read("Cargo.toml").contains("\nunsafe_code = \"deny\"\n"));
+    for (file, source) in all_rust_files() {
+        let is_exception = |line: &str| {
+            line.contains("unsafe_code")
+                && !["#![forbid(unsafe_code)]", "#![deny(unsafe_code)]"].contains(&line)
+        };
+        let is_exempt = file == UNSAFE_FILE || file.ends_with("architecture/main.rs");
+        assert!(is_exempt || !source.lines().any(is_exception), "{file} allows unsafe code");
+    }
+    assert_eq!(read(UNSAFE_FILE).matches("unsafe {").count(), 1);
+}
+
+#[test]
 fn crates_forbid_unsafe_code_and_have_readmes() {
     for package in crates() {
         for file in package.root_files() {
-            assert!(read(&file).contains("#![forbid(unsafe_code)]"), "{} allows unsafe code", file.display());
+            let level = if file.ends_with("gc-daemon/src/main.rs") { "deny" } else { "forbid" };
+            let attribute = format!("#![{level}(unsafe_code)]");
+            assert!(read(&file).contains(&attribute), "{} allows unsafe code", file.display());
         }
         // A package inside of xtask is described there.
         let name = if package.folder.starts_with("xtask/") { "xtask" } else { &package.folder };

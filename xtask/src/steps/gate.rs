@@ -92,9 +92,8 @@ fn computing() -> Vec<Step> {
     let clippy = "cargo clippy --workspace --all-targets --locked -- -D warnings";
     let programs = [
         // As `cargo install` builds them: without the features that a build of the whole workspace enables.
-        "cargo check --package gc-daemon --package gc-cli --locked",
-        // The static program has its own allocator.
-        "cargo rustc --profile check --package gc-daemon --bin gc-daemon --locked -- -C target-feature=+crt-static",
+        "cargo check --package gc-cli --locked",
+        ".ci/static-program",
     ];
     let simulator = [
         "cargo build --package suites --locked --profile simulation",
