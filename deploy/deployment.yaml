@@ -31,6 +31,11 @@ spec:
       - key: node-role.kubernetes.io/control-plane
         operator: Exists
         effect: NoSchedule
+      # Dedicated servers of RKE2 and k3s have these taints.
+      - key: node-role.kubernetes.io/etcd
+        operator: Exists
+      - key: CriticalAddonsOnly
+        operator: Exists
       affinity:
         # The value of this label is empty with kubeadm, and "true" with k3s and RKE2.
         nodeAffinity:

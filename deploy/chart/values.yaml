@@ -37,6 +37,11 @@ tolerations:
 - key: node-role.kubernetes.io/control-plane
   operator: Exists
   effect: NoSchedule
+# Dedicated servers of RKE2 and k3s have these taints.
+- key: node-role.kubernetes.io/etcd
+  operator: Exists
+- key: CriticalAddonsOnly
+  operator: Exists
 
 # docs/performance.md says how much memory gc-daemon needs for your number of objects and resources.
 resources:
