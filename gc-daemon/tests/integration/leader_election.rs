@@ -142,3 +142,19 @@ fn r3_lease_duration_is_never_rounded_down() {
         assert_eq!(lease["spec"]["leaseDurationSeconds"], written, "{lease_duration}");
     }
 }
+
+/// The server has no Leases, like kcp's generic control plane.
+#[test]
+fn r3_server_without_leases_is_reported() {
+    let unknown = status(404, "NotFound", "the server could not find the requested resource");
+    let world = World::starting("cm/a @ns owners=[cm/nobody#u]", &ELECTION, |server| {
+        server.faults.push(for_daemon(FaultRule::new(&format!("{LEASE}*"), unknown)));
+    });
+    world.daemon.wait_for_log_count("collecting nothing until this instance is the leader", 1);
+    world.until("/status names the flag", |world| {
+        let (_, page) = world.daemon.page("/status");
+        page.contains("nothing is collected") && page.contains("--leader-elect=false")
+    });
+    assert_eq!(world.daemon.log_count("collecting: "), 0);
+    assert!(world.show().contains("cm/a"));
+}

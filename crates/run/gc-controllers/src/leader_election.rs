@@ -46,6 +46,8 @@ struct State {
     known_until: Option<Duration>,
     /// The identity of the leader, or empty if no leader is known.
     holder: String,
+    /// Why the last request for the Lease has failed.
+    failure: Option<String>,
     /// The value of `RELEASE_ANNOTATION`, in which users confirm the cascades that `--cascade-limit` holds (R5).
     releases: String,
     /// The requests of `kubectl gc held` in the Lease.
@@ -95,7 +97,10 @@ impl Leadership {
             (true, "") => None,
             (true, _) => Some(Ok("this instance is the leader".to_owned())),
             (false, holder) if is_known => Some(Ok(format!("on standby, {holder} is the leader"))),
-            (false, _) => Some(Err(Failure("nobody is the leader; the log says why".to_owned()))),
+            (false, _) => {
+                let cause = state.failure.as_deref().unwrap_or("the election has not ended");
+                Some(Err(Failure(format!("nobody is the leader, so nothing is collected: {cause}"))))
+            }
         }
     }
 
@@ -168,6 +173,7 @@ impl Leadership {
         }
         state.leader_until = elector.leader_until();
         state.known_until = elector.known_until();
+        state.failure.clone_from(&client.failure);
         client.annotation(RELEASE_ANNOTATION).clone_into(&mut state.releases);
         client.annotation(HELD_ANNOTATION).clone_into(&mut state.held);
         let State { requests, held_to_save, .. } = &mut *state;
@@ -235,7 +241,7 @@ impl Election {
         let client = Client::new(config, &options).map_err(error::Error::Client)?;
         let elector = LeaderElector::new(&identity(), timing);
         let (writer, request_counts) = (Writer::new(client.clone()), client.request_counts());
-        let client = LeaseClient { client, writer, lease: lease.clone(), last: Value::Null };
+        let client = LeaseClient { client, writer, lease: lease.clone(), last: Value::Null, failure: None };
         let leadership = Arc::new(Leadership::default());
         let (changes_in, changes) = bounded(1);
         let (lease_changed, notifications) = bounded(1);
@@ -335,6 +341,8 @@ struct LeaseClient {
     lease: Coordinate,
     /// The Lease from the last successful response. Updates start from this object, to preserve unknown fields.
     last: Value,
+    /// Why the last request has failed, and what to do.
+    failure: Option<String>,
 }
 
 impl LeaseClient {
@@ -351,6 +359,7 @@ impl LeaseClient {
             LeaseRequest::Create(lease) => write(Method::POST, &collection, lease),
             LeaseRequest::Update(lease) => write(Method::PUT, &path, lease),
         };
+        self.failure = None;
         match answer {
             Ok(response) => {
                 self.last = serde_json::from_slice(&response.body).unwrap_or_default();
@@ -364,12 +373,21 @@ impl LeaseClient {
                 let hint = match status_code::<()>(&Err(error.clone())) {
                     403 => "; deploy/rbac.yaml has the permissions that it needs",
                     404 => {
-                        "; check the server's URL and --leader-elect-resource-namespace, or set --leader-elect=false \
-                         for a single instance"
+                        "; if this server has no Leases, run a single instance with --leader-elect=false; otherwise \
+                         check the server's URL and --leader-elect-resource-namespace"
                     }
                     _ => "",
                 };
-                warn!("leader election: the Lease {namespace}/{name}: {error}{hint}");
+                let cause = match error {
+                    // For an unknown path, a server can list all of its paths.
+                    Error::Status(status) if status.code == 404 && !status.is_status => {
+                        "its path is not found".to_owned()
+                    }
+                    error => error.to_string(),
+                };
+                let failure = format!("the Lease {namespace}/{name}: {cause}{hint}");
+                warn!("leader election: {failure}");
+                self.failure = Some(failure);
                 LeaseReply::Failed
             }
         }

@@ -124,7 +124,12 @@ impl Loop<'_> {
         }
         let nodes = self.shared.state().graph().len();
         let resources = self.builder.monitors().iter().count();
-        info!("collecting: {why}; {nodes} objects in {resources} resources");
+        let role = if self.context.leadership.is_leader() {
+            "collecting"
+        } else {
+            "collecting nothing until this instance is the leader (--leader-elect)"
+        };
+        info!("{role}: {why}; {nodes} objects in {resources} resources");
         if self.builder.is_collecting() {
             self.shared.scheduling.permits.reset();
             self.health.set_ready();
