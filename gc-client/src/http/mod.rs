@@ -28,9 +28,8 @@ pub use self::stream::Stream;
 use crate::http::outages::Outages;
 use crate::http::retry::Retry;
 use crate::http::warnings::Warnings;
-use crate::limits::gate::Gate;
+use crate::limits::gate::{Gate, ListPermit};
 use crate::limits::options::Options;
-use crate::limits::semaphore::Permit;
 use crate::login::config::Config;
 use crate::login::session::{self, Session, Snapshot};
 use crate::settings::error::ConfigError;
@@ -69,6 +68,8 @@ struct Inner {
     session: Session,
     outages: Outages,
     has_tls: bool,
+    /// Whether a discovery has shown one of Kubernetes' own API groups.
+    has_seen_kubernetes_group: AtomicBool,
     watched_namespace: String,
     /// The limit for [`Client::with_response_timeout`].
     response_timeout_max: Duration,
@@ -97,6 +98,7 @@ impl Client {
             session,
             outages: Outages::default(),
             has_tls: !config.tls.is_plain,
+            has_seen_kubernetes_group: AtomicBool::new(false),
             watched_namespace: config.watched_namespace().into(),
             response_timeout_max: response_timeout,
         };
@@ -107,6 +109,10 @@ impl Client {
             read_source: None,
             continues_read: false,
         })
+    }
+
+    pub(crate) fn has_seen_kubernetes_group(&self) -> &AtomicBool {
+        &self.inner.has_seen_kubernetes_group
     }
 
     pub(crate) fn watched_namespace(&self) -> &str {
@@ -274,7 +280,7 @@ impl Client {
         &self.inner.gate
     }
 
-    pub(crate) fn list_permit(&self) -> Result<Permit<'_>, Error> {
+    pub(crate) fn list_permit(&self) -> Result<ListPermit<'_>, Error> {
         self.inner.gate.acquire_list()
     }
 

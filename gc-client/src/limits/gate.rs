@@ -14,15 +14,29 @@ use crate::limits::semaphore::{Limiter, Permit};
 const LISTS_MAX: usize = 16;
 
 /// How long the next list waits for a permit before it starts without one. Slow lists can hold all permits for seconds,
-/// and must not block the others. One extra list per 6.25 ms adds at most 160 requests in a second; the API server
-/// can queue a few hundred.
+/// and must not block the others.
 const LIST_WAIT_MAX: Duration = Duration::from_micros(6_250);
+
+/// The limit for concurrent lists including the slow ones. If this many are slow, the server is probably busy, and more
+/// lists would overflow its queue.
+const SLOW_LISTS_MAX: usize = 128;
+
+/// Like [`LIST_WAIT_MAX`], for [`SLOW_LISTS_MAX`]. A busy server ends some list within this time, but kinds that hang
+/// do not.
+const SLOW_LIST_WAIT_MAX: Duration = Duration::from_millis(100);
+
+/// Permission for one list, and for opening the watch that follows it.
+pub(crate) struct ListPermit<'g> {
+    _of_lists: Permit<'g>,
+    _of_slow_lists: Permit<'g>,
+}
 
 /// Enforces a client's concurrency and rate limits. Closing the gate wakes all waiting threads.
 pub(crate) struct Gate {
     requests: Limiter,
     /// Limits concurrent lists. A reflector holds its permit until its watch is open.
     lists: Limiter,
+    slow_lists: Limiter,
     /// Held by the list that is next in line for a permit. Without this lock, all waiting lists would reach
     /// `LIST_WAIT_MAX` together and start at once.
     next_list: Mutex<()>,
@@ -42,6 +56,7 @@ impl Gate {
         Gate {
             requests: bounded(max_in_flight.max(1)),
             lists: bounded(LISTS_MAX),
+            slow_lists: bounded(SLOW_LISTS_MAX),
             next_list: Mutex::default(),
             rate: has_rate.then(|| RateLimit::new(qps, burst)),
             open: Mutex::new(Some(open)),
@@ -67,9 +82,12 @@ impl Gate {
     }
 
     /// Blocks until a list may start.
-    pub(crate) fn acquire_list(&self) -> Result<Permit<'_>, Error> {
+    pub(crate) fn acquire_list(&self) -> Result<ListPermit<'_>, Error> {
         let _next = self.next_list.lock().unwrap_or_else(PoisonError::into_inner);
-        self.wait(&self.lists, &after(LIST_WAIT_MAX))
+        Ok(ListPermit {
+            _of_slow_lists: self.wait(&self.slow_lists, &after(SLOW_LIST_WAIT_MAX))?,
+            _of_lists: self.wait(&self.lists, &after(LIST_WAIT_MAX))?,
+        })
     }
 
     /// Blocks until `limiter` has a free slot. If `timeout` fires first, the permit is granted anyway.
@@ -110,12 +128,22 @@ mod tests {
     #[test]
     fn s3_slow_lists_lose_their_places() {
         let gate = Gate::new(1, 0.0, 0);
-        let slow: Vec<Permit<'_>> = (0..LISTS_MAX + 7).map(|_| gate.acquire_list().unwrap()).collect();
+        let slow: Vec<ListPermit<'_>> = (0..LISTS_MAX + 7).map(|_| gate.acquire_list().unwrap()).collect();
         assert!(gate.lists.1.is_full());
         drop(gate.acquire_list());
         assert!(!gate.lists.1.is_full(), "fast lists no longer wait");
         drop(slow);
         assert!(gate.lists.1.is_empty());
+    }
+
+    #[test]
+    fn s3_many_slow_lists_make_the_next_wait_longer() {
+        let gate = Gate::new(1, 0.0, 0);
+        let _slow: Vec<ListPermit<'_>> = (0..SLOW_LISTS_MAX).map(|_| gate.acquire_list().unwrap()).collect();
+        let began = Instant::now();
+        drop(gate.acquire_list());
+        assert!(SLOW_LIST_WAIT_MAX <= began.elapsed());
+        assert!(!gate.slow_lists.1.is_full(), "fast lists no longer wait");
     }
 
     #[test]

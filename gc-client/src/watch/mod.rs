@@ -20,7 +20,7 @@ use crate::api::list::is_cache_behind;
 use crate::api::read::ACCEPT_METADATA_LIST;
 use crate::http::format_of;
 use crate::http::timeout_reader::{TimeoutReader, is_stopped};
-use crate::limits::semaphore::Permit;
+use crate::limits::gate::ListPermit;
 use crate::wire::{ListEnd, WatchReader, WireError};
 use crate::{ApiResource, Client, Error, Fields, MetaRef};
 use list_watch::{Call, Close, ListWatch, Sink};
@@ -95,7 +95,7 @@ impl Default for ReflectorOptions {
 ///
 /// Any number of reflectors can share a client. The client limits concurrent lists to sixteen, since a server answers
 /// 429 to requests that it cannot queue. If all sixteen lists are slow, the client admits one more every six
-/// milliseconds, so that slow resources do not delay the others.
+/// milliseconds, so that slow resources do not delay the others. Beyond 128 slow lists, it admits one every 100 ms.
 ///
 /// # Example
 ///
@@ -270,7 +270,7 @@ impl Reflector {
         path: &str,
         accept: &str,
         timeout: Duration,
-        permit: Option<Permit<'_>>,
+        permit: Option<ListPermit<'_>>,
         stop: &Receiver<()>,
         sink: Sink<'_>,
     ) -> Result<(), Error> {

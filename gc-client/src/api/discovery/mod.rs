@@ -1,5 +1,6 @@
 //! Discovers the resources of a server.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use crate::http::{ACCEPT_JSON, require_success};
@@ -30,7 +31,8 @@ const GROUP_VERSIONS_MAX: usize = 2_000;
 /// # Errors
 ///
 /// If `/api` or `/apis` cannot be read. A 404 for `/api` is not an error, because the server may still be starting. It
-/// is reported in [`Discovery::failed`] instead, like any group version that cannot be read.
+/// is reported in [`Discovery::failed`] instead, like any group version that cannot be read. The exception is a server
+/// without a core group: one that has shown this client only groups of third parties.
 ///
 /// # Example
 ///
@@ -67,10 +69,11 @@ impl Client {
     ///
     /// As [`discover`].
     pub fn discover_with_names(&self) -> Result<(Discovery, Vec<ResourceNames>), Error> {
-        discover_all(&|path, accept| {
+        let get = |path: &str, accept: &str| {
             let request = Request::get(path, accept);
             if path == "/api" { self.probe(&request, PROBE_TIMEOUT) } else { self.send(&request) }
-        })
+        };
+        discover_all(&get, self.has_seen_kubernetes_group())
     }
 }
 
@@ -84,20 +87,32 @@ pub type Get<'g> = &'g dyn Fn(&str, &str) -> Result<Response, Error>;
 /// As [`discover`].
 #[doc(hidden)]
 pub fn discover_with(get: Get<'_>) -> Result<Discovery, Error> {
-    Ok(discover_all(get)?.0)
+    Ok(discover_all(get, &AtomicBool::new(false))?.0)
 }
 
-fn discover_all(get: Get<'_>) -> Result<(Discovery, Vec<ResourceNames>), Error> {
+/// `has_seen_kubernetes_group` is kept between the discoveries of one server.
+fn discover_all(
+    get: Get<'_>,
+    has_seen_kubernetes_group: &AtomicBool,
+) -> Result<(Discovery, Vec<ResourceNames>), Error> {
     let (mut discovery, mut names) = (Discovery::default(), Vec::new());
-    let mut groups = Vec::new();
-    for path in ["/api", "/apis"] {
-        let response = negotiate(get, path)?;
-        if path == "/api" && response.code == 404 {
-            discovery.failed.push(("v1".into(), response.status().to_string()));
-        } else {
-            groups.extend(read_groups(path, &require_success(response)?)?);
-        }
+    let core = negotiate(get, "/api")?;
+    let core_not_found = (core.code == 404).then(|| core.status().to_string());
+    let mut groups = match core_not_found {
+        Some(_) => Vec::new(),
+        None => read_groups("/api", &require_success(core)?)?,
+    };
+    groups.extend(read_groups("/apis", &require_success(negotiate(get, "/apis")?)?)?);
+
+    // A kube-apiserver always has the core group. If that counted as absent, an owner could be orphaned without its pods.
+    if core_not_found.is_none() || groups.iter().any(Group::belongs_to_kubernetes) {
+        has_seen_kubernetes_group.store(true, Ordering::SeqCst);
     }
+    let may_have_core_group = groups.is_empty() || has_seen_kubernetes_group.load(Ordering::SeqCst);
+    if may_have_core_group && let Some(error) = core_not_found {
+        discovery.failed.push(("v1".into(), error));
+    }
+
     let mut requests = 0;
     for group in groups {
         add_group(&mut discovery, &mut names, get, group, &mut requests);
@@ -283,6 +298,13 @@ struct Group {
     /// Whether the group was converted from an [`AggregatedGroup`]. If so, `versions` already contains the resources.
     #[serde(skip)]
     is_aggregated: bool,
+}
+
+impl Group {
+    /// Whether the name is reserved for Kubernetes, such as `apps` or `apiregistration.k8s.io`.
+    fn belongs_to_kubernetes(&self) -> bool {
+        !self.name.contains('.') || self.name.ends_with(".k8s.io")
+    }
 }
 
 /// An API group in aggregated discovery.

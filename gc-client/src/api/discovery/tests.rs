@@ -202,3 +202,27 @@ fn r7_names_unfit_for_paths_are_never_requested() {
     let failed: Vec<&str> = discovery.failed.iter().map(|(version, _)| version.as_str()).collect();
     assert_eq!(failed, ["v1", "..", "v1?x", "a b", "../api/v1"]);
 }
+
+/// sample-apiserver alone answers 404 for `/api`.
+#[test]
+fn s3_core_group_is_absent_only_if_never_shown() {
+    let failed = |has_seen: &AtomicBool, has_core: bool, groups: &[&str]| {
+        let groups: Vec<Value> = groups.iter().map(|name| json!({"metadata": {"name": name}})).collect();
+        let get = |path: &str, _: &str| {
+            Ok(match path {
+                "/api" if has_core => core().1,
+                "/api" => failure(404, "404 page not found\n"),
+                _ => ok(AGGREGATED, &aggregated(&json!(groups))),
+            })
+        };
+        discover_all(&get, has_seen).unwrap().0.failed.len()
+    };
+    let wardle = "wardle.example.com";
+    assert_eq!(failed(&AtomicBool::default(), false, &[wardle]), 0);
+    for groups in [&[][..], &[wardle, "apps"], &["apiregistration.k8s.io"]] {
+        assert_eq!(failed(&AtomicBool::default(), false, groups), 1, "{groups:?}");
+    }
+    let has_seen = AtomicBool::default();
+    assert_eq!(failed(&has_seen, true, &[wardle]), 0);
+    assert_eq!(failed(&has_seen, false, &[wardle]), 1, "the core group was there before");
+}
