@@ -13,12 +13,23 @@ use std::path::Path;
 
 use gc_telemetry::text::yaml_problem;
 use serde_json::Value;
+use serde_saphyr::Spanned;
 
 /// The version of the configuration file format. A file without the key `apiVersion` is assumed to have this version.
 const API_VERSION: &str = "gc-daemon/v1";
 
-/// The keys of the file, with their values. The value is empty for `null`, `""` and `[]`.
-pub(crate) type Contents = BTreeMap<String, String>;
+/// The keys of the file, with their values.
+pub(crate) type Contents = BTreeMap<String, Setting>;
+
+/// The value of one key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Setting {
+    /// As on the command line. It is empty for `null`, `""` and `[]`.
+    pub(crate) text: String,
+    /// Whether the value is `[]`, which no unset variable of a template leaves behind.
+    pub(crate) is_empty_list: bool,
+    pub(crate) line: u64,
+}
 
 pub(crate) fn read(file: &Path) -> Result<Contents, FileError> {
     let bytes = gc_client::read_file(file, "check the path").map_err(FileError::Unreadable)?;
@@ -30,10 +41,10 @@ pub(crate) fn read(file: &Path) -> Result<Contents, FileError> {
 }
 
 fn parse(text: &str) -> Result<Contents, FileError> {
-    let flags: BTreeMap<String, Value> = serde_saphyr::from_str(text)
+    let flags: BTreeMap<String, Spanned<Value>> = serde_saphyr::from_str(text)
         .map_err(|error| FileError::Yaml(yaml_problem(&error.without_snippet())))?;
     let mut contents = Contents::new();
-    for (name, value) in flags {
+    for (name, Spanned { value, referenced, .. }) in flags {
         let one = |value: &Value| match value {
             Value::Null => Ok(String::new()),
             Value::Array(_) | Value::Object(_) => Err(FileError::Nested { key: name.clone() }),
@@ -47,20 +58,16 @@ fn parse(text: &str) -> Result<Contents, FileError> {
             Value::Array(values) => values.iter().map(one).collect::<Result<Vec<_>, _>>()?.join(","),
             value => one(value)?,
         };
-        // An unset variable in a template, or a file that was cut off, must not remove the limit.
-        if name == "cascade-limit" && value.is_empty() && !is_empty_list {
-            return Err(FileError::NoCascadeLimit);
-        }
         if name == "apiVersion" && value != API_VERSION {
             return Err(FileError::Version(value));
         }
-        contents.insert(name, value);
+        contents.insert(name, Setting { text: value, is_empty_list, line: referenced.line() });
     }
     Ok(contents)
 }
 
 /// Converts flag values to the keys and values of an equivalent configuration file.
-pub(crate) fn with_flags(mut values: BTreeMap<String, String>) -> Contents {
+pub(crate) fn with_flags(mut values: BTreeMap<String, String>) -> BTreeMap<String, String> {
     values.retain(|name, value| name != "config" && !value.is_empty());
     values.insert("apiVersion".into(), API_VERSION.into());
     values
@@ -79,8 +86,13 @@ pub(crate) enum FileError {
     },
     NoValue {
         key: String,
+        line: u64,
     },
-    NoCascadeLimit,
+    /// The value is empty, but `[]` would be accepted.
+    NoList {
+        key: String,
+        line: u64,
+    },
     NamesAnotherFile,
     Alias {
         key: String,
@@ -102,8 +114,10 @@ impl fmt::Display for FileError {
             Self::Nested { key } => {
                 write!(f, "{key}: must be a value as on the command line, or a list of such values")
             }
-            Self::NoValue { key } => write!(f, "{key}: needs a value"),
-            Self::NoCascadeLimit => f.write_str("cascade-limit: needs a value; for no limit, write []"),
+            Self::NoValue { key, line } => write!(f, "{key}: needs a value at line {line}"),
+            Self::NoList { key, line } => {
+                write!(f, "{key}: needs a value at line {line}; for none, write []")
+            }
             Self::NamesAnotherFile => f.write_str("config: a file cannot name another one; remove it"),
             Self::Alias { key, of } => write!(f, "{key}: is another name of {of}; remove one"),
         }

@@ -17,6 +17,16 @@ const ONLY_ONCE: [&str; 6] = ["config", "kubeconfig", "context", "ttl_config", "
 /// Flags without a default whose empty value in the `--config` file is refused. It may come from an unset variable, and
 /// ignoring it could select the wrong cluster, or all namespaces.
 const NEVER_EMPTY: [&str; 3] = ["kubeconfig", "context", "namespaces"];
+/// Flags without which more is deleted or destroyed. An unset variable, or a file that was cut off, must not turn them
+/// off, so only `[]` means none.
+const SAFEGUARDS: [&str; 6] = [
+    "cascade-limit",
+    "gc-ignored-resources",
+    "keep-volumes-classes",
+    "keep-volumes-for",
+    "trash-dir",
+    "ttl-config",
+];
 
 impl Flags {
     /// Parses a command line. The first argument is the program name. `Err` contains the text to print and the exit
@@ -68,7 +78,7 @@ impl Flags {
         let mut command = Flags::command();
         command.build();
         let mut args = Vec::new();
-        for (name, value) in contents.iter().filter(|(name, _)| *name != "apiVersion") {
+        for (name, setting) in contents.iter().filter(|(name, _)| *name != "apiVersion") {
             if name == "config" {
                 return Err(FileError::NamesAnotherFile);
             }
@@ -82,12 +92,17 @@ impl Flags {
             let may_be_empty = |it: &Arg| {
                 !is_switch && it.get_default_values().is_empty() && !NEVER_EMPTY.contains(&name.as_str())
             };
-            let arg = match value.as_str() {
+            let arg = match setting.text.as_str() {
+                "" if SAFEGUARDS.contains(&name.as_str()) && !setting.is_empty_list => {
+                    return Err(FileError::NoList { key: name.clone(), line: setting.line });
+                }
                 "" if flag.is_some_and(may_be_empty) => continue,
-                "" if flag.is_some() => return Err(FileError::NoValue { key: name.clone() }),
+                "" if flag.is_some() => {
+                    return Err(FileError::NoValue { key: name.clone(), line: setting.line });
+                }
                 "false" if is_switch => continue,
                 "true" if is_switch => format!("--{name}"),
-                _ => format!("--{name}={value}"),
+                value => format!("--{name}={value}"),
             };
             // Parse each flag on its own first, so that the error for an invalid one can name the `--config` file.
             Flags::matches(&["gc-daemon".into(), (&arg).into()])

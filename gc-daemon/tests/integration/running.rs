@@ -243,14 +243,20 @@ fn r1_logging_format_is_a_name_of_log_format() {
 
 #[test]
 fn r1_empty_values_in_the_file_mean_none() {
-    let lists = ["cascade-limit", "gc-ignored-resources", "ttl-allowed-resources"];
-    let paths = ["ttl-config", "journal-file", "record", "tls-cert-file", "tls-private-key-file"];
-    for key in lists.into_iter().chain(paths) {
+    let safeguards = [
+        "cascade-limit",
+        "gc-ignored-resources",
+        "keep-volumes-classes",
+        "keep-volumes-for",
+        "trash-dir",
+        "ttl-config",
+    ];
+    let others = ["ttl-allowed-resources", "journal-file", "record", "tls-cert-file", "tls-private-key-file"];
+    for key in safeguards.into_iter().chain(others) {
         for empty in ["[]", "\"\"", "", "null", "\n# - pods"] {
-            let flags = with_config(&format!("{key}: {empty}"), &[]);
-            let expected = if key == "cascade-limit" && empty != "[]" {
-                Err("gc-daemon: --config FILE: cascade-limit: needs a value; for no limit, write []"
-                    .to_owned())
+            let flags = with_config(&format!("v: 0\n{key}: {empty}\nsecure-port: 0"), &[]);
+            let expected = if safeguards.contains(&key) && empty != "[]" {
+                Err(format!("gc-daemon: --config FILE: {key}: needs a value at line 2; for none, write []"))
             } else {
                 Ok(String::new())
             };
@@ -274,10 +280,10 @@ fn r7_empty_values_that_could_mislead_are_refused() {
     ];
     let errors: Vec<String> = files.iter().map(|file| with_config(file, &[]).unwrap_err()).collect();
     expect![[r#"
-        gc-daemon: --config FILE: dry-run: needs a value
-        gc-daemon: --config FILE: controllers: needs a value
-        gc-daemon: --config FILE: context: needs a value
-        gc-daemon: --config FILE: v: needs a value
+        gc-daemon: --config FILE: dry-run: needs a value at line 1
+        gc-daemon: --config FILE: controllers: needs a value at line 1
+        gc-daemon: --config FILE: context: needs a value at line 1
+        gc-daemon: --config FILE: v: needs a value at line 1
         gc-daemon: --config FILE: --cascade-limt: no such flag; did you mean --cascade-limit?
         gc-daemon: --config FILE: cascade-limit: must be a value as on the command line, or a list of such values"#]]
     .assert_eq(&errors.join("\n"));
@@ -298,7 +304,7 @@ fn r7_mistakes_in_the_configuration_file_are_explained() {
     expect![[r#"
         gc-daemon: --config FILE: --concurent-gc-syncs: no such flag; did you mean --concurrent-gc-syncs?
         gc-daemon: --config FILE: --v loud: must be a whole number from 0 to 10
-        gc-daemon: --config FILE: kubeconfig: needs a value
+        gc-daemon: --config FILE: kubeconfig: needs a value at line 1
         gc-daemon: --config FILE: config: a file cannot name another one; remove it
         gc-daemon: --config FILE: expected a mapping at line 1, column 1
         gc-daemon: --config FILE: duplicate mapping key: v at line 2, column 1

@@ -7,8 +7,10 @@ pub use gc_core::ttl::with_built_in;
 use gc_core::ttl::{Profile, ProfileSpec, configured_profile};
 use gc_telemetry::text::yaml_problem;
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 
 use super::config_error::{ConfigError, Problem};
+use super::empty_values::{EmptyKey, Yaml};
 
 /// The maximum number of profiles. Each has its own watch.
 const PROFILES_MAX: usize = 100;
@@ -47,14 +49,11 @@ pub fn parse(text: &str, allowed: Allowed<'_>) -> Result<Vec<Profile>, Problem> 
     if text.trim().is_empty() {
         return Err(Problem::Empty);
     }
-    let file: File = serde_saphyr::from_str(text).map_err(|yaml| {
-        let problem = yaml_problem(&yaml.without_snippet());
-        if problem.starts_with("multiple YAML documents") {
-            Problem::SeveralDocuments
-        } else {
-            Problem::Yaml(problem)
-        }
-    })?;
+    let structure: Yaml = from_yaml(text)?;
+    if let Some(EmptyKey { key, line }) = structure.find_empty_key() {
+        return Err(Problem::EmptyValue { key, line });
+    }
+    let file: File = from_yaml(text)?;
     if file.profiles.is_empty() || PROFILES_MAX < file.profiles.len() {
         return Err(Problem::ProfileCount { count: file.profiles.len(), max: PROFILES_MAX });
     }
@@ -74,6 +73,17 @@ pub fn parse(text: &str, allowed: Allowed<'_>) -> Result<Vec<Profile>, Problem> 
         return Err(Problem::AllowedWithoutProfile(name.clone()));
     }
     Ok(profiles)
+}
+
+fn from_yaml<T: DeserializeOwned>(text: &str) -> Result<T, Problem> {
+    serde_saphyr::from_str(text).map_err(|yaml| {
+        let problem = yaml_problem(&yaml.without_snippet());
+        if problem.starts_with("multiple YAML documents") {
+            Problem::SeveralDocuments
+        } else {
+            Problem::Yaml(problem)
+        }
+    })
 }
 
 #[cfg(test)]
@@ -165,6 +175,34 @@ mod tests {
             profiles: [{JOB, defaults: [{seconds: {failure: 0}}]}]
             > profiles[0].defaults.seconds: 0 is below the minimum age of 60 seconds; raise it, or lower min
         "#]]);
+    }
+
+    #[test]
+    fn t7_empty_values_that_delete_more_are_refused() {
+        let problem = |keys: &str| {
+            let text = format!("profiles:\n- group: batch\n  version: v1\n  resource: jobs\n  {keys}\n");
+            parse(&text, Some(&[])).err().map(|problem| problem.to_string())
+        };
+        let refused = [
+            ("defaults:\n  - namespace:\n    seconds: 600", "defaults.namespace", 6),
+            ("defaults:\n  - seconds: 600\n    namespace: ''", "defaults.namespace", 7),
+            ("protectAnnotation:", "protectAnnotation", 5),
+            ("propagation: null", "propagation", 5),
+            ("min:\n    success: 600\n    failure:", "min.failure", 7),
+            ("ttl: {seconds: }", "ttl", 5),
+            ("finished:", "finished", 5),
+        ];
+        for (keys, key, line) in refused {
+            let expected = format!("{key}: needs a value at line {line}; for the default, remove the key");
+            assert_eq!(problem(keys), Some(expected));
+        }
+        for keys in [
+            "defaults: []",
+            "ttl: {path: null, seconds: 600}",
+            "defaults: [{seconds: {success: 60, failure: }}]",
+        ] {
+            assert_eq!(problem(keys), None, "{keys}");
+        }
     }
 
     #[test]

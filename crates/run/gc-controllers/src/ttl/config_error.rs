@@ -32,6 +32,14 @@ pub enum Problem {
     /// The message of the YAML parser.
     #[error("{0}")]
     Yaml(String),
+    /// A key is empty, and its default could delete more than was meant.
+    #[error("{key}: needs a value at line {line}; for the default, remove the key")]
+    EmptyValue {
+        /// The path of the key in its profile.
+        key: &'static str,
+        /// The line in the file.
+        line: u64,
+    },
     /// The file has no profile, or too many.
     #[error("profiles: there are {count}; write 1 to {max}")]
     ProfileCount {

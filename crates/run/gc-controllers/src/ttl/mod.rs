@@ -13,6 +13,7 @@
 pub mod config;
 pub mod config_error;
 mod controller;
+mod empty_values;
 pub mod list;
 
 pub(crate) use controller::TtlController;
