@@ -108,7 +108,7 @@ impl<T: Default> Interner<T> {
     /// Rewrites and rehashes the values after [`Interner::compact`]. This is needed if they contain IDs from another
     /// interner that was also compacted.
     pub(crate) fn update(&mut self, mut change: impl FnMut(&mut T), hash: impl Fn(&T) -> u64) {
-        for entry in &mut self.entries.slots {
+        for entry in self.entries.slots.iter_mut() {
             change(&mut entry.value);
             entry.hash = hash(&entry.value);
         }
@@ -118,7 +118,7 @@ impl<T: Default> Interner<T> {
     fn fill_table(&mut self) {
         self.table = HashTable::with_capacity(self.entries.len());
         let entries = &self.entries.slots;
-        for (id, entry) in (0..).zip(entries) {
+        for (id, entry) in (0..).zip(entries.iter()) {
             self.table.insert_unique(entry.hash, id, |&id| entries[id as usize].hash);
         }
     }

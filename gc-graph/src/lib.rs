@@ -61,15 +61,13 @@
 //! previous reference in the owner's list, and the flags. If the apiVersion, kind or name in the reference differs from
 //! the owner's, the three are interned, and the last field also holds their ID. A name takes its length, rounded up to
 //! a multiple of 8 bytes. An entry in the table of UIDs takes 6 to 12 bytes. An object with one owner and a name of 24
-//! characters takes about 116 bytes in total. The resident memory of a process with a million such objects grows by
-//! only 110 bytes per object, because unused capacity is not resident. A node in foreground deletion takes 28 more
+//! characters takes about 113 bytes in total. A node in foreground deletion takes 28 more
 //! bytes, for counters of the references to it.
 //!
 //! Adding or removing a dependent takes constant time, however many dependents the owner has. Freed memory is reused.
 //! When less than half of the memory is in use, the graph is rebuilt without gaps; the amortized cost of a change is
-//! constant. Vectors grow by an eighth. After 99 % of a million objects are deleted, 2.5 MB of 110 MB remain with musl,
-//! and with glibc if `MALLOC_TRIM_THRESHOLD_=131072` is set. Otherwise glibc keeps up to 64 MB of the freed memory for
-//! later use.
+//! constant. Nodes and references are stored in pages of 4,096, so they do not move when the graph grows. The allocator
+//! may keep freed memory for later use: glibc up to 64 MB, unless `MALLOC_TRIM_THRESHOLD_=131072` is set.
 //!
 //! # Speed
 //!
@@ -123,6 +121,7 @@ mod graph;
 mod intern;
 mod k8s;
 mod node;
+mod pages;
 mod printable;
 mod query;
 mod references;

@@ -261,7 +261,7 @@ impl Store {
 
     /// All nodes, including absent ones.
     pub(crate) fn indexes(&self) -> impl Iterator<Item = u32> + '_ {
-        (0..).zip(&self.nodes.slots).filter(|(_, node)| node.kind != NONE).map(|(index, _)| index)
+        (0..).zip(self.nodes.slots.iter()).filter(|(_, node)| node.kind != NONE).map(|(index, _)| index)
     }
 
     /// The owner references of a node, in order.
@@ -826,7 +826,7 @@ impl Store {
         let new_nodes = self.nodes.compact(|node| node.kind != NONE);
         let new_edges = self.edges.compact(|edge| edge.dependent != NONE);
         let moved = |index: u32, numbers: &[u32]| numbers.get(index as usize).copied().unwrap_or(NONE);
-        for edge in &mut self.edges.slots {
+        for edge in self.edges.slots.iter_mut() {
             edge.dependent = moved(edge.dependent, &new_nodes);
             edge.owner = moved(edge.owner, &new_nodes);
             edge.next_reference = moved(edge.next_reference, &new_edges);
@@ -839,7 +839,7 @@ impl Store {
         let counts = std::mem::take(&mut self.reference_counts).into_iter();
         self.reference_counts = counts.map(|(index, counts)| (moved(index, &new_nodes), counts)).collect();
         let mut texts = Texts::with_capacity_bytes(self.texts.used_bytes());
-        for node in &mut self.nodes.slots {
+        for node in self.nodes.slots.iter_mut() {
             if node.flags & UID_IS_TEXT != 0 {
                 node.uid = uid_of_text(texts.insert(self.texts.get(text_of_uid(&node.uid))));
             }

@@ -1,6 +1,7 @@
 //! A single buffer for the names of all nodes, and for UIDs that are not in canonical form.
 
-use crate::slab::{NONE, reserve_one_eighth};
+use crate::pages::reserve_one_eighth;
+use crate::slab::NONE;
 
 /// The position of a text in [`Texts`]. `at` is in units of [`UNIT`] bytes, `len` in bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

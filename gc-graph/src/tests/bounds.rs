@@ -3,7 +3,7 @@
 use super::{apply, world};
 use crate::Graph;
 use crate::fixture::Fixture;
-use crate::slab::reserve_one_eighth;
+use crate::pages::reserve_one_eighth;
 use crate::store::{Edge, Limits, NodeSlot};
 
 /// Adds `objects` in order to a graph with `limits`. Returns whether the last object was accepted.
@@ -58,7 +58,7 @@ fn g2_texts_fit_up_to_the_limit() {
     assert!(!fits(limits, &owned("o234567890123456")));
 }
 
-/// The crate's documentation states 116 bytes for an object with one owner and a name of 24 characters.
+/// The crate's documentation states 113 bytes for an object with one owner and a name of 24 characters.
 #[test]
 fn g12_object_size_matches_the_documentation() {
     let bytes_per_object = |namespaces: usize, aliases: usize| {
@@ -75,7 +75,7 @@ fn g12_object_size_matches_the_documentation() {
         world(&script).memory_bytes() as f64 / 20_000.0
     };
     let object = bytes_per_object(1, 1);
-    assert!((114.0..124.0).contains(&object), "{object} bytes an object");
+    assert!((110.0..120.0).contains(&object), "{object} bytes an object");
     // `memory_bytes` also counts namespaces and aliases (coordinates in references that differ from the owner's).
     let namespace = bytes_per_object(20_000, 1) - object;
     assert!((35.0..55.0).contains(&namespace), "{namespace} bytes a namespace");
