@@ -27,6 +27,15 @@ fn o4_rare_seeds_pass_all_checks() {
     }
 }
 
+/// A dependent of a recorded owner names a version that is not served, and a relist hides that an object which owns itself
+/// was deleted with Orphan in between.
+#[test]
+fn d3_o4_rare_seeds_come_to_an_end() {
+    for seed in [131_108_795, 131_201_316] {
+        run(seed, &Options::default()).unwrap();
+    }
+}
+
 /// A Node is replaced while its watch lags, and a restore brings back an owner that cannot be read.
 #[test]
 fn known_gaps_fail_no_seed() {

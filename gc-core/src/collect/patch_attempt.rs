@@ -147,6 +147,10 @@ impl PatchAttempt {
         if Uid::new(&live.uid) != self.object.uid {
             return forget(Why::Gone);
         }
+        // The graph is behind. If another foreground deletion follows, a relist shows no change, and queues no attempt.
+        if self.breaks_cycle() && !live.is_in_foreground_deletion() {
+            return self.retry("its foreground deletion has ended, but no watch has shown that");
+        }
         if let Some(why) = self.reason_to_skip(live) {
             return forget(why);
         }
@@ -188,9 +192,7 @@ impl PatchAttempt {
                 is_removed.then_some(Why::FinalizerRemoved(finalizer))
             }
             Change::RemoveOwners(_) => (!is_edited).then_some(Why::ReferencesRemoved(0)),
-            Change::Unblock(_) => {
-                (!is_edited || !live.is_in_foreground_deletion()).then_some(Why::WaitsForDependents)
-            }
+            Change::Unblock(_) => (!is_edited).then_some(Why::WaitsForDependents),
         }
     }
 

@@ -189,6 +189,13 @@ fn need(owner: &Uid, entry: &Entry, view: &View<'_>) -> Need {
         None => Need::All,
         Some(Searched { was_terminating: true, .. }) if !view.is_terminating(owner) => Need::All,
         Some(Searched { was_terminating: true, is_complete: true, has_dependents: false }) => Need::Nothing,
+        // A dependent has appeared since the last sweep, maybe in a resource that was ruled out. If its reference names
+        // a version that is not served, only a sweep releases it.
+        Some(Searched { has_dependents: false, was_terminating: false, .. })
+            if view.has_dependents(owner, entry) =>
+        {
+            Need::All
+        }
         Some(_) => Need::Remaining,
     }
 }

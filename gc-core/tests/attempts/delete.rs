@@ -512,7 +512,8 @@ fn d3_cycle_of_blocking_references_is_broken() {
         both cm/x @ns uid=x finalizers=[foregroundDeletion] deleting
         live cm/c @ns uid=c rv=4 finalizers=[orphan] deleting owners=[cm/x#x! cm/b#b!]
         attempt c
-        > read ns/c -> c v4; = waits for blocking dependents that are being deleted
+        > read ns/c -> c v4
+        > = will be tried again: owner references of configmaps ns/c not changed: its foreground deletion has ended, but no watch has shown that
         ---
         // `x` owns an object in the cycle and waits for it, but is not in the cycle itself.
         both cm/a @ns uid=a finalizers=[foregroundDeletion] deleting owners=[cm/c#c!]
