@@ -75,6 +75,14 @@ impl Histogram {
         self.add(to_nanos(duration), count);
     }
 
+    /// Adds all observations of `other`.
+    pub fn merge(&mut self, other: &Histogram) {
+        for (count, more) in self.counts.iter_mut().zip(other.counts) {
+            *count += more;
+        }
+        self.sum_ns += other.sum_ns;
+    }
+
     pub(crate) fn add(&mut self, nanos: Nanos, count: u64) {
         // Bucket `n` ends at 10^(n + 1) ns, inclusive. So 10 ns belongs to bucket 0, and 11 ns to bucket 1.
         let digits = nanos.saturating_sub(1).checked_ilog10().unwrap_or(0) as usize;

@@ -548,6 +548,9 @@ impl<T: Eq + Hash + Clone> Guard<'_, T> {
     /// Like [`retry`](Self::retry), for an item whose back-off must not grow beyond `back_off_max`. The wait for a
     /// [`TokenBucket`](crate::TokenBucket) can still be longer, so many such items cannot exceed its rate.
     ///
+    /// With [`ignoring_early_retries`](crate::RateLimiter::ignoring_early_retries), a delay that the cap has shortened
+    /// does not increase the back-off. A later retry without the cap continues from there.
+    ///
     /// ```
     /// use gc_queue::{Clock, Config, Limit, Queue, RateLimiter, TokenBucket};
     /// use std::time::Duration;

@@ -172,6 +172,11 @@ impl RateLimiter {
         self.jitter.as_mut().map_or(delay, |jitter| jitter.stretch(delay))
     }
 
+    /// The part of the delay that depends on `requeues`. Takes no token.
+    pub(crate) fn back_off(&self, requeues: u32) -> Duration {
+        self.limit.back_off(requeues)
+    }
+
     /// Puts back the token that a call of [`when`](Self::when) took from each bucket. Call this if the delay that
     /// `when` returned is cancelled or not used.
     pub fn give_back(&mut self) {
@@ -181,17 +186,26 @@ impl RateLimiter {
 
 impl Limit {
     fn when(&mut self, now: Nanos, requeues: u32, back_off_max: Duration) -> Duration {
-        let back_off = match self {
+        match self {
+            Self::Exponential { .. } | Self::FastSlow { .. } => self.back_off(requeues).min(back_off_max),
+            Self::TokenBucket(bucket) => Duration::from_nanos(bucket.take(now)),
+            Self::MaxOf(limits) => {
+                let delays = limits.iter_mut().map(|limit| limit.when(now, requeues, back_off_max));
+                delays.max().unwrap_or(Duration::ZERO)
+            }
+        }
+    }
+
+    fn back_off(&self, requeues: u32) -> Duration {
+        match self {
             Self::Exponential { base, max } => exponential(*base, *max, requeues),
             Self::FastSlow { fast, max_fast_attempts, .. } if requeues < *max_fast_attempts => *fast,
             Self::FastSlow { slow, .. } => *slow,
-            Self::TokenBucket(bucket) => return Duration::from_nanos(bucket.take(now)),
+            Self::TokenBucket(_) => Duration::ZERO,
             Self::MaxOf(limits) => {
-                let delays = limits.iter_mut().map(|limit| limit.when(now, requeues, back_off_max));
-                return delays.max().unwrap_or(Duration::ZERO);
+                limits.iter().map(|limit| limit.back_off(requeues)).max().unwrap_or_default()
             }
-        };
-        back_off.min(back_off_max)
+        }
     }
 
     fn give_back(&mut self) {

@@ -104,6 +104,8 @@ struct Entry<T> {
     /// Set while the item waits for a rate-limited delay. The item has then taken a token from the rate limiter's
     /// bucket, and the token is given back if the delay is cancelled.
     holds_token: bool,
+    /// Set if the item's last back-off was shortened by a cap. Its end then does not count in `elapsed_delays`.
+    is_capped: bool,
 }
 
 impl<T> Entry<T> {
@@ -349,7 +351,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         self.now = self.now.max(to_nanos(now));
         while let Some((slot, at)) = self.waiting.pop_due(self.now) {
             let entry = &mut self.entries[slot as usize];
-            if std::mem::take(&mut entry.holds_token) {
+            if std::mem::take(&mut entry.holds_token) && !entry.is_capped {
                 entry.elapsed_delays = entry.elapsed_delays.saturating_add(1);
             }
             self.make_pending(slot, at);
@@ -515,6 +517,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         let counted = if rate_limiter.ignores_early_retries { elapsed_delays } else { requeues };
         let now = Duration::from_nanos(self.now);
         let delay = rate_limiter.when_capped(now, u32::from(counted), back_off_max).max(at_least);
+        self.entries[slot as usize].is_capped = back_off_max < rate_limiter.back_off(u32::from(counted));
         if delay.is_zero() {
             self.entries[slot as usize].elapsed_delays = elapsed_delays.saturating_add(1);
             return self.make_pending(slot, self.now);
@@ -593,6 +596,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             processing_at: NOT_PROCESSING,
             pending: false,
             holds_token: false,
+            is_capped: false,
         };
         match self.entries.get_mut(slot as usize) {
             Some(free) => *free = entry,

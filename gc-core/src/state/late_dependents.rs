@@ -89,12 +89,9 @@ impl State {
         for owner in terminating {
             let uid = owner.uid();
             if owners_before.contains(&uid) {
-                // The change may have repaired a dependent whose release has failed. But an attempt also releases the
-                // late dependents, which an operator would replace again, so such an owner waits for its back-off.
-                if is_orphaning_in(owner, seen.namespace) && !self.late.has_any(&uid) {
-                    effects.push(Effect::AttemptToOrphan(uid));
-                }
-            } else if self.was_orphaned(&owner) && self.needs_release(&uid, arrival) {
+                continue;
+            }
+            if self.was_orphaned(&owner) && self.needs_release(&uid, arrival) {
                 effects.push(Effect::AttemptToDelete(dependent.clone()));
             } else if is_orphaning_in(owner, seen.namespace) {
                 match self.late.of_orphaning.get_mut(&uid) {

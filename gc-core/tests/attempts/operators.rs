@@ -120,12 +120,12 @@ fn o1_recorded_owner_releases_late_dependents_at_retries() {
 }
 
 #[test]
-fn o1_replacements_end_retries_at_each_change() {
+fn o2_changes_of_dependents_keep_the_back_off() {
     let mut world = recorded(&format!("{ORPHANING}\n#1 403"));
     world.orphan("o");
     world.effects();
     world.line("both cm/d @ns uid=d rv=3 owners=[cm/o#o]");
-    assert!(world.effects().contains("AttemptToOrphan"));
+    assert!(!world.effects().contains("AttemptToOrphan"));
     world.line("both cm/late @ns uid=l rv=4 owners=[cm/o#o]");
     world.line("both cm/d @ns uid=d rv=5 owners=[cm/o#o]");
     assert!(!world.effects().contains("AttemptToOrphan"));

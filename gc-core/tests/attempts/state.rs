@@ -36,7 +36,6 @@ fn o3_only_late_dependents_of_orphaning_are_queued() {
         > AttemptToOrphan(Uid("o"))
         graph cm/1 @ns uid=1 rv=2 owners=[cm/o#o]
         effects
-        > AttemptToOrphan(Uid("o"))
         graph cm/o @ns uid=o rv=2 finalizers=[x] deleting
         graph cm/2 @ns uid=2 owners=[cm/o#o]
         effects

@@ -98,5 +98,7 @@ fn r5_requests_in_a_row_all_take_effect() {
         world.write(&Request::merge_patch(LEASE, &patch));
     }
     world.until("both are deleted", |world| !world.show().contains("owners=[cm/"));
+    // The log is written by its own thread, so it can lag behind the deletions.
+    world.daemon.wait_for_log_count("the Lease has a request", 2);
     assert_eq!(world.daemon.log_count("the Lease has a request"), 2);
 }

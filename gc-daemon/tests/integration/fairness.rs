@@ -7,7 +7,7 @@ use gc_tests::sim::{Effect, FaultRule, Method, Timestamp};
 use serde_json::{Value, json};
 
 use crate::world::{
-    World, blocking_reference, create_dependent, define, delete, for_daemon, path, path_of, uid,
+    World, blocking_reference, create_dependent, define, delete, for_daemon, path, path_of, status, uid,
 };
 
 /// A delay that outlasts the test.
@@ -351,6 +351,23 @@ fn f1_hanging_deletes_leave_places_for_others() {
     world.delete("cm/owner @others", "Background");
     others_are_collected(&world);
     assert_eq!(world.count_where(|it| it.method == Method::Delete), 21);
-    world
-        .until("the others count as delayed", |world| world.daemon.page("/status").1.contains(" 80 delayed"));
+    let depth = "workqueue_depth{name=\"garbage_collector_attempt_to_delete\"}";
+    world.until("the others count as a backlog", |world| world.daemon.metric(depth) == Some(80.0));
+    world.until("they are not delayed", |world| {
+        world.daemon.page("/status").1.contains(" 80 ready, 0 delayed")
+    });
+}
+
+/// A webhook with an `objectSelector` fails closed for some objects only.
+#[test]
+fn f1_failing_deletes_postpone_no_first_write() {
+    let failing = String::from_iter((0..400).map(|n| format!("\ncm/failing-{n} @ns owners=[cm/owner]")));
+    let world = World::new(&format!("cm/owner @ns{failing}"));
+    let down = status(500, "InternalError", "failed calling webhook");
+    world.fault(FaultRule::new("*/ns/configmaps/failing-*", down).for_method(Method::Delete));
+    world.delete("cm/owner @ns", "Background");
+    // If first writes were postponed, there would be one request a second after the first 50.
+    world.until("each has had a first write", |world| {
+        400 <= world.count_where(|it| it.method == Method::Delete)
+    });
 }

@@ -610,3 +610,23 @@ fn q1_queue_reports_its_length_and_state() {
     queue.shut_down();
     assert!(queue.is_shutting_down());
 }
+
+#[test]
+fn capped_delays_do_not_double_the_back_off() {
+    let second = Duration::from_secs(1);
+    let limit = Limit::Exponential { base: second, max: Duration::MAX };
+    let rate_limiter = RateLimiter::new(limit).ignoring_early_retries();
+    let queue = Queue::new(Config { rate_limiter, clock: Clock::Manual, ..Config::default() });
+    queue.add("stuck");
+    let mut delays = Vec::new();
+    for cap in [3, 3, 3, 3, 3, 100, 100] {
+        queue.get().unwrap().retry_capped(second * cap);
+        let mut delay = 0;
+        while queue.is_empty() {
+            queue.advance(second);
+            delay += 1;
+        }
+        delays.push(delay);
+    }
+    assert_eq!(delays, [1, 2, 3, 3, 3, 4, 8]);
+}

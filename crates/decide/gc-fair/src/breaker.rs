@@ -117,6 +117,7 @@ pub enum Waiter {
     /// A worker, which other objects need too.
     Worker,
     /// A thread that the caller has taken from the share of the namespace, so that no other namespace waits for it.
+    /// The failures of other objects do not postpone such a write.
     OwnThread,
 }
 
@@ -209,7 +210,8 @@ impl CircuitBreaker {
     /// limits the writes in flight. Report the result with [`CircuitBreaker::finish_write`].
     ///
     /// All writes wait after a 429. Those of workers also wait, except for probes, while their resource is broken and
-    /// their own namespace has failed. Otherwise all objects of a large cascade would fail, and get a long back-off.
+    /// their own namespace has failed. Otherwise all objects of a large cascade would fail again and again, and get a long
+    /// back-off.
     pub fn admit_write(&mut self, target: &Target, waiter: Waiter, now: Duration) -> Admission {
         let is_busy = self.is_busy(target, now);
         let circuit = self.circuit(&target.resource);

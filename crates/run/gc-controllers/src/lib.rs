@@ -9,6 +9,7 @@
 mod account;
 mod admission;
 mod answer;
+mod backlog;
 mod clock;
 mod context;
 mod controller;

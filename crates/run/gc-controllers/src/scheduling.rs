@@ -1,7 +1,9 @@
 //! The limits that the garbage collector's workers share.
 
+use gc_queue::Snapshot;
 use gc_telemetry::sources::Scheduler;
 
+use crate::backlog::Backlog;
 use crate::permits::Permits;
 use crate::searches::WaitingOwners;
 use crate::settings::Settings;
@@ -13,6 +15,8 @@ pub struct Scheduling {
     pub(crate) permits: Permits,
     /// Owners that are deleted with the Orphan policy and wait until their dependents have been listed.
     pub(crate) waiting_owners: WaitingOwners,
+    pub(crate) delete_backlog: Backlog,
+    pub(crate) orphan_backlog: Backlog,
 }
 
 impl Scheduling {
@@ -20,6 +24,8 @@ impl Scheduling {
         Scheduling {
             permits: Permits::new(settings.concurrent_gc_syncs),
             waiting_owners: WaitingOwners::default(),
+            delete_backlog: Backlog::default(),
+            orphan_backlog: Backlog::default(),
         }
     }
 }
@@ -31,5 +37,10 @@ impl Scheduler for Scheduling {
 
     fn unanswering_resources(&self) -> usize {
         self.permits.broken_len()
+    }
+
+    fn count_backlogs(&self, to_delete: &mut Snapshot, to_orphan: &mut Snapshot) {
+        self.delete_backlog.count_in(to_delete);
+        self.orphan_backlog.count_in(to_orphan);
     }
 }

@@ -56,9 +56,14 @@ impl Sources {
 
     /// The metrics of each queue, under the name that the queue has in kube-controller-manager.
     pub(crate) fn queues(&self) -> [(&'static str, Snapshot); 4] {
+        let mut to_delete = self.to_delete.metrics();
+        let mut to_orphan = self.to_orphan.metrics();
+        if let Some(scheduler) = &self.scheduler {
+            scheduler.count_backlogs(&mut to_delete, &mut to_orphan);
+        }
         [
-            ("garbage_collector_attempt_to_delete", self.to_delete.metrics()),
-            ("garbage_collector_attempt_to_orphan", self.to_orphan.metrics()),
+            ("garbage_collector_attempt_to_delete", to_delete),
+            ("garbage_collector_attempt_to_orphan", to_orphan),
             ("garbage_collector_graph_changes", self.changes.metrics()),
             ("namespace", self.namespaces.metrics()),
         ]
@@ -71,6 +76,8 @@ pub trait Scheduler: Debug + Send + Sync {
     fn owners_waiting_for_search(&self) -> usize;
     /// The number of resources whose requests are not answered in time.
     fn unanswering_resources(&self) -> usize;
+    /// Adds the objects that wait for a place to the metrics of their queues, which count them as delayed.
+    fn count_backlogs(&self, _to_delete: &mut Snapshot, _to_orphan: &mut Snapshot) {}
 }
 
 /// Work queue metrics for the channel between the watches and the graph.

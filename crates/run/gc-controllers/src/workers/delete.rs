@@ -5,20 +5,20 @@ use std::time::Duration;
 use gc_client::RateToken;
 use gc_core::recording::{AttemptId, AttemptStep};
 use gc_core::{DeleteAttempt, Outcome, Reply, Request, Step};
-use gc_fair::Class;
+use gc_fair::{Class, Waiter};
 use gc_graph::{Node, Uid};
 use gc_telemetry::failures::FAILURES_MIN;
 use log::warn;
 
 use super::advice;
+use super::notes::Notes;
 use super::owner_reads::{Next, OwnerReads};
 use super::shared::{Shared, is_conflict, parts_to_read};
 use crate::not_sent::NotSent;
 
 /// The retry delay for delete attempts while the event loop has not yet loaded the previous leader's held cascades.
 const INHERIT_DELAY: Duration = Duration::from_secs(1);
-/// An object without a place for its write is requeued when one is free, or after this time. Meanwhile the queue counts
-/// it as delayed.
+/// An object without a place for its write is requeued when one is free, or after this time.
 const PLACE_WAIT_MAX: Duration = Duration::from_secs(1_000);
 /// If a failed attempt ends with this many rejected DELETE requests in a row, the object changes faster than a request
 /// can travel. One conflict is normal, and so is a second one with a lagging watch.
@@ -27,8 +27,8 @@ const DELETE_CONFLICTS_MIN: usize = 5;
 /// retry is cheap, because it uses the cached proofs of absence.
 const LONG_CONFLICTS_MAX: usize = 1;
 
-/// Runs one attempt. Returns `None` if the program stops first. Sets `polls_owner` to [`DeleteAttempt::polls_owner`].
-pub(super) fn attempt_to_delete(shared: &Shared, uid: &Uid, polls_owner: &mut bool) -> Option<Outcome> {
+/// Runs one attempt. Returns `None` if the program stops first.
+pub(super) fn attempt_to_delete(shared: &Shared, uid: &Uid, notes: &mut Notes) -> Option<Outcome> {
     // An instance that is elected leader again can still have items queued from its last term. Postpone them until the
     // event loop has loaded the cascades that the previous leader held (R5g).
     if !shared.context.leadership.inherited_cascades().is_empty() {
@@ -50,7 +50,7 @@ pub(super) fn attempt_to_delete(shared: &Shared, uid: &Uid, polls_owner: &mut bo
             Step::Call(_) => turn = Some(shared.context.client.wait_for_turn().ok()?),
         }
     }
-    run_delete(shared, uid, turn, polls_owner)
+    run_delete(shared, uid, turn, notes)
 }
 
 /// Runs a delete attempt. Its first request spends `turn`.
@@ -58,7 +58,7 @@ fn run_delete(
     shared: &Shared,
     uid: &Uid,
     mut turn: Option<RateToken<'_>>,
-    polls_owner: &mut bool,
+    notes: &mut Notes,
 ) -> Option<Outcome> {
     let (mut attempt, mut owner_reads) = (DeleteAttempt::new(uid.clone()), OwnerReads::new(shared));
     let mut recorded = AttemptStep::first(AttemptId::Delete(uid.clone()));
@@ -68,7 +68,7 @@ fn run_delete(
         let step = shared.step(recorded, reply.take(), |state, now, reply| attempt.step(state, now, reply));
         recorded = AttemptStep::next(AttemptId::Delete(uid.clone()));
         owner_reads.end_shared_read();
-        *polls_owner = attempt.polls_owner();
+        notes.polls_owner = attempt.polls_owner();
         let request = match step {
             Step::Done(Outcome::Retry(reason)) => {
                 return Some(Outcome::Retry(report_conflicts(shared, &rejected_deletes).unwrap_or(reason)));
@@ -93,7 +93,10 @@ fn run_delete(
                     Request::Read(_) => None,
                     write => match shared.write_places.take_or_add_waiting(write.target(), uid) {
                         Some(place) => Some(place),
-                        None => return Some(wait_for_place()),
+                        None => {
+                            notes.lacks_place = true;
+                            return Some(wait_for_place());
+                        }
                     },
                 };
                 let answer = match send(shared, &attempt, &request) {
@@ -166,5 +169,9 @@ fn send(shared: &Shared, attempt: &DeleteAttempt, request: &Request) -> Result<R
         }
         _ => None,
     };
-    shared.send(request, attempt.reason(), parts_to_read(attempt.needs_owner_references()))
+    // A webhook can fail for some objects of a kind only, so the failures of others do not postpone an object's first
+    // write. Its place keeps it from occupying the workers of other namespaces.
+    let has_failed = 0 < shared.to_delete.num_requeues(attempt.uid());
+    let waiter = if has_failed { Waiter::Worker } else { Waiter::OwnThread };
+    shared.send(waiter, request, attempt.reason(), parts_to_read(attempt.needs_owner_references()))
 }

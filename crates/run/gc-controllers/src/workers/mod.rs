@@ -7,6 +7,7 @@
 
 mod advice;
 mod delete;
+mod notes;
 mod orphan;
 mod owner_reads;
 mod pool;

@@ -11,6 +11,7 @@ use gc_graph::{Node, Uid};
 use gc_telemetry::failures::FAILURES_MIN;
 
 use super::advice::with_account_advice;
+use super::notes::Notes;
 use super::release::{Released, release_all};
 use super::shared::Shared;
 use crate::not_sent::NotSent;
@@ -25,15 +26,16 @@ const SEARCH_TIME_MAX: Duration = Duration::from_secs(60);
 /// when an outage ends, or when admission allows a release again.
 const BACK_OFF_MAX: Duration = Duration::from_secs(60);
 
-/// The longest back-off of this owner. Beside an operator, each retry causes new objects, so the back-off grows like that
-/// of kube-controller-manager.
-pub(super) fn back_off_max(shared: &Shared, owner: &Uid) -> Duration {
-    if shared.state().needs_long_back_off(owner) { Duration::MAX } else { BACK_OFF_MAX }
+/// The longest back-off of this owner after an attempt. An operator replaces the late dependents that an attempt has
+/// released, so only after such an attempt does the back-off grow like that of kube-controller-manager.
+pub(super) fn back_off_max(shared: &Shared, owner: &Uid, notes: &Notes) -> Duration {
+    let is_long = notes.has_tried_late_dependents && shared.state().needs_long_back_off(owner);
+    if is_long { Duration::MAX } else { BACK_OFF_MAX }
 }
 
 /// Runs or resumes one attempt. Returns `None` if the program stops first.
-pub(super) fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
-    let outcome = run_orphan(shared, uid)?;
+pub(super) fn attempt_to_orphan(shared: &Shared, uid: &Uid, notes: &mut Notes) -> Option<Outcome> {
+    let outcome = run_orphan(shared, uid, notes)?;
     if let Outcome::RetryAfter(..) = outcome {
         // The owner may wait until it is in the orphan record.
         shared.record_signals.wake();
@@ -48,11 +50,12 @@ pub(super) fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
     Some(outcome)
 }
 
-fn run_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
+fn run_orphan(shared: &Shared, uid: &Uid, notes: &mut Notes) -> Option<Outcome> {
     // Without a slot, the result of a search stays where it is until the next try.
     let _slot = match shared.take_slot(Class::Orphaning, uid) {
         Ok(slot) => slot,
         Err(delay) => {
+            notes.lacks_place = true;
             return Some(Outcome::RetryAfter(delay, "other owners of its namespace go first".into()));
         }
     };
@@ -73,6 +76,7 @@ fn run_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
         let step = |state: &mut State, now, reply| attempt.step(state, now, reply);
         let step = shared.step_and_record_if(is_recorded, recorded, reply.take(), step);
         recorded = AttemptStep::next(id());
+        notes.has_tried_late_dependents = attempt.has_tried_late_dependents();
         match step {
             OrphanStep::Done(outcome) => return Some(with_back_off(&attempt, outcome)),
             _ if shared.context.is_stopping() => return None,
@@ -115,7 +119,7 @@ fn send_for_owner(shared: &Shared, owner: &Uid, request: &Request) -> Result<Rep
     let Request::Read(target) = request else {
         // This is the patch that removes the finalizer. It takes no slot: without a free slot, the attempt would be
         // requeued and lose the result of its search for dependents.
-        return shared.send_as(Waiter::OwnThread, request, Reason::DependentsDone, Parts::WithoutOwners);
+        return shared.send(Waiter::OwnThread, request, Reason::DependentsDone, Parts::WithoutOwners);
     };
     let slot = shared.is_huge(owner).then(|| shared.take_slot(Class::HugeObject, owner));
     let _slot = slot.transpose().map_err(NotSent::NoSlot)?;

@@ -3,7 +3,7 @@
 use std::iter::repeat_n;
 use std::sync::Arc;
 use std::thread::JoinHandle;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use gc_core::Outcome;
 use gc_graph::Uid;
@@ -13,6 +13,7 @@ use log::{debug, trace, warn};
 
 use super::advice::with_account_advice;
 use super::delete::attempt_to_delete;
+use super::notes::Notes;
 use super::orphan::{self, attempt_to_orphan};
 use super::queues::{queue_deletes, queue_waiting_write};
 use super::shared::Shared;
@@ -92,6 +93,10 @@ fn work(shared: &Shared, job: Job) {
         Job::Delete => &shared.to_delete,
         Job::Orphan => &shared.to_orphan,
     };
+    let backlog = match job {
+        Job::Delete => &shared.scheduling.delete_backlog,
+        Job::Orphan => &shared.scheduling.orphan_backlog,
+    };
     // The event loop starts the workers while collection is still paused.
     shared.pause.wait();
     shared.context.run_worker(queue, |item| {
@@ -103,21 +108,27 @@ fn work(shared: &Shared, job: Job) {
         if shared.is_excluded(&item) {
             return item.finish_ok();
         }
-        let mut polls_owner = false;
+        let began_at = Instant::now();
+        let mut notes = Notes::default();
         let outcome = match job {
             Job::Delete => {
-                let outcome = attempt_to_delete(shared, &item, &mut polls_owner);
+                let outcome = attempt_to_delete(shared, &item, &mut notes);
                 queue_waiting_write(shared);
                 outcome
             }
-            Job::Orphan => attempt_to_orphan(shared, &item),
+            Job::Orphan => attempt_to_orphan(shared, &item, &mut notes),
         };
+        if notes.lacks_place {
+            backlog.add(&item, began_at);
+        } else {
+            backlog.remove(&item, began_at);
+        }
         let outcome = match outcome {
             Some(Outcome::Retry(reason)) => Outcome::Retry(with_account_advice(&reason)),
             Some(outcome) => outcome,
             None => return,
         };
-        if polls_owner {
+        if notes.polls_owner {
             trace!("{}: {outcome}", *item);
             let attempts = item.num_requeues() + 1;
             shared.failures.record(&item, attempts, None);
@@ -133,7 +144,7 @@ fn work(shared: &Shared, job: Job) {
                 shared.failures.record(&item, attempts, Some(&reason));
                 let back_off_max = match job {
                     Job::Delete => Duration::MAX,
-                    Job::Orphan => orphan::back_off_max(shared, &item),
+                    Job::Orphan => orphan::back_off_max(shared, &item, &notes),
                 };
                 item.retry_capped(back_off_max);
             }

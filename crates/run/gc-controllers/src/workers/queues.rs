@@ -86,7 +86,7 @@ fn queue_rate_limited(shared: &Shared, owner: Uid, flow: u64) {
 pub(crate) fn drop_all_items(shared: &Shared) {
     shared.to_delete.retain(|_| false);
     shared.to_orphan.retain(|_| false);
-    shared.write_places.retain_waiting(|_| false);
+    retain_waiting(shared, |_| false);
     lock(&shared.polls).clear();
     shared.failures.clear();
     shared.scheduling.permits.reset();
@@ -105,8 +105,15 @@ pub(crate) fn drop_stale_items(shared: &Shared) {
     }
     let state = lock(&shared.state);
     shared.searches.drop_old_results(state.graph());
-    shared.write_places.retain_waiting(|uid| state.graph().get(uid).is_some());
+    retain_waiting(shared, |uid| state.graph().get(uid).is_some());
     drop(state);
     // A dropped item has no attempt, whose end would have queued the next waiting object.
     queue_waiting_write(shared);
+}
+
+/// Drops the objects that wait for a place, unless `is_kept` returns true.
+fn retain_waiting(shared: &Shared, is_kept: impl Fn(&Uid) -> bool) {
+    shared.write_places.retain_waiting(&is_kept);
+    shared.scheduling.delete_backlog.retain(&is_kept);
+    shared.scheduling.orphan_backlog.retain(&is_kept);
 }

@@ -77,7 +77,7 @@ fn run_release(shared: &Shared, mut release: ReleaseAttempt, next_release: &Mute
             Step::Call(request) => request,
         };
         let parts = parts_to_read(release.needs_owner_references());
-        match shared.send_as(Waiter::OwnThread, &request, Reason::Orphaned(release.owner()), parts) {
+        match shared.send(Waiter::OwnThread, &request, Reason::Orphaned(release.owner()), parts) {
             Ok(answer) => reply = Some(answer),
             Err(not_sent) => break not_sent.outcome(&request),
         }

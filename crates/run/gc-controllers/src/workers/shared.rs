@@ -225,19 +225,10 @@ impl Shared {
 
     pub(super) fn read(&self, target: &Target, parts: Parts<'_>) -> Result<Reply, NotSent> {
         // The reason is a placeholder: reads are not recorded in the journal.
-        self.send(&Request::Read(target.clone()), Reason::DependentsDone, parts)
+        self.send(Waiter::Worker, &Request::Read(target.clone()), Reason::DependentsDone, parts)
     }
 
     pub(super) fn send(
-        &self,
-        request: &Request,
-        reason: Reason<'_>,
-        parts: Parts<'_>,
-    ) -> Result<Reply, NotSent> {
-        self.send_as(Waiter::Worker, request, reason, parts)
-    }
-
-    pub(super) fn send_as(
         &self,
         waiter: Waiter,
         request: &Request,

@@ -1,0 +1,12 @@
+//! What an attempt tells its worker besides the outcome.
+
+/// The facts that decide how an object is requeued, and how it is counted meanwhile.
+#[derive(Debug, Default)]
+pub(super) struct Notes {
+    /// See [`gc_core::DeleteAttempt::polls_owner`].
+    pub polls_owner: bool,
+    /// See [`gc_core::OrphanAttempt::has_tried_late_dependents`].
+    pub has_tried_late_dependents: bool,
+    /// The attempt has ended because other objects occupy all places for its work.
+    pub lacks_place: bool,
+}
