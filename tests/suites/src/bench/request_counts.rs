@@ -1,13 +1,9 @@
 //! Requests by resource and verb, from the API server's metrics.
 
 use std::collections::BTreeMap;
-use std::io::Read;
-use std::time::Duration;
 
 use crate::support::api::Api;
-use crate::support::failure::{Doing, Result};
-
-const METRICS_TIMEOUT: Duration = Duration::from_secs(30);
+use crate::support::failure::Result;
 
 /// `apiserver_request_total` by resource and verb.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -16,10 +12,7 @@ pub struct RequestCounts(BTreeMap<(String, String), f64>);
 impl RequestCounts {
     /// Reads the current counters from `/metrics`.
     pub fn now(api: &Api) -> Result<RequestCounts> {
-        // With hundreds of kinds, the page is larger than the client's limit for a whole response.
-        let (mut page, mut metrics) = (api.client().open("/metrics", "*/*", METRICS_TIMEOUT)?, String::new());
-        page.read_to_string(&mut metrics).doing(|| "cannot read /metrics".into())?;
-        Ok(RequestCounts::of(&metrics))
+        Ok(RequestCounts::of(&api.metrics()?))
     }
 
     fn of(metrics: &str) -> RequestCounts {

@@ -302,7 +302,7 @@ impl<'p> Attack<'p> {
 
     /// The highest number of concurrent reads that the API server has served within the last second.
     fn reads_in_flight(&self) -> Result<f64> {
-        Ok(sum_of_samples(&self.api.text("/metrics")?, "apiserver_current_inflight_requests", "readOnly"))
+        Ok(sum_of_samples(&self.api.metrics()?, "apiserver_current_inflight_requests", "readOnly"))
     }
 
     fn wait_for_metric(&self, name: &str, label: &str, least: f64) -> Result<()> {

@@ -1,5 +1,6 @@
 //! A client that reads and writes whole objects as JSON. It wraps `gc_client`, which decodes only metadata.
 
+use std::io::Read;
 use std::path::Path;
 use std::time::Duration;
 
@@ -12,6 +13,7 @@ use crate::support::poll::{Poll, eventually};
 
 /// How long to wait for a CRD to be served or removed. One CRD takes a second or two, but thousands take minutes.
 const DEFINITION_DEADLINE: Duration = Duration::from_secs(300);
+const METRICS_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A connection to one API server with the permissions of one user.
 #[derive(Clone)]
@@ -47,7 +49,15 @@ impl Api {
         Ok(self.get(path)?.map_or(Poll::Done(()), |object| Poll::NotYet(object["metadata"].to_string())))
     }
 
-    /// Sends a GET request, for example to `/metrics`, and returns the response body as text.
+    /// Reads `/metrics`. With hundreds of kinds, the page is larger than the client's limit for a whole response.
+    pub fn metrics(&self) -> Result<String> {
+        let mut page = String::new();
+        let mut stream = self.client.open("/metrics", "*/*", METRICS_TIMEOUT)?;
+        stream.read_to_string(&mut page).doing(|| "cannot read /metrics".into())?;
+        Ok(page)
+    }
+
+    /// Sends a GET request, for example to `/readyz`, and returns the response body as text.
     pub fn text(&self, path: &str) -> Result<String> {
         let response = self.send(Method::GET, path, "*/*", "", b"")?;
         let text = String::from_utf8_lossy(&response.body).into_owned();

@@ -307,7 +307,7 @@ impl Collector {
 
     /// Sums the samples of the metric `name` that have `label`, such as `code="429"`. Returns 0 if there are none.
     pub fn metric(&self, name: &str, label: &str) -> Result<f64> {
-        Ok(sum_of_samples(&self.api.text("/metrics")?, name, label))
+        Ok(sum_of_samples(&self.api.metrics()?, name, label))
     }
 
     /// Returns a string that changes whenever the set of watched resources changes. For gc-daemon, the string lists the
@@ -316,7 +316,7 @@ impl Collector {
         if self.is_reference {
             return Ok(self.process.whole_log().matches("synced garbage collector").count().to_string());
         }
-        let metrics = self.api.text("/metrics")?;
+        let metrics = self.api.metrics()?;
         let listed =
             metrics.lines().filter(|line| line.starts_with("gc_kind_synced") && line.ends_with(" 1"));
         Ok(listed.collect())

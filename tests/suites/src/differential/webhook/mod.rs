@@ -1,7 +1,8 @@
 //! Compares deletions while each write to a pod waits for a webhook with `failurePolicy: Ignore`: their time, and the
-//! number of pods that an operator creates as replacements.
+//! number of pods that an operator creates as replacements. Then compares deletions whose writes fail.
 
 mod cases;
+mod failures;
 mod play;
 mod tenant;
 
@@ -9,7 +10,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use self::cases::{Case, Story};
-use self::play::{Played, play};
+use self::play::{Played, Restart, play};
 use crate::differential::pair::Pair;
 use crate::differential::side::Side;
 use crate::support::collector::Collector;
@@ -41,7 +42,9 @@ pub fn run(pair: &mut Pair, filter: &str, tally: &mut Tally) -> Result<()> {
         }
         let (reference, ours) = pair.both(|side| {
             let daemon = (side.name == side_of_daemon).then_some(daemon.as_path());
-            play_with_new_collector(side, daemon, &format!("webhook-{number}"), case)
+            with_new_collector(side, daemon, |restart| {
+                play(side.api(), &format!("webhook-{number}"), case, restart)
+            })
         })?;
         let problem = problem(case, &reference, &ours);
         tally.add(problem.is_none());
@@ -50,11 +53,31 @@ pub fn run(pair: &mut Pair, filter: &str, tally: &mut Tally) -> Result<()> {
             Some(problem) => println!("FAILED {case}: {ours}, with the reference {reference}: {problem}"),
         }
     }
+    for (number, failure) in failures::ALL.iter().enumerate() {
+        if !failure.description.contains(filter) {
+            continue;
+        }
+        let (reference, ours) = pair.both(|side| {
+            let daemon = (side.name == side_of_daemon).then_some(daemon.as_path());
+            with_new_collector(side, daemon, |_| (failure.play)(side.api(), &format!("failure-{number}")))
+        })?;
+        let has_passed = ours <= reference * TIME_RATIO_MAX + failure.resolution;
+        tally.add(has_passed);
+        let verdict = if has_passed { "ok" } else { "FAILED" };
+        println!(
+            "{verdict} {}: {ours:.1} {}, with the reference {reference:.1}",
+            failure.description, failure.unit
+        );
+    }
     Ok(())
 }
 
 /// A new process has learned nothing from the previous case. Without `daemon`, the reference collects.
-fn play_with_new_collector(side: &Side, daemon: Option<&Path>, name: &str, case: &Case) -> Result<Played> {
+fn with_new_collector<T>(
+    side: &Side,
+    daemon: Option<&Path>,
+    play: impl FnOnce(Restart<'_>) -> Result<T>,
+) -> Result<T> {
     let start = || daemon.map_or_else(|| side.start_reference(&[]), |daemon| side.start_daemon(daemon));
     let mut collector = Some(start()?);
     let mut restart = || {
@@ -62,7 +85,7 @@ fn play_with_new_collector(side: &Side, daemon: Option<&Path>, name: &str, case:
         collector = Some(start()?);
         Ok(())
     };
-    let played = play(side.api(), name, case, &mut restart)?;
+    let played = play(&mut restart)?;
     stop(collector)?;
     Ok(played)
 }

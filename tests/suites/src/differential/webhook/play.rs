@@ -20,16 +20,16 @@ const OPERATOR_PACE: Duration = Duration::from_millis(200);
 /// A deletion that has not ended by then counts with this time.
 const DEADLINE: Duration = Duration::from_secs(120);
 /// The API server has to load the webhook, and gc-daemon has to become the leader.
-const WARM_UP: Duration = Duration::from_secs(5);
+pub const WARM_UP: Duration = Duration::from_secs(5);
 /// How often a refused pod changes.
-const CHANGE_INTERVAL: Duration = Duration::from_secs(2);
+pub const CHANGE_INTERVAL: Duration = Duration::from_secs(2);
 /// The number of these changes, for one minute.
 const CHANGES: u32 = 30;
 /// The collector restarts after this many changes.
 const CHANGES_BEFORE_RESTART: u32 = 1;
 /// The operator stops at this number of new pods, so that it cannot overload the API server.
 const CREATED_MAX: usize = 300;
-const WEBHOOKS: &str = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations";
+pub const WEBHOOKS: &str = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations";
 
 #[derive(Default)]
 pub struct Played {
@@ -86,11 +86,21 @@ pub fn play(api: &Api, name: &str, case: &Case, restart: Restart<'_>) -> Result<
 }
 
 /// Deletes all owners, and returns the time until the deletions have ended.
-fn delete(tenants: &[Tenant<'_>], policy: Propagation) -> Result<Duration> {
+pub fn delete(tenants: &[Tenant<'_>], policy: Propagation) -> Result<Duration> {
     let began = Instant::now();
     tenants.iter().try_for_each(|tenant| tenant.delete_owners(policy))?;
+    wait_for_end(tenants, policy, began, DEADLINE)
+}
+
+/// Returns the time from `began` until the deletions have ended, or until the deadline.
+pub fn wait_for_end(
+    tenants: &[Tenant<'_>],
+    policy: Propagation,
+    began: Instant,
+    deadline: Duration,
+) -> Result<Duration> {
     for tenant in tenants {
-        while !tenant.has_ended(policy)? && began.elapsed() < DEADLINE {
+        while !tenant.has_ended(policy)? && began.elapsed() < deadline {
             interrupt::sleep(POLL_INTERVAL)?;
         }
     }

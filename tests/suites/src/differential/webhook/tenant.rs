@@ -1,6 +1,6 @@
 //! One namespace with owners and their pods.
 
-use gc_client::Propagation;
+use gc_client::{ApiResource, Propagation};
 use serde_json::{Value, json};
 
 use crate::support::api::Api;
@@ -35,6 +35,30 @@ impl<'a> Tenant<'a> {
         Ok(tenant)
     }
 
+    /// One more owner with one pod, in the same namespace. Only for deletions with Background.
+    pub fn neighbor(&self, name: &str) -> Result<Tenant<'a>> {
+        let namespace = self.namespace.clone();
+        let owner = self.api.create_bare(&kinds::config_map(), &namespace, &json!({ "name": name }))?;
+        let mut pod = workloads::pod_body(name, &Value::Null);
+        pod["metadata"]["ownerReferences"] = json!([kinds::reference_to(&kinds::config_map(), &owner, true)]);
+        self.api.create(&self.pod_path(""), &pod)?;
+        Ok(Tenant {
+            api: self.api,
+            namespace,
+            owners: vec![owner],
+            pods_per_owner: 1,
+            first_pods: vec![name.into()],
+        })
+    }
+
+    /// Creates an object that all owners own.
+    pub fn create_dependent(&self, resource: &ApiResource, name: &str) -> Result<()> {
+        let reference = |owner| kinds::reference_to(&kinds::config_map(), owner, true);
+        let references: Vec<Value> = self.owners.iter().map(reference).collect();
+        let metadata = json!({ "name": name, "ownerReferences": references });
+        self.api.create_bare(resource, &self.namespace, &metadata).map(drop)
+    }
+
     /// One round of an operator that ignores `deletionTimestamp`. Returns the names of the new pods.
     pub fn create_missing_pods(&self) -> Result<Vec<String>> {
         let pods = self.pods()?;
@@ -59,13 +83,22 @@ impl<'a> Tenant<'a> {
     }
 
     pub fn has_ended(&self, policy: Propagation) -> Result<bool> {
-        let left = if policy == Propagation::Background { self.pods()? } else { self.live_owners()? };
-        Ok(left.is_empty())
+        if policy == Propagation::Background {
+            return Ok(self.lost_pods()? == self.first_pods.len());
+        }
+        Ok(self.live_owners()?.is_empty())
     }
 
     pub fn patch_first_pod(&self, metadata: &Value) -> Result<()> {
         let Some(name) = self.first_pods.first() else { return Ok(()) };
         self.api.patch_existing(&self.pod_path(name), &json!({ "metadata": metadata }))
+    }
+
+    pub fn patch_pods(&self, metadata: &Value) -> Result<()> {
+        for name in &self.first_pods {
+            self.api.patch_existing(&self.pod_path(name), &json!({ "metadata": metadata }))?;
+        }
+        Ok(())
     }
 
     pub fn patch_owners(&self, metadata: &Value) -> Result<()> {

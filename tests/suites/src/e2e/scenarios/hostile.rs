@@ -152,5 +152,5 @@ fn cluster_wide_lists(world: &World<'_>, resource: &ApiResource) -> Result<f64> 
     let ApiResource { group, resource, .. } = resource;
     let labels =
         format!(r#"group="{group}",resource="{resource}",scope="cluster",subresource="",verb="LIST""#);
-    Ok(sum_of_samples(&world.api().text("/metrics")?, "apiserver_request_total", &labels))
+    Ok(sum_of_samples(&world.api().metrics()?, "apiserver_request_total", &labels))
 }

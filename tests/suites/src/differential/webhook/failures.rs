@@ -1,0 +1,137 @@
+//! Deletions whose writes fail. Each case gives one figure, which may exceed that of the reference only slightly.
+
+use std::slice;
+use std::time::{Duration, Instant};
+
+use gc_client::Propagation::{Background, Orphan};
+use serde_json::{Value, json};
+
+use super::play::{CHANGE_INTERVAL, POLL_INTERVAL, WARM_UP, WEBHOOKS, delete, wait_for_end};
+use super::tenant::Tenant;
+use crate::support::api::Api;
+use crate::support::collector::sum_of_samples;
+use crate::support::failure::{Result, ensure};
+use crate::support::net::ReservedPort;
+use crate::support::{interrupt, kinds};
+
+const OUTAGE: Duration = Duration::from_secs(215);
+/// When, during the outage, the owner gets one more dependent.
+const LATE_DEPENDENT_AT: Duration = Duration::from_secs(150);
+/// A deletion that has not ended by then counts with this time.
+const RECOVERY_DEADLINE: Duration = Duration::from_secs(400);
+/// The time in which the deletion of each failing pod is tried several times.
+const FAILING_FOR: Duration = Duration::from_secs(5);
+/// The number of changes of a refused pod, for 80 s.
+const CHANGES: u32 = 40;
+
+pub struct Failure {
+    pub description: &'static str,
+    pub unit: &'static str,
+    /// How far the measurement itself can be off.
+    pub resolution: f64,
+    /// Gets the name for its namespace.
+    pub play: fn(&Api, &str) -> Result<f64>,
+}
+
+pub const ALL: [Failure; 3] = [
+    Failure {
+        description: "failure: Orphan, an outage of the webhook and a late dependent",
+        unit: "s after the repair",
+        resolution: POLL_INTERVAL.as_secs_f64(),
+        play: time_after_outage,
+    },
+    Failure {
+        description: "failure: Background, beside 120 pods whose webhook is down",
+        unit: "s",
+        resolution: POLL_INTERVAL.as_secs_f64(),
+        play: time_beside_failing_pods,
+    },
+    Failure {
+        description: "failure: Orphan, 20 refused pods of which one keeps changing",
+        unit: "refused patches",
+        resolution: 0.0,
+        play: refused_patches,
+    },
+];
+
+fn time_after_outage(api: &Api, name: &str) -> Result<f64> {
+    let tenant = Tenant::create(api, name.into(), 1, 6)?;
+    let webhook = BrokenWebhook::install(api, name, &json!({}))?;
+    let began = Instant::now();
+    tenant.delete_owners(Orphan)?;
+    interrupt::sleep(LATE_DEPENDENT_AT)?;
+    tenant.create_dependent(&kinds::secret(), "late")?;
+    interrupt::sleep(OUTAGE.saturating_sub(began.elapsed()))?;
+    webhook.remove()?;
+
+    let time = wait_for_end(slice::from_ref(&tenant), Orphan, Instant::now(), RECOVERY_DEADLINE)?;
+    ensure(tenant.lost_pods()? == 0, || "orphaned pods were deleted".into())?;
+    tenant.remove_all()?;
+    Ok(time.as_secs_f64())
+}
+
+fn time_beside_failing_pods(api: &Api, name: &str) -> Result<f64> {
+    let failing = Tenant::create(api, name.into(), 1, 120)?;
+    let labels = json!({ "webhook": "down" });
+    failing.patch_pods(&json!({ "labels": labels }))?;
+    let healthy = failing.neighbor("healthy")?;
+    let webhook = BrokenWebhook::install(api, name, &json!({ "matchLabels": labels }))?;
+    failing.delete_owners(Background)?;
+    interrupt::sleep(FAILING_FOR)?;
+
+    let time = delete(slice::from_ref(&healthy), Background)?;
+    webhook.remove()?;
+    // The API server has to notice that, or it refuses the clean-up.
+    interrupt::sleep(WARM_UP)?;
+    failing.remove_all()?;
+    Ok(time.as_secs_f64())
+}
+
+fn refused_patches(api: &Api, name: &str) -> Result<f64> {
+    let tenant = Tenant::create(api, name.into(), 1, 20)?;
+    tenant.patch_pods(&json!({ "labels": { "refused": "UPDATE" } }))?;
+    interrupt::sleep(WARM_UP)?;
+    let before = patches_of_pods(api)?;
+    tenant.delete_owners(Orphan)?;
+    for change in 0..CHANGES {
+        interrupt::sleep(CHANGE_INTERVAL)?;
+        tenant.patch_first_pod(&json!({ "annotations": { "status": change.to_string() } }))?;
+    }
+
+    let refused = patches_of_pods(api)? - before - f64::from(CHANGES);
+    ensure(0.0 < refused, || "the collector has not tried to release a pod".into())?;
+    tenant.remove_all()?;
+    Ok(refused)
+}
+
+fn patches_of_pods(api: &Api) -> Result<f64> {
+    let labels = r#"resource="pods",scope="resource",subresource="",verb="PATCH""#;
+    Ok(sum_of_samples(&api.metrics()?, "apiserver_request_total", labels))
+}
+
+/// A webhook for the pods of one namespace that fails closed, and at whose address nothing listens.
+struct BrokenWebhook<'a> {
+    api: &'a Api,
+    name: &'a str,
+    _port: ReservedPort,
+}
+
+impl<'a> BrokenWebhook<'a> {
+    fn install(api: &'a Api, namespace: &'a str, object_selector: &Value) -> Result<BrokenWebhook<'a>> {
+        let port = ReservedPort::new()?;
+        let webhook = json!({
+            "name": "down.example.com", "clientConfig": { "url": format!("https://{}", port.address()) },
+            "failurePolicy": "Fail", "sideEffects": "None", "admissionReviewVersions": ["v1"],
+            "namespaceSelector": { "matchLabels": { "kubernetes.io/metadata.name": namespace } },
+            "objectSelector": object_selector,
+            "rules": [{ "apiGroups": [""], "apiVersions": ["v1"], "resources": ["pods"], "operations": ["UPDATE", "DELETE"] }],
+        });
+        api.create(WEBHOOKS, &json!({ "metadata": { "name": namespace }, "webhooks": [webhook] }))?;
+        interrupt::sleep(WARM_UP)?;
+        Ok(BrokenWebhook { api, name: namespace, _port: port })
+    }
+
+    fn remove(self) -> Result<()> {
+        self.api.delete(&format!("{WEBHOOKS}/{}", self.name), Background).map(drop)
+    }
+}
