@@ -20,7 +20,6 @@ mod deletion;
 mod dry_run;
 mod evidence;
 mod fairness;
-mod flag_table;
 mod help;
 mod idle;
 mod incidents;
