@@ -19,14 +19,19 @@ func TestAdviceFitsTheChanges(t *testing.T) {
 	}{
 		{collected + "Job real (uid " + uid + ")", journal, []string{adviceForDependents}},
 		{collected + "Job other (uid " + uid + ")", journal, []string{adviceForAbsentOwners}},
-		{collected + "Job real (uid " + uid + ")", noJournal, []string{adviceForDependents, adviceForAbsentOwners}},
+		{collected + "Job real (uid " + uid + ")", noJournal, []string{adviceForAbsentOwners, adviceForDependents}},
 		{collected + "Job made-up (uid 1234)", noJournal, []string{adviceForAbsentOwners}},
 		{referencesChange + "pods shop/a", journal, []string{adviceForReferences}},
 		{"removed the finalizer kubernetes.io/pvc-protection from persistentvolumeclaims shop/a: why", journal, []string{adviceForFinalizers}},
 		{"deleted the terminating pods shop/a: why", journal, []string{adviceForPods}},
 		{"deleted jobs.batch shop/a (Foreground): its TTL has expired", journal, nil},
 	} {
-		if got := adviceFor([]string{test.change, test.change}, test.wasDeleted); !reflect.DeepEqual(got, test.want) {
+		changes := []string{test.change, test.change}
+		got := adviceFor(changes, test.wasDeleted)
+		if mayHaveDeletedTwice(changes, reportSources{wasDeleted: test.wasDeleted, mayHaveMissed: func(it string) bool { return it == "pods" }}) {
+			got = append(got, adviceForDependents)
+		}
+		if !reflect.DeepEqual(got, test.want) {
 			t.Errorf("%s: got %q, want %q", test.change, got, test.want)
 		}
 	}

@@ -100,6 +100,9 @@ func (c *Collector) AssertNothingLeft(t TB, namespace string) {
 // [Collector.Mark]. The mark must be older than the owner. A cluster-scoped owner needs a mark. With a mark, the
 // owner's own owners count as leaks if they are newer than the mark.
 //
+// With a mark, the test may have deleted the owner itself since then. A test that calls Reconcile needs this for an owner
+// with a finalizer: it deletes the owner, calls Reconcile, and then this assertion.
+//
 // A wrong reference counts if it leads to one of these objects. With a mark, so does each new object that is collected for a
 // wrong reference or a made-up owner.
 func (c *Collector) AssertCollectedWith(t TB, owner Object) {
@@ -175,11 +178,11 @@ func (a Assertions) run(t TB, assertion func(*check) error) error {
 	}
 	if t.Failed() {
 		time.Sleep(logDelay)
-		a.collector.log.noteCleanUp()
+		a.collector.log.noteCleanUp(t)
 	}
 	c := &check{Assertions: a, reader: reader}
 	if err = assertion(c); err != nil {
-		a.collector.log.noteFailedAssertion()
+		a.collector.log.noteFailedAssertion(t)
 	}
 	for _, note := range c.notes {
 		t.Logf("gctest: %s", note)

@@ -19,15 +19,23 @@ const (
 	binaryVariable = "GC_DAEMON_BINARY"
 	assetsVariable = "KUBEBUILDER_ASSETS"
 	modulePath     = "gc-daemon/contrib/gctest"
+
+	waysToInstall = "With the URL of gc-daemon's repository, either download a release:\n" +
+		"  gctest.Start(t, cfg, gctest.WithDownload(\"URL/releases/download\"))\n" +
+		"or build it with Rust:\n" +
+		"  cargo install --locked --git URL gc-daemon"
 )
 
-func findBinary() (string, error) {
+func findBinary(o options) (string, error) {
 	if path := os.Getenv(binaryVariable); path != "" {
 		found, err := exec.LookPath(path)
 		if err != nil {
 			return "", fmt.Errorf("%s: %w; set it to the path of gc-daemon", binaryVariable, err)
 		}
 		return found, nil
+	}
+	if o.release != nil {
+		return downloadedBinary(*o.release)
 	}
 	if assets := os.Getenv(assetsVariable); assets != "" {
 		// Without a directory in it, LookPath would search the PATH.
@@ -56,15 +64,13 @@ func buildOnce() (string, error) {
 }
 
 func buildInCheckout() (string, error) {
-	const advice = "; download it from a release or run `cargo build --release -p gc-daemon` in its repository, and copy it to $" +
-		assetsVariable + " or set " + binaryVariable + " to its path"
 	root, err := checkout()
 	if err != nil {
-		return "", errors.New("cannot find gc-daemon in $" + assetsVariable + " or the PATH" + advice)
+		return "", errors.New("cannot find gc-daemon in $" + assetsVariable + " or the PATH. " + waysToInstall)
 	}
 	path, err := build(root)
 	if err != nil {
-		return "", fmt.Errorf("cannot build gc-daemon in %s: %w%s", root, err, advice)
+		return "", fmt.Errorf("cannot build gc-daemon in %s: %w\n%s", root, err, waysToInstall)
 	}
 	return path, nil
 }

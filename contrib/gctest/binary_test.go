@@ -39,7 +39,7 @@ func TestBinaryIsSearchedInTheDocumentedOrder(t *testing.T) {
 	} {
 		t.Setenv(binaryVariable, test.binary)
 		t.Setenv(assetsVariable, test.assets)
-		if got, err := findBinary(); err != nil || got != test.want {
+		if got, err := findBinary(options{}); err != nil || got != test.want {
 			t.Errorf("%+v: got %s, %v", test, got, err)
 		}
 	}

@@ -102,13 +102,9 @@ func (c *check) collectedWith(given Object) error {
 		return err
 	}
 	t := targets[0]
-	owners := before.filter(t.matches)
-	if len(owners) == 0 {
-		return fmt.Errorf("the owner %s does not exist. AssertCollectedWith deletes the owner itself.", t)
-	}
-	owner := owners[0]
-	if t.uid != "" && t.uid != owner.UID {
-		return fmt.Errorf("the owner %s was deleted, and the object with its name has another UID. Read it again.", t)
+	owner, err := c.findOwner(t, given, before)
+	if err != nil {
+		return err
 	}
 	if c.mark == nil && owner.Namespace == "" {
 		return fmt.Errorf("the owner %s is cluster-scoped, so any object could be its leak. Call mark := Mark(t) before you "+
@@ -127,12 +123,15 @@ func (c *check) collectedWith(given Object) error {
 	}
 
 	filter := newLeakFilter(before, owner, c.mark, exceptions)
-	lastRead, err := c.delete(owner)
-	if err != nil {
-		return err
+	lastRead := owner
+	if before.byUID[owner.UID] != nil {
+		if lastRead, err = c.delete(owner); err != nil {
+			return err
+		}
 	}
 	past := newHistory()
 	past.addSnapshot(before)
+	past.addObject(owner)
 	result := c.waitForNone("", func(s *snapshot) []*object {
 		past.addSnapshot(s)
 		return filter.left(s)

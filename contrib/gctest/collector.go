@@ -15,6 +15,7 @@ type Collector struct {
 	settings settings
 	launcher launcher
 	log      daemonLog
+	notFound notFoundHistory
 	// Ends the monitoring of the API server, and waits for that.
 	stopMonitor func()
 

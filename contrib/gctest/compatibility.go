@@ -94,16 +94,17 @@ func misfit(binary, problem string) error {
 	if copiedFrom != "" {
 		stamp += " (commit " + copiedFrom + ")"
 	}
-	commands := "\n  cargo install --locked --path $REPO/gc-daemon"
-	if reflect.TypeOf(release{}).PkgPath() != modulePath {
-		directory, err := packageDirectory()
-		if err != nil {
-			directory = filepath.Join("internal", "gctest")
-		}
-		commands = "\n  $REPO/contrib/gctest/copy-to " + shellWord(directory) + commands
+	message := fmt.Sprintf("%s %s. This gctest is from gc-daemon %s. %s\nIf the new program has another path, remove the old "+
+		"one or set %s", binary, problem, stamp, waysToInstall, binaryVariable)
+	if reflect.TypeOf(release{}).PkgPath() == modulePath {
+		return errors.New(message)
 	}
-	return fmt.Errorf("%s %s. This gctest is from gc-daemon %s. To update, run this with a clone of gc-daemon's repository in $REPO:%s\n"+
-		"If cargo installs to another path than %s, replace that file or set %s", binary, problem, stamp, commands, binary, binaryVariable)
+	directory, err := packageDirectory()
+	if err != nil {
+		directory = filepath.Join("internal", "gctest")
+	}
+	return fmt.Errorf("%s. To update this copy of gctest, run this with a clone in $REPO:\n  $REPO/contrib/gctest/copy-to %s",
+		message, shellWord(directory))
 }
 
 func shellWord(text string) string {

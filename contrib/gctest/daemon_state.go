@@ -28,6 +28,8 @@ type daemonState struct {
 	orphanedBy map[types.UID]metav1.OwnerReference
 	// The error of each object whose last request has failed.
 	lastError map[types.UID]string
+	// The objects without an owner that have the kind and the name of a deleted one.
+	cameBack uidSet
 }
 
 // daemonStatus is a part of the page /status.
@@ -77,7 +79,7 @@ func (c *Collector) state(now *snapshot, left []*object) daemonState {
 	address, _ := c.daemonAddress()
 	state := daemonState{
 		isPaused: c.isPaused(), isRunning: address != "", covers: c.covers, runs: c.runs,
-		orphanedBy: map[types.UID]metav1.OwnerReference{}, lastError: map[types.UID]string{},
+		orphanedBy: map[types.UID]metav1.OwnerReference{}, lastError: map[types.UID]string{}, cameBack: uidSet{},
 	}
 	if c.readPage(statusPath, url.Values{"format": {"json"}}, &state.status) != nil {
 		return state
@@ -95,6 +97,11 @@ func (c *Collector) state(now *snapshot, left []*object) daemonState {
 		}
 		if lastAnswer != accepted {
 			state.lastError[o.UID] = lastAnswer
+		}
+	}
+	for _, o := range left {
+		if len(o.OwnerReferences) == 0 {
+			state.cameBack[o.UID] = c.journal().hasDeletedNamesake(o)
 		}
 	}
 	return state

@@ -100,6 +100,9 @@ func (x *explainer) visitFinalizer(o *object, chain []link, finalizer string) {
 	default:
 		cause := "no controller has " + pending
 		fix := "keep its controller running until the object is gone, and look for errors in its log; or " + removeByHand
+		if x.leaks != nil && x.leaks.owner.UID == o.UID {
+			fix += "; if the test calls Reconcile itself, delete the owner and call Reconcile before mark.AssertCollectedWith"
+		}
 		owner := uidSet{o.UID: true}
 		dependents := x.now.filter(func(it *object) bool { return owner.hasAnyOwnerOf(it) && !it.isTerminating() })
 		if len(dependents) > 0 && o.deletionPolicy() == metav1.DeletePropagationBackground {

@@ -85,6 +85,13 @@ func (x *explainer) visitUnowned(o *object, chain []link) {
 	case len(stuck) > 0:
 		cause += fmt.Sprintf("; a finalizer of %s may still delete it", namesOf(stuck))
 		fix = "first correct what holds " + namesOf(stuck)
+	case x.daemon.cameBack[o.UID]:
+		cause = "an object of this name was deleted before, and it was created again without owner references"
+		if isLeak {
+			fix = fixLeak(o, x.leaks.owner, x.leaks.mark)
+		}
+		fix = "if an operator has brought it back, maybe after an earlier test, stop that operator or delete what it creates the " +
+			"object for; otherwise, " + fix
 	case isLeak:
 		fix = fixLeak(o, x.leaks.owner, x.leaks.mark)
 	}

@@ -34,6 +34,17 @@ type options struct {
 	limitsNamespaces    bool
 	namespaces          []string
 	deletesNodelessPods bool
+	// The address in WithDownload, or nil.
+	release *string
+}
+
+// WithDownload downloads gc-daemon from a release, such as "https://github.com/OWNER/REPO/releases/download". It takes the
+// version that belongs to this gctest, unless the address ends in one, such as "/v0.1.0". The archive is checked against
+// the release's SHA256SUMS, and the program is kept in [os.UserCacheDir], so later runs need no network.
+//
+// The environment variable GC_DAEMON_BINARY takes precedence. Without this option, gctest downloads nothing.
+func WithDownload(address string) Option {
+	return func(o *options) { o.release = &address }
 }
 
 // WithFlags adds command-line flags of gc-daemon. `gc-daemon --help` lists them. They replace the defaults of gctest
@@ -58,8 +69,8 @@ func WithNodelessPodDeletion() Option {
 // Start starts gc-daemon for the API server in cfg, and returns when it is ready. gc-daemon stops at the end of the test.
 // If the test fails, its log shows what the collector has changed, as with [Collector.LogOnFailure].
 //
-// Start runs the program in the environment variable GC_DAEMON_BINARY, or gc-daemon from the directory in
-// KUBEBUILDER_ASSETS or from the PATH. If there is none and this package is in a checkout of gc-daemon's repository, it
+// Start runs the program in the environment variable GC_DAEMON_BINARY, that of [WithDownload], or gc-daemon from the
+// directory in KUBEBUILDER_ASSETS or from the PATH. If there is none and this package is in a checkout of gc-daemon's repository, it
 // builds gc-daemon with cargo, which takes a few minutes the first time. It refuses a gc-daemon that does not fit this version
 // of gctest.
 func Start(t TB, cfg *rest.Config, opts ...Option) *Collector {
@@ -74,7 +85,7 @@ func Start(t TB, cfg *rest.Config, opts ...Option) *Collector {
 			t.Errorf("gctest: %v", err)
 		}
 	})
-	collector.logOnFailure(t, true)
+	collector.logOnFailure(t, nil, true)
 	return collector
 }
 
@@ -96,7 +107,7 @@ func Run(cfg *rest.Config, opts ...Option) (*Collector, error) {
 	if err != nil {
 		return nil, err
 	}
-	binary, err := findBinary()
+	binary, err := findBinary(o)
 	if err != nil {
 		return nil, err
 	}

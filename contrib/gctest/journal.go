@@ -120,6 +120,19 @@ func (j journal) deletedSince(since time.Time, query url.Values) (deletions, err
 	}
 }
 
+// hasDeletedNamesake tells whether the journal has the deletion of another object with this kind, namespace and name.
+func (j journal) hasDeletedNamesake(o *object) bool {
+	query := url.Values{"type": {o.resource.GroupResource().String()}, "name": {o.Name}}
+	// After an error, an explanation only lacks this detail.
+	record, _ := j.deletedSince(time.Unix(0, 0), query)
+	for _, it := range record.Objects {
+		if it.Namespace == o.Namespace && it.Name == o.Name && it.UID != o.UID {
+			return true
+		}
+	}
+	return false
+}
+
 // period returns the times that the journal covers, without objects.
 func (j journal) period() (record deletions, err error) {
 	err = j.read(deletedPath, url.Values{"since": {"0"}, "limit": {"0"}}, &record)

@@ -2,6 +2,7 @@ package gctest
 
 import (
 	"bytes"
+	"reflect"
 	"strings"
 	"sync"
 )
@@ -46,23 +47,46 @@ func (l *daemonLog) note(event string) {
 	}
 }
 
-func (l *daemonLog) noteFailedAssertion() {
+func (l *daemonLog) noteFailedAssertion(t TB) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	for test := range l.tests {
+	for _, test := range l.logsOf(t) {
 		test.hasFailedAssertion = true
 	}
 }
 
 // noteCleanUp is for an assertion after a failure. Its changes cannot have caused the failure.
-func (l *daemonLog) noteCleanUp() {
+func (l *daemonLog) noteCleanUp(t TB) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
+	for _, test := range l.logsOf(t) {
+		test.beginCleanUp()
+	}
+}
+
+func (l *daemonLog) noteCleanUpOf(test *testLog) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	// The report of a detached test is written without the mutex.
+	if l.tests[test] {
+		test.beginCleanUp()
+	}
+}
+
+// logsOf returns the logs of this test, and not those of parallel ones. It returns all if t has none of its own, because
+// it may be a subtest, and each call of GinkgoT() returns another value.
+func (l *daemonLog) logsOf(t TB) []*testLog {
+	var own, all []*testLog
 	for test := range l.tests {
-		if test.beforeCleanUp == nil {
-			test.beforeCleanUp = &testLog{changes: test.changes, namespaceChanges: test.namespaceChanges}
+		all = append(all, test)
+		if reflect.ValueOf(t).Comparable() && test.t == t {
+			own = append(own, test)
 		}
 	}
+	if len(own) > 0 {
+		return own
+	}
+	return all
 }
 
 func (l *daemonLog) add(line string) {

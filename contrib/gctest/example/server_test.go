@@ -56,6 +56,14 @@ func sharedServer(t testing.TB) *envtest.Environment {
 	return shared.env
 }
 
+// freshServer replaces the shared server with one that no test has used.
+func freshServer(t testing.TB) *envtest.Environment {
+	t.Helper()
+	must(t, stopSharedServer())
+	shared.env = nil
+	return sharedServer(t)
+}
+
 func newClient(t testing.TB, cfg *rest.Config) client.Client {
 	t.Helper()
 	c, err := client.New(cfg, client.Options{})
