@@ -27,6 +27,7 @@ mod slow_link;
 mod standing;
 mod stuck;
 mod testbed;
+mod totals;
 pub mod trash;
 mod ttl;
 mod undo;
@@ -75,9 +76,11 @@ impl Plan {
         let all = || ROWS.iter().filter(has_floor).map(|row| row.name).collect();
         let named: Vec<&'static str> = flags.rows.iter().flat_map(|name| rows::named(name)).collect();
         let mut rows: Vec<_> = if named.is_empty() { all() } else { named };
-        rows.retain(|row| flags.baseline.is_none() || !queue::is_queue(row));
+        rows.retain(|row| flags.baseline.is_none() || !(queue::is_queue(row) || totals::is_total(row)));
         if rows.is_empty() {
-            return Err(Failure::new("--baseline cannot compare the rows of the queue; choose other --rows"));
+            return Err(Failure::new(
+                "--baseline cannot compare the rows queue-… and total-…; choose other --rows",
+            ));
         }
         Ok(Plan {
             rows,
@@ -203,7 +206,7 @@ fn measure(
 ) -> Result<()> {
     let daemon = flags.daemon.clone().map_or_else(build_release_daemon, Ok)?;
     let daemons = Daemons { ours: &daemon, baseline: flags.baseline.as_deref() };
-    let groups = [queue::is_queue, scale::is_of_kinds, searches::is_search, ttl::is_ttl];
+    let groups = [queue::is_queue, scale::is_of_kinds, searches::is_search, totals::is_total, ttl::is_ttl];
     let is_alone = |row: &str| ["binary", namespace::ROW].contains(&row) || groups.iter().any(|has| has(row));
     let standing = |row: &str| !is_cascade(row) && !is_alone(row);
     // Each group of rows gets fresh servers, so that earlier groups do not affect it.
@@ -219,6 +222,12 @@ fn measure(
     }
     if plan.rows.iter().any(|row| scale::is_of_kinds(row)) {
         scale::kinds(&mut testbed()?, plan, results)?;
+    }
+    if plan.selects(&["total-empty", "total-filled", "total-karmada"]) {
+        totals::with_objects(&mut testbed()?, plan, results)?;
+    }
+    if plan.selects(&["total-kinds"]) {
+        totals::with_kinds(&mut testbed()?, plan, results)?;
     }
     if plan.rows.iter().any(|row| ttl::is_ttl(row)) {
         let mut testbed = Testbed::with(binaries.clone(), daemons, dir.path(), ttl::AUDIT_POLICY, Duty::Ttl)?;

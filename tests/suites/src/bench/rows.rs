@@ -268,6 +268,16 @@ pub const ROWS: &[Row] = &[
     less("kinds-threads", Unit::Count, Goal::None, "The number of threads then."),
     less("kinds-time", Unit::Seconds, Goal::None, "Time from the start until the program is ready, with these resources."),
     less(
+        "total-empty",
+        Unit::Megabytes,
+        Goal::None,
+        "Resident memory of kube-controller-manager with all its default controllers, a minute after its start in an \
+         empty cluster. Ours is the same without its garbage collector, plus gc-daemon.",
+    ),
+    less("total-filled", Unit::Megabytes, Goal::None, "The same with 20,000 ConfigMaps."),
+    less("total-karmada", Unit::Megabytes, Goal::None, "The same with 20,000 ConfigMaps, and only the controllers that Karmada runs."),
+    less("total-kinds", Unit::Megabytes, Goal::None, "The same with 1,500 custom resources."),
+    less(
         "ttl-late",
         Unit::Milliseconds,
         Goal::Times(0.9),

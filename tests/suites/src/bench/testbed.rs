@@ -121,8 +121,7 @@ impl<'b> Testbed<'b> {
 
     /// Like [`Testbed::start`], with additional flags.
     pub fn start_with(&mut self, who: Contender, more_flags: &[&str]) -> Result<Running> {
-        let dir = self.fresh_path();
-        fs::create_dir(&dir).doing(|| format!("cannot create {}", dir.display()))?;
+        let dir = self.fresh_directory()?;
         let reference = Program::Reference(self.rig.reference());
         let (program, flags): (_, &[&str]) = match (who, self.daemons.baseline) {
             (Contender::Ours, _) => (Program::Daemon(self.daemons.ours.into()), &[]),
@@ -135,11 +134,22 @@ impl<'b> Testbed<'b> {
         launcher.settings.duty = self.duty.clone();
         // Log as much as kube-controller-manager does.
         launcher.settings.verbosity = 2;
-        let started = Instant::now();
-        let collector = launcher.start()?;
-        let startup_time = started.elapsed();
-        let cpu_at_sync = collector.process.cpu()?;
-        Ok(Running { collector, started, startup_time, cpu_at_sync })
+        Running::start(&mut launcher)
+    }
+
+    /// Starts kube-controller-manager as an administrator, with this value of `--controllers` and its default limits.
+    pub fn start_manager(&mut self, controllers: String) -> Result<Running> {
+        let dir = self.fresh_directory()?;
+        let mut launcher =
+            Launcher::new(Program::Reference(self.rig.reference()), self.rig.admin_kubeconfig(), &dir);
+        launcher.settings.duty = Duty::Named(controllers);
+        Running::start(&mut launcher)
+    }
+
+    fn fresh_directory(&mut self) -> Result<PathBuf> {
+        let dir = self.fresh_path();
+        fs::create_dir(&dir).doing(|| format!("cannot create {}", dir.display()))?;
+        Ok(dir)
     }
 
     /// Starts a collector and waits until it is idle.
@@ -151,6 +161,14 @@ impl<'b> Testbed<'b> {
 }
 
 impl Running {
+    fn start(launcher: &mut Launcher) -> Result<Running> {
+        let started = Instant::now();
+        let collector = launcher.start()?;
+        let startup_time = started.elapsed();
+        let cpu_at_sync = collector.process.cpu()?;
+        Ok(Running { collector, started, startup_time, cpu_at_sync })
+    }
+
     /// Waits until the collector uses almost no CPU time.
     pub fn wait_until_quiet(&mut self) -> Result<()> {
         let (began, mut quiet, mut before) = (Instant::now(), 0, self.cpu()?);

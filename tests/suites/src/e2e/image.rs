@@ -7,7 +7,7 @@ use std::process::Command;
 
 use crate::support::cargo::build_static_daemon;
 use crate::support::dirs::{RunDir, workspace};
-use crate::support::failure::{Doing, Result, ensure};
+use crate::support::failure::{Doing, Result};
 use crate::support::process::output;
 
 /// The name of the image, without its tag.
@@ -19,25 +19,12 @@ pub struct Image(String);
 impl Image {
     /// Builds the image from the archive of `cargo xtask dist`, or else from a statically linked debug build.
     pub fn build(tag: &str, is_from_dist: bool) -> Result<Image> {
-        let architecture = output("docker version", docker(&["version", "--format", "{{.Server.Arch}}"]))?;
-        let platform = format!("linux-{}", architecture.trim());
+        let architecture = architecture()?;
         let context = RunDir::new("gc-image")?;
-        let name = format!("gc-daemon-{platform}.tar.gz");
-        if is_from_dist {
-            fs::copy(workspace().join("target/dist").join(&name), context.file(&name)).doing(|| {
-                format!("--dist: run `cargo xtask dist {platform}`; cannot read target/dist/{name}")
-            })?;
-        } else {
-            ensure(cfg!(target_os = "linux"), || {
-                format!(
-                    "the image needs a program for Linux; run `cargo xtask dist {platform}`, and add --dist"
-                )
-            })?;
-            pack(&build_static_daemon()?, &context.file(&name))?;
-        }
+        write_archive(&architecture, is_from_dist, &context)?;
         let image = format!("{REPOSITORY}:{tag}");
         let mut build = docker(&["build", "--quiet", "--tag", &image, "--build-arg"]);
-        build.arg(format!("TARGETARCH={}", architecture.trim()));
+        build.arg(format!("TARGETARCH={architecture}"));
         build.arg("--file").arg(workspace().join("deploy/Dockerfile")).arg(context.path());
         output("docker build", build).map(|_| Image(image))
     }
@@ -54,6 +41,30 @@ impl Drop for Image {
             eprintln!("error: {failure}");
         }
     }
+}
+
+/// Fails if this machine cannot provide the program for an image. What it builds is reused later.
+pub fn check_program(is_from_dist: bool) -> Result<()> {
+    write_archive(&architecture()?, is_from_dist, &RunDir::new("gc-image")?)
+}
+
+/// That of Docker's engine, such as `amd64`.
+fn architecture() -> Result<String> {
+    let printed = output("docker version", docker(&["version", "--format", "{{.Server.Arch}}"]))?;
+    Ok(printed.trim().to_owned())
+}
+
+/// Writes the archive that `deploy/Dockerfile` expects into `context`.
+fn write_archive(architecture: &str, is_from_dist: bool, context: &RunDir) -> Result<()> {
+    let platform = format!("linux-{architecture}");
+    let name = format!("gc-daemon-{platform}.tar.gz");
+    if !is_from_dist {
+        return pack(&build_static_daemon()?, &context.file(&name));
+    }
+    let copied = fs::copy(workspace().join("target/dist").join(&name), context.file(&name));
+    copied.map(drop).doing(|| {
+        format!("--dist: run `cargo xtask dist {platform}` on Linux; cannot read target/dist/{name}")
+    })
 }
 
 pub fn docker(arguments: &[&str]) -> Command {

@@ -114,10 +114,12 @@ pub fn print_plan(image: Option<&str>, replaced: &[&str]) {
     print(delete(name, kubeconfig));
 }
 
-pub fn check_is_installed() -> Result<()> {
+/// Fails unless kind and its container engine work.
+pub fn check_is_usable() -> Result<()> {
     ensure(is_installed("kind"), || {
         "--provider kind: kind is not installed; see https://kind.sigs.k8s.io, or use --provider rig".into()
-    })
+    })?;
+    clusters().map(drop)
 }
 
 /// Returns the names of the existing clusters, one per line. Fails if kind or its container engine does not work.

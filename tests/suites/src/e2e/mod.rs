@@ -48,7 +48,7 @@ pub fn run(flags: &E2e, keep: bool) -> Result<bool> {
         return Ok(true);
     }
     if provider == Provider::Kind && !flags.dry_run {
-        kind::check_is_installed()?;
+        kind::check_is_usable()?;
     }
     let Selection { mut scenarios, tables, mut skipped } = selection;
     if provider == Provider::Kind {
@@ -63,6 +63,11 @@ pub fn run(flags: &E2e, keep: bool) -> Result<bool> {
         return Ok(true);
     }
     let mut tally = Tally::default();
+    // A cluster takes minutes, so all that can be missing is checked before.
+    let mut scenarios = with_installed_programs(scenarios, provider)?;
+    if scenarios.iter().any(|scenario| scenario.needs_image()) {
+        image::check_program(flags.dist)?;
+    }
     if !scenarios.is_empty() {
         let tests_daemon = flags.collector == CollectorKind::Daemon;
         let daemon = tests_daemon.then(|| suite.daemon.clone().map_or_else(build_daemon, Ok)).transpose()?;
@@ -76,7 +81,6 @@ pub fn run(flags: &E2e, keep: bool) -> Result<bool> {
             poll::slow_down(SLOWDOWN_WITH_NODE);
         }
         scenarios.retain(|it| !skipped.add(it.name, it.unmet_need(&cluster.version, has_node)));
-        let scenarios = with_installed_programs(scenarios, provider)?;
         let ran = run_scenarios(flags, &cluster, daemon, &scenarios, &mut tally);
         // The removal can take minutes, so give the reason first.
         if let (Err(failure), true) = (&ran, cluster.is_existing()) {

@@ -77,6 +77,11 @@ impl Scenario {
         }
     }
 
+    /// Whether the scenario runs gc-daemon's image on a node.
+    pub fn needs_image(&self) -> bool {
+        matches!(self.place, Place::Kind)
+    }
+
     /// A program that the scenario runs and this machine lacks. The rig has its own programs.
     pub fn missing_program(&self, provider: Provider) -> Option<&'static str> {
         self.programs.iter().copied().find(|program| provider != Provider::Rig && !is_installed(program))
@@ -84,7 +89,7 @@ impl Scenario {
 
     /// What the scenario needs and a cluster with this `version` lacks.
     pub fn unmet_need(&self, version: &str, has_node: bool) -> Option<String> {
-        if matches!(self.place, Place::Kind) && !has_node {
+        if self.needs_image() && !has_node {
             return Some("a cluster with a node".into());
         }
         if self.needs_default_release && version != DEFAULT_RELEASE {

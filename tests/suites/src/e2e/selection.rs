@@ -49,6 +49,12 @@ impl Selection {
     fn leave_out(&mut self, flags: &E2e, provider: Provider) {
         let Selection { scenarios, tables, skipped } = self;
         scenarios.retain(|scenario| !skipped.add(scenario.name, scenario.unmet_need_of(provider)));
+        let can_build_image = cfg!(target_os = "linux") || flags.dist;
+        scenarios.retain(|scenario| {
+            let lacks_image = scenario.needs_image() && !can_build_image;
+            let need = "Linux: its image has a static gc-daemon, which is built on this machine";
+            !skipped.add(scenario.name, lacks_image.then(|| need.to_owned()))
+        });
         let tables_need =
             (provider != Provider::Rig).then(|| "--provider rig: it starts its own API server".to_owned());
         tables.retain(|table| !skipped.add(table.name, tables_need.clone()));

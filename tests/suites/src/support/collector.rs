@@ -68,6 +68,8 @@ pub enum Duty {
     /// The same, and the protection of claims and volumes. gc-daemon also ends pods without a Node, and
     /// kube-controller-manager also binds volumes.
     Protection,
+    /// This value of `--controllers`. kube-controller-manager counts as started when it is healthy.
+    Named(String),
 }
 
 impl Duty {
@@ -85,6 +87,7 @@ impl Duty {
             Duty::Both(_) => [Duty::GARBAGE, Duty::TTL].join(","),
             Duty::Namespaces => [Duty::GARBAGE, Duty::NAMESPACE].join(","),
             Duty::Protection => [Duty::GARBAGE, Duty::NAMESPACE, Duty::CLAIMS, Duty::VOLUMES].join(","),
+            Duty::Named(controllers) => controllers.clone(),
         }
     }
 
@@ -129,6 +132,7 @@ impl Duty {
             Duty::Garbage | Duty::Namespaces | Duty::Protection => collects,
             Duty::Ttl => expires,
             Duty::Both(_) => collects && expires,
+            Duty::Named(_) => true,
         }
     }
 }

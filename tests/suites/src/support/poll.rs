@@ -12,6 +12,11 @@ const FIRST_PAUSE: Duration = Duration::from_millis(5);
 /// The longest pause between two checks: long enough to use little CPU, and short enough to add no noticeable delay.
 const LONGEST_PAUSE: Duration = Duration::from_millis(100);
 
+/// A wait says this often what it waits for.
+const REPORT_INTERVAL: Duration = Duration::from_secs(60);
+/// How many characters of the state that line has.
+const REPORTED_CHARS_MAX: usize = 400;
+
 /// Multiplies the deadlines and the longest pauses of [`eventually`].
 static SLOWDOWN: AtomicU32 = AtomicU32::new(1);
 
@@ -54,6 +59,7 @@ pub fn eventually_to<T>(
     let longest_pause = longest_pause.saturating_mul(slowdown);
     let start = Instant::now();
     let mut pause = FIRST_PAUSE;
+    let mut next_report = REPORT_INTERVAL;
     loop {
         interrupt::check()?;
         match look()? {
@@ -61,6 +67,11 @@ pub fn eventually_to<T>(
             Poll::NotYet(state) if start.elapsed() >= deadline => {
                 let waited_s = deadline.as_secs();
                 return Err(Failure::new(format!("not within {waited_s} s: {what}; last seen: {state}")));
+            }
+            Poll::NotYet(state) if start.elapsed() >= next_report => {
+                let waited_s = start.elapsed().as_secs();
+                eprintln!("waiting for {waited_s} s until {what}; last seen: {state:.REPORTED_CHARS_MAX$}");
+                next_report = start.elapsed() + REPORT_INTERVAL;
             }
             Poll::NotYet(_) => thread::sleep(pause),
         }

@@ -149,7 +149,7 @@ impl Site<'_> {
         self.eventually(&format!("the pod of {name} runs"), || {
             Ok(match self.api().list(&path)?.first() {
                 Some(pod) if is_ready(pod) => Poll::Done(self.object(&kinds::pod(), pod)),
-                Some(pod) => Poll::NotYet(pod["status"].to_string()),
+                Some(pod) => Poll::NotYet(why_not_ready(pod)),
                 None => Poll::NotYet("no pod".into()),
             })
         })
@@ -176,4 +176,14 @@ impl Site<'_> {
             Ok(object.state(self.api())?.map_or(Poll::Done(()), |state| Poll::NotYet(state.to_string())))
         })
     }
+}
+
+/// Why the container waits, such as for its image. Otherwise the whole status.
+fn why_not_ready(pod: &Value) -> String {
+    let container = &pod["status"]["containerStatuses"][0];
+    let waiting = &container["state"]["waiting"];
+    if waiting.is_null() {
+        return pod["status"].to_string();
+    }
+    format!("its container waits: {waiting}; --pod-image chooses another image than {}", container["image"])
 }
