@@ -3,8 +3,8 @@
 # A static pod cannot use a service account, so it needs a kubeconfig. docs/deploy.md has the commands. In short:
 #
 #   kubectl apply -f deploy/rbac.yaml
-#   install -o 65532 -m 0400 KUBECONFIG /etc/kubernetes/gc-daemon.conf
-#   install -m 0600 deploy/static-pod.yaml /etc/kubernetes/manifests/gc-daemon.yaml
+#   install -D -o 65532 -m 0400 KUBECONFIG /etc/kubernetes/gc-daemon.conf
+#   install -D -m 0600 deploy/static-pod.yaml /etc/kubernetes/manifests/gc-daemon.yaml
 #
 # First set `image` to the image of a release, or to your own; see docs/install.md#the-image.
 # The settings of the container are those in deployment.yaml, and a test compares them.

@@ -1,6 +1,7 @@
 //! Builds the profiles that a user has written, and checks that they describe finished jobs.
 
 use crate::eligible::find_violation;
+use crate::error::Problem;
 use crate::min_age::set_min_age;
 use crate::profile::Profile;
 use crate::profile_error::ProfileError;
@@ -31,6 +32,12 @@ pub fn configured_profile(
         }
     }
     let profile = Profile::from_spec(&spec).map_err(ProfileError::Invalid)?;
+    // No object can have another key, so nothing would be protected.
+    if let Some(key) = spec.protect_annotation.as_ref().filter(|key| !is_annotation_key(key)) {
+        let expected = "a name such as example.com/protect".into();
+        let problem = Problem::Invalid { value: key.clone(), expected };
+        return Err(ProfileError::Invalid(problem.at("protectAnnotation")));
+    }
     if !is_exempt(profile.name())
         && let Some((key, why)) = find_violation(&spec)
     {
@@ -38,6 +45,16 @@ pub fn configured_profile(
     }
     set_min_age(&mut spec, is_built_in)?;
     Profile::from_spec(&spec).map_err(ProfileError::Invalid)
+}
+
+/// Whether `key` has the form `NAME` or `DOMAIN/NAME`.
+fn is_annotation_key(key: &str) -> bool {
+    let is_name = |name: &str| {
+        name.starts_with(|c: char| c.is_ascii_alphanumeric())
+            && name.ends_with(|c: char| c.is_ascii_alphanumeric())
+            && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c))
+    };
+    key.splitn(2, '/').all(is_name)
 }
 
 /// Returns the built-in profiles followed by `given`. A profile in `given` replaces the built-in one for the same

@@ -218,6 +218,10 @@ mod tests {
             > profiles[0].min: -1 is not a number of seconds from 0 to 2147483647
             profiles: [{JOB, propagation: foreground}]
             > profiles[0].propagation: "foreground" is not one of Foreground, Background, Orphan
+            profiles: [{JOB, protectAnnotation: <no value>}]
+            > profiles[0].protectAnnotation: "<no value>" is not a name such as example.com/protect
+            profiles: [{JOB, protectAnnotation: /keep}]
+            > profiles[0].protectAnnotation: "/keep" is not a name such as example.com/protect
             profiles: [{JOB, min: {succes: 1}}]
             > expected a whole number of seconds, or {success: N, failure: N}, at line 1, column 61
             profiles: [{JOB}, {JOB}]
