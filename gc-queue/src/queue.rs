@@ -573,6 +573,25 @@ impl<T: Eq + Hash + Clone> Guard<'_, T> {
         self.last_step = LastStep::AddCapped(back_off_max);
     }
 
+    /// Ends the processing after a failure, and adds the item again after this delay. The failure counts in
+    /// [`num_requeues`](Self::num_requeues), but takes no token, so use it only if something else limits the retries.
+    ///
+    /// ```
+    /// use gc_queue::{Clock, Config, Queue};
+    /// use std::time::Duration;
+    ///
+    /// let queue = Queue::new(Config { clock: Clock::Manual, ..Config::default() });
+    /// for item in 0..1_000 {
+    ///     queue.add(item);
+    ///     queue.get().unwrap().retry_without_limit(Duration::from_millis(5));
+    /// }
+    /// queue.advance(Duration::from_millis(5));
+    /// assert_eq!((queue.len(), queue.num_requeues(&999)), (1_000, 1));
+    /// ```
+    pub fn retry_without_limit(mut self, delay: Duration) {
+        self.last_step = LastStep::CountAndAddAfter(delay);
+    }
+
     /// Ends the processing, and adds the item again after a delay, or at the back of its flow if the delay is zero.
     ///
     /// This is neither a failure nor a success: the count of failures stays, so the next [`retry`](Self::retry)

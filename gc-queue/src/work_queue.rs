@@ -137,6 +137,8 @@ pub(crate) enum LastStep {
     AddRateLimited(Duration),
     /// Rate-limited, with the maximum of the back-off.
     AddCapped(Duration),
+    /// Counts a requeue, and adds the item after this delay instead of that of the rate limiter.
+    CountAndAddAfter(Duration),
 }
 
 const NOT_PROCESSING: u32 = u32::MAX;
@@ -476,7 +478,13 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             LastStep::AddCapped(back_off_max) if !self.shutting_down => {
                 _ = self.rate_limit_slot(slot, Duration::ZERO, back_off_max);
             }
+            LastStep::CountAndAddAfter(delay) if !self.shutting_down => {
+                let entry = &mut self.entries[slot as usize];
+                entry.requeues = entry.requeues.saturating_add(1);
+                self.delay_slot(slot, delay);
+            }
             LastStep::Nothing
+            | LastStep::CountAndAddAfter(_)
             | LastStep::Add
             | LastStep::AddAfter(_)
             | LastStep::AddRateLimited(_)

@@ -360,14 +360,16 @@ fn f1_hanging_deletes_leave_places_for_others() {
 
 /// A webhook with an `objectSelector` fails closed for some objects only.
 #[test]
-fn f1_failing_deletes_postpone_no_first_write() {
-    let failing = String::from_iter((0..400).map(|n| format!("\ncm/failing-{n} @ns owners=[cm/owner]")));
+fn f1_failing_deletes_neither_postpone_nor_outlast_the_outage() {
+    let failing = String::from_iter((0..1_500).map(|n| format!("\ncm/failing-{n} @ns owners=[cm/owner]")));
     let world = World::new(&format!("cm/owner @ns{failing}"));
     let down = status(500, "InternalError", "failed calling webhook");
     world.fault(FaultRule::new("*/ns/configmaps/failing-*", down).for_method(Method::Delete));
     world.delete("cm/owner @ns", "Background");
     // If first writes were postponed, there would be one request a second after the first 50.
-    world.until("each has had a first write", |world| {
-        400 <= world.count_where(|it| it.method == Method::Delete)
-    });
+    let deletes = |world: &World| world.count_where(|it| it.method == Method::Delete);
+    world.until("each has had a first write", |world| 1_500 <= deletes(world));
+    world.no_more_faults();
+    // At the ten retries a second of the token bucket, this would take more than two minutes.
+    world.until("all are deleted", |world| !world.show().contains("cm/failing"));
 }

@@ -103,6 +103,7 @@ fn run_delete(
                     Ok(answer) => answer,
                     Err(not_sent) => return Some(not_sent.outcome(&request)),
                 };
+                notes.has_unanswered_write = place.is_some() && matches!(answer, Reply::Failed(_));
                 drop(place);
                 report_refusal(shared, &request, &answer);
                 conflicts += usize::from(is_conflict(&answer));

@@ -21,6 +21,8 @@ use super::shared::Shared;
 /// The minimum number of additional workers for each queue. The reads of one resource can occupy
 /// `--concurrent-gc-syncs` workers. If that resource stops responding, the spare workers still serve the others (F1).
 const SPARE_WORKERS: usize = 2;
+/// The first step of the queue's back-off.
+const FIRST_RETRY_DELAY: Duration = Duration::from_millis(5);
 
 /// What a worker does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -142,6 +144,11 @@ fn work(shared: &Shared, job: Job) {
         match outcome {
             Outcome::Retry(reason) => {
                 shared.failures.record(&item, attempts, Some(&reason));
+                // In an outage, the first write of each object fails. If each then took a token, a large cascade would go
+                // on at the rate of the bucket after the repair.
+                if notes.has_unanswered_write && item.num_requeues() == 0 {
+                    return item.retry_without_limit(FIRST_RETRY_DELAY);
+                }
                 let back_off_max = match job {
                     Job::Delete => Duration::MAX,
                     Job::Orphan => orphan::back_off_max(shared, &item, &notes),
