@@ -39,8 +39,9 @@ impl<'a> Tenant<'a> {
     pub fn neighbor(&self, name: &str) -> Result<Tenant<'a>> {
         let namespace = self.namespace.clone();
         let owner = self.api.create_bare(&kinds::config_map(), &namespace, &json!({ "name": name }))?;
-        let mut pod = workloads::pod_body(name, &Value::Null);
-        pod["metadata"]["ownerReferences"] = json!([kinds::reference_to(&kinds::config_map(), &owner, true)]);
+        let reference = kinds::reference_to(&kinds::config_map(), &owner, true);
+        let mut pod = workloads::pod_body("", &Value::Null);
+        pod["metadata"] = json!({ "name": name, "ownerReferences": [reference] });
         self.api.create(&self.pod_path(""), &pod)?;
         Ok(Tenant {
             api: self.api,
