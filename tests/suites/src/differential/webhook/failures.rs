@@ -89,7 +89,7 @@ fn time_beside_failing_pods(api: &Api, name: &str) -> Result<f64> {
 
 fn refused_patches(api: &Api, name: &str) -> Result<f64> {
     let tenant = Tenant::create(api, name.into(), 1, 20)?;
-    tenant.patch_pods(&json!({ "labels": { "refused": "UPDATE" } }))?;
+    tenant.patch_pods(&json!({ "labels": { "forbidden": "true" } }))?;
     interrupt::sleep(WARM_UP)?;
     let before = patches_of_pods(api)?;
     tenant.delete_owners(Orphan)?;
