@@ -4,8 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectExt;
-use gc_api::json::Json;
-use gc_loss::volume::{Phase, Snapshot, Volume};
+use gc_loss::volume::{Copies, Phase, Volume};
 use jiff::Timestamp;
 use serde_json::Value;
 
@@ -51,22 +50,18 @@ impl LiveStorage {
                 going.insert(namespace.name());
             }
         }
-        let is_in = |content: &Value, namespaces: &BTreeSet<&str>| {
-            let snapshot = Snapshot::new(content).snapshot_reference();
-            snapshot.is_some_and(|it| namespaces.contains(it.text("namespace")))
-        };
-        let wanted = self.contents.iter().filter(|content| is_in(content, &going));
-        let copies = BTreeSet::from_iter(wanted.filter_map(|content| Snapshot::new(content).copy()));
         let terminating = self.namespaces.iter().filter(|namespace| namespace.is_terminating());
         let terminating = BTreeSet::from_iter(terminating.map(ObjectExt::name));
-        let mut contents = self.contents.clone();
-        contents.retain(|content| {
-            // Each content of a copy can destroy it.
-            let is_shared = Snapshot::new(content).copy().is_some_and(|copy| copies.contains(copy));
-            Snapshot::new(content).goes_with_snapshot()
-                && (is_in(content, &going) || is_shared && is_in(content, &terminating))
-        });
-        contents
+        let mut endangered = Vec::new();
+        for copy in Copies::of(&self.contents, []).all() {
+            if copy.contents.iter().any(|content| going.contains(content.namespace)) {
+                // Each content of a copy can destroy it.
+                let exposed = copy.contents.iter().filter(|content| content.view().goes_with_snapshot());
+                let exposed = exposed.filter(|content| terminating.contains(content.namespace));
+                endangered.extend(exposed.map(|content| content.object.clone()));
+            }
+        }
+        endangered
     }
 
     /// The endangered volumes in the selection's namespaces.

@@ -2,7 +2,7 @@
 //!
 //! [`Volume`] parses the object once. [`Fate`] says what happens to its data, [`Change`] has every patch that our
 //! programs send, and [`Problem`] and [`Advice`] have what they tell a person. [`VolumeClaim`] and [`Snapshot`] are views
-//! of the objects around a volume.
+//! of the objects around a volume. [`Copies`] has the data of snapshots, and decides its [`CopyFate`].
 //!
 //! ```
 //! use gc_loss::volume::{Fate, Volume};
@@ -17,6 +17,8 @@ mod advice;
 mod change;
 mod claim;
 mod class;
+mod copy;
+mod copy_fate;
 mod disk;
 mod disk_loss;
 mod driver_object;
@@ -40,6 +42,8 @@ pub use self::advice::Advice;
 pub use self::change::{Change, is_stored};
 pub use self::claim::{ClaimPhase, ClaimSource, VolumeClaim};
 pub use self::class::StorageClass;
+pub use self::copy::{Content, Copies, StoredCopy};
+pub use self::copy_fate::{Blocker, CopyFate, WantedSnapshot};
 pub use self::disk::Disk;
 pub use self::disk_loss::DiskLoss;
 pub use self::driver_object::DriverObject;

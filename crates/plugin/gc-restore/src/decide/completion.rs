@@ -102,7 +102,7 @@ pub(super) fn decide<'a>(view: &View<'a>, item: &Item, live: &Value, history: &H
 
 /// A sync has applied a user's imported snapshot again, and its content still belongs to the deleted one.
 fn free_content<'a>(view: &View<'a>, item: &Item, live: &Value) -> Option<Next<'a>> {
-    let key = Key::of(item.import.as_ref()?);
+    let key = Key::of(&item.import.as_ref()?.content);
     let content = view.live.object(&key).filter(|it| it["spec"]["volumeSnapshotRef"]["uid"] != live.uid())?;
     reuse::next(view, content)
 }

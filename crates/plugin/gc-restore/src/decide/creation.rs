@@ -21,7 +21,7 @@ use crate::live::findings::{DeployerFinding, OwnerFinding};
 use crate::live::view::{Owner, View};
 use crate::live::{deployers, kept_volumes};
 use crate::object::{add_reference, is_empty, is_same};
-use crate::saved::archive::{Archive, FROM_SNAPSHOT, Item};
+use crate::saved::archive::{Archive, FROM_SNAPSHOT, Import, Item};
 use crate::saved::body;
 use crate::saved::claims::volume_of;
 use crate::saved::embedded::{Embedded, Replacements};
@@ -113,7 +113,7 @@ fn needs_only_going_namespace(view: &View<'_>, decision: &Decision<'_>) -> bool 
 /// A content that was retained at the time of the plan has the policy Delete again. It would take the copy along, so
 /// this patch waits for nothing.
 fn retain_again<'a>(view: &View<'a>, item: &Item) -> Option<Next<'a>> {
-    let own = view.live.object(&Key::of(item.origin.as_ref()?));
+    let own = view.live.object(&Key::of(&item.import.as_ref()?.origin));
     let own = own.filter(|content| Snapshot::new(content).goes_with_snapshot());
     let mut retained = item.sharers.iter().filter(|sharer| Snapshot::new(sharer).is_retained());
     let content = own.or_else(|| retained.find_map(|sharer| sharers::endangered(view, sharer)))?;
@@ -122,8 +122,7 @@ fn retain_again<'a>(view: &View<'a>, item: &Item) -> Option<Next<'a>> {
 
 /// Returns the write that has to come before the creation of a user's own snapshot.
 fn import<'a>(view: &View<'a>, item: &Item, decision: &mut Decision<'a>) -> Option<Next<'a>> {
-    let content = item.import.as_ref()?;
-    let origin = item.origin.as_ref()?;
+    let Import { content, origin } = item.import.as_ref()?;
     let is_threatened = item.sharers.iter().any(|sharer| sharers::may_destroy_copy(view, sharer));
     match view.live.get(&Key::of(origin)) {
         Seen::Present(live) if is_same(origin, live) && !live.is_terminating() && !is_threatened => {

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::disks::findings::{GoBackRefusal, SnapshotSource};
 use crate::disks::import::{content_for_copy, import_name};
-use crate::disks::own_snapshots;
+use crate::disks::last_copy::Storage;
 use crate::disks::snapshots::{
     CLAIM_NAME, GROUP, LABEL, TAKEN_FOR, cut_time, guarded_volume, is_confirmed, is_cut, is_original,
     name_prefix,
@@ -28,17 +28,20 @@ pub fn from_snapshots(objects: &mut Vec<Value>, live: &[Value]) -> Result<(), St
     let saved_uids: BTreeSet<String> = objects.iter().map(|object| object.uid().to_owned()).collect();
     let saved =
         Vec::from_iter(objects.iter().filter(|it| it.group() == GROUP || kind_of(it) == VOLUME).cloned());
-    let saved = Vec::from_iter(&saved);
+    let storage = Storage::new(Vec::from_iter(&saved), live);
     let mut imports = Vec::new();
     let mut old_volumes = BTreeSet::new();
     for claim in objects.iter_mut().filter(|object| kind_of(object) == CLAIM) {
         let Some(content) = choose(claim, live, &saved_uids) else {
-            if let Some(copy) = own_snapshots::last_copy(claim, &saved, live) {
+            if let Some(copy) = storage.last_copy(claim) {
                 old_volumes.insert(VolumeClaim::new(claim).volume.unwrap_or_default().to_owned());
                 let renamed = copy.under_free_name(live);
                 let snapshot = renamed.as_ref().map_or(copy.snapshot, |[_, snapshot]| snapshot);
-                let source =
-                    SnapshotSource { may_be_of_later_disk: !copy.is_of_old_disk, ..describe(copy.content) };
+                let source = SnapshotSource {
+                    cut: copy.cut,
+                    is_confirmed: true,
+                    may_be_of_later_disk: !copy.is_of_old_disk,
+                };
                 set_source(claim, &source, snapshot.name());
                 imports.extend(renamed.into_iter().flatten());
             }

@@ -8,6 +8,7 @@ pub(crate) mod findings;
 pub mod finish;
 pub(crate) mod go_back;
 mod import;
+pub(crate) mod last_copy;
 pub(crate) mod mixed;
 pub(crate) mod outcome;
 pub(crate) mod own_snapshots;

@@ -2,22 +2,23 @@
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
-use gc_loss::volume::Snapshot;
+use gc_loss::volume::{Copies, Snapshot};
 use serde_json::Value;
 
-use crate::disks::snapshots::is_same_copy;
 use crate::key::{Key, NAMESPACE};
 use crate::live::view::View;
 use crate::object::is_same;
 use crate::saved::archive::Item;
 use crate::saved::claims::content_of;
 
-/// The sharers of a saved snapshot among the `listed` snapshots and contents.
-pub(crate) fn find(view: &View<'_>, snapshot: &Item, listed: &[Value]) -> Vec<Value> {
+/// The sharers of a saved snapshot among the contents of the live `copies`.
+pub(crate) fn find(view: &View<'_>, snapshot: &Item, copies: &Copies<'_>) -> Vec<Value> {
     let Some(key) = content_of(snapshot) else { return Vec::new() };
     let saved = view.archive.item(&key).map(|saved| &saved.object);
-    let Some(own) = view.live.object(&key).or(saved) else { return Vec::new() };
-    listed.iter().filter(|other| other.name() != key.name && is_same_copy(own, other)).cloned().collect()
+    let own = view.live.object(&key).or(saved);
+    let Some(copy) = own.and_then(|own| copies.copy_like(own)) else { return Vec::new() };
+    let others = copy.contents.iter().filter(|other| other.name() != key.name);
+    others.map(|other| other.object.clone()).collect()
 }
 
 /// The objects that show whether a sharer of the snapshot is about to go.

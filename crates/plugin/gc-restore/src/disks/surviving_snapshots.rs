@@ -1,11 +1,11 @@
 //! Finds the snapshots of a saved disk that the user may want instead of the disk.
 
 use gc_api::ObjectExt;
-use gc_loss::volume::Snapshot;
+use gc_loss::volume::{Copies, Snapshot};
 use serde_json::Value;
 
 use crate::disks::findings::DiskFinding;
-use crate::disks::own_snapshots::is_taken_of;
+use crate::disks::last_copy::is_disk_of;
 use crate::disks::snapshots::{GROUP, cut_time, guarded_volume, is_cut};
 use crate::key::{Key, SNAPSHOT_CONTENT, kind_of};
 use crate::live::view::View;
@@ -28,10 +28,12 @@ fn survivor(view: &View<'_>, claim: &Item, volume: &Key, live: &[Value]) -> Opti
     let saved_volume = view.archive.item(volume).map(|saved| &saved.object);
     let saved_contents = contents_of(view.archive.items.iter().map(|item| &item.object), &claim.key);
     let live_contents = contents_of(live.iter(), &claim.key);
+    let copies = Copies::new(live);
+    let disk_of = |content: &Value| copies.copy_of(content.name())?.source_disk();
     let is_of_old_disk = |object: &Value| {
         kind_of(object) == SNAPSHOT_CONTENT
             && (saved_contents.contains(&object.name())
-                || is_taken_of(object, &volume.name, saved_volume)
+                || disk_of(object).is_some_and(|disk| is_disk_of(disk, &volume.name, saved_volume))
                 || guarded_volume(object) == Some(&volume.name))
     };
     // The others only name the claim, and a later claim of that name has another disk.

@@ -2,7 +2,7 @@
 
 use gc_api::json::Json;
 use gc_api::{Derived, ObjectExt};
-use gc_loss::volume::{Snapshot, Volume};
+use gc_loss::volume::{Blocker, Copies, CopyFate, Snapshot, Volume};
 use serde_json::Value;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,7 +18,7 @@ use crate::object::is_same;
 use crate::options::Options;
 use crate::saved::archive::{Archive, Item};
 use crate::saved::body::{GUARDED_VOLUME, is_plain_default_account, token_account};
-use crate::saved::claims::content_of;
+use crate::saved::claims::{content_of, wanted_snapshot};
 use crate::saved::order::{REVISION, is_made_by};
 
 /// For each item, why it is left out. `is_going` says whether the live object with a key is about to be deleted.
@@ -185,17 +185,24 @@ pub(crate) fn has_uncertain_disk(item: &Item) -> bool {
 /// Why a user's own snapshot, which a cluster has had, gets no new content.
 fn without_copy(archive: &Archive, live: &Live, item: &Item) -> Option<Skip> {
     let content = content_of(item).filter(|_| item.import.is_none() && !item.object.uid().is_empty())?;
-    Some(match live.get(&content) {
-        Seen::Absent | Seen::Unserved if Snapshot::new(&item.object).is_ready() => {
-            let copy = archive.item(&content).and_then(|saved| Snapshot::new(&saved.object).copy());
-            Skip::SnapshotLost(copy.map(String::from))
-        }
+    let seen = match live.get(&content) {
+        Seen::Present(object) => Some(object),
+        Seen::Absent | Seen::Unserved if Snapshot::new(&item.object).is_ready() => None,
         Seen::Absent | Seen::Unserved => return None,
-        Seen::Present(live) if Snapshot::new(live).deletes_copy() => Skip::SnapshotNotRetained(content),
-        Seen::Present(_) if live.object(&item.key).is_some_and(|it| !is_same(&item.object, it)) => {
-            Skip::SnapshotNameTaken(content)
+        Seen::Unknown(_) => return Some(Skip::SnapshotNotImported(content)),
+    };
+    let mut wanted = wanted_snapshot(archive, item)?;
+    // Only a content that stays can wait for the name.
+    let can_wait = seen.is_some_and(|object| Snapshot::new(object).is_retained());
+    wanted.present = live.object(&item.key).filter(|present| can_wait && !is_same(&item.object, present));
+    Some(match Copies::new(seen).fate(&wanted) {
+        CopyFate::Lost { handle } => Skip::SnapshotLost(handle.map(String::from)),
+        CopyFate::Blocked(Blocker::NotRetained(_)) => Skip::SnapshotNotRetained(content),
+        CopyFate::Blocked(Blocker::NameTaken) => Skip::SnapshotNameTaken(content),
+        // The read of the plan has not allowed an import.
+        CopyFate::Blocked(Blocker::NoHandle) | CopyFate::Import { .. } | CopyFate::Keep => {
+            Skip::SnapshotNotImported(content)
         }
-        Seen::Present(_) | Seen::Unknown(_) => Skip::SnapshotNotImported(content),
     })
 }
 

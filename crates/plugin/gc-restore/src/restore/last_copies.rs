@@ -3,15 +3,16 @@
 
 use std::collections::BTreeSet;
 
-use gc_loss::volume::Volume;
+use gc_loss::volume::{Copies, Volume};
 use serde_json::Value;
 
 use super::Restore;
 use crate::decide::findings::Finding;
 use crate::disks::findings::DiskFinding;
-use crate::disks::own_snapshots::{Import, import, last_copy};
+use crate::disks::last_copy::Storage;
+use crate::disks::own_snapshots::{Returning, returning};
 use crate::disks::sharers;
-use crate::disks::snapshots::{GROUP, cut_time};
+use crate::disks::snapshots::GROUP;
 use crate::key::{Key, VOLUME};
 use crate::live::view::View;
 use crate::saved::archive::Item;
@@ -26,17 +27,17 @@ impl Restore {
     pub(super) fn match_own_snapshots(&mut self, snapshots: &[Value], volumes: &[Value]) {
         self.hold_for_last_copies(&[snapshots, volumes].concat());
         let view = self.view();
-        let imports = Vec::from_iter(self.archive.items.iter().map(|item| import(&view, item, snapshots)));
-        let found =
-            Vec::from_iter(self.archive.items.iter().map(|item| sharers::find(&view, item, snapshots)));
+        let copies = Copies::new(snapshots);
+        let items = &self.archive.items;
+        let returns = Vec::from_iter(items.iter().map(|item| returning(&view, item, &copies, snapshots)));
+        let found = Vec::from_iter(items.iter().map(|item| sharers::find(&view, item, &copies)));
         for (item, found) in self.archive.items.iter_mut().zip(found) {
             item.sharers = found;
         }
-        for (index, import) in imports.into_iter().enumerate() {
-            let Some(Import { snapshot, content, origin }) = import else { continue };
-            self.archive.items[index].object = snapshot;
-            self.archive.items[index].import = Some(content);
-            self.archive.items[index].origin = Some(origin);
+        for (item, returning) in self.archive.items.iter_mut().zip(returns) {
+            let Some(Returning { snapshot, import }) = returning else { continue };
+            item.object = snapshot;
+            item.import = Some(import);
         }
     }
 
@@ -46,14 +47,13 @@ impl Restore {
         let view = self.view();
         let saved =
             self.archive.items.iter().filter(|item| item.key.group == GROUP || item.key.kind() == VOLUME);
-        let saved = Vec::from_iter(saved.map(|item| &item.object));
+        let storage = Storage::new(saved.map(|item| &item.object).collect(), live);
         let mut holds = Vec::new();
         for claim in self.claims().filter(|claim| view.is_lost(&claim.key)) {
-            let finding = match last_copy(&claim.object, &saved, live) {
-                Some(copy) => DiskFinding::OnlyOwnSnapshot {
-                    snapshot: Key::of(copy.snapshot),
-                    cut: cut_time(copy.content),
-                },
+            let finding = match storage.last_copy(&claim.object) {
+                Some(copy) => {
+                    DiskFinding::OnlyOwnSnapshot { snapshot: Key::of(copy.snapshot), cut: copy.cut }
+                }
                 None if may_have_left_disk(&view, claim) => DiskFinding::OnlyLeftDisk,
                 None => continue,
             };

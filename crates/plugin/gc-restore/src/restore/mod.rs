@@ -41,7 +41,7 @@ use crate::live::skip::is_record;
 use crate::live::view::View;
 use crate::live::{deployers, kept_volumes};
 use crate::options::Options;
-use crate::saved::archive::Archive;
+use crate::saved::archive::{Archive, Import};
 use crate::saved::body::token_account;
 use crate::saved::claims::{content_of, volume_of};
 use crate::saved::completed_runs;
@@ -179,11 +179,12 @@ impl Restore {
                 volume_of(item).into_iter().chain(token_account(item)).chain(kept_volumes::to_read(item)),
             );
             keys.extend(source_key(item));
-            keys.extend(item.origin.as_ref().and_then(reuse::class_of));
             keys.extend(sharers::to_read(item));
-            keys.extend(
-                content_of(item).into_iter().chain(item.import.iter().chain(&item.origin).map(Key::of)),
-            );
+            keys.extend(content_of(item));
+            if let Some(Import { content, origin }) = &item.import {
+                keys.extend([Key::of(content), Key::of(origin)]);
+                keys.extend(reuse::class_of(origin));
+            }
             keys.extend(webhook_endpoints(&self.archive, item));
             if item.key.kind() == ENDPOINTS {
                 keys.insert(Key::new(SERVICE, &item.key.namespace, &item.key.name));
@@ -408,7 +409,7 @@ impl Restore {
             // The claim is read again too, because the policy must not return if it is deleted meanwhile.
             keys.extend(volume_of(item).into_iter().flat_map(|volume| [volume, item.key.clone()]));
             // A sync can give the content of a snapshot the policy Delete again.
-            keys.extend(item.origin.as_ref().map(Key::of));
+            keys.extend(item.import.as_ref().map(|import| Key::of(&import.origin)));
             keys.extend(sharers::to_read(item));
         }
         keys

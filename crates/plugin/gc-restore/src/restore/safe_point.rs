@@ -133,7 +133,11 @@ impl Restore {
             let live = self.live.object(&Key::of(content));
             live.is_some_and(|live| live.annotation(keys::EARLIER_DELETION_POLICY).is_some())
         };
-        let imported = self.archive.items.iter().filter(|item| item.import.as_ref().is_some_and(is_marked));
+        let imported = self
+            .archive
+            .items
+            .iter()
+            .filter(|item| item.import.as_ref().is_some_and(|it| is_marked(&it.content)));
         complete.filter(is_open).chain(imported).map(|item| &*item.key.namespace).collect()
     }
 

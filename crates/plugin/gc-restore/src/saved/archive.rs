@@ -32,14 +32,20 @@ pub(crate) struct Item {
     pub(crate) has_other_source: bool,
     /// Whether it gets the volume of a later claim of its name, which may be empty: its own is gone, or the files have both.
     pub(crate) has_substitute_volume: bool,
-    /// For a user's own snapshot: the new content that names its copy. The snapshot has that as its source.
-    pub(crate) import: Option<Value>,
-    /// For the same snapshot: its old content, from which `import` has the ID of the copy.
-    pub(crate) origin: Option<Value>,
+    /// For a user's own snapshot that returns. It has the new content as its source.
+    pub(crate) import: Option<Import>,
     /// For a user's own snapshot: the other contents of its copy, as they were at the time of the plan.
     pub(crate) sharers: Vec<Value>,
     /// For a claim of `--from-snapshots`: whether its application runs on the rescued disk, so that it does not go back.
     pub(crate) is_spared: bool,
+}
+
+/// How a user's own snapshot gets its copy.
+pub(crate) struct Import {
+    /// The new content.
+    pub(crate) content: Value,
+    /// The live or saved content that has named the copy.
+    pub(crate) origin: Value,
 }
 
 impl Item {
@@ -171,7 +177,6 @@ impl Archive {
             is_implied: false,
             has_substitute_volume: false,
             import: None,
-            origin: None,
             sharers: Vec::new(),
             is_spared: false,
         }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectExt;
 use gc_api::json::{items, text};
-use gc_loss::volume::{ClaimSource, Snapshot, Volume, VolumeClaim};
+use gc_loss::volume::{ClaimSource, Snapshot, Volume, VolumeClaim, WantedSnapshot};
 use gc_loss::{Class, Rule};
 use gc_uninstall::references::required_by_pods;
 use serde_json::Value;
@@ -24,10 +24,25 @@ pub(crate) fn volume_of(item: &Item) -> Option<Key> {
 
 /// The content to which a user's own saved snapshot was bound, or that its manifest names.
 pub(crate) fn content_of(item: &Item) -> Option<Key> {
+    Some(Key::new(SNAPSHOT_CONTENT, "", content_name(item)?))
+}
+
+fn content_name(item: &Item) -> Option<&str> {
     let snapshot = Snapshot::new(&item.object);
     let is_own = item.key.kind() == SNAPSHOT && item.object.annotation(GUARDED_VOLUME).is_none();
-    let name = snapshot.bound_content().or(snapshot.source_content()).filter(|_| is_own)?;
-    Some(Key::new(SNAPSHOT_CONTENT, "", name))
+    snapshot.bound_content().or(snapshot.source_content()).filter(|_| is_own)
+}
+
+/// What the files say about a user's own snapshot. The caller adds the present one.
+pub(crate) fn wanted_snapshot<'a>(archive: &'a Archive, item: &'a Item) -> Option<WantedSnapshot<'a>> {
+    Some(WantedSnapshot {
+        namespace: &item.key.namespace,
+        name: &item.key.name,
+        uid: item.object.uid(),
+        content: content_name(item)?,
+        saved_content: archive.item(&content_of(item)?).map(|saved| &saved.object),
+        present: None,
+    })
 }
 
 /// The claim that a volume names. It may be gone.

@@ -3,15 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectExt;
-use gc_api::json::Json;
-use gc_loss::volume::{Snapshot, Volume, keys};
+use gc_loss::volume::{Content, Copies, CopyFate, Snapshot, StoredCopy, Volume, WantedSnapshot, keys};
 use serde_json::Value;
 
 use super::facts::Facts;
 use super::scope::Scope;
-use crate::disks::own_snapshots::is_abandoned;
-use crate::disks::snapshots::{copy_of, is_cut};
-use crate::key::{SNAPSHOT_CONTENT, kind_of};
 use crate::object::{patch_for, set};
 
 /// A snapshot whose copy a rescue keeps.
@@ -72,46 +68,30 @@ impl Scope {
         let named = facts.volumes.iter().filter(|volume| self.volumes.contains(volume.name()));
         let homes =
             BTreeSet::from_iter(named.filter_map(|volume| Some(Volume::new(volume).claim?.namespace)));
-        let mut by_copy: BTreeMap<[&str; 2], Vec<&Value>> = BTreeMap::new();
-        for content in facts.snapshots.iter().filter(|object| kind_of(object) == SNAPSHOT_CONTENT) {
-            let copy = copy_of(content).unwrap_or(content.name());
-            by_copy.entry([content.text("spec.driver"), copy]).or_default().push(content);
-        }
         let mut found = Vec::new();
-        for contents in by_copy.values() {
-            let mut marked = contents.clone();
-            marked.retain(|it| is_marked(it) && !it.is_terminating() && self.selects_snapshot_of(it, &homes));
+        let copies = Copies::new(&facts.snapshots);
+        for copy in copies.all() {
+            let mut marked = copy.contents.clone();
+            marked.retain(|content| {
+                let is_open = content.earlier_policy().is_some() && !content.object.is_terminating();
+                is_open && self.selects_snapshot_of(content, &homes)
+            });
             // Of the contents of one snapshot, the last one stays in the map.
-            marked.sort_by_key(|content| (facts.is_bound(content), content.created_s()));
+            marked.sort_by_key(|content| (facts.is_bound(&copies, content), content.object.created_s()));
             let by_snapshot =
-                BTreeMap::from_iter(marked.into_iter().map(|content| (snapshot_of(content), content)));
-            for ([namespace, name], content) in by_snapshot {
-                let others =
-                    contents.iter().filter(|it| it.uid() != content.uid() && !facts.is_former(it, content));
-                let sharers = Vec::from_iter(others.map(|it| it.name().to_owned()));
-                // A person or a sync may have set Delete meanwhile.
-                let wants_delete = content.annotation(keys::EARLIER_DELETION_POLICY) == Some("Delete")
-                    || Snapshot::new(content).deletes_copy();
-                let policy = if wants_delete && sharers.is_empty() { "Delete" } else { "Retain" };
-                let step = facts.step(content, contents, policy);
-                found.push(OwnSnapshot {
-                    namespace: namespace.into(),
-                    name: name.into(),
-                    policy: policy.into(),
-                    sharers,
-                    step,
-                });
-            }
+                BTreeMap::from_iter(marked.iter().map(|it| ([it.namespace, it.snapshot_name], it)));
+            found.extend(by_snapshot.into_values().map(|content| facts.own_snapshot(&copies, copy, content)));
         }
+        found.sort_by(|a, b| [&a.namespace, &a.name].cmp(&[&b.namespace, &b.name]));
         found
     }
 
-    fn selects_snapshot_of(&self, content: &Value, homes: &BTreeSet<&str>) -> bool {
-        let [namespace, name] = snapshot_of(content);
+    fn selects_snapshot_of(&self, content: &Content<'_>, homes: &BTreeSet<&str>) -> bool {
+        let namespace = content.namespace;
         let is_saved = self.saved.iter().any(|object| {
             let own = Some(object.namespace()).filter(|own| !own.is_empty());
             object.kind() == "VolumeSnapshot"
-                && object.name() == name
+                && object.name() == content.snapshot_name
                 && own.unwrap_or(&self.default_namespace) == namespace
         });
         (self.namespace.is_empty() || self.namespace == namespace)
@@ -119,67 +99,77 @@ impl Scope {
     }
 }
 
-fn is_marked(content: &Value) -> bool {
-    content.annotation(keys::EARLIER_DELETION_POLICY).is_some()
-}
-
-fn snapshot_of(content: &Value) -> [&str; 2] {
-    [content.text("spec.volumeSnapshotRef.namespace"), content.text("spec.volumeSnapshotRef.name")]
-}
-
 impl Facts {
-    /// Whether a snapshot that stays is bound to the content. Otherwise the policy Delete destroys the copy at once.
-    fn is_bound(&self, content: &Value) -> bool {
-        let uid = content.text("spec.volumeSnapshotRef.uid");
-        let snapshot = self.snapshots.iter().find(|object| object.uid() == uid && !object.is_terminating());
-        snapshot.is_some_and(|it| {
-            Snapshot::new(it).bound_content() == Some(content.name())
-                && self.staying_namespaces.contains(it.namespace())
-        })
-    }
-
-    /// Whether `other` has belonged to an earlier snapshot with the name of that of `content`.
-    fn is_former(&self, other: &Value, content: &Value) -> bool {
-        snapshot_of(other) == snapshot_of(content) && is_abandoned(other, &self.snapshots)
-    }
-
-    /// `contents` are all that name the copy of `content`.
-    fn step(&self, content: &Value, contents: &[&Value], policy: &str) -> OwnSnapshotStep {
-        let former = Vec::from_iter(contents.iter().copied().filter(|other| self.is_former(other, content)));
-        if !self.is_bound(content) {
-            let mut own = former.iter().copied().chain([content]);
-            return match own.find(|it| Snapshot::new(it).goes_with_snapshot()) {
-                Some(exposed) => OwnSnapshotStep::Exposed(exposed.name().into()),
-                None if is_abandoned(content, &self.snapshots) => {
-                    OwnSnapshotStep::Abandoned(former.iter().map(|it| it.name().to_owned()).collect())
-                }
-                None => OwnSnapshotStep::Open("the snapshot is not bound, or is being deleted"),
-            };
+    /// `content` is the one of `copy` that stays.
+    fn own_snapshot(&self, copies: &Copies<'_>, copy: &StoredCopy<'_>, content: &Content<'_>) -> OwnSnapshot {
+        // These have belonged to an earlier snapshot of the same name.
+        let (former, mut others): (Vec<Content<'_>>, Vec<Content<'_>>) =
+            copy.contents.iter().partition(|other| other.is_for_name_of(content) && other.is_abandoned());
+        others.retain(|other| other.name() != content.name());
+        // A person or a sync may have set Delete meanwhile.
+        let wants_delete = content.earlier_policy() == Some("Delete") || content.view().deletes_copy();
+        let policy = if wants_delete && others.is_empty() { "Delete" } else { "Retain" };
+        let step = if self.is_bound(copies, content) {
+            self.step_for_bound(content, &former, policy)
+        } else {
+            step_for_unbound(content, &former)
+        };
+        OwnSnapshot {
+            namespace: content.namespace.into(),
+            name: content.snapshot_name.into(),
+            policy: policy.into(),
+            sharers: names(&others),
+            step,
         }
+    }
+
+    /// Whether a snapshot that stays is bound to the content. Otherwise the policy Delete destroys the copy at once.
+    fn is_bound(&self, copies: &Copies<'_>, content: &Content<'_>) -> bool {
+        let wanted = WantedSnapshot::of_content(content, self.staying_namespaces.contains(content.namespace));
+        let bound_content = wanted.present.and_then(|snapshot| Snapshot::new(snapshot).bound_content());
+        bound_content == Some(content.name()) && matches!(copies.fate(&wanted), CopyFate::Keep)
+    }
+
+    fn step_for_bound(&self, content: &Content<'_>, former: &[Content<'_>], policy: &str) -> OwnSnapshotStep {
         // The earlier content is all that shows where the copy has come from.
-        if !is_cut(content) || Snapshot::new(content).has_error() {
+        if !content.view().is_ready() || content.view().has_error() {
             return OwnSnapshotStep::Open(
                 "the snapshot is not ready, so its data may be gone; kubectl describe shows the cause; if you give it up, \
                  delete it and finish again",
             );
         }
-        if self.paused_namespaces.contains(snapshot_of(content)[0]) {
+        if self.paused_namespaces.contains(content.namespace) {
             return OwnSnapshotStep::Open("a sync of its namespace is paused");
         }
-        if let Some(exposed) = former.iter().find(|it| Snapshot::new(it).deletes_copy()) {
-            let patch = Snapshot::new(exposed).retain_patch();
-            return OwnSnapshotStep::Patch { content: Value::clone(exposed), patch };
+        if let Some(exposed) = former.iter().find(|it| it.view().deletes_copy()) {
+            return OwnSnapshotStep::Patch {
+                content: exposed.object.clone(),
+                patch: exposed.view().retain_patch(),
+            };
         }
-        let removable = Vec::from_iter(former.iter().copied().filter(|it| !it.is_terminating()).cloned());
+        let removable =
+            Vec::from_iter(former.iter().map(|it| it.object).filter(|it| !it.is_terminating()).cloned());
         if !removable.is_empty() {
             return OwnSnapshotStep::Remove(removable);
         }
         if !former.is_empty() {
             return OwnSnapshotStep::Wait;
         }
-        let mut patch = patch_for(content);
+        let mut patch = patch_for(content.object);
         set(&mut patch, &["metadata", "annotations", keys::EARLIER_DELETION_POLICY], Value::Null);
         set(&mut patch, &["spec", "deletionPolicy"], policy);
-        OwnSnapshotStep::Patch { content: content.clone(), patch }
+        OwnSnapshotStep::Patch { content: content.object.clone(), patch }
     }
+}
+
+fn step_for_unbound(content: &Content<'_>, former: &[Content<'_>]) -> OwnSnapshotStep {
+    match former.iter().chain([content]).find(|it| it.view().goes_with_snapshot()) {
+        Some(exposed) => OwnSnapshotStep::Exposed(exposed.name().into()),
+        None if content.is_abandoned() => OwnSnapshotStep::Abandoned(names(former)),
+        None => OwnSnapshotStep::Open("the snapshot is not bound, or is being deleted"),
+    }
+}
+
+fn names(contents: &[Content<'_>]) -> Vec<String> {
+    contents.iter().map(|content| content.name().to_owned()).collect()
 }
