@@ -80,7 +80,7 @@ fn x1_rook_was_uninstalled_before_its_cluster() {
         >   Fix          install the Rook operator again; it then finishes the deletion (only if it can run outside of rook-ceph, which is being deleted)
         >                or, if it is gone for good, clean up by hand and remove the finalizer:
         >                  kubectl gc release cephcluster.ceph.rook.io/main -n rook-ceph --finalizer cephcluster.ceph.rook.io --kubeconfig=KUBECONFIG
-        >   If removed   the Ceph daemons are deleted although volumes or buckets may still need them, and the disks are not cleaned
+        >   If removed   the disks are not cleaned, and any Ceph daemons that it still owns are deleted although volumes or buckets may need them
         > exit status 2
     "#]]);
 }
@@ -334,7 +334,7 @@ fn x1_definition_with_a_held_object() {
         >                  kubectl logs rook-ceph-operator-0 -n rook-ceph -c manager --kubeconfig=KUBECONFIG
         >   Destroys     when the controller finishes: data that is named above
         >   Fix          wait, or look at the controller's log
-        >   If removed   the Ceph daemons are deleted although volumes or buckets may still need them, and the disks are not cleaned
+        >   If removed   the disks are not cleaned, and any Ceph daemons that it still owns are deleted although volumes or buckets may need them
         >
         > About customresourcedefinition.apiextensions.k8s.io/cephclusters.ceph.rook.io
         >   Status   NamesAccepted=True: NoConflicts: no conflicts found (for 3d)

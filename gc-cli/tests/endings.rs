@@ -130,3 +130,76 @@ fn x1_why_says_what_the_trash_keeps() {
     assert!(output.contains("Data that goes into the trash if"), "{output}");
     assert!(output.contains("after the trash has kept it until"), "{output}");
 }
+
+#[test]
+fn x10_volume_returns_to_the_claim_that_has_outlived_it() {
+    let site = Site::new("disk shop/data Retain");
+    site.front.with(|server| {
+        let status = "/api/v1/namespaces/shop/persistentvolumeclaims/data/status";
+        patch(server, status, &json!({"status": {"phase": "Lost"}}));
+        delete(server, "/api/v1/persistentvolumes/disk-data");
+        crate::storage::finalize(server, "/api/v1/persistentvolumes/disk-data");
+    });
+    assert!(site.run("why pvc/data").contains("kubectl gc undo pv/disk-data"));
+
+    let created = std::sync::Arc::new(std::sync::Mutex::new(Value::Null));
+    let seen = std::sync::Arc::clone(&created);
+    site.front.before_each_request(move |_, request| {
+        if request.method == Method::Post && request.path().ends_with(VOLUMES) {
+            *seen.lock().unwrap() = serde_json::from_slice(&request.body).unwrap();
+        }
+    });
+    let output = site.run("undo pv/disk-data --yes --save DIR");
+    let claim = site.front.with(|server| server.object(crate::storage::CLAIMS, "shop", "data")).unwrap();
+    assert_eq!(created.lock().unwrap()["spec"]["claimRef"]["uid"], claim["metadata"]["uid"], "{output}");
+}
+
+#[test]
+fn x10_owner_returns_with_the_dependents_that_its_namespace_deleted_first() {
+    let site = Site::new(
+        "deploy/db @shop
+        cm/replaced @shop
+        cm/current @shop
+        owns deployments.apps/db cm/replaced @shop
+        owns deployments.apps/db cm/current @shop
+        delete cm/replaced @shop
+        stopped namespace-controller
+        delete namespace/shop
+        delete cm/current @shop
+        delete deployments.apps/db @shop",
+    );
+    let output = site.run("undo deployment/db --yes --timeout=0 --save DIR");
+    let (plan, _) = output.split_once("Created ").expect(&output);
+    assert!(plan.contains("current") && !plan.contains("replaced"), "{output}");
+}
+
+#[test]
+fn x10_finish_repeats_the_doubt_that_it_ends() {
+    let marks = json!({"metadata": {"annotations": {
+        "kubectl-gc/reclaim-policy": "Delete,gone", "kubectl-gc/fence": "rescue:kept", "kubectl-gc/retained-late": "true",
+    }}});
+    let site = Site::new(&format!("disk shop/data Retain\npatch pv/disk-data {marks}"));
+    let output = site.run("undo --finish -n shop --dry-run");
+    assert!(
+        output.contains("Warning: persistentvolumeclaim/data -n shop: its disk may be destroyed"),
+        "{output}"
+    );
+}
+
+#[test]
+fn x10_steps_for_a_blocked_ceph_cluster_keep_its_status() {
+    let site = Site::new(
+        "define CephCluster cephclusters.ceph.rook.io
+        cephclusters/main @shop finalizers=[cephcluster.ceph.rook.io]",
+    );
+    site.front.with(|server| {
+        let path = "/apis/ceph.rook.io/v1/namespaces/shop/cephclusters/main";
+        patch(server, &format!("{path}/status"), &json!({"status": {"phase": "Ready"}}));
+        delete(server, path);
+    });
+    let output = site.run("undo cephcluster/main --yes --timeout=0 --save DIR");
+    let (_, steps) = output.split_once("Scale the operator down").expect(&output);
+    assert!(steps.contains("--include-status"), "{output}");
+    let output = site.run("release cephcluster/main --finalizer cephcluster.ceph.rook.io --dry-run");
+    assert!(output.contains("daemons that it still owns"), "{output}");
+}

@@ -152,3 +152,70 @@ fn rescue_stays_open_while_its_sync_is_paused() {
     site.run("undo --finish -n shop --yes");
     assert_eq!(site.volumes(), "disk-data Delete Bound");
 }
+
+const APPLICATION: &str = "/apis/argoproj.io/v1/namespaces/shop/applications/web";
+
+/// An Application of Argo CD has deployed a claim, which has been deleted. Its last sync has this phase.
+fn argo(phase: &str) -> Site {
+    let application = json!({"apiVersion": "argoproj.io/v1", "kind": "Application", "metadata": {"name": "web"}, "spec": {"syncPolicy": {"automated": {"selfHeal": true}}}});
+    let site = Site::new(&format!(
+        "define Application applications.argoproj.io
+        post {} {application}
+        disk shop/data Delete
+        uses pod/db @shop data
+        label persistentvolumeclaim/data @shop argocd.argoproj.io/instance=web
+        {DELETION}",
+        APPLICATION.trim_end_matches("/web")
+    ));
+    let listed = json!({"kind": "PersistentVolumeClaim", "namespace": "shop", "name": "data"});
+    set_status(
+        &site,
+        &json!({"resources": [listed], "operationState": {"phase": phase, "startedAt": "2020-01-01T00:00:00Z"}}),
+    );
+    site.run("undo pvc/data --yes --timeout=0 --save DIR");
+    site
+}
+
+fn set_status(site: &Site, status: &serde_json::Value) {
+    site.front.with(|server| patch(server, &format!("{APPLICATION}/status"), &json!({ "status": status })));
+}
+
+#[test]
+fn pause_ends_the_retries_and_resume_ends_their_failure() {
+    for (phase, restarts) in [("Succeeded", false), ("Running", true), ("Failed", true)] {
+        let output = argo(phase).run("restore -f DIR");
+        let (pause, resume) = output.split_once("resume the sync").expect(&output);
+        assert!(pause.contains(r#""operation":null"#), "{output}");
+        assert_eq!(resume.contains(r#""status":{"operationState":null}"#), restarts, "{output}");
+        assert_eq!(resume.contains("hooks"), restarts, "{output}");
+    }
+}
+
+#[test]
+fn application_that_still_lists_a_claim_has_not_deleted_it() {
+    for (is_listed, status) in [(true, 0), (false, 2)] {
+        let site = argo("Succeeded");
+        if !is_listed {
+            set_status(&site, &json!({"resources": []}));
+        }
+        site.apply("delete pod/db @shop");
+        let output = site.run("restore -f DIR --yes");
+        assert!(output.ends_with(&format!("exit status {status}\n")), "{output}");
+        assert_eq!(output.contains("may delete"), !is_listed, "{output}");
+        assert_eq!(site.volumes(), "disk-data Retain Bound");
+    }
+}
+
+#[test]
+fn finish_waits_for_a_self_heal_that_the_accident_has_ended() {
+    let site = argo("Failed");
+    site.apply("delete pod/db @shop");
+    site.run("restore -f DIR --yes");
+    let output = site.run("undo --finish -n shop --yes");
+    assert!(output.contains(r#"'{"status":{"operationState":null}}'"#), "{output}");
+    assert_eq!(site.volumes(), "disk-data Retain Bound");
+
+    set_status(&site, &json!({"operationState": {"startedAt": "2999-01-01T00:00:00Z"}}));
+    site.run("undo --finish -n shop --yes");
+    assert_eq!(site.volumes(), "disk-data Delete Bound");
+}

@@ -32,6 +32,8 @@ pub(crate) enum Kind {
     Refused,
     /// Requests failed, and the message says so. No separate warning about an incomplete answer precedes it.
     Incomplete,
+    /// The command ends with the steps that the user has to choose from, so only the exit status shows the failure.
+    AwaitsChoice,
 }
 
 impl Failure {
@@ -60,6 +62,10 @@ impl Failure {
 
     pub(crate) fn incomplete(message: impl Into<String>) -> Failure {
         Failure { kind: Kind::Incomplete, ..Failure::new(message) }
+    }
+
+    pub(crate) fn awaiting_choice(self) -> Failure {
+        Failure { kind: Kind::AwaitsChoice, ..self }
     }
 
     pub(crate) fn unknown_uid(uid: &str) -> Failure {

@@ -295,6 +295,9 @@ fn cells(rows: &[Vec<String>]) -> Vec<Vec<Cell>> {
 
 /// Prints an error, and returns its exit status.
 pub(crate) fn print_failure(failure: &Failure, style: &Style, err: &mut dyn Write) -> u8 {
+    if failure.kind == Kind::AwaitsChoice {
+        return 1;
+    }
     let mut document = Document::default();
     match failure.command.as_deref() {
         Some(command) => document.push(Block::Instruction(failure.line(), command.clone())),

@@ -52,6 +52,8 @@ pub struct Check {
     pub chosen_claims: BTreeSet<String>,
     /// Whether the running command is `undo --finish` without a flag that destroys.
     pub is_finishing: bool,
+    /// The disks that `--finish` has said may be destroyed, and whose rescue the user has ended all the same.
+    pub accepted_doubts: BTreeSet<String>,
     pub reached: BTreeSet<Situation>,
     pub violations: Vec<String>,
 }
@@ -125,6 +127,9 @@ impl World {
     /// Compares what `restore` or `undo` has said with the world.
     pub fn judge_output(&mut self, server: &ApiServer, output: &Value, status: u8) {
         let lists = ["objects", "existing", "skipped", "failed"];
+        let doubted =
+            output.items("rescues").iter().filter(|it| it["doubt"].is_string() && it["finished"] == true);
+        self.check.accepted_doubts.extend(doubted.map(|rescue| rescue.text("volume").to_owned()));
         let mut untrue = self.untrue_in_ending(server, output, status);
         for entry in lists.iter().flat_map(|list| output.items(list)) {
             untrue.extend(self.untrue_about(server, entry).map(|what| format!("{what}: {entry}")));
@@ -172,7 +177,7 @@ impl World {
                 return Some("ChoiceOverruled");
             }
         }
-        if has("VolumeRebound") && !has_warning && !self.has_disk(volume) {
+        if has("VolumeRebound") && !has_warning && self.is_missed(volume) {
             return Some("NoDisk");
         }
         let is_called_lost = remarks.iter().filter(|it| it["reason"] == "VolumeLost").any(|remark| {

@@ -37,15 +37,20 @@ impl World {
         untrue
     }
 
+    /// Whether the disk is gone, and a command has to say that it may be.
+    pub fn is_missed(&self, disk: &str) -> bool {
+        !self.has_disk(disk) && !self.check.accepted_doubts.contains(disk)
+    }
+
     fn untrue_state(&self, server: &ApiServer, account: &Value, status: u8) -> Option<&'static str> {
         let disk = account.text("volume");
         let claim = CLAIM.get(server, account.text("name")).filter(|claim| !claim.is_terminating());
         let is_in_use = claim.is_some_and(|claim| claim.text("spec.volumeName") == disk);
         match account.text("state") {
-            "Restored" if !self.has_disk(disk) => Some("NoDisk"),
+            "Restored" if self.is_missed(disk) => Some("NoDisk"),
             "Restored" if !is_in_use => Some("NotBack"),
             // A claim from a snapshot has no disk until it is bound.
-            "Waiting" if !disk.is_empty() && !self.has_disk(disk) => Some("WaitsInVain"),
+            "Waiting" if !disk.is_empty() && self.is_missed(disk) => Some("WaitsInVain"),
             "Lost" if self.disks.contains_key(disk) => Some("NotLost"),
             "InDoubt" | "Lost" if status == 0 => Some("SilentEnding"),
             "Restored" | "Waiting" | "InDoubt" | "Lost" => None,

@@ -8,6 +8,7 @@ mod agreement;
 mod api;
 mod beside_sync;
 mod check;
+mod copies;
 mod coverage;
 mod disturbance;
 mod ending;

@@ -111,7 +111,7 @@ fn going_back_prefers_the_old_disk_and_destroys_no_snapshot() {
         assert!(survivor.split(',').next().unwrap().ends_with(&good), "{output}");
 
         if !is_old_copy_left {
-            user.lose_content(&good);
+            user.lose_contents(&good);
         }
         user.shell.with(|_, server| CLAIM.remove(server, FIRST_CLAIM));
         let later = user.shell.with(|_, server| SNAPSHOT.get(server, later_name).unwrap());
@@ -226,9 +226,13 @@ impl User {
         self.shell.with(|_, server| assert!(SNAPSHOT.create(server, name, json!({ "spec": spec }))));
     }
 
-    /// Removes a content, and lets the saved files say that it was never retained.
-    fn lose_content(&self, name: &str) {
-        self.shell.with(|_, server| CONTENT.remove(server, name));
+    /// Removes the contents of a copy, and lets the saved files say that it was never retained.
+    fn lose_contents(&self, copy: &str) {
+        self.shell.with(|_, server| {
+            for content in CONTENT.list(server).iter().filter(|it| it["status"]["snapshotHandle"] == copy) {
+                CONTENT.remove(server, content.name());
+            }
+        });
         let command = self.restore_command();
         for file in command.split(' ').filter(|word| std::path::Path::new(word).is_file()) {
             let text = std::fs::read_to_string(file).unwrap();

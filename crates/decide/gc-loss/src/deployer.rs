@@ -67,6 +67,11 @@ impl<'a> Deployer<'a> {
         self.resource == APPLICATIONS && !lists(deployer, object)
     }
 
+    /// Whether this is an Application that still has `object` from Git, and so has not pruned it.
+    pub fn still_wants(&self, object: &Value, deployer: &Value) -> bool {
+        self.resource == APPLICATIONS && lists(deployer, object)
+    }
+
     /// Says whether the deployer deletes `object` again. `candidates` are the readable objects of [`Deployer::resource`].
     pub fn verdict(&self, object: &Value, candidates: &[Value]) -> String {
         let is_argo = self.resource == APPLICATIONS;

@@ -21,8 +21,12 @@ pub struct Switch {
     pub sync: Reference,
     /// The merge patch that pauses it. `None` if that has been applied.
     pub pause: Option<Value>,
-    /// The merge patch that gives it its settings back.
+    /// The merge patch that gives it its settings back. It can be empty.
     pub resume: Value,
+    /// Whether `resume` also makes Argo CD forget a sync that has not succeeded. The next one then runs its hooks again.
+    pub restarts: bool,
+    /// When that sync began, in seconds since the Unix epoch, if it is not tried again.
+    stalled_since_s: Option<i64>,
 }
 
 /// The syncs that the marks or the controller of an object name. An empty namespace is unknown.
@@ -82,16 +86,22 @@ pub fn pausing(syncs: &[Value], definition: Option<&Value>) -> Pausing {
         let set = parents(sync, syncs).find(|parent| parent.is(ARGO, "ApplicationSet"));
         // A set removes the annotations of its Applications, so it keeps the record of their pauses too.
         let record = sync.annotation(PAUSED).or_else(|| set?.annotation(&record_key(sync)));
-        let Some(own) = switch(sync, record, style) else { continue };
+        let own = switch(sync, record, style);
         if let Some(set) = set.filter(|set| overwrites_sync_policy(set)) {
+            let is_active = own.is_some_and(|own| own.pause.is_some());
             let template = switch(set, set.annotation(PAUSED), style);
-            let has_no_effect =
-                template.is_none_or(|it| it.pause.is_none() && !set.text("spec.templatePatch").is_empty());
-            if own.pause.is_some() && has_no_effect {
+            let has_effect =
+                template.is_some_and(|it| it.pause.is_some() || set.text("spec.templatePatch").is_empty());
+            if has_effect {
+                // The set pauses the Application, but leaves its operations alone.
+                let own = Switch::new(sync, is_active.then(|| json!({})), json!({})).with_operations(sync);
+                pausing.switches.extend((is_active || own.restarts).then_some(own));
+            } else if is_active {
                 pausing.unpausable.insert(set.reference());
             }
             continue;
         }
+        let Some(own) = own else { continue };
         if let Some(owner) = sync.controller().filter(|_| set.is_none() && own.pause.is_some()) {
             pausing.unpausable.insert(reference(
                 owner.group(),
@@ -111,6 +121,31 @@ pub fn pausing(syncs: &[Value], definition: Option<&Value>) -> Pausing {
 }
 
 impl Switch {
+    fn new(sync: &Value, pause: Option<Value>, resume: Value) -> Switch {
+        Switch { sync: sync.reference(), pause, resume, restarts: false, stalled_since_s: None }
+    }
+
+    /// Argo CD tries a failed sync again for minutes, whatever `automated` says. After one that has not succeeded, it
+    /// heals nothing until the next commit. The phase Terminating would end the retries too, but an attempt overwrites it.
+    fn with_operations(mut self, application: &Value) -> Switch {
+        if let Some(pause) = &mut self.pause {
+            pause["operation"] = Value::Null;
+        }
+        let last = application.at("status.operationState");
+        if last.is_object() && last["phase"] != "Succeeded" {
+            self.restarts = true;
+            self.resume["status"] = json!({"operationState": null});
+            self.stalled_since_s = last.time_s("startedAt").filter(|_| application["operation"].is_null());
+        }
+        self
+    }
+
+    /// What an Application that is not paused still needs, if its self-heal has been off since `time_s` or longer.
+    pub fn restart(&self, time_s: i64) -> Option<Switch> {
+        self.stalled_since_s.filter(|since_s| *since_s <= time_s)?;
+        Some(Switch { pause: None, resume: json!({"status": {"operationState": null}}), ..self.clone() })
+    }
+
     /// The field manager for both patches, if kubectl's own will not do. flux-operator reverts what that has written.
     pub fn field_manager(&self) -> Option<&'static str> {
         [HELM_CONTROLLER, KUSTOMIZE_CONTROLLER]
@@ -180,7 +215,9 @@ fn overwrites_sync_policy(set: &Value) -> bool {
 /// `record` is the value of [`PAUSED`].
 fn switch(sync: &Value, record: Option<&str>, style: Style) -> Option<Switch> {
     match (sync.group(), sync.kind()) {
-        (ARGO, "Application") => argo_switch(sync, "spec.syncPolicy.automated", record, style),
+        (ARGO, "Application") => {
+            argo_switch(sync, "spec.syncPolicy.automated", record, style).map(|it| it.with_operations(sync))
+        }
         (ARGO, "ApplicationSet") => {
             argo_switch(sync, "spec.template.spec.syncPolicy.automated", record, style)
         }
@@ -195,27 +232,21 @@ fn argo_switch(sync: &Value, path: &str, record: Option<&str>, style: Style) -> 
         let pairs = record?.split(',').filter_map(|pair| pair.split_once('='));
         let settings: Value = pairs.map(|(key, value)| (key, value == "true")).collect();
         let earlier = if automated.is_null() { settings } else { json!({"enabled": settings["enabled"]}) };
-        return Some(Switch { sync: sync.reference(), pause: None, resume: patch(path, earlier, None) });
+        return Some(Switch::new(sync, None, patch(path, earlier, None)));
     }
     let settings = Vec::from_iter(sync.entries(path).map(|(key, value)| format!("{key}={value}"))).join(",");
     let [off, on] = match style {
         Style::Toggle => [json!({"enabled": false}), json!({"enabled": automated["enabled"]})],
         Style::Remove => [Value::Null, automated.clone()],
     };
-    Some(Switch {
-        sync: sync.reference(),
-        pause: Some(patch(path, off, Some(&settings))),
-        resume: patch(path, on, None),
-    })
+    Some(Switch::new(sync, Some(patch(path, off, Some(&settings))), patch(path, on, None)))
 }
 
 fn flux_switch(sync: &Value) -> Option<Switch> {
     let is_active = sync["spec"]["suspend"] != true;
-    (is_active || sync.annotation(PAUSED).is_some()).then(|| Switch {
-        sync: sync.reference(),
-        pause: is_active.then(|| patch("spec.suspend", true.into(), Some("true"))),
-        resume: patch("spec.suspend", Value::Null, None),
-    })
+    let pause = is_active.then(|| patch("spec.suspend", true.into(), Some("true")));
+    let resume = patch("spec.suspend", Value::Null, None);
+    (is_active || sync.annotation(PAUSED).is_some()).then(|| Switch::new(sync, pause, resume))
 }
 
 /// Sets one field, and the annotation [`PAUSED`].

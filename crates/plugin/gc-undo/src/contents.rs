@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::json::Json;
 use gc_api::{ObjectExt, is_built_in};
 use gc_loss::volume::{Reclaim, Volume};
 use serde_json::Value;
@@ -32,6 +33,8 @@ pub struct Contents {
     /// Whether references that the Orphan policy has removed are unknown.
     pub lacks_orphans: bool,
     trashed_volumes: Records,
+    /// The IDs of the disks of which a content has a copy.
+    pub(crate) copied_disks: BTreeSet<String>,
 }
 
 impl Contents {
@@ -156,8 +159,9 @@ impl Contents {
             if !volume.claim_uid().is_some_and(|uid| claims.contains(uid)) {
                 continue;
             }
-            if record.is_recreated && volume.policy.destroys_data() {
-                // Only its UID shows a restore that the live volume of this name is another one.
+            // Only the old volume leads a restore to the copies of its disk, and shows that a live one of its name is new.
+            let has_copy = self.copied_disks.contains(object.text("spec.csi.volumeHandle"));
+            if (record.is_recreated || has_copy) && volume.policy.destroys_data() {
                 keep_whole(&mut self.companions, [record]);
                 is_any = true;
             }

@@ -110,13 +110,37 @@ impl History {
             return Some(read);
         }
         // The order of deletions decides which are roots, so a more exact root can uncover others.
-        let records = if self.selection.intent() == Intent::Named {
+        let mut records: Vec<Record> = if self.selection.intent() == Intent::Named {
             // Two lists can make an object seem to follow its namespace or definition, although it went just before.
             self.found.records.values().filter(|record| self.selection.selects(record)).cloned().collect()
         } else {
             self.deletions().into_iter().flat_map(|deletion| deletion.roots).cloned().collect()
         };
+        // What went with an object also depends on when its namespace began to go.
+        let homes = BTreeSet::from_iter(records.iter().map(|record| record.id.namespace.clone()));
+        let is_known = |home: &Record| records.iter().any(|record| record.uid == home.uid);
+        let namespaces = self.deleted_namespaces().filter(|it| homes.contains(&it.id.name) && !is_known(it));
+        let namespaces = Vec::from_iter(namespaces.cloned());
+        records.extend(namespaces);
         self.pinpoint(records)
+    }
+
+    fn deleted_namespaces(&self) -> impl Iterator<Item = &Record> {
+        self.found
+            .records
+            .values()
+            .filter(|record| record.is_core("Namespace") && record.deleted_by.is_some())
+    }
+
+    /// The last version before the deletion of the namespace that has taken `record` along, if one has.
+    pub(crate) fn before_namespace_of(&self, record: &Record) -> Option<u64> {
+        let has_emptied = |namespace: &&Record| {
+            namespace.id.name == record.id.namespace
+                && namespace.is_exact()
+                && namespace.before() < record.before()
+                && namespace.gone_by.is_none_or(|gone| record.before() < gone)
+        };
+        self.deleted_namespaces().find(has_emptied).map(Record::before)
     }
 
     /// The read that makes these records exact. Each is tried once.

@@ -4,15 +4,26 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectExt;
-use gc_loss::volume::{Copies, Phase, Volume};
+use gc_loss::volume::{Blocker, Content, Copies, CopyFate, Phase, Volume, WantedSnapshot};
 use jiff::Timestamp;
 use serde_json::Value;
 
 use crate::routine::is_routine;
 use crate::selection::Selection;
+use crate::source::Wanted;
 
 /// A deletion that began earlier than this is stuck, and not the accident.
 const RECENT_S: i64 = 3_600;
+
+#[derive(Clone, Copy)]
+struct Kind {
+    group: &'static str,
+    name: &'static str,
+}
+
+const CLAIM: Kind = Kind { group: "", name: "PersistentVolumeClaim" };
+const NAMESPACE: Kind = Kind { group: "", name: "Namespace" };
+const SNAPSHOT: Kind = Kind { group: "snapshot.storage.k8s.io", name: "VolumeSnapshot" };
 
 /// The live objects that say whether a disk is about to be destroyed.
 #[derive(Clone, Debug, Default)]
@@ -26,6 +37,8 @@ pub struct LiveStorage {
     pub namespaces: Vec<Value>,
     /// The whole VolumeSnapshotContents.
     pub contents: Vec<Value>,
+    /// The metadata of the VolumeSnapshots.
+    pub snapshots: Vec<Value>,
 }
 
 /// A volume whose claim has recently begun to go, and will take the data along.
@@ -39,29 +52,48 @@ pub(crate) struct Endangered {
 }
 
 impl LiveStorage {
-    /// The contents that are about to go with the namespace of their snapshots. Unless `can_ask`, the arguments have to
-    /// select that namespace.
+    /// The contents whose copies are about to go with their snapshots, or with the namespace of those. Unless `can_ask`, the
+    /// arguments have to select that deletion.
     pub(crate) fn endangered_contents(&self, selection: &Selection, can_ask: bool, now_s: i64) -> Vec<Value> {
-        let mut going = BTreeSet::new();
-        for namespace in &self.namespaces {
-            let is_recent = namespace.deleted_s().is_some_and(|since_s| now_s - since_s <= RECENT_S);
-            let is_wanted = selects(selection, "Namespace", namespace) || can_ask;
-            if is_recent && is_wanted && reaches(selection, namespace.name()) {
-                going.insert(namespace.name());
-            }
-        }
-        let terminating = self.namespaces.iter().filter(|namespace| namespace.is_terminating());
-        let terminating = BTreeSet::from_iter(terminating.map(ObjectExt::name));
+        let namespaces: BTreeMap<&str, &Value> = self.namespaces.iter().map(|it| (it.name(), it)).collect();
+        let is_recent =
+            |object: &&Value| object.deleted_s().is_some_and(|since_s| now_s - since_s <= RECENT_S);
+        let is_meant = |content: &Content<'_>| {
+            let namespace = namespaces.get(content.namespace).copied().filter(is_recent);
+            let snapshot = content.snapshot.filter(is_recent);
+            let is_selected = namespace.is_some_and(|it| selects(selection, NAMESPACE, it))
+                || snapshot
+                    .is_some_and(|it| selects(selection, SNAPSHOT, it) || names_owner_of(selection, it));
+            let is_going = namespace.is_some() || snapshot.is_some();
+            (is_selected || can_ask && is_going) && reaches(selection, content.namespace)
+        };
+        let is_going = |content: &Content<'_>| {
+            let namespace = namespaces.get(content.namespace).copied();
+            namespace.into_iter().chain(content.snapshot).any(Value::is_terminating)
+        };
+
+        let copies = Copies::of(&self.contents, &self.snapshots);
         let mut endangered = Vec::new();
-        for copy in Copies::of(&self.contents, []).all() {
-            if copy.contents.iter().any(|content| going.contains(content.namespace)) {
-                // Each content of a copy can destroy it.
-                let exposed = copy.contents.iter().filter(|content| content.view().goes_with_snapshot());
-                let exposed = exposed.filter(|content| terminating.contains(content.namespace));
-                endangered.extend(exposed.map(|content| content.object.clone()));
+        // Each content of a copy can destroy it.
+        for copy in copies.all().iter().filter(|copy| copy.contents.iter().any(is_meant)) {
+            for content in copy.contents.iter().filter(|content| is_going(content)) {
+                let fate = copies.fate(&WantedSnapshot::of_content(content, false));
+                if content.view().goes_with_snapshot() || matches!(fate, CopyFate::Blocked(Blocker::InGroup))
+                {
+                    endangered.push(content.object.clone());
+                }
             }
         }
         endangered
+    }
+
+    /// The IDs of the disks of which a content has a copy.
+    pub(crate) fn copied_disks(&self) -> BTreeSet<String> {
+        self.contents
+            .iter()
+            .filter_map(|content| Content::new(content).source_disk())
+            .map(String::from)
+            .collect()
     }
 
     /// The endangered volumes in the selection's namespaces.
@@ -85,8 +117,8 @@ impl LiveStorage {
                 continue;
             }
             let is_selected = is_named(&volume, selection)
-                || claim.is_some_and(|claim| selects(selection, "PersistentVolumeClaim", claim))
-                || namespace.is_some_and(|namespace| selects(selection, "Namespace", namespace));
+                || claim.is_some_and(|claim| selects(selection, CLAIM, claim))
+                || namespace.is_some_and(|namespace| selects(selection, NAMESPACE, namespace));
             endangered.push(Endangered { volume: object, is_selected, since_s });
         }
         endangered
@@ -94,11 +126,13 @@ impl LiveStorage {
 }
 
 /// Whether a terminating object of this kind is selected by its UID, its type, its labels or the time of its deletion.
-fn selects(selection: &Selection, kind: &str, object: &Value) -> bool {
+fn selects(selection: &Selection, kind: Kind, object: &Value) -> bool {
     let is_open =
         selection.types.is_empty() && selection.uids.is_empty() && selection.unknown_words.is_empty();
-    let has_type =
-        selection.types.iter().any(|it| it.is_core(kind) && ["", object.name()].contains(&&*it.name));
+    let has_type = selection
+        .types
+        .iter()
+        .any(|it| it.group == kind.group && it.kind == kind.name && ["", object.name()].contains(&&*it.name));
     (is_open || has_type || selection.uids.iter().any(|uid| uid == object.uid()))
         && object.deleted_s().is_some_and(|time_s| selection.since_s.unwrap_or(0) <= time_s)
         && selection.labels.as_ref().is_none_or(|labels| labels.matches(object))
@@ -106,6 +140,15 @@ fn selects(selection: &Selection, kind: &str, object: &Value) -> bool {
             .release
             .as_deref()
             .is_none_or(|it| object.annotation("meta.helm.sh/release-name") == Some(it))
+}
+
+/// Whether the arguments name an owner of the object.
+fn names_owner_of(selection: &Selection, object: &Value) -> bool {
+    object.owners().iter().any(|owner| {
+        let is_named =
+            |wanted: &Wanted| owner.is(&wanted.group, &wanted.kind) && owner["name"] == wanted.name.as_str();
+        selection.types.iter().any(is_named) || selection.uids.iter().any(|uid| owner["uid"] == uid.as_str())
+    })
 }
 
 fn released_s(volume: &Value) -> Option<i64> {

@@ -39,7 +39,11 @@ pub(crate) struct Surroundings {
 }
 
 impl Surroundings {
-    pub(crate) fn new(roots: Vec<Record>, history: &History) -> Surroundings {
+    pub(crate) fn new(mut roots: Vec<Record>, history: &History) -> Surroundings {
+        // A namespace is emptied in any order, so dependents can go before their owner.
+        for root in &mut roots {
+            root.intact_at = history.before_namespace_of(root).or(root.intact_at);
+        }
         let mut scope = Scope::of_namespaces(BTreeSet::new());
         let start_s = roots.iter().map(|root| history.period(root).earliest_s).min();
         scope.from_s = start_s.unwrap_or(0) - GAP_MARGIN_S;

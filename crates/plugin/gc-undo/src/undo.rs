@@ -29,7 +29,8 @@ pub enum Step {
     /// Lists the volumes, and passes them to [`Undo::observe_volumes`]. Does nothing if that fails.
     ReadVolumes,
     /// Offers to retain these volumes, and passes them to [`Undo::observe_retained`] as they are afterwards.
-    /// If [`LiveStorage`] has had contents of snapshots, some of those can be among them.
+    /// If [`LiveStorage`] has had contents of snapshots, some of those can be among them. One that belongs to a
+    /// [group](gc_loss::volume::Snapshot::group) is only named, because its own policy keeps nothing.
     Retain(Vec<Value>),
     /// Asks a source, with [`Undo::known`], and passes its answer to [`Undo::observe`].
     Read(Read),
@@ -399,6 +400,7 @@ impl Undo {
 
     /// Records the result of [`Step::ReadStorage`].
     pub fn observe_storage(&mut self, storage: LiveStorage) {
+        self.contents.copied_disks = storage.copied_disks();
         self.urgent = storage.endangered_contents(&self.history.selection, self.can_ask, self.history.now_s);
         for Endangered { volume, is_selected, .. } in
             storage.endangered(&self.history.selection, self.history.now_s)

@@ -1,5 +1,6 @@
 //! The requests of a restore about its disks and snapshots.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use gc_restore::{StorageRead, from_snapshots};
@@ -50,7 +51,14 @@ pub(super) fn retain_rest(
         out.tell("Waiting for the new disks ...");
         out.print(cluster)?;
     }
+    let mut named = BTreeSet::new();
     while plan.restore.awaits_new_volume() && started.elapsed() < plan.settings.timeout {
+        for (snapshot, error) in plan.restore.errors_of_sources() {
+            if named.insert(snapshot.clone()) {
+                out.tell(&format!("volumesnapshot/{} is not ready: {error}", snapshot.name));
+                out.print(cluster)?;
+            }
+        }
         std::thread::sleep(POLL_INTERVAL);
         read(cluster, plan);
     }

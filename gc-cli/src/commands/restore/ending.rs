@@ -53,7 +53,7 @@ pub(super) fn report(
         }
     };
     if !moved_on::needs_pause(plan) {
-        safe_point::advise_finishing(plan, &account.entries, out);
+        safe_point::advise_finishing(plan, &account, out);
     }
     add_json(plan, Some(&account.entries), &account.claims, out);
     Ok(Ending { has_warning: has_warning(&account.entries), claims: account.claims })
@@ -166,6 +166,7 @@ fn advise(
         has_step |= entries.iter().any(applications::is_missing_storage) && !plan.unmounting.is_empty();
         let failure = Failure::new(format!("cannot restore {}", print::count(failed)));
         out.fail(match plan.source {
+            _ if mixed::awaits_only_snapshots(&plan.restore, entries) => failure.awaiting_choice(),
             _ if has_step => failure,
             // The API server may forget the objects before a second `undo`, so advise the saved file.
             Some(_) => failure.hint_to_run("remove the cause, and run", plan.arguments.command(), out.style),

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use gc_api::ObjectExt;
 use gc_loss::Rule;
+use gc_loss::volume::Snapshot;
 use gc_print::Command;
 use serde_json::Value;
 
@@ -13,7 +14,8 @@ use crate::output::report::Report;
 pub(crate) fn advise_keeping(objects: &[Value], out: &mut Report<'_>) {
     // One command for each patch and namespace.
     let mut groups: BTreeMap<[&str; 2], Vec<String>> = BTreeMap::new();
-    for object in objects {
+    // The policy of a content keeps nothing if its copy goes with a group.
+    for object in objects.iter().filter(|object| Snapshot::new(object).group().is_none()) {
         for rule in Rule::in_force(object).filter(|rule| rule.class.is_data() && !rule.keep.is_empty()) {
             let name = object.reference().type_and_name();
             let names = groups.entry([rule.keep, object.namespace()]).or_default();

@@ -1,6 +1,6 @@
 //! What the user is told about an application that would get both empty and rescued disks.
 
-use gc_restore::{Key, MixedDisks, Restore};
+use gc_restore::{Action, Entry, Key, MixedDisks, Reason, Restore};
 
 use super::again::Arguments;
 use crate::output::finding::{Finding, Topic};
@@ -66,6 +66,15 @@ pub(super) fn advise_last_copies(restore: &Restore, arguments: &Arguments, out: 
         out.todo("Or, to start with an empty disk:", arguments.command_with(&selection(&named)));
     }
     true
+}
+
+/// Whether all that is not restored waits for the choice between a snapshot and an empty disk.
+pub(super) fn awaits_only_snapshots(restore: &Restore, entries: &[Entry]) -> bool {
+    let held = restore.held_for_copies();
+    let is_waiting = |entry: &Entry| {
+        held.contains(&entry.key) || entry.remarks.iter().any(|remark| remark.kind == Reason::NeedsOther)
+    };
+    restore.can_go_back() && entries.iter().filter(|entry| entry.action == Action::Fail).all(is_waiting)
 }
 
 pub(super) fn selection(keys: &[&Key]) -> Vec<String> {

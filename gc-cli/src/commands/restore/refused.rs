@@ -4,7 +4,8 @@
 use gc_api::{ObjectExt, is_built_in};
 use gc_loss::pruning_finalizer;
 use gc_print::Command;
-use gc_restore::{Action, Entry, waits_for_controller};
+use gc_restore::{Action, Entry, Reason, waits_for_controller};
+use serde_json::Value;
 
 use super::plan::Plan;
 use crate::output::finding::{Finding, Topic};
@@ -40,7 +41,8 @@ pub(super) fn advise(plan: &Plan<'_>, result: &[Entry], out: &mut Report<'_>) ->
             commands.push(Command::plugin("release --finalizer").word(finalizer).object(&object.reference()));
         }
     }
-    commands.push(plan.arguments.command_for_all());
+    let status_flag = needs_status_flag(plan, &going).then_some("--include-status");
+    commands.push(plan.arguments.command_for_all().words(status_flag));
     let names = Vec::from_iter(going.iter().map(|object| object.reference().type_and_name()));
     let text = format!(
         "The operator has not let {} go. If it waits for data, do not delete that. Scale the operator down, run these \
@@ -49,4 +51,16 @@ pub(super) fn advise(plan: &Plan<'_>, result: &[Entry], out: &mut Report<'_>) ->
     );
     out.conclude(Finding::new(Topic::Todo, text).with(commands));
     true
+}
+
+/// These steps skip the finalizers, so the saved status of `going` still holds. But the flag applies to all objects.
+fn needs_status_flag(plan: &Plan<'_>, going: &[Value]) -> bool {
+    let depends_on_flag = |entry: &&Entry| {
+        entry.remarks.iter().any(|remark| matches!(remark.kind, Reason::StatusDropped | Reason::StatusStale))
+    };
+    let affected =
+        Vec::from_iter(plan.entries.iter().filter(depends_on_flag).map(|entry| entry.key.reference()));
+    plan.settings.include_status.is_none()
+        && !affected.is_empty()
+        && affected.iter().all(|reference| going.iter().any(|object| object.reference() == *reference))
 }

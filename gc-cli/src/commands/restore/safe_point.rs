@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
 use gc_print::Command;
-use gc_restore::{Action, Entry, Handover, Key, Reason, Restore};
+use gc_restore::{Account, Action, Entry, Handover, Key, Outcome, Reason, Restore};
 
 use super::plan::Plan;
 use crate::cluster::Cluster;
@@ -120,8 +120,9 @@ pub(super) fn name_unstarted(
 }
 
 /// Prints the command that ends the rescue, also for the disks that earlier runs have brought back.
-pub(super) fn advise_finishing(plan: &Plan<'_>, result: &[Entry], out: &mut Report<'_>) {
+pub(super) fn advise_finishing(plan: &Plan<'_>, account: &Account, out: &mut Report<'_>) {
     let Plan { restore, disks, handovers, arguments, .. } = plan;
+    let result = &account.entries;
     // The rescue goes on while a claim or its application is not complete. A warning has the command with its condition.
     let mut remarks = result.iter().flat_map(|entry| &entry.remarks);
     if result.iter().any(|entry| entry.action == Action::Fail)
@@ -137,7 +138,18 @@ pub(super) fn advise_finishing(plan: &Plan<'_>, result: &[Entry], out: &mut Repo
         [namespace] => Command::plugin("undo --finish").namespace(namespace),
         _ => arguments.finish(),
     };
-    out.todo("The old disks stay retained. When you have checked the data, finish the rescue:", command);
+    let claims = || account.claims.iter().filter(|claim| claim.outcome != Outcome::Lost);
+    let retained = if !disks.is_empty() || claims().any(|claim| !claim.is_from_snapshot) {
+        "old disks"
+    } else if claims().any(|claim| claim.outcome == Outcome::Restored) {
+        "new disks"
+    } else {
+        "snapshots"
+    };
+    out.todo(
+        &format!("The {retained} stay retained. When you have checked the data, finish the rescue:"),
+        command,
+    );
 }
 
 /// Before the question. etcd's operator was seen to found a second cluster in that moment.

@@ -7,7 +7,7 @@ use gc_client::{Error, ListQuery};
 use gc_deployers::sync::{Pausing, Switch, authors_of, deployers_of, pausing};
 use gc_print::Command;
 use gc_restore::Key;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
 use crate::output::finding::{Finding, Topic};
@@ -63,6 +63,15 @@ impl Syncs {
             syncs.iter().any(|sync| sync.kind() == "Application").then(|| read_definition(cluster));
         let Pausing { switches, unpausable, .. } = pausing(&syncs, definition.flatten().as_ref());
         Syncs { switches, others, unpausable, has_failed_read }
+    }
+
+    /// Lets each Application count as paused whose self-heal has been off since `time_s` or longer.
+    pub(crate) fn include_stalled(&mut self, time_s: i64) {
+        for switch in self.switches.iter_mut().filter(|switch| switch.pause.is_some()) {
+            if let Some(restart) = switch.restart(time_s) {
+                *switch = restart;
+            }
+        }
     }
 
     /// Whether one has the pause of a printed command.
@@ -121,9 +130,14 @@ impl Syncs {
 
     /// The last step. A parent resumes after its child.
     pub(crate) fn resume(&self) -> Option<Finding> {
-        let commands = self.switches.iter().rev().map(|switch| patch_command(switch, &switch.resume));
-        let text = "When the application is back, and Git has it, resume the sync:";
-        (!self.switches.is_empty()).then(|| Finding::new(Topic::Todo, text).with(commands))
+        let needed = self.switches.iter().rev().filter(|switch| switch.resume != json!({}));
+        let commands = needed.map(|switch| patch_command(switch, &switch.resume));
+        let mut text = "When the application is back, and Git has it, resume the sync".to_owned();
+        if self.switches.iter().any(|switch| switch.restarts) {
+            text +=
+                ". The last sync of Argo CD has not succeeded, so this starts a whole one, with its hooks";
+        }
+        (!self.switches.is_empty()).then(|| Finding::new(Topic::Todo, text + ":").with(commands))
     }
 }
 

@@ -5,6 +5,7 @@ use std::thread;
 use gc_client::{Error, ListQuery};
 use gc_loss::volume::{Advice, Volume};
 use gc_print::Command;
+use gc_restore::snapshots::GROUP;
 use gc_undo::disks::LeftOut;
 use gc_undo::{LiveStorage, Record, Selection, Undo};
 use serde_json::Value;
@@ -55,26 +56,34 @@ pub(super) fn read(cluster: &Cluster, volumes: Vec<Value>, selection: &Selection
     let mut storage = LiveStorage::default();
     storage.volumes = volumes;
     if !storage.volumes.is_empty() {
-        let namespace = if selection.is_namespaced() { &selection.namespace } else { "" };
-        storage.claims = list_metadata(cluster, "persistentvolumeclaims", namespace);
-        storage.namespaces = list_metadata(cluster, "namespaces", "");
+        storage.claims = list_metadata(cluster, "", "persistentvolumeclaims", namespace_of(selection));
+        storage.namespaces = list_metadata(cluster, "", "namespaces", "");
     }
     storage
 }
 
-/// Like [`read`], with the contents of snapshots. They are listed meanwhile, so that the volumes do not wait for them.
+/// Like [`read`], with the snapshots and their contents. They are listed meanwhile, so that the volumes do not wait for them.
 /// Also returns the volumes in the trash.
 pub(super) fn read_first(cluster: &Cluster, selection: &Selection) -> (LiveStorage, Vec<Value>) {
     thread::scope(|threads| {
-        let list = || safe_point::list(cluster, "volumesnapshotcontents", "");
+        let list = || {
+            // The restore reads the contents of its snapshots again, and reports a failure.
+            let contents = safe_point::list(cluster, "volumesnapshotcontents", "").unwrap_or_default();
+            let snapshots = if contents.is_empty() {
+                Vec::new()
+            } else {
+                list_metadata(cluster, GROUP, "volumesnapshots", namespace_of(selection))
+            };
+            [contents, snapshots]
+        };
         let lister = thread::Builder::new().name("contents".into()).spawn_scoped(threads, list);
         let mut volumes = cluster.list_volumes(|it| Volume::new(it).can_expire()).unwrap_or_default();
         let kept = volumes.extract_if(.., |it| !Volume::new(it).goes_with_claim()).collect();
         let mut storage = read(cluster, volumes, selection);
-        // The restore reads the contents of its snapshots again, and reports a failure.
-        storage.contents = lister.ok().and_then(|lister| lister.join().ok()?.ok()).unwrap_or_default();
+        [storage.contents, storage.snapshots] =
+            lister.ok().and_then(|lister| lister.join().ok()).unwrap_or_default();
         if storage.volumes.is_empty() && !storage.contents.is_empty() {
-            storage.namespaces = list_metadata(cluster, "namespaces", "");
+            storage.namespaces = list_metadata(cluster, "", "namespaces", "");
         }
         (storage, kept)
     })
@@ -103,9 +112,13 @@ pub(super) fn name_unlinked(cluster: &Cluster, undo: &Undo, out: &mut Report<'_>
     }
 }
 
-fn list_metadata(cluster: &Cluster, resource: &str, namespace: &str) -> Vec<Value> {
+fn namespace_of(selection: &Selection) -> &str {
+    if selection.is_namespaced() { &selection.namespace } else { "" }
+}
+
+fn list_metadata(cluster: &Cluster, group: &str, resource: &str, namespace: &str) -> Vec<Value> {
     let mut objects = Vec::new();
-    if let Some(resource) = cluster.built_in("", resource) {
+    if let Some(resource) = cluster.built_in(group, resource) {
         let query = ListQuery { namespace, is_metadata_enough: true, ..ListQuery::default() };
         let _ = cluster.client.list_selected(resource, query, &mut |object| objects.push(object));
     }

@@ -3,12 +3,12 @@
 use gc_api::ObjectExt;
 use gc_core::Target;
 use gc_core::explain::{CLAIM_FINALIZER, VOLUME_FINALIZER};
-use gc_loss::volume::{Volume, keys};
+use gc_loss::volume::{ClaimPhase, Volume, VolumeClaim, keys};
 use gc_print::Command;
 use gc_undo::Record;
 use serde_json::Value;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Lookup};
 use crate::commands::shared::volumes::expiry;
 use crate::output::report::Report;
 use crate::select::selector::Selected;
@@ -18,6 +18,7 @@ const RECENT_S: i64 = 3_600;
 
 /// These deletions wait because data is in use, so the fix that follows is the one that loses it.
 pub(super) fn offer_first(cluster: &Cluster, selected: &[Selected], out: &mut Report<'_>) {
+    offer_deleted_volumes(cluster, selected, out);
     let text = "If this deletion is a mistake, stop or delete nothing, and run at once:";
     let objects = Vec::from_iter(objects(selected).filter(|object| is_losing_data(object)));
     if !objects.is_empty() {
@@ -28,6 +29,23 @@ pub(super) fn offer_first(cluster: &Cluster, selected: &[Selected], out: &mut Re
     {
         // A namespace deletes its claims only after its pods.
         out.advise(text, Command::plugin("undo").word(&format!("namespace/{}", target.namespace)));
+    }
+}
+
+/// Kubernetes says that the data of such a claim is lost, but it knows only that the volume is gone.
+fn offer_deleted_volumes(cluster: &Cluster, selected: &[Selected], out: &mut Report<'_>) {
+    let claims =
+        objects(selected).filter(|object| object.is("", "PersistentVolumeClaim")).map(VolumeClaim::new);
+    let mut volumes = Vec::new();
+    for name in claims.filter(|claim| claim.phase == Some(ClaimPhase::Lost)).filter_map(|claim| claim.volume)
+    {
+        if matches!(cluster.look_up("", "persistentvolumes", "", name), Lookup::Absent) {
+            volumes.push(format!("pv/{name}"));
+        }
+    }
+    if !volumes.is_empty() {
+        let text = "The volume was deleted, but its disk may still exist. To get it back, keep the claim, and run at once:";
+        out.advise(text, Command::plugin("undo").words(volumes));
     }
 }
 

@@ -118,7 +118,12 @@ impl<'a> Copies<'a> {
 impl<'a> StoredCopy<'a> {
     /// The storage system's ID of the disk of which it was taken.
     pub fn source_disk(&self) -> Option<&'a str> {
-        self.contents.iter().find_map(|content| content.view().source_disk())
+        self.contents.iter().find_map(Content::source_disk)
+    }
+
+    /// The ID of the [group](Snapshot::group) with which it goes.
+    pub fn group(&self) -> Option<&'a str> {
+        self.contents.iter().find_map(|content| content.view().group())
     }
 
     /// When it was cut, if it is ready and its driver says so.
@@ -128,7 +133,8 @@ impl<'a> StoredCopy<'a> {
 }
 
 impl<'a> Content<'a> {
-    pub(super) fn new(object: &'a Value) -> Content<'a> {
+    /// Views a whole content, without its snapshot.
+    pub fn new(object: &'a Value) -> Content<'a> {
         Content {
             object,
             namespace: object.text("spec.volumeSnapshotRef.namespace"),
@@ -150,6 +156,11 @@ impl<'a> Content<'a> {
 
     pub(super) fn handle(&self) -> Option<&'a str> {
         self.view().copy().or(self.view().source_copy())
+    }
+
+    /// The ID of the disk that it names, or that the plugin has recorded on it.
+    pub fn source_disk(&self) -> Option<&'a str> {
+        self.view().source_disk().or(self.object.annotation(keys::SOURCE_DISK))
     }
 
     /// Its policy before a rescue. `None` if no rescue is open for it.

@@ -7,7 +7,7 @@ use gc_api::ObjectExt;
 use serde_json::Value;
 
 use super::Snapshot;
-use super::copy::{Content, Copies};
+use super::copy::{Content, Copies, StoredCopy};
 
 /// A name has at most 253 characters, and a part of the UID and a number are appended.
 const NAME_CHARS_MAX: usize = 200;
@@ -25,6 +25,8 @@ pub struct WantedSnapshot<'a> {
     pub content: &'a str,
     /// That content, if the user's files have it.
     pub saved_content: Option<&'a Value>,
+    /// Whether its saved status names a VolumeGroupSnapshot.
+    pub is_in_group: bool,
     /// The snapshot that has its name now, unless that is about to go.
     pub present: Option<&'a Value>,
 }
@@ -53,6 +55,8 @@ pub enum CopyFate<'a> {
 /// Why a snapshot does not return.
 #[derive(Clone, Copy, Debug)]
 pub enum Blocker<'a> {
+    /// Its copy goes with a VolumeGroupSnapshot, so no content of the snapshot can keep it.
+    InGroup,
     /// This content is about to destroy the copy.
     NotRetained(Content<'a>),
     /// Another snapshot has its name.
@@ -70,6 +74,7 @@ impl<'a> WantedSnapshot<'a> {
             uid: content.snapshot_uid,
             content: content.name(),
             saved_content: None,
+            is_in_group: false,
             present: content.snapshot.filter(|snapshot| stays && !snapshot.is_terminating()),
         }
     }
@@ -100,19 +105,24 @@ impl<'a> Copies<'a> {
 
         let present_source =
             wanted.present.map(|present| Snapshot::new(present).source_content().unwrap_or_default());
-        match present_source {
-            Some(source) if !is_own_name(source) => return CopyFate::Blocked(Blocker::NameTaken),
-            Some(_) => {}
-            // The content of a manifest may be new, or may belong to a snapshot that stays.
-            None if is_manifest && !own.iter().any(Content::is_abandoned) => return CopyFate::Keep,
-            None => {
-                if let Some(doomed) = own.iter().find(|content| is_doomed(content)) {
-                    return CopyFate::Blocked(Blocker::NotRetained(*doomed));
-                }
-            }
+        // The content of a manifest may be new, or may belong to a snapshot that stays.
+        if is_manifest && wanted.present.is_none() && !own.iter().any(Content::is_abandoned) {
+            return CopyFate::Keep;
+        }
+        let saved = wanted.saved_content.map(Content::new);
+        let has_group = |content: &Content<'_>| {
+            self.copy_of(content.name()).map_or(content.view().group(), StoredCopy::group).is_some()
+        };
+        if wanted.is_in_group || own.iter().chain(&saved).any(has_group) {
+            return CopyFate::Blocked(Blocker::InGroup);
+        }
+        if present_source.is_some_and(|source| !is_own_name(source)) {
+            return CopyFate::Blocked(Blocker::NameTaken);
+        }
+        if let Some(doomed) = own.iter().find(|content| wanted.present.is_none() && is_doomed(content)) {
+            return CopyFate::Blocked(Blocker::NotRetained(*doomed));
         }
 
-        let saved = wanted.saved_content.map(Content::new);
         let retained = saved.filter(|content| content.view().is_retained());
         let Some(origin) = own.iter().copied().chain(retained).find(|content| content.handle().is_some())
         else {

@@ -19,6 +19,11 @@ pub const PATCHED_POLICY: &str = "kubectl-gc/patched-policy";
 pub const ADMINISTRATOR_MANAGER: &str = "kubectl-gc-admin";
 /// The annotation of a snapshot's content that the plugin has retained or imported. Its value is the earlier policy.
 pub const EARLIER_DELETION_POLICY: &str = "kubectl-gc/deletion-policy";
+/// The annotation of a content that the plugin has made for an existing copy: when that was cut, in RFC 3339. A driver
+/// without `ListSnapshots` gives such a content the time of its import.
+pub const CUT_TIME: &str = "kubectl-gc/cut-time";
+/// Another annotation of that content: the storage system's ID of the disk of which the copy was taken.
+pub const SOURCE_DISK: &str = "kubectl-gc/source-disk";
 /// The annotation that lists the commands for which a volume is retained. gc-fence defines its value.
 pub const COMMANDS: &str = "kubectl-gc/fence";
 /// The annotation of a volume that the plugin has retained only after its release.

@@ -26,6 +26,9 @@ impl<'a> Snapshot<'a> {
 
     /// When it was cut, if it is ready and its driver says so. That can be long after the creation of the object.
     pub fn cut_time(self) -> Option<Timestamp> {
+        if let Some(recorded) = self.0.annotation(keys::CUT_TIME).filter(|_| self.is_ready()) {
+            return recorded.parse().ok();
+        }
         // A snapshot has a text there, and a content has nanoseconds.
         match self.0.at("status.creationTime") {
             _ if !self.is_ready() => None,
@@ -72,6 +75,12 @@ impl<'a> Snapshot<'a> {
     /// For a content: the storage system's ID of its copy.
     pub fn copy(self) -> Option<&'a str> {
         self.0.at("status.snapshotHandle").as_str()
+    }
+
+    /// For a content: the storage system's ID of the VolumeGroupSnapshot that has its copy. That copy goes with the group's
+    /// content, whatever the policy of this one is.
+    pub fn group(self) -> Option<&'a str> {
+        self.0.at("status.volumeGroupSnapshotHandle").as_str()
     }
 
     /// For a content: the reference to its snapshot, with `namespace`, `name` and, once they are bound, `uid`.

@@ -122,11 +122,15 @@ fn retain_again<'a>(view: &View<'a>, item: &Item) -> Option<Next<'a>> {
 
 /// Returns the write that has to come before the creation of a user's own snapshot.
 fn import<'a>(view: &View<'a>, item: &Item, decision: &mut Decision<'a>) -> Option<Next<'a>> {
-    let Import { content, origin } = item.import.as_ref()?;
+    let Import { content, origin, was_taken } = item.import.as_ref()?;
     let is_threatened = item.sharers.iter().any(|sharer| sharers::may_destroy_copy(view, sharer));
     match view.live.get(&Key::of(origin)) {
         Seen::Present(live) if is_same(origin, live) && !live.is_terminating() && !is_threatened => {
-            decision.findings.push(DiskFinding::Imported);
+            decision.findings.push(if *was_taken {
+                DiskFinding::OtherSnapshotSource
+            } else {
+                DiskFinding::Imported
+            });
         }
         Seen::Unknown(error) => {
             decision.wait = Some(Wait::Unreadable(Some(Key::of(origin)), error.clone()).into());

@@ -1,12 +1,18 @@
 //! Turns a decision into its request.
 
+use gc_api::ObjectExt;
+use gc_loss::volume::Volume;
+use serde_json::Value;
+
 use crate::decide::status::{self, Status};
 use crate::decide::write::{Method, Write};
 use crate::decide::{Creation, Decision, History, Next};
 use crate::disks::policy;
-use crate::key::Key;
+use crate::key::{Key, VOLUME};
+use crate::live::kept_volumes::bound_claim;
 use crate::live::view::View;
 use crate::object::{remove, set};
+use crate::saved::archive::Item;
 use crate::saved::{body, bookkeeping, embedded, progress_mark};
 
 /// The request that creates an item.
@@ -34,6 +40,9 @@ pub(crate) fn create(view: &View<'_>, index: usize, creation: &Creation, history
             progress_mark::name_receiver(&mut body, receiver);
         }
     }
+    if let Some(claim) = surviving_claim(view, item) {
+        set(&mut body, &["spec", "claimRef", "uid"], claim.uid());
+    }
     if creation.drops_volume {
         remove(&mut body, "/spec", &["volumeName"]);
     }
@@ -47,6 +56,13 @@ pub(crate) fn create(view: &View<'_>, index: usize, creation: &Creation, history
         item: index,
         status,
     })
+}
+
+/// The claim that has outlived a saved volume. Kubernetes calls it Lost, and binds it only to a volume with its UID. If
+/// the claim goes after all, that UID releases the volume, so the policy must keep the disk.
+fn surviving_claim<'a>(view: &View<'a>, volume: &Item) -> Option<&'a Value> {
+    let is_retained = volume.key.kind() == VOLUME && !Volume::new(&volume.object).policy.destroys_data();
+    bound_claim(view.live, &volume.object).filter(|claim| is_retained && !view.is_going(&Key::of(claim)))
 }
 
 /// The request for `decision.next`.

@@ -58,14 +58,25 @@ pub(crate) enum DiskFinding {
     NotRetained(Key),
     /// For a user's own snapshot.
     Imported,
-    /// For the same, if a content that names its copy is gone, or is going.
+    /// For the same, if it was taken from a claim, and has a content as its source now.
+    OtherSnapshotSource,
+    /// For the same, or for a claim that waits for it: the driver reports this error for the `snapshot`.
+    SnapshotFails {
+        snapshot: Key,
+        error: String,
+        is_claim: bool,
+    },
+    /// For a user's own snapshot, if a content that names its copy is gone, or is going.
     CopyMayBeGone,
     /// The snapshot gets its old content, whose status may be outdated.
     CopyUnchecked,
     /// The disk of this claim is gone, and this snapshot of the user has a copy. It holds back the application too.
     OnlyOwnSnapshot {
+        /// The content, if it has no snapshot.
         snapshot: Key,
         cut: Option<Timestamp>,
+        /// The names of the other contents without a snapshot.
+        older_contents: Vec<String>,
     },
     SnapshotSurvives {
         snapshot: Key,

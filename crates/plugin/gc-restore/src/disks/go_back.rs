@@ -33,17 +33,13 @@ pub fn from_snapshots(objects: &mut Vec<Value>, live: &[Value]) -> Result<(), St
     let mut old_volumes = BTreeSet::new();
     for claim in objects.iter_mut().filter(|object| kind_of(object) == CLAIM) {
         let Some(content) = choose(claim, live, &saved_uids) else {
-            if let Some(copy) = storage.last_copy(claim) {
+            if let Some(copy) = storage.last_copies(claim).first() {
                 old_volumes.insert(VolumeClaim::new(claim).volume.unwrap_or_default().to_owned());
-                let renamed = copy.under_free_name(live);
-                let snapshot = renamed.as_ref().map_or(copy.snapshot, |[_, snapshot]| snapshot);
-                let source = SnapshotSource {
-                    cut: copy.cut,
-                    is_confirmed: true,
-                    may_be_of_later_disk: !copy.is_of_old_disk,
-                };
-                set_source(claim, &source, snapshot.name());
-                imports.extend(renamed.into_iter().flatten());
+                let source = copy.source(claim.namespace(), live);
+                let may_be_of_later_disk = !copy.is_of_old_disk;
+                let note = SnapshotSource { cut: copy.cut, is_confirmed: true, may_be_of_later_disk };
+                set_source(claim, &note, &source.snapshot);
+                imports.extend(source.imports);
             }
             continue;
         };

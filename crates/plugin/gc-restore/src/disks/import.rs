@@ -2,7 +2,7 @@
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
-use gc_loss::volume::Snapshot;
+use gc_loss::volume::{Content, Snapshot, keys};
 use serde_json::{Value, json};
 
 use crate::disks::snapshots::copy_of;
@@ -41,6 +41,12 @@ pub(super) fn content_for_copy(original: &Value, metadata: Value, snapshot: &Key
         if let Some(value) = original["spec"].get(field) {
             set(&mut content, &["spec", field], value.clone());
         }
+    }
+    if let Some(cut) = Snapshot::new(original).cut_time() {
+        set(&mut content, &["metadata", "annotations", keys::CUT_TIME], cut.to_string());
+    }
+    if let Some(disk) = Content::new(original).source_disk() {
+        set(&mut content, &["metadata", "annotations", keys::SOURCE_DISK], disk);
     }
     if let Some(node) = original.label(MANAGED_BY) {
         set(&mut content, &["metadata", "labels", MANAGED_BY], node);

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use crate::disks::binding::{rebinds, wiped};
 use crate::disks::findings::{DiskFinding, Loss, Reuse, SearchFinding};
+use crate::disks::snapshots::source_key;
 use crate::key::{Key, VOLUME};
 use crate::live::claim_state::{LastStep, last_step};
 use crate::live::cluster::Seen;
@@ -59,8 +60,10 @@ pub(crate) fn judge(view: &View<'_>, claim: &Item, searched: Option<&DiskFinding
         return Some(in_doubt(DiskFinding::Unread(error.clone())));
     }
     let Some(key) = key else {
-        let has_disk = new_volume_of(view, claim).is_some();
-        return Some(if has_disk { Outcome::Restored } else { Outcome::Waiting }.into());
+        if new_volume_of(view, claim).is_some() {
+            return Some(Outcome::Restored.into());
+        }
+        return Some(failing_source(view, claim).map_or(Outcome::Waiting.into(), in_doubt));
     };
     Some(match view.live.get(&key) {
         Seen::Present(volume) => with_volume(view, claim, &key, volume, searched),
@@ -86,6 +89,13 @@ pub(crate) fn made_from_snapshot<'a>(view: &View<'a>, claim: &Item) -> Option<&'
 /// The volume of that claim.
 pub(crate) fn new_volume_of(view: &View<'_>, claim: &Item) -> Option<Key> {
     Some(Key::new(VOLUME, "", VolumeClaim::new(made_from_snapshot(view, claim)?).volume?))
+}
+
+/// The finding for a claim whose snapshot has an error.
+fn failing_source(view: &View<'_>, claim: &Item) -> Option<DiskFinding> {
+    let snapshot = source_key(claim)?;
+    let error = view.live.snapshot_errors.get(&snapshot)?.clone();
+    Some(DiskFinding::SnapshotFails { snapshot, error, is_claim: true })
 }
 
 fn with_volume(

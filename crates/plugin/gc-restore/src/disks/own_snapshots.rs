@@ -53,7 +53,8 @@ pub(crate) fn returning(
     set(&mut snapshot, &["spec", "source"], json!({"volumeSnapshotContentName": name}));
     // The snapshot controller makes the status, and would take a saved one for a binding to the old content.
     set(&mut snapshot, &["status"], Value::Null);
-    Some(Returning { snapshot, import: Import { content, origin: origin.object.clone() } })
+    let was_taken = Snapshot::new(&item.object).source_claim().is_some();
+    Some(Returning { snapshot, import: Import { content, origin: origin.object.clone(), was_taken } })
 }
 
 /// Whether another snapshot has the name of one that is to return, so that a claim would get other data from that name.

@@ -1,12 +1,12 @@
 //! Finds the snapshots of a saved disk that the user may want instead of the disk.
 
 use gc_api::ObjectExt;
-use gc_loss::volume::{Copies, Snapshot};
+use gc_loss::volume::{Copies, Snapshot, StoredCopy};
 use serde_json::Value;
 
 use crate::disks::findings::DiskFinding;
 use crate::disks::last_copy::is_disk_of;
-use crate::disks::snapshots::{GROUP, cut_time, guarded_volume, is_cut};
+use crate::disks::snapshots::{GROUP, guarded_volume, is_cut, is_import, is_original};
 use crate::key::{Key, SNAPSHOT_CONTENT, kind_of};
 use crate::live::view::View;
 use crate::object::is_same;
@@ -30,6 +30,12 @@ fn survivor(view: &View<'_>, claim: &Item, volume: &Key, live: &[Value]) -> Opti
     let live_contents = contents_of(live.iter(), &claim.key);
     let copies = Copies::new(live);
     let disk_of = |content: &Value| copies.copy_of(content.name())?.source_disk();
+    let cut_of = |object: &Value| {
+        let snapshot = Snapshot::new(object);
+        let copy = copies.copy_of(snapshot.bound_content().unwrap_or(object.name()));
+        // An imported snapshot can have the time of its import.
+        copy.map_or(snapshot.cut_time().filter(|_| !is_import(object)), StoredCopy::cut_time)
+    };
     let is_of_old_disk = |object: &Value| {
         kind_of(object) == SNAPSHOT_CONTENT
             && (saved_contents.contains(&object.name())
@@ -46,10 +52,11 @@ fn survivor(view: &View<'_>, claim: &Item, volume: &Key, live: &[Value]) -> Opti
     let survivors = live.iter().filter(|object| {
         (is_of_old_disk(object) || may_be_of_old_disk(object)) && is_cut(object) && !object.is_terminating()
     });
-    let newest =
-        survivors.max_by_key(|object| (is_of_old_disk(object), cut_time(object), object.created_s()))?;
+    let newest = survivors.max_by_key(|object| {
+        (is_of_old_disk(object), cut_of(object), is_original(object), object.created_s())
+    })?;
     let is_safe_point = guarded_volume(newest).is_some();
-    Some(DiskFinding::SnapshotSurvives { snapshot: Key::of(newest), cut: cut_time(newest), is_safe_point })
+    Some(DiskFinding::SnapshotSurvives { snapshot: Key::of(newest), cut: cut_of(newest), is_safe_point })
 }
 
 /// The names of the contents of the snapshots of `claim` among `objects`.

@@ -91,6 +91,8 @@ pub(crate) struct Live {
     pub(crate) late_retains: BTreeMap<String, DiskLoss>,
     /// The volumes whose driver has destroyed the disk. They count as absent, so that no claim gets them.
     pub(crate) lost_disks: BTreeMap<Key, DiskLoss>,
+    /// What the driver reports for each snapshot that was not ready at the last read of the storage.
+    pub(crate) snapshot_errors: BTreeMap<Key, String>,
     pub(crate) status_writes: BTreeMap<Key, StatusWrite>,
     /// The resources of each kind, the preferred version first.
     resources: ByKind<Vec<Arc<ApiResource>>>,
@@ -110,6 +112,7 @@ impl Live {
             last_volumes: BTreeMap::new(),
             late_retains: BTreeMap::new(),
             lost_disks: BTreeMap::new(),
+            snapshot_errors: BTreeMap::new(),
             status_writes: BTreeMap::new(),
             resources: ByKind::new(),
             unavailable: BTreeMap::new(),

@@ -51,6 +51,8 @@ pub(crate) enum Skip {
     WouldTakeSnapshot,
     /// A user's own snapshot, whose content is gone. With the ID of its copy, if the files have that.
     SnapshotLost(Option<String>),
+    /// The same, and its copy goes with a VolumeGroupSnapshot.
+    SnapshotInGroup,
     /// The same, and this content is about to destroy its copy.
     SnapshotNotRetained(Key),
     /// The same, and another snapshot has the name. The key is that of the old content.

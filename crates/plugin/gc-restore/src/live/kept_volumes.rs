@@ -53,9 +53,11 @@ pub(crate) fn remove_own_changes(item: &Item, live: &Value, copy: &mut Value) {
     }
 }
 
-/// The objects that say whether a kept volume may get its policy back.
+/// The claim of a saved volume, which may have outlived it. For a kept volume, also the namespace: both say whether it may
+/// get its policy back.
 pub(crate) fn to_read(item: &Item) -> impl Iterator<Item = Key> + use<> {
-    let is_kept = item.key.kind() == VOLUME && item.object.annotation(keys::EARLIER_POLICY).is_some();
-    let claim = claim_of(&item.object).filter(|_| is_kept);
-    claim.into_iter().flat_map(|claim| [Key::new(NAMESPACE, "", &claim.namespace), claim])
+    let claim = claim_of(&item.object).filter(|_| item.key.kind() == VOLUME);
+    let is_kept = item.object.annotation(keys::EARLIER_POLICY).is_some();
+    let namespace = claim.as_ref().filter(|_| is_kept).map(|claim| Key::new(NAMESPACE, "", &claim.namespace));
+    namespace.into_iter().chain(claim)
 }

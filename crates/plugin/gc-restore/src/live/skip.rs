@@ -21,6 +21,9 @@ use crate::saved::body::{GUARDED_VOLUME, is_plain_default_account, token_account
 use crate::saved::claims::{content_of, wanted_snapshot};
 use crate::saved::order::{REVISION, is_made_by};
 
+/// The API group of VolumeGroupSnapshots.
+const GROUP_SNAPSHOTS: &str = "groupsnapshot.storage.k8s.io";
+
 /// For each item, why it is left out. `is_going` says whether the live object with a key is about to be deleted.
 pub(crate) fn skips(
     archive: &Archive,
@@ -169,7 +172,7 @@ fn of_its_own(archive: &Archive, live: &Live, item: &Item, options: &Options) ->
         Some(skip)
     } else if is_content_of_saved_snapshot(archive, item) {
         Some(Skip::ContentOfSnapshot)
-    } else if key.group == SNAPSHOT_CONTENT.0 && would_be_taken_again(object) {
+    } else if would_be_taken_again(key, object) {
         Some(Skip::WouldTakeSnapshot)
     } else {
         account.filter(|it| matches!(live.get(it), Seen::Absent)).map(Skip::AccountMissing)
@@ -197,6 +200,7 @@ fn without_copy(archive: &Archive, live: &Live, item: &Item) -> Option<Skip> {
     wanted.present = live.object(&item.key).filter(|present| can_wait && !is_same(&item.object, present));
     Some(match Copies::new(seen).fate(&wanted) {
         CopyFate::Lost { handle } => Skip::SnapshotLost(handle.map(String::from)),
+        CopyFate::Blocked(Blocker::InGroup) => Skip::SnapshotInGroup,
         CopyFate::Blocked(Blocker::NotRetained(_)) => Skip::SnapshotNotRetained(content),
         CopyFate::Blocked(Blocker::NameTaken) => Skip::SnapshotNameTaken(content),
         // The read of the plan has not allowed an import.
@@ -214,11 +218,15 @@ fn is_content_of_saved_snapshot(archive: &Archive, item: &Item) -> bool {
         .is_some_and(|it| content_of(it).is_some() && (it.import.is_some() || !it.object.uid().is_empty()))
 }
 
-/// Whether a snapshot or a content names a disk as its source, and no existing copy.
-fn would_be_taken_again(object: &Value) -> bool {
+/// Whether a snapshot, a group of snapshots or a content names disks as its source, and no existing copy.
+fn would_be_taken_again(key: &Key, object: &Value) -> bool {
+    let source = &object["spec"]["source"];
+    if key.group == GROUP_SNAPSHOTS {
+        return source["selector"].is_object() || source["volumeHandles"].is_array();
+    }
     let snapshot = Snapshot::new(object);
     let names_copy = snapshot.source_copy().is_some() || snapshot.source_content().is_some();
-    object["spec"]["source"].is_object() && !names_copy
+    key.group == SNAPSHOT_CONTENT.0 && source.is_object() && !names_copy
 }
 
 /// Whether this is an Event, or an object that nobody can create, such as the metrics of a Pod.

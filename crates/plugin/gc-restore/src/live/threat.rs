@@ -18,8 +18,7 @@ use crate::saved::archive::Item;
 
 /// Who may delete a claim again, or an object that takes the claim along. Empty if nobody may.
 pub(crate) fn to_claim(view: &View<'_>, claim: &Item, volume: &Value) -> Threats {
-    // `delete --keep-volumes` leaves a mark.
-    let is_cause_known = Marks::of(volume).has_deletion();
+    let marks = Marks::of(volume);
     let mut open: Vec<&Item> = view.holders_of(&claim.key).chain([claim]).collect();
     let is_there = view.live.object(&claim.key).is_some() && !view.is_going(&claim.key);
     let mut threats = Threats::new();
@@ -37,7 +36,7 @@ pub(crate) fn to_claim(view: &View<'_>, claim: &Item, volume: &Value) -> Threats
         // A deleted claim returns only after a terminating deployer is gone.
         let pruner =
             pruner_of(view.archive, view.live, item).filter(|_| is_there).cloned().map(Suspect::Object);
-        if let Some(suspect) = pruner.or_else(|| suspect(view, item, is_cause_known)) {
+        if let Some(suspect) = pruner.or_else(|| suspect(view, item, &marks)) {
             threats.entry(suspect).or_insert_with(|| item.key.clone());
         }
         let leaders = item.owners.iter().flatten().chain(&item.deployer);
@@ -85,11 +84,14 @@ fn was_deleted(view: &View<'_>, item: &Item) -> bool {
 }
 
 /// The program that may delete this very object. The API server does not record who has deleted it.
-fn suspect(view: &View<'_>, item: &Item, is_cause_known: bool) -> Option<Suspect> {
+fn suspect(view: &View<'_>, item: &Item, marks: &Marks<'_>) -> Option<Suspect> {
     if let Some(key) = item.deployer.as_ref().filter(|_| item.controller().is_none()) {
-        return may_prune(view, item, key).then(|| Suspect::Object(key.clone()));
+        // The volume of an accident stays retained anyway, so only a deployer that can have caused it is named.
+        let is_innocent = marks.has_rescue() && is_still_wanted(view, item, key);
+        return (may_prune(view, item, key) && !is_innocent).then(|| Suspect::Object(key.clone()));
     }
-    if is_cause_known || !was_deleted(view, item) {
+    // `delete --keep-volumes` leaves a mark, and then the cause is known.
+    if marks.has_deletion() || !was_deleted(view, item) {
         return None;
     }
     if item.controller().is_some() {
@@ -97,6 +99,13 @@ fn suspect(view: &View<'_>, item: &Item, is_cause_known: bool) -> Option<Suspect
     } else {
         unknown_deployer(item)
     }
+}
+
+/// Whether the deployer has outlived the item, and still has it from Git.
+fn is_still_wanted(view: &View<'_>, item: &Item, deployer: &Key) -> bool {
+    let Some(live) = view.staying(deployer) else { return false };
+    live.created_s() <= item.object.created_s()
+        && mark(item).is_some_and(|it| it.still_wants(&item.object, live))
 }
 
 /// Git can be ahead of a deployer's list, so that list proves nothing. An item is safe only if neither it nor its deployer

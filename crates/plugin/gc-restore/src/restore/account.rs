@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gc_loss::volume::{Volume, VolumeClaim};
+use gc_loss::volume::{Copies, Volume, VolumeClaim};
 use serde_json::Value;
 
 use super::{Entry, Restore};
@@ -10,7 +10,7 @@ use crate::decide::Action;
 use crate::decide::findings::Finding;
 use crate::disks::findings::DiskFinding;
 use crate::disks::outcome::{Judgement, Outcome, judge, made_from_snapshot, new_volume_of};
-use crate::key::{CLAIM, Key, VOLUME};
+use crate::key::{CLAIM, Key, SNAPSHOT, VOLUME};
 use crate::live::cluster::RequestError;
 use crate::live::findings::Skip;
 use crate::live::view::View;
@@ -76,7 +76,9 @@ impl Restore {
         let used = live_claims.filter_map(|live| Some(Key::new(VOLUME, "", VolumeClaim::new(live).volume?)));
         let volumes = self.claims().filter_map(volume_of).chain(used).collect();
         self.observe_list(volumes, read.volumes);
-        self.match_snapshots(&read.contents.unwrap_or_default());
+        let contents = read.contents.unwrap_or_default();
+        self.match_snapshots(&contents);
+        self.live.snapshot_errors = snapshot_errors(&Copies::of(&contents, []));
     }
 
     fn observe_list(&mut self, keys: BTreeSet<Key>, listed: Result<Vec<Value>, RequestError>) {
@@ -109,7 +111,11 @@ impl Restore {
             if item.key.kind() != CLAIM || !is_wanted || item.is_spared {
                 continue;
             }
-            let Some(judgement) = judge(&view, item, history.volume_finding.as_ref()) else { continue };
+            let Some(mut judgement) = judge(&view, item, history.volume_finding.as_ref()) else { continue };
+            // The hold has the words, and its command may bring the data back.
+            if judgement.outcome == Outcome::Lost && self.waits_for_snapshot(index) {
+                judgement = Outcome::InDoubt.into();
+            }
             if let Some(entry) = entries.get_mut(&item.key) {
                 let is_settled = view.staying(&item.key).is_some() || entry.action == Action::Skip;
                 self.correct(entry, &judgement, is_settled);
@@ -124,6 +130,14 @@ impl Restore {
                 demote_disk_remarks(entry);
             }
             claims.push(account_of(&view, item, &judgement));
+        }
+        for snapshot in self.archive.items.iter().filter(|item| item.import.is_some()) {
+            let error = self.live.snapshot_errors.get(&snapshot.key).cloned();
+            if let Some((entry, error)) = entries.get_mut(&snapshot.key).zip(error) {
+                let finding =
+                    DiskFinding::SnapshotFails { snapshot: snapshot.key.clone(), error, is_claim: false };
+                self.add_remark(entry, Some(finding));
+            }
         }
         for claim in self.gate.missing_snapshots(&self.live.copied_volumes) {
             let has_disk = !view.lacks_disk(claim) && !view.is_lost(claim);
@@ -176,6 +190,17 @@ impl Restore {
     }
 }
 
+/// The errors of the contents that are not ready, by their snapshots.
+fn snapshot_errors(copies: &Copies<'_>) -> BTreeMap<Key, String> {
+    let mut errors = BTreeMap::new();
+    for content in copies.all().iter().flat_map(|copy| &copy.contents) {
+        if let Some(error) = content.view().error().filter(|_| !content.view().is_ready()) {
+            errors.insert(Key::new(SNAPSHOT, content.namespace, content.snapshot_name), error.to_owned());
+        }
+    }
+    errors
+}
+
 /// Leaves the remarks for scripts.
 fn demote_disk_remarks(entry: &mut Entry) {
     for remark in entry.remarks.iter_mut().filter(|remark| remark.kind.is_about_disk()) {
@@ -189,12 +214,13 @@ fn account_of(view: &View<'_>, claim: &Item, judgement: &Judgement) -> ClaimAcco
     let is_retained = new_object.is_some_and(|volume| !Volume::new(volume).policy.destroys_data());
     let volume = volume_of(claim).or(new_volume);
     let may_remain = matches!(judgement.cause, Some(DiskFinding::MayRemain(_)));
+    let has_failing_source = matches!(judgement.cause, Some(DiskFinding::SnapshotFails { .. }));
     ClaimAccount {
         claim: claim.key.clone(),
         outcome: judgement.outcome,
         can_try_disk: may_remain && volume.as_ref().is_some_and(|key| view.archive.find(key).is_some()),
         is_from_snapshot: claim.is_from_snapshot(),
-        needs_retain: made_from_snapshot(view, claim).is_some() && !is_retained,
+        needs_retain: made_from_snapshot(view, claim).is_some() && !is_retained && !has_failing_source,
         volume: volume.map(|key| key.name).unwrap_or_default(),
     }
 }

@@ -50,9 +50,13 @@ impl Restore {
         let storage = Storage::new(saved.map(|item| &item.object).collect(), live);
         let mut holds = Vec::new();
         for claim in self.claims().filter(|claim| view.is_lost(&claim.key)) {
-            let finding = match storage.last_copy(&claim.object) {
-                Some(copy) => {
-                    DiskFinding::OnlyOwnSnapshot { snapshot: Key::of(copy.snapshot), cut: copy.cut }
+            let copies = storage.last_copies(&claim.object);
+            let finding = match copies.split_first() {
+                Some((best, older)) => {
+                    // No list of snapshots would show these.
+                    let unnamed = older.iter().filter(|copy| copy.snapshot.is_none());
+                    let older_contents = unnamed.map(|copy| copy.content.name().to_owned()).collect();
+                    DiskFinding::OnlyOwnSnapshot { snapshot: best.key(), cut: best.cut, older_contents }
                 }
                 None if may_have_left_disk(&view, claim) => DiskFinding::OnlyLeftDisk,
                 None => continue,
@@ -76,6 +80,11 @@ impl Restore {
     /// The claims and applications that are held back, because a claim without its volume may have another copy.
     pub fn held_for_copies(&self) -> BTreeSet<&Key> {
         self.held_with(|it| matches!(it, DiskFinding::OnlyOwnSnapshot { .. } | DiskFinding::OnlyLeftDisk))
+    }
+
+    /// Whether this item is held back, and can be made from a snapshot.
+    pub(super) fn waits_for_snapshot(&self, index: usize) -> bool {
+        matches!(self.histories[index].failure, Some(Finding::Disk(DiskFinding::OnlyOwnSnapshot { .. })))
     }
 
     /// Whether one of these copies is a snapshot.

@@ -181,7 +181,7 @@ impl Restore {
             keys.extend(source_key(item));
             keys.extend(sharers::to_read(item));
             keys.extend(content_of(item));
-            if let Some(Import { content, origin }) = &item.import {
+            if let Some(Import { content, origin, .. }) = &item.import {
                 keys.extend([Key::of(content), Key::of(origin)]);
                 keys.extend(reuse::class_of(origin));
             }

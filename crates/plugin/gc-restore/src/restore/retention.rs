@@ -10,6 +10,7 @@ use super::Restore;
 use crate::decide::replace::Newcomer;
 use crate::disks::outcome::{made_from_snapshot, new_volume_of};
 use crate::disks::sharers;
+use crate::disks::snapshots::source_key;
 use crate::key::{Key, VOLUME};
 use crate::live::cluster::Seen;
 use crate::saved::claims::content_of;
@@ -75,6 +76,13 @@ impl Restore {
                 None => is_unread(&claim.key) || made_from_snapshot(&view, claim).is_some(),
             }
         })
+    }
+
+    /// The errors of the snapshots for which such claims wait, by snapshot. A driver tries again for ever.
+    pub fn errors_of_sources(&self) -> BTreeMap<&Key, &str> {
+        let sources = self.claims().filter(|claim| claim.is_from_snapshot()).filter_map(source_key);
+        let failing = sources.filter_map(|source| self.live.snapshot_errors.get_key_value(&source));
+        failing.map(|(source, error)| (source, error.as_str())).collect()
     }
 
     /// The volumes of claims from snapshots that still have the policy of their class. They belong to the rescue too.

@@ -46,6 +46,8 @@ pub(crate) struct Import {
     pub(crate) content: Value,
     /// The live or saved content that has named the copy.
     pub(crate) origin: Value,
+    /// Whether the saved snapshot has named a claim as its source.
+    pub(crate) was_taken: bool,
 }
 
 impl Item {

@@ -41,6 +41,7 @@ pub(crate) fn wanted_snapshot<'a>(archive: &'a Archive, item: &'a Item) -> Optio
         uid: item.object.uid(),
         content: content_name(item)?,
         saved_content: archive.item(&content_of(item)?).map(|saved| &saved.object),
+        is_in_group: item.object["status"]["volumeGroupSnapshotName"].is_string(),
         present: None,
     })
 }

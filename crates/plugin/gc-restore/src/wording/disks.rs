@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::application_name;
 use super::reason::Reason;
 use super::remark::Remark;
-use super::snapshots::{copy_may_be_gone, copy_unchecked, last_copy, survivor};
+use super::snapshots::{copy_may_be_gone, copy_unchecked, fails, last_copy, other_source, survivor};
 use crate::disks::findings::{Candidate, DiskFinding, Loss, Mismatch, Reuse, SearchFinding};
 use crate::key::Key;
 use crate::live::findings::Remains;
@@ -108,7 +108,11 @@ pub(super) fn disk(finding: &DiskFinding, options: &Options) -> Remark {
         DiskFinding::Imported => Remark::routine(Reason::SnapshotImported, "gets its old data"),
         DiskFinding::CopyMayBeGone => copy_may_be_gone(),
         DiskFinding::CopyUnchecked => copy_unchecked(),
-        DiskFinding::OnlyOwnSnapshot { snapshot, cut } => last_copy(snapshot, *cut),
+        DiskFinding::OtherSnapshotSource => other_source(),
+        DiskFinding::SnapshotFails { snapshot, error, is_claim } => fails(snapshot, error, *is_claim),
+        DiskFinding::OnlyOwnSnapshot { snapshot, cut, older_contents } => {
+            last_copy(snapshot, *cut, older_contents)
+        }
         DiskFinding::SnapshotSurvives { snapshot, cut, is_safe_point } => {
             survivor(snapshot, *cut, *is_safe_point)
         }

@@ -69,6 +69,11 @@ pub(super) fn skip(skip: &Skip) -> Remark {
             }
             Remark::warning(Reason::SnapshotLost, message)
         }
+        Skip::SnapshotInGroup => Remark::warning(
+            Reason::Snapshot,
+            "does not come back, because it belongs to a VolumeGroupSnapshot; its data goes with the group, unless the \
+             group's content has the policy Retain",
+        ),
         Skip::SnapshotNameTaken(content) => Remark::warning(
             Reason::Snapshot,
             format!("does not come back while another snapshot has its name; {content} may still have its data"),

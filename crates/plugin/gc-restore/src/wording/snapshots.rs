@@ -9,6 +9,9 @@ use super::remark::Remark;
 use crate::disks::findings::{GoBackRefusal, SnapshotFault, SnapshotSource};
 use crate::key::Key;
 
+/// A daily backup leaves dozens of contents for one disk.
+const CONTENTS_SHOWN_MAX: usize = 3;
+
 pub(super) fn copy_may_be_gone() -> Remark {
     Remark::warning(
         Reason::DiskUnknown,
@@ -37,13 +40,43 @@ pub(super) fn survivor(snapshot: &Key, cut: Option<Timestamp>, is_safe_point: bo
     Remark::warning(Reason::SnapshotSurvives, message)
 }
 
-pub(super) fn last_copy(snapshot: &Key, cut: Option<Timestamp>) -> Remark {
-    let message = format!(
-        "held back, because a disk is gone, and volumesnapshot/{} may have its data from {}",
+pub(super) fn last_copy(snapshot: &Key, cut: Option<Timestamp>, older_contents: &[String]) -> Remark {
+    let mut message = format!(
+        "held back, because a disk is gone, and {}/{} may have its data from {}",
+        snapshot.kind.to_lowercase(),
         snapshot.name,
         time(cut)
     );
+    if !older_contents.is_empty() {
+        let (named, hidden) = older_contents.split_at(older_contents.len().min(CONTENTS_SHOWN_MAX));
+        message += &format!("; older data may be in volumesnapshotcontent {}", named.join(", "));
+        if !hidden.is_empty() {
+            message += &format!(" and {} more", hidden.len());
+        }
+    }
     Remark::warning(Reason::SnapshotSurvives, message)
+}
+
+pub(super) fn other_source() -> Remark {
+    Remark::note(
+        Reason::SnapshotImported,
+        "gets its old data, but a content as its source; snapscheduler does not expire such a snapshot, and a chart that \
+         contains one cannot be upgraded",
+    )
+}
+
+/// `is_claim` says whether the remark is for a claim that is made from the snapshot.
+pub(super) fn fails(snapshot: &Key, error: &str, is_claim: bool) -> Remark {
+    let message = if is_claim {
+        format!(
+            "has no disk, because volumesnapshot/{} is not ready, and its data may be gone: {error}; if that passes, run \
+             this command again",
+            snapshot.name
+        )
+    } else {
+        format!("is not ready, and its data may be gone: {error}")
+    };
+    Remark::warning(Reason::DiskUnknown, message)
 }
 
 /// The words that follow "a snapshot from".

@@ -1,6 +1,7 @@
 //! The requests about volumes that several commands send. `gc_loss::volume` decides what they contain.
 
 mod contents;
+mod groups;
 mod offer;
 mod patch;
 

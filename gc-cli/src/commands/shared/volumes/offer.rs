@@ -13,7 +13,7 @@ use gc_threads::lock;
 use gc_undo::Record;
 use serde_json::Value;
 
-use super::{PatchError, contents, disk_loss, name_claims_of, patch_volume};
+use super::{PatchError, contents, disk_loss, groups, name_claims_of, patch_volume};
 use crate::args::Confirmation;
 use crate::cluster::{Cluster, ClusterView, send_urgently};
 use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
@@ -35,7 +35,8 @@ pub(crate) enum Claims {
 /// The offers of one command.
 pub(crate) struct RetainOffers<'a> {
     pub(crate) confirmation: &'a Confirmation,
-    /// The UIDs of the volumes that the user has declined to retain. The same question is not asked twice.
+    /// The UIDs of the volumes and contents that the user has declined to retain, or that no policy of their own can keep.
+    /// The same question is not asked twice.
     declined: BTreeSet<String>,
     /// The volumes that this command has retained, by UID.
     retained: BTreeMap<String, Value>,
@@ -73,9 +74,14 @@ impl<'a> RetainOffers<'a> {
         let needs_offer = |object: &Value| !self.was_declined(object) && !has_no_disk(Volume::new(object));
         let (mut contents, volumes): (Vec<_>, Vec<_>) =
             volumes.into_iter().partition(|it| it.group() == GROUP);
-        contents.retain(|content| !self.was_declined(content));
         let (volumes, others): (Vec<_>, Vec<_>) = volumes.into_iter().partition(needs_offer);
+        contents.retain(|content| !self.was_declined(content));
+        let in_groups =
+            Vec::from_iter(contents.extract_if(.., |content| Snapshot::new(content).group().is_some()));
+        self.declined.extend(in_groups.iter().map(|content| content.uid().to_owned()));
+        groups::name_risk(cluster, in_groups, out);
         if volumes.is_empty() && contents.is_empty() {
+            out.print(cluster)?;
             return Ok(others);
         }
         let mut retain = Retain { resource: Arc::new(resource.clone()), volumes, contents, claims };

@@ -1,8 +1,8 @@
 //! The part of `undo --finish` for a user's own snapshots.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use gc_api::ObjectExt;
 use gc_client::Error;
@@ -19,8 +19,9 @@ use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::output::style::Style;
 
-/// An earlier content goes as soon as the sidecar of its driver has seen the deletion.
-const ROUNDS_MAX: usize = 20;
+/// An earlier content goes when the sidecar of its driver has seen the deletion. That handles a few each second, so the
+/// command waits for as long as some snapshot is finished within this time.
+const PATIENCE: Duration = Duration::from_secs(20);
 const PAUSE: Duration = Duration::from_millis(250);
 
 fn name(snapshot: &OwnSnapshot) -> String {
@@ -35,21 +36,33 @@ pub(super) fn show_plan(ending: &[OwnSnapshot], out: &mut Report<'_>) {
     if !ending.is_empty() {
         out.paragraph("Your own snapshots stay:");
     }
+    let mut by_effect: BTreeMap<String, Vec<&OwnSnapshot>> = BTreeMap::new();
     for snapshot in ending {
-        let mut text = format!("{}: leave one content, with the policy {}", name(snapshot), snapshot.policy);
+        let mut effect = match snapshot.policy.as_str() {
+            "Retain" => "keep the policy Retain".to_owned(),
+            policy => format!("put the policy {policy} back"),
+        };
         if !snapshot.sharers.is_empty() {
-            text +=
+            effect +=
                 &format!("; {}, and the policy Delete there destroys it", shared_with(snapshot, out.style));
         }
-        out.hanging("  ", "    ", &text);
+        by_effect.entry(effect).or_default().push(snapshot);
     }
+    for (effect, snapshots) in by_effect {
+        out.hanging("  ", "    ", &format!("{}: {effect}", names(snapshots, out.style)));
+    }
+}
+
+fn names<'a>(snapshots: impl IntoIterator<Item = &'a OwnSnapshot>, style: &Style) -> String {
+    style.list(&Vec::from_iter(snapshots.into_iter().map(name)))
 }
 
 pub(super) fn name_open(open: &[OwnSnapshot], out: &mut Report<'_>) {
     let mut offered: BTreeSet<&String> = BTreeSet::new();
+    let mut by_cause: BTreeMap<String, Vec<&OwnSnapshot>> = BTreeMap::new();
     for snapshot in open {
         let Some(cause) = snapshot.step.obstacle() else { continue };
-        let mut text = format!("Still open: {}; {cause}.", name(snapshot));
+        let mut text = format!("{cause}.");
         match &snapshot.step {
             OwnSnapshotStep::Abandoned(contents) => {
                 text += " To get it back, undo its deletion, or restore a file that has it.";
@@ -69,7 +82,13 @@ pub(super) fn name_open(open: &[OwnSnapshot], out: &mut Report<'_>) {
             }
             _ => {}
         }
-        out.conclude(Finding::new(Topic::Warning, text));
+        by_cause.entry(text).or_default().push(snapshot);
+    }
+    for (cause, snapshots) in by_cause {
+        out.conclude(Finding::new(
+            Topic::Warning,
+            format!("Still open: {}; {cause}", names(snapshots, out.style)),
+        ));
     }
 }
 
@@ -113,22 +132,29 @@ pub(super) fn finish(
     agreed: &[OwnSnapshot],
 ) -> Result<Vec<OwnSnapshot>, Failure> {
     let mut left = agreed.to_vec();
-    for _ in 0..ROUNDS_MAX {
-        if left.iter().all(is_open) {
-            break;
-        }
+    let mut fewest = left.len();
+    let mut progress_at = None;
+    while !left.iter().all(is_open) && progress_at.is_none_or(|at: Instant| at.elapsed() < PATIENCE) {
         left = scope.own_snapshots(&read::facts(cluster, scope)?);
         left.retain(|snapshot| agreed.iter().any(|shown| name(shown) == name(snapshot)));
         let is_agreed = |snapshot: &&OwnSnapshot| {
             agreed.iter().any(|shown| name(shown) == name(snapshot) && shown.policy == snapshot.policy)
         };
-        for snapshot in left.iter().filter(is_agreed) {
+        let due = Vec::from_iter(left.iter().filter(is_agreed).filter(|snapshot| !is_open(snapshot)));
+        if due.is_empty() {
+            break;
+        }
+        for snapshot in due {
             match send(cluster, sender, &snapshot.step) {
                 Err(Error::Status(status)) if matches!(status.code, 404 | 409) => {}
                 sent => sent.map_err(|it| {
                     Failure::new(format!("cannot finish the rescue of {}", name(snapshot))).because(it)
                 })?,
             }
+        }
+        if left.len() < fewest || progress_at.is_none() {
+            fewest = left.len();
+            progress_at = Some(Instant::now());
         }
         if left.iter().any(|snapshot| matches!(snapshot.step, OwnSnapshotStep::Wait)) {
             thread::sleep(PAUSE);
@@ -138,9 +164,10 @@ pub(super) fn finish(
 }
 
 pub(super) fn name_unfinished(left: &[OwnSnapshot], out: &mut Report<'_>) {
-    for snapshot in left {
-        let failure = Failure::new(format!("cannot finish the rescue of {}", name(snapshot)));
-        out.fail(failure.because("it has changed since the plan, or its earlier content does not go"));
+    if !left.is_empty() {
+        let failure = Failure::new(format!("cannot finish the rescue of {}", names(left, out.style)));
+        let cause = "something has changed since the plan, or an earlier content does not go";
+        out.fail(failure.because(cause).hint("run this command again"));
     }
 }
 

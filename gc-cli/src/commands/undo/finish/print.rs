@@ -8,6 +8,7 @@ use gc_restore::finish::{Disk, Facts, MayDestroy, Verdict};
 use serde_json::{Value, json};
 
 use crate::commands::shared::volumes::{describe_life, name_claims};
+use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 
 pub(super) const ONLY_COPY: &str = "may be the only copy of what the application has overwritten since";
@@ -77,6 +78,16 @@ pub(super) fn plan(facts: &Facts, ending: &[Disk], may_destroy: MayDestroy, out:
         let each = if 1 < disks.len() { ", for each" } else { "" };
         out.lines("  ", &format!("{}{each}: {effect}", claims(&disks, out)));
     }
+    let mut doubted: BTreeMap<String, Vec<&Disk>> = BTreeMap::new();
+    for disk in ending.iter().filter(|disk| facts.verdict(disk) == Verdict::Safe) {
+        if let Some(doubt) = doubt(disk) {
+            doubted.entry(doubt).or_default().push(disk);
+        }
+    }
+    for (doubt, disks) in doubted {
+        let text = format!("{}: {doubt}. After this, no command warns of that.", claims(&disks, out));
+        out.show("", &Finding::new(Topic::Warning, text));
+    }
     if ending
         .iter()
         .any(|disk| facts.verdict(disk) == Verdict::Safe && may_destroy.removes_snapshots(facts, disk))
@@ -97,6 +108,12 @@ pub(super) fn plan(facts: &Facts, ending: &[Disk], may_destroy: MayDestroy, out:
     }
 }
 
+/// Why the disk may be destroyed already. Finishing removes the mark that says so.
+fn doubt(disk: &Disk) -> Option<String> {
+    let volume = Volume::new(disk.volume.as_ref()?);
+    volume.possible_loss().filter(|_| volume.was_retained_late()).map(|loss| loss.to_string())
+}
+
 pub(super) fn json(facts: &Facts, disk: &Disk, is_finished: bool) -> Value {
     let (state, cause) = match facts.verdict(disk) {
         Verdict::Safe => ("Safe", None),
@@ -105,6 +122,7 @@ pub(super) fn json(facts: &Facts, disk: &Disk, is_finished: bool) -> Value {
     };
     json!({
         "volume": disk.name, "namespace": disk.namespace, "claim": disk.claim, "snapshots": disk.snapshot_count(),
-        "snapshotTimes": disk.cut_times(), "state": state, "cause": cause, "finished": is_finished,
+        "snapshotTimes": disk.cut_times(), "state": state, "cause": cause, "doubt": doubt(disk),
+        "finished": is_finished,
     })
 }

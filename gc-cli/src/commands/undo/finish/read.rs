@@ -57,7 +57,7 @@ pub(super) fn facts(cluster: &Cluster, scope: &Scope) -> Result<Facts, Error> {
     Ok(facts)
 }
 
-/// The syncs that have the plugin's pause, by the namespace of a rescue that they deploy to.
+/// The syncs that have the plugin's pause, or that have stalled in the accident, by the namespace of a rescue that they deploy to.
 pub(super) fn paused_syncs(
     cluster: &Cluster,
     scope: &Scope,
@@ -85,7 +85,12 @@ pub(super) fn paused_syncs(
         }
     }
     for (namespace, named) in deployers {
-        let syncs = Syncs::read(cluster, &named, &BTreeSet::new());
+        let mut syncs = Syncs::read(cluster, &named, &BTreeSet::new());
+        // A sync that has failed since the claims returned has another cause than the accident.
+        let claims = facts.claims.iter().filter(|claim| claim.namespace() == namespace);
+        if let Some(returned_s) = claims.filter_map(Value::created_s).max() {
+            syncs.include_stalled(returned_s);
+        }
         if syncs.is_paused() || syncs.has_failed_read {
             paused.insert(namespace, syncs);
         }
