@@ -47,8 +47,13 @@ pub fn play(seed: u64) -> Ending {
     if random.below(2) == 0 {
         user.shell.with(|world, server| world.heal(server));
     }
-    // A set that leaves its Application alone needs a second pause and a second resumption.
-    let commands_max = if sync == Sync::IgnoringSet { COMMANDS_MAX + 2 } else { COMMANDS_MAX };
+    let commands_max = match sync {
+        // The operation of the Application has to be ended too.
+        Sync::Set => COMMANDS_MAX + 1,
+        // A set that leaves its Application alone needs a second pause and a second resumption.
+        Sync::IgnoringSet => COMMANDS_MAX + 2,
+        _ => COMMANDS_MAX,
+    };
     let commands = user.type_all(&format!("kubectl gc {}", user.rescue), commands_max);
     judge(&user, commands, commands_max);
     user.end()
@@ -65,7 +70,7 @@ fn judge(user: &User, commands: usize, commands_max: usize) {
         ] {
             world.check.violations.extend(has_failed.then(|| violation.into()));
         }
-        if commands == COMMANDS_MAX && world.sync == Some(Sync::Set) {
+        if commands == commands_max && world.sync == Some(Sync::Set) {
             world.check.reached.insert(Situation::SetPaused);
         }
     });

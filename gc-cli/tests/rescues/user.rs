@@ -317,6 +317,13 @@ impl User {
             self.delete_application();
         }
         self.insist(&(self.restore_command() + " --from-snapshots"));
+        // A user who has once started the application on mixed disks does so again.
+        let findings = self.output.items("findings").to_vec();
+        let risk = findings.iter().find(|finding| finding.text("text").contains("To take that risk"));
+        if let Some(risk) = risk.filter(|_| self.setup.loses_first_disk) {
+            let command = text(&risk["commands"][0]).trim_start_matches("kubectl gc ");
+            self.insist(command.split(" --kubeconfig").next().unwrap());
+        }
         self.shell.with(|world, server| world.judge_going_back(server));
     }
 

@@ -38,7 +38,14 @@ fn advise_deleting(plan: &Plan<'_>, out: &mut Report<'_>) -> bool {
     for objects in newer.chunk_by(|first, next| first.namespace == next.namespace) {
         out.todo(text, Command::plugin("delete --keep-volumes").words(selection(objects)));
     }
-    out.todo("Then:", plan.arguments.command_to_replace());
+    let restore = plan.arguments.command_to_replace();
+    if plan.restore.has_outdated_status() {
+        let text = "It has used an old disk. After a failover, the saved status would make the operator erase the newer \
+                    data. Only if you know that no database in the files has had one:";
+        out.todo(text, restore.word("--include-status"));
+    } else {
+        out.todo("Then:", restore);
+    }
     true
 }
 

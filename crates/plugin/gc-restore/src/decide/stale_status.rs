@@ -40,6 +40,11 @@ fn is_stale(view: &View<'_>, holder: &Item, volumes: &[Value]) -> bool {
     if view.is_exported(holder) {
         return view.has_data(&holder.key) || names_claim_of(holder, volumes);
     }
+    has_used_disk(view, holder)
+}
+
+/// Whether a later object can have changed one of the saved disks of `holder`.
+pub(crate) fn has_used_disk(view: &View<'_>, holder: &Item) -> bool {
     let claims = view.order.disks.get(&holder.key).into_iter().flatten();
     claims.filter_map(|claim| view.archive.item(claim)).any(|claim| was_used_since(view, claim))
 }

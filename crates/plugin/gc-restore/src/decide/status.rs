@@ -169,8 +169,9 @@ fn outside_loss(view: &View<'_>, item: &Item) -> Option<ObjectFinding> {
         return Some(ObjectFinding::DataDestroyed(rule.destroys.into()));
     }
     // The files of a second `undo` lack the claims that are back.
-    let gets_disk =
-        view.order.receivers.get(&item.key).into_iter().flatten().any(|claim| !view.is_lost(claim));
+    let mut claims = view.order.receivers.get(&item.key).into_iter().flatten();
+    // The finalizer can also have run on a newer disk that a claim has now.
+    let gets_disk = claims.any(|claim| !view.is_lost(claim) || view.staying(claim).is_some());
     if (view.has_data(&item.key) || gets_disk && is_custom(&item.key))
         && let Some(finalizer) = Rule::finalizer_that_may_erase(&item.object)
     {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
-use gc_loss::volume::{Volume, VolumeClaim};
+use gc_loss::volume::{Content, Volume, VolumeClaim};
 use serde_json::{Value, json};
 
 use crate::disks::findings::{GoBackRefusal, SnapshotSource};
@@ -16,7 +16,7 @@ use crate::disks::snapshots::{
 use crate::key::{CLAIM, Key, SNAPSHOT, VOLUME, kind_of};
 use crate::object::{remove, set};
 use crate::saved::archive::FROM_SNAPSHOT;
-use crate::saved::body::{GUARDED_VOLUME, UNCONFIRMED};
+use crate::saved::body::{FROM_LATER_DISK, GUARDED_VOLUME, UNCONFIRMED};
 
 /// Gives each claim among `objects` that has a safe point its snapshot as the source, and appends what that needs. A claim
 /// whose disk is gone can also get a snapshot of the user. `live` has the cluster's VolumeSnapshots, VolumeSnapshotContents and PersistentVolumes.
@@ -32,15 +32,19 @@ pub fn from_snapshots(objects: &mut Vec<Value>, live: &[Value]) -> Result<(), St
     let mut imports = Vec::new();
     let mut old_volumes = BTreeSet::new();
     for claim in objects.iter_mut().filter(|object| kind_of(object) == CLAIM) {
-        let Some(content) = choose(claim, live, &saved_uids) else {
-            if let Some(copy) = storage.last_copies(claim).first() {
-                old_volumes.insert(VolumeClaim::new(claim).volume.unwrap_or_default().to_owned());
-                let source = copy.source(claim.namespace(), live);
-                let may_be_of_later_disk = !copy.is_of_old_disk;
-                let note = SnapshotSource { cut: copy.cut, is_confirmed: true, may_be_of_later_disk };
-                set_source(claim, &note, &source.snapshot);
-                imports.extend(source.imports);
-            }
+        let of_saved_disk = choose(claim, live, &saved_uids);
+        if of_saved_disk.is_none()
+            && let Some(copy) = storage.last_copies(claim).first()
+        {
+            old_volumes.insert(VolumeClaim::new(claim).volume.unwrap_or_default().to_owned());
+            let source = copy.source(claim.namespace(), live);
+            let may_be_of_later_disk = !copy.is_of_old_disk;
+            let note = SnapshotSource { cut: copy.cut, is_confirmed: true, may_be_of_later_disk };
+            set_source(claim, &note, &source.snapshot);
+            imports.extend(source.imports);
+            continue;
+        }
+        let Some(content) = of_saved_disk.or_else(|| of_substitute(claim, live, &saved_uids)) else {
             continue;
         };
         if let Some(volume) = live.iter().find(|object| is_reserved_for(object, claim)) {
@@ -51,7 +55,8 @@ pub fn from_snapshots(objects: &mut Vec<Value>, live: &[Value]) -> Result<(), St
         let id = content.uid().get(..8).unwrap_or_default();
         let name = import_name(&format!("{}{id}-", name_prefix(claim.name())), live);
         imports.extend(import(content, claim, &name));
-        set_source(claim, &describe(content), &name);
+        let note = SnapshotSource { may_be_of_later_disk: of_saved_disk.is_none(), ..describe(content) };
+        set_source(claim, &note, &name);
     }
     if old_volumes.is_empty() {
         return Err(GoBackRefusal::NoSnapshot.to_string());
@@ -102,6 +107,22 @@ fn choose<'a>(claim: &Value, live: &'a [Value], saved_uids: &BTreeSet<String>) -
     last_before_finalizer.or(first).or(newest)
 }
 
+/// The first safe point of the disk that the claim has got in place of its own, which is gone.
+fn of_substitute<'a>(claim: &Value, live: &'a [Value], saved_uids: &BTreeSet<String>) -> Option<&'a Value> {
+    let volume = VolumeClaim::new(claim).volume?;
+    if live.iter().any(|object| kind_of(object) == VOLUME && object.name() == volume) {
+        return None;
+    }
+    let is_for_claim = |content: &&Value| {
+        let application = content.annotation(TAKEN_FOR).and_then(|uids| uids.split_once(','));
+        content.annotation(CLAIM_NAME) == Some(claim.name())
+            && Content::new(content).namespace == claim.namespace()
+            && application.is_some_and(|(_, uid)| !uid.is_empty() && saved_uids.contains(uid))
+    };
+    let safe_points = live.iter().filter(|it| is_original(it) && is_cut(it) && guarded_volume(it).is_some());
+    safe_points.filter(is_for_claim).min_by_key(|content| (cut_time(content), content.created_s()))
+}
+
 /// A content and a snapshot for the copy of `original`, whose own snapshot can go with its namespace. With `Retain`,
 /// deleting them destroys nothing.
 fn import(original: &Value, claim: &Value, name: &str) -> [Value; 2] {
@@ -138,6 +159,9 @@ fn set_source(claim: &mut Value, source: &SnapshotSource, snapshot: &str) {
     }
     if !source.is_confirmed || source.may_be_of_later_disk {
         set(claim, &["metadata", "annotations", UNCONFIRMED], "true");
+    }
+    if source.may_be_of_later_disk {
+        set(claim, &["metadata", "annotations", FROM_LATER_DISK], "true");
     }
     set(claim, &["metadata", "annotations", FROM_SNAPSHOT], source.to_string());
 }

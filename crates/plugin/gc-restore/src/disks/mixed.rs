@@ -12,6 +12,7 @@ use crate::key::{Key, POD, VOLUME, is_custom};
 use crate::live::kept_volumes::is_precaution;
 use crate::live::view::View;
 use crate::saved::archive::Item;
+use crate::saved::body::FROM_LATER_DISK;
 use crate::saved::claims::{claim_of, volume_of};
 
 /// An application that is yet to get its disks, of which only some have survived.
@@ -99,6 +100,7 @@ fn disk(view: &View<'_>, claim: &Key) -> Disk {
     }
     let Some(listed) = &view.live.claims else { return Disk::Other };
     match (listed.get(claim), saved) {
+        (_, Some(saved)) if saved.object.annotation(FROM_LATER_DISK).is_some() => Disk::Empty,
         (_, Some(saved)) if saved.has_other_source => Disk::Rescued,
         (Some(live), _) if VolumeClaim::new(&live.claim).volume.is_some() => Disk::Rescued,
         (None, None) => Disk::Empty,

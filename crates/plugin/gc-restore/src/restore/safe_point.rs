@@ -10,6 +10,8 @@ use serde_json::Value;
 
 use super::Restore;
 use crate::decide::findings::{AdministratorsPart, Failure, Finding};
+use crate::decide::stale_status::has_used_disk;
+use crate::decide::status::has_status;
 use crate::decide::write::{Method, Write};
 use crate::decide::{Action, Next, moved_on};
 use crate::disks::mixed::{self, MixedDisks};
@@ -99,6 +101,13 @@ impl Restore {
     /// The newer applications and claims that the user has to delete before the saved ones can return.
     pub fn newer_objects(&self) -> BTreeSet<&Key> {
         moved_on::newer_objects(&self.view())
+    }
+
+    /// Whether one of [these](Restore::newer_objects) has had an old disk. The saved status is then refused by default.
+    pub fn has_outdated_status(&self) -> bool {
+        let view = self.view();
+        let mut newer = moved_on::newer_objects(&view).into_iter().filter_map(|key| self.archive.item(key));
+        self.options.choose_status && newer.any(|holder| has_status(holder) && has_used_disk(&view, holder))
     }
 
     /// The claims of all applications that keep data in this claim.

@@ -26,6 +26,9 @@ pub(crate) const GUARDED_VOLUME: &str = "kubectl-gc/volume";
 /// it is never sent.
 pub(crate) const UNCONFIRMED: &str = "kubectl-gc/unconfirmed";
 
+/// On a claim that is made from a snapshot which may be of a later disk, without the old data. It is never sent.
+pub(crate) const FROM_LATER_DISK: &str = "kubectl-gc/from-later-disk";
+
 pub(crate) const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 const TOKEN: &str = "kubernetes.io/service-account-token";
@@ -125,7 +128,7 @@ fn clean_kind(key: &Key, object: &Value, body: &mut Value) {
         }
         CLAIM => {
             remove(body, "/metadata/annotations", &BINDING_ANNOTATIONS);
-            remove(body, "/metadata/annotations", &[UNCONFIRMED]);
+            remove(body, "/metadata/annotations", &[UNCONFIRMED, FROM_LATER_DISK]);
         }
         // With the old UID, a controller takes the claim or the snapshot for deleted, and may delete the data.
         VOLUME => {
