@@ -103,7 +103,7 @@ impl Obstacle {
                 "a custom resource in its namespace may still be terminating, and its operator can delete the claim"
             }
             Obstacle::SyncPaused => {
-                "a sync of its namespace is paused, and can delete the claim when it resumes"
+                "a sync of its namespace is paused or has stalled, and can delete the claim when it resumes"
             }
             Obstacle::GoingBack => "a restore --from-snapshots has begun to go back to its snapshot",
         }

@@ -139,7 +139,7 @@ impl Facts {
             );
         }
         if self.paused_namespaces.contains(content.namespace) {
-            return OwnSnapshotStep::Open("a sync of its namespace is paused");
+            return OwnSnapshotStep::Open("a sync of its namespace is paused or has stalled");
         }
         if let Some(exposed) = former.iter().find(|it| it.view().deletes_copy()) {
             return OwnSnapshotStep::Patch {
