@@ -101,7 +101,7 @@ func (x *explainer) visitFinalizer(o *object, chain []link, finalizer string) {
 		cause := "no controller has " + pending
 		fix := "keep its controller running until the object is gone, and look for errors in its log; or " + removeByHand
 		if x.leaks != nil && x.leaks.owner.UID == o.UID {
-			fix += "; if the test calls Reconcile itself, delete the owner and call Reconcile before mark.AssertCollectedWith"
+			fix = "if the test calls Reconcile itself, delete the owner and call Reconcile before mark.AssertCollectedWith; or " + fix
 		}
 		owner := uidSet{o.UID: true}
 		dependents := x.now.filter(func(it *object) bool { return owner.hasAnyOwnerOf(it) && !it.isTerminating() })

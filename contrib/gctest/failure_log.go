@@ -13,7 +13,8 @@ const logDelay = 200 * time.Millisecond
 //
 //	var _ = BeforeEach(func() { collector.LogOnFailure(GinkgoT()) })
 //
-// If tests run in parallel, name the namespaces of this test. The report then leaves out the objects in other namespaces.
+// If tests run in parallel, name the namespaces of this test, as for [WithNamespaces]. The report then leaves out the objects
+// in other namespaces.
 //
 // With Ginkgo, the report is at the position of this call in the spec's timeline. With -ginkgo.v and with the package
 // testing, it is at the end of the log.
@@ -33,14 +34,20 @@ func (c *Collector) logOnFailure(t TB, namespaces []string, includesStart bool) 
 		t.Helper()
 		if !t.Failed() {
 			detach()
+			// Otherwise the next failure would be blamed on what this test has ignored.
+			if len(test.changes) > 0 {
+				c.countNotFound()
+			}
 			return
 		}
 		time.Sleep(logDelay)
 		detach()
+		notFound := c.countNotFound()
 		write(test.report(reportSources{
-			hasEnded:      c.endedUnexpectedly(),
-			wasDeleted:    c.journal().ownerCheck(time.Now().Add(journalLag)),
-			mayHaveMissed: c.countNotFound().hasGrownSince(earlierNotFound),
+			hasEnded:               c.endedUnexpectedly(),
+			wasDeleted:             c.journal().ownerCheck(time.Now().Add(journalLag)),
+			mayHaveMissed:          notFound.hasGrownSince(earlierNotFound),
+			mayHaveLackedNamespace: !notFound.isKnown || notFound.refusedCreations != earlierNotFound.refusedCreations,
 		}))
 	})
 }

@@ -58,6 +58,8 @@ type reportSources struct {
 	wasDeleted ownerCheck
 	// Whether a DELETE of the test may have failed with NotFound, by resource.
 	mayHaveMissed func(resource string) bool
+	// Whether the test may have tried to create an object in a deleted namespace.
+	mayHaveLackedNamespace bool
 }
 
 func (l *testLog) add(text string) {
@@ -124,7 +126,7 @@ func (l *testLog) report(sources reportSources) string {
 			parts = append(parts, adviceForDependents)
 		}
 		// Most tests delete a namespace in their clean-up, so any other change is the likelier cause.
-		if len(causes) == 0 && len(sorted.inDeletedNamespaces) > 0 {
+		if len(causes) == 0 && len(sorted.inDeletedNamespaces) > 0 && sources.mayHaveLackedNamespace {
 			parts = append(parts, adviceForNamespaces)
 		}
 	}
@@ -154,11 +156,26 @@ func listChanges(causes, inDeletedNamespaces, inCleanUp []string) string {
 	return text
 }
 
+// indentedList names each change once. An operator can create an object with a wrong reference again and again.
 func indentedList(changes []string) string {
-	if more := len(changes) - listedChangesMax; more > 0 {
-		return indentedList(changes[:listedChangesMax]) + fmt.Sprintf("\n  and %d more", more)
+	counts := map[string]int{}
+	var distinct []string
+	for _, change := range changes {
+		if counts[change]++; counts[change] == 1 {
+			distinct = append(distinct, change)
+		}
 	}
-	return "\n  " + strings.Join(changes, "\n  ")
+	var text string
+	for i, change := range distinct {
+		if i == listedChangesMax {
+			return text + fmt.Sprintf("\n  and %d more", len(distinct)-i)
+		}
+		text += "\n  " + change
+		if counts[change] > 1 {
+			text += fmt.Sprintf(" (%d times)", counts[change])
+		}
+	}
+	return text
 }
 
 // withoutRepeats keeps the first line with each message, such as that of a retry, and adds their number.

@@ -9,8 +9,9 @@ import (
 
 // knowsAllOwners has each owner whose name is not made-up, and cannot rule out a NotFound.
 var knowsAllOwners = reportSources{
-	wasDeleted:    func(owner deletedObject) (bool, error) { return owner.Name != "made-up", nil },
-	mayHaveMissed: func(string) bool { return true },
+	wasDeleted:             func(owner deletedObject) (bool, error) { return owner.Name != "made-up", nil },
+	mayHaveMissed:          func(string) bool { return true },
+	mayHaveLackedNamespace: true,
 }
 
 func reportOf(lines ...string) string {
@@ -121,5 +122,21 @@ func TestChangesOfTheCleanUpGetNoAdvice(t *testing.T) {
 	}
 	if report := parallel.report(knowsAllOwners); !strings.HasSuffix(report, adviceForNamespaces) {
 		t.Errorf("got for the parallel test:\n%s", report)
+	}
+}
+
+func TestRepeatedChangesAreCountedAndPatternsMatch(t *testing.T) {
+	const deleted = "deleted pods wild-1/a (Background): why"
+	if got := reportIn([]string{"wild-*"}, linePrefix+deleted, linePrefix+deleted); !strings.HasSuffix(got, ":\n  "+deleted+" (2 times)") {
+		t.Errorf("got:\n%s", got)
+	}
+}
+
+func TestNamespaceOfAnEarlierTestGetsNoAdvice(t *testing.T) {
+	test, sources := &testLog{}, knowsAllOwners
+	sources.mayHaveLackedNamespace = false
+	test.add(linePrefix + "deleted namespace earlier: it was empty")
+	if got := test.report(sources); strings.Contains(got, adviceForNamespaces) {
+		t.Errorf("got:\n%s", got)
 	}
 }

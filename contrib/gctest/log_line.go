@@ -39,7 +39,7 @@ func parseLine(text string) logLine {
 func (l logLine) isAboutOthers(namespaces []string) bool {
 	named := append(namespacedName.FindAllStringSubmatch(l.Message, -1), namespaceName.FindAllStringSubmatch(l.Message, -1)...)
 	for _, match := range named {
-		if hasEntry(namespaces, match[1]) {
+		if matchesAny(namespaces, match[1]) {
 			return false
 		}
 	}

@@ -13,6 +13,8 @@ import (
 // gctest cannot read why a test has failed. But the API server counts the DELETE requests that it has answered with
 // NotFound, so its metrics can show that the test has met none.
 
+const serverCounter = "apiserver_request_total"
+
 var metricLabel = regexp.MustCompile(`(\w+)="([^"]*)"`)
 
 // notFoundCounts has the numbers of such requests since the start of the API server.
@@ -22,9 +24,12 @@ type notFoundCounts struct {
 	byResource map[string]float64
 	// All resources together, without the requests of gc-daemon.
 	ofOthers float64
+	// The creations that were answered with NotFound or Forbidden, as in a namespace that is deleted.
+	refusedCreations float64
 }
 
-// notFoundHistory keeps the counts of the last failure. Reading them at the start of each test would slow tests down.
+// notFoundHistory keeps the counts of the last test that has failed or has had changes. Reading them at the start of each
+// test would slow all tests down.
 type notFoundHistory struct {
 	mutex  sync.Mutex
 	counts notFoundCounts
@@ -45,11 +50,19 @@ func (c *Collector) countNotFound() notFoundCounts {
 	if err != nil {
 		return notFoundCounts{}
 	}
-	counts := notFoundCounts{isKnown: true, byResource: deletesNotFound(string(metrics), "apiserver_request_total")}
+	counts := notFoundCounts{isKnown: true, byResource: countRequests(string(metrics), serverCounter, "DELETE", "404")}
+	for _, code := range []string{"403", "404"} {
+		for resource, count := range countRequests(string(metrics), serverCounter, "POST", code) {
+			// Controllers record Events about the objects that go with a namespace.
+			if !strings.HasPrefix(resource, "events") {
+				counts.refusedCreations += count
+			}
+		}
+	}
 	for _, count := range counts.byResource {
 		counts.ofOthers += count
 	}
-	for _, count := range deletesNotFound(c.daemonMetrics(), "gc_requests_total") {
+	for _, count := range countRequests(c.daemonMetrics(), "gc_requests_total", "DELETE", "404") {
 		counts.ofOthers -= count
 	}
 	c.notFound.mutex.Lock()
@@ -74,8 +87,8 @@ func (c *Collector) daemonMetrics() string {
 	return string(metrics)
 }
 
-// deletesNotFound sums the samples of a counter of requests, by resource.
-func deletesNotFound(metrics, counter string) map[string]float64 {
+// countRequests sums the samples of a counter of requests, by resource.
+func countRequests(metrics, counter, verb, code string) map[string]float64 {
 	counts := map[string]float64{}
 	for _, line := range strings.Split(metrics, "\n") {
 		series, value, _ := strings.Cut(line, "} ")
@@ -87,7 +100,7 @@ func deletesNotFound(metrics, counter string) map[string]float64 {
 			labels[label[1]] = label[2]
 		}
 		count, err := strconv.ParseFloat(value, 64)
-		if err == nil && labels["verb"] == "DELETE" && labels["code"] == "404" {
+		if err == nil && labels["verb"] == verb && labels["code"] == code {
 			counts[strings.TrimSuffix(labels["resource"]+"."+labels["group"], ".")] += count
 		}
 	}

@@ -120,13 +120,18 @@ func (s settings) runs(controller string) bool {
 }
 
 func (s settings) covers(namespace string) bool {
-	for _, pattern := range s.namespaces {
+	return len(s.namespaces) == 0 || matchesAny(s.namespaces, namespace)
+}
+
+// matchesAny tells whether a namespace is among names, each of which can end with "*".
+func matchesAny(patterns []string, namespace string) bool {
+	for _, pattern := range patterns {
 		prefix, isPrefix := strings.CutSuffix(pattern, "*")
 		if namespace == pattern || isPrefix && namespace != "" && strings.HasPrefix(namespace, prefix) {
 			return true
 		}
 	}
-	return len(s.namespaces) == 0
+	return false
 }
 
 // flagValues returns the values of each flag by its name without hyphens. gc-daemon has no positional arguments, so an

@@ -102,3 +102,25 @@ func TestObjectThatComesBackIsNamed(t *testing.T) {
 	w.configMap("of-earlier-test")
 	w.expectMessages("comes-back", func(t gctest.TB) { mark.Within(brief).AssertCollectedWith(t, owner) })
 }
+
+func TestNotFoundOfAPassingTestIsForgotten(t *testing.T) {
+	w := newWorld(t, gctest.Start(t, freshServer(t).Config), "forgotten")
+	t.Run("passing", func(t *testing.T) {
+		w.gc.LogOnFailure(t)
+		owner := w.configMap("first")
+		dependent := w.configMap("gone", w.referenceTo(owner))
+		w.remove(owner)
+		w.waitForLog("deleted configmaps forgotten/gone", 1)
+		if err := w.c.Delete(t.Context(), dependent); err == nil {
+			t.Error("the dependent still exists")
+		}
+	})
+	failed := &failedTest{TB: t}
+	w.gc.LogOnFailure(failed)
+	w.cascade()
+
+	failed.cleanup()
+	if !strings.Contains(failed.log, "made these changes") || strings.Contains(failed.log, "NotFound") {
+		t.Errorf("got:\n%s", failed.log)
+	}
+}
