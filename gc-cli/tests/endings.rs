@@ -133,7 +133,12 @@ fn x1_why_says_what_the_trash_keeps() {
 
 #[test]
 fn x10_volume_returns_to_the_claim_that_has_outlived_it() {
-    let site = Site::new("disk shop/data Retain");
+    return_to_lost_claim("Retain");
+    return_to_lost_claim("Delete");
+}
+
+fn return_to_lost_claim(policy: &str) {
+    let site = Site::new(&format!("disk shop/data {policy}"));
     site.front.with(|server| {
         let status = "/api/v1/namespaces/shop/persistentvolumeclaims/data/status";
         patch(server, status, &json!({"status": {"phase": "Lost"}}));
@@ -152,6 +157,7 @@ fn x10_volume_returns_to_the_claim_that_has_outlived_it() {
     let output = site.run("undo pv/disk-data --yes --save DIR");
     let claim = site.front.with(|server| server.object(crate::storage::CLAIMS, "shop", "data")).unwrap();
     assert_eq!(created.lock().unwrap()["spec"]["claimRef"]["uid"], claim["metadata"]["uid"], "{output}");
+    assert_eq!(site.volumes(), "disk-data Retain Bound", "{output}");
 }
 
 #[test]
@@ -202,4 +208,21 @@ fn x10_steps_for_a_blocked_ceph_cluster_keep_its_status() {
     assert!(steps.contains("--include-status"), "{output}");
     let output = site.run("release cephcluster/main --finalizer cephcluster.ceph.rook.io --dry-run");
     assert!(output.contains("daemons that it still owns"), "{output}");
+}
+
+#[test]
+fn x10_workload_returns_with_the_claims_that_its_namespace_has_deleted() {
+    let site = Site::new(
+        "disk shop/data Delete
+        disk shop/unrelated Delete
+        uses pod/db @shop data
+        stopped namespace-controller
+        delete namespace/shop
+        delete pod/db @shop
+        delete persistentvolumeclaim/data @shop
+        delete persistentvolumeclaim/unrelated @shop",
+    );
+    let output = site.run("undo pod/db --dry-run --save DIR");
+    let (_, plan) = output.split_once("Create ").expect(&output);
+    assert!(plan.contains("PersistentVolumeClaim   -n shop   data\n"), "{output}");
 }

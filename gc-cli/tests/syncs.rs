@@ -219,3 +219,19 @@ fn finish_waits_for_a_self_heal_that_the_accident_has_ended() {
     site.run("undo --finish -n shop --yes");
     assert_eq!(site.volumes(), "disk-data Delete Bound");
 }
+
+#[test]
+fn finish_waits_for_a_prune_that_argo_cd_has_announced() {
+    let site = argo("Succeeded");
+    site.apply("delete pod/db @shop");
+    site.run("restore -f DIR --yes");
+    let entry = json!({"kind": "PersistentVolumeClaim", "namespace": "shop", "name": "data", "requiresPruning": true});
+    set_status(&site, &json!({"resources": [entry]}));
+    for (prunes, state) in [(true, "disk-data Retain Bound"), (false, "disk-data Delete Bound")] {
+        let policy = json!({"spec": {"syncPolicy": {"automated": {"prune": prunes}}}});
+        site.front.with(|server| patch(server, APPLICATION, &policy));
+        let output = site.run("undo --finish -n shop --yes");
+        assert_eq!(output.contains("about to prune"), prunes, "{output}");
+        assert_eq!(site.volumes(), state);
+    }
+}

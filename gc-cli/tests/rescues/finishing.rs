@@ -39,6 +39,10 @@ impl User {
             });
         }
         self.shell.with(|world, server| {
+            // The user has ended the rescue although a disk is missing, so the next deletion is an ordinary one.
+            if world.check.accepted_doubts.iter().any(|disk| !world.has_disk(disk)) {
+                world.give_up_finished_rows(server);
+            }
             for disk in [LAST_COPY, FOREIGN] {
                 world.destroy(server, disk);
                 CONTENT.remove(server, &snapshot_of(disk));
@@ -140,6 +144,17 @@ impl World {
             }
             if CONTENT.list(server).iter().any(|it| it["spec"]["source"]["volumeHandle"] == disk) {
                 self.check.violations.push(format!("LeftSnapshot: of {disk}"));
+            }
+        }
+    }
+
+    /// The rows of the disks that have their policy back need no other copy.
+    fn give_up_finished_rows(&mut self, server: &ApiServer) {
+        for volume in
+            VOLUME.list(server).iter().filter(|it| it["spec"]["persistentVolumeReclaimPolicy"] == "Delete")
+        {
+            if let Some(rows) = self.disks.get(volume.name()) {
+                self.check.protected = &self.check.protected - rows;
             }
         }
     }

@@ -9,7 +9,7 @@ use super::coverage::Situation;
 use super::user::User;
 
 /// The end of a step that the user does not want, because it destroys data or gives it up.
-const UNWANTED: [&str; 3] = ["this destroys it:", "with an empty disk:", "name it:"];
+const UNWANTED: [&str; 3] = ["this destroys it:", "without that data:", "name it:"];
 
 impl User {
     /// Runs `first`, and the steps that it prints. Each restore prints the steps that are left. Returns the number of

@@ -61,6 +61,22 @@ pub fn authors_of(object: &Value) -> impl Iterator<Item = &str> {
     entries.map(|entry| entry.text("manager")).filter(|name| !name.starts_with("kubectl-gc"))
 }
 
+/// Whether a whole Application has noticed that Git lacks `object`, and is going to delete it by itself.
+pub fn is_about_to_prune(application: &Value, object: &Value) -> bool {
+    let automated = application.at("spec.syncPolicy.automated");
+    let is_exempt =
+        object.annotation("argocd.argoproj.io/sync-options").is_some_and(|it| it.contains("Prune=false"));
+    let is_entry = |entry: &Value| {
+        reference(entry.text("group"), entry.text("kind"), entry.text("namespace"), entry.text("name"))
+            == object.reference()
+    };
+    let mut entries = application.items("status.resources").iter();
+    automated["prune"] == true
+        && automated["enabled"] != false
+        && !is_exempt
+        && entries.any(|entry| entry["requiresPruning"] == true && is_entry(entry))
+}
+
 /// How some syncs are paused.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use gc_api::claims_of;
+
 use crate::findings::{Findings, Gap};
 use crate::history::History;
 use crate::links::Links;
@@ -33,6 +35,8 @@ pub(crate) struct Surroundings {
     pub(crate) volumes: Records,
     /// Sentences about what the trash may lack.
     pub(crate) omissions: BTreeSet<String>,
+    /// The deleted namespaces that have taken a root along.
+    emptied: BTreeSet<String>,
     /// The part of the trash that was read.
     scope: Scope,
     stage: Stage,
@@ -41,15 +45,27 @@ pub(crate) struct Surroundings {
 impl Surroundings {
     pub(crate) fn new(mut roots: Vec<Record>, history: &History) -> Surroundings {
         // A namespace is emptied in any order, so dependents can go before their owner.
+        let mut emptied = BTreeSet::new();
         for root in &mut roots {
-            root.intact_at = history.before_namespace_of(root).or(root.intact_at);
+            if let Some(version) = history.before_namespace_of(root) {
+                root.intact_at = Some(version);
+                emptied.insert(root.id.namespace.clone());
+            }
         }
         let mut scope = Scope::of_namespaces(BTreeSet::new());
         let start_s = roots.iter().map(|root| history.period(root).earliest_s).min();
         scope.from_s = start_s.unwrap_or(0) - GAP_MARGIN_S;
         let found = Findings::default();
         let stage = if history.has_trash { Stage::Waiting } else { Stage::Server };
-        Surroundings { roots, found, volumes: Records::new(), omissions: BTreeSet::new(), scope, stage }
+        Surroundings {
+            roots,
+            found,
+            volumes: Records::new(),
+            omissions: BTreeSet::new(),
+            emptied,
+            scope,
+            stage,
+        }
     }
 
     /// The roots and their followers.
@@ -112,7 +128,9 @@ impl Surroundings {
             Stage::Waiting | Stage::Trash => self.add_trashed(answer.found.records),
             Stage::Server => {
                 self.found = answer.found;
-                self.stage = Stage::Coverage;
+                let claims = self.claims_of_pods();
+                self.stage = if claims.is_empty() { Stage::Coverage } else { Stage::Server };
+                self.roots.extend(claims);
             }
             Stage::Coverage | Stage::Done => {
                 if self.roots.iter().all(|root| root.trashed_s.is_some()) {
@@ -121,6 +139,29 @@ impl Surroundings {
                 self.stage = Stage::Done;
             }
         }
+    }
+
+    /// The claims that a namespace has taken along with the pods among the members. No owner leads to those of a
+    /// StatefulSet, and without them it would start on empty disks.
+    fn claims_of_pods(&self) -> Vec<Record> {
+        let members = self.members();
+        let mut mounted = BTreeSet::new();
+        for pod in members.iter().filter(|it| it.is_core("Pod") && self.emptied.contains(&it.id.namespace)) {
+            let object = pod.object().unwrap_or_default();
+            mounted.extend(claims_of(&object).into_iter().map(|used| [pod.id.namespace.clone(), used.claim]));
+        }
+        let start = self.start();
+        let claims = self.found.records.values().filter(|record| {
+            record.is_core("PersistentVolumeClaim")
+                && start < record.deleted_by
+                && mounted.contains(&[record.id.namespace.clone(), record.id.name.clone()])
+                && members.iter().all(|member| member.id != record.id)
+        });
+        let mut claims = Vec::from_iter(claims.cloned());
+        for claim in &mut claims {
+            claim.intact_at = start;
+        }
+        claims
     }
 
     fn add_trashed(&mut self, trashed: Records) {

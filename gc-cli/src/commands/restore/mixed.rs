@@ -63,7 +63,7 @@ pub(super) fn advise_last_copies(restore: &Restore, arguments: &Arguments, out: 
     // Naming a part of such an application would also take the risk of mixed disks, which has its own words.
     if restore.mixed().next().is_none() {
         let named = Vec::from_iter(held.into_iter().filter(|key| restore.is_in_files(key)));
-        out.todo("Or, to start with an empty disk:", arguments.command_with(&selection(&named)));
+        out.todo("Or, to start without that data:", arguments.command_with(&selection(&named)));
     }
     true
 }

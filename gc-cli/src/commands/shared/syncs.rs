@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use gc_api::{ObjectExt, Reference};
 use gc_client::{Error, ListQuery};
-use gc_deployers::sync::{Pausing, Switch, authors_of, deployers_of, pausing};
+use gc_deployers::sync::{Pausing, Switch, authors_of, deployers_of, is_about_to_prune, pausing};
 use gc_print::Command;
 use gc_restore::Key;
 use serde_json::{Value, json};
@@ -16,6 +16,8 @@ use crate::output::style::Style;
 
 /// The syncs as they are now.
 pub(crate) struct Syncs {
+    /// The whole syncs.
+    objects: Vec<Value>,
     switches: Vec<Switch>,
     /// The syncs and programs for which no command is known.
     others: BTreeSet<String>,
@@ -62,7 +64,7 @@ impl Syncs {
         let definition =
             syncs.iter().any(|sync| sync.kind() == "Application").then(|| read_definition(cluster));
         let Pausing { switches, unpausable, .. } = pausing(&syncs, definition.flatten().as_ref());
-        Syncs { switches, others, unpausable, has_failed_read }
+        Syncs { objects: syncs, switches, others, unpausable, has_failed_read }
     }
 
     /// Lets each Application count as paused whose self-heal has been off since `time_s` or longer.
@@ -72,6 +74,11 @@ impl Syncs {
                 *switch = restart;
             }
         }
+    }
+
+    /// Whether one is about to delete this whole object.
+    pub(crate) fn is_about_to_prune(&self, object: &Value) -> bool {
+        self.objects.iter().any(|sync| is_about_to_prune(sync, object))
     }
 
     /// Whether one has the pause of a printed command.

@@ -8,8 +8,8 @@ use serde_json::Value;
 use crate::disks::findings::{DiskFinding, Loss, Reuse};
 use crate::key::{Key, VOLUME};
 use crate::live::claim_state::belongs_to_earlier_claim;
-use crate::live::cluster::Seen;
-use crate::live::kept_volumes::is_precaution;
+use crate::live::cluster::{Live, Seen};
+use crate::live::kept_volumes::{bound_claim, is_precaution};
 use crate::live::skip::has_uncertain_disk;
 use crate::object::set;
 use crate::saved::archive::{Archive, Item};
@@ -106,13 +106,28 @@ pub(crate) fn unverified_disk(archive: &Archive, item: &Item) -> Option<DiskFind
 pub(crate) fn retain_named_volumes(archive: &mut Archive) {
     let named = archive.items.iter_mut().filter(|item| archive.named.contains(&item.key));
     for item in named.filter(|item| has_uncertain_disk(item)) {
-        for (key, value) in rescue::retain(&item.object).annotations().filter(|(_, value)| value.is_string())
-        {
-            set(&mut item.object, &["metadata", "annotations", key], value.clone());
-        }
+        retain_saved(&mut item.object);
         set(&mut item.object, &["metadata", "annotations", keys::PRECAUTION], "true");
         // This one stays on the volume, so that later runs have the doubt too.
         set(&mut item.object, &["metadata", "annotations", keys::RETAINED_LATE], keys::CREATED_AGAIN);
-        set(&mut item.object, &["spec", "persistentVolumeReclaimPolicy"], Reclaim::Retain.as_str());
     }
+}
+
+/// A volume whose claim has outlived it was never released, so nothing has destroyed its disk. It returns for a rescue.
+pub(crate) fn retain_volumes_of_lost_claims(archive: &mut Archive, live: &Live) {
+    for item in archive.items.iter_mut().filter(|item| item.key.kind() == VOLUME) {
+        let is_outlived =
+            matches!(live.get(&item.key), Seen::Absent) && bound_claim(live, &item.object).is_some();
+        if is_outlived && Volume::new(&item.object).policy.destroys_data() {
+            retain_saved(&mut item.object);
+        }
+    }
+}
+
+/// Gives a saved volume the policy and the marks of a rescue.
+fn retain_saved(volume: &mut Value) {
+    for (key, value) in rescue::retain(volume).annotations().filter(|(_, value)| value.is_string()) {
+        set(volume, &["metadata", "annotations", key], value.clone());
+    }
+    set(volume, &["spec", "persistentVolumeReclaimPolicy"], Reclaim::Retain.as_str());
 }

@@ -15,6 +15,7 @@ use crate::decide::hold::{self, Hold};
 use crate::decide::replace::{Newcomer, newcomer};
 use crate::decide::status::{self, Status};
 use crate::decide::{Action, handover, moved_on, stale_status};
+use crate::disks::binding::retain_volumes_of_lost_claims;
 use crate::disks::earlier_volumes::{self, Found};
 use crate::disks::findings::DiskFinding;
 use crate::disks::snapshots::has_other_source;
@@ -151,6 +152,7 @@ impl Restore {
     /// with all PersistentVolumes, when nothing is [unread](Restore::unread). Afterwards there can be more to read.
     #[doc(hidden)]
     pub fn match_volumes(&mut self, volumes: Result<&[Value], &RequestError>) {
+        retain_volumes_of_lost_claims(&mut self.archive, &self.live);
         self.respect_other_sources();
         self.spare_running_applications();
         let stale = self.hold_stale_statuses(volumes.unwrap_or_default());

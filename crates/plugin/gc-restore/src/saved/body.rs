@@ -43,7 +43,8 @@ const BINDING_ANNOTATIONS: [&str; 5] = [
 ];
 
 /// Each stands for work on the old object, so its controller would never remove it from a new one.
-const FINALIZERS_OF_PAST_WORK: [&str; 3] = [
+const FINALIZERS_OF_PAST_WORK: [&str; 4] = [
+    "argocd.argoproj.io/hook-finalizer",
     "customresourcecleanup.apiextensions.k8s.io",
     "batch.kubernetes.io/job-tracking",
     "snapshot.storage.kubernetes.io/pvc-as-source-protection",

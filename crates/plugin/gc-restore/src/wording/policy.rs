@@ -105,6 +105,9 @@ impl Obstacle {
             Obstacle::SyncPaused => {
                 "a sync of its namespace is paused or has stalled, and can delete the claim when it resumes"
             }
+            Obstacle::SyncPrunes => {
+                "Argo CD is about to prune a claim or workload of its namespace; put that back into Git"
+            }
             Obstacle::GoingBack => "a restore --from-snapshots has begun to go back to its snapshot",
         }
     }

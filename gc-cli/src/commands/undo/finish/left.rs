@@ -8,7 +8,7 @@ use gc_restore::finish::{Disk, Facts, MayDestroy, Verdict};
 use serde_json::Value;
 
 use super::print::{ONLY_COPY, claims, identify, snapshots_of};
-use crate::commands::shared::syncs::Syncs;
+use super::read::Deployed;
 use crate::commands::shared::volumes::{finish_command, restore_command};
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
@@ -107,8 +107,8 @@ pub(super) fn snapshots(facts: &Facts, finished: &[Disk], may_destroy: MayDestro
     }
 }
 
-pub(super) fn paused_syncs(syncs: BTreeMap<String, Syncs>, out: &mut Report<'_>) {
-    for mut syncs in syncs.into_values() {
+pub(super) fn paused_syncs(deployed: BTreeMap<String, Deployed>, out: &mut Report<'_>) {
+    for Deployed { mut syncs, .. } in deployed.into_values() {
         syncs.keep_paused();
         if let Some(resume) = syncs.resume() {
             out.conclude(resume);

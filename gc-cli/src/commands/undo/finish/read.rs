@@ -51,21 +51,34 @@ pub(super) fn facts(cluster: &Cluster, scope: &Scope) -> Result<Facts, Error> {
     facts.snapshots.extend(safe_point::list(cluster, "volumesnapshotcontents", "")?);
     let disks = scope.disks(&facts);
     read_claims(cluster, &mut facts, &Vec::from_iter(&disks))?;
-    for (namespace, _) in paused_syncs(cluster, scope, &facts)? {
-        facts.paused_namespaces.insert(namespace);
+    for (namespace, Deployed { syncs, objects }) in deployed(cluster, scope, &facts)? {
+        if syncs.is_paused() || syncs.has_failed_read {
+            facts.paused_namespaces.insert(namespace.clone());
+        }
+        if objects.iter().any(|object| syncs.is_about_to_prune(object)) {
+            facts.pruning_namespaces.insert(namespace);
+        }
     }
     Ok(facts)
 }
 
-/// The syncs that have the plugin's pause, or that have stalled in the accident, by the namespace of a rescue that they deploy to.
-pub(super) fn paused_syncs(
+/// What syncs have deployed to the namespace of a rescue.
+pub(super) struct Deployed {
+    /// One that has stalled in the accident counts as paused.
+    pub(super) syncs: Syncs,
+    /// The claims and snapshots there, and what can take them along.
+    objects: Vec<Value>,
+}
+
+/// By namespace.
+pub(super) fn deployed(
     cluster: &Cluster,
     scope: &Scope,
     facts: &Facts,
-) -> Result<BTreeMap<String, Syncs>, Error> {
-    let mut paused = BTreeMap::new();
+) -> Result<BTreeMap<String, Deployed>, Error> {
+    let mut deployed = BTreeMap::new();
     if !cluster.discovery.resources.iter().any(|resource| is_sync(&resource.group, &resource.kind)) {
-        return Ok(paused);
+        return Ok(deployed);
     }
     let mut namespaces: BTreeSet<String> =
         scope.disks(facts).into_iter().map(|disk| disk.namespace).collect();
@@ -76,26 +89,26 @@ pub(super) fn paused_syncs(
     marked.extend(facts.claims.iter().chain(&facts.pods).chain(&facts.snapshots).cloned());
     marked.retain(|object| namespaces.contains(object.namespace()));
     let mut seen = BTreeSet::new();
-    let mut deployers: BTreeMap<String, BTreeSet<Reference>> = BTreeMap::new();
+    let mut by_namespace: BTreeMap<String, Vec<Value>> = BTreeMap::new();
     while let Some(object) = marked.pop() {
-        deployers.entry(object.namespace().into()).or_default().extend(deployers_of(&object));
-        let Some(controller) = object.controller().filter(|_| has_storage(&object)) else { continue };
-        if seen.insert(controller.text("uid").to_owned()) {
+        if let Some(controller) = object.controller().filter(|_| has_storage(&object))
+            && seen.insert(controller.text("uid").to_owned())
+        {
             marked.extend(read_whole_owner(cluster, controller, object.namespace())?);
         }
+        by_namespace.entry(object.namespace().into()).or_default().push(object);
     }
-    for (namespace, named) in deployers {
+    for (namespace, objects) in by_namespace {
+        let named = objects.iter().flat_map(deployers_of).collect();
         let mut syncs = Syncs::read(cluster, &named, &BTreeSet::new());
         // A sync that has failed since the claims returned has another cause than the accident.
         let claims = facts.claims.iter().filter(|claim| claim.namespace() == namespace);
         if let Some(returned_s) = claims.filter_map(Value::created_s).max() {
             syncs.include_stalled(returned_s);
         }
-        if syncs.is_paused() || syncs.has_failed_read {
-            paused.insert(namespace, syncs);
-        }
+        deployed.insert(namespace, Deployed { syncs, objects });
     }
-    Ok(paused)
+    Ok(deployed)
 }
 
 fn has_storage(object: &Value) -> bool {

@@ -35,6 +35,8 @@ pub struct Facts {
     pub staying_namespaces: BTreeSet<String>,
     /// The namespaces with an application whose sync has the plugin's pause, or may have.
     pub paused_namespaces: BTreeSet<String>,
+    /// The namespaces in which a sync is about to prune a claim, a snapshot or a workload that can own one.
+    pub pruning_namespaces: BTreeSet<String>,
 }
 
 /// What a rescue has left of one disk.
@@ -125,6 +127,7 @@ impl Facts {
             }
             // If Git still lacks the claim, the resumed sync deletes it.
             ClaimState::Stays if self.paused_namespaces.contains(&disk.namespace) => Obstacle::SyncPaused,
+            ClaimState::Stays if self.pruning_namespaces.contains(&disk.namespace) => Obstacle::SyncPrunes,
             // The next step deletes the claim, and some storage systems destroy the snapshots with their disk.
             ClaimState::Stays if self.is_going_back(disk) => Obstacle::GoingBack,
             ClaimState::Stays => return None,

@@ -17,6 +17,7 @@ pub(crate) enum Obstacle {
     OperatorCleansUp,
     GoingBack,
     SyncPaused,
+    SyncPrunes,
 }
 
 /// Whether the rescue of a disk can end. Each text is a clause that says why not.
@@ -40,6 +41,7 @@ impl Obstacle {
             | Obstacle::Protected
             | Obstacle::MadeAvailable
             | Obstacle::SyncPaused
+            | Obstacle::SyncPrunes
             | Obstacle::SharedStorage => Verdict::Open(self.clause()),
             Obstacle::OnlySnapshot | Obstacle::Replaced | Obstacle::Unclaimed => {
                 Verdict::LastCopy(self.clause())

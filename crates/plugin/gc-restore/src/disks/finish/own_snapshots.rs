@@ -141,6 +141,11 @@ impl Facts {
         if self.paused_namespaces.contains(content.namespace) {
             return OwnSnapshotStep::Open("a sync of its namespace is paused or has stalled");
         }
+        if self.pruning_namespaces.contains(content.namespace) {
+            return OwnSnapshotStep::Open(
+                "Argo CD is about to prune an object of its namespace; put that back into Git",
+            );
+        }
         if let Some(exposed) = former.iter().find(|it| it.view().deletes_copy()) {
             return OwnSnapshotStep::Patch {
                 content: exposed.object.clone(),
