@@ -23,22 +23,8 @@ pub(super) fn disk(finding: &DiskFinding, options: &Options) -> Remark {
             Remark::warning(Reason::VolumeUnknown, format!("you may not read {volume}; {effect}"))
                 .in_short(format!("you may not read the volume; {effect}"))
         }
-        DiskFinding::Terminating { volume, is_retained: false } => {
-            let message = format!(
-                "{volume} is terminating, and cannot be bound; retain it, which lets the object go without its disk, \
-                 and add the output to the files of this command"
-            );
-            let command = retain_command(volume).select_cluster().words(["-o", "yaml"]);
-            Remark::warning(Reason::VolumeTerminating, message).with_command(command, options)
-        }
-        DiskFinding::Terminating { volume, is_retained: true } => {
-            let message = format!(
-                "{volume} is terminating, and only this object names the disk; save it at once, and add that file to \
-                 this command"
-            );
-            let command = Command::kubectl("get").object(&volume.reference()).words(["-o", "yaml"]);
-            Remark::warning(Reason::VolumeTerminating, message).with_command(command, options)
-        }
+        DiskFinding::Terminating { volume, is_retained: false } => terminating(volume, options),
+        DiskFinding::Terminating { volume, is_retained: true } => terminating_and_retained(volume, options),
         DiskFinding::Detached { used, saved, fate, may_share_storage } => {
             detached(used, &saved_data(saved, expiry(*fate, options), *may_share_storage))
         }
@@ -118,6 +104,24 @@ pub(super) fn disk(finding: &DiskFinding, options: &Options) -> Remark {
         }
         DiskFinding::Search(finding) => search(finding, options),
     }
+}
+
+fn terminating(volume: &Key, options: &Options) -> Remark {
+    let message = format!(
+        "{volume} is terminating, and cannot be bound; retain it, which lets the object go without its disk, and add \
+         the output to the files of this command"
+    );
+    let command = retain_command(volume).select_cluster().words(["-o", "yaml"]);
+    Remark::warning(Reason::VolumeTerminating, message).with_command(command, options)
+}
+
+fn terminating_and_retained(volume: &Key, options: &Options) -> Remark {
+    let message = format!(
+        "{volume} is terminating, and only this object names the disk; save it at once, and add that file to this \
+         command"
+    );
+    let command = Command::kubectl("get").object(&volume.reference()).words(["-o", "yaml"]);
+    Remark::warning(Reason::VolumeTerminating, message).with_command(command, options)
 }
 
 pub(super) fn describe_remains(Remains { disk, was_retained_late }: &Remains) -> String {
