@@ -6,18 +6,10 @@ use std::fs;
 use crate::imports::{Import, Library};
 use crate::product_lines::product_lines;
 use crate::quoted;
-use crate::tree::{Crate, crate_of, crates, read, root, rust_files};
+use crate::tables::{table, table_of};
+use crate::tree::{Crate, crate_of, crates, crates_of_daemon, read, root, rust_files};
 
-/// The cells of each row of the first table after this heading of ARCHITECTURE.md.
-fn table(heading: &str) -> Vec<Vec<String>> {
-    let page = read("ARCHITECTURE.md");
-    let (_, section) = page.split_once(&format!("\n## {heading}\n")).expect(heading);
-    let lines = section.lines().skip_while(|line| !line.starts_with("|---")).skip(1);
-    let rows = lines.take_while(|line| line.starts_with('|'));
-    rows.map(|row| row.trim_matches('|').split('|').map(|cell| cell.trim().to_owned()).collect()).collect()
-}
-
-fn library(folder: &str) -> Library {
+pub fn library(folder: &str) -> Library {
     Library::read(&root().join(folder).join("src/lib.rs"))
 }
 
@@ -116,12 +108,31 @@ fn is_report(import: &Import) -> bool {
 }
 
 #[test]
-fn no_decision_depends_on_a_report() {
+fn no_decision_of_gc_daemon_depends_on_a_report() {
     let core = library("gc-core");
     let users = core.imports().filter(|(.., imports)| imports.iter().any(is_report));
     let folders: BTreeSet<String> =
         users.map(|(module, ..)| module.first().cloned().unwrap_or_default()).collect();
     assert_eq!(folders, BTreeSet::from(["report".to_owned()]));
+
+    for package in crates().into_iter().filter(|package| package.folder.starts_with("crates/decide/")) {
+        for (_, file, imports) in library(&package.folder).imports() {
+            for import in imports {
+                let Import::External(path) = &import else { continue };
+                let is_through_core = ["gc_core::explain", "gc_core::journal", "gc_core::recording"]
+                    .iter()
+                    .any(|report| path.join("::").starts_with(report));
+                assert!(!is_report(&import) && !is_through_core, "{} uses {import:?}", file.display());
+            }
+        }
+    }
+}
+
+#[test]
+fn gc_daemon_links_no_crate_of_the_plugin() {
+    for package in crates_of_daemon() {
+        assert!(!package.folder.starts_with("crates/plugin/"), "gc-daemon depends on {}", package.name);
+    }
 }
 
 /// Whether an item of another crate schedules work or reports it. The sender of a request may name how the request has
@@ -186,7 +197,7 @@ fn pure_crates_do_no_io() {
 
 #[test]
 fn audited_plans_are_pure_and_mutated() {
-    let (rows, mutated) = (table("Auditing one write of the plugin"), read("xtask/src/mutants.rs"));
+    let (rows, mutated) = (table_of("gc-cli/README.md", "Auditing one write"), read("xtask/src/mutants.rs"));
     for file in rows.iter().flat_map(|row| quoted(&row[0])) {
         let package = crate_of(file);
         let is_checked = package.is_pure() && mutated.contains(&format!("\"{}\"", package.folder));

@@ -2,10 +2,12 @@
 //! that the documentation matches the code.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
 
+mod audit;
 mod imports;
 mod layers;
 mod product_lines;
 mod readmes;
+mod tables;
 mod tree;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -111,3 +111,17 @@ pub fn crate_of(file: &str) -> Crate {
     let around = crates().into_iter().filter(|package| Path::new(file).starts_with(&package.folder));
     around.max_by_key(|package| package.folder.len()).expect(file)
 }
+
+/// gc-daemon, and the crates of this repository that it links.
+pub fn crates_of_daemon() -> Vec<Crate> {
+    let all = crates();
+    let mut linked = BTreeSet::new();
+    let mut unvisited = vec!["gc-daemon".to_owned()];
+    while let Some(name) = unvisited.pop() {
+        let package = all.iter().find(|package| package.name == name).expect(&name);
+        if linked.insert(name) {
+            unvisited.extend(package.own_dependencies());
+        }
+    }
+    all.into_iter().filter(|package| linked.contains(&package.name)).collect()
+}

@@ -16,6 +16,11 @@ pub(super) fn extra() -> Vec<Step> {
     let doctests = "cargo test --doc --locked --offline --target-dir target";
     let steps = [
         Step::new("doc", &["RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --locked"]),
+        // The step `test` checks the same figures, but does not print them.
+        Step::new(
+            "audit",
+            &["cargo test --package gc-tests --test architecture --locked size_of_an_audit -- --nocapture"],
+        ),
         Step::new("compat-all", &[".ci/compat"]),
         // This also builds the unpacked packages, which shows that they need no other file of this repository.
         Step::new(

@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use gc_client::{Client, Writer};
+use gc_client::{Client, NamespaceFilter, Writer};
 use gc_core::recording::{ControllerInput, Entry};
 use gc_core::{Reply, Request, Step};
 use gc_queue::{Guard, Queue};
@@ -62,13 +62,22 @@ impl Context {
 
     /// Whether the request goes to the API server. The writes of a dry run do not.
     pub(crate) fn reaches_server(&self, request: &Request) -> bool {
-        matches!(request, Request::Read(_)) || self.writer.is_some()
+        matches!(request, Request::Read(_)) || !self.is_dry_run()
+    }
+
+    pub(crate) fn is_dry_run(&self) -> bool {
+        self.writer.is_none()
+    }
+
+    /// The value of `--namespaces`. A dry run has none.
+    pub(crate) fn namespace_filter(&self) -> Option<&NamespaceFilter> {
+        self.writer.as_ref().map(Writer::namespaces)
     }
 
     /// Whether `--namespaces` allows changes in this namespace, which is empty for cluster-scoped objects. Controllers
     /// ask this to skip work. The writer enforces it.
     pub(crate) fn may_change_in(&self, namespace: &str) -> bool {
-        self.writer.as_ref().is_none_or(|writer| writer.namespaces().has_namespace(namespace))
+        self.namespace_filter().is_none_or(|filter| filter.has_namespace(namespace))
     }
 
     /// Calls `input` to copy the input of a decision, but only with `--record`. Pass the result to [`Context::record`].

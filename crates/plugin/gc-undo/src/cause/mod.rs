@@ -7,6 +7,8 @@ use gc_api::json::Json;
 use gc_api::{ObjectExt, ObjectId};
 use serde_json::Value;
 
+pub use gc_journal::{Owner, OwnerState};
+
 pub use self::clues::{Clues, JournalClues};
 
 /// Why an object was deleted. `Display` says it in whole sentences.
@@ -45,31 +47,6 @@ pub enum Trigger {
     Request,
     /// Its last state is unknown, or this owner cannot be read.
     Unknown(Option<ObjectId>),
-}
-
-/// An owner reference, and what it leads to.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Owner {
-    /// The owner as the reference names it, with the namespace of the dependent.
-    pub id: ObjectId,
-    /// What is known of it.
-    pub state: OwnerState,
-}
-
-/// What an owner reference leads to.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum OwnerState {
-    /// The owner has outlived its dependent.
-    Exists,
-    /// No object has its name.
-    Missing,
-    /// The object with its name has another UID.
-    Replaced,
-    /// The owner is in another namespace. The name of that is empty if it is unknown.
-    Elsewhere(String),
-    /// It was not read, cannot be read, or may have taken its dependent along.
-    Unknown,
 }
 
 impl Cause {

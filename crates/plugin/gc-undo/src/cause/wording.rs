@@ -2,9 +2,7 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use gc_api::ObjectId;
-
-use super::{Cause, Leader, Owner, OwnerState, Trigger};
+use super::{Cause, Leader, Owner, Trigger};
 
 impl Display for Cause {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
@@ -25,7 +23,7 @@ impl Display for Cause {
         let probably = if self.is_inferred { "probably " } else { "" };
         match &self.trigger {
             Trigger::LostOwners(owners) => {
-                let reasons = Vec::from_iter(owners.iter().map(why_lost)).join(", and ");
+                let reasons = Vec::from_iter(owners.iter().map(Owner::why_lost)).join(", and ");
                 write!(f, "The garbage collector has {probably}deleted {first}, because {reasons}.")
             }
             Trigger::Expired => {
@@ -44,31 +42,9 @@ impl Display for Cause {
             Trigger::Unknown(Some(owner)) => write!(
                 f,
                 "Whether the garbage collector has deleted {first} is unknown, as is the state of its owner {}.",
-                name(owner)
+                owner.shown(&owner.namespace)
             ),
             Trigger::Unknown(None) => write!(f, "Why {first} was deleted is unknown."),
         }
     }
-}
-
-/// The state is that of now, which can differ from that at the deletion.
-fn why_lost(Owner { id, state }: &Owner) -> String {
-    let owner = name(id);
-    match state {
-        OwnerState::Replaced => format!("its owner {owner} was not found; the present one has another UID"),
-        OwnerState::Elsewhere(namespace) if namespace.is_empty() => {
-            format!("its owner {owner} is in another namespace, and so counts as deleted")
-        }
-        OwnerState::Elsewhere(namespace) => {
-            format!("its owner {owner} is in another namespace ({namespace}), and so counts as deleted")
-        }
-        OwnerState::Missing | OwnerState::Exists | OwnerState::Unknown => {
-            format!("its owner {owner} was not found")
-        }
-    }
-}
-
-/// An owner reference has no namespace.
-fn name(owner: &ObjectId) -> String {
-    owner.shown(&owner.namespace)
 }

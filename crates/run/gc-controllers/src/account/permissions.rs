@@ -87,9 +87,9 @@ impl Needs<'_> {
         let mut ignored = context.settings.ignored_resources.iter();
         let ignores_pods = ignored.any(|(group, resource)| group.is_empty() && resource == "pods");
         Needs {
-            is_dry_run: context.writer.is_none(),
+            is_dry_run: context.is_dry_run(),
             collects_pods: context.settings.collects_garbage && !ignores_pods,
-            namespaces: context.writer.as_ref().and_then(|writer| writer.namespaces().patterns()),
+            namespaces: context.namespace_filter().and_then(|filter| filter.patterns()),
         }
     }
 

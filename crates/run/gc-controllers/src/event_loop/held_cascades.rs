@@ -60,7 +60,7 @@ impl Loop<'_> {
     pub(super) fn report_held_cascades(&self, held: Vec<HeldWithData>) {
         let lease = self.election.map(|election| &election.lease);
         for hold in held {
-            if self.context.writer.is_none() {
+            if self.context.is_dry_run() {
                 self.report_in_dry_run(hold);
                 continue;
             }

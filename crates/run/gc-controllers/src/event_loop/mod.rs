@@ -252,9 +252,9 @@ impl Loop<'_> {
 
     /// Tells the journal whether this instance is the cluster's garbage collector, and the log whether it is a standby.
     fn report_role(&self) {
-        let Context { journal, metrics, writer, settings, .. } = self.context;
+        let Context { journal, metrics, settings, .. } = self.context;
         metrics.observed.set_standby(!self.is_leader);
-        journal.set_collecting(self.is_leader && writer.is_some() && settings.collects_garbage);
+        journal.set_collecting(self.is_leader && !self.context.is_dry_run() && settings.collects_garbage);
     }
 
     fn report_leader(&self) {

@@ -71,6 +71,6 @@ impl RetentionController {
     }
 
     fn needs_policy(&self) -> bool {
-        self.context.writer.is_some() && !self.settings.period.is_zero()
+        !self.context.is_dry_run() && !self.settings.period.is_zero()
     }
 }

@@ -85,7 +85,7 @@ fn run_orphan(shared: &Shared, uid: &Uid, notes: &mut Notes) -> Option<Outcome> 
                 Err(not_sent) => return Some(with_back_off(&attempt, not_sent.outcome(&request))),
             },
             // A dry run removes no finalizer, so it needs no proof that the watches have missed no dependent.
-            OrphanStep::Search(_) if shared.context.writer.is_none() => {
+            OrphanStep::Search(_) if shared.context.is_dry_run() => {
                 attempt.searched(FoundDependents::default());
                 recorded.found = attempt.found().cloned();
             }

@@ -49,7 +49,7 @@ pub(super) fn release_all(shared: &Shared, owner: &Uid, releases: &[ReleaseAttem
 /// With a rate limit, a release can wait for many seconds. It begins afterwards, so that its decision is fresh (S7).
 /// Only the holder of an owner's `next_release` waits for a token, so that other work does not wait behind all of them.
 fn wait_for_turn<'a>(shared: &'a Shared, next_release: &Mutex<()>) -> Option<RateToken<'a>> {
-    if !shared.context.settings.is_rate_limited || shared.context.writer.is_none() {
+    if !shared.context.settings.is_rate_limited || shared.context.is_dry_run() {
         return None;
     }
     let _next = lock(next_release);

@@ -7,7 +7,6 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::Sender;
-use gc_client::Writer;
 use gc_client::wire::Parts;
 use gc_core::journal::Reason;
 use gc_core::orphan_record::RecordEvent;
@@ -204,8 +203,9 @@ impl Shared {
     /// Whether `--namespaces` excludes this object. An owner that is known only from references is never excluded,
     /// because its dependents need to know whether it exists.
     pub(super) fn is_excluded(&self, object: &Uid) -> bool {
-        let filter = self.context.writer.as_ref().map(Writer::namespaces);
-        let Some(filter) = filter.filter(|it| !it.is_unlimited()) else { return false };
+        let Some(filter) = self.context.namespace_filter().filter(|it| !it.is_unlimited()) else {
+            return false;
+        };
         let state = lock(&self.state);
         state.graph().get(object).filter(|node| !node.is_virtual()).is_some_and(|node| {
             let is_namespace = (node.api_version(), node.kind()) == ("v1", "Namespace");

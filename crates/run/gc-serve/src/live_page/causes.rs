@@ -3,8 +3,8 @@
 use gc_api::ObjectId;
 use gc_api::json::Json;
 use gc_graph::{Coordinate, Uid};
+use gc_journal::{Owner, OwnerState};
 use gc_threads::lock;
-use gc_undo::cause::{Clues, JournalClues, OwnerState};
 use serde_json::Value;
 
 use crate::pages::Pages;
@@ -24,14 +24,8 @@ pub(super) fn explain_absent_owners(
             Some(live) if is_visible(&live) => OwnerState::Elsewhere(live.namespace),
             Some(_) | None => OwnerState::Missing,
         };
-        let mut journal = JournalClues::default();
-        journal.absent_owner = Some(owner);
-        let mut clues = Clues::default();
-        clues.add_journal(journal);
-        for owner in clues.unread_owners() {
-            owner.state = state.clone();
-        }
-        cause["explanation"] = clues.cause().to_string().into();
+        let reason = Owner { id: owner, state }.why_lost();
+        cause["explanation"] = format!("The garbage collector has deleted it, because {reason}.").into();
     }
 }
 
