@@ -68,7 +68,7 @@ fn x1_rook_was_uninstalled_before_its_cluster() {
         cephclusters/main @rook-ceph finalizers=[cephcluster.ceph.rook.io]
         delete ns/rook-ceph
         $ why ns/rook-ceph
-        > namespace/rook-ceph has been terminating for 3d. It may still be in progress; nothing proves that it is stuck. If you need the data below, act now.
+        > namespace/rook-ceph has been terminating for 3d. If you need the data below, act now.
         >
         > Data that is lost if this deletion finishes
         >   Destroys   with cephcluster.ceph.rook.io/main: the Ceph daemons, so that all volumes become unavailable, and the data on the disks if cleanupPolicy is confirmed
@@ -145,7 +145,7 @@ fn x1_application_whose_project_was_deleted_first() {
         cm/settings @argocd
         operator argocd-application-controller @argocd
         $ why application/shop -n argocd
-        > application.argoproj.io/shop has been terminating for 3d. It may still be in progress; nothing proves that it is stuck. If you need the data below, act now.
+        > application.argoproj.io/shop has been terminating for 3d. If you need the data below, act now.
         >
         > Data that is lost if this deletion finishes
         >   Destroys   with application.argoproj.io/shop: what it has deployed in its target cluster, which is not listed here
@@ -177,7 +177,7 @@ fn x1_load_balancer_without_permission() {
         cm/settings @kube-system
         operator aws-load-balancer-controller @kube-system
         $ why ingress/web
-        > ingress.networking.k8s.io/web has been terminating for 3d. It may still be in progress; nothing proves that it is stuck.
+        > ingress.networking.k8s.io/web has been terminating for 3d.
         >
         > Finalizer ingress.k8s.aws/resources on ingress.networking.k8s.io/web
         >   Controller   the AWS Load Balancer Controller, which runs: deployment.apps/aws-load-balancer-controller -n kube-system is ready
@@ -322,7 +322,7 @@ fn x1_definition_with_a_held_object() {
         operator rook-ceph-operator @rook-ceph
         delete crd/cephclusters.ceph.rook.io
         $ why crd/cephclusters.ceph.rook.io
-        > customresourcedefinition.apiextensions.k8s.io/cephclusters.ceph.rook.io has been terminating for 3d. It may still be in progress; nothing proves that it is stuck. If you need the data below, act now.
+        > customresourcedefinition.apiextensions.k8s.io/cephclusters.ceph.rook.io has been terminating for 3d. If you need the data below, act now.
         >
         > Data that is lost if this deletion finishes
         >   Destroys   with cluster.ceph.rook.io/main -n rook-ceph: the Ceph daemons, so that all volumes become unavailable, and the data on the disks if cleanupPolicy is confirmed
@@ -395,7 +395,7 @@ fn x1_istio_operator_in_the_same_namespace() {
         istiooperators/main @istio-operator finalizers=[istio-finalizer.install.istio.io]
         delete ns/istio-operator
         $ why ns/istio-operator
-        > namespace/istio-operator has been terminating for 3d. It may still be in progress; nothing proves that it is stuck.
+        > namespace/istio-operator has been terminating for 3d.
         >
         > Finalizer istio-finalizer.install.istio.io on istiooperator.install.istio.io/main
         >   Holds        namespace/istio-operator
@@ -417,7 +417,7 @@ fn x1_foreground_deletion_with_a_held_dependent() {
         pod/web-1-a @shop owners=[rs/web-1*!] finalizers=[example.com/hold] deleting
         pod/web-1-b @shop owners=[rs/web-1*!] finalizers=[example.com/hold] deleting
         $ why deploy/web
-        > deployment.apps/web has been terminating for 3d. It may still be in progress; nothing proves that it is stuck.
+        > deployment.apps/web has been terminating for 3d.
         >
         > Finalizer example.com/hold on pod/web-1-a, pod/web-1-b
         >   Holds        replicaset.apps/web-1, which holds deployment.apps/web
@@ -436,7 +436,7 @@ fn x1_foreground_deletion_that_nobody_finishes() {
         lease kube-system/kube-controller-manager 5s
         deploy/web @shop finalizers=[foreground] deleting
         $ why deploy/web
-        > deployment.apps/web has been terminating for 3d. It may still be in progress; nothing proves that it is stuck.
+        > deployment.apps/web has been terminating for 3d.
         >
         > Finalizer foregroundDeletion on deployment.apps/web
         >   Controller   the garbage collector, which runs: node-1 holds the Lease kube-system/kube-controller-manager
@@ -455,7 +455,7 @@ fn x1_service_without_a_cloud_controller() {
     check(&expect![[r#"
         svc/web @shop finalizers=[service.kubernetes.io/load-balancer-cleanup] deleting
         $ why svc/web
-        > service/web has been terminating for 3d. It may still be in progress; nothing proves that it is stuck.
+        > service/web has been terminating for 3d.
         >
         > Finalizer service.kubernetes.io/load-balancer-cleanup on service/web
         >   Controller   the cloud controller manager, which may or may not run: no workload is named cloud-controller-manager, but it can run outside of the cluster

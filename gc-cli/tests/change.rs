@@ -399,7 +399,7 @@ fn x6_finalizer_in_the_spec_of_a_namespace() {
     check(&expect![[r#"
         cm/child @shop
         $ release ns/shop --finalizer kubernetes
-        > error: release does not remove the finalizer kubernetes from the spec of namespace/shop, because the objects in it would stay in etcd; find out what blocks them with why namespace/shop
+        > error: release does not remove the finalizer kubernetes from the spec of namespace/shop, because any objects in it would stay in etcd; why namespace/shop says what is left, and how to go on
         > exit status 3
         > owners [], finalizers null
     "#]]);

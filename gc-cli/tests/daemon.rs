@@ -171,10 +171,10 @@ fn x1d_journal_shows_that_a_deletion_progresses() {
     let mut plugin = Plugin::new(&front);
     let url = plugin.start_ui();
     let why = |name| run(&front, &format!("why cm/{name} --daemon {url}")).0;
-    assert!(why("a").contains("nothing proves"));
+    assert!(why("a").contains("terminating for 3d.\n"));
     change(&front, "delete cm/a1 @shop");
     eventually("and is in progress", || why("a"));
-    assert!(why("b").contains("nothing proves"));
+    assert!(why("b").contains("terminating for 3d.\n"));
 }
 
 #[test]

@@ -188,3 +188,15 @@ fn long_name_widens_only_its_own_row() {
     assert!(row("secret/key").ends_with("gone") && row("#").ends_with("STATE"), "{out}");
     assert!(!out.contains(volume) && out.contains(long), "{out}");
 }
+
+#[test]
+fn history_is_not_read_for_a_terminating_object() {
+    let watches = |object: &str| {
+        let site = Site::new(object);
+        site.front.with(|server| server.forget_requests());
+        site.run("why secret/key");
+        site.front.with(|server| server.requests().filter(|it| it.target.contains("watch=")).count())
+    };
+    assert!(0 < watches("secret/key @shop"));
+    assert_eq!(watches("secret/key @shop finalizers=[example.com/hold] deleting"), 0);
+}

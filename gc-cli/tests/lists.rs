@@ -226,7 +226,7 @@ fn x3_a_list_that_is_not_found_is_named() {
         exit status 2
         This answer is incomplete, because requests failed for widgets.example.com (not found: 404)
 
-        namespace/shop has been terminating for 3d. It may still be in progress; nothing proves that it is stuck.
+        namespace/shop has been terminating for 3d.
 
         Not deleted yet: configmap/a
           Holds        namespace/shop

@@ -35,7 +35,7 @@ fn x1_terminating_namespace_leads_with_its_data() {
         volume pv/disk-r shop/retained Retain
         delete ns/shop
         $ why ns/shop
-        > namespace/shop has been terminating for 3d. It may still be in progress; nothing proves that it is stuck. If you need the data below, act now.
+        > namespace/shop has been terminating for 3d. If you need the data below, act now.
         >
         > Data that is lost if this deletion finishes
         >   Destroys   the data of persistentvolumeclaim/a, in persistentvolume/disk-a
@@ -109,7 +109,7 @@ fn x1_unreadable_volumes_and_claims_are_named() {
         delete ns/shop
         failing 403 */persistentvolumes*
         $ why ns/shop
-        > namespace/shop has been terminating for 3d. It may still be in progress; nothing proves that it is stuck. If you need the data below, act now.
+        > namespace/shop has been terminating for 3d. If you need the data below, act now.
         >
         > Data that is lost if this deletion finishes
         >   Destroys   perhaps the data of persistentvolumeclaim/a, in persistentvolume/disk-a (you may not read persistentvolumes)
@@ -126,7 +126,7 @@ fn x1_unreadable_volumes_and_claims_are_named() {
         cm/owner @shop finalizers=[example.com/hold] deleting
         forbidden persistentvolumeclaims
         $ why cm/owner
-        > configmap/owner has been terminating for 3d. It may still be in progress; nothing proves that it is stuck.
+        > configmap/owner has been terminating for 3d.
         >
         > Data that is lost if this deletion finishes
         >   Destroys   perhaps the data of objects that cannot be listed: persistentvolumeclaims
@@ -161,10 +161,7 @@ fn x1_dependents_go_when_the_finalizer_is_removed() {
         >   Keep       to keep the data, first retain the volumes, also in Git if they come from there:
         >                kubectl patch persistentvolume/disk-b --type=merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' --kubeconfig=KUBECONFIG
         >
-        > Remove the finalizer example.com/hold from configmap/owner
-        >   Controller   unknown; nothing shows who has added the finalizer, and no workload was found for it
-        >   If removed   whatever the controller would have cleaned up stays
-        > Remove the finalizer example.com/hold from configmap/leaving
+        > Remove the finalizer example.com/hold from configmap/owner, configmap/leaving
         >   Controller   unknown; nothing shows who has added the finalizer, and no workload was found for it
         >   If removed   whatever the controller would have cleaned up stays
         > Then the garbage collector deletes the dependents: deployment.apps/middle, persistentvolumeclaim/below, and perhaps more among what cannot be listed (metrics.k8s.io/v1beta1).
@@ -220,7 +217,7 @@ fn x1_controller_destroys_only_what_has_not_opted_out() {
         delete buckets.s3.aws.upbound.io/kept @shop
         delete buckets.s3.aws.upbound.io/lost @shop
         $ why bucket/kept
-        > bucket.s3.aws.upbound.io/kept has been terminating for 3d. It may still be in progress; nothing proves that it is stuck.
+        > bucket.s3.aws.upbound.io/kept has been terminating for 3d.
         >
         > Finalizer finalizer.managedresource.crossplane.io on bucket.s3.aws.upbound.io/kept
         >   Controller   the Crossplane provider of this kind, which may or may not run: nothing shows who has added the finalizer, and no workload was found for it
@@ -232,7 +229,7 @@ fn x1_controller_destroys_only_what_has_not_opted_out() {
         >   If removed   the cloud resource stays and costs money
         > exit status 2
         $ why bucket/lost
-        > bucket.s3.aws.upbound.io/lost has been terminating for 3d. It may still be in progress; nothing proves that it is stuck. If you need the data below, act now.
+        > bucket.s3.aws.upbound.io/lost has been terminating for 3d. If you need the data below, act now.
         >
         > Data that is lost if this deletion finishes
         >   Destroys   with bucket.s3.aws.upbound.io/lost: the cloud resource and its data, unless managementPolicies excludes Delete, or is * while deletionPolicy is Orphan
@@ -571,7 +568,7 @@ fn x1_dependents_wait_for_the_last_finalizer() {
         controls hosts.acme.io/rack node/n1 @
         delete hosts.acme.io/rack
         $ why host/rack
-        > host.acme.io/rack has been terminating for 3d. It may still be in progress; nothing proves that it is stuck.
+        > host.acme.io/rack has been terminating for 3d.
         >
         > Finalizer acme.io/a on host.acme.io/rack
         >   Controller   unknown; nothing shows who has added the finalizer, and no workload was found for it

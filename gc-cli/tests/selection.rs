@@ -115,7 +115,7 @@ fn x1_why_tree_and_lint_take_several_objects() {
         cm/b @shop owners=[cm/a]
         cm/c @other owners=[cm/gone] finalizers=[example.com/hold] deleting
         $ why cm --all -A
-        > configmap/c -n other has been terminating for 3d. It may still be in progress; nothing proves that it is stuck.
+        > configmap/c -n other has been terminating for 3d.
         >
         > Finalizer example.com/hold on configmap/c
         >   Controller   unknown; nothing shows who has added the finalizer, and no workload was found for it
@@ -266,10 +266,7 @@ fn x6_several_changes_need_one_answer() {
         > error: nothing to change: all selected objects lack the finalizer example.com/typo or are not being deleted
         > exit status 1
         $ release cm --all -A --finalizer example.com/hold
-        > Remove the finalizer example.com/hold from configmap/b -n other
-        >   Controller   unknown; nothing shows who has added the finalizer, and no workload was found for it
-        >   If removed   whatever the controller would have cleaned up stays
-        > Remove the finalizer example.com/hold from configmap/a -n shop
+        > Remove the finalizer example.com/hold from configmap/b -n other, configmap/a -n shop
         >   Controller   unknown; nothing shows who has added the finalizer, and no workload was found for it
         >   If removed   whatever the controller would have cleaned up stays
         >
@@ -282,9 +279,7 @@ fn x6_several_changes_need_one_answer() {
         > PATCH /api/v1/namespaces/other/configmaps/b?
         > PATCH /api/v1/namespaces/shop/configmaps/a?
         $ adopt cm --all -A --owner cm/owner
-        > Make configmap/owner an owner of configmap/d -n other
-        >   Effect   it is deleted when all of its owners are gone
-        > Make configmap/owner an owner of configmap/c -n shop
+        > Make configmap/owner an owner of configmap/d -n other, configmap/c -n shop
         >   Effect   it is deleted when all of its owners are gone
         >
         > Do you want to change these 2 objects in CLUSTER? [y/N] configmap/d -n other was changed.

@@ -31,7 +31,7 @@ fn r7_unknown_commands_get_advice() {
         >
         >   tip: use preview delete TYPE/NAME
         >
-        > Usage: kubectl gc preview [OPTIONS] <COMMAND>
+        > Usage: kubectl gc preview <COMMAND>
         >
         > For more information, try '--help'.
         > exit status 1
@@ -47,7 +47,7 @@ fn r7_unknown_flags_and_values_get_advice() {
         >
         >   tip: this command has no selectors; use -n, or a command such as why
         >
-        > Usage: kubectl gc stuck [OPTIONS]
+        > Usage: kubectl gc stuck
         >
         > For more information, try '--help'.
         > exit status 1
@@ -168,5 +168,6 @@ fn help_has_only_the_formats_of_its_command() {
     let release = help("release");
     let (own, global) = release.split_once("Global options:").unwrap();
     assert!(own.contains("Examples:") && own.contains("--finalizer <NAME>"), "{release}");
-    assert!(global.contains("--context") && !global.contains("--finalizer"), "{release}");
+    assert!(global.lines().next().unwrap().contains("--context"), "{release}");
+    assert!(!own.contains("--kubeconfig") && help("").contains("--kubeconfig <FILE>"), "{release}");
 }

@@ -1,6 +1,7 @@
 //! `kubectl gc why`. The tests for the usual causes of stuck deletions are in causes.rs.
 
 use expect_test::expect;
+use gc_tests::http::Front;
 use gc_tests::sim::{Effect, FaultRule, Method, Request, Timestamp};
 use jiff::SignedDuration;
 
@@ -38,7 +39,7 @@ fn x1_temporary_list_error_proves_nothing() {
     let effect = Effect::Status { code: 500, reason: String::new(), message, retry_after_s: None };
     front.with(|server| server.faults.push(FaultRule::new("*/configmaps", effect)));
     let (output, _) = run(&front, "why ns/shop");
-    assert!(output.contains("nothing proves that it is stuck"), "{output}");
+    assert!(output.contains("terminating for 3d.\n") && !output.contains("finalize\n"), "{output}");
     assert!(output.contains("Reason   etcdserver: request timed out"), "{output}");
 }
 
@@ -210,7 +211,7 @@ fn x1_missing_permission_is_reported() {
         forbidden secrets
         forbidden replicasets
         $ why deploy/web
-        > deployment.apps/web has been terminating for 3d. It may still be in progress; nothing proves that it is stuck.
+        > deployment.apps/web has been terminating for 3d.
         >
         > Finalizer foregroundDeletion on deployment.apps/web
         >   Controller   the garbage collector, which may or may not run: there is no Lease kube-system/kube-controller-manager or kube-system/gc-daemon
@@ -234,7 +235,7 @@ fn x1_forbidden_leases_are_reported() {
         forbidden leases
         forbidden leases/*
         $ why svc/web
-        > service/web has been terminating for 3d. It may still be in progress; nothing proves that it is stuck.
+        > service/web has been terminating for 3d.
         >
         > Finalizer service.kubernetes.io/load-balancer-cleanup on service/web
         >   Controller   the cloud controller manager, which may or may not run: no workload is named cloud-controller-manager, but it can run outside of the cluster
@@ -307,7 +308,7 @@ fn x1_namespace_with_blocking_dependents_elsewhere() {
         ns/shop finalizers=[foreground] deleting
         cm/b @other owners=[ns/shop!] finalizers=[example.com/hold] deleting
         $ why ns/shop
-        > namespace/shop has been terminating for 3d. It may still be in progress; nothing proves that it is stuck.
+        > namespace/shop has been terminating for 3d.
         >
         > Finalizer example.com/hold on configmap/b -n other
         >   Holds        namespace/shop
@@ -353,7 +354,7 @@ fn x1_object_can_be_named_by_its_uid() {
 fn x1d_object_that_goes_meanwhile_shows_progress() {
     let world = "cm/a @shop\ncm/b @shop\nstopped namespace-controller\ndelete ns/shop\n";
     let why = |more: &str| run(&start(&format!("{world}{more}")).0, "why ns/shop").0;
-    assert!(why("").contains("nothing proves"));
+    assert!(why("").contains("terminating for 3d.\n"));
     assert!(why("vanishes */configmaps/b").contains("and is in progress"));
 }
 
@@ -415,4 +416,77 @@ fn x1_recently_deleted_pod_keeps_its_events() {
     assert!(text.contains("was deleted") && text.contains("Evicted: low on memory"), "{text}");
     let json = run(&front, "why pod/web -o json").0;
     assert!(json.contains(r#""deletion""#) && json.contains("Evicted: low on memory"), "{json}");
+}
+
+fn with_spec_finalizer(finalizer: &str, more: &str) -> Front {
+    let namespace = format!(r#"{{"metadata":{{"name":"odd"}},"spec":{{"finalizers":["{finalizer}"]}}}}"#);
+    start(&format!("post /api/v1/namespaces {namespace}\n{more}delete ns/odd")).0
+}
+
+#[test]
+fn x1_finalizer_in_the_spec_is_named() {
+    let front = with_spec_finalizer("foregroundDeletion", "");
+    expect![[r#"
+        namespace/odd has been terminating for 3d and is stuck. It needs manual action.
+
+        Finalizer foregroundDeletion on namespace/odd, in its spec
+          Reason   the garbage collector looks for this finalizer only in the metadata, so nothing removes it from the spec
+          Fix      remove the finalizer; the namespace is empty:
+                     kubectl patch --dry-run=client -o json namespace/odd --type=merge -p '{"metadata":{"uid":"491718de-357e-4da8-8b43-5c8e74616796"},"spec":{"finalizers":[]}}' --kubeconfig=KUBECONFIG | kubectl replace -f - --raw /api/v1/namespaces/odd/finalize --kubeconfig=KUBECONFIG
+        exit status 2
+    "#]].assert_eq(&run(&front, "why ns/odd").0);
+    let (stuck, _) = run(&front, "stuck");
+    assert!(stuck.contains("Finalizer foregroundDeletion on namespace/odd, in its spec"), "{stuck}");
+    assert!(!stuck.contains("Finalizer kubernetes"), "{stuck}");
+    let (refusal, _) = run(&front, "release ns/odd --finalizer foregroundDeletion --yes");
+    assert!(refusal.contains("from the spec of namespace/odd"), "{refusal}");
+}
+
+#[test]
+fn x1_only_an_empty_namespace_is_finalized() {
+    let gives_command = |more: &str, command: &str| {
+        let (output, _) = run(&with_spec_finalizer("example.com/hold", more), command);
+        output.contains("/api/v1/namespaces/odd/finalize")
+    };
+    for command in ["why ns/odd", "stuck -o wide"] {
+        assert!(gives_command("", command), "{command}");
+        for more in [
+            "cm/a @odd finalizers=[example.com/x]\n",
+            "forbidden configmaps\n",
+            "down metrics.k8s.io/v1beta1\n",
+        ] {
+            assert!(!gives_command(more, command), "{command} with {more}");
+        }
+    }
+}
+
+#[test]
+fn x1_equal_answers_are_printed_once() {
+    check(&expect![[r#"
+        cm/a @shop finalizers=[example.com/hold] deleting
+        cm/b @shop finalizers=[example.com/other] deleting
+        cm/c @shop finalizers=[example.com/hold] deleting
+        cm/d @shop finalizers=[example.com/hold] deleting
+        $ why cm --all
+        > configmap/a has been terminating for 3d.
+        >
+        > Finalizer example.com/hold on configmap/a
+        >   Controller   unknown; nothing shows who has added the finalizer, and no workload was found for it
+        >   Fix          find the program that uses this finalizer, and look at its log
+        >                or, if it is gone for good, clean up by hand and remove the finalizer:
+        >                  kubectl gc release configmap/a -n shop --finalizer example.com/hold --kubeconfig=KUBECONFIG
+        >   If removed   whatever the controller would have cleaned up stays
+        >
+        > The same holds for 2 more objects, apart from name and age: configmap/c, configmap/d
+        >
+        > configmap/b has been terminating for 3d.
+        >
+        > Finalizer example.com/other on configmap/b
+        >   Controller   unknown; nothing shows who has added the finalizer, and no workload was found for it
+        >   Fix          find the program that uses this finalizer, and look at its log
+        >                or, if it is gone for good, clean up by hand and remove the finalizer:
+        >                  kubectl gc release configmap/b -n shop --finalizer example.com/other --kubeconfig=KUBECONFIG
+        >   If removed   whatever the controller would have cleaned up stays
+        > exit status 2
+    "#]]);
 }

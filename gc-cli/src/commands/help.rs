@@ -26,19 +26,16 @@ pub(crate) fn command(program: &str) -> Command {
         tasks(&root)
     );
     // clap passes a global flag down only to the commands that have no flag with its ID.
-    let graph_formats = global(&root, "output").map(|flag| flag.help(GRAPH_FORMATS));
-    let unused_by_ui = ["output", "namespace", "all_namespaces"].map(|id| global(&root, id));
+    let globals = root.get_arguments().filter(|flag| flag.is_global_set() && !flag.is_hide_set());
+    let hidden: Vec<Arg> = globals.map(|flag| flag.clone().hide(true)).collect();
     root.help_template(template)
         .mut_subcommand("preview", |preview| {
             preview.mut_subcommand("delete", |it| it.after_help(examples::PREVIEW))
         })
-        .mut_subcommand("tree", |tree| tree.args(graph_formats))
-        .mut_subcommand("ui", |ui| ui.args(unused_by_ui.into_iter().flatten().map(|flag| flag.hide(true))))
-        .mut_subcommands(|command| lay_out(command, program))
-}
-
-fn global(root: &Command, id: &str) -> Option<Arg> {
-    root.get_arguments().find(|flag| flag.get_id() == id).cloned()
+        .mut_subcommands(|command| lay_out(command.args(&hidden), program))
+        .mut_subcommand("tree", |tree| {
+            tree.mut_arg("output", |flag| flag.help(GRAPH_FORMATS).help_heading(None).hide(false))
+        })
 }
 
 fn tasks(root: &Command) -> String {
@@ -60,7 +57,11 @@ fn lay_out(command: Command, program: &str) -> Command {
         Some(examples) => command.after_help(examples),
         None => command,
     };
-    command.help_template(COMMAND_TEMPLATE).mut_subcommands(|below| lay_out(below, program))
+    let globals =
+        format!("Global options: -n, -A, -o, --context and others; `{program} --help` describes them.");
+    command
+        .help_template(format!("{COMMAND_TEMPLATE}\n\n{globals}"))
+        .mut_subcommands(|below| lay_out(below, program))
 }
 
 #[cfg(test)]

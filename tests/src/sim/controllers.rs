@@ -82,7 +82,8 @@ impl Registry {
     fn settle_namespaces(&mut self, actor: Actor<'_>) {
         let Some(namespaces) = self.state.find("", "v1", "namespaces").cloned() else { return };
         for namespace in self.state.list(&namespaces, "") {
-            if object::being_deleted(&namespace) && namespace.pointer("/spec/finalizers/0").is_some() {
+            let mut finalizers = namespace["spec"]["finalizers"].as_array().into_iter().flatten();
+            if object::being_deleted(&namespace) && finalizers.any(|it| it == "kubernetes") {
                 self.empty_namespace(actor, &namespaces, object::name(&namespace));
             }
         }
@@ -102,7 +103,9 @@ impl Registry {
         // Ignore errors: the update fails only if the namespace is already gone.
         let _ = self.update(actor, &scope, namespace, Part::Finalize, "", &|old| {
             let mut new = old.clone();
-            new["spec"] = json!({});
+            let mut others = old["spec"]["finalizers"].as_array().cloned().unwrap_or_default();
+            others.retain(|it| it != "kubernetes");
+            new["spec"] = if others.is_empty() { json!({}) } else { json!({"finalizers": others}) };
             Ok(new)
         });
     }

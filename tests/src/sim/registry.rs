@@ -280,7 +280,11 @@ fn prepare_for_create(resource: &Resource, object: &mut Value) {
         _ if resource.custom => {}
         "namespaces" => {
             label_namespace(object);
-            object::set_top(object, "spec", json!({"finalizers": ["kubernetes"]}));
+            let mut finalizers = object["spec"]["finalizers"].as_array().cloned().unwrap_or_default();
+            if !finalizers.contains(&json!("kubernetes")) {
+                finalizers.push(json!("kubernetes"));
+            }
+            object::set_top(object, "spec", json!({"finalizers": finalizers}));
             object::set_top(object, "status", json!({"phase": "Active"}));
         }
         "pods" => object::set_top(object, "status", json!({"phase": "Pending"})),

@@ -66,13 +66,16 @@ impl<'a> Editor<'a> {
 
     /// The patch that removes a finalizer. `object` is the whole object.
     pub fn remove_finalizer(self, object: &Value, finalizer: &str) -> Result<Value, Refusal> {
+        let mut in_spec = object["spec"]["finalizers"].as_array().into_iter().flatten();
+        let is_in_spec = object["kind"] == "Namespace" && in_spec.any(|name| name == finalizer);
+        if is_in_spec && !self.0.has_finalizer(finalizer) {
+            return Err(Refusal::NamespaceFinalizer);
+        }
         if [FOREGROUND_FINALIZER, ORPHAN_FINALIZER].contains(&finalizer) {
             return Err(Refusal::CollectorFinalizer);
         }
         if !self.0.has_finalizer(finalizer) {
-            let mut in_spec = object["spec"]["finalizers"].as_array().into_iter().flatten();
-            let is_of_namespace = object["kind"] == "Namespace" && in_spec.any(|name| name == finalizer);
-            return Err(if is_of_namespace { Refusal::NamespaceFinalizer } else { Refusal::NoSuchFinalizer });
+            return Err(Refusal::NoSuchFinalizer);
         }
         let others = self.0.finalizers.iter().filter(|name| *name != finalizer);
         Ok(patch(self.0, "finalizers", &others.map(String::as_str).collect()))

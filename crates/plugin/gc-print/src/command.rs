@@ -161,8 +161,12 @@ impl Command {
 
     /// Passes the objects of `kubectl get` to `restore`.
     pub fn piped_to_restore(self) -> Command {
-        let restore = Command::plugin("restore -f -");
-        Command { end: Some(End::Pipe(restore.into())), ..self.words(["-o", "yaml"]) }
+        self.words(["-o", "yaml"]).piped_to(Command::plugin("restore -f -"))
+    }
+
+    /// Passes the output to `next`.
+    pub fn piped_to(self, next: Command) -> Command {
+        Command { end: Some(End::Pipe(next.into())), ..self }
     }
 
     /// Makes the command go to the cluster of `renderer`, whoever prints it.

@@ -48,6 +48,8 @@ impl Effect {
             | Step::WaitForNamespaceController
             | Step::WaitForDeadline(_)
             | Step::WaitForTask(_)
+            | Step::WaitForSpecFinalizer
+            | Step::KeepSpecFinalizer
             | Step::Hint(_)
             | Step::FindProgram
             | Step::FindCopy
@@ -75,7 +77,7 @@ impl Effect {
             | Step::RecreateWithoutOwner
             | Step::ReleaseOtherFirst(_)
             | Step::KeepHeld(_) => Harmless(Vec::new()),
-            Step::WaitOrTryDeletion(object) => Harmless(delete(object)),
+            Step::WaitOrTryDeletion(object) | Step::RehearseDeletion(object) => Harmless(delete(object)),
             Step::ReadControllerManagerLog => {
                 Harmless(vec![Request::new("get", "pods/log", "kube-system", "")])
             }
@@ -155,11 +157,14 @@ impl Effect {
             Step::Exclude { binding, .. } | Step::EditBinding(binding) => {
                 Unblocks(global("patch", BINDINGS, binding))
             }
-            Step::FindWebhook => Unblocks(global("list", WEBHOOKS, "")),
+            Step::FindWebhook | Step::FindDenyingWebhook(_) => Unblocks(global("list", WEBHOOKS, "")),
             Step::RepairApi(name) => Unblocks(global("get", APIS, name)),
             Step::EndPreStop { pod, .. } => Unblocks(each("create", from_ref(pod), "/exec")),
             Step::Release { objects, .. } => Unblocks(each("patch", objects, "")),
-            Step::Finalize { .. } => Unblocks(each("update", &finding.objects, "/finalize")),
+            Step::Finalize => Unblocks(each("update", &finding.objects, "/finalize")),
+            Step::FinalizeEmpty { namespace, .. } => {
+                Unblocks(each("update", from_ref(namespace), "/finalize"))
+            }
 
             Step::ChangeVolume(volume, advice) if !advice.destroys_data() => Harmless(patch(volume)),
             Step::ChangeVolume(volume, _) | Step::AbandonRescue(volume) => {

@@ -54,6 +54,7 @@ impl<'a> Walk<'a> {
             self.last_gone_seconds =
                 self.last_gone_seconds.into_iter().chain(holders.last_gone_seconds).min();
             merged.forbidden.clone_from(&holders.forbidden);
+            merged.is_complete = holders.is_complete;
             for mut group in self.container(id, holders) {
                 // The chains end at the object that was asked about. A namespace holds its contents directly.
                 group.waiting_owners.remove(&id.uid);
@@ -84,7 +85,17 @@ impl<'a> Walk<'a> {
             self.findings
                 .extend(holders.broken.iter().map(|(name, reason)| api::explain(self.facts, name, reason)));
         }
-        self.groups(holders);
+        // The metadata of a namespace does not show which finalizers are in its spec.
+        let mut rest = holders.clone();
+        for group in rest.groups.iter_mut().filter(|group| namespace::are_emptying(group)) {
+            let namespaces = group.objects.iter().filter_map(|id| namespace::read(self.facts, id));
+            let emptied: Vec<&Value> = namespaces.filter(|it| namespace::waits_only_for_others(it)).collect();
+            self.add(namespace::foreign_finalizers_of(self.facts, &emptied, holders));
+            group.objects.retain(|id| emptied.iter().all(|namespace| namespace.uid() != id.uid));
+            group.count = group.count.saturating_sub(emptied.len());
+        }
+        rest.groups.retain(|group| 0 < group.count);
+        self.groups(&rest);
     }
 
     /// Adds the causes that only a namespace or a definition has. Returns the groups that remain to be explained.

@@ -308,3 +308,70 @@ fn x1_expired_lease_advises_checking_the_daemon() {
         }
     }
 }
+
+/// Adds a configuration with the webhook `check.a.io`, which runs behind the Service `ops/NAME`.
+fn with_running_webhook(cluster: Cluster, name: &str, operation: &str) -> Cluster {
+    let rules =
+        json!([{"operations": [operation], "apiGroups": ["*"], "apiVersions": ["*"], "resources": ["*"]}]);
+    let service = json!({"namespace": "ops", "name": name});
+    let webhook = json!({"name": "check.a.io", "rules": rules, "clientConfig": {"service": service}});
+    let slice = json!({"metadata": {"labels": {"kubernetes.io/service-name": name}}, "endpoints": [{}]});
+    cluster
+        .put(&format!("ValidatingWebhookConfiguration {name}"), json!({"webhooks": [webhook]}))
+        .put(&format!("Service ops/{name}"), json!({}))
+        .put(&format!("EndpointSlice ops/{name}"), slice)
+}
+
+#[test]
+fn x1_running_webhook_may_refuse_the_kubelet() {
+    let metadata = json!({"deletionTimestamp": ago(15), "deletionGracePeriodSeconds": 30});
+    let pod = json!({"metadata": metadata, "spec": {"nodeName": "n"}, "status": {"phase": "Succeeded"}});
+    let cluster = Cluster::default()
+        .put("Node n", json!({"status": {"conditions": [{"type": "Ready", "status": "True"}]}}))
+        .put("Pod shop/a", pod);
+    expect![[r#"
+        pod/a has been terminating for 15m and is stuck. It needs manual action.
+
+        Stopped, but not removed by the kubelet: pod/a
+          Controller   the kubelet of its node, which runs: node n is ready
+          Reason       the grace period ended 15m ago
+                       possibly the webhook check.a.io of validatingwebhookconfiguration.admissionregistration.k8s.io/hook refuses the DELETE with which the kubelet removes the pod; it would refuse a forced deletion too
+          Fix          see whether a webhook refuses the deletion, and if so, exempt the pod from it; this dry run changes nothing:
+                         kubectl delete --dry-run=server pod/a -n shop
+                       look for the pod in the log of the kubelet and of the container runtime on n, and at its events:
+                         kubectl describe pod/a -n shop
+                       or force the deletion:
+                         kubectl delete --force --grace-period=0 pod/a -n shop
+          If forced    its volumes may stay mounted, and its address in use
+    "#]].assert_eq(&with_running_webhook(cluster.clone(), "hook", "DELETE").why("Pod shop/a"));
+    let unconcerned = with_running_webhook(cluster, "hook", "UPDATE").why("Pod shop/a");
+    assert!(!unconcerned.contains("webhook"), "{unconcerned}");
+}
+
+const WEBHOOK_ERROR: &str = r#"Internal error occurred: failed calling webhook "check.a.io": failed to call webhook: Post "https://hook.ops.svc:443/?timeout=10s": connection refused"#;
+
+/// The controller has reported that error. Two configurations have a webhook of its name.
+fn after_webhook_error() -> Cluster {
+    let condition = json!({"type": "Ready", "status": "False", "reason": "Failed", "message": WEBHOOK_ERROR});
+    let cluster =
+        Cluster::with_operator(120).put("Widget shop/a", json!({"status": {"conditions": [condition]}}));
+    with_running_webhook(with_running_webhook(cluster, "hook", "DELETE"), "unrelated", "UPDATE")
+}
+
+#[test]
+fn x1_old_error_deletes_no_webhook_configuration() {
+    let answer = after_webhook_error().why("Widget shop/a");
+    assert!(answer.contains("only waits for its back-off") && !answer.contains("kubectl delete"), "{answer}");
+    assert!(answer.contains(".io/hook") && !answer.contains("unrelated"), "{answer}");
+}
+
+#[test]
+fn x1_present_failure_offers_to_delete_its_configuration() {
+    let down = after_webhook_error().without("Service ops/hook");
+    let failing = Cluster { update_error: Some((500, WEBHOOK_ERROR)), ..after_webhook_error() };
+    for cluster in [down, failing] {
+        let answer = cluster.why("Widget shop/a");
+        let command = "kubectl delete validatingwebhookconfiguration.admissionregistration.k8s.io/hook\n";
+        assert!(answer.contains(command) && !answer.contains("unrelated"), "{answer}");
+    }
+}

@@ -137,7 +137,7 @@ fn x1_each_kind_of_error_has_its_step() {
         to let the deletion finish, create or restore secrets "login"; the controller retries by itself
         to let the deletion finish, create or restore secret "login"; the controller retries by itself
         install the definition (CRD) of ServiceMonitor, or a version of the controller that does not need it
-        repair the program behind the webhook; if it was uninstalled, delete its configuration, which is one of these: kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations
+        wait for the next attempt, which can take 17 minutes; if the same error stays, remove its cause
         only if it should really be deleted, change spec.policy; the controller can then destroy its data: kubectl edit widget.acme.io/a -n shop
         install the program behind this Service again
         bring back the server that the error names, or the connection to it; the controller retries by itself

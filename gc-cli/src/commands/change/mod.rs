@@ -81,10 +81,7 @@ impl<'a> Change for Edits<'a> {
             out.append(cost.to_document(out.style.for_diagnosis()));
             out.blank();
         }
-        for (_, plan) in self.plans {
-            out.lines("", &plan.title);
-            write_rows(&plan.rows, out);
-        }
+        show_plans(self.plans, out);
         if !self.collected.is_empty() {
             let text = self.collected.describe(cluster.shown_namespace(), out.style.is_wide);
             out.lines("", &format!("Then {text}."));
@@ -140,6 +137,21 @@ impl<'a> Change for Edits<'a> {
         applied.iter().for_each(|plan| wakeups.merge(&plan.wakeups));
         wakeups.apply(cluster, sender, out);
         Ok(applied)
+    }
+}
+
+/// Prints equal plans once, with the names of all their objects.
+fn show_plans(plans: &[(Target, Plan)], out: &mut Report<'_>) {
+    let mut groups: Vec<(&Plan, Vec<&str>)> = Vec::new();
+    for (_, plan) in plans {
+        match groups.iter_mut().find(|(first, _)| first.action == plan.action && first.rows == plan.rows) {
+            Some((_, names)) => names.push(&plan.name),
+            None => groups.push((plan, vec![&plan.name])),
+        }
+    }
+    for (plan, names) in groups {
+        out.lines("", &format!("{} {}", plan.action, names.join(", ")));
+        write_rows(&plan.rows, out);
     }
 }
 

@@ -32,7 +32,9 @@ pub(crate) enum Edit<'a> {
 
 /// A planned change, and a description of its consequences.
 pub(crate) struct Plan {
-    pub(crate) title: String,
+    /// The sentence that the name of the object ends, such as "Remove the finalizer x from".
+    pub(crate) action: String,
+    pub(crate) name: String,
     pub(crate) rows: Vec<(Label, String)>,
     /// The `metadata` of the patch: the changed field, plus the object's UID and resourceVersion as preconditions.
     pub(crate) metadata: Value,
@@ -45,7 +47,7 @@ impl Plan {
     /// The digest for `--expect`. It excludes the resourceVersion, which changes with every status update.
     pub(crate) fn digest(&self) -> String {
         let fields = ["uid", "finalizers", "ownerReferences"].map(|field| &self.metadata[field]);
-        digest(&json!([self.title, fields]).to_string())
+        digest(&json!([format!("{} {}", self.action, self.name), fields]).to_string())
     }
 }
 
@@ -160,7 +162,8 @@ impl Subject<'_> {
             ));
         }
         Ok(Plan {
-            title: format!("Remove the finalizer {finalizer} from {name}"),
+            action: format!("Remove the finalizer {finalizer} from"),
+            name: name.clone(),
             rows,
             metadata,
             wakeups: Wakeups::default(),
@@ -218,7 +221,8 @@ impl Subject<'_> {
         }
         let then = wakeups.describe().map(|text| (Label::THEN, text));
         Ok(Plan {
-            title: format!("Remove the owner {} from {name}", shown(removed)),
+            action: format!("Remove the owner {} from", shown(removed)),
+            name: name.clone(),
             rows: [(Label::EFFECT, effect)].into_iter().chain(then).collect(),
             metadata,
             wakeups,
@@ -244,7 +248,8 @@ impl Subject<'_> {
         );
         let role = if is_controller { "the controller" } else { "an owner" };
         Ok(Plan {
-            title: format!("Make {owner} {role} of {}", self.name),
+            action: format!("Make {owner} {role} of"),
+            name: self.name.clone(),
             rows: vec![(Label::EFFECT, effect)],
             metadata,
             wakeups: Wakeups::default(),
@@ -273,10 +278,10 @@ impl Subject<'_> {
                 hint.into_iter().fold(Failure::refused(message), Failure::hint)
             }
             Refusal::NamespaceFinalizer => Failure::refused(format!(
-                "release does not remove the finalizer {other} from the spec of {name}, because the \
+                "release does not remove the finalizer {other} from the spec of {name}, because any \
                  objects in it would stay in etcd"
             ))
-            .hint(format!("find out what blocks them with why {name}")),
+            .hint(format!("why {name} says what is left, and how to go on")),
             Refusal::NoSuchFinalizer => {
                 let present = if finalizers.is_empty() { "none".into() } else { finalizers.join(", ") };
                 Failure::new(format!("{name} has no finalizer {other:?}")).hint(format!("it has {present}"))

@@ -1,5 +1,6 @@
 //! `kubectl gc why` and `kubectl gc stuck`. gc-why diagnoses; this module selects the objects, and prints the answers.
 
+mod existing;
 mod gone;
 mod journal;
 mod past;
@@ -17,6 +18,7 @@ use gc_print::Command;
 use gc_why::{Answer, Diagnosis, Facts, Question, Subject};
 use serde_json::json;
 
+use self::existing::{Predecessors, print_existing};
 use self::gone::Gone;
 use self::journal::Deleted;
 use self::past::Past;
@@ -95,27 +97,21 @@ pub(crate) fn why(
     let subjects: Vec<Subject> = subjects.into_iter().chain(gone).collect();
     let diagnoses = diagnose_with_backlog(cluster, connection, &mut facts, &subjects, out)?;
     let (found, gone) = diagnoses.split_at(diagnoses.len() - missing.len());
-    let recent = selected.iter().filter(|object| is_recent(cluster, object));
-    let targets = Vec::from_iter(missing.iter().map(|(target, _)| target).chain(recent.map(|it| &it.target)));
+    let recent = Vec::from_iter(selected.iter().filter(|object| is_recent(cluster, object)));
+    let missing_targets = missing.iter().map(|(target, _)| target);
+    let targets = Vec::from_iter(missing_targets.clone().chain(recent.iter().map(|it| &it.target)));
     let has_journal = targets.len() == 1 || reach_daemon(cluster, connection, &targets);
-    let mut past = Past::read(
-        cluster,
-        connection,
-        flags.daemon.as_deref(),
-        if reads_past { &targets } else { &[] },
-        out.style,
-    );
-    for (index, diagnosis) in found.iter().enumerate() {
-        print(diagnosis, out.style.for_diagnosis(), out);
-        let Some(object) = selected.get(index) else { continue };
+    // The history cannot show the predecessor of a terminating object, which would itself be the newest there.
+    let living = recent.iter().filter(|object| !object.meta.being_deleted).map(|object| &object.target);
+    let searched = if reads_past { Vec::from_iter(missing_targets.chain(living)) } else { Vec::new() };
+    let mut past = Past::read(cluster, connection, flags.daemon.as_deref(), &searched, out.style);
+    let earlier = Vec::from_iter(selected.iter().map(|object| {
         let asks_journal = cluster.daemon.is_some() || has_journal && is_recent(cluster, object);
-        let entry = asks_journal
+        asks_journal
             .then(|| journal::earlier_deletion(cluster, connection, &object.target, &object.meta.uid))
-            .flatten();
-        if !explain_predecessor(cluster, past.as_ref(), entry.as_ref(), object, out) {
-            undo::name_old_disks(cluster, &object.target, out);
-        }
-    }
+            .flatten()
+    }));
+    print_existing(cluster, found, &selected, &Predecessors { past: past.as_ref(), entries: &earlier }, out);
     undo::offer_last(cluster, &selected, out);
     advise_freeing(found, out);
     for ((target, error), diagnosis) in missing.into_iter().zip(gone) {
@@ -204,19 +200,6 @@ fn explain_entry(cluster: &Cluster, entry: &Record, out: &mut Report<'_>) {
         Some(gone) => out.add(json!({ "deletion": gone.to_json(cluster) })),
         None => {}
     }
-}
-
-/// Says why an earlier object with the name of `selected` was deleted. Returns whether it offers `undo`.
-fn explain_predecessor(
-    cluster: &ClusterView,
-    past: Option<&Past>,
-    entry: Option<&Record>,
-    Selected { target, meta, .. }: &Selected,
-    out: &mut Report<'_>,
-) -> bool {
-    // A terminating object would itself be the newest in the history.
-    let remembered = past.filter(|_| !meta.being_deleted).and_then(|past| past.newest(target));
-    Gone::new(cluster, remembered, entry, None).is_some_and(|gone| gone.write_as_earlier(cluster, out))
 }
 
 /// Prints what blocks each terminating object, grouped by cause, oldest first. Returns whether any is terminating.

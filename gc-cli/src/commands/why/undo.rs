@@ -91,6 +91,10 @@ fn command(objects: &[&Value]) -> Command {
         .namespace(namespace)
 }
 
+pub(super) fn can_have_old_disks(target: &Target) -> bool {
+    ["namespaces", "persistentvolumeclaims"].contains(&&*target.resource.to_string())
+}
+
 /// A claim or a namespace that a sync has made again looks healthy, while its old disks expire.
 pub(super) fn name_old_disks(cluster: &Cluster, target: &Target, out: &mut Report<'_>) {
     let (namespace, claim) = match &*target.resource.to_string() {

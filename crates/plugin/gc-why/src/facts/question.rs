@@ -95,6 +95,8 @@ pub struct Holders {
     pub broken: BTreeMap<String, String>,
     /// How long ago one of the objects has gone, if that is known.
     pub last_gone_seconds: Option<u64>,
+    /// Whether every list has succeeded. Only then does an object that was not found not exist.
+    pub is_complete: bool,
 }
 
 /// Objects that still exist for the same reason.

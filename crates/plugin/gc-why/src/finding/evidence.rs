@@ -145,7 +145,17 @@ pub(crate) enum Evidence {
     SharedBudget(Vec<ObjectId>),
     Exempt(&'static str),
 
+    /// A finalizer of the garbage collector is in the spec of a namespace.
+    OnlyInMetadata,
+
     // Admission and owners.
+    /// Only an earlier error names a webhook.
+    WebhookNotRetried,
+    /// This webhook is asked about the DELETE with which the kubelet removes a stopped pod.
+    MayRefuseKubelet {
+        webhook: String,
+        configuration: ObjectId,
+    },
     MustApprove {
         webhook: String,
         configuration: ObjectId,

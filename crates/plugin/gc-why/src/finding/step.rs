@@ -179,6 +179,8 @@ pub(crate) enum Step {
         is_second: bool,
     },
     FindWebhook,
+    /// This webhook runs, and has denied a request.
+    FindDenyingWebhook(String),
     CheckWebhook(ObjectId),
     DeleteWebhooks {
         configurations: Vec<ObjectId>,
@@ -302,9 +304,21 @@ pub(crate) enum Step {
     },
     /// The controller waits for this other finalizer.
     ReleaseOtherFirst(String),
-    Finalize {
-        is_foreign: bool,
+    /// The last resort for the finalizer `kubernetes` of a namespace.
+    Finalize,
+    WaitForSpecFinalizer,
+    /// The namespace has objects, or could not be listed completely.
+    KeepSpecFinalizer,
+    /// Removes a finalizer from the spec of an empty namespace.
+    FinalizeEmpty {
+        namespace: ObjectId,
+        /// The finalizers that stay.
+        others: Vec<String>,
+        /// Whether no program looks for this finalizer in the spec.
+        is_ignored: bool,
     },
+    /// Shows whether a webhook refuses the DELETE of a pod.
+    RehearseDeletion(ObjectId),
 }
 
 /// What `kubectl gc held` needs to find a hold.

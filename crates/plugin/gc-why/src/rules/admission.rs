@@ -104,31 +104,19 @@ pub fn is_refusal(code: u16, message: &str) -> bool {
 /// is none.
 pub(super) fn advise(facts: &Facts, finding: &mut Finding, object: &Value, error: &str) -> bool {
     let faults = Fault::all(error);
-    let find = |name: &str| {
-        let named = service::webhooks(facts).into_iter().filter(|(_, it)| it["name"] == name);
-        // Several configurations can have webhooks of one name.
-        named.max_by_key(|(_, it)| applies(facts, it, object, Operation::Update))
-    };
+    // Only the error of the dry run is about this very object, and was seen just now.
     let is_own = finding.cause == Cause::UpdateRefused;
+    let find = |name: &str| find_webhook(facts, name, error, is_own.then_some(object));
     let refused = if is_own { Some(ObjectId::of(object)) } else { target(facts, error, object.namespace()) };
     let exemption = match faults.first() {
         Some(Fault::WebhookFailed(name)) => {
-            let Some((configuration, webhook)) = find(name) else {
-                finding.advise(Step::FindWebhook);
-                return true;
-            };
-            let service = Some(webhook.at("clientConfig.service")).filter(|it| it.is_object());
-            add_repair(
-                facts,
-                finding,
-                configuration,
-                webhook,
-                service.map(|it| service::standing(facts, it)),
-            );
+            advise_on_failure(facts, finding, find(name), is_own);
             return true;
         }
-        Some(Fault::WebhookDenied(name)) => find(name)
-            .map_or(Step::FindWebhook, |(it, _)| Step::Exempt { configuration: ObjectId::of(it), is_own }),
+        Some(Fault::WebhookDenied(name)) => find(name).map_or_else(
+            || Step::FindDenyingWebhook(name.clone()),
+            |(configuration, _)| Step::Exempt { configuration: ObjectId::of(configuration), is_own },
+        ),
         // Its label is the way to end the protection of one object.
         Some(Fault::PolicyDenied { policy, .. }) if policy.starts_with(PROTECTION_POLICY) => {
             finding.advise(Step::AskAboutProtected(refused));
@@ -144,6 +132,65 @@ pub(super) fn advise(facts: &Facts, finding: &mut Finding, object: &Value, error
     let other = refused.filter(|_| !is_own).and_then(|it| facts.read(&it).ok()).map(ObjectId::of);
     finding.prices.extend(other.map(|it| Price::deleting(When::Deletes(it.clone()), vec![it])));
     true
+}
+
+/// The webhook that an error names, with its configuration. Several configurations can have webhooks of one name, so
+/// the address in the error must fit, and so must the rules if the `refused` object is known.
+fn find_webhook<'a>(
+    facts: &'a Facts,
+    name: &str,
+    error: &str,
+    refused: Option<&Value>,
+) -> Option<(&'a Value, &'a Value)> {
+    let mut named = service::webhooks(facts);
+    named.retain(|(_, webhook)| webhook["name"] == name);
+    let has_address = error.contains("failed calling webhook") && error.contains("https://");
+    if has_address {
+        named.retain(|(_, webhook)| error.contains(&address(webhook)));
+    }
+    if let [only] = named[..] {
+        return Some(only);
+    }
+    let refused = refused?;
+    named.into_iter().find(|(_, webhook)| applies(facts, webhook, refused, Operation::Update))
+}
+
+/// The beginning of the URL that the API server calls.
+fn address(webhook: &Value) -> String {
+    let service = webhook.at("clientConfig.service");
+    if service.is_object() {
+        format!("https://{}.{}.svc", service.text("name"), service.text("namespace"))
+    } else {
+        webhook.text("clientConfig.url").into()
+    }
+}
+
+/// Deleting a configuration ends its checks for all objects. That is advised only if the dry run has just failed, or
+/// the Service is down now.
+fn advise_on_failure(
+    facts: &Facts,
+    finding: &mut Finding,
+    found: Option<(&Value, &Value)>,
+    has_just_failed: bool,
+) {
+    let Some((configuration, webhook)) = found else {
+        if has_just_failed {
+            finding.advise(Step::FindWebhook);
+        } else {
+            finding.note(Evidence::WebhookNotRetried);
+            finding.advise(Step::WaitForRetry);
+        }
+        return;
+    };
+    let service = Some(webhook.at("clientConfig.service")).filter(|it| it.is_object());
+    let standing = service.map(|it| service::standing(facts, it));
+    if has_just_failed || standing.as_ref().is_some_and(|it| it.state.is_down()) {
+        return add_repair(facts, finding, configuration, webhook, standing);
+    }
+    finding.evidence.extend(standing.map(|it| Evidence::ServedBy(it.proof)));
+    finding.note(Evidence::WebhookNotRetried);
+    finding.advise(Step::WaitForRetry);
+    finding.advise(Step::CheckWebhook(ObjectId::of(configuration)));
 }
 
 /// The object that an error of the API server is about, if it is in `namespace`.
@@ -209,6 +256,17 @@ fn advise_on_mutation(facts: &Facts, finding: &mut Finding, object: &Value, is_s
 /// The Service of a webhook for the deletion is down.
 pub(super) fn refused_delete(objects: &Undeleted<'_>) -> Vec<Finding> {
     Vec::from_iter(with_broken_webhook(objects.facts, objects.sample, Operation::Delete))
+}
+
+/// A webhook that runs can refuse the kubelet's DELETE too, and only the kubelet's log says so.
+pub(super) fn name_webhooks_of_deletion(facts: &Facts, finding: &mut Finding, pod: &Value) {
+    for (configuration, webhook) in service::webhooks(facts) {
+        if applies(facts, webhook, pod, Operation::Delete) {
+            let webhook = webhook.text("name").into();
+            finding.note(Evidence::MayRefuseKubelet { webhook, configuration: ObjectId::of(configuration) });
+            finding.advise(Step::RehearseDeletion(ObjectId::of(pod)));
+        }
+    }
 }
 
 pub(super) fn with_broken_webhook(

@@ -154,6 +154,9 @@ fn overdue(facts: &Facts, finding: &mut Finding, pod: &Value, state: Kubelet, ha
         && !pod.items("spec.volumes").is_empty()
         && (has_stopped || has_no_ready_container(pod));
     let weight = heaviest(finding.messages(), finding.since_s.map_or(0, |it| facts.since(it)));
+    if has_stopped && state == Kubelet::Ready {
+        admission::name_webhooks_of_deletion(facts, finding, pod);
+    }
     finding.advise(Step::ReadKubeletLog { pod: id.clone(), node: node.clone() });
     if is_unmounting && weight == Weight::None {
         finding.note(Evidence::Unmounting);

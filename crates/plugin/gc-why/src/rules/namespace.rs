@@ -1,15 +1,18 @@
 //! What a terminating namespace says about itself.
 
+use std::collections::BTreeMap;
+
 use gc_api::json::Json;
 use gc_api::{ObjectExt, ObjectId};
 use gc_core::explain::{NAMESPACE_FINALIZER, Outlook};
+use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
 use gc_loss::Rule;
 use serde_json::Value;
 
 use crate::case::End;
 use crate::controller::find_controller;
 use crate::facts::{Facts, Group, Holders, Reason};
-use crate::finding::{Cause, Destruction, Evidence, Finding, Price, Removal, Step, When, stuck_if};
+use crate::finding::{Cause, Destruction, Evidence, Finding, Price, Removal, Step, When, ids, stuck_if};
 use crate::time::LASTING_S;
 use crate::words::{distinctive, one_line};
 
@@ -28,18 +31,67 @@ pub(crate) fn are_emptying(group: &Group) -> bool {
         && group.objects.first().is_none_or(|it| it.group().is_empty())
 }
 
+/// Whether the namespace controller has finished, and only another finalizer in the spec is left.
+pub(crate) fn waits_only_for_others(namespace: &Value) -> bool {
+    !waits_for_contents(namespace) && !namespace.items("spec.finalizers").is_empty()
+}
+
 /// The finalizers in the spec that are not Kubernetes' own. `kubectl gc release` does not remove them.
-pub(super) fn foreign_finalizers(facts: &Facts, id: &ObjectId, _: &Holders) -> Vec<Finding> {
-    let finalizers =
-        read(facts, id).into_iter().flat_map(|it| it.items("spec.finalizers")).map(|it| it.text(""));
-    let explain = |finalizer: &str| {
-        let group = Group::new(Reason::Finalizer(finalizer.into()), vec![id.clone()], Vec::new());
-        let mut finding = Finding::of_group(facts, Cause::SpecFinalizer(finalizer.into()), &group);
-        add_controller(facts, &mut finding, finalizer, id);
-        finding.advise(Step::Finalize { is_foreign: true });
-        finding
+pub(super) fn foreign_finalizers(facts: &Facts, id: &ObjectId, holders: &Holders) -> Vec<Finding> {
+    foreign_finalizers_of(facts, read(facts, id).as_slice(), holders)
+}
+
+/// One finding for each such finalizer of these namespaces.
+pub(crate) fn foreign_finalizers_of(facts: &Facts, namespaces: &[&Value], holders: &Holders) -> Vec<Finding> {
+    let mut by_finalizer: BTreeMap<&str, Vec<&Value>> = BTreeMap::new();
+    for namespace in namespaces {
+        for finalizer in spec_finalizers(namespace).filter(|it| *it != NAMESPACE_FINALIZER) {
+            by_finalizer.entry(finalizer).or_default().push(namespace);
+        }
+    }
+    let explain = |(finalizer, namespaces): (&str, Vec<&Value>)| {
+        explain_spec_finalizer(facts, finalizer, &namespaces, holders)
     };
-    finalizers.filter(|it| *it != NAMESPACE_FINALIZER).map(explain).collect()
+    by_finalizer.into_iter().map(explain).collect()
+}
+
+fn spec_finalizers(namespace: &Value) -> impl Iterator<Item = &str> {
+    namespace.items("spec.finalizers").iter().map(|it| it.text(""))
+}
+
+fn explain_spec_finalizer(
+    facts: &Facts,
+    finalizer: &str,
+    namespaces: &[&Value],
+    holders: &Holders,
+) -> Finding {
+    let group = Group::new(Reason::Finalizer(finalizer.into()), ids(namespaces), Vec::new());
+    let mut finding = Finding::of_group(facts, Cause::SpecFinalizer(finalizer.into()), &group);
+    let is_ignored = [FOREGROUND_FINALIZER, ORPHAN_FINALIZER].contains(&finalizer);
+    if is_ignored {
+        finding.note(Evidence::OnlyInMetadata);
+        finding.outlook = Outlook::Stuck;
+    } else if let Some(first) = group.objects.first() {
+        add_controller(facts, &mut finding, finalizer, first);
+        finding.advise(Step::WaitForSpecFinalizer);
+    }
+    for namespace in facts.sample(&group) {
+        let id = ObjectId::of(namespace);
+        if is_proved_empty(&id, holders) {
+            let others = spec_finalizers(namespace).filter(|it| *it != finalizer).map(String::from).collect();
+            finding.advise(Step::FinalizeEmpty { namespace: id, others, is_ignored });
+        } else {
+            finding.advise(Step::KeepSpecFinalizer);
+        }
+    }
+    finding
+}
+
+/// Objects that are left in a finalized namespace stay in etcd, and cannot be changed.
+fn is_proved_empty(namespace: &ObjectId, holders: &Holders) -> bool {
+    // A namespace is itself the end of a chain only if no list has found an object in it.
+    let is_end = |group: &Group| are_emptying(group) && group.objects.contains(namespace);
+    holders.is_complete && holders.groups.iter().any(is_end)
 }
 
 fn add_controller(facts: &Facts, finding: &mut Finding, finalizer: &str, id: &ObjectId) {
@@ -127,7 +179,9 @@ pub(super) fn without_contents(end: &End<'_>) -> Vec<Finding> {
     }
     if is_long && holders.forbidden.is_empty() {
         finding.advise(Step::ReadControllerManagerLog);
-        finding.advise(Step::Finalize { is_foreign: false });
+        if holders.is_complete {
+            finding.advise(Step::Finalize);
+        }
     }
     vec![finding]
 }

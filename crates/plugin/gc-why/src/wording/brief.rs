@@ -15,6 +15,7 @@ pub(super) fn applies_to(finding: &Finding) -> bool {
         Cause::Held(_) => false,
         _ if finding.objects.iter().any(|id| id.is("", "PersistentVolume")) => false,
         Cause::Finalizer(_)
+        | Cause::SpecFinalizer(_)
         | Cause::Containers { .. }
         | Cause::Deadlock(_)
         | Cause::Recreated(_)

@@ -6,6 +6,7 @@ use gc_api::ObjectId;
 pub use gc_graph::shell_word;
 use gc_loss::volume::Advice;
 use gc_print::{Command, Renderer};
+use serde_json::json;
 
 /// How to print a diagnosis.
 #[derive(Clone, Copy, Debug, Default)]
@@ -46,4 +47,13 @@ pub(super) fn patch(objects: &[&ObjectId], patch: &str) -> Command {
 pub(super) fn on_volumes(volumes: &[&ObjectId], advice: &Advice) -> Command {
     let names: Vec<&str> = volumes.iter().map(|volume| volume.name.as_str()).collect();
     Command::patch_volumes(&names, advice)
+}
+
+/// Sets the finalizers in the spec of a namespace. The subresource accepts only a whole object, so kubectl patches a
+/// local copy. The UID and the resourceVersion in that copy are preconditions.
+pub(super) fn finalize(namespace: &ObjectId, finalizers: &[String]) -> Command {
+    let patch = json!({"metadata": {"uid": namespace.uid}, "spec": {"finalizers": finalizers}});
+    let patched = on("patch --dry-run=client -o json", namespace).merge_patch(&patch.to_string());
+    let path = format!("/api/v1/namespaces/{}/finalize", namespace.name);
+    patched.piped_to(Command::kubectl("replace -f - --raw").word(&path))
 }

@@ -168,6 +168,17 @@ pub(super) fn rows(view: &View, finding: &Finding, evidence: &Evidence) -> Vec<R
         }
         Evidence::Exempt(key) => Reason.says(format!("a pod with the annotation {key}=true is not evicted")),
 
+        Evidence::OnlyInMetadata => Reason.says(
+            "the garbage collector looks for this finalizer only in the metadata, so nothing removes it from the spec",
+        ),
+        Evidence::WebhookNotRetried => Reason.says(
+            "the webhook may have been repaired since this error; the controller then only waits for its back-off",
+        ),
+        Evidence::MayRefuseKubelet { webhook, configuration } => Reason.says(format!(
+            "possibly the webhook {webhook} of {} refuses the DELETE with which the kubelet removes the pod; it would \
+             refuse a forced deletion too",
+            configuration.shown(""),
+        )),
         Evidence::MustApprove { webhook, configuration, operation, is_conditional } => Reason.says(format!(
             "the webhook {webhook} of {} must approve each {}{}",
             configuration.shown(""),

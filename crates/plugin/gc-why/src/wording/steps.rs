@@ -253,6 +253,10 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
             "repair the program behind the webhook; if it was uninstalled, delete its configuration, which is one of these",
             Command::kubectl("get validatingwebhookconfigurations,mutatingwebhookconfigurations"),
         ),
+        Step::FindDenyingWebhook(name) => Fix.runs(
+            format!("ask whoever runs the webhook {name} to allow the request; its configuration is one of these"),
+            Command::kubectl("get validatingwebhookconfigurations,mutatingwebhookconfigurations"),
+        ),
         Step::CheckWebhook(configuration) => on(
             "check the webhook's certificate and caBundle, and that the API server can reach its port",
             "describe",
@@ -422,12 +426,19 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
             command::on_each("gc release", objects).word("--finalizer").word(finalizer),
         ),
         Step::ReleaseOtherFirst(other) => Fix.says(format!("keep this finalizer; the controller waits for the removal of {other}")),
-        Step::Finalize { is_foreign: true } => {
-            Fix.says("let that program finish; if it is gone for good, remove the finalizer through the subresource finalize")
+        Step::Finalize => Fix.says("or, if you are sure that it is empty, remove the finalizer through the subresource finalize"),
+        Step::WaitForSpecFinalizer => Fix.says("let that program finish"),
+        Step::KeepSpecFinalizer => {
+            Fix.says("keep this finalizer until a complete list shows that the namespace is empty; then ask again")
         }
-        Step::Finalize { is_foreign: false } => {
-            Fix.says("or, if you are sure that it is empty, remove the finalizer through the subresource finalize")
+        Step::FinalizeEmpty { namespace, others, is_ignored } => {
+            let when = only(!is_ignored, "or, if that program is gone for good, ");
+            Fix.runs(format!("{when}remove the finalizer; the namespace is empty"), command::finalize(namespace, others))
         }
+        Step::RehearseDeletion(pod) => Fix.runs(
+            "see whether a webhook refuses the deletion, and if so, exempt the pod from it; this dry run changes nothing",
+            command::on("delete --dry-run=server", pod),
+        ),
     }]
 }
 

@@ -12,6 +12,7 @@ use crate::diagnosis::{Diagnosis, Fate, Verdict, View};
 use crate::facts::{Losses, Owners};
 use crate::finding::{Cause, Finding, TrashState};
 use crate::price::Cost;
+use crate::time::STALLED_S;
 
 impl Diagnosis {
     /// The text for a terminal. Characters that are not printable are escaped.
@@ -86,7 +87,9 @@ impl Diagnosis {
         let name = &self.name;
         let line = match &self.verdict {
             Verdict::Terminating { since_s, outlook } => {
-                let (age, words) = (self.view.age(*since_s), words(*outlook, self.destroys_data()));
+                let age = self.view.age(*since_s);
+                let is_old = STALLED_S <= self.view.now_s.saturating_sub(*since_s);
+                let words = words(*outlook, is_old, self.destroys_data());
                 return highlight(&format!("{name} has been terminating for {age}{words}"), *outlook, style);
             }
             Verdict::Living { ancestor: Some(ancestor), .. } => {
@@ -195,8 +198,10 @@ fn outlook_in_a_word(outlook: Outlook) -> &'static str {
     }
 }
 
-fn words(outlook: Outlook, destroys_data: bool) -> &'static str {
+fn words(outlook: Outlook, is_old: bool, destroys_data: bool) -> &'static str {
     match outlook {
+        Outlook::Unknown if is_old && destroys_data => ". If you need the data below, act now.",
+        Outlook::Unknown if is_old => ".",
         Outlook::InProgress if destroys_data => " and is in progress. If you need the data below, act now.",
         Outlook::Waiting if destroys_data => {
             " and waits for a controller that works on it. If you need the data below, act now."

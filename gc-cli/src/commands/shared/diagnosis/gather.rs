@@ -155,6 +155,7 @@ fn describe(cluster: &ClusterView, targets: &[Uid]) -> Holders {
     holders.groups = cluster.inventory.causes_by_api_group(targets).iter().map(group).collect();
     holders.forbidden = cluster.gaps.forbidden().iter().cloned().collect();
     holders.broken = broken.map(|(name, fault)| (name, fault.to_string())).collect();
+    holders.is_complete = cluster.gaps.all().is_empty();
     holders.last_gone_seconds = cluster.remaining.last_gone_seconds;
     holders
 }

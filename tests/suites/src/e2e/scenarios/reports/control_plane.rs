@@ -60,7 +60,7 @@ fn update_budget(api: &Api, place: &Place, budget: &Value) -> Result<()> {
 
 /// Deletes the contents, and removes the finalizer `kubernetes` if discovery is complete and nothing is left.
 fn finalize_namespace(api: &Api, place: &Place, mut namespace: Value, all: &[Place]) -> Result<()> {
-    if namespace["spec"]["finalizers"].elements().len() == 0 {
+    if !namespace["spec"]["finalizers"].elements().any(|it| it == "kubernetes") {
         return Ok(());
     }
     let discovery = discover(api.client())?;

@@ -318,7 +318,9 @@ impl Builder {
                     entry["port"] = json!(port);
                 }
             }
-            "namespaces" if fields["spec"]["finalizers"] == json!([]) => stored["spec"] = json!({}),
+            "namespaces" if fields["spec"]["finalizers"].is_array() => {
+                stored["spec"] = fields["spec"].clone()
+            }
             "customresourcedefinitions" => {
                 for condition in stored["status"]["conditions"].as_array_mut().into_iter().flatten() {
                     let deleted = object.deleted.as_deref().filter(|_| condition["type"] == "Terminating");
