@@ -231,7 +231,84 @@ fn finish_waits_for_a_prune_that_argo_cd_has_announced() {
         let policy = json!({"spec": {"syncPolicy": {"automated": {"prune": prunes}}}});
         site.front.with(|server| patch(server, APPLICATION, &policy));
         let output = site.run("undo --finish -n shop --yes");
-        assert_eq!(output.contains("about to prune"), prunes, "{output}");
+        assert_eq!(
+            output.contains("does not show that Git has persistentvolumeclaim/data"),
+            prunes,
+            "{output}"
+        );
         assert_eq!(site.volumes(), state);
     }
+}
+
+/// The claim has returned. The Application prunes by itself, and its status has the claim and these other entries.
+fn restored_beside_pruning(others: &[serde_json::Value]) -> Site {
+    let site = argo("Succeeded");
+    site.apply("delete pod/db @shop");
+    site.run("restore -f DIR --yes");
+    let policy = json!({"spec": {"syncPolicy": {"automated": {"prune": true}}}});
+    site.front.with(|server| patch(server, APPLICATION, &policy));
+    let claim = json!({"kind": "PersistentVolumeClaim", "namespace": "shop", "name": "data"});
+    set_status(&site, &json!({"resources": ([&[claim], others].concat())}));
+    site
+}
+
+fn assert_held_for(site: &Site, object: &str) {
+    let output = site.run("undo --finish -n shop --yes");
+    assert!(output.contains(&format!("does not show that Git has {object}")), "{output}");
+    assert_eq!(site.volumes(), "disk-data Retain Bound");
+}
+
+fn assert_finishes(site: &Site) {
+    let output = site.run("undo --finish -n shop --yes");
+    assert_eq!(site.volumes(), "disk-data Delete Bound", "{output}");
+}
+
+#[test]
+fn finish_waits_for_the_prune_of_an_owner() {
+    let site = restored_beside_pruning(&[
+        json!({"kind": "ConfigMap", "namespace": "shop", "name": "db", "requiresPruning": true}),
+    ]);
+    site.apply("cm/db @shop");
+    site.apply("owns configmap/db persistentvolumeclaim/data @shop");
+    assert_held_for(&site, "configmap/db");
+}
+
+#[test]
+fn finish_waits_for_the_prune_of_the_namespace() {
+    let site =
+        restored_beside_pruning(&[json!({"kind": "Namespace", "name": "shop", "requiresPruning": true})]);
+    assert_held_for(&site, "namespace/shop");
+}
+
+#[test]
+fn finish_waits_for_the_prune_of_the_application() {
+    let site = restored_beside_pruning(&[]);
+    let parent = json!({"apiVersion": "argoproj.io/v1", "kind": "Application", "metadata": {"name": "root"}, "spec": {"syncPolicy": {"automated": {"prune": true}}}});
+    site.apply(&format!("post {} {parent}", APPLICATION.trim_end_matches("/web")));
+    let mark = json!({"argocd.argoproj.io/tracking-id": "root:argoproj.io/Application:shop/web"});
+    site.front.with(|server| patch(server, APPLICATION, &json!({"metadata": {"annotations": mark}})));
+    assert_held_for(&site, "application.argoproj.io/web");
+}
+
+#[test]
+fn finish_waits_until_argo_cd_has_seen_the_claim() {
+    let with_mark = |id: &str| {
+        let site = restored_beside_pruning(&[]);
+        set_status(&site, &json!({"resources": []}));
+        let mark = json!({"metadata": {"annotations": {"argocd.argoproj.io/tracking-id": id}}});
+        site.front.with(|server| patch(server, "/api/v1/namespaces/shop/persistentvolumeclaims/data", &mark));
+        site
+    };
+    assert_held_for(&with_mark("web:/PersistentVolumeClaim:shop/data"), "persistentvolumeclaim/data");
+    // Argo CD never lists a claim to which an operator has copied the mark of its own resource.
+    assert_finishes(&with_mark("web:example.com/Database:shop/data"));
+}
+
+#[test]
+fn finish_ignores_a_prune_that_is_turned_off() {
+    let site =
+        restored_beside_pruning(&[json!({"kind": "Namespace", "name": "shop", "requiresPruning": true})]);
+    let options = json!({"spec": {"syncPolicy": {"syncOptions": ["Prune=false"]}}});
+    site.front.with(|server| patch(server, APPLICATION, &options));
+    assert_finishes(&site);
 }

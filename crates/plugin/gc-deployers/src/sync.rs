@@ -61,20 +61,49 @@ pub fn authors_of(object: &Value) -> impl Iterator<Item = &str> {
     entries.map(|entry| entry.text("manager")).filter(|name| !name.starts_with("kubectl-gc"))
 }
 
-/// Whether a whole Application has noticed that Git lacks `object`, and is going to delete it by itself.
-pub fn is_about_to_prune(application: &Value, object: &Value) -> bool {
+/// Whether a whole Application may delete `object` by itself. Only its status can show that it will not.
+pub fn may_prune(application: &Value, object: &Value) -> bool {
     let automated = application.at("spec.syncPolicy.automated");
-    let is_exempt =
-        object.annotation("argocd.argoproj.io/sync-options").is_some_and(|it| it.contains("Prune=false"));
-    let is_entry = |entry: &Value| {
+    if automated["prune"] != true
+        || automated["enabled"] == false
+        || is_exempt_from_pruning(application, object)
+    {
+        return false;
+    }
+    let is_entry = |entry: &&Value| {
         reference(entry.text("group"), entry.text("kind"), entry.text("namespace"), entry.text("name"))
             == object.reference()
     };
-    let mut entries = application.items("status.resources").iter();
-    automated["prune"] == true
-        && automated["enabled"] != false
-        && !is_exempt
-        && entries.any(|entry| entry["requiresPruning"] == true && is_entry(entry))
+    match application.items("status.resources").iter().find(is_entry) {
+        Some(entry) => entry["requiresPruning"] == true && entry["hook"] != true,
+        // Argo CD has not seen the object since it has returned.
+        None => is_tracked_by(application, object),
+    }
+}
+
+/// The option of an object overrides that of its Application.
+fn is_exempt_from_pruning(application: &Value, object: &Value) -> bool {
+    let own = object.annotation("argocd.argoproj.io/sync-options").unwrap_or_default().split(',');
+    let inherited = application.items("spec.syncPolicy.syncOptions").iter().map(|option| option.text(""));
+    own.chain(inherited).find_map(|option| option.trim().strip_prefix("Prune=")) == Some("false")
+}
+
+/// Whether the Application has applied this very object. Operators and claim templates copy its marks to others.
+fn is_tracked_by(application: &Value, object: &Value) -> bool {
+    if !Deployer::suspected(object).is_some_and(|mark| mark.can_be(&application.reference())) {
+        return false;
+    }
+    match object.annotation("argocd.argoproj.io/tracking-id") {
+        // The form is APPLICATION:GROUP/KIND:NAMESPACE/NAME.
+        Some(id) => {
+            id.contains(&format!("/{}:", object.kind())) && id.ends_with(&format!("/{}", object.name()))
+        }
+        None => {
+            let applied = object.annotation("kubectl.kubernetes.io/last-applied-configuration");
+            let applied: Value = applied.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default();
+            applied.kind() == object.kind() && applied.name() == object.name()
+        }
+    }
 }
 
 /// How some syncs are paused.

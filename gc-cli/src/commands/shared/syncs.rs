@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use gc_api::{ObjectExt, Reference};
 use gc_client::{Error, ListQuery};
-use gc_deployers::sync::{Pausing, Switch, authors_of, deployers_of, is_about_to_prune, pausing};
+use gc_deployers::sync::{Pausing, Switch, authors_of, deployers_of, may_prune, pausing};
 use gc_print::Command;
 use gc_restore::Key;
 use serde_json::{Value, json};
@@ -25,6 +25,12 @@ pub(crate) struct Syncs {
     unpausable: BTreeSet<Reference>,
     /// Whether a sync could not be read, although the user may read it.
     pub(crate) has_failed_read: bool,
+}
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Prune {
+    pub(crate) sync: Reference,
+    pub(crate) object: Reference,
 }
 
 impl Syncs {
@@ -76,9 +82,15 @@ impl Syncs {
         }
     }
 
-    /// Whether one is about to delete this whole object.
-    pub(crate) fn is_about_to_prune(&self, object: &Value) -> bool {
-        self.objects.iter().any(|sync| is_about_to_prune(sync, object))
+    /// Those of these whole objects, and of the syncs themselves, that a sync may delete by itself.
+    pub(crate) fn prunes(&self, objects: &[Value]) -> BTreeSet<Prune> {
+        let mut prunes = BTreeSet::new();
+        for object in objects.iter().chain(&self.objects) {
+            for sync in self.objects.iter().filter(|sync| may_prune(sync, object)) {
+                prunes.insert(Prune { sync: sync.reference(), object: object.reference() });
+            }
+        }
+        prunes
     }
 
     /// Whether one has the pause of a printed command.

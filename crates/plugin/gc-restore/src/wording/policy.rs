@@ -106,7 +106,7 @@ impl Obstacle {
                 "a sync of its namespace is paused or has stalled, and can delete the claim when it resumes"
             }
             Obstacle::SyncPrunes => {
-                "Argo CD is about to prune a claim or workload of its namespace; put that back into Git"
+                "Argo CD may prune an object that can take a claim of its namespace along"
             }
             Obstacle::GoingBack => "a restore --from-snapshots has begun to go back to its snapshot",
         }

@@ -59,8 +59,8 @@ pub(super) fn run(
     let (open_snapshots, snapshots): (Vec<_>, Vec<_>) =
         scope.own_snapshots(&facts).into_iter().partition(own_snapshots::is_open);
     own_snapshots::name_open(&open_snapshots, out);
-    if !facts.paused_namespaces.is_empty() {
-        left::paused_syncs(read::deployed(cluster, &scope, &facts)?, out);
+    if !facts.paused_namespaces.is_empty() || !facts.pruning_namespaces.is_empty() {
+        left::syncs(read::deployed(cluster, &scope, &facts)?, out);
     }
     let mut plan = Plan { scope, agreed: Agreement { facts, ending, may_destroy }, snapshots };
     let finished = driver.run(&mut plan, &flags.confirmation(), cluster, out)?;

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use gc_api::json::Json;
 use gc_api::{ObjectExt, Reference, claims_of};
-use gc_client::Error;
+use gc_client::{Error, ListQuery};
 use gc_core::Target;
 use gc_deployers::sync::{deployers_of, is_sync};
 use gc_restore::finish::{Disk, Facts, Scope, can_have_operator};
@@ -55,7 +55,7 @@ pub(super) fn facts(cluster: &Cluster, scope: &Scope) -> Result<Facts, Error> {
         if syncs.is_paused() || syncs.has_failed_read {
             facts.paused_namespaces.insert(namespace.clone());
         }
-        if objects.iter().any(|object| syncs.is_about_to_prune(object)) {
+        if !syncs.prunes(&objects).is_empty() {
             facts.pruning_namespaces.insert(namespace);
         }
     }
@@ -66,8 +66,8 @@ pub(super) fn facts(cluster: &Cluster, scope: &Scope) -> Result<Facts, Error> {
 pub(super) struct Deployed {
     /// One that has stalled in the accident counts as paused.
     pub(super) syncs: Syncs,
-    /// The claims and snapshots there, and what can take them along.
-    objects: Vec<Value>,
+    /// The claims and snapshots there, and what can take them along: workloads, owners at any depth, and the namespace.
+    pub(super) objects: Vec<Value>,
 }
 
 /// By namespace.
@@ -87,18 +87,10 @@ pub(super) fn deployed(
     // A claim from a template has no mark of a sync, but its StatefulSet or custom resource has.
     let mut marked = cluster.list_in("apps", "statefulsets", &namespaces)?;
     marked.extend(facts.claims.iter().chain(&facts.pods).chain(&facts.snapshots).cloned());
-    marked.retain(|object| namespaces.contains(object.namespace()));
-    let mut seen = BTreeSet::new();
-    let mut by_namespace: BTreeMap<String, Vec<Value>> = BTreeMap::new();
-    while let Some(object) = marked.pop() {
-        if let Some(controller) = object.controller().filter(|_| has_storage(&object))
-            && seen.insert(controller.text("uid").to_owned())
-        {
-            marked.extend(read_whole_owner(cluster, controller, object.namespace())?);
-        }
-        by_namespace.entry(object.namespace().into()).or_default().push(object);
-    }
-    for (namespace, objects) in by_namespace {
+    for namespace in namespaces {
+        let contents = marked.iter().filter(|object| object.namespace() == namespace).cloned().collect();
+        let mut objects = with_owners(cluster, &namespace, contents)?;
+        objects.extend(read_namespace(cluster, &namespace)?);
         let named = objects.iter().flat_map(deployers_of).collect();
         let mut syncs = Syncs::read(cluster, &named, &BTreeSet::new());
         // A sync that has failed since the claims returned has another cause than the accident.
@@ -109,6 +101,33 @@ pub(super) fn deployed(
         deployed.insert(namespace, Deployed { syncs, objects });
     }
     Ok(deployed)
+}
+
+fn read_namespace(cluster: &Cluster, name: &str) -> Result<Vec<Value>, Error> {
+    let mut found = Vec::new();
+    if let Some(resource) = cluster.built_in("", "namespaces") {
+        // A list, because the command needs that permission anyway.
+        let query = ListQuery { name, ..ListQuery::default() };
+        cluster.client.list_selected(resource, query, &mut |namespace| found.push(namespace))?;
+    }
+    Ok(found)
+}
+
+/// Adds the owners at any depth to these objects of one namespace.
+fn with_owners(cluster: &Cluster, namespace: &str, mut marked: Vec<Value>) -> Result<Vec<Value>, Error> {
+    let mut seen = BTreeSet::new();
+    let mut reached = Vec::new();
+    while let Some(object) = marked.pop() {
+        if has_storage(&object) {
+            for owner in object.owners() {
+                if seen.insert(owner.text("uid").to_owned()) {
+                    marked.extend(read_whole_owner(cluster, owner, namespace)?);
+                }
+            }
+        }
+        reached.push(object);
+    }
+    Ok(reached)
 }
 
 fn has_storage(object: &Value) -> bool {

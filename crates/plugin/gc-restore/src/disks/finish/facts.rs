@@ -35,7 +35,7 @@ pub struct Facts {
     pub staying_namespaces: BTreeSet<String>,
     /// The namespaces with an application whose sync has the plugin's pause, or may have.
     pub paused_namespaces: BTreeSet<String>,
-    /// The namespaces in which a sync is about to prune a claim, a snapshot or a workload that can own one.
+    /// The namespaces in which a sync may prune a claim, a snapshot, or an object that can take one along.
     pub pruning_namespaces: BTreeSet<String>,
 }
 

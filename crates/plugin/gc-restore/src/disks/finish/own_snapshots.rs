@@ -142,9 +142,7 @@ impl Facts {
             return OwnSnapshotStep::Open("a sync of its namespace is paused or has stalled");
         }
         if self.pruning_namespaces.contains(content.namespace) {
-            return OwnSnapshotStep::Open(
-                "Argo CD is about to prune an object of its namespace; put that back into Git",
-            );
+            return OwnSnapshotStep::Open("Argo CD may prune an object of its namespace");
         }
         if let Some(exposed) = former.iter().find(|it| it.view().deletes_copy()) {
             return OwnSnapshotStep::Patch {
