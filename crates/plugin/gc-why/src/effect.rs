@@ -258,6 +258,62 @@ impl Effect {
     }
 }
 
+/// Whether `step` neither deletes something nor removes a finalizer or another safeguard.
+pub(crate) fn is_gentle(facts: &Facts, finding: &Finding, step: &Step) -> bool {
+    match Effect::of(facts, finding, step) {
+        // This step makes sense only after the creation of a namespace, which can destroy data.
+        Effect::Harmless(_) => !matches!(step, Step::AskAboutContents(_)),
+        // A step has to be named here, so a new one counts as risky.
+        Effect::Unblocks(_) => matches!(
+            step,
+            Step::ScaleUp(_)
+                | Step::Schedule(_)
+                | Step::LetStart(_)
+                | Step::RaiseMemory(_)
+                | Step::StopCrash(_)
+                | Step::MakeReady(_)
+                | Step::Start
+                | Step::StartControlPlane
+                | Step::Restart(_)
+                | Step::RestartToLookAgain(_)
+                | Step::Install { .. }
+                | Step::InstallKind(_)
+                | Step::Reinstall(_)
+                | Step::Repair(_)
+                | Step::RepairApi(_)
+                | Step::RepairConversion
+                | Step::RepairTask(_)
+                | Step::Watch { .. }
+                | Step::WidenDaemon(_)
+                | Step::Permit { .. }
+                | Step::Grant { .. }
+                | Step::GrantWithCare(_)
+                | Step::Bind { .. }
+                | Step::AlreadyGranted(..)
+                | Step::Touch(..)
+                | Step::Unpause(_)
+                | Step::CorrectError { .. }
+                | Step::CorrectNamespaceError
+                | Step::CorrectUpdateError
+                | Step::CorrectCredentials
+                | Step::Create { .. }
+                | Step::Restore(_)
+                | Step::UpgradeAfterPanic
+                | Step::UpgradeAfterNewFinalizer
+                | Step::Connect
+                | Step::RemoveRefusal
+                | Step::Obey
+                | Step::EditObject { .. }
+                | Step::FindWebhook
+                | Step::CheckWebhook(_)
+                | Step::FreeMount { .. }
+                | Step::BringNodeBack(_)
+                | Step::AddReplica(..)
+        ),
+        Effect::Destroys(..) => false,
+    }
+}
+
 /// The creation of a binding in `namespace`, or for the cluster if it is empty.
 fn binding(namespace: &str) -> Request {
     let scope = if namespace.is_empty() { "cluster" } else { "" };

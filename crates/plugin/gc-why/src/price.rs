@@ -8,7 +8,7 @@ use gc_loss::volume::Volume;
 use serde_json::Value;
 
 use crate::diagnosis::{Diagnosis, Verdict, View};
-use crate::effect::Effect;
+use crate::effect::{Effect, is_gentle};
 use crate::facts::{Answer, CLAIMS, Deletion, Facts, Loss, Losses, Question};
 use crate::finding::{Cause, Destruction, Evidence, Finding, Price, Scope, Step, When, with_waiting};
 use crate::rights;
@@ -23,6 +23,8 @@ pub(crate) fn add(facts: &Facts, mut diagnosis: Diagnosis, object: Option<&Value
         let prices: Vec<Price> =
             finding.steps.iter().filter_map(|it| Effect::of(facts, finding, it).price()).collect();
         finding.prices.extend(prices);
+        let gentle = finding.steps.iter().filter(|step| is_gentle(facts, finding, step));
+        finding.gentle_steps = gentle.cloned().collect();
     }
     // The cause of a volume in the trash names its data itself.
     let in_trash = volumes_in_trash(facts, &diagnosis, object);

@@ -40,6 +40,8 @@ pub(crate) struct Finding {
     pub(crate) evidence: Vec<Evidence>,
     /// What to do, the best first.
     pub(crate) steps: Vec<Step>,
+    /// The steps that neither delete something nor remove a finalizer or another safeguard.
+    pub(crate) gentle_steps: Vec<Step>,
     /// The steps that the user may not take, each with a request that is denied.
     pub(crate) denied: Vec<(Step, Request)>,
     /// Whether the steps can destroy data that only an administrator can keep.
@@ -58,6 +60,7 @@ impl Finding {
             cause,
             objects,
             count: 0,
+            gentle_steps: Vec::new(),
             denied: Vec::new(),
             must_wait: false,
             holds,

@@ -15,24 +15,6 @@ use crate::finding::{Cause, Evidence, Finding};
 use crate::price::Cost;
 
 impl Diagnosis {
-    /// For a program that lays the text out itself. `causes` has the `title` and the `rows` of each cause, with its
-    /// `objects`, `holds`, `finalizer` and `since`. `data` has the rows about lost data.
-    pub fn to_sections(&self, style: Style<'_>) -> Value {
-        let mut causes = Vec::new();
-        for finding in &self.causes {
-            let Section { title, rows } = Section::new(&self.view, &self.name, finding);
-            let fields = self.finding_as_json(finding, style);
-            causes.push(json!({
-                "title": title, "rows": rows_json(&rows, style), "objects": fields["objects"],
-                "holds": finding.holds.first().map(reference_json), "finalizer": fields["finalizer"], "since": finding.since_s.map(format_time),
-            }));
-        }
-        let mut lost =
-            self.data.as_ref().map(|losses| data::of_deletion(&self.view, losses)).unwrap_or_default();
-        lost.sort_by_key(|row| row.label);
-        json!({"causes": causes, "data": rows_json(&lost, style)})
-    }
-
     /// The fields that docs/kubectl-gc.md describes.
     pub fn to_json(&self, style: Style<'_>) -> Value {
         let mut fields = match &self.verdict {
@@ -78,7 +60,7 @@ impl Diagnosis {
         fields
     }
 
-    fn finding_as_json(&self, finding: &Finding, style: Style<'_>) -> Value {
+    pub(super) fn finding_as_json(&self, finding: &Finding, style: Style<'_>) -> Value {
         let mut objects: Vec<&ObjectId> = finding.objects.iter().collect();
         objects.sort_unstable();
         let objects: Value = objects.into_iter().map(reference_json).collect();
@@ -128,11 +110,4 @@ impl Cost {
     pub fn to_json(&self, style: Style<'_>) -> Value {
         data::as_json(&self.losses.losses, style)
     }
-}
-
-fn rows_json(rows: &[Row], style: Style<'_>) -> Value {
-    let rows = rows.iter().map(|Row { label, text, command }| {
-        json!({"label": label.names().0, "text": text, "command": command.as_ref().map(|it| style.line(it))})
-    });
-    rows.collect()
 }

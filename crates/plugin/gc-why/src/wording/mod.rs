@@ -8,6 +8,7 @@ mod data;
 mod evidence;
 mod json;
 mod names;
+mod page;
 mod row;
 mod section;
 mod standing;

@@ -43,8 +43,7 @@ pub(super) fn identity(
         .as_ref()
         .map(|(it, shown)| format!("; but another copy {}: {}", state(*it), proof(shown)));
     let evidence = proof(&standing.proof) + &copy.unwrap_or_default();
-    let words =
-        if standing.state == State::Gone && !is_certain { "seems to be gone" } else { state(standing.state) };
+    let words = hedged_state(standing.state, *is_certain);
     match name {
         Some(name) => format!("{}{name}, which {words}: {evidence}", only(*is_guess, "probably ")),
         None if standing.state == State::Unknown => format!("unknown; {evidence}"),
@@ -72,6 +71,10 @@ pub(super) fn candidates(view: &View, candidates: &[Candidate]) -> Vec<Row> {
         Label::Candidate.says(format!("and {} more, which -o wide names", candidates.len() - shown))
     });
     candidates.iter().take(shown).map(row).chain(more).collect()
+}
+
+pub(super) fn hedged_state(it: State, is_certain: bool) -> &'static str {
+    if it == State::Gone && !is_certain { "seems to be gone" } else { state(it) }
 }
 
 fn state(state: State) -> &'static str {

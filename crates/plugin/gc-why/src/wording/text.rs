@@ -83,7 +83,7 @@ impl Diagnosis {
         document
     }
 
-    fn first_line(&self, style: Style<'_>) -> Block {
+    pub(super) fn first_line(&self, style: Style<'_>) -> Block {
         let name = &self.name;
         let line = match &self.verdict {
             Verdict::Terminating { since_s, outlook } => {
