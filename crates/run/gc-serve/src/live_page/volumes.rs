@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
+use gc_api::ObjectExt;
 use gc_client::{ApiResource, Client, ListQuery, Request};
-use gc_core::journal::{Fate, Volumes};
+use gc_core::journal::{DeletedVolume, Fate, Volumes};
+use gc_graph::Uid;
 use gc_loss::volume::{DiskLoss, Volume, keys};
 use gc_threads::lock;
 use hashbrown::HashMap;
@@ -15,8 +17,8 @@ use crate::pages::Pages;
 const DISKS_MAX: usize = 20;
 const READ_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// `volumes` as they are now, with `keptUntil`, and with those in the trash whose namespaces are wanted. `None` if
-/// volumes cannot be listed.
+/// `volumes` as they are now, with `isDoomed` and `keptUntil`, and with those in the trash whose namespaces are wanted.
+/// `None` if volumes cannot be listed.
 pub(super) fn present_state(
     mut volumes: Volumes,
     pages: &Pages,
@@ -33,6 +35,11 @@ pub(super) fn present_state(
     let by_name: HashMap<&str, &Volume<'_>> = live.iter().map(|volume| (volume.name, volume)).collect();
     let now_s = jiff::Timestamp::now().as_second();
     let mut answer = json!(volumes);
+    for (item, fields) in volumes.items.iter().zip(answer["items"].as_array_mut()?) {
+        if let Some(volume) = item.volume.as_ref().and_then(|volume| by_name.get(&*volume.name)) {
+            fields["isDoomed"] = is_doomed(item, volume).into();
+        }
+    }
     let has_outlived = |fate: Fate| matches!(fate, Fate::VolumeRemains | Fate::VolumeReclaiming);
     let items = volumes.items.iter().zip(answer["items"].as_array_mut()?);
     for (position, (item, fields)) in items.filter(|(item, _)| has_outlived(item.fate)).enumerate() {
@@ -52,6 +59,14 @@ pub(super) fn present_state(
         }
     }
     Some(answer)
+}
+
+/// Whether the data is destroyed as soon as the claim, which is being deleted, is gone.
+fn is_doomed(item: &DeletedVolume, volume: &Volume<'_>) -> bool {
+    let is_going = matches!(item.fate, Fate::ClaimTerminating | Fate::NamespaceTerminating);
+    let is_bound = item.claim.as_ref().map(|claim| claim.uid.clone()) == volume.claim_uid().map(Uid::new);
+    let is_left_to_trash = volume.object.label(keys::LABEL) == Some("true");
+    is_going && is_bound && volume.goes_with_claim() && !is_left_to_trash && volume.possible_loss().is_none()
 }
 
 fn resource() -> ApiResource {
