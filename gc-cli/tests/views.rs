@@ -192,3 +192,55 @@ fn r14_page_finds_volumes_by_their_claim_reference() {
     assert_eq!(page["volumes"]["items"][0]["retainCommand"], "");
     assert_eq!(page["volumes"]["items"][1]["volume"]["name"], "disk");
 }
+
+#[test]
+fn r14_page_warns_without_reading_the_past() {
+    let (front, _) = start(
+        "pvc/doomed @shop finalizers=[example.com/hold] deleting
+        volume pv/first shop/doomed
+        pvc/retained @shop finalizers=[example.com/hold] deleting
+        volume pv/second shop/retained Retain
+        pvc/trashed @shop finalizers=[example.com/hold] deleting
+        volume pv/third shop/trashed
+        patch pv/third {\"metadata\":{\"labels\":{\"gc-daemon/trash\":\"true\"}}}",
+    );
+    let mut plugin = Plugin::new(&front);
+    let page: Value = serde_json::from_str(&get(&plugin.start_ui(), "/ui/deleted")).unwrap();
+    let items = page["volumes"]["items"].as_array().unwrap();
+    let dooms: Value = items.iter().map(|item| json!([item["claim"]["name"], item["isDoomed"]])).collect();
+    assert_eq!(dooms, json!([["doomed", true], ["retained", false], ["trashed", false]]));
+}
+
+#[test]
+fn r14_commands_name_only_what_was_asked() {
+    let (front, _) = start(
+        "cm/first @shop finalizers=[example.com/hold] deleting
+        cm/second @shop finalizers=[example.com/hold] deleting
+        cm/third @blog finalizers=[example.com/hold] deleting",
+    );
+    let mut plugin = Plugin::new(&front);
+    let url = plugin.start_ui();
+    let ask =
+        |query: &str| -> Value { serde_json::from_str(&get(&url, &format!("/ui/why?{query}"))).unwrap() };
+    let mut commands = String::new();
+    for query in ["", "namespace=blog", "apiVersion=v1&kind=ConfigMap&namespace=shop&name=second"] {
+        commands += &format!("?{query}\n");
+        for row in ask(query)["causes"][0]["rows"].as_array().unwrap() {
+            let Some((command, _)) = row.text("command").split_once(" --finalizer") else { continue };
+            assert_eq!(row["isRisky"], true, "{command}");
+            commands += &format!("  {command}\n");
+        }
+    }
+    expect![[r#"
+        ?
+          kubectl gc release configmap/third -n blog
+          kubectl gc release configmap/first configmap/second -n shop
+        ?namespace=blog
+          kubectl gc release configmap/third -n blog
+        ?apiVersion=v1&kind=ConfigMap&namespace=shop&name=second
+          kubectl gc release configmap/second -n shop
+    "#]]
+    .assert_eq(&commands);
+    let gone = ask("apiVersion=v1&kind=ConfigMap&namespace=shop&name=gone");
+    assert_eq!(gone["headline"], "configmap/gone -n shop does not exist.");
+}

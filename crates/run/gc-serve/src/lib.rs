@@ -25,7 +25,7 @@ mod verbosity;
 pub use access::Access;
 pub use certificate::{Certificate, CertificateError, Files};
 pub use pages::{FlagValues, Pages, ToConfig};
-pub use relay::{ReadPast, relay, relay_with_stuck};
+pub use relay::{ReadPast, ReadWhy, relay, relay_with_stuck, relay_with_why};
 pub use server::{SECURE_CONNECTIONS_MAX, Security, Server};
 
 // The example in the README runs as a test.

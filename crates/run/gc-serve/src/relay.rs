@@ -1,4 +1,4 @@
-//! The port of `kubectl gc ui`. It passes requests on to a gc-daemon, and adds one page that only the plugin can make.
+//! The port of `kubectl gc ui`. It passes requests on to a gc-daemon, and adds the pages that only the plugin can make.
 
 use std::io;
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
@@ -6,18 +6,19 @@ use std::sync::Arc;
 use std::thread::{self, Builder};
 use std::time::{Duration, Instant};
 
+use gc_api::{ObjectId, is_possible_name};
 use gc_threads::STACK_BYTES;
 use serde_json::Value;
 
 use crate::answer::Answer;
 use crate::dispatch::{FOREIGN_HOST, is_local};
-use crate::request::HEADERS_MAX;
+use crate::request::{HEADERS_MAX, parameter, parse_query};
 use crate::socket::{Socket, WRITE_TIMEOUT, read_request, send};
 
 /// The deletions that the API server and the trash remember.
 const PAST_PATH: &str = "/ui/past";
-/// The answer of `kubectl gc stuck`.
-const STUCK_PATH: &str = "/ui/why";
+/// The answer of `kubectl gc stuck`, or that of `kubectl gc why` for one object.
+const WHY_PATH: &str = "/ui/why";
 /// Each thread serves one connection at a time. A browser opens six.
 const THREADS: usize = 16;
 /// The back-off after a failed `accept`.
@@ -26,11 +27,15 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 /// Makes the page `/ui/past`, or says why that has failed.
 pub type ReadPast = dyn Fn() -> Result<Value, String> + Send + Sync;
 
+/// Makes the page `/ui/why`, or says why that has failed. An ID without a name stands for all terminating objects of
+/// its namespace, which is empty for the whole cluster.
+pub type ReadWhy = dyn Fn(ObjectId) -> Result<Value, String> + Send + Sync;
+
 /// What only the plugin can answer. Each function makes its page, or says why that has failed.
 #[derive(Clone)]
 struct Pages {
     past: Arc<ReadPast>,
-    stuck: Option<Arc<ReadPast>>,
+    why: Option<Arc<ReadWhy>>,
 }
 
 /// Serves `listener` until the process ends. `daemon` is the plain port of a gc-daemon.
@@ -39,10 +44,10 @@ struct Pages {
 ///
 /// A thread could not be started.
 pub fn relay(listener: &TcpListener, daemon: SocketAddr, read_past: &Arc<ReadPast>) -> io::Result<()> {
-    start(listener, daemon, &Pages { past: Arc::clone(read_past), stuck: None })
+    start(listener, daemon, &Pages { past: Arc::clone(read_past), why: None })
 }
 
-/// Like [`relay`], and `read_stuck` makes the page `/ui/why`.
+/// Like [`relay`], and `read_stuck` makes the page `/ui/why`, whatever its parameters are.
 ///
 /// # Errors
 ///
@@ -53,7 +58,23 @@ pub fn relay_with_stuck(
     read_past: &Arc<ReadPast>,
     read_stuck: &Arc<ReadPast>,
 ) -> io::Result<()> {
-    start(listener, daemon, &Pages { past: Arc::clone(read_past), stuck: Some(Arc::clone(read_stuck)) })
+    let read_stuck = Arc::clone(read_stuck);
+    let read_why: Arc<ReadWhy> = Arc::new(move |_| read_stuck());
+    relay_with_why(listener, daemon, read_past, &read_why)
+}
+
+/// Like [`relay`], and `read_why` makes the page `/ui/why` for a namespace or an object.
+///
+/// # Errors
+///
+/// A thread could not be started.
+pub fn relay_with_why(
+    listener: &TcpListener,
+    daemon: SocketAddr,
+    read_past: &Arc<ReadPast>,
+    read_why: &Arc<ReadWhy>,
+) -> io::Result<()> {
+    start(listener, daemon, &Pages { past: Arc::clone(read_past), why: Some(Arc::clone(read_why)) })
 }
 
 fn start(listener: &TcpListener, daemon: SocketAddr, pages: &Pages) -> io::Result<()> {
@@ -99,38 +120,75 @@ fn own_answer(bytes: &[u8], pages: &Pages) -> Option<Answer> {
     if !is_complete || request.method != Some("GET") {
         return None;
     }
-    let read = match request.path? {
-        PAST_PATH => &pages.past,
-        STUCK_PATH => pages.stuck.as_ref()?,
+    let target = request.path?;
+    let (path, query) = target.split_once('?').unwrap_or((target, ""));
+    let read_why = match path {
+        PAST_PATH => None,
+        WHY_PATH => Some(pages.why.as_ref()?),
         _ => return None,
     };
     let mut hosts = request.headers.iter().filter(|header| header.name.eq_ignore_ascii_case("host"));
     if !hosts.all(|host| is_local(host.value)) {
         return Some(Answer::error(403, FOREIGN_HOST));
     }
-    Some(match read() {
+    let page = match read_why {
+        None => (pages.past)(),
+        Some(read_why) => match subject(query) {
+            Ok(subject) => read_why(subject),
+            Err(reason) => return Some(Answer::error(400, &reason)),
+        },
+    };
+    Some(match page {
         Ok(page) => Answer::json(&page),
         Err(reason) => Answer::error(502, &reason),
     })
+}
+
+/// What the query of `/ui/why` asks about.
+fn subject(query: &str) -> Result<ObjectId, String> {
+    let query = parse_query(query).map_err(|error| error.to_string())?;
+    let [api_version, kind, namespace, name] =
+        ["apiVersion", "kind", "namespace", "name"].map(|key| parameter(&query, key).unwrap_or_default());
+    // Both become parts of a path on the API server.
+    for part in [namespace, name] {
+        if !part.is_empty() && !is_possible_name(part) {
+            return Err(format!("no object or namespace can have the name {part:?}"));
+        }
+    }
+    Ok(ObjectId::new(api_version, kind, namespace, name, ""))
 }
 
 #[cfg(test)]
 mod tests {
     use serde_json::json;
 
-    use super::{Arc, Pages, ReadPast, own_answer};
+    use super::{Answer, Arc, Pages, own_answer, subject};
+
+    fn ask(path: &str, host: &str) -> Option<Answer> {
+        let request = format!("GET {path} HTTP/1.1\r\nHost: {host}\r\n\r\n");
+        let pages = Pages { past: Arc::new(|| Ok(json!({}))), why: Some(Arc::new(|_| Ok(json!({})))) };
+        own_answer(request.as_bytes(), &pages)
+    }
 
     #[test]
     fn past_is_served_only_to_local_names() {
-        let code = |path: &str, host: &str| {
-            let request = format!("GET {path} HTTP/1.1\r\nHost: {host}\r\n\r\n");
-            let read: Arc<ReadPast> = Arc::new(|| Ok(json!({})));
-            own_answer(request.as_bytes(), &Pages { past: Arc::clone(&read), stuck: Some(read) })
-                .map(|answer| answer.code)
-        };
+        let code = |path: &str, host: &str| ask(path, host).map(|answer| answer.code);
         assert_eq!(code("/ui/past", "127.0.0.1:80"), Some(200));
         assert_eq!(code("/ui/past", "rebound.example"), Some(403));
         assert_eq!(code("/ui/why", "rebound.example"), Some(403));
+        assert_eq!(code("/ui/why?namespace=shop", "rebound.example"), Some(403));
         assert_eq!(code("/ui/status", "127.0.0.1:80"), None);
+    }
+
+    #[test]
+    fn why_takes_only_possible_names() {
+        let id = subject("apiVersion=apps%2Fv1&kind=Deployment&namespace=shop&name=web").unwrap();
+        assert_eq!(
+            [id.api_version, id.kind, id.namespace, id.name],
+            ["apps/v1", "Deployment", "shop", "web"]
+        );
+        for query in ["namespace=..", "name=a%2Fb", "name=%z"] {
+            assert_eq!(ask(&format!("/ui/why?{query}"), "localhost").unwrap().code, 400, "{query}");
+        }
     }
 }

@@ -2,7 +2,7 @@
 //! runs its own gc-daemon in-process, in dry-run mode (X8). It adds the past that `deleted` reads to either.
 
 mod past;
-mod stuck;
+mod why;
 
 use std::ffi::OsString;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
@@ -12,9 +12,10 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender};
+use gc_api::ObjectId;
 use gc_client::{Config, Error};
 use gc_daemon::flags::Flags;
-use gc_serve::ReadPast;
+use gc_serve::{ReadPast, ReadWhy};
 use serde_json::Value;
 
 use crate::args::Ui;
@@ -37,15 +38,9 @@ struct Backend {
     thread: JoinHandle<Result<(), Failure>>,
 }
 
-/// What the page asks the plugin for.
-#[derive(Clone, Copy)]
-enum Page {
-    Past,
-    Stuck,
-}
-
-struct PageRequest {
-    page: Page,
+/// A question of the page to the plugin.
+struct PageRequest<Question> {
+    question: Question,
     /// Receives the data, or the reason why that cannot be read.
     answer: Sender<Result<Value, String>>,
 }
@@ -76,7 +71,7 @@ pub(crate) fn ui(
             in_process(cluster, config, stopped)?
         }
     };
-    let requests = start_relay(&listener, backend.address)?;
+    let requests = start_relay(&listener, backend.address, connection, out.style)?;
     open(cluster, &format!("http://{}{}", listener.local_addr()?, page(cluster, &context)), args, out)?;
 
     // Nobody looks at the terminal while the page searches the past.
@@ -84,13 +79,9 @@ pub(crate) fn ui(
     let daemon = Daemon::new(&format!("http://{}", backend.address))?;
     while !backend.thread.is_finished() {
         match requests.recv_timeout(POLL_INTERVAL) {
-            Ok(PageRequest { page, answer }) => {
-                let data = match page {
-                    Page::Past => read_past(cluster, connection, &daemon, out.style),
-                    Page::Stuck => stuck::read(connection, out.style).map_err(|failure| failure.to_string()),
-                };
+            Ok(PageRequest { question: (), answer }) => {
                 // The browser may have closed the connection meanwhile.
-                let _ = answer.send(data);
+                let _ = answer.send(read_past(cluster, connection, &daemon, out.style));
             }
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => break,
@@ -110,25 +101,49 @@ fn read_past(
     past::read(cluster, connection, daemon, style).map_err(|failure| failure.to_string())
 }
 
-/// Returns the requests of the page. The caller answers one at a time, so that many tabs do not burden the cluster.
-fn start_relay(listener: &TcpListener, daemon: SocketAddr) -> Result<Receiver<PageRequest>, Failure> {
-    let (sender, requests) = crossbeam_channel::bounded(0);
-    gc_serve::relay_with_stuck(
-        listener,
-        daemon,
-        &asker(sender.clone(), Page::Past),
-        &asker(sender, Page::Stuck),
-    )
-    .map_err(|error| Failure::new("cannot start a thread").because(error))?;
-    Ok(requests)
+/// Returns the requests for the past, which the caller answers.
+///
+/// The past, the list of causes and single objects have one thread each. So a click does not wait for a search of the
+/// whole cluster, and many tabs do not burden the cluster.
+fn start_relay(
+    listener: &TcpListener,
+    daemon: SocketAddr,
+    connection: &Connection,
+    style: &Style,
+) -> Result<Receiver<PageRequest<()>>, Failure> {
+    let (past, past_requests) = crossbeam_channel::bounded(0);
+    let lists = start_diagnoser("stuck", connection.clone(), style.clone())?;
+    let objects = start_diagnoser("why", connection.clone(), style.clone())?;
+    let read_past: Arc<ReadPast> = Arc::new(move || ask(&past, ()));
+    let read_why: Arc<ReadWhy> =
+        Arc::new(move |asked| ask(if asked.name.is_empty() { &lists } else { &objects }, asked));
+    gc_serve::relay_with_why(listener, daemon, &read_past, &read_why)
+        .map_err(|error| Failure::new("cannot start a thread").because(error))?;
+    Ok(past_requests)
 }
 
-fn asker(requests: Sender<PageRequest>, page: Page) -> Arc<ReadPast> {
-    Arc::new(move || {
-        let (answer, answered) = crossbeam_channel::bounded(1);
-        let sent = requests.send(PageRequest { page, answer }).ok();
-        sent.and_then(|()| answered.recv().ok()).unwrap_or_else(|| Err("kubectl gc ui has ended".into()))
-    })
+/// Starts a thread that answers requests for `/ui/why` until the process ends.
+fn start_diagnoser(
+    name: &str,
+    connection: Connection,
+    style: Style,
+) -> Result<Sender<PageRequest<ObjectId>>, Failure> {
+    let (sender, requests) = crossbeam_channel::bounded(0);
+    spawn(name, move || {
+        for PageRequest { question, answer } in requests {
+            let data = why::read(&connection, &question, &style).map_err(|failure| failure.to_string());
+            // The browser may have closed the connection meanwhile.
+            let _ = answer.send(data);
+        }
+        Ok(())
+    })?;
+    Ok(sender)
+}
+
+fn ask<Question>(requests: &Sender<PageRequest<Question>>, question: Question) -> Result<Value, String> {
+    let (answer, answered) = crossbeam_channel::bounded(1);
+    let sent = requests.send(PageRequest { question, answer }).ok();
+    sent.and_then(|()| answered.recv().ok()).unwrap_or_else(|| Err("kubectl gc ui has ended".into()))
 }
 
 fn forwarded(mut forward: PortForward) -> Result<Backend, Failure> {
@@ -197,6 +212,8 @@ fn in_process(cluster: &Cluster, config: Config, stopped: Receiver<()>) -> Resul
     let bind = format!("--metrics-bind-address={address}");
     let flags = ["gc-daemon", "--dry-run", "--controllers=garbage-collector-controller", &bind];
     let mut flags = Flags::from_args(flags.map(OsString::from)).map_err(|exit| Failure::new(exit.text))?;
+    // With this value, the page does not speak of a gc-daemon, which the cluster may not have.
+    flags.values.insert("in-plugin".into(), "true".into());
     if !config.watched_namespace().is_empty() {
         // The flag refuses definitions, which a collector needs in order to delete safely. This one deletes nothing.
         flags.gc_ignored_resources = ignored(cluster);

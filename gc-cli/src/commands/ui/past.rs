@@ -1,6 +1,6 @@
 //! The data of `/ui/past`: what `kubectl gc deleted` lists, in the form that the live page shows.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectExt;
 use gc_core::journal::Volumes;
@@ -98,5 +98,28 @@ fn to_json(
         owners.iter().flat_map(|object| object.owners()).map(|it| it["uid"].clone()).collect();
     fields["uids"] = row.members.iter().map(|member| &*member.uid).collect();
     fields["objects"] = objects.collect();
+    let parts = split_by_namespace(row);
+    if !parts.is_empty() {
+        fields["parts"] =
+            parts.iter().map(|part| to_json(cluster, history, part, explained, disks, style)).collect();
+    }
     fields
+}
+
+/// The parts of a row whose roots are in several namespaces, for the filter of the page. Empty for any other row.
+fn split_by_namespace<'a>(row: &Deletion<'a>) -> Vec<Deletion<'a>> {
+    let mut parts = BTreeMap::new();
+    for &root in &row.roots {
+        let empty = Deletion { first: root, roots: Vec::new(), members: Vec::new(), period: row.period };
+        parts.entry(root.home()).or_insert(empty).roots.push(root);
+    }
+    if parts.len() < 2 {
+        return Vec::new();
+    }
+    for &member in &row.members {
+        if let Some(part) = parts.get_mut(member.home()) {
+            part.members.push(member);
+        }
+    }
+    parts.into_values().collect()
 }
