@@ -31,6 +31,8 @@ pub(crate) fn file(path: &str) -> Option<Answer> {
         "/ui" => (HTML, include_str!("live_page/page.html")),
         "/ui/page.css" => ("text/css; charset=utf-8", include_str!("live_page/page.css")),
         "/ui/page.js" => (SCRIPT, include_str!("live_page/page.js")),
+        "/ui/advice.js" => (SCRIPT, include_str!("live_page/advice.js")),
+        "/ui/causes.js" => (SCRIPT, include_str!("live_page/causes.js")),
         "/ui/deletions.js" => (SCRIPT, include_str!("live_page/deletions.js")),
         "/ui/dom.js" => (SCRIPT, include_str!("live_page/dom.js")),
         "/ui/graph.js" => (SCRIPT, include_str!("live_page/graph.js")),
@@ -40,6 +42,7 @@ pub(crate) fn file(path: &str) -> Option<Answer> {
         "/ui/problems.js" => (SCRIPT, include_str!("live_page/problems.js")),
         "/ui/stuck.js" => (SCRIPT, include_str!("live_page/stuck.js")),
         "/ui/volumes.js" => (SCRIPT, include_str!("live_page/volumes.js")),
+        "/ui/why.js" => (SCRIPT, include_str!("live_page/why.js")),
         "/ui/search.js" => (SCRIPT, include_str!("live_page/search.js")),
         "/ui/server.js" => (SCRIPT, include_str!("live_page/server.js")),
         _ => return None,
@@ -168,6 +171,8 @@ impl View<'_> {
         status["watchedNamespace"] = self.pages.watched_namespace.as_str().into();
         let ignored = lock(&self.pages.flags).get("gc-ignored-resources").cloned().unwrap_or_default();
         status["ignoredKindCount"] = ignored.split_terminator(',').count().into();
+        // `kubectl gc ui` sets this value for the dry run in its own process.
+        status["isInPlugin"] = lock(&self.pages.flags).contains_key("in-plugin").into();
         status["cluster"] = self.pages.cluster.as_str().into();
         status
     }

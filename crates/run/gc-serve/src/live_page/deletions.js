@@ -1,8 +1,8 @@
 // The deletions of the last hour, with the causes and counts of `kubectl gc deleted`. A cause opens the list of the
 // objects that went with it.
 
-import { button, command, html, note, number, plural, replaceBox, show, svg, time, title } from "./dom.js";
-import { readPast } from "./past.js";
+import { button, command, html, note, number, plural, replaceBox, show, time, title } from "./dom.js";
+import { readPast, rowsIn } from "./past.js";
 import { chosenNamespace, get } from "./server.js";
 
 /// The lengths of an open list. Each "Show more" takes the next one.
@@ -24,24 +24,6 @@ const isRun = ({ resource, name }) => resource === "jobs.batch" && /-[23]\d{7}$/
 /// A cluster deletes objects of these resources all day.
 const ROUTINE = /^(pods|endpoints|events|leases|jobs|replicasets|controllerrevisions|endpointslices|certificatesigningrequests)(\.|$)/;
 const isRoutine = ({ resource }) => ROUTINE.test(resource);
-
-/// Spans the time from the first deletion to the last. One or two bars would say no more than the text.
-function chart({ start, stepSeconds, counts }) {
-  if (counts.length < 3) return "";
-  const max = Math.max(...counts);
-  const at = (step) => time(Date.parse(start) + 1000 * stepSeconds * step, stepSeconds < 60);
-  const per = stepSeconds < 60 ? `${stepSeconds} s` : `${stepSeconds / 60} min`;
-  const bar = (count, step) => {
-    const height = Math.max(4, (100 * count) / max);
-    return count === 0 ? "" : svg("rect", { x: 10 * step + 1, y: 100 - height, width: 8, height },
-      svg("title", {}, `${plural(count, "object")} at ${at(step)}`));
-  };
-  const label = `up to ${number(max)} in ${per}`;
-  return html("figure", {},
-    svg("svg", { viewBox: `0 0 ${10 * counts.length} 100`, preserveAspectRatio: "none", role: "img", "aria-label": `Deleted objects, ${label}` },
-      counts.map(bar)),
-    html("figcaption", {}, [at(0), label, at(counts.length)].map((text) => html("span", {}, text))));
-}
 
 /// The answers of /ui/deleted that are on the page, by their parameters.
 let answers = new Map();
@@ -131,7 +113,8 @@ function causeRows({ list, ...cause }) {
 function pastRows(row) {
   const first = row.release ? `Helm release ${row.release}` : title({ ...row, namespace: "" });
   const name = row.rootCount > 1 ? `${first} and ${number(row.rootCount - 1)} more` : first;
-  const details = [place(row), time(row.time), row.isTerminating ? " · still terminating" : "", row.explanation ? ` · ${row.explanation}` : ""];
+  const where = row.parts ? `in ${plural(row.parts.length, "namespace")} · ` : place(row);
+  const details = [where, time(row.time), row.isTerminating ? " · still terminating" : "", row.explanation ? ` · ${row.explanation}` : ""];
   const action = row.command ? command(row.command) :
     html("small", {}, row.isForgotten ? "the API server has forgotten it" : "it exists again");
   if (row.uids.length === 1) return singleRow(name, details, action);
@@ -140,7 +123,7 @@ function pastRows(row) {
   return rows(row.uid, name, details, row.uids.length - row.rootCount, content, action);
 }
 
-function render({ error, namespace, count, since, timeline, causes, causeCount, others, otherCount, past }) {
+function render({ error, namespace, count, since, causes, causeCount, others, otherCount, past }) {
   if (error) return note(error);
   if (count === undefined) return note("Loading…");
   // The past knows more than the journal, such as what Helm has taken along. But it is read only now and then.
@@ -165,7 +148,7 @@ function render({ error, namespace, count, since, timeline, causes, causeCount, 
       hidden > 0 ? html("tbody", {}, html("tr", {},
         html("td", { colspan: 2, class: "note" }, `and ${plural(hidden, "more deletion")}; choose a namespace to see them`))) : "",
       routineCount > 0 ? rows(OTHERS, "Other deletions", "not caused by another one", routineCount, newest) : ""),
-    count > 0 ? [note(`Seen since ${since}: ${plural(count, "object")}${namespace && ` in ${namespace}`}`), chart(timeline)] : "",
+    count > 0 ? note(`Seen since ${since}: ${plural(count, "object")}${namespace && ` in ${namespace}`}`) : "",
     past.gaps.length > 0 ? note(past.gaps.join(" ")) : "",
   ];
 }
@@ -185,7 +168,7 @@ export function showDeletions(version, onChange) {
   const since = chosen.since && time(Math.max(Date.parse(chosen.since), Date.parse(chosen.completeSince)));
   const noteworthy = [...everywhere.causes ?? [], ...everywhere.others ?? []].filter((object) => !isRoutine(object));
   const past = readPast(JSON.stringify([noteworthy.map(({ uid }) => uid), everywhere.volumes?.counts]), onChange);
-  const chosenRows = past.rows.filter((row) => !namespace || row.namespaces.includes(namespace));
+  const chosenRows = namespace ? rowsIn(past, namespace) : past.rows;
   const isEmpty = past.state !== "loading" && chosen.count === 0 && causes.length + chosenRows.length === 0;
   replaceBox("deletions", isEmpty ? [`No deletion was seen${namespace && ` in ${namespace}`}.`, ...past.gaps].join(" ") : undefined);
   const data = { ...chosen, volumes: "", namespace, since, causes, past: { rows: chosenRows, gaps: past.gaps }, open: [...open] };

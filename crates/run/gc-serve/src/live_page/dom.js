@@ -25,12 +25,34 @@ export const path = ({ namespace, name }) => (namespace ? `${namespace}/${name}`
 export const title = (object) => object.claim ? `Volume of ${object.claim}` : `${object.kind || object.resource} ${path(object)}`;
 export const link = (object, text = title(object)) => html("a", { href: `#${encodeURIComponent(object.uid)}` }, text);
 export const note = (...text) => html("p", { class: "note" }, text);
-/// A click selects the whole command.
-export const command = (...text) => html("code", { class: "command", tabindex: "0" }, text);
+
+/// How long a button says that it has copied its command.
+const COPIED_MS = 2000;
+
+/// A browser offers its clipboard only to a secure or local address. Otherwise the user has to copy the selection.
+async function copy(code, button) {
+  try {
+    await navigator.clipboard.writeText(code.textContent);
+    button.textContent = "Copied";
+  } catch {
+    getSelection().selectAllChildren(code);
+    button.textContent = "Selected";
+  }
+  setTimeout(() => { button.textContent = "Copy"; }, COPIED_MS);
+}
+
+/// A command with a button that copies it.
+export function command(...text) {
+  const code = html("code", {}, text);
+  const button = html("button", { type: "button", class: "copy", "data-key": code.textContent, "aria-live": "polite" }, "Copy");
+  button.addEventListener("click", () => copy(code, button));
+  return html("span", { class: "command" }, code, button);
+}
+
 export const withheld = (count) => note(`${number(count)} not shown, because you have no permission.`);
 
 /// A command of the plugin for one object. There is none if its name would need quotes in a shell.
-function plugin(verb, { apiVersion, kind, namespace, name }) {
+function plugin(verb, { apiVersion, kind, namespace = "", name }) {
   const type = [kind.toLowerCase(), ...apiVersion.split("/").slice(0, -1)].join(".");
   const isPlain = /^[a-z][\w.-]*$/.test(type) && /^[\w.:-]+$/.test(name) && /^[\w-]*$/.test(namespace);
   return isPlain ? command(`kubectl gc ${verb} ${type}/${name}${namespace && ` -n ${namespace}`}`) : "";
@@ -45,16 +67,26 @@ export function button(id, text, onClick, attributes = {}) {
   return node;
 }
 
+/// The IDs of the folds that are open.
+const unfolded = new Set();
+/// Hides `content` under `summary`. Its `id` lets it stay open when the page is updated.
+export function fold(id, style, summary, content) {
+  const node = html("details", { class: style }, html("summary", { id }, summary), content);
+  node.open = unfolded.has(id);
+  node.addEventListener("toggle", () => node.open ? unfolded.add(id) : unfolded.delete(id));
+  return node;
+}
+
 /// Replaces the content of an element if its data has changed, so that a selection stays as long as possible.
 const shown = new Map();
 export function show(id, data, render) {
   const [element, text] = [byId(id), JSON.stringify(data)];
   if (shown.get(id) === text) return;
   shown.set(id, text);
-  const key = (node) => node.id || node.getAttribute("href");
+  const key = (node) => node.id || node.getAttribute("href") || node.dataset.key;
   const focused = element.contains(document.activeElement) && key(document.activeElement);
   element.replaceChildren(...present(render(data)));
-  if (focused) [...element.querySelectorAll("a, button")].find((it) => key(it) === focused)?.focus({ preventScroll: true });
+  if (focused) [...element.querySelectorAll("a, button, summary")].find((it) => key(it) === focused)?.focus({ preventScroll: true });
 }
 
 /// The sentences that stand for the empty boxes, by the IDs of these.

@@ -69,7 +69,8 @@ function judge(status, problems, deletions, past) {
     status.writeAccess?.state === "denied" ? ["bad", `Permissions are missing: ${status.writeAccess.message}.`] :
     list ? ["warning", `Garbage is collected, but ${list}.`] : ["good", `Garbage is collected, and ${quiet}.`];
   const { isBlind, text: unknown } = ignorance(deletions, past);
-  const incomplete = [chosenNamespace() && "This line is about all namespaces.", status.isDryRun && "gc-daemon only observes.", gaps && `Incomplete: ${gaps}.`, unknown].filter((part) => part).join(" ");
+  const observes = status.isDryRun && !status.isInPlugin;
+  const incomplete = [chosenNamespace() && "This line is about all namespaces.", observes && "gc-daemon only observes.", gaps && `Incomplete: ${gaps}.`, unknown].filter((part) => part).join(" ");
   const { parts, isUrgent } = judgeVolumes(withPast(deletions.volumes, past, ""));
   if (parts.length > 0) {
     const rest = level !== "good" ? state : "";
@@ -79,11 +80,12 @@ function judge(status, problems, deletions, past) {
   return showVerdict(level === "good" && isBlind ? "none" : level, isWell ? `Everything is well. ${state}` : state, incomplete);
 }
 
-function showAbout({ cluster, version, leader }) {
+function showAbout({ cluster, version, leader, isInPlugin }) {
   // gc-daemon in a pod knows no name of its cluster, so `kubectl gc ui` passes that of the user's context.
   const name = new URLSearchParams(location.search).get("cluster") || cluster;
-  document.title = [name, "gc-daemon"].filter((it) => it).join(" · ");
-  const about = [`gc-daemon ${version}`, leader, `updated at ${time(new Date())}`].filter((it) => it).join(" · ");
+  const program = isInPlugin ? "kubectl gc ui" : "gc-daemon";
+  document.title = [name, program].filter((it) => it).join(" · ");
+  const about = [`${program} ${version}`, leader, `updated at ${time(new Date())}`].filter((it) => it).join(" · ");
   show("about", [name, about], () => [name && [html("strong", {}, name), " · "], about]);
 }
 
@@ -106,7 +108,6 @@ function showLatest() {
   const { everywhere, chosen, past } = showDeletions(version, showLatest);
   showVolumes(withPast(chosen.volumes, past, chosenNamespace()), status.isDryRun ? { items: [] } : status.heldCascades);
   showPeriod(everywhere, past);
-  // The plugin answers one search at a time, so the search for data that is being destroyed is sent first.
   showStuck(stuck, status, showLatest);
   judge(status, showProblems(status), everywhere, past);
 }
@@ -150,6 +151,7 @@ function chooseNamespace() {
   if (namespace === chosenNamespace()) return;
   const parameters = { ...Object.fromEntries(new URLSearchParams(location.search)), namespace };
   history.replaceState(null, "", address(location.pathname, parameters) + location.hash);
+  latest = undefined;
   connect();
   search();
 }

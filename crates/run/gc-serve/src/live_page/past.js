@@ -12,6 +12,8 @@ let past = { state: "loading", rows: [], volumes: [], gaps: [] };
 export const isSameDisk = (first, second) =>
   Boolean(first.claim && first.claim.uid === second.claim?.uid || first.volume && first.volume.name === second.volume?.name);
 
+const forgotten = (row) => ({ ...row, command: null, isForgotten: true });
+
 /// The API server forgets a deletion within minutes, but the page shows it for an hour.
 function keepForgotten(answer) {
   const isRecent = ({ time }) => Date.now() - Date.parse(time) < HOUR_MS;
@@ -23,14 +25,20 @@ function keepForgotten(answer) {
     state: "read",
     since: [past.since, answer.since].filter((it) => it).sort()[0],
     gaps: answer.gaps,
-    rows: [...answer.rows, ...rows.map((row) => ({ ...row, command: null, isForgotten: true }))],
+    rows: [...answer.rows, ...rows.map(forgotten)],
     volumes: [...answer.volumes, ...volumes],
   };
 }
 
-const search = slowSearch("/ui/past", (answer) => { past = keepForgotten(answer); }, (error, isAbsent) => {
+const search = slowSearch("/ui/past", {}, (answer) => { past = keepForgotten(answer); }, (error, isAbsent) => {
   past = isAbsent ? { ...past, state: "absent" } : { ...past, state: "failed", gaps: [`The API server's past was not read: ${error.message}`] };
 });
+
+/// The rows about one namespace. Of a deletion in many namespaces, that is only the part in this one.
+export function rowsIn({ rows }, namespace) {
+  const parts = rows.flatMap((row) => row.parts?.map((part) => row.isForgotten ? forgotten(part) : part) ?? row);
+  return parts.filter(({ namespaces }) => namespaces.includes(namespace));
+}
 
 /// Returns the answer so far. Asks again if `version` has changed, and then calls `onChange`.
 export function readPast(version, onChange) {

@@ -7,9 +7,9 @@ const PAUSE_FACTOR = 10;
 /// An answer can change without a deletion, so it is also read again after this time.
 const AGE_MAX_MS = 120000;
 
-/// Returns a function that asks for `path` if its `version` has changed, and then calls its `onChange`.
+/// Returns a function that asks for `path` with `parameters` if its `version` has changed, and then calls its `onChange`.
 /// `onAnswer` gets each answer, and `onError` each error and whether gc-daemon serves the page itself.
-export function slowSearch(path, onAnswer, onError) {
+export function slowSearch(path, parameters, onAnswer, onError) {
   let request = { nextAt: 0 };
   let isAbsent = false;
   return (version, onChange) => {
@@ -17,7 +17,7 @@ export function slowSearch(path, onAnswer, onError) {
     const isOutdated = request.version !== version || request.askedAt + AGE_MAX_MS < askedAt;
     if (isAbsent || !isOutdated || askedAt < request.nextAt) return;
     request = { version, askedAt, nextAt: Infinity };
-    get(path)
+    get(path, parameters)
       .then(onAnswer)
       .catch((error) => {
         // A token may lack the permission for a path that gc-daemon does not have.

@@ -1,77 +1,131 @@
-// The objects that are being deleted, by what their metadata shows. Only the plugin reads enough to say why, so
-// `kubectl gc ui` adds the answer of `kubectl gc stuck`.
+// The table of the objects that are being deleted, with one row for each cause. A row opens to its answer and its objects.
 
-import { command, html, link, note, number, plural, replaceBox, show, why, withheld } from "./dom.js";
+import { adviceList, dataAtStake, objectAnswer } from "./advice.js";
+import { causeRows } from "./causes.js";
+import { button, html, link, note, number, plural, replaceBox, show, time, title, why, withheld } from "./dom.js";
 import { chosenNamespace } from "./server.js";
-import { slowSearch } from "./slow.js";
+import { askWhy, readDiagnosis } from "./why.js";
 
-/// The causes that `kubectl gc stuck` has found, and what it could not read.
-let diagnosis = { causes: [], data: [], gaps: [] };
-const search = slowSearch("/ui/why", (answer) => { diagnosis = answer; }, (error, isAbsent) => {
-  diagnosis = { causes: [], data: [], gaps: isAbsent ? [] : [`The causes were not read: ${error.message}`] };
-});
+/// The numbers of objects that an open row names, before and after "Show more".
+const OBJECTS_FIRST = 8;
+const OBJECTS_MAX = 500;
 
-/// gc-daemon counts only from its own start, so its ages are not exact.
-function age(seconds, isExact) {
-  const [size, unit] = [[86400, "d"], [3600, "h"], [60, "min"]].find(([size]) => size <= seconds) ?? [];
-  return size ? `${isExact ? "" : "at least "}${Math.floor(seconds / size)} ${unit}` : "";
+const OUTLOOKS = { Stuck: "Stuck", Unknown: "Unclear", Waiting: "Waiting", InProgress: "In progress", Unexamined: "Terminating" };
+/// The causes that are not about a finalizer.
+const CAUSES = {
+  NotDeleted: "Not deleted yet",
+  Recreated: "Created again",
+  Trash: "Volume is kept",
+  InUse: "Still in use",
+  Containers: "Pod is not removed",
+  Nothing: "Nothing holds it any more",
+  MissingApi: "API is not available",
+  UpdateRefused: "Changes are refused",
+  DeleteRefused: "Deletion is refused",
+  DeleteConflicts: "Changes too often",
+  DisruptionBudget: "Disruption budget stops a drain",
+  NotEvicted: "Pod stops a drain",
+  Hook: "Hook or clean-up is not done",
+  Held: "Held by gc-daemon",
+  Protected: "Protected from deletion",
+};
+
+/// The answer for a namespace names only the data of that namespace.
+const BEYOND_FILTER = "A fix for a controller, webhook or API can let deletions in other namespaces finish too. Clear the filter to see their data.";
+
+/// The open rows by their IDs. Each has the `limit` of its list, and may have the `uid` and the `answer` of an object.
+const open = new Map();
+/// Shows the page again, with the last event.
+let refresh;
+/// False if gc-daemon serves the page itself.
+let hasPlugin = true;
+
+/// Opens the answer for an object, or closes it.
+async function toggleObject(view, object) {
+  view.uid = view.uid === object.uid ? undefined : object.uid;
+  view.answer = { state: "loading" };
+  refresh();
+  if (!view.uid || !hasPlugin) return;
+  const answer = await askWhy(object);
+  // The user may have chosen another object in the meantime.
+  if (view.uid !== object.uid) return;
+  view.answer = answer;
+  refresh();
 }
 
-function heading({ cause, finalizer, count }) {
-  const objects = plural(count, "object");
-  return {
-    Finalizer: ["Finalizer ", html("code", {}, finalizer), ` on ${objects}`],
-    NotDeleted: `Not deleted yet: ${objects}`,
-    Containers: `Not removed yet: ${plural(count, "pod")}`,
-    Nothing: `Nothing holds ${objects} any more`,
-  }[cause];
+function toggleRow(row) {
+  if (open.delete(row.id)) return refresh();
+  const view = { limit: OBJECTS_FIRST };
+  open.set(row.id, view);
+  // Without a diagnosis, an example is the best answer. An object that is not deleted yet is explained by what waits for it.
+  const example = row.cause === "NotDeleted" ? row.holds[0] ?? row.objects[0] : row.objects[0];
+  return row.answers.length === 0 ? toggleObject(view, example) : refresh();
 }
 
-/// The rows of an answer, as `kubectl gc stuck` prints them.
-function answerRows(rows) {
-  return rows.map(({ label, text, command: line }, index) => [
-    html("dt", {}, label === rows[index - 1]?.label ? "" : label),
-    html("dd", {}, text === rows[index - 1]?.text ? "" : text, line ? command(line) : ""),
-  ]);
-}
-
-function answer({ title, rows }) {
-  return [html("h4", {}, title), html("dl", {}, answerRows(rows))];
-}
-
-function article({ cause, finalizer, count, seconds, objects, holds, answers }) {
-  const links = (objects) => objects.map((object, index) => [index ? ", " : "", link(object)]);
-  const rows = [
-    ["Objects", [links(objects), count > objects.length ? ` and ${number(count - objects.length)} more` : ""]],
-    ["Holds", holds.length > 0 && links(holds)],
-    ["Ask why", answers.length === 0 && why(cause === "NotDeleted" ? holds[0] ?? objects[0] : objects[0])],
+/// A button for an object. If the object is chosen, its answer follows.
+function objectItem(row, view, object) {
+  if (!object.uid) return html("span", { class: "chip" }, title(object));
+  const id = `${row.id}-${object.uid}`;
+  const isChosen = view.uid === object.uid;
+  return [
+    button(`object-${id}`, title(object), () => toggleObject(view, object), { class: "chip", "aria-expanded": isChosen }),
+    !isChosen ? "" : html("div", { class: "object" },
+      hasPlugin ? objectAnswer(id, view.answer) : [note("To find the cause and the fix, run:"), why(object)],
+      note(link(object, "Show its owners and dependents"))),
   ];
-  // An answer names its objects too, but without links.
-  const details = answers.flatMap((it) => it.rows).filter(({ label }) => !["Objects", "Holds"].includes(label));
-  const isOne = answers.length === 1 && answers[0].finalizer === finalizer;
-  return html("article", {},
-    html("div", { class: "pair" }, html("h3", {}, heading({ cause, finalizer, count })), html("span", {}, seconds)),
-    html("dl", {}, rows.filter(([, text]) => text).map(([label, text]) => [html("dt", {}, label), html("dd", {}, text)]), isOne ? answerRows(details) : ""),
-    isOne ? "" : answers.map(answer));
 }
 
-/// Gives each group the causes that are about its objects. Also returns the causes in `namespace` that no group has.
-function withAnswers(groups, namespace) {
-  const unused = new Set(diagnosis.causes);
-  const data = groups.map((group) => {
-    const uids = new Set(group.objects.map(({ uid }) => uid));
-    const direct = diagnosis.causes.filter(({ objects, finalizer }) =>
-      objects.some(({ uid }) => uids.has(uid)) && (!finalizer || !group.finalizer || finalizer === group.finalizer));
-    // The cause for a claim is about the pod that uses it.
-    const answers = direct.length > 0 ? direct : diagnosis.causes.filter(({ holds }) => uids.has(holds?.uid));
-    answers.forEach((it) => unused.delete(it));
-    const since = Math.min(...answers.flatMap((it) => it.since ? Date.parse(it.since) : []));
-    // Without the exact ages, the data changes only once a minute.
-    const seconds = Number.isFinite(since) ? age((Date.now() - since) / 1000, true) : age(group.seconds, false);
-    return { ...group, seconds, answers };
-  });
-  const isChosen = (object) => !namespace || object.namespace === namespace || object.kind === "Namespace" && object.name === namespace;
-  return { data, others: [...unused].filter(({ objects }) => objects.some(isChosen)) };
+function objectList(row, view, heading, objects, count) {
+  if (objects.length === 0) return "";
+  const shown = objects.slice(0, view.limit);
+  const showMore = () => {
+    view.limit = OBJECTS_MAX;
+    refresh();
+  };
+  const rest = `and ${number(count - shown.length)} more`;
+  const canShowMore = shown.length < Math.min(objects.length, OBJECTS_MAX);
+  return [
+    html("h4", {}, heading),
+    html("div", { class: "objects" },
+      shown.map((object) => objectItem(row, view, object)),
+      canShowMore ? button(`more-${heading}-${row.id}`, rest, showMore) : shown.length < count ? note(rest) : ""),
+  ];
+}
+
+function controllerCell({ controller, answers }) {
+  if (!controller) return answers.length === 1 ? html("span", { class: "note" }, answers[0].title) : "";
+  const { name, state, isDown } = controller;
+  if (!name && !state) return html("span", { class: "note" }, "unknown");
+  if (answers.length === 0) return name;
+  return [name ?? "an unknown controller", " ", html("span", { class: isDown ? "down" : "note" }, state ?? "may or may not run")];
+}
+
+function tableRows(row) {
+  const view = open.get(row.id);
+  const name = row.finalizer ? html("code", {}, row.finalizer) : CAUSES[row.cause] ?? row.answers[0]?.title ?? row.cause;
+  // A click on the button reaches the row, so the whole row has one handler.
+  const toggle = html("button", { id: `row-${row.id}`, type: "button", "aria-expanded": Boolean(view) }, name);
+  const controller = html("td", { class: "controller" }, controllerCell(row));
+  controller.title = controller.textContent;
+  const line = html("tr", { class: "cause" },
+    html("td", { class: "state" }, html("span", { class: `badge ${row.outlook}` }, OUTLOOKS[row.outlook])),
+    html("th", { scope: "row" }, toggle),
+    controller,
+    html("td", { class: "size" }, number(row.count)),
+    html("td", { class: "age" }, row.age));
+  line.addEventListener("click", () => toggleRow(row));
+  return html("tbody", {}, line, !view ? "" : html("tr", {}, html("td", { colspan: 5, class: "details" },
+    adviceList(row.id, row.answers),
+    objectList(row, view, "Objects", row.objects, row.count),
+    objectList(row, view, "Holds", row.holds, row.holds.length))));
+}
+
+function table(rows) {
+  if (rows.length === 0) return "";
+  const columns = { state: "State", name: "Finalizer or cause", controller: "Controller", size: "Objects", age: "Age" };
+  return html("table", { class: "causes" },
+    html("thead", {}, html("tr", {}, Object.entries(columns).map(([name, text]) => html("th", { scope: "col", class: name }, text)))),
+    rows.map(tableRows));
 }
 
 /// What gc-daemon does not see, as a clause. Empty if it sees everything.
@@ -85,23 +139,29 @@ export function unread({ watchedNamespace, ignoredKindCount, failingKinds, faili
   ].filter((part) => part).join(", and ");
 }
 
-export function showStuck({ count, causeCount, causes }, status, onChange) {
-  const version = JSON.stringify(causes.map(({ finalizer, objects }) => [finalizer, objects.map(({ uid }) => uid)]));
-  if (causes.length > 0) search(version, onChange);
+export function showStuck(stuck, status, onChange) {
+  refresh = onChange;
   const namespace = chosenNamespace();
-  const { data, others } = withAnswers(causes, namespace);
-  // The fixes refer to these rows, so they are shown for any namespace.
-  const lost = diagnosis.data;
+  const diagnosis = readDiagnosis(namespace || status.watchedNamespace || "", stuck.causes, onChange);
+  hasPlugin = diagnosis.state !== "absent";
   const where = namespace && ` in ${namespace}`;
   const gaps = unread(status);
   const nothing = gaps ? `No stuck object was seen${where}, but ${gaps}.` : `Nothing is stuck${where}.`;
-  replaceBox("waiting", count + data.length === 0 ? nothing : undefined);
-  show("waiting", { count, causeCount, data, others, lost, where, gaps: diagnosis.gaps }, () => [
-    html("p", {}, html("strong", {}, plural(count, "object")), `${where} ${count === 1 ? "is" : "are"} being deleted.`),
-    lost.length > 0 ? html("article", {}, answer({ title: namespace ? "If the deletions of all namespaces finish" : "If these deletions finish", rows: lost })) : "",
-    data.map((cause) => cause.objects.length === 0 ? withheld(cause.count) : article(cause)),
-    others.map((cause) => html("article", {}, answer(cause))),
+  replaceBox("waiting", stuck.count + stuck.causes.length === 0 ? nothing : undefined);
+
+  const progress = diagnosis.state === "read" ? ` · causes as of ${time(diagnosis.readAt)}` :
+    diagnosis.state === "loading" ? " · looking for the causes…" : "";
+  show("waiting-count", `${plural(stuck.count, "object")}${where}${progress}`, (text) => text);
+
+  const rows = causeRows(stuck, diagnosis);
+  const hidden = stuck.causes.filter(({ objects }) => objects.length === 0).map(({ count }) => count);
+  const unlisted = diagnosis.state === "read" ? 0 : stuck.causeCount - stuck.causes.length;
+  show("waiting", { namespace, rows, hidden, unlisted, hasPlugin, data: diagnosis.data, gaps: diagnosis.gaps, open: [...open] }, () => [
     diagnosis.gaps.map((gap) => note(gap)),
-    causeCount > data.length ? note(`and ${plural(causeCount - data.length, "other cause")}`) : "",
+    dataAtStake(diagnosis.data),
+    namespace && diagnosis.causes.length > 0 ? note(BEYOND_FILTER) : "",
+    table(rows),
+    hidden.map(withheld),
+    unlisted > 0 ? note(`and ${plural(unlisted, "other cause")}`) : "",
   ]);
 }

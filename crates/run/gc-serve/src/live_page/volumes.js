@@ -32,7 +32,7 @@ export function withPast({ counts = {}, items = [] } = {}, past, namespace) {
     const known = all.items.filter((item) => isSameDisk(item, disk));
     known.forEach((item) => {
       item.claim ??= disk.claim;
-      item.isDoomed = disk.isDoomed;
+      item.isDoomed ??= disk.isDoomed;
     });
     // The journal counts the disks that it does not name.
     if (known.length > 0 || items.length < sum(counts, Object.keys(counts))) continue;
@@ -48,7 +48,6 @@ export function judgeVolumes({ counts = {}, items = [] } = {}) {
   const areGoing = (count, noun) => count && `${plural(count, noun)} ${count === 1 ? "is" : "are"} being deleted`;
   const expiries = items.flatMap(({ keptUntil }) => keptUntil ?? []).sort();
   const going = sum(counts, OF_CLAIMS);
-  // Only the plugin reads the policy of a volume.
   const doomed = items.filter(({ fate, isDoomed }) => isDoomed && OF_CLAIMS.includes(fate)).length;
   const others = [
     were(counts.destroyed, "volume", "destroyed"),
@@ -69,15 +68,17 @@ export function judgeVolumes({ counts = {}, items = [] } = {}) {
   return { parts: parts.filter((part) => part), isUrgent };
 }
 
-function row({ time: since, fate, claim, volume, cause, keptUntil }) {
+function row({ time: since, fate, claim, volume, cause, keptUntil, isDoomed }) {
   const name = !claim ? `Volume ${volume.name}` : `${volume ? "Volume of" : "Claim"} ${path(claim)}`;
   const existing = !GONE.includes(fate) && (OF_CLAIMS.includes(fate) ? claim : volume);
   // No claim can come back into a deleted namespace.
   const deleted = cause?.kind === "Namespace" ? cause : fate === "volumeTerminating" ? volume : claim ?? volume;
   const details = [time(since), cause && `with ${title(cause)}`, keptUntil && `kept until ${time(keptUntil)}`];
+  const doom = isDoomed && OF_CLAIMS.includes(fate) ? html("span", { class: "badge Stuck" }, "Will be destroyed") : "";
   return html("li", { title: volume?.name ?? "" },
     html("div", {},
       existing ? link(existing, name) : html("b", {}, name),
+      doom,
       html("small", {}, html("strong", { class: fate }, keptUntil ? "volume is in the trash" : fates[fate]), details.map((detail) => detail ? ` · ${detail}` : ""))),
     existing ? undo(deleted) : "");
 }

@@ -246,10 +246,11 @@ fn r14_live_page_has_a_strict_policy() {
 #[test]
 fn r14_script_never_creates_html() {
     let server = start(pages());
-    let mut script = get(&server, "/ui/page.js");
-    let modules: Vec<String> =
-        script.split("\"./").skip(1).map(|it| it.split('"').next().unwrap().into()).collect();
-    assert_eq!(modules.len(), 9, "page.js imports all other scripts");
+    let mut script = String::new();
+    let files = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/src/live_page")).unwrap();
+    let names = files.map(|file| file.unwrap().path()).filter(|path| path.extension() == Some("js".as_ref()));
+    let modules: Vec<String> = names.map(|path| path.file_name().unwrap().to_str().unwrap().into()).collect();
+    assert!(modules.contains(&"page.js".into()));
     for module in modules {
         let answer = get(&server, &format!("/ui/{module}"));
         assert!(answer.contains("\r\nContent-Type: text/javascript"), "{module}");
