@@ -122,8 +122,9 @@ fn holds(tab: &mut Tab) -> Result<(), Box<dyn Error>> {
     tab.wait_for("relatives", "waits for example.com/flush-to-disk")?;
     tab.wait_until("the graph fills its panel", GRAPH_FILLS_PANEL)?;
     // This link is far below the graph. The second click does not change the address.
+    tab.click("waiting", "service.kubernetes.io/load-balancer-cleanup")?;
     for _ in 0..2 {
-        tab.click("waiting", "Service shop/frontend")?;
+        tab.click("waiting", "Show its owners and dependents")?;
         tab.wait_for("relatives", "waits for service.kubernetes.io/load-balancer-cleanup")?;
         tab.wait_until("the graph is in view", GRAPH_IS_IN_VIEW)?;
     }
@@ -167,7 +168,7 @@ pub fn in_dry_run() -> Result<(), Box<dyn Error>> {
     tab.wait_for("h-held", "Would have held")?;
     tab.wait_for("held", "Show all 50")?;
     tab.wait_for_count("#last .holds li", 5)?;
-    tab.wait_for("verdict", "2 objects are still terminating.")?;
+    tab.wait_for("verdict", "2 objects are still terminating. gc-daemon only observes.")?;
     tab.enter("text", "data-orders-0")?;
     tab.wait_for("relatives", "does not exist")?;
     tab.wait_for_count(".box.held", 0)?;

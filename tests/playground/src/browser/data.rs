@@ -1,8 +1,6 @@
 //! The live page after a pruned namespace: volumes are destroyed, and others can still be saved.
 
 use std::error::Error;
-use std::thread;
-use std::time::Duration;
 
 use gc_tests::http::Front;
 use gc_tests::sim::{ApiServer, Effect, FaultRule, Method, Request, Timestamp};
@@ -52,10 +50,8 @@ pub fn run() -> Result<(), Box<dyn Error>> {
     send(Request::new(Method::Delete, "/api/v1/namespaces/shop"));
     tab.wait_for("savable", "Volume of shop/ledger-0claim is terminating")?;
     tab.wait_for("savable", "Volume of shop/orders-1claim was deleted, volume exists")?;
-    // The provisioner's part: it destroys the disk, deletes the volume, and removes its finalizer. The pauses give the
-    // chart more than one bar.
+    // The provisioner's part: it destroys the disk, deletes the volume, and removes its finalizer.
     for volume in &volumes[..2] {
-        thread::sleep(Duration::from_secs(1));
         let path = format!("/api/v1/persistentvolumes/{volume}");
         send(Request::new(Method::Delete, &path));
         send(Request::merge_patch(&path, &json!({ "metadata": { "finalizers": null } })));
@@ -64,8 +60,9 @@ pub fn run() -> Result<(), Box<dyn Error>> {
     tab.wait_for("gone", "Volume of shop/orders-0destroyed, with its disk")?;
     tab.wait_for("savable", "kubectl gc undo namespace/shop")?;
     tab.wait_for("savable", "1 held deletion has data")?;
-    tab.wait_for("waiting", "PersistentVolumeClaim shop/ledger-0HoldsNamespace shop")?;
-    tab.wait_for_count("figure", 1)?;
+    tab.click("waiting", "pvc-as-source-protection")?;
+    tab.wait_for("waiting", "ObjectsPersistentVolumeClaim shop/ledger-0")?;
+    tab.wait_for("waiting", "HoldsNamespace shop")?;
     for (width, scheme) in [(390, "light"), (390, "dark"), (1200, "dark"), (1200, "light")] {
         tab.set_screen(width, scheme)?;
         tab.wait_until(&format!("the page fits {width} pixels"), FITS)?;
@@ -119,6 +116,7 @@ pub fn without_opinion() -> Result<(), Box<dyn Error>> {
     let mut tab = Tab::open(directory.path(), &format!("http://127.0.0.1:{}/ui", collector.port))?;
     tab.wait_for("verdict", "could not be checked")?;
     tab.wait_for("quiet", "The objects that are read have no other problem.")?;
+    tab.click("waiting", "cephcluster.ceph.rook.io")?;
     tab.wait_for("waiting", "kubectl gc why configmap/monitors -n shop")?;
     tab.wait_for("savable", "Claim shop/unbound")?;
     tab.wait_until(

@@ -40,6 +40,7 @@ pub fn run() -> Result<(), Box<dyn Error>> {
     let collector = Collector::start(&server.url(), directory.path())?;
     let mut tab = Tab::open(directory.path(), &format!("http://127.0.0.1:{}/ui", collector.port))?;
     tab.wait_for("verdict", "Garbage is collected, but 1 object is still terminating")?;
+    tab.click("waiting", "service.kubernetes.io/load-balancer-cleanup")?;
     tab.wait_for("waiting", "Service shop/frontend")?;
     tab.enter("text", "example-dependent")?;
     // If the page did not escape the name, its tags would be missing from `textContent`.

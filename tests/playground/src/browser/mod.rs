@@ -1,10 +1,13 @@
 //! `cargo xtask play --browser`: tests gc-daemon's live page in Chromium, and saves screenshots.
 
 mod accident;
+mod causes;
 mod data;
 mod large;
 mod past;
 mod tab;
+mod teams;
+mod ui;
 
 use std::env;
 use std::error::Error;
@@ -20,6 +23,7 @@ pub fn run() -> Result<(), Box<dyn Error>> {
     data::without_opinion()?;
     past::run()?;
     past::with_stuck_namespace()?;
+    causes::run()?;
     large::run()?;
     println!("The live page works in Chromium. Screenshots: {}", tab::screenshots()?.display());
     Ok(())

@@ -1,10 +1,6 @@
 //! The page of `kubectl gc ui`, if that is started only after the accidents.
 
 use std::error::Error;
-use std::fs;
-use std::io::{BufRead, BufReader};
-use std::path::Path;
-use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use gc_tests::http::Front;
@@ -12,9 +8,8 @@ use gc_tests::sim::{ApiServer, Method, Request, Timestamp};
 use serde_json::json;
 
 use super::tab::Tab;
-use crate::collector::kubeconfig;
+use super::ui::Ui;
 use crate::directory::Directory;
-use crate::play::programs;
 
 const WORLD: &str = "pvc/orders @shop
     pv/disk-1
@@ -27,32 +22,6 @@ const CLAIM: &str = "/api/v1/namespaces/shop/persistentvolumeclaims/orders";
 const VOLUME: &str = "/api/v1/persistentvolumes/disk-1";
 const DEPLOYMENT: &str = "/apis/apps/v1/namespaces/blog/deployments/web";
 const RELEASE: &str = "/api/v1/namespaces/blog/secrets/sh.helm.release.v1.web.v1";
-
-/// A running `kubectl gc ui`. Dropping it ends the process.
-struct Ui(Child);
-
-impl Ui {
-    /// Also returns the address of the page.
-    fn start(server: &str, directory: &Path) -> Result<(Ui, String), Box<dyn Error>> {
-        let config = directory.join("kubeconfig");
-        fs::write(&config, kubeconfig(server))?;
-        let mut command = Command::new(programs().join("kubectl-gc"));
-        command.args(["ui", "--no-browser"]).env("KUBECONFIG", config).stdout(Stdio::piped());
-        let mut ui = Ui(command.spawn()?);
-        let output = BufReader::new(ui.0.stdout.as_mut().ok_or("kubectl gc ui has no output")?);
-        let address =
-            |line: String| line.split(' ').find(|word| word.starts_with("http://")).map(String::from);
-        let url = output.lines().map_while(Result::ok).find_map(address).ok_or("kubectl gc ui has ended")?;
-        Ok((ui, url))
-    }
-}
-
-impl Drop for Ui {
-    fn drop(&mut self) {
-        self.0.kill().ok();
-        self.0.wait().ok();
-    }
-}
 
 /// A namespace loses its disk, Helm uninstalls a release, and a Secret goes because its owner is in another namespace.
 fn accidents() -> Result<ApiServer, Box<dyn Error>> {
@@ -132,18 +101,20 @@ pub fn with_stuck_namespace() -> Result<(), Box<dyn Error>> {
     let (_ui, url) = Ui::start(&server.url(), directory.path())?;
     let mut tab = Tab::open(directory.path(), &url)?;
     tab.wait_for("verdict", "1 claim is being deleted and its data will be destroyed.")?;
-    tab.wait_for(
-        "waiting",
-        "kubectl gc release configmap/settings -n legacy --finalizer example.com/cleanup",
-    )?;
+    tab.wait_for("waiting", "Unclearexample.com/cleanup")?;
     tab.wait_until(
-        "the age of the answer",
-        "/(?<!least )1[5-9] min/.test(document.getElementById('waiting').textContent)",
+        "the exact age",
+        "/^1[5-9] min$/.test(document.querySelector('.cause:has(code) .age').textContent)",
     )?;
-    tab.wait_until(
-        "no group without an answer",
-        "!document.getElementById('waiting').textContent.includes('Ask why')",
-    )?;
+    tab.wait_for_count(".cause", 2)?;
+    tab.click("waiting", "example.com/cleanup")?;
+    tab.wait_for("waiting", "HoldsNamespace legacy")?;
+    tab.click("waiting", "Namespace legacy")?;
+    tab.wait_for("waiting", "namespace/legacy has been terminating for 15m")?;
+    // The only fix for the claim deletes a pod, and with it the data.
+    tab.click("waiting", "Still in use")?;
+    tab.wait_for("waiting", "Only a risky fix is known")?;
+    tab.wait_for_count(".fix .command", 0)?;
     tab.wait_for("h-deletions", "Deleted since")?;
     tab.screenshot("stuck")
 }

@@ -95,7 +95,8 @@ impl Tab {
 
     /// Returns the value of a JavaScript expression. An exception is an error.
     fn evaluate(&mut self, script: &str) -> Result<Value, Box<dyn Error>> {
-        let mut reply = self.call("Runtime.evaluate", &json!({ "expression": script }))?;
+        let mut reply =
+            self.call("Runtime.evaluate", &json!({ "expression": script, "awaitPromise": true }))?;
         match reply.pointer("/exceptionDetails/exception/description") {
             Some(exception) => Err(format!("{script}: {exception}").into()),
             None => Ok(reply["result"]["value"].take()),
@@ -114,6 +115,34 @@ impl Tab {
         let all = format!("[...document.querySelectorAll('#{id} :is(a, button)')]");
         let found = format!("{all}.find((it) => it.textContent.includes({text:?}))");
         self.evaluate(&format!("{{ const it = {found}; it.scrollIntoView(); it.click(); }}")).map(drop)
+    }
+
+    /// Clicks the first element that matches `selector`.
+    pub fn click_first(&mut self, selector: &str) -> Result<(), Box<dyn Error>> {
+        self.evaluate(&format!("document.querySelector({selector:?}).click()")).map(drop)
+    }
+
+    /// Gives the focus to the element `id`.
+    pub fn focus(&mut self, id: &str) -> Result<(), Box<dyn Error>> {
+        self.call("Emulation.setFocusEmulationEnabled", &json!({ "enabled": true }))?;
+        self.evaluate(&format!("document.getElementById({id:?}).focus()")).map(drop)
+    }
+
+    /// Presses and releases `Tab` or `Enter`.
+    pub fn press(&mut self, key: &str) -> Result<(), Box<dyn Error>> {
+        let (code, text) = if key == "Enter" { (13, "\r") } else { (9, "") };
+        for kind in ["keyDown", "keyUp"] {
+            let event = json!({ "type": kind, "key": key, "windowsVirtualKeyCode": code, "text": text });
+            self.call("Input.dispatchKeyEvent", &event)?;
+        }
+        Ok(())
+    }
+
+    /// Waits until the clipboard has exactly `expected`.
+    pub fn wait_for_clipboard(&mut self, expected: &str) -> Result<(), Box<dyn Error>> {
+        let permission = json!({ "permission": { "name": "clipboard-read" }, "setting": "granted" });
+        self.call("Browser.setPermission", &permission)?;
+        self.wait(&format!("clipboard: {expected}"), "navigator.clipboard.readText()", |it| it == expected)
     }
 
     /// Waits until the element `id` contains `expected`.

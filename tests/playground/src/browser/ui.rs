@@ -1,0 +1,36 @@
+//! Runs `kubectl gc ui` as a child process.
+
+use std::error::Error;
+use std::fs;
+use std::io::{BufRead, BufReader};
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+
+use crate::collector::kubeconfig;
+use crate::play::programs;
+
+/// A running `kubectl gc ui`. Dropping it ends the process.
+pub struct Ui(Child);
+
+impl Ui {
+    /// Also returns the address of the page.
+    pub fn start(server: &str, directory: &Path) -> Result<(Ui, String), Box<dyn Error>> {
+        let config = directory.join("kubeconfig");
+        fs::write(&config, kubeconfig(server))?;
+        let mut command = Command::new(programs().join("kubectl-gc"));
+        command.args(["ui", "--no-browser"]).env("KUBECONFIG", config).stdout(Stdio::piped());
+        let mut ui = Ui(command.spawn()?);
+        let output = BufReader::new(ui.0.stdout.as_mut().ok_or("kubectl gc ui has no output")?);
+        let address =
+            |line: String| line.split(' ').find(|word| word.starts_with("http://")).map(String::from);
+        let url = output.lines().map_while(Result::ok).find_map(address).ok_or("kubectl gc ui has ended")?;
+        Ok((ui, url))
+    }
+}
+
+impl Drop for Ui {
+    fn drop(&mut self) {
+        self.0.kill().ok();
+        self.0.wait().ok();
+    }
+}
