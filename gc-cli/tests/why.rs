@@ -432,7 +432,7 @@ fn x1_finalizer_in_the_spec_is_named() {
         Finalizer foregroundDeletion on namespace/odd, in its spec
           Reason   the garbage collector looks for this finalizer only in the metadata, so nothing removes it from the spec
           Fix      remove the finalizer; the namespace is empty:
-                     kubectl patch --dry-run=client -o json namespace/odd --type=merge -p '{"metadata":{"uid":"491718de-357e-4da8-8b43-5c8e74616796"},"spec":{"finalizers":[]}}' --kubeconfig=KUBECONFIG | kubectl replace -f - --raw /api/v1/namespaces/odd/finalize --kubeconfig=KUBECONFIG
+                     kubectl patch --dry-run=client -o json namespace/odd --type=merge -p '{"metadata":{"resourceVersion":"1007","uid":"491718de-357e-4da8-8b43-5c8e74616796"},"spec":{"finalizers":[]}}' --kubeconfig=KUBECONFIG | kubectl replace -f - --raw /api/v1/namespaces/odd/finalize --kubeconfig=KUBECONFIG
         exit status 2
     "#]].assert_eq(&run(&front, "why ns/odd").0);
     let (stuck, _) = run(&front, "stuck");
@@ -489,4 +489,33 @@ fn x1_equal_answers_are_printed_once() {
         >   If removed   whatever the controller would have cleaned up stays
         > exit status 2
     "#]]);
+}
+
+#[test]
+fn x1_one_namespace_warns_of_the_other_deletions() {
+    let (front, _) = start(
+        r#"cm/a @shop finalizers=[example.com/hold] deleting
+        define ValidatingWebhookConfiguration validatingwebhookconfigurations.admissionregistration.k8s.io cluster
+        post /apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations {"apiVersion":"admissionregistration.k8s.io/v1","kind":"ValidatingWebhookConfiguration","metadata":{"name":"check"},"webhooks":[{"name":"check.a.io"}]}"#,
+    );
+    let message = r#"failed calling webhook "check.a.io": connection refused"#.into();
+    let effect = Effect::Status { code: 500, reason: String::new(), message, retry_after_s: None };
+    front.with(|server| server.faults.push(FaultRule::new("*/a", effect).for_method(Method::Patch)));
+    let warns = |command: &str| run(&front, command).0.contains("other deletions that wait for");
+    assert!(warns("stuck -n shop") && !warns("stuck"));
+}
+
+#[test]
+fn x1_repaired_webhook_leaves_only_the_back_off() {
+    let (front, _) = start(
+        r#"cm/owner @shop finalizers=[orphan] deleting
+        cm/child @shop owners=[cm/owner]
+        stopped garbage-collector
+        warning configmap/owner @shop NotOrphaned failed calling webhook "check.a.io": connection refused"#,
+    );
+    let (output, _) = run(&front, "why cm/owner");
+    assert!(
+        output.contains("its dependents can be changed now") && !output.contains("kubectl delete"),
+        "{output}"
+    );
 }

@@ -141,7 +141,7 @@ fn everything(facts: &Facts, namespace: &str) -> (Verdict, Vec<Finding>) {
     }
     walk.findings
         .sort_by_key(|it| (it.evidence.contains(&Evidence::Unexamined), it.since_s.unwrap_or(i64::MIN)));
-    (Verdict::Everything { count }, walk.findings)
+    (Verdict::Everything { count, is_whole_cluster: namespace.is_empty() }, walk.findings)
 }
 
 fn living(facts: &Facts, object: &Value) -> (Verdict, Vec<Finding>) {

@@ -55,6 +55,8 @@ pub(crate) enum Verdict {
         is_gone: bool,
     },
     Everything {
+        /// False if only one namespace was searched.
+        is_whole_cluster: bool,
         count: usize,
     },
 }
@@ -121,7 +123,7 @@ impl Diagnosis {
         match self.verdict {
             Verdict::Terminating { .. } | Verdict::Unconvertible => true,
             Verdict::Living { should_be_deleted, .. } => should_be_deleted || !self.causes.is_empty(),
-            Verdict::Everything { count } => 0 < count || !self.causes.is_empty(),
+            Verdict::Everything { count, .. } => 0 < count || !self.causes.is_empty(),
             Verdict::Gone => self.causes.iter().any(|it| it.cause == Cause::LeftBehind),
             Verdict::Unread { .. } => false,
         }

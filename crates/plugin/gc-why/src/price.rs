@@ -38,7 +38,7 @@ pub(crate) fn add(facts: &Facts, mut diagnosis: Diagnosis, object: Option<&Value
     }
     let pending = match (&diagnosis.verdict, object) {
         _ if is_in_trash => None,
-        (Verdict::Everything { count: 1.. }, _) => Some(Deletion::Terminating),
+        (Verdict::Everything { count: 1.., .. }, _) => Some(Deletion::Terminating),
         (Verdict::Terminating { .. } | Verdict::Living { should_be_deleted: true, .. }, Some(object)) => {
             let prices = diagnosis.causes.iter().flat_map(|cause| &cause.prices);
             let parts = prices.filter_map(|price| match &price.scope {
@@ -52,9 +52,9 @@ pub(crate) fn add(facts: &Facts, mut diagnosis: Diagnosis, object: Option<&Value
     };
     let pending = pending.and_then(|deletion| ask(facts, deletion));
     for finding in diagnosis.causes.iter_mut().chain(&mut diagnosis.notes) {
-        // The answer of `stuck` names the data of all deletions.
-        let is_everything = matches!(diagnosis.verdict, Verdict::Everything { .. });
-        finding.prices.retain(|price| !is_everything || !matches!(price.scope, Scope::Unknown));
+        // The answer of `stuck` names the data of all deletions, but only in the namespaces that it has searched.
+        let names_all_data = matches!(diagnosis.verdict, Verdict::Everything { is_whole_cluster: true, .. });
+        finding.prices.retain(|price| !names_all_data || !matches!(price.scope, Scope::Unknown));
         for price in merged(std::mem::take(&mut finding.prices)) {
             add_price(facts, finding, price, pending);
         }

@@ -337,7 +337,7 @@ fn x1_running_webhook_may_refuse_the_kubelet() {
           Reason       the grace period ended 15m ago
                        possibly the webhook check.a.io of validatingwebhookconfiguration.admissionregistration.k8s.io/hook refuses the DELETE with which the kubelet removes the pod; it would refuse a forced deletion too
           Fix          see whether a webhook refuses the deletion, and if so, exempt the pod from it; this dry run changes nothing:
-                         kubectl delete --dry-run=server pod/a -n shop
+                         kubectl delete --dry-run=server --force --grace-period=0 pod/a -n shop
                        look for the pod in the log of the kubelet and of the container runtime on n, and at its events:
                          kubectl describe pod/a -n shop
                        or force the deletion:
@@ -374,4 +374,25 @@ fn x1_present_failure_offers_to_delete_its_configuration() {
         let command = "kubectl delete validatingwebhookconfiguration.admissionregistration.k8s.io/hook\n";
         assert!(answer.contains(command) && !answer.contains("unrelated"), "{answer}");
     }
+}
+
+#[test]
+fn x1_webhooks_of_one_name_differ_by_url() {
+    const ERROR: &str = r#"failed calling webhook "check.a.io": failed to call webhook: Post "https://hooks.test:38812/b?timeout=10s": connection refused"#;
+    let answer = |other_url: &str| {
+        let mut cluster = Cluster { update_error: Some((500, ERROR)), ..Cluster::with_operator(120) };
+        for (name, url) in [("a-working", other_url), ("failing", "https://hooks.test:38812/b")] {
+            let rules =
+                json!([{"operations": ["*"], "apiGroups": ["*"], "apiVersions": ["*"], "resources": ["*"]}]);
+            let webhook = json!({"name": "check.a.io", "rules": rules, "clientConfig": {"url": url}});
+            cluster = cluster
+                .put(&format!("ValidatingWebhookConfiguration {name}"), json!({"webhooks": [webhook]}));
+        }
+        cluster.why("Widget shop/a")
+    };
+    let distinct = answer("https://hooks.test:3881/a");
+    assert!(distinct.contains(".io/failing\n") && !distinct.contains("a-working"), "{distinct}");
+    // Only the paths differ, and the facts lack them.
+    let ambiguous = answer("https://hooks.test:38812/a");
+    assert!(!ambiguous.contains("kubectl delete"), "{ambiguous}");
 }

@@ -147,7 +147,11 @@ fn redact_object(object: &mut Value, siblings: &[String]) {
     if PLAIN_KINDS.contains(&kind.as_str()) {
         let webhooks = fields.get_mut("webhooks").and_then(Value::as_array_mut).into_iter().flatten();
         for config in webhooks.filter_map(|it| it.get_mut("clientConfig")?.as_object_mut()) {
-            config.retain(|key, _| key == "service");
+            config.retain(|key, _| key == "service" || key == "url");
+            // The path can contain a token. The API server allows no password before the host.
+            if let Some(Value::String(url)) = config.get_mut("url") {
+                *url = url.splitn(4, '/').take(3).collect::<Vec<_>>().join("/");
+            }
         }
         return;
     }

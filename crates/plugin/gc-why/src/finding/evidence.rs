@@ -151,6 +151,8 @@ pub(crate) enum Evidence {
     // Admission and owners.
     /// Only an earlier error names a webhook.
     WebhookNotRetried,
+    /// The dependents of an orphaning owner could not be changed earlier, but can now.
+    DependentsAccepted,
     /// This webhook is asked about the DELETE with which the kubelet removes a stopped pod.
     MayRefuseKubelet {
         webhook: String,

@@ -312,6 +312,8 @@ pub(crate) enum Step {
     /// Removes a finalizer from the spec of an empty namespace.
     FinalizeEmpty {
         namespace: ObjectId,
+        /// Its resourceVersion.
+        version: String,
         /// The finalizers that stay.
         others: Vec<String>,
         /// Whether no program looks for this finalizer in the spec.

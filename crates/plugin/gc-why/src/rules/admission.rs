@@ -135,7 +135,8 @@ pub(super) fn advise(facts: &Facts, finding: &mut Finding, object: &Value, error
 }
 
 /// The webhook that an error names, with its configuration. Several configurations can have webhooks of one name, so
-/// the address in the error must fit, and so must the rules if the `refused` object is known.
+/// the address in the error must fit, and so must the rules if the `refused` object is known. `None` unless exactly one
+/// is left.
 fn find_webhook<'a>(
     facts: &'a Facts,
     name: &str,
@@ -144,25 +145,43 @@ fn find_webhook<'a>(
 ) -> Option<(&'a Value, &'a Value)> {
     let mut named = service::webhooks(facts);
     named.retain(|(_, webhook)| webhook["name"] == name);
-    let has_address = error.contains("failed calling webhook") && error.contains("https://");
-    if has_address {
-        named.retain(|(_, webhook)| error.contains(&address(webhook)));
+    if error.contains("failed calling webhook") && error.contains("https://") {
+        named.retain(|(_, webhook)| error.contains(&host(webhook)));
+        // A mutating and a validating webhook often share their name and their Service.
+        if 1 < named.len() {
+            named.retain(|(_, webhook)| {
+                error.contains(&format!("{}?", webhook.text("clientConfig.service.path")))
+            });
+        }
     }
-    if let [only] = named[..] {
-        return Some(only);
+    if let Some(refused) = refused.filter(|_| 1 < named.len()) {
+        named.retain(|(_, webhook)| applies(facts, webhook, refused, Operation::Update));
     }
-    let refused = refused?;
-    named.into_iter().find(|(_, webhook)| applies(facts, webhook, refused, Operation::Update))
+    match named[..] {
+        [only] => Some(only),
+        // If their common Service is down, all of them fail.
+        [first, ..]
+            if named.iter().all(|(_, other)| host(other) == host(first.1)) && is_down(facts, first.1) =>
+        {
+            Some(first)
+        }
+        _ => None,
+    }
 }
 
 /// The beginning of the URL that the API server calls.
-fn address(webhook: &Value) -> String {
+fn host(webhook: &Value) -> String {
     let service = webhook.at("clientConfig.service");
     if service.is_object() {
         format!("https://{}.{}.svc", service.text("name"), service.text("namespace"))
     } else {
-        webhook.text("clientConfig.url").into()
+        format!("{}/", webhook.text("clientConfig.url"))
     }
+}
+
+fn is_down(facts: &Facts, webhook: &Value) -> bool {
+    let service = webhook.at("clientConfig.service");
+    service.is_object() && service::standing(facts, service).state.is_down()
 }
 
 /// Deleting a configuration ends its checks for all objects. That is advised only if the dry run has just failed, or
@@ -184,7 +203,7 @@ fn advise_on_failure(
     };
     let service = Some(webhook.at("clientConfig.service")).filter(|it| it.is_object());
     let standing = service.map(|it| service::standing(facts, it));
-    if has_just_failed || standing.as_ref().is_some_and(|it| it.state.is_down()) {
+    if has_just_failed || is_down(facts, webhook) {
         return add_repair(facts, finding, configuration, webhook, standing);
     }
     finding.evidence.extend(standing.map(|it| Evidence::ServedBy(it.proof)));

@@ -79,7 +79,8 @@ fn explain_spec_finalizer(
         let id = ObjectId::of(namespace);
         if is_proved_empty(&id, holders) {
             let others = spec_finalizers(namespace).filter(|it| *it != finalizer).map(String::from).collect();
-            finding.advise(Step::FinalizeEmpty { namespace: id, others, is_ignored });
+            let version = namespace.resource_version().into();
+            finding.advise(Step::FinalizeEmpty { namespace: id, version, others, is_ignored });
         } else {
             finding.advise(Step::KeepSpecFinalizer);
         }

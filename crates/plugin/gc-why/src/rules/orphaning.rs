@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::admission;
 use crate::case::{Case, Trail};
 use crate::facts::{Answer, Facts, Group, Question, Reason};
-use crate::finding::{Cause, Finding};
+use crate::finding::{Cause, Evidence, Finding};
 
 /// The finalizer `orphan` stays until each dependent was changed.
 pub(super) fn refused_dependents(case: &Case<'_>, owner: &Value, trail: &mut Trail) {
@@ -20,6 +20,26 @@ pub(super) fn refused_dependents(case: &Case<'_>, owner: &Value, trail: &mut Tra
     let dependents = dependents.iter().map(|(id, _)| id.clone()).collect();
     let sample = case.facts.sample(&Group::new(Reason::Nothing, dependents, Vec::new()));
     trail.findings.extend(refusals(case.facts, &sample));
+    let has_failed = case.messages().any(|message| admission::is_refusal(0, &message.text));
+    if has_failed
+        && !sample.is_empty()
+        && sample.iter().all(|dependent| accepts_update(case.facts, dependent))
+    {
+        trail.notes.push(Evidence::DependentsAccepted);
+    }
+}
+
+fn accepts_update(facts: &Facts, dependent: &Value) -> bool {
+    let question = update_of(facts, dependent);
+    question.is_some_and(|question| facts.ask(question) == Some(&Answer::Accepted))
+}
+
+/// The dry run of an update, if the caller can send one.
+fn update_of(facts: &Facts, dependent: &Value) -> Option<Question> {
+    let id = ObjectId::of(dependent);
+    let resource = facts.kind_of(&id)?.resource();
+    Some(Question::Update { resource, namespace: id.namespace, name: id.name })
+        .filter(|it| facts.can_answer(it))
 }
 
 /// Names all `dependents` of one owner that cannot be changed, with the error and the steps for the first.
@@ -32,11 +52,7 @@ pub(super) fn refusals(facts: &Facts, dependents: &[&Value]) -> Option<Finding> 
 
 /// Why the API server refuses to change `dependent`, if it does.
 pub(crate) fn refusal(facts: &Facts, dependent: &Value) -> Option<Finding> {
-    let id = ObjectId::of(dependent);
-    let resource = facts.kind_of(&id)?.resource();
-    if !facts.can_answer(&Question::Update { resource, namespace: id.namespace, name: id.name }) {
-        return None;
-    }
+    update_of(facts, dependent)?;
     let finding = admission::refused_update(facts, dependent)?;
     (finding.cause == Cause::UpdateRefused).then_some(Finding {
         cause: Cause::NotOrphaned,

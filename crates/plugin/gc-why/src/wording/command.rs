@@ -50,9 +50,10 @@ pub(super) fn on_volumes(volumes: &[&ObjectId], advice: &Advice) -> Command {
 }
 
 /// Sets the finalizers in the spec of a namespace. The subresource accepts only a whole object, so kubectl patches a
-/// local copy. The UID and the resourceVersion in that copy are preconditions.
-pub(super) fn finalize(namespace: &ObjectId, finalizers: &[String]) -> Command {
-    let patch = json!({"metadata": {"uid": namespace.uid}, "spec": {"finalizers": finalizers}});
+/// local copy. With the resourceVersion as a precondition, it cannot put back a finalizer that has gone meanwhile.
+pub(super) fn finalize(namespace: &ObjectId, version: &str, finalizers: &[String]) -> Command {
+    let metadata = json!({"uid": namespace.uid, "resourceVersion": version});
+    let patch = json!({"metadata": metadata, "spec": {"finalizers": finalizers}});
     let patched = on("patch --dry-run=client -o json", namespace).merge_patch(&patch.to_string());
     let path = format!("/api/v1/namespaces/{}/finalize", namespace.name);
     patched.piped_to(Command::kubectl("replace -f - --raw").word(&path))

@@ -174,6 +174,10 @@ pub(super) fn rows(view: &View, finding: &Finding, evidence: &Evidence) -> Vec<R
         Evidence::WebhookNotRetried => Reason.says(
             "the webhook may have been repaired since this error; the controller then only waits for its back-off",
         ),
+        Evidence::DependentsAccepted => Reason.says(
+            "a dry run shows that its dependents can be changed now, so the collector probably only waits for its \
+             back-off, which can take 17 minutes",
+        ),
         Evidence::MayRefuseKubelet { webhook, configuration } => Reason.says(format!(
             "possibly the webhook {webhook} of {} refuses the DELETE with which the kubelet removes the pod; it would \
              refuse a forced deletion too",

@@ -34,7 +34,7 @@ impl Diagnosis {
             }
             Verdict::Gone | Verdict::Unread { is_gone: true } => json!({"isGone": true}),
             Verdict::Unconvertible | Verdict::Unread { .. } => json!({}),
-            Verdict::Everything { count } => json!({"count": count}),
+            Verdict::Everything { count, .. } => json!({"count": count}),
         };
         let is_everything = matches!(self.verdict, Verdict::Everything { .. });
         let cause = |finding: &Finding| {

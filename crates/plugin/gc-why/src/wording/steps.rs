@@ -429,15 +429,15 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
         Step::Finalize => Fix.says("or, if you are sure that it is empty, remove the finalizer through the subresource finalize"),
         Step::WaitForSpecFinalizer => Fix.says("let that program finish"),
         Step::KeepSpecFinalizer => {
-            Fix.says("keep this finalizer until a complete list shows that the namespace is empty; then ask again")
+            Fix.says("keep this finalizer until a complete list shows that the namespace is empty; then ask again, as a user who may list everything")
         }
-        Step::FinalizeEmpty { namespace, others, is_ignored } => {
+        Step::FinalizeEmpty { namespace, version, others, is_ignored } => {
             let when = only(!is_ignored, "or, if that program is gone for good, ");
-            Fix.runs(format!("{when}remove the finalizer; the namespace is empty"), command::finalize(namespace, others))
+            Fix.runs(format!("{when}remove the finalizer; the namespace is empty"), command::finalize(namespace, version, others))
         }
         Step::RehearseDeletion(pod) => Fix.runs(
             "see whether a webhook refuses the deletion, and if so, exempt the pod from it; this dry run changes nothing",
-            command::on("delete --dry-run=server", pod),
+            command::on("delete --dry-run=server --force --grace-period=0", pod),
         ),
     }]
 }

@@ -111,7 +111,7 @@ impl Diagnosis {
             Verdict::Gone | Verdict::Unread { is_gone: true } => format!("{name} does not exist."),
             Verdict::Unconvertible => format!("The {} cannot be read.", self.object.kind),
             Verdict::Unread { .. } => format!("{name} cannot be read."),
-            Verdict::Everything { count } => format!("Objects that are being deleted: {count}"),
+            Verdict::Everything { count, .. } => format!("Objects that are being deleted: {count}"),
         };
         Block::Heading(line, None)
     }

@@ -1,4 +1,4 @@
-//! Counts deletions over time, for the chart of the live page.
+//! Counts deletions over time, for the JSON of the live page.
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};

@@ -30,9 +30,6 @@ const CAUSES = {
   Protected: "Protected from deletion",
 };
 
-/// The answer for a namespace names only the data of that namespace.
-const BEYOND_FILTER = "A fix for a controller, webhook or API can let deletions in other namespaces finish too. Clear the filter to see their data.";
-
 /// The open rows by their IDs. Each has the `limit` of its list, and may have the `uid` and the `answer` of an object.
 const open = new Map();
 /// Shows the page again, with the last event.
@@ -159,7 +156,6 @@ export function showStuck(stuck, status, onChange) {
   show("waiting", { namespace, rows, hidden, unlisted, hasPlugin, data: diagnosis.data, gaps: diagnosis.gaps, open: [...open] }, () => [
     diagnosis.gaps.map((gap) => note(gap)),
     dataAtStake(diagnosis.data),
-    namespace && diagnosis.causes.length > 0 ? note(BEYOND_FILTER) : "",
     table(rows),
     hidden.map(withheld),
     unlisted > 0 ? note(`and ${plural(unlisted, "other cause")}`) : "",

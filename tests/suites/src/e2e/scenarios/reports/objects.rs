@@ -319,7 +319,7 @@ impl Builder {
                 }
             }
             "namespaces" if fields["spec"]["finalizers"].is_array() => {
-                stored["spec"] = fields["spec"].clone()
+                stored["spec"] = fields["spec"].clone();
             }
             "customresourcedefinitions" => {
                 for condition in stored["status"]["conditions"].as_array_mut().into_iter().flatten() {
