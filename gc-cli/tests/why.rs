@@ -438,6 +438,7 @@ fn x1_finalizer_in_the_spec_is_named() {
     let (stuck, _) = run(&front, "stuck");
     assert!(stuck.contains("Finalizer foregroundDeletion on namespace/odd, in its spec"), "{stuck}");
     assert!(!stuck.contains("Finalizer kubernetes"), "{stuck}");
+    assert_eq!(run(&front, "stuck -n odd").0, stuck);
     let (refusal, _) = run(&front, "release ns/odd --finalizer foregroundDeletion --yes");
     assert!(refusal.contains("from the spec of namespace/odd"), "{refusal}");
 }
@@ -518,4 +519,23 @@ fn x1_repaired_webhook_leaves_only_the_back_off() {
         output.contains("its dependents can be changed now") && !output.contains("kubectl delete"),
         "{output}"
     );
+}
+
+#[test]
+fn x1_stuck_names_only_the_data_of_its_namespace() {
+    let (front, _) = start(
+        r#"ns/shop
+        ns/other
+        runs pod/a @shop lost-node
+        runs pod/b @other lost-node
+        persistentvolumeclaim/data @other
+        volume persistentvolume/disk other/data
+        node/lost-node
+        status node/lost-node {"conditions":[{"type":"Ready","status":"False"}]}
+        delete pod/a @shop
+        delete ns/other"#,
+    );
+    let (output, _) = run(&front, "stuck -n shop");
+    assert!(!output.contains("Data that is lost"), "{output}");
+    assert!(run(&front, "stuck").0.contains("Data that is lost"));
 }

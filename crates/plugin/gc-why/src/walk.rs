@@ -182,6 +182,10 @@ impl<'a> Walk<'a> {
         self.add(at_end(end));
         let Some((mut case, mut finding)) = judge(end, finalizer, is_refused) else { return };
         add_consequences(&case, &mut finding);
+        if is_refused || has_tried_dependents(&case) {
+            // A dry run has just shown whether the webhook works.
+            finding.evidence.retain(|evidence| *evidence != Evidence::WebhookNotRetried);
+        }
         let (since_s, holds) = (finding.since_s, &end.group.holds);
         // `holds` is the chain of one of the group's objects. The top of the chain is the same for all.
         let above = if end.group.count == 1 { holds } else { &holds[holds.len().saturating_sub(1)..] };
@@ -270,6 +274,13 @@ impl<'a> Walk<'a> {
             }
         }
     }
+}
+
+fn has_tried_dependents(case: &Case<'_>) -> bool {
+    case.trails.iter().any(|(_, trail)| {
+        trail.notes.contains(&Evidence::DependentsAccepted)
+            || trail.findings.iter().any(|finding| finding.cause == Cause::NotOrphaned)
+    })
 }
 
 /// Finds out why the controller has not removed `finalizer`.

@@ -31,7 +31,12 @@ function diagnosedRow(answers, groups) {
   };
 }
 
-function metadataRow({ cause, finalizer, controller, count, seconds, objects, holds }) {
+/// The metadata of an empty namespace does not show which finalizer is in its spec, so `kubernetes` stands for any.
+const isInSpec = ({ cause, finalizer }) => cause === "Finalizer" && finalizer === "kubernetes";
+
+function metadataRow(group) {
+  const { finalizer, controller, count, seconds, objects, holds } = group;
+  const cause = isInSpec(group) ? "SpecFinalizer" : group.cause;
   return {
     outlook: "Unexamined", cause, count, objects, holds, answers: [],
     // For another cause, this is the finalizer that waits for the objects.
@@ -43,7 +48,7 @@ function metadataRow({ cause, finalizer, controller, count, seconds, objects, ho
 
 function isExplained(group, answers) {
   const uids = new Set(group.objects.map(({ uid }) => uid));
-  const isSameFinalizer = ({ finalizer }) => !finalizer || group.cause !== "Finalizer" || finalizer === group.finalizer;
+  const isSameFinalizer = ({ finalizer }) => !finalizer || group.cause !== "Finalizer" || isInSpec(group) || finalizer === group.finalizer;
   // The cause for a claim is about the pod that uses it.
   const isAbout = (answer) => uids.has(answer.holds?.uid) || isSameFinalizer(answer) && answer.objects.some(({ uid }) => uids.has(uid));
   return answers.some(isAbout);

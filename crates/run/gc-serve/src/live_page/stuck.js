@@ -27,6 +27,7 @@ const CAUSES = {
   NotEvicted: "Pod stops a drain",
   Hook: "Hook or clean-up is not done",
   Held: "Held by gc-daemon",
+  SpecFinalizer: "A finalizer in the spec",
   Protected: "Protected from deletion",
 };
 

@@ -86,7 +86,10 @@ function row({ time: since, fate, claim, volume, cause, keptUntil, isDoomed }) {
 /// The lists that show all their rows.
 const expanded = new Set();
 function list(id, names, { counts, items }, update) {
-  const [rows, count] = [items.filter(({ fate }) => names.includes(fate)), sum(counts, names)];
+  const count = sum(counts, names);
+  const rows = items.filter(({ fate }) => names.includes(fate));
+  // The newest deletion is the likeliest mistake, and only the first rows are shown.
+  rows.sort((first, second) => Date.parse(second.time) - Date.parse(first.time));
   const toggle = () => {
     if (!expanded.delete(id)) expanded.add(id);
     update();

@@ -96,6 +96,7 @@ fn from_inventory(
 ) -> Answer {
     match question {
         Question::Terminating => {
+            observe_empty_namespace(cluster);
             let nodes = cluster.inventory.graph().nodes();
             let targets: Vec<Uid> = nodes.filter(|node| node.is_being_deleted()).map(Node::uid).collect();
             find_users(cluster, &targets);
@@ -127,6 +128,18 @@ fn from_inventory(
             Answer::Collected(collected(cluster, &owners))
         }
         _ => Answer::Failed(0, "the object cannot be read".into()),
+    }
+}
+
+/// The lists of one namespace lack the namespace itself. If it is empty, it may be all that is stuck.
+fn observe_empty_namespace(cluster: &mut ClusterView) {
+    let name = cluster.searched_namespace().to_owned();
+    if name.is_empty() || cluster.inventory.graph().nodes().next().is_some() {
+        return;
+    }
+    if let Some(namespaces) = cluster.built_in("", "namespaces").cloned() {
+        // The search has read it already, and has recorded a failure.
+        _ = cluster.read(&namespaces, "", &name);
     }
 }
 

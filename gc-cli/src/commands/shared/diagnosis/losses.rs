@@ -103,10 +103,15 @@ impl Appraiser {
             Deletion::Terminating => {
                 // With `--namespace`, the lists do not have the namespace itself.
                 let namespace = ObjectId::new("v1", "Namespace", "", cluster.searched_namespace(), "");
-                if !namespace.name.is_empty() {
-                    self.read(cluster, &[namespace]);
+                if namespace.name.is_empty() {
+                    return terminating(cluster, &|_| true);
                 }
-                terminating(cluster, &|_| true)
+                self.read(cluster, std::slice::from_ref(&namespace));
+                // Earlier questions, such as that about the pods of a node, can have added other namespaces.
+                terminating(cluster, &|node| match (node.api_version(), node.kind()) {
+                    ("v1", "Namespace") => node.name() == namespace.name,
+                    _ => ["", &namespace.name].contains(&node.namespace()),
+                })
             }
             Deletion::Finalized { group, kind, finalizer } => {
                 let is_meant = |resource: &gc_client::ApiResource| {
