@@ -197,7 +197,8 @@ fn pure_crates_do_no_io() {
 
 #[test]
 fn audited_plans_are_pure_and_mutated() {
-    let (rows, mutated) = (table_of("gc-cli/README.md", "Auditing one write"), read("xtask/src/mutants.rs"));
+    let rows = table_of("gc-cli/README.md", "Auditing one write");
+    let mutated = read("xtask/src/mutants.rs");
     for file in rows.iter().flat_map(|row| quoted(&row[0])) {
         let package = crate_of(file);
         let is_checked = package.is_pure() && mutated.contains(&format!("\"{}\"", package.folder));

@@ -6,7 +6,7 @@ use gc_core::explain::Outlook;
 use serde_json::Value;
 
 use super::pod::{SILENT_S, advise_on_node, has_stopped, is_shut_down, kubelet, lost_node};
-use super::{admission, in_use};
+use super::{in_use, webhooks};
 use crate::case::End;
 use crate::facts::{Facts, Group, Reason};
 use crate::finding::{Cause, Containers, Evidence, Finding, Kubelet, Operation, Step, ids, stuck_if};
@@ -43,7 +43,7 @@ fn explain(facts: &Facts, group: &Group) -> Vec<Finding> {
     let have_stopped = !sample.is_empty() && sample.iter().all(|it| has_stopped(it) || have_exited(it));
     let mut finding = Finding::of_group(facts, Cause::Containers { have_stopped }, group);
     // The kubelet ends a pod with a second DELETE.
-    let refused = admission::with_broken_webhook(facts, &sample, Operation::Delete);
+    let refused = webhooks::with_broken_webhook(facts, &sample, Operation::Delete);
     if let Some(refused) = refused.clone().filter(|_| have_stopped) {
         return vec![Finding { holds: finding.holds, since_s: finding.since_s, ..refused }];
     }
@@ -155,7 +155,7 @@ fn overdue(facts: &Facts, finding: &mut Finding, pod: &Value, state: Kubelet, ha
         && (has_stopped || has_no_ready_container(pod));
     let weight = heaviest(finding.messages(), finding.since_s.map_or(0, |it| facts.since(it)));
     if has_stopped && state == Kubelet::Ready {
-        admission::name_webhooks_of_deletion(facts, finding, pod);
+        webhooks::name_webhooks_of_deletion(facts, finding, pod);
     }
     finding.advise(Step::ReadKubeletLog { pod: id.clone(), node: node.clone() });
     if is_unmounting && weight == Weight::None {

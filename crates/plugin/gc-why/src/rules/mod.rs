@@ -28,6 +28,7 @@ mod refused;
 pub(crate) mod stale_claims;
 pub(crate) mod trash;
 mod unserved;
+mod webhooks;
 
 pub use admission::is_refusal;
 pub(crate) use finalizer::add_consequences;
@@ -107,7 +108,7 @@ pub(crate) static RULES: &[Rule] = &[
     Rule::Obstacle(orphan_record::unreleased),
     Rule::Obstacle(protection::by_own_label),
     Rule::Obstacle(protection::by_volume),
-    Rule::Obstacle(admission::refused_delete),
+    Rule::Obstacle(webhooks::refused_delete),
     Rule::Obstacle(refused::for_daemon),
     Rule::Obstacle(refused::after_conflicts),
     Rule::Obstacle(late_user::deadlocks),

@@ -9,7 +9,7 @@ use gc_api::stateful_set::{deletes_scaled_claims, desired_pods, stateful_set_of}
 use gc_api::{ObjectExt, ObjectId};
 use serde_json::Value;
 
-use super::{admission, hold, protection};
+use super::{hold, protection, webhooks};
 use crate::case::{Living, Undeleted};
 use crate::facts::{Facts, Missing};
 use crate::finding::{Cause, Evidence, Finding, Step, ids, stuck_if};
@@ -88,7 +88,7 @@ fn blocked(facts: &Facts, set: &Value) -> Option<Finding> {
         finding.advise(Step::ReleaseClaim { claim: claim.clone(), pod: (*pod).into() });
     }
     let undeleted = Undeleted { facts, objects: &ids, sample: &claims, is_garbage: true };
-    let checks = [hold::held, protection::by_own_label, protection::by_volume, admission::refused_delete];
+    let checks = [hold::held, protection::by_own_label, protection::by_volume, webhooks::refused_delete];
     let obstacles: Vec<Finding> = checks.iter().flat_map(|check| check(&undeleted)).collect();
     finding.outlook = stuck_if(!obstacles.is_empty());
     for obstacle in obstacles {
