@@ -46,7 +46,12 @@ pruned_claim() {
     undo_pruning pvc/data "expect it to be deleted again" true
     sync_application; outlives_claim
     gc 2 restore -f saved.yaml --yes; has_rows
-    said "undo --finish $(pv old)"; finish old
+    said "undo --finish $(pv old)"
+    gc 2 undo --finish "$(pv old)" --yes; said "does not show that Git has"
+    is "$(pv old)" .spec.persistentVolumeReclaimPolicy Retain
+    # The claim is back in Git.
+    k patch "application/$ns" --type merge -p "status: {resources: [{kind: PersistentVolumeClaim, namespace: $ns, name: data}]}"
+    finish old
 }
 
 # A terminating Application also deletes what is created meanwhile.
