@@ -132,7 +132,9 @@ fn interrupted_deletion_continues(lab: &mut Lab) -> Result<()> {
 
 fn kubectl_hangs(lab: &mut Lab) -> Result<()> {
     contains(&lab.run("kubectl gc preview delete -f bundle.yaml", 2)?, &["is deleted at the same time"])?;
-    contains(&lab.run("kubectl delete -f bundle.yaml --timeout 4s", 1)?, &["timed out"])?;
+    let output = lab.run("kubectl delete -f bundle.yaml --timeout 4s", 1)?;
+    // The API server can still call the webhook just after its configuration is deleted. kubectl then does not wait.
+    contains(&output, &["timed out"]).or_else(|_| contains(&output, &["failed calling webhook"]))?;
     lab.until("the operator is stopped", |lab| Ok(!lab.operator.is_running()))?;
     ensure(0 < terminating(lab)?, || "kubectl delete has left no database behind".into())
 }
