@@ -35,6 +35,8 @@ pub struct MixedDisks {
 enum Disk {
     Rescued,
     Empty,
+    /// The disk of another claim of this name. It may lack the old data, but can have the newest.
+    Substitute,
     /// It has never had lasting data, or nothing is known.
     Other,
 }
@@ -47,8 +49,14 @@ pub(crate) fn find(view: &View<'_>, returning: &BTreeSet<&Key>) -> Vec<MixedDisk
     all.sort_by_key(|(application, _)| (!returning.contains(application), !is_custom(application)));
     for (application, claims) in all {
         let with = |wanted| claims.iter().filter(|claim| disk(view, claim) == wanted).cloned().collect();
-        let empty: BTreeSet<Key> = with(Disk::Empty);
-        let rescued: BTreeSet<Key> = with(Disk::Rescued);
+        let mut empty: BTreeSet<Key> = with(Disk::Empty);
+        let mut rescued: BTreeSet<Key> = with(Disk::Rescued);
+        // A substitute is a danger to an old disk, and is itself in danger beside an empty one.
+        if rescued.is_empty() {
+            rescued = with(Disk::Substitute);
+        } else {
+            empty.extend(with(Disk::Substitute));
+        }
         let is_created = returning.contains(application);
         let handed_over: Vec<&Key> = rescued.iter().filter(|claim| returning.contains(claim)).collect();
         if empty.is_empty() || rescued.is_empty() || !is_created && handed_over.is_empty() {
@@ -88,7 +96,7 @@ fn is_named(view: &View<'_>, claims: &BTreeSet<Key>) -> bool {
 }
 
 pub(crate) fn may_be_empty(view: &View<'_>, claim: &Key) -> bool {
-    disk(view, claim) == Disk::Empty
+    matches!(disk(view, claim), Disk::Empty | Disk::Substitute)
 }
 
 fn disk(view: &View<'_>, claim: &Key) -> Disk {
@@ -122,13 +130,10 @@ fn saved_disk(view: &View<'_>, claim: &Item, key: &Key) -> Disk {
             || wiped(claim, saved_volume, volume).is_some()
     });
     let may_be_freed = saved_volume.is_some_and(|volume| is_precaution(volume) && view.is_made_again(volume));
-    if view.is_lost(&claim.key)
-        || has_other_volume && !view.options.replaces
-        || claim.has_substitute_volume
-        || loses_data
-        || may_be_freed
-    {
+    if view.is_lost(&claim.key) || has_other_volume && !view.options.replaces || loses_data || may_be_freed {
         Disk::Empty
+    } else if claim.has_substitute_volume {
+        Disk::Substitute
     } else {
         Disk::Rescued
     }
