@@ -39,10 +39,11 @@ const STACK_BYTES: usize = 4 << 20;
 /// rescue after the application has written, a failed list of claims, a tenant's replicas, a conflict on a claim that
 /// the files lack, finishing beside the disk of a newer application, two saved claims of one name, a plain restore
 /// after `--replace`, a sync between the plan of `--replace` and its writes, a finish after a late Retain, a finalizer on
-/// newer disks, a newer application on an old disk, and going back beside a substitute disk.
-const RARE: [u64; 16] = [
+/// newer disks, a newer application on an old disk, going back beside a substitute disk, and an empty disk beside
+/// substitutes.
+const RARE: [u64; 17] = [
     65, 97, 164, 766, 772, 1_025, 20_225, 20_664, 9_550, 117_452, 200_442, 128_558, 127_389, 128_861,
-    127_259, 129_025,
+    127_259, 129_025, 137_253,
 ];
 
 fn seeds() -> Vec<u64> {
