@@ -16,6 +16,7 @@ mod finishing;
 mod neighbor;
 mod operator;
 mod own_snapshot;
+mod pruning;
 mod setup;
 mod shell;
 mod snapshots;
@@ -46,12 +47,15 @@ const RARE: [u64; 17] = [
     127_259, 129_025, 137_253,
 ];
 
-fn seeds() -> Vec<u64> {
-    let Ok(text) = std::env::var("RESCUES") else {
-        return (0..20).chain((23..48).step_by(4)).chain([22, 38, 54]).chain(RARE).collect();
-    };
+fn chosen_seeds() -> Option<Vec<u64>> {
+    let text = std::env::var("RESCUES").ok()?;
     let (from, to) = text.split_once("..").expect("RESCUES must be a range, such as 100..200");
-    (from.parse().unwrap()..to.parse().unwrap()).collect()
+    Some((from.parse().unwrap()..to.parse().unwrap()).collect())
+}
+
+fn seeds() -> Vec<u64> {
+    chosen_seeds()
+        .unwrap_or_else(|| (0..20).chain((23..48).step_by(4)).chain([22, 38, 54]).chain(RARE).collect())
 }
 
 fn play(seed: u64) -> Ending {
@@ -118,4 +122,10 @@ fn x10_no_single_failed_request_loses_data() {
 fn x10_no_prune_lets_an_application_start_unplanned() {
     let moments = Vec::from_iter((40..100).step_by(6));
     assert_all_pass(&in_parallel(&moments, |requests| stories::prune_after(*requests)));
+}
+
+#[test]
+fn x10_no_prune_after_finishing_destroys_a_disk() {
+    let seeds = chosen_seeds().unwrap_or_else(|| (0..20).collect());
+    assert_all_pass(&in_parallel(&seeds, |seed| pruning::play(*seed)));
 }

@@ -1,0 +1,141 @@
+//! The objects have returned, but Git may still lack one of them. The user finishes, and then Argo CD prunes.
+
+use gc_api::ObjectExt;
+use gc_tests::random::Random;
+use gc_tests::sim::ApiServer;
+use serde_json::{Value, json};
+
+use super::api::{APPLICATION, CLAIM, Kind, NAMESPACE, VOLUME};
+use super::setup::{Accident, Setup};
+use super::user::{Ending, User};
+use super::world::World;
+
+/// About as many as one `undo --finish` sends.
+const FINISH_REQUESTS: usize = 40;
+
+/// An object that an Application has applied.
+#[derive(Clone, Copy)]
+struct Tracked {
+    kind: Kind,
+    name: &'static str,
+    /// The name of that Application.
+    by: &'static str,
+}
+
+/// What an Application's status says of an object.
+#[derive(Clone, Copy, Debug)]
+enum Entry {
+    InGit,
+    RequiresPruning,
+    /// Argo CD has not seen the object since it has returned.
+    Missing,
+}
+
+pub fn play(seed: u64) -> Ending {
+    let mut random = Random::new(seed);
+    let accident = *random.pick(&[Accident::Namespace, Accident::Application]).unwrap();
+    let setup = Setup { accident, ..Setup::new(&mut random).undisturbed() };
+    let mut user = User::new(seed, setup, Random::new(seed));
+    user.have_accident();
+    user.shell.gc(&user.rescue.clone(), None);
+
+    let tracked = user.shell.with(|world, server| {
+        world.judge_first_rescue(server);
+        world.tracked()
+    });
+    // In turn, so that a few seeds have them all. In the last turn, Git has everything.
+    let turn = seed as usize % (tracked.len() + 1);
+    let lacking = tracked.get(turn).copied();
+    let entry = *random.pick(&[Entry::RequiresPruning, Entry::Missing]).unwrap();
+    user.shell.story += &format!("Git lacks {:?}: {entry:?}\n", lacking.map(|it| it.kind.name));
+    user.shell.with(|_, server| {
+        start_argo(server);
+        for (index, object) in tracked.iter().enumerate() {
+            object.track(server, if index == turn { entry } else { Entry::InGit });
+        }
+    });
+
+    user.shell.failing_request = Some(random.below(FINISH_REQUESTS));
+    user.finish_unchecked();
+    user.finish_unchecked();
+    user.shell.with(|world, server| match lacking {
+        Some(object) => object.prune(server, &tracked),
+        None => world.judge_finish_beside_argo(server),
+    });
+    user.shell.with(|world, _| {
+        let destroyed = world.originals.iter().filter(|original| !world.has_disk(&original.disk));
+        let violations = Vec::from_iter(destroyed.map(|original| format!("Pruned: {}", original.disk)));
+        world.check.violations.extend(violations);
+    });
+    user.end()
+}
+
+/// The Application `db` deploys the application, and `root` deploys `db`.
+fn start_argo(server: &mut ApiServer) {
+    NAMESPACE.create(server, "gitops", json!({}));
+    APPLICATION.define(server);
+    for name in ["db", "root"] {
+        let policy = json!({"automated": {"prune": true, "selfHeal": true}});
+        APPLICATION.create(server, name, json!({"spec": {"syncPolicy": policy}}));
+    }
+}
+
+impl Tracked {
+    fn track(self, server: &mut ApiServer, entry: Entry) {
+        let Tracked { kind, name, by } = self;
+        let object = kind.get(server, name).unwrap();
+        let group = gc_graph::group_of(kind.api_version);
+        let id = format!("{by}:{group}/{}:{}/{name}", kind.name, object.namespace());
+        kind.patch(
+            server,
+            name,
+            &json!({"metadata": {"annotations": {"argocd.argoproj.io/tracking-id": id}}}),
+        );
+
+        let mut listed =
+            json!({"group": group, "kind": kind.name, "namespace": object.namespace(), "name": name});
+        match entry {
+            Entry::InGit => {}
+            Entry::RequiresPruning => listed["requiresPruning"] = true.into(),
+            Entry::Missing => return,
+        }
+        let application = APPLICATION.get(server, by).unwrap();
+        let mut resources: Vec<Value> =
+            application["status"]["resources"].as_array().cloned().unwrap_or_default();
+        resources.push(listed);
+        APPLICATION.set_status(server, by, &json!({ "resources": resources }));
+    }
+
+    /// A pruned Application has Argo CD's finalizer, and so takes its objects along.
+    fn prune(self, server: &mut ApiServer, tracked: &[Tracked]) {
+        if self.kind.name == APPLICATION.name {
+            for object in tracked.iter().filter(|object| object.by == self.name) {
+                object.kind.delete(server, object.name);
+            }
+        }
+        self.kind.delete(server, self.name);
+    }
+}
+
+impl World {
+    fn tracked(&self) -> Vec<Tracked> {
+        let mut tracked = vec![
+            Tracked { kind: self.application(), name: "db", by: "db" },
+            Tracked { kind: NAMESPACE, name: "shop", by: "db" },
+            Tracked { kind: APPLICATION, name: "db", by: "root" },
+        ];
+        if !self.setup.owns_claims {
+            tracked.push(Tracked { kind: CLAIM, name: "data-db-0", by: "db" });
+        }
+        tracked
+    }
+
+    /// Never to finish would keep the disks too.
+    fn judge_finish_beside_argo(&mut self, server: &ApiServer) {
+        for volume in VOLUME.list(server) {
+            if volume["spec"]["persistentVolumeReclaimPolicy"] != "Delete" {
+                self.check.violations.push(format!("NotFinished: {}", volume.name()));
+            }
+        }
+    }
+}
