@@ -94,7 +94,7 @@ fn x10_no_rescue_loses_data_unannounced() {
         *losses.entry(&ending.excused).or_default() += 1;
     }
     println!("of {} seeds, these have lost rows for a reason: {losses:?}", seeds.len());
-    if std::env::var("RESCUES").is_ok() {
+    if chosen_seeds().is_some() {
         return assert_all_pass(&endings);
     }
     endings.extend(in_parallel(&stories::ALL, |story| story.tell(None).ending));

@@ -1,6 +1,7 @@
 //! The objects have returned, but Git may still lack one of them. The user finishes, and then Argo CD prunes.
 
 use gc_api::ObjectExt;
+use gc_api::json::Json;
 use gc_tests::random::Random;
 use gc_tests::sim::ApiServer;
 use serde_json::{Value, json};
@@ -10,16 +11,15 @@ use super::setup::{Accident, Setup};
 use super::user::{Ending, User};
 use super::world::World;
 
-/// About as many as one `undo --finish` sends.
-const FINISH_REQUESTS: usize = 40;
+/// The most that one `undo --finish` sends here.
+const FINISH_REQUESTS_MAX: usize = 36;
 
 /// An object that an Application has applied.
 #[derive(Clone, Copy)]
 struct Tracked {
     kind: Kind,
     name: &'static str,
-    /// The name of that Application.
-    by: &'static str,
+    application: &'static str,
 }
 
 /// What an Application's status says of an object.
@@ -55,8 +55,14 @@ pub fn play(seed: u64) -> Ending {
         }
     });
 
-    user.shell.failing_request = Some(random.below(FINISH_REQUESTS));
+    // The first attempt lacks a permission, or meets an error. Nothing disturbs the second.
+    if random.below(3) == 0 {
+        user.shell.with(|world, _| world.forbidden_resource = Some("applications"));
+    } else {
+        user.shell.failing_request = Some(random.below(FINISH_REQUESTS_MAX));
+    }
     user.finish_unchecked();
+    user.shell.with(|world, _| world.forbidden_resource = None);
     user.finish_unchecked();
     user.shell.with(|world, server| match lacking {
         Some(object) => object.prune(server, &tracked),
@@ -82,10 +88,10 @@ fn start_argo(server: &mut ApiServer) {
 
 impl Tracked {
     fn track(self, server: &mut ApiServer, entry: Entry) {
-        let Tracked { kind, name, by } = self;
+        let Tracked { kind, name, application } = self;
         let object = kind.get(server, name).unwrap();
         let group = gc_graph::group_of(kind.api_version);
-        let id = format!("{by}:{group}/{}:{}/{name}", kind.name, object.namespace());
+        let id = format!("{application}:{group}/{}:{}/{name}", kind.name, object.namespace());
         kind.patch(
             server,
             name,
@@ -99,17 +105,16 @@ impl Tracked {
             Entry::RequiresPruning => listed["requiresPruning"] = true.into(),
             Entry::Missing => return,
         }
-        let application = APPLICATION.get(server, by).unwrap();
-        let mut resources: Vec<Value> =
-            application["status"]["resources"].as_array().cloned().unwrap_or_default();
+        let before = APPLICATION.get(server, application).unwrap();
+        let mut resources: Vec<Value> = before.items("status.resources").to_vec();
         resources.push(listed);
-        APPLICATION.set_status(server, by, &json!({ "resources": resources }));
+        APPLICATION.set_status(server, application, &json!({ "resources": resources }));
     }
 
     /// A pruned Application has Argo CD's finalizer, and so takes its objects along.
     fn prune(self, server: &mut ApiServer, tracked: &[Tracked]) {
         if self.kind.name == APPLICATION.name {
-            for object in tracked.iter().filter(|object| object.by == self.name) {
+            for object in tracked.iter().filter(|object| object.application == self.name) {
                 object.kind.delete(server, object.name);
             }
         }
@@ -120,17 +125,17 @@ impl Tracked {
 impl World {
     fn tracked(&self) -> Vec<Tracked> {
         let mut tracked = vec![
-            Tracked { kind: self.application(), name: "db", by: "db" },
-            Tracked { kind: NAMESPACE, name: "shop", by: "db" },
-            Tracked { kind: APPLICATION, name: "db", by: "root" },
+            Tracked { kind: self.application(), name: "db", application: "db" },
+            Tracked { kind: NAMESPACE, name: "shop", application: "db" },
+            Tracked { kind: APPLICATION, name: "db", application: "root" },
         ];
         if !self.setup.owns_claims {
-            tracked.push(Tracked { kind: CLAIM, name: "data-db-0", by: "db" });
+            tracked.push(Tracked { kind: CLAIM, name: "data-db-0", application: "db" });
         }
         tracked
     }
 
-    /// Never to finish would keep the disks too.
+    /// If Git has everything, the rescue must end. Otherwise a `--finish` that does nothing would pass.
     fn judge_finish_beside_argo(&mut self, server: &ApiServer) {
         for volume in VOLUME.list(server) {
             if volume["spec"]["persistentVolumeReclaimPolicy"] != "Delete" {

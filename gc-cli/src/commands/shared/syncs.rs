@@ -23,8 +23,8 @@ pub(crate) struct Syncs {
     others: BTreeSet<String>,
     /// See [`Pausing::unpausable`].
     unpausable: BTreeSet<Reference>,
-    /// Whether a sync could not be read, although the user may read it.
-    pub(crate) has_failed_read: bool,
+    /// Why a sync could not be read. It may be paused, or about to prune.
+    pub(crate) failed_read: Option<Error>,
 }
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -47,14 +47,12 @@ impl Syncs {
         let mut seen = BTreeSet::new();
         let mut syncs = Vec::new();
         let mut others = BTreeSet::new();
-        let mut has_failed_read = false;
+        let mut failed_read = None;
         while let Some(wanted) = open.pop() {
             if !seen.insert(wanted.clone()) {
                 continue;
             }
             let found = find(cluster, &wanted);
-            has_failed_read |=
-                found.as_ref().is_err_and(|error| !matches!(error, Error::Status(it) if it.code == 403));
             match found.as_deref() {
                 Ok([]) => {}
                 Ok([sync]) => {
@@ -63,6 +61,7 @@ impl Syncs {
                 }
                 _ => _ = others.insert(format!("the {} {}", wanted.kind, wanted.name)),
             }
+            failed_read = failed_read.or(found.err());
         }
         if syncs.is_empty() && others.is_empty() {
             others = live.iter().flat_map(authors_of).map(|name| format!("the manager {name}")).collect();
@@ -70,7 +69,7 @@ impl Syncs {
         let definition =
             syncs.iter().any(|sync| sync.kind() == "Application").then(|| read_definition(cluster));
         let Pausing { switches, unpausable, .. } = pausing(&syncs, definition.flatten().as_ref());
-        Syncs { objects: syncs, switches, others, unpausable, has_failed_read }
+        Syncs { objects: syncs, switches, others, unpausable, failed_read }
     }
 
     /// Lets each Application count as paused whose self-heal has been off since `time_s` or longer.

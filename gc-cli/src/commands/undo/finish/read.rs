@@ -52,7 +52,7 @@ pub(super) fn facts(cluster: &Cluster, scope: &Scope) -> Result<Facts, Error> {
     let disks = scope.disks(&facts);
     read_claims(cluster, &mut facts, &Vec::from_iter(&disks))?;
     for (namespace, Deployed { syncs, objects }) in deployed(cluster, scope, &facts)? {
-        if syncs.is_paused() || syncs.has_failed_read {
+        if syncs.is_paused() {
             facts.paused_namespaces.insert(namespace.clone());
         }
         if !syncs.prunes(&objects).is_empty() {
@@ -93,6 +93,9 @@ pub(super) fn deployed(
         objects.extend(read_namespace(cluster, &namespace)?);
         let named = objects.iter().flat_map(deployers_of).collect();
         let mut syncs = Syncs::read(cluster, &named, &BTreeSet::new());
+        if let Some(error) = syncs.failed_read.take() {
+            return Err(error);
+        }
         // A sync that has failed since the claims returned has another cause than the accident.
         let claims = facts.claims.iter().filter(|claim| claim.namespace() == namespace);
         if let Some(returned_s) = claims.filter_map(Value::created_s).max() {

@@ -33,7 +33,7 @@ pub struct Facts {
     pub cleaning_namespaces: BTreeSet<String>,
     /// The namespaces that exist, and are not terminating.
     pub staying_namespaces: BTreeSet<String>,
-    /// The namespaces with an application whose sync has the plugin's pause, or may have.
+    /// The namespaces with an application whose sync has the plugin's pause, or has stalled.
     pub paused_namespaces: BTreeSet<String>,
     /// The namespaces in which a sync may prune a claim, a snapshot, or an object that can take one along.
     pub pruning_namespaces: BTreeSet<String>,
