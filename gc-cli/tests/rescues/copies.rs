@@ -50,7 +50,9 @@ fn add_snapshot(server: &mut ApiServer, name: &str, metadata: &Value, policy: &s
 fn bind_imports(server: &mut ApiServer, day: i64) {
     for snapshot in SNAPSHOT.list(server).iter().filter(|it| it["status"].is_null()) {
         let name = snapshot.text("spec.source.volumeSnapshotContentName");
-        let handle = CONTENT.get(server, name).unwrap()["spec"]["source"]["snapshotHandle"].clone();
+        // A snapshot and its content are created in parallel, so the content may come later.
+        let Some(content) = CONTENT.get(server, name) else { continue };
+        let handle = &content["spec"]["source"]["snapshotHandle"];
         CONTENT.patch(server, name, &json!({"spec": {"volumeSnapshotRef": {"uid": snapshot.uid()}}}));
         CONTENT.set_status(
             server,
