@@ -26,6 +26,7 @@ pub const CONTENT: Kind = Kind { name: "VolumeSnapshotContent", api_version: SNA
 pub const CLASS: Kind = Kind { name: "VolumeSnapshotClass", ..CONTENT };
 pub const RECORD: Kind = Kind { name: "Secret", api_version: "v1", namespace: "gitops" };
 pub const APPLICATION: Kind = Kind { name: "Application", api_version: "argoproj.io/v1", ..RECORD };
+pub const STAGING_APPLICATION: Kind = Kind { namespace: "staging", ..APPLICATION };
 pub const APPLICATION_SET: Kind = Kind { name: "ApplicationSet", ..APPLICATION };
 pub const RELEASE: Kind = Kind { name: "HelmRelease", api_version: "helm.toolkit.fluxcd.io/v1", ..RECORD };
 

@@ -6,12 +6,12 @@ use gc_tests::random::Random;
 use gc_tests::sim::ApiServer;
 use serde_json::{Value, json};
 
-use super::api::{APPLICATION, CLAIM, Kind, NAMESPACE, VOLUME};
+use super::api::{APPLICATION, CLAIM, Kind, NAMESPACE, STAGING_APPLICATION, VOLUME};
 use super::setup::{Accident, Setup};
 use super::user::{Ending, User};
 use super::world::World;
 
-/// The most that one `undo --finish` sends here.
+/// The largest number of requests that one `undo --finish` sends in this test.
 const FINISH_REQUESTS_MAX: usize = 36;
 
 /// An object that an Application has applied.
@@ -61,6 +61,10 @@ pub fn play(seed: u64) -> Ending {
     } else {
         user.shell.failing_request = Some(random.below(FINISH_REQUESTS_MAX));
     }
+    if random.below(2) == 0 {
+        user.shell.story += "Another namespace has an Application of the same name.\n";
+        user.shell.with(|_, server| add_namesake(server));
+    }
     user.finish_unchecked();
     user.shell.with(|world, _| world.forbidden_resource = None);
     user.finish_unchecked();
@@ -84,6 +88,12 @@ fn start_argo(server: &mut ApiServer) {
         let policy = json!({"automated": {"prune": true, "selfHeal": true}});
         APPLICATION.create(server, name, json!({"spec": {"syncPolicy": policy}}));
     }
+}
+
+/// The marks of the objects name `db` without a namespace, so they also fit this Application, which prunes nothing.
+fn add_namesake(server: &mut ApiServer) {
+    NAMESPACE.create(server, "staging", json!({}));
+    assert!(STAGING_APPLICATION.create(server, "db", json!({"spec": {}})));
 }
 
 impl Tracked {
@@ -135,7 +145,7 @@ impl World {
         tracked
     }
 
-    /// If Git has everything, the rescue must end. Otherwise a `--finish` that does nothing would pass.
+    /// If Git has everything, the rescue must end. Without this check, a `--finish` that does nothing would pass.
     fn judge_finish_beside_argo(&mut self, server: &ApiServer) {
         for volume in VOLUME.list(server) {
             if volume["spec"]["persistentVolumeReclaimPolicy"] != "Delete" {

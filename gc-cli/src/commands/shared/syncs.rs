@@ -16,7 +16,7 @@ use crate::output::style::Style;
 
 /// The syncs as they are now.
 pub(crate) struct Syncs {
-    /// The whole syncs.
+    /// The whole syncs. If a mark fits several, all of them are here, because any of them may prune.
     objects: Vec<Value>,
     switches: Vec<Switch>,
     /// The syncs and programs for which no command is known.
@@ -47,21 +47,22 @@ impl Syncs {
         let mut seen = BTreeSet::new();
         let mut syncs = Vec::new();
         let mut others = BTreeSet::new();
+        let mut ambiguous = Vec::new();
         let mut failed_read = None;
         while let Some(wanted) = open.pop() {
             if !seen.insert(wanted.clone()) {
                 continue;
             }
-            let found = find(cluster, &wanted);
-            match found.as_deref() {
-                Ok([]) => {}
-                Ok([sync]) => {
-                    open.extend(deployers_of(sync));
-                    syncs.push(sync.clone());
+            match find(cluster, &wanted) {
+                Ok(found) if found.len() <= 1 => {
+                    open.extend(found.iter().flat_map(deployers_of));
+                    syncs.extend(found);
+                    continue;
                 }
-                _ => _ = others.insert(format!("the {} {}", wanted.kind, wanted.name)),
+                Ok(several) => ambiguous.extend(several),
+                Err(error) => failed_read = Some(error),
             }
-            failed_read = failed_read.or(found.err());
+            others.insert(format!("the {} {}", wanted.kind, wanted.name));
         }
         if syncs.is_empty() && others.is_empty() {
             others = live.iter().flat_map(authors_of).map(|name| format!("the manager {name}")).collect();
@@ -69,6 +70,11 @@ impl Syncs {
         let definition =
             syncs.iter().any(|sync| sync.kind() == "Application").then(|| read_definition(cluster));
         let Pausing { switches, unpausable, .. } = pausing(&syncs, definition.flatten().as_ref());
+        // These get no command that pauses them, because they may belong to another application.
+        match with_parents(cluster, ambiguous) {
+            Ok(candidates) => syncs.extend(candidates),
+            Err(error) => failed_read = Some(error),
+        }
         Syncs { objects: syncs, switches, others, unpausable, failed_read }
     }
 
@@ -157,6 +163,22 @@ impl Syncs {
         }
         (!self.switches.is_empty()).then(|| Finding::new(Topic::Todo, text + ":").with(commands))
     }
+}
+
+/// These syncs, and those that may deploy them, at any depth.
+fn with_parents(cluster: &Cluster, mut open: Vec<Value>) -> Result<Vec<Value>, Error> {
+    let mut seen = BTreeSet::new();
+    let mut reached = Vec::new();
+    while let Some(sync) = open.pop() {
+        if !seen.insert(sync.reference()) {
+            continue;
+        }
+        for parent in deployers_of(&sync) {
+            open.extend(find(cluster, &parent)?);
+        }
+        reached.push(sync);
+    }
+    Ok(reached)
 }
 
 fn patch_command(switch: &Switch, patch: &Value) -> Command {
