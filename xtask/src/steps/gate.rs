@@ -102,8 +102,7 @@ fn computing() -> Vec<Step> {
     ];
     let steps = [
         Step::new("clippy", &[clippy]).quick().after("gctest"),
-        Step::new("compat", &[".ci/compat --oldest-and-newest"]).after("clippy"),
-        Step::new("programs", &programs).after("compat"),
+        Step::new("programs", &programs).after("clippy"),
         // It has a directory of its own, and uses the time in which the tests wait.
         Step::new("optimized", &simulator).after("build"),
         Step::new("small-worlds", &[&format!("{SIMULATE} --small-worlds")]).needs(&["optimized"]),

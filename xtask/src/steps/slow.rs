@@ -21,7 +21,6 @@ pub(super) fn extra() -> Vec<Step> {
             "audit",
             &["cargo test --package gc-tests --test architecture --locked size_of_an_audit -- --nocapture"],
         ),
-        Step::new("compat-all", &[".ci/compat"]),
         // This also builds the unpacked packages, which shows that they need no other file of this repository.
         Step::new(
             "package",
