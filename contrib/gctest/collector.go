@@ -137,10 +137,20 @@ func (c *Collector) startOrStop(event string) (err error) {
 func (c *Collector) daemonAddress() (address string, isFirstRun bool) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
-	if p := c.process; p != nil && isClosed(p.started) && !isClosed(p.ended) {
-		address = p.address
+	if c.process.isServing() {
+		address = c.process.address
 	}
 	return address, c.starts == 1
+}
+
+// runningProcess returns nil if gc-daemon does not run or is not ready.
+func (c *Collector) runningProcess() *process {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	if !c.process.isServing() {
+		return nil
+	}
+	return c.process
 }
 
 func (c *Collector) endedUnexpectedly() bool {

@@ -51,12 +51,12 @@ type statusList struct {
 }
 
 func (c *Collector) readPage(path string, query url.Values, page any) error {
-	address, _ := c.daemonAddress()
-	if address == "" {
+	p := c.runningProcess()
+	if p == nil {
 		return errNotRunning
 	}
 	client := http.Client{Timeout: requestTimeout}
-	response, err := client.Get("http://" + address + path + "?" + query.Encode())
+	response, err := p.get(&client, path+"?"+query.Encode())
 	if err != nil {
 		return fmt.Errorf("cannot read %s of gc-daemon: %w", path, err)
 	}

@@ -38,9 +38,10 @@ type process struct {
 	// gc-daemon stops when this pipe closes. If the test panics or is killed, the operating system closes it.
 	stdin io.Closer
 	log   *daemonLog
-	// Closed when gc-daemon is ready or has failed to start. After that, address and startErr are set.
+	// Closed when gc-daemon is ready or has failed to start. After that, address, token and startErr are set.
 	started  chan struct{}
 	address  string
+	token    string
 	startErr error
 	// Closed when stop is called.
 	stopping chan struct{}
@@ -70,7 +71,7 @@ func (l *launcher) start() (*process, error) {
 		return nil, fmt.Errorf("cannot start %s: %w", l.binary, err)
 	}
 	go func() {
-		p.address = p.readAddress(stdout)
+		p.address, p.token = p.readAddress(stdout)
 		p.startErr = p.waitUntilReady()
 		// gc-daemon reads the file only once. It contains the credentials of an administrator.
 		kubeconfig.remove()
@@ -89,11 +90,12 @@ func (p *process) spawn() (stdout io.Reader, err error) {
 	return stdout, p.command.Start()
 }
 
-// readAddress returns where gc-daemon serves its health checks. If gc-daemon does not print that, the process ends.
-func (p *process) readAddress(stdout io.Reader) string {
+// readAddress returns where gc-daemon serves its pages, and their token. If gc-daemon does not print that, the process
+// ends.
+func (p *process) readAddress(stdout io.Reader) (address, token string) {
 	timeout := time.AfterFunc(readyTimeout, p.kill)
 	defer timeout.Stop()
-	var printed struct{ MetricsBindAddress string }
+	var printed struct{ MetricsBindAddress, Token string }
 	err := json.NewDecoder(stdout).Decode(&printed)
 	go func() {
 		// Wait closes the pipe, so it must be read to its end before.
@@ -108,7 +110,21 @@ func (p *process) readAddress(stdout io.Reader) string {
 		}
 		<-p.ended
 	}
-	return printed.MetricsBindAddress
+	return printed.MetricsBindAddress, printed.Token
+}
+
+func (p *process) isServing() bool {
+	return p != nil && isClosed(p.started) && !isClosed(p.ended) && p.address != ""
+}
+
+// get reads a page. gc-daemon needs the token where the system does not tell it who has connected.
+func (p *process) get(client *http.Client, target string) (*http.Response, error) {
+	request, err := http.NewRequest(http.MethodGet, "http://"+p.address+target, nil)
+	if err != nil {
+		return nil, err
+	}
+	request.Header.Set("Authorization", "Bearer "+p.token)
+	return client.Do(request)
 }
 
 // waitUntilReady also returns nil if stop is called first.
@@ -123,7 +139,7 @@ func (p *process) waitUntilReady() error {
 		if isClosed(p.ended) {
 			return p.endedError()
 		}
-		response, err := client.Get("http://" + p.address + "/readyz")
+		response, err := p.get(&client, "/readyz")
 		if err != nil {
 			reason = err.Error()
 			continue

@@ -20,6 +20,8 @@ pub struct Plugin {
     /// The file in which the browser of the tests writes its URL.
     opened: TempPath,
     ui: Option<Child>,
+    /// The token that `ui` has printed.
+    token: String,
 }
 
 impl Plugin {
@@ -28,6 +30,7 @@ impl Plugin {
             kubeconfig: kubeconfig(front),
             opened: NamedTempFile::new().unwrap().into_temp_path(),
             ui: None,
+            token: String::new(),
         }
     }
 
@@ -44,7 +47,11 @@ impl Plugin {
         let ui = self.ui.insert(self.command("ui").stdout(Stdio::piped()).spawn().unwrap());
         let line = BufReader::new(ui.stdout.as_mut().unwrap()).lines().nth(1).unwrap().unwrap();
         let page = line.split(' ').find(|word| word.starts_with("http://")).unwrap();
-        eventually(page, || fs::read_to_string(&self.opened).unwrap_or_default());
+        let (page, token) = page.split_once("&token=").unwrap();
+        let opened = || fs::read_to_string(&self.opened).unwrap_or_default();
+        eventually(page, opened);
+        assert!(!opened().contains(token), "other users can read the browser's command line");
+        token.clone_into(&mut self.token);
         let url = page.strip_suffix("/ui?cluster=test").unwrap();
         eventually("ready: yes", || get(url, "/status"));
         url.to_owned()
@@ -91,6 +98,34 @@ fn x8_ui_without_a_daemon_changes_nothing() {
     assert!(front.with(|server| server.requests().all(|request| request.method == Method::Get)));
 }
 
+/// Only root can act as another user. For all others, the tests of gc-serve cover this.
+#[test]
+#[cfg(target_os = "linux")]
+fn x8_other_users_need_the_token_on_both_ports() {
+    use std::os::unix::fs::MetadataExt;
+    use std::os::unix::process::CommandExt;
+
+    if fs::metadata("/proc/self").unwrap().uid() != 0 {
+        return;
+    }
+    let (front, _) = start("cm/old @shop");
+    let mut plugin = Plugin::new(&front);
+    let url = plugin.start_ui();
+    let flags = get(&url, "/flagz");
+    let inner = flags.lines().find_map(|line| line.strip_prefix("metrics-bind-address=")).unwrap();
+    let code = |url: &str| {
+        let mut curl = Command::new("curl");
+        curl.args(["-q", "-s", "--noproxy", "*", "-o", "/dev/null", "-w", "%{http_code}", url]);
+        String::from_utf8(curl.uid(65_534).gid(65_534).output().unwrap().stdout).unwrap()
+    };
+    for page in [format!("{url}/ui/past"), format!("{url}/status"), format!("http://{inner}/status")] {
+        assert_eq!(code(&page), "403", "{page}");
+        assert_eq!(code(&format!("{page}?token={}", plugin.token)), "200", "{page}");
+    }
+    let why = |address: &str| run(&front, &format!("why cm/old --daemon {address}")).0;
+    assert_eq!(why(&format!("{url}/?token={}", plugin.token)), why(&url));
+}
+
 #[test]
 fn x8_x1b_port_of_the_leader_is_forwarded() {
     let (front, _) = start("cm/old @shop\nlease kube-system/gc-daemon 1s");
@@ -101,11 +136,13 @@ fn x8_x1b_port_of_the_leader_is_forwarded() {
         let output = plugin.command(args).env("FORWARDED", &url["http://".len()..]).output().unwrap();
         let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
         let own = text.split(['/', ' ']).find(|word| word.starts_with("127.0.0.1:")).unwrap_or("URL");
+        let token = text.split([' ', '&']).find(|word| word.starts_with("token=")).unwrap_or("token=TOKEN");
+        let text = text.replace(token, "token=TOKEN");
         text.replace(&format!("http://{own}"), "URL").replace(plugin.kubeconfig.to_str().unwrap(), "FILE")
     };
     expect![[r#"
         Forwarding to pod/b.
-        The page is at URL/ui?cluster=test until you press Ctrl-C.
+        The page is at URL/ui?cluster=test&token=TOKEN until you press Ctrl-C.
         kubectl port-forward --address=127.0.0.1 --namespace kube-system pod/b 0:10262 --kubeconfig=FILE --context=test
         error: lost the connection to pod/b; run the command again
     "#]].assert_eq(&output("ui --no-browser"));

@@ -12,7 +12,7 @@ use gc_controllers::{
     Context, ControllerState, Controllers, Election, Leadership, NAMESPACE_REQUESTS_IN_PARALLEL,
     PROTECTION_WORKERS, Settings, THREADS_STOP_WITHIN, open_files, run_event_loop,
 };
-use gc_serve::{Access, Certificate, Files, Pages, SECURE_CONNECTIONS_MAX, Security, Server};
+use gc_serve::{Access, Certificate, Files, Guard, Pages, Port, SECURE_CONNECTIONS_MAX, Security, Server};
 use gc_telemetry::FLUSH_WITHIN;
 use gc_telemetry::events::Recorder;
 use gc_telemetry::health::Health;
@@ -225,7 +225,7 @@ fn serve_securely(
     };
     pages.metrics.add_client(config.server(), security.access.request_counts());
     let address = SocketAddr::new(flags.bind_address, flags.secure_port);
-    let server = Server::start(address, pages.clone(), Some(security))
+    let server = Server::start(address, pages.clone(), Port::Secure(Box::new(security)))
         .map_err(|error| Error::Listen { flag: format!("--secure-port {}", flags.secure_port), error })?;
     info!("health and metrics are at https://{address}");
     Ok(Some(server))
@@ -236,12 +236,22 @@ fn serve(flags: &Flags, pages: Pages) -> Result<Option<Server>, Error> {
         info!("--metrics-bind-address is off: no pages over plain HTTP");
         return Ok(None);
     };
-    let server = Server::start(address, pages, None)
-        .map_err(|error| Error::Listen { flag: format!("--metrics-bind-address {address}"), error })?;
+    let failed = |error| Error::Listen { flag: format!("--metrics-bind-address {address}"), error };
+    let guard = flags.guard.clone().map_or_else(Guard::for_daemon, Ok).map_err(failed)?;
+    let server = Server::start(address, pages, Port::Plain(guard.clone())).map_err(failed)?;
     info!("health, metrics and the debug graph are at http://{}", server.local_addr);
+    // The log names objects too, so whoever can read it may have the token.
+    if !guard.is_open() {
+        info!(
+            "other users of this machine need a token: http://{}/?token={}",
+            server.local_addr,
+            guard.token()
+        );
+    }
     if address.port() == 0 {
+        let line = json!({ "metricsBindAddress": server.local_addr, "token": guard.token() });
         // Ignore the error if standard output is closed: the address is also logged.
-        let _ = writeln!(io::stdout(), "{}", json!({ "metricsBindAddress": server.local_addr }));
+        let _ = writeln!(io::stdout(), "{line}");
     }
     Ok(Some(server))
 }

@@ -12,6 +12,8 @@ pub(crate) struct Daemon {
     /// How errors name this gc-daemon.
     label: String,
     client: Client,
+    /// From `?token=` in the address. Empty if there is none.
+    token: String,
     /// Keeps the port forwarded while the client exists.
     _forward: Option<Box<dyn Send + Sync>>,
 }
@@ -23,9 +25,10 @@ impl Daemon {
 
     /// Errors name `flag` as the source of the address.
     pub(crate) fn of_flag(flag: &str, url: &str) -> Result<Daemon, Failure> {
+        let (url, token) = url.split_once("?token=").unwrap_or((url, ""));
         let client = Client::new(&Config::plain(url), &Options::default());
         let client = client.map_err(|error| Failure::new(format!("{flag} {url}")).because(error))?;
-        Ok(Daemon { label: format!("{flag} {url}"), client, _forward: None })
+        Ok(Daemon { label: format!("{flag} {url}"), client, token: token.into(), _forward: None })
     }
 
     /// Names this gc-daemon by its pod, and keeps `forward` while the client exists.
@@ -35,12 +38,18 @@ impl Daemon {
 
     pub(crate) fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
         let failed = |why: String| Failure::new(&self.label).because(why);
-        let answer = self.client.send_ok(&Request::get(path, "application/json"));
+        let target = self::path(path, &[("token", &self.token)]);
+        let answer = self.client.send_ok(&Request::get(&target, "application/json"));
         let answer = answer.map_err(|error| match error {
             Error::Status(status) if status.code == 404 => {
                 let path = path.split('?').next().unwrap_or_default();
                 failed(format!("there is no page {path}; upgrade gc-daemon to the version of this plugin"))
             }
+            Error::Status(status) if status.code == 403 => failed(
+                "gc-daemon answers only root and its own user; connect as one of them, or end the address with \
+                 ?token=TOKEN, which gc-daemon has logged at its last start"
+                    .into(),
+            ),
             error => failed(error.to_string()),
         })?;
         serde_json::from_slice(&answer.body)
@@ -82,8 +91,9 @@ impl Daemon {
 /// Appends the parameters that are not empty to the path of a page.
 pub(crate) fn path(page: &str, parameters: &[(&str, &str)]) -> String {
     let mut path = page.to_owned();
-    for (index, (key, value)) in parameters.iter().filter(|(_, value)| !value.is_empty()).enumerate() {
-        path.extend([if index == 0 { "?" } else { "&" }, key, "="]);
+    for (key, value) in parameters.iter().filter(|(_, value)| !value.is_empty()) {
+        let separator = if path.contains('?') { "&" } else { "?" };
+        path.extend([separator, key, "="]);
         escape_into(&mut path, value);
     }
     path

@@ -30,6 +30,7 @@ mod limits;
 mod logging;
 mod malformed;
 mod namespaces;
+mod other_users;
 mod proofs;
 mod protection;
 mod rate_limit;

@@ -156,7 +156,8 @@ impl Daemon {
         self.child.wait().unwrap();
     }
 
-    fn address_if_known(&self) -> Option<SocketAddr> {
+    /// The address of the plain port, once it is in the log.
+    pub fn address_if_known(&self) -> Option<SocketAddr> {
         let log = self.log.lock().unwrap();
         log.iter().find_map(|line| line.rsplit_once("the debug graph are at http://")?.1.trim().parse().ok())
     }

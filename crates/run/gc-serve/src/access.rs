@@ -63,7 +63,7 @@ impl Action<'_> {
 
 /// The client that sent a request. Its permissions determine which objects the live page shows (R14b).
 pub(crate) enum Viewer<'a> {
-    /// A client of the plain port, who may see everything. Health checks use this variant on both ports.
+    /// A client whom the plain port has admitted, who may see everything.
     Unrestricted,
     /// A user of the secure port.
     User { access: &'a Access, user: Value, now: Instant, reviews_left: Cell<u32> },
@@ -197,7 +197,7 @@ impl Access {
     }
 }
 
-fn bearer_token(authorization: &[u8]) -> Option<&str> {
+pub(crate) fn bearer_token(authorization: &[u8]) -> Option<&str> {
     let (scheme, token) = std::str::from_utf8(authorization).ok()?.trim().split_once(' ')?;
     let token = token.trim();
     (scheme.eq_ignore_ascii_case("bearer") && !token.is_empty()).then_some(token)

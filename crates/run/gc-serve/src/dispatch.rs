@@ -5,9 +5,10 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use crate::access::{Action, Viewer};
 use crate::answer::Answer;
+use crate::guard::{STRANGER, TOKEN_PARAMETER, sent_token};
 use crate::pages::Pages;
 use crate::request::{HEAD_BYTES_MAX, HEADERS_MAX, head_len, parse_query};
-use crate::routes::page;
+use crate::routes::{health_check, page};
 use crate::{live_page, verbosity};
 
 /// These endpoints need no authentication, so that the kubelet can probe them.
@@ -20,8 +21,11 @@ pub(crate) const FOREIGN_HOST: &str =
 /// the static files of the live page.
 type Admit<'a> = &'a dyn Fn(Action<'_>, &[u8]) -> Result<Viewer<'a>, Answer>;
 
+/// Whether the guard of the plain port admits the client, given its token. Always false on the secure port.
+type IsTrusted<'a> = &'a dyn Fn(Option<&str>) -> bool;
+
 /// Parses a request, and returns the response.
-pub(crate) fn answer(bytes: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
+pub(crate) fn answer(bytes: &[u8], pages: &Pages, is_trusted: IsTrusted<'_>, admit: Admit<'_>) -> Answer {
     if HEAD_BYTES_MAX < head_len(bytes).unwrap_or(bytes.len()) {
         return Answer::error(431, "the head of the request is larger than 8 KiB");
     }
@@ -39,7 +43,7 @@ pub(crate) fn answer(bytes: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
     };
     let (method, target) = (request.method.unwrap_or_default(), request.path.unwrap_or_default());
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
-    let query = match parse_query(query) {
+    let mut query = match parse_query(query) {
         Ok(query) => query,
         Err(what) => return Answer::error(400, &what.to_string()),
     };
@@ -47,6 +51,9 @@ pub(crate) fn answer(bytes: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
         let headers = request.headers.iter().filter(|header| header.name.eq_ignore_ascii_case(name));
         headers.map(|header| header.value)
     };
+    let authorization = values("authorization").next().unwrap_or_default();
+    let token = sent_token(&query, authorization).map(str::to_owned);
+    query.retain(|(key, _)| key != TOKEN_PARAMETER);
     let is_health_check = HEALTH_CHECKS.contains(&path);
     // Skip the `Host` check for probes and scrapes, because a proxy may put its own name in that header.
     let allows_any_host = is_health_check || path == "/metrics";
@@ -55,7 +62,11 @@ pub(crate) fn answer(bytes: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
     if !pages.is_secure && !allows_any_host && !values("host").all(is_local) {
         return Answer::error(403, FOREIGN_HOST);
     }
-    let authorization = values("authorization").next().unwrap_or_default();
+    let file = live_page::file(path);
+    let is_public = allows_any_host || file.is_some();
+    if !pages.is_secure && !is_public && !is_trusted(token.as_deref()) {
+        return Answer { head_only: method == "HEAD", ..Answer::error(403, STRANGER) };
+    }
     if path == verbosity::PATH {
         let verb = method.to_ascii_lowercase();
         let answer = match admit(Action { verb: &verb, path }, authorization) {
@@ -67,16 +78,19 @@ pub(crate) fn answer(bytes: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
     if !matches!(method, "GET" | "HEAD") {
         return Answer::error(405, "only GET and HEAD are answered");
     }
-    if let Some(file) = live_page::file(path) {
+    if let Some(file) = file {
         return Answer { head_only: method == "HEAD", ..file };
     }
     let accepts = |media_type: &str| values("accept").any(|accept| lists_media_type(accept, media_type));
-    let admitted =
-        if is_health_check { Ok(Viewer::Unrestricted) } else { admit(Action::get(path), authorization) };
-    let page = || match admitted {
-        Ok(viewer) => live_page::data(path, &query, pages, &viewer)
-            .unwrap_or_else(|| page(path, &query, &accepts, pages)),
-        Err(refusal) => refusal,
+    let page = || {
+        if is_health_check {
+            return health_check(path, &query, pages, &|| is_trusted(token.as_deref()));
+        }
+        match admit(Action::get(path), authorization) {
+            Ok(viewer) => live_page::data(path, &query, pages, &viewer)
+                .unwrap_or_else(|| page(path, &query, &accepts, pages)),
+            Err(refusal) => refusal,
+        }
     };
     let page = catch_unwind(AssertUnwindSafe(page)).unwrap_or_else(|_| {
         log::error!("a panic while making the page {path}; the server continues");

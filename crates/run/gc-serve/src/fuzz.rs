@@ -51,7 +51,7 @@ const HTTP_HEAD: Target = Target {
     ],
     memory: Memory { fixed_bytes: 1 << 20, per_input_byte: 200 },
     check: |head| {
-        let answered = answer(head, &pages(), &|_, _| Ok(Viewer::Unrestricted)).to_bytes();
+        let answered = answer(head, &pages(), &|_| true, &|_, _| Ok(Viewer::Unrestricted)).to_bytes();
         let text = String::from_utf8(answered).map_err(|_| "the answer is not valid UTF-8")?;
         let (head_of_answer, body) = text.split_once("\r\n\r\n").ok_or("the answer has no header")?;
         let length = head_of_answer.lines().find_map(|line| line.strip_prefix("Content-Length: "));

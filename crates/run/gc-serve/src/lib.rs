@@ -4,7 +4,8 @@
 //!
 //! It uses only the standard library, httparse and rustls, because its task is simple: the only request body is a
 //! number, each page is a string, and each connection is closed after one response. There are two such servers. The
-//! *secure port* has TLS and authentication. The *plain port* has neither, and listens only on a loopback address.
+//! *secure port* has TLS and authentication. The *plain port* listens only on a loopback address, and a [`Guard`] keeps
+//! the other users of the machine out.
 
 mod access;
 mod answer;
@@ -12,8 +13,10 @@ mod certificate;
 mod dispatch;
 #[cfg(test)]
 mod fuzz;
+mod guard;
 mod live_page;
 mod pages;
+mod peer;
 mod relay;
 mod request;
 mod routes;
@@ -24,9 +27,10 @@ mod verbosity;
 
 pub use access::Access;
 pub use certificate::{Certificate, CertificateError, Files};
+pub use guard::Guard;
 pub use pages::{FlagValues, Pages, ToConfig};
-pub use relay::{ReadPast, ReadWhy, relay, relay_with_stuck, relay_with_why};
-pub use server::{SECURE_CONNECTIONS_MAX, Security, Server};
+pub use relay::{ReadPast, ReadWhy, relay};
+pub use server::{Port, SECURE_CONNECTIONS_MAX, Security, Server};
 
 // The example in the README runs as a test.
 #[cfg(doctest)]

@@ -35,8 +35,7 @@ pub struct Pages {
     pub flags: FlagValues,
     /// Renders `/configz`.
     pub(crate) to_config: ToConfig,
-    /// True on the secure port. There the `Host` header is not checked. Health checks omit the reasons for failures,
-    /// because unauthenticated clients can read them.
+    /// True on the secure port. There the `Host` header is not checked.
     pub(crate) is_secure: bool,
     /// The name of the cluster on the live page; empty if it is not known.
     pub(crate) cluster: String,

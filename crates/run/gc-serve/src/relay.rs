@@ -12,7 +12,9 @@ use serde_json::Value;
 
 use crate::answer::Answer;
 use crate::dispatch::{FOREIGN_HOST, is_local};
-use crate::request::{HEADERS_MAX, parameter, parse_query};
+use crate::guard::{Guard, STRANGER, sent_token};
+use crate::live_page;
+use crate::request::{HEADERS_MAX, Query, parameter, parse_query};
 use crate::socket::{Socket, WRITE_TIMEOUT, read_request, send};
 
 /// The deletions that the API server and the trash remember.
@@ -35,7 +37,7 @@ pub type ReadWhy = dyn Fn(ObjectId) -> Result<Value, String> + Send + Sync;
 #[derive(Clone)]
 struct Pages {
     past: Arc<ReadPast>,
-    why: Option<Arc<ReadWhy>>,
+    why: Arc<ReadWhy>,
 }
 
 /// Serves `listener` until the process ends. `daemon` is the plain port of a gc-daemon.
@@ -43,44 +45,18 @@ struct Pages {
 /// # Errors
 ///
 /// A thread could not be started.
-pub fn relay(listener: &TcpListener, daemon: SocketAddr, read_past: &Arc<ReadPast>) -> io::Result<()> {
-    start(listener, daemon, &Pages { past: Arc::clone(read_past), why: None })
-}
-
-/// Like [`relay`], and `read_stuck` makes the page `/ui/why`, whatever its parameters are.
-///
-/// # Errors
-///
-/// A thread could not be started.
-pub fn relay_with_stuck(
+pub fn relay(
     listener: &TcpListener,
-    daemon: SocketAddr,
-    read_past: &Arc<ReadPast>,
-    read_stuck: &Arc<ReadPast>,
-) -> io::Result<()> {
-    let read_stuck = Arc::clone(read_stuck);
-    let read_why: Arc<ReadWhy> = Arc::new(move |_| read_stuck());
-    relay_with_why(listener, daemon, read_past, &read_why)
-}
-
-/// Like [`relay`], and `read_why` makes the page `/ui/why` for a namespace or an object.
-///
-/// # Errors
-///
-/// A thread could not be started.
-pub fn relay_with_why(
-    listener: &TcpListener,
+    guard: &Guard,
     daemon: SocketAddr,
     read_past: &Arc<ReadPast>,
     read_why: &Arc<ReadWhy>,
 ) -> io::Result<()> {
-    start(listener, daemon, &Pages { past: Arc::clone(read_past), why: Some(Arc::clone(read_why)) })
-}
-
-fn start(listener: &TcpListener, daemon: SocketAddr, pages: &Pages) -> io::Result<()> {
+    let pages = Pages { past: Arc::clone(read_past), why: Arc::clone(read_why) };
     for number in 0..THREADS {
         let listener = listener.try_clone()?;
         let pages = pages.clone();
+        let guard = guard.clone();
         let accept = move || {
             for stream in listener.incoming() {
                 let Ok(stream) = stream else {
@@ -88,7 +64,7 @@ fn start(listener: &TcpListener, daemon: SocketAddr, pages: &Pages) -> io::Resul
                     continue;
                 };
                 // The client may close the connection at any time.
-                if let Err(error) = serve(&stream, daemon, &pages) {
+                if let Err(error) = serve(&stream, &guard, daemon, &pages) {
                     log::trace!("relaying a connection: {error}");
                 }
             }
@@ -99,12 +75,15 @@ fn start(listener: &TcpListener, daemon: SocketAddr, pages: &Pages) -> io::Resul
 }
 
 /// gc-daemon closes each connection after one response, so its bytes can be copied until then.
-fn serve(mut client: &TcpStream, daemon: SocketAddr, pages: &Pages) -> io::Result<()> {
+fn serve(mut client: &TcpStream, guard: &Guard, daemon: SocketAddr, pages: &Pages) -> io::Result<()> {
     client.set_write_timeout(Some(WRITE_TIMEOUT))?;
     let request = read_request(&mut Socket { stream: client, start: Instant::now() })?;
-    if let Some(answer) = own_answer(&request, pages) {
+    if request.is_empty() {
+        return Ok(());
+    }
+    if let Some(answer) = own_answer(&request, pages, &|token| guard.admits(client, token)) {
         send(&mut client, &answer.to_bytes())?;
-    } else if !request.is_empty() {
+    } else {
         let mut daemon = TcpStream::connect(daemon)?;
         send(&mut daemon, &request)?;
         io::copy(&mut daemon, &mut client)?;
@@ -112,29 +91,37 @@ fn serve(mut client: &TcpStream, daemon: SocketAddr, pages: &Pages) -> io::Resul
     client.shutdown(Shutdown::Write)
 }
 
-/// `None` for a request that gc-daemon has to answer or to refuse.
-fn own_answer(bytes: &[u8], pages: &Pages) -> Option<Answer> {
+/// `None` for a request that is passed on. gc-daemon trusts this process, so no request of a stranger may be passed on,
+/// except for the files of the page.
+fn own_answer(bytes: &[u8], pages: &Pages, is_trusted: &dyn Fn(Option<&str>) -> bool) -> Option<Answer> {
     let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
     let mut request = httparse::Request::new(&mut headers);
-    let is_complete = request.parse(bytes).ok()?.is_complete();
-    if !is_complete || request.method != Some("GET") {
+    if !request.parse(bytes).is_ok_and(|head| head.is_complete()) {
+        return Some(Answer::error(400, "not a complete HTTP/1.1 request"));
+    }
+    let target = request.path.unwrap_or_default();
+    let (path, query) = target.split_once('?').unwrap_or((target, ""));
+    let query = match parse_query(query) {
+        Ok(query) => query,
+        Err(error) => return Some(Answer::error(400, &error.to_string())),
+    };
+    let authorization =
+        request.headers.iter().find(|header| header.name.eq_ignore_ascii_case("authorization"));
+    let token = sent_token(&query, authorization.map(|header| header.value).unwrap_or_default());
+    if live_page::file(path).is_none() && !is_trusted(token) {
+        return Some(Answer::error(403, STRANGER));
+    }
+    if request.method != Some("GET") || ![PAST_PATH, WHY_PATH].contains(&path) {
         return None;
     }
-    let target = request.path?;
-    let (path, query) = target.split_once('?').unwrap_or((target, ""));
-    let read_why = match path {
-        PAST_PATH => None,
-        WHY_PATH => Some(pages.why.as_ref()?),
-        _ => return None,
-    };
     let mut hosts = request.headers.iter().filter(|header| header.name.eq_ignore_ascii_case("host"));
     if !hosts.all(|host| is_local(host.value)) {
         return Some(Answer::error(403, FOREIGN_HOST));
     }
-    let page = match read_why {
-        None => (pages.past)(),
-        Some(read_why) => match subject(query) {
-            Ok(subject) => read_why(subject),
+    let page = match path {
+        PAST_PATH => (pages.past)(),
+        _ => match subject(&query) {
+            Ok(subject) => (pages.why)(subject),
             Err(reason) => return Some(Answer::error(400, &reason)),
         },
     };
@@ -145,10 +132,9 @@ fn own_answer(bytes: &[u8], pages: &Pages) -> Option<Answer> {
 }
 
 /// What the query of `/ui/why` asks about.
-fn subject(query: &str) -> Result<ObjectId, String> {
-    let query = parse_query(query).map_err(|error| error.to_string())?;
+fn subject(query: &Query) -> Result<ObjectId, String> {
     let [api_version, kind, namespace, name] =
-        ["apiVersion", "kind", "namespace", "name"].map(|key| parameter(&query, key).unwrap_or_default());
+        ["apiVersion", "kind", "namespace", "name"].map(|key| parameter(query, key).unwrap_or_default());
     // Both become parts of a path on the API server.
     for part in [namespace, name] {
         if !part.is_empty() && !is_possible_name(part) {
@@ -162,12 +148,29 @@ fn subject(query: &str) -> Result<ObjectId, String> {
 mod tests {
     use serde_json::json;
 
-    use super::{Answer, Arc, Pages, own_answer, subject};
+    use super::{Answer, Arc, Pages, own_answer, parse_query, subject};
+
+    fn pages() -> Pages {
+        Pages { past: Arc::new(|| Ok(json!({}))), why: Arc::new(|_| Ok(json!({}))) }
+    }
 
     fn ask(path: &str, host: &str) -> Option<Answer> {
         let request = format!("GET {path} HTTP/1.1\r\nHost: {host}\r\n\r\n");
-        let pages = Pages { past: Arc::new(|| Ok(json!({}))), why: Some(Arc::new(|_| Ok(json!({})))) };
-        own_answer(request.as_bytes(), &pages)
+        own_answer(request.as_bytes(), &pages(), &|_| true)
+    }
+
+    #[test]
+    fn x8_strangers_get_only_the_files_of_the_page() {
+        let code = |request: &str| {
+            own_answer(request.as_bytes(), &pages(), &|token| token == Some("t")).map(|answer| answer.code)
+        };
+        for line in ["GET /ui/past", "GET /ui/why?token=x", "HEAD /status", "PUT /debug/flags/v?to=4"] {
+            assert_eq!(code(&format!("{line} HTTP/1.1\r\n\r\n")), Some(403), "{line}");
+        }
+        assert_eq!(code("GET /status HTTP/1.1\r\n"), Some(400));
+        assert_eq!(code("GET /ui/page.js HTTP/1.1\r\n\r\n"), None);
+        assert_eq!(code("GET /status?token=t HTTP/1.1\r\n\r\n"), None);
+        assert_eq!(code("GET /ui/past HTTP/1.1\r\nAuthorization: Bearer t\r\n\r\n"), Some(200));
     }
 
     #[test]
@@ -182,7 +185,8 @@ mod tests {
 
     #[test]
     fn why_takes_only_possible_names() {
-        let id = subject("apiVersion=apps%2Fv1&kind=Deployment&namespace=shop&name=web").unwrap();
+        let query = parse_query("apiVersion=apps%2Fv1&kind=Deployment&namespace=shop&name=web").unwrap();
+        let id = subject(&query).unwrap();
         assert_eq!(
             [id.api_version, id.kind, id.namespace, id.name],
             ["apps/v1", "Deployment", "shop", "web"]

@@ -4,7 +4,6 @@ use std::time::{Duration, Instant};
 
 use gc_core::explain::Remaining;
 use gc_graph::Uid;
-use gc_telemetry::health::Report;
 use gc_telemetry::metrics;
 use gc_telemetry::sources::Sources;
 use gc_telemetry::status::{HoldFilter, Status};
@@ -58,19 +57,30 @@ fn statusz(uptime: Duration) -> String {
     format!("gc-daemon statusz\n\nStarted: {started:.0}\nUp: {seconds} s\nBinary version: {version}\n")
 }
 
+/// Renders a health check. Its reasons can name objects, so only a trusted client gets them.
+pub(crate) fn health_check(
+    path: &str,
+    query: &Query,
+    pages: &Pages,
+    is_trusted: &dyn Fn() -> bool,
+) -> Answer {
+    let health = &pages.sources.health;
+    let endpoint = path.trim_start_matches('/');
+    let now = Instant::now();
+    let mut report = if endpoint == "readyz" { health.readyz(now) } else { health.livez(now) };
+    if report.has_reasons() && !is_trusted() {
+        report = report.without_reasons();
+    }
+    let body = report.body(endpoint, parameter(query, "verbose").is_some());
+    Answer { code: report.code(), ..Answer::ok(PLAIN_TEXT, body) }
+}
+
 /// Renders the page for an authorized request. `accepts` says whether the client has asked for a media type.
 pub(crate) fn page(path: &str, query: &Query, accepts: &dyn Fn(&str) -> bool, pages: &Pages) -> Answer {
-    let Pages { sources: Sources { health, journal, .. }, metrics, graph_dot, is_secure, .. } = pages;
+    let Pages { sources: Sources { journal, .. }, metrics, graph_dot, .. } = pages;
     let flags = || lock(&pages.flags).clone();
-    let probe = |endpoint: &str, report: Report| {
-        let report = if *is_secure { report.without_reasons() } else { report };
-        let body = report.body(endpoint, parameter(query, "verbose").is_some());
-        Answer { code: report.code(), ..Answer::ok(PLAIN_TEXT, body) }
-    };
     match path {
         "/" => Answer::ok(PLAIN_TEXT, INDEX.to_owned()),
-        "/healthz" | "/livez" => probe(&path[1..], health.livez(Instant::now())),
-        "/readyz" => probe("readyz", health.readyz(Instant::now())),
         "/status" => status(query, accepts(JSON), pages),
         "/metrics" => {
             let (content_type, page) = if accepts("application/openmetrics-text") {

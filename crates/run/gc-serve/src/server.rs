@@ -1,5 +1,6 @@
 //! Accepts connections, and limits how many are open and how many are served at once.
 
+use std::cell::OnceCell;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
@@ -17,6 +18,7 @@ use crate::access::{Access, Action, Viewer};
 use crate::answer::{Answer, EVENTS};
 use crate::certificate::Certificate;
 use crate::dispatch::answer;
+use crate::guard::Guard;
 use crate::pages::{PAGES_MAX, Pages};
 use crate::socket::{Socket, WRITE_TIMEOUT, discard_unread_input, read_request, send};
 
@@ -44,6 +46,14 @@ pub struct Security {
     pub access: Access,
 }
 
+/// The protocol of a server, and how it decides who may read its pages.
+pub enum Port {
+    /// HTTP, for a loopback address.
+    Plain(Guard),
+    /// HTTPS.
+    Secure(Box<Security>),
+}
+
 /// A running server. Dropping it stops the server.
 pub struct Server {
     shared: Arc<Shared>,
@@ -55,8 +65,7 @@ pub struct Server {
 struct Shared {
     listener: TcpListener,
     pages: Pages,
-    /// `None` for plain HTTP.
-    security: Option<Security>,
+    port: Port,
     stopping: AtomicBool,
     connections: Mutex<Connections>,
     /// Notified when a connection is removed, or when its `has_slot` is cleared.
@@ -80,7 +89,7 @@ impl Server {
     ///
     /// The address is in use or does not belong to this machine, or a thread could not be started. The error does not
     /// contain the address.
-    pub fn start(address: SocketAddr, pages: Pages, security: Option<Security>) -> io::Result<Server> {
+    pub fn start(address: SocketAddr, pages: Pages, port: Port) -> io::Result<Server> {
         // For a wildcard address, try `::` first, because an IPv6 socket also accepts IPv4. Fall back to `0.0.0.0` on
         // systems without IPv6.
         let all = [Ipv6Addr::UNSPECIFIED.into(), Ipv4Addr::UNSPECIFIED.into()];
@@ -88,8 +97,8 @@ impl Server {
         let local_addr = listener.local_addr()?;
         let shared = Arc::new(Shared {
             listener,
-            pages: Pages { is_secure: security.is_some(), ..pages },
-            security,
+            pages: Pages { is_secure: matches!(port, Port::Secure(_)), ..pages },
+            port,
             stopping: AtomicBool::new(false),
             connections: Mutex::default(),
             changed: Condvar::new(),
@@ -104,7 +113,7 @@ impl Server {
 impl Drop for Server {
     fn drop(&mut self) {
         self.shared.stopping.store(true, Ordering::SeqCst);
-        if let Some(security) = &self.shared.security {
+        if let Port::Secure(security) = &self.shared.port {
             security.access.stop();
         }
         let connections = std::mem::take(&mut *lock(&self.shared.connections));
@@ -172,9 +181,9 @@ impl Shared {
         // On the plain port, all clients share a loopback address, so an eviction cannot single out the client that
         // opens too many connections. Therefore, first wait briefly for a connection to close. Do not wait on the
         // secure port: one client could then fill the listen queue and lock out the kubelet.
-        let (max, pause) = match self.security {
-            Some(_) => (SECURE_CONNECTIONS_MAX, Duration::ZERO),
-            None => (CONNECTIONS_MAX, REQUEST_WITHIN / CONNECTIONS_MAX as u32),
+        let (max, pause) = match self.port {
+            Port::Secure(_) => (SECURE_CONNECTIONS_MAX, Duration::ZERO),
+            Port::Plain(_) => (CONNECTIONS_MAX, REQUEST_WITHIN / CONNECTIONS_MAX as u32),
         };
         let is_full = |open: &mut Connections| max <= open.len();
         let waited = self.changed.wait_timeout_while(lock(&self.connections), pause, is_full);
@@ -209,14 +218,14 @@ impl Shared {
     fn serve_connection(&self, id: u64, stream: &TcpStream, start: Instant) -> io::Result<()> {
         stream.set_write_timeout(Some(WRITE_TIMEOUT))?;
         let mut socket = Socket { stream, start };
-        if let Some(security) = &self.security {
+        if let Port::Secure(security) = &self.port {
             let config = security.certificate.server_config(start);
             let mut tls = ServerConnection::new(config).map_err(io::Error::other)?;
-            self.serve_request(id, &mut rustls::Stream::new(&mut tls, &mut socket))?;
+            self.serve_request(id, stream, &mut rustls::Stream::new(&mut tls, &mut socket))?;
             tls.send_close_notify();
             tls.write_tls(&mut socket)?;
         } else {
-            self.serve_request(id, &mut socket)?;
+            self.serve_request(id, stream, &mut socket)?;
         }
         self.free_slot(id);
         stream.shutdown(Shutdown::Write)?;
@@ -225,7 +234,7 @@ impl Shared {
 
     /// Reads a request, and sends a page or a stream of server-sent events. Before each event, the connection waits for
     /// one of the [`PAGES_MAX`] slots and is authorized again. Between events, the connection can be evicted.
-    fn serve_request(&self, id: u64, stream: &mut (impl Read + Write)) -> io::Result<()> {
+    fn serve_request(&self, id: u64, tcp: &TcpStream, stream: &mut (impl Read + Write)) -> io::Result<()> {
         let request = match read_request(stream) {
             // Port scanners and connection pools connect without sending a request.
             Ok(request) if request.is_empty() => return Ok(()),
@@ -235,8 +244,17 @@ impl Shared {
             }
             request => request?,
         };
-        let next =
-            || answer(&request, &self.pages, &|action, authorization| self.admit(id, action, authorization));
+        // The user of a connection does not change, so a stream of events looks it up only once.
+        let trust = OnceCell::new();
+        let is_trusted = |token: Option<&str>| match &self.port {
+            Port::Plain(guard) => *trust.get_or_init(|| guard.admits(tcp, token)),
+            Port::Secure(_) => false,
+        };
+        let next = || {
+            answer(&request, &self.pages, &is_trusted, &|action, authorization| {
+                self.admit(id, action, authorization)
+            })
+        };
         let (start, first) = (Instant::now(), next());
         send(stream, &first.to_bytes())?;
         while first.content_type == EVENTS && !first.head_only && start.elapsed() < STREAM_TIME_MAX {
@@ -260,7 +278,7 @@ impl Shared {
             // The connection was evicted while it waited.
             None => return Err(Answer::error(503, "there are too many connections")),
         }
-        let Some(security) = &self.security else { return Ok(Viewer::Unrestricted) };
+        let Port::Secure(security) = &self.port else { return Ok(Viewer::Unrestricted) };
         security.access.check(authorization, action, Instant::now()).inspect_err(|_| self.free_slot(id))
     }
 

@@ -363,8 +363,13 @@ impl Report {
         if self.checks.iter().all(|check| check.result.is_ok()) { 200 } else { self.failed_code }
     }
 
-    /// Removes remarks and failure reasons, which can contain object names. On the secure port, clients can read the
-    /// health checks without authentication.
+    /// Whether a check has failed or has a remark.
+    pub fn has_reasons(&self) -> bool {
+        self.checks.iter().any(|check| check.result != Ok(String::new()))
+    }
+
+    /// Removes remarks and failure reasons, which can contain object names. Clients can read the health checks without
+    /// authentication.
     #[must_use]
     pub fn without_reasons(mut self) -> Report {
         for Check { result, .. } in &mut self.checks {

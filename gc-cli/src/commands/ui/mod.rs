@@ -15,7 +15,7 @@ use crossbeam_channel::{Receiver, RecvTimeoutError, Sender};
 use gc_api::ObjectId;
 use gc_client::{Config, Error};
 use gc_daemon::flags::Flags;
-use gc_serve::{ReadPast, ReadWhy};
+use gc_serve::{Guard, ReadPast, ReadWhy};
 use serde_json::Value;
 
 use crate::args::Ui;
@@ -34,6 +34,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The gc-daemon behind the page.
 struct Backend {
     address: SocketAddr,
+    /// The address as a URL, with a token if one is needed.
+    url: String,
     /// Ends with `kubectl port-forward`, or with the in-process gc-daemon.
     thread: JoinHandle<Result<(), Failure>>,
 }
@@ -58,6 +60,7 @@ pub(crate) fn ui(
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, args.port)).map_err(|error| {
         Failure::new(format!("--port {}", args.port)).because(error).hint("use a free port")
     })?;
+    let guard = Guard::for_user().map_err(|error| Failure::new("cannot create a token").because(error))?;
     // The in-process gc-daemon stops when this function returns and drops `_stop`.
     let (_stop, stopped) = crossbeam_channel::bounded(0);
     let backend = match PortForward::start(cluster, connection, 0) {
@@ -68,15 +71,23 @@ pub(crate) fn ui(
         Err(reason) => {
             out.lines("", &format!("Watching the cluster from this machine: {reason}."));
             let config = fit_to_permissions(cluster, config, out)?;
-            in_process(cluster, config, stopped)?
+            in_process(cluster, config, &guard, stopped)?
         }
     };
-    let requests = start_relay(&listener, backend.address, connection, out.style)?;
-    open(cluster, &format!("http://{}{}", listener.local_addr()?, page(cluster, &context)), args, out)?;
+    let requests = start_relay(&listener, &guard, backend.address, connection, out.style)?;
+    let address = listener.local_addr()?;
+    let url = page(address, cluster, &context, guard.token());
+    out.lines("", &format!("The page is at {url} until you press Ctrl-C."));
+    out.print(cluster)?;
+    if !args.no_browser {
+        // Other users can read the browser's command line, so it gets the token only if there is no other way.
+        let token = if guard.admits_own_user() { "" } else { guard.token() };
+        open(&page(address, cluster, &context, token));
+    }
 
     // Nobody looks at the terminal while the page searches the past.
     cluster.hide_progress();
-    let daemon = Daemon::new(&format!("http://{}", backend.address))?;
+    let daemon = Daemon::new(&backend.url)?;
     while !backend.thread.is_finished() {
         match requests.recv_timeout(POLL_INTERVAL) {
             Ok(PageRequest { question: (), answer }) => {
@@ -107,6 +118,7 @@ fn read_past(
 /// whole cluster, and many tabs do not burden the cluster.
 fn start_relay(
     listener: &TcpListener,
+    guard: &Guard,
     daemon: SocketAddr,
     connection: &Connection,
     style: &Style,
@@ -117,7 +129,7 @@ fn start_relay(
     let read_past: Arc<ReadPast> = Arc::new(move || ask(&past, ()));
     let read_why: Arc<ReadWhy> =
         Arc::new(move |asked| ask(if asked.name.is_empty() { &lists } else { &objects }, asked));
-    gc_serve::relay_with_why(listener, daemon, &read_past, &read_why)
+    gc_serve::relay(listener, guard, daemon, &read_past, &read_why)
         .map_err(|error| Failure::new("cannot start a thread").because(error))?;
     Ok(past_requests)
 }
@@ -150,11 +162,12 @@ fn forwarded(mut forward: PortForward) -> Result<Backend, Failure> {
     let address = forward.url.trim_start_matches("http://").parse();
     let address = address
         .map_err(|error| Failure::new(format!("kubectl forwards to {}", forward.url)).because(error))?;
+    let url = forward.url.clone();
     let wait = move || {
         forward.wait();
         Err(Failure::new(format!("lost the connection to {}", forward.pod)).hint("run the command again"))
     };
-    Ok(Backend { address, thread: spawn("port-forward", wait)? })
+    Ok(Backend { address, url, thread: spawn("port-forward", wait)? })
 }
 
 fn spawn(
@@ -170,8 +183,9 @@ fn join(thread: JoinHandle<Result<(), Failure>>) -> Result<(), Failure> {
 }
 
 /// gc-daemon does not know the name of its cluster.
-fn page(cluster: &Cluster, context: &str) -> String {
-    daemon::path("/ui", &[("cluster", context), ("namespace", cluster.searched_namespace())])
+fn page(address: SocketAddr, cluster: &Cluster, context: &str, token: &str) -> String {
+    let parameters = [("cluster", context), ("namespace", cluster.searched_namespace()), ("token", token)];
+    format!("http://{address}{}", daemon::path("/ui", &parameters))
 }
 
 /// Limits the watches of a tenant to one namespace, and finds the resources that are forbidden there.
@@ -207,11 +221,17 @@ fn ignored(cluster: &Cluster) -> Vec<String> {
 }
 
 /// Starts a dry run, and waits until it listens.
-fn in_process(cluster: &Cluster, config: Config, stopped: Receiver<()>) -> Result<Backend, Failure> {
+fn in_process(
+    cluster: &Cluster,
+    config: Config,
+    guard: &Guard,
+    stopped: Receiver<()>,
+) -> Result<Backend, Failure> {
     let address = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()?;
     let bind = format!("--metrics-bind-address={address}");
     let flags = ["gc-daemon", "--dry-run", "--controllers=garbage-collector-controller", &bind];
     let mut flags = Flags::from_args(flags.map(OsString::from)).map_err(|exit| Failure::new(exit.text))?;
+    flags.guard = Some(guard.clone());
     // With this value, the page does not speak of a gc-daemon, which the cluster may not have.
     flags.values.insert("in-plugin".into(), "true".into());
     if !config.watched_namespace().is_empty() {
@@ -229,26 +249,21 @@ fn in_process(cluster: &Cluster, config: Config, stopped: Receiver<()>) -> Resul
         }
         thread::sleep(POLL_INTERVAL);
     }
-    Ok(Backend { address, thread })
+    Ok(Backend { address, url: format!("http://{address}?token={}", guard.token()), thread })
 }
 
-fn open(cluster: &Cluster, url: &str, args: &Ui, out: &mut Report<'_>) -> Result<(), Failure> {
-    out.lines("", &format!("The page is at {url} until you press Ctrl-C."));
-    out.print(cluster)?;
+fn open(url: &str) {
     let (program, arguments) = match std::env::consts::OS {
         "macos" => ("open", vec![url]),
         // Explorer splits its argument at `=`, and `start` of cmd at `&`.
         "windows" => ("rundll32", vec!["url.dll,FileProtocolHandler", url]),
         _ => ("xdg-open", vec![url]),
     };
-    if !args.no_browser {
-        // Ignore errors: the URL has been printed, so the user can open it by hand.
-        let _ = Command::new(program)
-            .args(arguments)
-            .stdin(Stdio::null())
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .spawn();
-    }
-    Ok(())
+    // Ignore errors: the URL has been printed, so the user can open it by hand.
+    let _ = Command::new(program)
+        .args(arguments)
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .spawn();
 }

@@ -1,7 +1,7 @@
 // The graph of the object that the address names after `#`: its owners, and its dependents.
 
 import { button, byId, html, note, number, path, show, svg } from "./dom.js";
-import { address, get } from "./server.js";
+import { address, get, linkTo } from "./server.js";
 
 const [WIDTH_MIN, COLUMN_GAP, ROW_GAP, INDENT] = [190, 40, 8, 16];
 const states = { exists: "", terminating: "terminating", absent: "does not exist", unknown: "not confirmed" };
@@ -113,7 +113,7 @@ function render({ uid, data }) {
   boxes = boxesOf(data.objects, namespace).map((box, index) => ({ ...box, element: draw(box, index) }));
   return [
     note(`Owners come before their dependents${namespace && `. Namespace: ${namespace}`} · `,
-      html("a", { href: address("/ui/relatives", { uid }) }, "JSON"), " · ", close),
+      html("a", { href: linkTo(address("/ui/relatives", { uid })) }, "JSON"), " · ", close),
     html("div", { class: "graph", tabindex: "0", role: "group", "aria-label": "Owners and dependents" },
       svg("svg"), boxes.map(({ element }) => element)),
     data.isComplete ? "" : note("There are more dependents than the numbers say."),

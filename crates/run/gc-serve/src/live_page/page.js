@@ -6,7 +6,7 @@ import { updateGraph } from "./graph.js";
 import { showHolds } from "./holds.js";
 import { showProblems } from "./problems.js";
 import { find } from "./search.js";
-import { address, chosenNamespace, readEvents, useToken } from "./server.js";
+import { address, chosenNamespace, linkTo, readEvents, useToken } from "./server.js";
 import { showStuck, unread } from "./stuck.js";
 import { judgeVolumes, showVolumes, withPast } from "./volumes.js";
 
@@ -165,5 +165,6 @@ byId("filter").addEventListener("submit", (event) => {
 });
 byId("namespace").addEventListener("change", chooseNamespace);
 byId("namespace").value = chosenNamespace();
+document.querySelectorAll("a.json").forEach((link) => link.setAttribute("href", linkTo(link.href)));
 document.addEventListener("visibilitychange", connect);
 connect();

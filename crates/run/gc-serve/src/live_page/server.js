@@ -2,8 +2,11 @@
 
 import { byId } from "./dom.js";
 
-/// The token for the secure port. It is lost when the page is closed.
-let token = "";
+/// The token of a plain port, which is part of the page's address.
+const portToken = new URLSearchParams(location.search).get("token") ?? "";
+
+/// That token, or the one that the user has entered on the secure port, which is lost when the page is closed.
+let token = portToken;
 export const useToken = (text) => { token = text; };
 
 /// The namespace that the user has chosen; empty for all. It is part of the page's address, so a reload keeps it.
@@ -13,6 +16,13 @@ export const chosenNamespace = () => new URLSearchParams(location.search).get("n
 export function address(path, parameters = {}) {
   const pairs = Object.entries(parameters).filter(([, value]) => value !== "");
   return pairs.length === 0 ? path : `${path}?${pairs.map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join("&")}`;
+}
+
+/// The address for a link to `target`. A link cannot send the token in a header.
+export function linkTo(target) {
+  const url = new URL(target, location.href);
+  if (portToken) url.searchParams.set("token", portToken);
+  return url.pathname + url.search;
 }
 
 async function request(address, signal) {

@@ -38,15 +38,19 @@ pub(crate) fn pages() -> Pages {
     }
 }
 
+fn plain() -> Port {
+    Port::Plain(Guard::for_user().unwrap())
+}
+
 fn start(pages: Pages) -> Server {
-    Server::start(SocketAddr::from(([127, 0, 0, 1], 0)), pages, None).expect("loopback has a free port")
+    Server::start(SocketAddr::from(([127, 0, 0, 1], 0)), pages, plain()).expect("loopback has a free port")
 }
 
 /// Starts a secure port whose API server is unreachable.
 fn start_secure() -> Server {
     let access = Access::new(&Config::plain("http://127.0.0.1:1"), &Options::default()).unwrap();
     let security = Security { certificate: Certificate::new(None).unwrap(), access };
-    Server::start(SocketAddr::from(([127, 0, 0, 1], 0)), pages(), Some(security)).unwrap()
+    Server::start(SocketAddr::from(([127, 0, 0, 1], 0)), pages(), Port::Secure(Box::new(security))).unwrap()
 }
 
 /// Opens a connection and sends `request`.
@@ -107,6 +111,42 @@ fn r2_health_checks_and_pages_respond() {
         GET /debug/controllers/garbagecollector/graph?uid=a&uid=b%20%C3%A9+c&other=x&uid
         > HTTP/1.1 200 OK | strict digraph full { // ["a", "b é c", ""] | }
     "#]]);
+}
+
+#[test]
+fn r13_strangers_get_only_health_and_metrics() {
+    let guard = Guard::with_token_only();
+    let server =
+        Server::start(SocketAddr::from(([127, 0, 0, 1], 0)), pages(), Port::Plain(guard.clone())).unwrap();
+    let code = |answer: String| answer.split(' ').nth(1).unwrap().to_owned();
+    let token = guard.token();
+    for path in ["/livez", "/healthz", "/metrics", "/ui", "/ui/page.js"] {
+        assert_eq!(code(get(&server, path)), "200", "{path}");
+    }
+    for path in
+        ["/", "/status", "/flagz", "/statusz", "/debug/journal", "/debug/journal/deleted", "/ui/status"]
+    {
+        assert_eq!(code(get(&server, path)), "403", "{path}");
+        assert_eq!(code(get(&server, &format!("{path}?token="))), "403", "{path}");
+        assert_eq!(code(get(&server, &format!("{path}?token={token}"))), "200", "{path}");
+        let request = format!("GET {path} HTTP/1.1\r\nAuthorization: Bearer {token}\r\n\r\n");
+        assert_eq!(code(ask(&server, request.as_bytes())), "200", "{path}");
+    }
+    assert_eq!(code(get(&server, "/ui/events")), "403");
+    assert_eq!(code(ask(&server, b"PUT /debug/flags/v?to=4 HTTP/1.1\r\n\r\n")), "403");
+    assert!(get(&server, "/readyz").contains("failed: reason withheld"));
+    assert!(get(&server, &format!("/readyz?token={token}")).contains("failed: starting"));
+}
+
+#[test]
+fn r13_closed_connection_has_no_user() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let client = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+    let (stream, _) = listener.accept().unwrap();
+    let guard = Guard::for_user().unwrap();
+    assert!(guard.admits(&stream, None));
+    drop(client);
+    assert!(!guard.admits(&stream, None));
 }
 
 #[test]
@@ -536,7 +576,7 @@ fn r6_stopping_ends_idle_connections() {
 #[test]
 fn r7_an_address_that_is_taken_is_an_error() {
     let first = start(pages());
-    let error = Server::start(first.local_addr, pages(), None).err().map(|error| error.kind());
+    let error = Server::start(first.local_addr, pages(), plain()).err().map(|error| error.kind());
     assert_eq!(error, Some(io::ErrorKind::AddrInUse));
 }
 
