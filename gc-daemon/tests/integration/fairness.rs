@@ -1,5 +1,6 @@
 //! Neither a tenant nor unresponsive kinds may delay the collection of other objects (F1, F2).
 
+use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::time::{Duration, Instant};
 
@@ -372,4 +373,69 @@ fn f1_failing_deletes_neither_postpone_nor_outlast_the_outage() {
     world.no_more_faults();
     // At the ten retries a second of the token bucket, this would take more than two minutes.
     world.until("all are deleted", |world| !world.show().contains("cm/failing"));
+}
+
+/// The number of objects for which the daemon has sent a DELETE.
+fn deleted_paths(world: &World) -> usize {
+    let requests = world.requests();
+    let deletes = requests.iter().filter(|it| it.method == Method::Delete);
+    deletes.map(path_of).collect::<BTreeSet<_>>().len()
+}
+
+#[test]
+fn f1_short_failure_ends_beside_a_lasting_one() {
+    let lasting = String::from_iter((0..500).map(|n| format!("\ncm/lasting-{n} @ns owners=[cm/owner]")));
+    let world = World::new(&format!("cm/owner @ns\ncm/other @ns\ncm/short @ns owners=[cm/other]{lasting}"));
+    let down = || status(500, "InternalError", "failed calling webhook");
+    world.fault(FaultRule::new("*/ns/configmaps/lasting-*", down()).for_method(Method::Delete));
+    world.fault(FaultRule::new("*/ns/configmaps/short", down()).for_method(Method::Delete).times(8));
+    world.delete("cm/owner @ns", "Background");
+    world.until("each has had a first write", |world| deleted_paths(world) == 500);
+    world
+        .until("these have failed", |world| world.daemon.page("/status").1.contains(" 0 ready, 500 delayed"));
+    world.delete("cm/other @ns", "Background");
+    // If it took turns with the others, each of its attempts would take 50 s.
+    world.until("it is deleted", |world| !world.show().contains("cm/short"));
+}
+
+/// An object that waits for its retry must cause no attempts, because each can read its owner again.
+#[test]
+fn f1_failed_objects_wait_without_attempts() {
+    let pair = |n: usize| format!("cm/owner-{n} @ns\nsecret/s-{n} @ns owners=[cm/owner-{n}]\n");
+    let world = World::new(&(0..300).map(pair).collect::<String>());
+    let down = status(500, "InternalError", "failed calling webhook");
+    world.fault(FaultRule::new("*/secrets/*", down).for_method(Method::Delete));
+    for n in 0..300 {
+        world.delete(&format!("cm/owner-{n} @ns"), "Background");
+    }
+    let deletes = |world: &World| world.count_where(|it| it.method == Method::Delete);
+    world.until("each has had a first write", |world| deleted_paths(world) == 300);
+    world.until("all wait", |world| world.daemon.page("/status").1.contains(" 0 ready, 300 delayed"));
+    let deletes_before = deletes(&world);
+    let attempts_before = world.queue_metric("attempt_to_delete", "adds_total");
+    world.until("some are retried", |world| deletes_before + 5 <= deletes(world));
+    let attempts = world.queue_metric("attempt_to_delete", "adds_total") - attempts_before;
+    let retries = deletes(&world) - deletes_before;
+    // Some attempts have not sent their request yet.
+    assert!(attempts < retries as f64 + 100.0, "{attempts} attempts for {retries} retries");
+}
+
+/// The lists of these kinds begin at ten a second once 128 hang. A healthy kind must not wait behind them, or collection
+/// begins without it after 30 s.
+#[test]
+fn s3_hanging_group_does_not_delay_other_lists() {
+    const KINDS: usize = 400;
+    let world = World::starting("cm/a @ns", &[], |server| {
+        for n in 0..KINDS {
+            define(server, "Namespaced", "a.example.com/v1", &format!("Kind{n}"));
+        }
+        define(server, "Namespaced", "z.example.com/v1", "Healthy");
+        server.faults.push(for_daemon(FaultRule::new("/apis/a.example.com/v1/*", NEVER)));
+    });
+    let is_healthy = |path: &str| path.starts_with("/apis/z.example.com/v1/");
+    world.until("the healthy kind is listed", |world| 0 < world.count_where(|it| is_healthy(path_of(it))));
+    let requests = world.requests();
+    let earlier = requests.iter().map(path_of).take_while(|path| !is_healthy(path));
+    let hanging = earlier.filter(|path| path.starts_with("/apis/a.example.com/v1/")).count();
+    assert!(hanging < KINDS * 3 / 4, "after {hanging} lists that hang");
 }

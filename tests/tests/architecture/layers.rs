@@ -136,10 +136,10 @@ fn gc_daemon_links_no_crate_of_the_plugin() {
 }
 
 /// Whether an item of another crate schedules work or reports it. The sender of a request may name how the request has
-/// ended, and who waits for it.
+/// ended.
 fn schedules_or_reports(path: &[String]) -> bool {
     match path.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-        ["gc_fair", "RequestEnd" | "Waiter", ..] | ["gc_core", "journal", "Reason", ..] => false,
+        ["gc_fair", "RequestEnd", ..] | ["gc_core", "journal", "Reason", ..] => false,
         ["gc_fair" | "gc_queue" | "gc_telemetry" | "gc_threads" | "log", ..] => true,
         ["gc_core", "journal" | "recording" | "explain", ..] => true,
         _ => false,

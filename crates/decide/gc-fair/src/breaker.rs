@@ -66,8 +66,8 @@ const WAITS_FOR: Duration = Duration::from_millis(200);
 /// If a resource has the maximum number of requests in flight, the waiting namespace with the fewest requests in flight
 /// sends the next one.
 ///
-/// A write can wait for a webhook, which says nothing about its resource. So only failures and a 429 postpone writes;
-/// see [`CircuitBreaker::admit_write`].
+/// A write can wait for a webhook, which says nothing about its resource. So only a 429 postpones writes; see
+/// [`CircuitBreaker::admit_write`].
 ///
 /// The caller starts at least two more threads than `workers`, so that spare threads remain if a resource hangs while
 /// it occupies all workers. If many resources hang at once, one thread is reserved for healthy resources.
@@ -111,16 +111,6 @@ pub enum Admission {
     },
 }
 
-/// Who waits for the answer to a write.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Waiter {
-    /// A worker, which other objects need too.
-    Worker,
-    /// A thread that the caller has taken from the share of the namespace, so that no other namespace waits for it.
-    /// The failures of other objects do not postpone such a write.
-    OwnThread,
-}
-
 /// How a request ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RequestEnd {
@@ -157,8 +147,10 @@ struct Circuit {
     /// For each namespace, when its last request failed or was sent as a probe. The entry is removed when the server
     /// answers a request that the namespace has sent since then.
     unanswered: HashMap<String, Unanswered>,
-    /// When a late write last failed, unless a write was answered since then. Reads can work meanwhile.
-    write_timed_out_at: Option<Duration>,
+    /// The number of writes that have failed since one was answered.
+    write_failures: u32,
+    /// When one of them has last been late, or exceeded [`FAILURES_MAX`]. This is only reported.
+    writes_broken_at: Option<Duration>,
     /// The slow objects of each namespace. Each slow read removes the entries older than [`SLOWNESS_LASTS`].
     slow_objects: HashMap<String, SlowObjects>,
     postponed: Postponed,
@@ -206,42 +198,32 @@ impl CircuitBreaker {
         admission
     }
 
-    /// Decides whether a write may be sent. It never returns [`Admission::Wait`]: [`WritePlaces`](crate::WritePlaces)
-    /// limits the writes in flight. Report the result with [`CircuitBreaker::finish_write`].
-    ///
-    /// All writes wait after a 429. Those of workers also wait, except for probes, while their resource is broken and
-    /// their own namespace has failed. Otherwise all objects of a large cascade would fail again and again, and get a long
-    /// back-off.
-    pub fn admit_write(&mut self, target: &Target, waiter: Waiter, now: Duration) -> Admission {
-        let is_busy = self.is_busy(target, now);
+    /// Postpones a write while the delay of a 429 lasts. [`WritePlaces`](crate::WritePlaces) limits the writes in flight,
+    /// so this never returns [`Admission::Wait`]. Report the result with [`CircuitBreaker::finish_write`].
+    pub fn admit_write(&mut self, target: &Target, now: Duration) -> Admission {
         let circuit = self.circuit(&target.resource);
-        let own = circuit.unanswered.get(&target.namespace);
-        let has_failed = own.is_some_and(|it| it.has_failed && now < it.at + NAMESPACE_PROBE_INTERVAL);
-        let is_failing = waiter == Waiter::Worker && circuit.broken_since.is_some() && has_failed;
-        if is_busy || is_failing && now < circuit.probe_at {
-            let (delay, should_warn) = circuit.postpone(now);
-            return Admission::Postpone { delay, should_warn };
+        if circuit.busy_until <= now {
+            return Admission::Send;
         }
-        if is_failing {
-            circuit.probe_at = now + PROBE_INTERVAL;
-        }
-        Admission::Send
+        let (delay, should_warn) = circuit.postpone(now);
+        Admission::Postpone { delay, should_warn }
     }
 
-    /// Like [`CircuitBreaker::finish`], for a write. Its duration does not lengthen the timeout of reads.
+    /// Like [`CircuitBreaker::finish`], for a write. Its duration and its failure restrict no reads.
     pub fn finish_write(&mut self, target: &Target, sent_at: Duration, now: Duration, end: RequestEnd) {
         let circuit = self.circuit(&target.resource);
-        circuit.finish(&target.namespace, sent_at, now, end);
-        match end {
-            RequestEnd::Answered => circuit.write_timed_out_at = None,
-            RequestEnd::Failed if sent_at + LATE_AFTER <= now => circuit.write_timed_out_at = Some(now),
-            RequestEnd::Failed | RequestEnd::Busy(_) | RequestEnd::NotSent => {}
+        if end == RequestEnd::Failed {
+            circuit.write_failures = circuit.write_failures.saturating_add(1);
+            if sent_at + LATE_AFTER <= now || FAILURES_MAX < circuit.write_failures {
+                circuit.writes_broken_at = Some(now);
+            }
+            return;
         }
-    }
-
-    /// Whether the delay of a 429 still lasts.
-    pub(crate) fn is_busy(&self, target: &Target, now: Duration) -> bool {
-        self.circuits.get(&target.resource).is_some_and(|circuit| now < circuit.busy_until)
+        if end == RequestEnd::Answered {
+            circuit.write_failures = 0;
+            circuit.writes_broken_at = None;
+        }
+        circuit.finish(&target.namespace, sent_at, now, end);
     }
 
     /// The number of requests in flight to resources that are not healthy.
@@ -367,7 +349,7 @@ impl CircuitBreaker {
     }
 
     /// The number of broken resources, without those whose last failure is older than `age_max`. A resource stays broken
-    /// until it answers, and the objects that needed it may be gone. A resource also counts while its writes time out.
+    /// until it answers, and the objects that needed it may be gone. A resource also counts while its writes keep failing.
     ///
     /// ```
     /// # use gc_api::Target;
@@ -381,10 +363,10 @@ impl CircuitBreaker {
     /// ```
     pub fn recently_broken_len(&self, now: Duration, age_max: Duration) -> usize {
         let has_failed = |it: &Circuit| it.broken_since.is_some_and(|at| now.saturating_sub(at) <= age_max);
-        let times_out = |it: &Circuit| it.write_timed_out_at.is_some_and(|at| now < at + SLOWNESS_LASTS);
+        let writes_fail = |it: &Circuit| it.writes_broken_at.is_some_and(|at| now < at + SLOWNESS_LASTS);
         self.circuits
             .values()
-            .filter(|it| has_failed(it) || times_out(it) || it.has_late_request(now))
+            .filter(|it| has_failed(it) || writes_fail(it) || it.has_late_request(now))
             .count()
     }
 

@@ -2,7 +2,7 @@
 #![doc = include_str!("../README.md")]
 
 mod breaker;
-mod deprecated;
+mod failed_writes;
 mod limits;
 pub mod memory;
 mod postponed;
@@ -11,9 +11,8 @@ mod shares;
 mod slots;
 mod write_places;
 
-pub use breaker::{Admission, CircuitBreaker, LATE_AFTER, RequestEnd, Waiter};
-#[allow(deprecated)]
-pub use deprecated::SLOW_WRITE_TIMEOUT;
+pub use breaker::{Admission, CircuitBreaker, LATE_AFTER, RequestEnd};
+pub use failed_writes::{BACK_OFF_MAX, BACK_OFF_MIN, FailedWrites};
 pub use limits::Class;
 pub use postponed::Postponed;
 pub use searches::{Search, SearchSchedule, SearchStatus};

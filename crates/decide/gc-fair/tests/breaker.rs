@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gc_api::{ApiResource, Target};
-use gc_fair::{Admission, CircuitBreaker, RequestEnd, Waiter};
+use gc_fair::{Admission, CircuitBreaker, RequestEnd};
 
 const WORKERS: usize = 20;
 
@@ -394,7 +394,7 @@ fn f1_slow_writes_restrict_nothing() {
     let pods = resource("pods");
     for round in 0..3 {
         let now = ms(round * 20_000);
-        assert_eq!(breaker.admit_write(&pods, Waiter::Worker, now), Admission::Send);
+        assert_eq!(breaker.admit_write(&pods, now), Admission::Send);
         assert_eq!(breaker.broken_len(now + ms(19_000)), 0);
         breaker.finish_write(&pods, now, now + ms(20_000), RequestEnd::Answered);
     }
@@ -403,21 +403,16 @@ fn f1_slow_writes_restrict_nothing() {
 }
 
 #[test]
-fn f1_failing_writes_restrict_only_their_namespace() {
+fn f1_failed_writes_are_only_reported() {
     let mut breaker = CircuitBreaker::new(WORKERS);
     let pods = resource("pods");
+    for failures in 1..=60 {
+        breaker.finish_write(&pods, ms(0), ms(1), RequestEnd::Failed);
+        assert_eq!(breaker.recently_broken_len(ms(1), Duration::MAX), usize::from(50 < failures));
+    }
     breaker.finish_write(&pods, ms(0), ms(10_000), RequestEnd::Failed);
-    assert_eq!(delay(breaker.admit_write(&pods, Waiter::Worker, ms(10_000))), ms(1_000));
-    assert_eq!(breaker.admit_write(&pods, Waiter::OwnThread, ms(10_000)), Admission::Send);
-    assert_eq!(
-        breaker.admit_write(&in_namespace(&pods, "other"), Waiter::Worker, ms(10_000)),
-        Admission::Send
-    );
-
-    assert_eq!(breaker.admit_write(&pods, Waiter::Worker, ms(11_000)), Admission::Send, "a probe");
-    assert_eq!(delay(breaker.admit_write(&pods, Waiter::Worker, ms(11_000))), ms(1_000));
-    breaker.finish_write(&pods, ms(11_000), ms(11_001), RequestEnd::Answered);
-    assert_eq!(breaker.admit_write(&pods, Waiter::Worker, ms(11_001)), Admission::Send);
+    assert_eq!(breaker.admit_write(&pods, ms(10_000)), Admission::Send);
+    assert_eq!(send_all(&mut breaker, &pods, ms(10_000)), WORKERS / 2, "as for any idle resource");
 }
 
 #[test]
@@ -433,27 +428,9 @@ fn f1_answered_reads_hide_no_hanging_writes() {
 
 #[test]
 fn f1_all_writes_wait_after_a_429() {
-    for waiter in [Waiter::Worker, Waiter::OwnThread] {
-        let mut breaker = CircuitBreaker::new(WORKERS);
-        let pods = resource("pods");
-        breaker.finish_write(&in_namespace(&pods, "other"), ms(0), ms(0), RequestEnd::Busy(ms(3_000)));
-        assert_eq!(delay(breaker.admit_write(&pods, waiter, ms(1_000))), ms(2_000));
-        assert_eq!(breaker.admit_write(&pods, waiter, ms(3_000)), Admission::Send);
-    }
-}
-
-#[test]
-#[allow(deprecated)]
-fn earlier_functions_for_writes_still_work() {
-    let mut breaker = CircuitBreaker::new(1);
+    let mut breaker = CircuitBreaker::new(WORKERS);
     let pods = resource("pods");
-    assert_eq!(breaker.admit_slow_write(&pods, Waiter::Worker, ms(0)), None);
-    assert_eq!(send_all(&mut breaker, &pods, ms(0)), 1);
-    assert_eq!(breaker.write_timeout(&pods, ms(0)), gc_fair::SLOW_WRITE_TIMEOUT);
-    breaker.finish_write(&pods, ms(0), ms(1), RequestEnd::Answered);
-    assert_eq!(send_all(&mut breaker, &pods, ms(1)), 1);
-
-    assert_eq!(breaker.admit_slow_write(&pods, Waiter::OwnThread, ms(2)), Some(Admission::Send));
-    breaker.finish_slow_write(&pods, Waiter::OwnThread, ms(2), ms(2), RequestEnd::Busy(ms(1_000)));
-    assert_eq!(breaker.admit_slow_write(&pods, Waiter::OwnThread, ms(3)), None);
+    breaker.finish_write(&in_namespace(&pods, "other"), ms(0), ms(0), RequestEnd::Busy(ms(3_000)));
+    assert_eq!(delay(breaker.admit_write(&pods, ms(1_000))), ms(2_000));
+    assert_eq!(breaker.admit_write(&pods, ms(3_000)), Admission::Send);
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use gc_client::RateToken;
 use gc_core::Request;
-use gc_fair::{RequestEnd, Waiter};
+use gc_fair::RequestEnd;
 
 use crate::context::Context;
 use crate::not_sent::NotSent;
@@ -26,13 +26,12 @@ pub(crate) fn admit<'a>(
     context: &'a Context,
     permits: &'a Permits,
     request: &Request,
-    waiter: Waiter,
 ) -> Result<Admitted<'a>, NotSent> {
     // Wait for the rate limit before taking a permit. Otherwise the circuit breaker would count the wait as the server's
     // response time.
     let token = context.reaches_server(request).then(|| context.client.wait_for_token());
     let _token = token.transpose().map_err(|_| NotSent::Stopping)?;
-    Ok(Admitted { permit: permits.acquire(request, waiter)?, _token })
+    Ok(Admitted { permit: permits.acquire(request)?, _token })
 }
 
 impl Admitted<'_> {

@@ -4,7 +4,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use gc_core::{ApiResource, Request, Target};
-use gc_fair::{Admission, CircuitBreaker, RequestEnd, WRITE_TIMEOUT, Waiter};
+use gc_fair::{Admission, CircuitBreaker, RequestEnd, WRITE_TIMEOUT};
 use gc_threads::lock;
 use log::warn;
 
@@ -55,7 +55,7 @@ impl Permits {
     /// # Errors
     ///
     /// The circuit breaker postpones the request.
-    pub(crate) fn acquire(&self, request: &Request, waiter: Waiter) -> Result<Permit<'_>, NotSent> {
+    pub(crate) fn acquire(&self, request: &Request) -> Result<Permit<'_>, NotSent> {
         let target = request.target();
         let resource = &target.resource;
         let kind = if let Request::Read(_) = request { RequestKind::Read } else { RequestKind::Write };
@@ -64,7 +64,7 @@ impl Permits {
             let sent_at = self.start.elapsed();
             let admission = match kind {
                 RequestKind::Read => breaker.admit_read(target, sent_at),
-                RequestKind::Write => breaker.admit_write(target, waiter, sent_at),
+                RequestKind::Write => breaker.admit_write(target, sent_at),
             };
             match admission {
                 Admission::Send => {

@@ -18,7 +18,7 @@ use gc_client::wire::Parts;
 use gc_client::{Client, DeleteOptions, Error, PatchType, Terminating, Writer};
 use gc_core::journal::Reason;
 use gc_core::{Reply, Request, Target};
-use gc_fair::{RequestEnd, Waiter};
+use gc_fair::RequestEnd;
 use gc_protection::{Change, Write};
 
 use crate::admission::admit;
@@ -48,13 +48,12 @@ pub(crate) fn send_unless_paused(
     context: &Context,
     permits: &Permits,
     pause: &Pause,
-    waiter: Waiter,
     request: &Request,
     reason: Reason<'_>,
     parts: Parts<'_>,
 ) -> Result<Reply, NotSent> {
     let is_write = !matches!(request, Request::Read(_));
-    let admitted = admit(context, permits, request, waiter)?;
+    let admitted = admit(context, permits, request)?;
     // The event loop pauses the workers when it has lost the API server, or when the server's data was restored. That
     // may have happened since the decision.
     if is_write && pause.is_paused() {

@@ -1,9 +1,10 @@
 //! The state behind its lock, the work queues, and the clock by which proofs expire.
 
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use gc_core::State;
+use gc_fair::{BACK_OFF_MAX, BACK_OFF_MIN};
 use gc_graph::Uid;
 use gc_queue::{Config, Limit, Queue, RateLimiter, TokenBucket};
 use gc_telemetry::failures::Failures;
@@ -13,9 +14,6 @@ use gc_telemetry::sources::{GraphChanges, Sources};
 
 use crate::scheduling::Scheduling;
 use crate::settings::Settings;
-
-/// The longest back-off of an object, as in client-go.
-const BACK_OFF_MAX: Duration = Duration::from_secs(1_000);
 
 /// What the controllers own, and only they change. Pass it to [`run_event_loop`](crate::run_event_loop).
 #[derive(Debug)]
@@ -75,7 +73,7 @@ impl ControllerState {
 /// Creates a queue with client-go's rate limits for controllers: an exponential back-off per object, and a token bucket
 /// for the whole queue.
 fn queue() -> Queue<Uid> {
-    let back_off = Limit::Exponential { base: Duration::from_millis(5), max: BACK_OFF_MAX };
+    let back_off = Limit::Exponential { base: BACK_OFF_MIN, max: BACK_OFF_MAX };
     let limit = Limit::MaxOf(vec![back_off, Limit::TokenBucket(TokenBucket::per_second(10, 100))]);
     // A watch event can requeue an object before its back-off ends. Such an early retry must not lengthen the back-off,
     // or a tenant could delay the object by causing many events (F2).

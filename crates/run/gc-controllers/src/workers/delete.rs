@@ -5,7 +5,7 @@ use std::time::Duration;
 use gc_client::RateToken;
 use gc_core::recording::{AttemptId, AttemptStep};
 use gc_core::{DeleteAttempt, Outcome, Reply, Request, Step};
-use gc_fair::{Class, Waiter};
+use gc_fair::Class;
 use gc_graph::{Node, Uid};
 use gc_telemetry::failures::FAILURES_MIN;
 use log::warn;
@@ -103,7 +103,9 @@ fn run_delete(
                     Ok(answer) => answer,
                     Err(not_sent) => return Some(not_sent.outcome(&request)),
                 };
-                notes.has_unanswered_write = place.is_some() && matches!(answer, Reply::Failed(_));
+                if place.is_some() && matches!(answer, Reply::Failed(_)) {
+                    notes.failed_write_group = Some(shared.group(request.target()));
+                }
                 drop(place);
                 report_refusal(shared, &request, &answer);
                 conflicts += usize::from(is_conflict(&answer));
@@ -170,9 +172,5 @@ fn send(shared: &Shared, attempt: &DeleteAttempt, request: &Request) -> Result<R
         }
         _ => None,
     };
-    // A webhook can fail for some objects of a kind only, so the failures of others do not postpone an object's first
-    // write. Its place keeps it from occupying the workers of other namespaces.
-    let has_failed = 0 < shared.to_delete.num_requeues(attempt.uid());
-    let waiter = if has_failed { Waiter::Worker } else { Waiter::OwnThread };
-    shared.send(waiter, request, attempt.reason(), parts_to_read(attempt.needs_owner_references()))
+    shared.send(request, attempt.reason(), parts_to_read(attempt.needs_owner_references()))
 }

@@ -7,8 +7,8 @@ pub(super) struct Notes {
     pub polls_owner: bool,
     /// See [`gc_core::OrphanAttempt::has_tried_late_dependents`].
     pub has_tried_late_dependents: bool,
-    /// The server has answered a write with a 5xx, or not at all. The circuit breaker limits such writes.
-    pub has_unanswered_write: bool,
+    /// Set if the server has answered a write with a 5xx, or not at all; see [`gc_fair::FailedWrites`].
+    pub failed_write_group: Option<u64>,
     /// The attempt has ended because other objects occupy all places for its work.
     pub lacks_place: bool,
 }

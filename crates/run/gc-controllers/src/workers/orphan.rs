@@ -6,7 +6,7 @@ use gc_client::wire::Parts;
 use gc_core::journal::Reason;
 use gc_core::recording::{AttemptId, AttemptStep};
 use gc_core::{FoundDependents, OrphanAttempt, OrphanStep, Outcome, Reply, Request, State};
-use gc_fair::{Class, Waiter};
+use gc_fair::Class;
 use gc_graph::{Node, Uid};
 use gc_telemetry::failures::FAILURES_MIN;
 
@@ -119,7 +119,7 @@ fn send_for_owner(shared: &Shared, owner: &Uid, request: &Request) -> Result<Rep
     let Request::Read(target) = request else {
         // This is the patch that removes the finalizer. It takes no slot: without a free slot, the attempt would be
         // requeued and lose the result of its search for dependents.
-        return shared.send(Waiter::OwnThread, request, Reason::DependentsDone, Parts::WithoutOwners);
+        return shared.send(request, Reason::DependentsDone, Parts::WithoutOwners);
     };
     let slot = shared.is_huge(owner).then(|| shared.take_slot(Class::HugeObject, owner));
     let _slot = slot.transpose().map_err(NotSent::NoSlot)?;

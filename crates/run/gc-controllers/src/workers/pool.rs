@@ -15,14 +15,12 @@ use super::advice::with_account_advice;
 use super::delete::attempt_to_delete;
 use super::notes::Notes;
 use super::orphan::{self, attempt_to_orphan};
-use super::queues::{queue_deletes, queue_waiting_write};
+use super::queues::{queue_after_recovery, queue_deletes, queue_waiting_write};
 use super::shared::Shared;
 
 /// The minimum number of additional workers for each queue. The reads of one resource can occupy
 /// `--concurrent-gc-syncs` workers. If that resource stops responding, the spare workers still serve the others (F1).
 const SPARE_WORKERS: usize = 2;
-/// The first step of the queue's back-off.
-const FIRST_RETRY_DELAY: Duration = Duration::from_millis(5);
 
 /// What a worker does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -144,10 +142,12 @@ fn work(shared: &Shared, job: Job) {
         match outcome {
             Outcome::Retry(reason) => {
                 shared.failures.record(&item, attempts, Some(&reason));
-                // In an outage, the first write of each object fails. If each then took a token, a large cascade would go
-                // on at the rate of the bucket after the repair.
-                if notes.has_unanswered_write && item.num_requeues() == 0 {
-                    return item.retry_without_limit(FIRST_RETRY_DELAY);
+                if let Some(group) = notes.failed_write_group {
+                    let probe_delay =
+                        lock(&shared.failed_writes).add(group, &item, attempts.saturating_sub(1));
+                    if let Some(delay) = probe_delay {
+                        return item.retry_without_limit(delay);
+                    }
                 }
                 let back_off_max = match job {
                     Job::Delete => Duration::MAX,
@@ -160,6 +160,7 @@ fn work(shared: &Shared, job: Job) {
             outcome => {
                 shared.failures.record(&item, attempts, None);
                 lock(&shared.polls).remove(&*item);
+                queue_after_recovery(shared, &item);
                 item.finish_ok();
                 match outcome {
                     // Sending fails only when the program is stopping, so ignore the error.

@@ -69,6 +69,14 @@ pub(super) fn queue_waiting_write(shared: &Shared) {
     }
 }
 
+/// If a write of `object` had failed, queues others whose writes may work again too.
+pub(super) fn queue_after_recovery(shared: &Shared, object: &Uid) {
+    let others = lock(&shared.failed_writes).recover(object);
+    if !others.is_empty() {
+        queue_deletes(shared, &others);
+    }
+}
+
 /// Queues an owner whose check may scan all references to it. A tenant can cause such checks again and again, so
 /// the delay grows with the number of references (F2).
 fn queue_rate_limited(shared: &Shared, owner: Uid, flow: u64) {
@@ -111,9 +119,10 @@ pub(crate) fn drop_stale_items(shared: &Shared) {
     queue_waiting_write(shared);
 }
 
-/// Drops the objects that wait for a place, unless `is_kept` returns true.
+/// Drops the objects that wait for a place or for a recovery, unless `is_kept` returns true.
 fn retain_waiting(shared: &Shared, is_kept: impl Fn(&Uid) -> bool) {
     shared.write_places.retain_waiting(&is_kept);
+    lock(&shared.failed_writes).retain(&is_kept);
     shared.scheduling.delete_backlog.retain(&is_kept);
     shared.scheduling.orphan_backlog.retain(&is_kept);
 }

@@ -6,7 +6,7 @@ use gc_client::RateToken;
 use gc_core::journal::Reason;
 use gc_core::recording::{AttemptId, AttemptStep};
 use gc_core::{Outcome, ReleaseAttempt, Step};
-use gc_fair::{Class, Waiter};
+use gc_fair::Class;
 use gc_graph::Uid;
 use gc_threads::lock;
 
@@ -77,7 +77,7 @@ fn run_release(shared: &Shared, mut release: ReleaseAttempt, next_release: &Mute
             Step::Call(request) => request,
         };
         let parts = parts_to_read(release.needs_owner_references());
-        match shared.send(Waiter::OwnThread, &request, Reason::Orphaned(release.owner()), parts) {
+        match shared.send(&request, Reason::Orphaned(release.owner()), parts) {
             Ok(answer) => reply = Some(answer),
             Err(not_sent) => break not_sent.outcome(&request),
         }

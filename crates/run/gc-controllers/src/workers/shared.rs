@@ -13,7 +13,7 @@ use gc_core::orphan_record::RecordEvent;
 use gc_core::recording::{AttemptStep, Entry};
 use gc_core::watches::Input;
 use gc_core::{Finding, HUGE_OBJECT_THRESHOLD, Reply, Request, State, Target};
-use gc_fair::{Class, Waiter};
+use gc_fair::{Class, FailedWrites};
 use gc_graph::Uid;
 use gc_queue::Queue;
 use gc_telemetry::failures::Failures;
@@ -68,6 +68,7 @@ pub(crate) struct Shared {
     pub(super) polls: Mutex<HashMap<Uid, u32>>,
     pub(super) slots: SharedSlots,
     pub(super) write_places: SharedPlaces,
+    pub(super) failed_writes: Mutex<FailedWrites<Uid>>,
     /// Hashes a namespace name to its flow ID for fair queuing.
     hasher: RandomState,
 }
@@ -86,6 +87,7 @@ impl Shared {
             ),
             slots: SharedSlots::new(context.settings.concurrent_gc_syncs),
             write_places: SharedPlaces::new(context.settings.concurrent_gc_syncs),
+            failed_writes: Mutex::default(),
             state,
             to_delete,
             to_orphan,
@@ -194,6 +196,11 @@ impl Shared {
         self.flows([Some(object)].into_iter()).first().copied().unwrap_or_default()
     }
 
+    /// The ID of the resource and namespace of `target`, for [`FailedWrites`].
+    pub(super) fn group(&self, target: &Target) -> u64 {
+        self.hasher.hash_one((&target.resource, &target.namespace))
+    }
+
     /// Whether this object has more than [`HUGE_OBJECT_THRESHOLD`] owner references, according to the graph.
     pub(super) fn is_huge(&self, object: &Uid) -> bool {
         let state = lock(&self.state);
@@ -225,25 +232,16 @@ impl Shared {
 
     pub(super) fn read(&self, target: &Target, parts: Parts<'_>) -> Result<Reply, NotSent> {
         // The reason is a placeholder: reads are not recorded in the journal.
-        self.send(Waiter::Worker, &Request::Read(target.clone()), Reason::DependentsDone, parts)
+        self.send(&Request::Read(target.clone()), Reason::DependentsDone, parts)
     }
 
     pub(super) fn send(
         &self,
-        waiter: Waiter,
         request: &Request,
         reason: Reason<'_>,
         parts: Parts<'_>,
     ) -> Result<Reply, NotSent> {
-        send_unless_paused(
-            &self.context,
-            &self.scheduling.permits,
-            &self.pause,
-            waiter,
-            request,
-            reason,
-            parts,
-        )
+        send_unless_paused(&self.context, &self.scheduling.permits, &self.pause, request, reason, parts)
     }
 
     /// Tells the workers to exit after their current request.

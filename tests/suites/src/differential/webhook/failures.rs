@@ -4,7 +4,7 @@ use std::slice;
 use std::time::{Duration, Instant};
 
 use gc_client::Propagation::{Background, Orphan};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::play::{CHANGE_INTERVAL, POLL_INTERVAL, WARM_UP, WEBHOOKS, delete, wait_for_end};
 use super::tenant::Tenant;
@@ -21,6 +21,9 @@ const LATE_DEPENDENT_AT: Duration = Duration::from_secs(150);
 const RECOVERY_DEADLINE: Duration = Duration::from_secs(400);
 /// The time in which the deletion of each failing pod is tried several times.
 const FAILING_FOR: Duration = Duration::from_secs(5);
+const SHORT_OUTAGE: Duration = Duration::from_secs(2);
+/// The time in which the requests during an outage are counted.
+const COUNTED_FOR: Duration = Duration::from_secs(30);
 /// The number of changes of a refused pod, for 80 s.
 const CHANGES: u32 = 40;
 
@@ -33,7 +36,7 @@ pub struct Failure {
     pub play: fn(&Api, &str) -> Result<f64>,
 }
 
-pub const ALL: [Failure; 3] = [
+pub const ALL: [Failure; 5] = [
     Failure {
         description: "failure: Orphan, an outage of the webhook and a late dependent",
         unit: "s after the repair",
@@ -52,11 +55,23 @@ pub const ALL: [Failure; 3] = [
         resolution: 0.0,
         play: refused_patches,
     },
+    Failure {
+        description: "failure: Background, 1,000 owners whose pods have a webhook that is down",
+        unit: "requests a second",
+        resolution: 0.0,
+        play: requests_during_outage,
+    },
+    Failure {
+        description: "failure: Background, an outage of 2 s beside 300 pods whose webhook stays down",
+        unit: "s after the repair",
+        resolution: POLL_INTERVAL.as_secs_f64(),
+        play: time_after_short_outage,
+    },
 ];
 
 fn time_after_outage(api: &Api, name: &str) -> Result<f64> {
     let tenant = Tenant::create(api, name.into(), 1, 6)?;
-    let webhook = BrokenWebhook::install(api, name, &json!({}))?;
+    let webhook = BrokenWebhook::install(api, name, None)?;
     let began = Instant::now();
     tenant.delete_owners(Orphan)?;
     interrupt::sleep(LATE_DEPENDENT_AT)?;
@@ -72,10 +87,8 @@ fn time_after_outage(api: &Api, name: &str) -> Result<f64> {
 
 fn time_beside_failing_pods(api: &Api, name: &str) -> Result<f64> {
     let failing = Tenant::create(api, name.into(), 1, 120)?;
-    let labels = json!({ "webhook": "down" });
-    failing.patch_pods(&json!({ "labels": labels }))?;
+    let webhook = BrokenWebhook::for_pods_of(api, &failing, "down")?;
     let healthy = failing.neighbor("healthy")?;
-    let webhook = BrokenWebhook::install(api, name, &json!({ "matchLabels": labels }))?;
     failing.delete_owners(Background)?;
     interrupt::sleep(FAILING_FOR)?;
 
@@ -85,6 +98,47 @@ fn time_beside_failing_pods(api: &Api, name: &str) -> Result<f64> {
     interrupt::sleep(WARM_UP)?;
     failing.remove_all()?;
     Ok(time.as_secs_f64())
+}
+
+fn requests_during_outage(api: &Api, name: &str) -> Result<f64> {
+    let tenant = Tenant::create(api, name.into(), 1_000, 1)?;
+    let webhook = BrokenWebhook::install(api, name, None)?;
+    tenant.delete_owners(Background)?;
+    interrupt::sleep(FAILING_FOR)?;
+
+    let before = requests_for_owners_and_pods(api)?;
+    interrupt::sleep(COUNTED_FOR)?;
+    let requests = requests_for_owners_and_pods(api)? - before;
+    ensure(0.0 < requests, || "the collector has not tried again".into())?;
+    webhook.remove()?;
+    interrupt::sleep(WARM_UP)?;
+    tenant.remove_all()?;
+    Ok(requests / COUNTED_FOR.as_secs_f64())
+}
+
+fn time_after_short_outage(api: &Api, name: &str) -> Result<f64> {
+    let failing = Tenant::create(api, name.into(), 1, 300)?;
+    let lasting = BrokenWebhook::for_pods_of(api, &failing, "lasting")?;
+    let neighbor = failing.neighbor("neighbor")?;
+    let short = BrokenWebhook::for_pods_of(api, &neighbor, "short")?;
+    failing.delete_owners(Background)?;
+    interrupt::sleep(FAILING_FOR)?;
+
+    neighbor.delete_owners(Background)?;
+    interrupt::sleep(SHORT_OUTAGE)?;
+    ensure(!neighbor.has_ended(Background)?, || "the webhook has not failed".into())?;
+    short.remove()?;
+    let time = wait_for_end(slice::from_ref(&neighbor), Background, Instant::now(), RECOVERY_DEADLINE)?;
+    lasting.remove()?;
+    interrupt::sleep(WARM_UP)?;
+    failing.remove_all()?;
+    Ok(time.as_secs_f64())
+}
+
+fn requests_for_owners_and_pods(api: &Api) -> Result<f64> {
+    let metrics = api.metrics()?;
+    let requests = |label| sum_of_samples(&metrics, "apiserver_request_total", label);
+    Ok(requests(r#",resource="configmaps""#) + requests(r#",resource="pods""#))
 }
 
 fn refused_patches(api: &Api, name: &str) -> Result<f64> {
@@ -112,12 +166,20 @@ fn patches_of_pods(api: &Api) -> Result<f64> {
 /// A webhook for the pods of one namespace that fails closed, and at whose address nothing listens.
 struct BrokenWebhook<'a> {
     api: &'a Api,
-    name: &'a str,
+    name: String,
     _port: ReservedPort,
 }
 
 impl<'a> BrokenWebhook<'a> {
-    fn install(api: &'a Api, namespace: &'a str, object_selector: &Value) -> Result<BrokenWebhook<'a>> {
+    /// Labels the pods that `tenant` has now, and installs a webhook that only these pods have.
+    fn for_pods_of(api: &'a Api, tenant: &Tenant<'_>, label: &str) -> Result<BrokenWebhook<'a>> {
+        tenant.patch_pods(&json!({ "labels": { "webhook": label } }))?;
+        BrokenWebhook::install(api, &tenant.namespace, Some(label))
+    }
+
+    fn install(api: &'a Api, namespace: &str, label: Option<&str>) -> Result<BrokenWebhook<'a>> {
+        let name = format!("{namespace}-{}", label.unwrap_or("all"));
+        let object_selector = label.map(|label| json!({ "matchLabels": { "webhook": label } }));
         let port = ReservedPort::new()?;
         let webhook = json!({
             "name": "down.example.com", "clientConfig": { "url": format!("https://{}", port.address()) },
@@ -126,9 +188,9 @@ impl<'a> BrokenWebhook<'a> {
             "objectSelector": object_selector,
             "rules": [{ "apiGroups": [""], "apiVersions": ["v1"], "resources": ["pods"], "operations": ["UPDATE", "DELETE"] }],
         });
-        api.create(WEBHOOKS, &json!({ "metadata": { "name": namespace }, "webhooks": [webhook] }))?;
+        api.create(WEBHOOKS, &json!({ "metadata": { "name": name }, "webhooks": [webhook] }))?;
         interrupt::sleep(WARM_UP)?;
-        Ok(BrokenWebhook { api, name: namespace, _port: port })
+        Ok(BrokenWebhook { api, name, _port: port })
     }
 
     fn remove(self) -> Result<()> {
