@@ -280,8 +280,10 @@ impl Client {
         &self.inner.gate
     }
 
-    pub(crate) fn list_permit(&self) -> Result<ListPermit<'_>, Error> {
-        self.inner.gate.acquire_list()
+    pub(crate) fn list_permit(&self, path: &str) -> Result<ListPermit<'_>, Error> {
+        // A path begins with `/apis/GROUP`, or with `/api/v1`.
+        let group = path.split('/').nth(2).unwrap_or_default();
+        self.inner.gate.acquire_list(group)
     }
 
     /// How many times lists and watches have seen the server recover from an outage.

@@ -177,7 +177,7 @@ impl Reflector {
             if matches!(call, Call::Wait(_)) {
                 permit = None;
             } else if permit.is_none() && needs_permit(&call) {
-                match client.list_permit() {
+                match client.list_permit(&self.resource.path("", "")) {
                     Ok(taken) if !is_stopped(stop) => permit = Some(taken),
                     Ok(_) | Err(_) => return,
                 }
