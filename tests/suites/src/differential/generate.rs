@@ -74,6 +74,8 @@ pub struct Generator {
     /// dependent and kube-controller-manager deletes it (see the script "late" in `intended.rs`).
     orphaned: BTreeSet<u32>,
     ended: BTreeSet<Place>,
+    /// The widgets that were deleted with their definition.
+    undefined: BTreeSet<u32>,
     /// The situations that have occurred so far.
     pub features: BTreeSet<Feature>,
 }
@@ -151,6 +153,7 @@ impl Generator {
             next_nobody: 1,
             orphaned: BTreeSet::new(),
             ended: BTreeSet::new(),
+            undefined: BTreeSet::new(),
             features: BTreeSet::new(),
         }
     }
@@ -220,7 +223,9 @@ impl Generator {
         match self.bursts {
             BEFORE => Some(releases(now)),
             UNDEFINED_IN_BURST => {
-                if now.values().any(|object| object.identity.kind == Kind::Widget) {
+                let widgets = now.iter().filter(|(_, object)| object.identity.kind == Kind::Widget);
+                self.undefined = widgets.map(|(number, _)| *number).collect();
+                if !self.undefined.is_empty() {
                     self.features.insert(Feature::UndefinedWithObjects);
                 }
                 Some(vec![Step::Undefine])
@@ -523,9 +528,12 @@ impl Generator {
     }
 
     /// A reference to a random object, existing or deleted, that satisfies `fits`. Skips the objects in `orphaned`.
+    /// While widgets are not served, also skips those that went before their definition.
     fn known_owner(&mut self, fits: impl Fn(u32, &Identity) -> bool) -> Option<Reference> {
+        let is_undefined = self.is_undefined();
         let (number, identity) = any(&mut self.random, &self.identities, |number, identity| {
-            fits(number, identity) && !self.orphaned.contains(&number)
+            let is_raced = is_undefined && identity.kind == Kind::Widget && !self.undefined.contains(&number);
+            fits(number, identity) && !self.orphaned.contains(&number) && !is_raced
         })?;
         Some(Reference::to(number, identity))
     }

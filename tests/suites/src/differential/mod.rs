@@ -43,7 +43,9 @@
 //!   cause any of the four races that `Burst::is_confluent` describes.
 //! - *Restarts of the collector* cause one more race, see `Burst::has_non_blocking_edges`.
 //! - *Deletion of a definition*: finalizers of other controllers are removed first, because they would block the
-//!   deletion. Unresolvable owner references are created only afterwards.
+//!   deletion. Unresolvable owner references are created only afterwards, and name only the owners that went with the
+//!   definition. Either collector remembers a deleted owner only if it still had a dependent, which in an earlier
+//!   cascade depends on the order of two watches. A collector without that proof is right to keep the new dependent.
 //!
 //! Other results differ on purpose. Random histories avoid them. Scripts show them and check the results of both
 //! collectors, see [`intended`] and [`evidence`]. Two special cases have the same result with both collectors, and
