@@ -107,6 +107,7 @@ fn run_daemon(
     if flags.dry_run {
         sources.health.set_dry_run();
     }
+    sources.health.state().is_collector_off = !settings.collects_garbage;
     if let Some(path) = &flags.journal_file {
         sources.journal.write_to(path.clone()).map_err(Error::Thread)?;
     }

@@ -21,8 +21,8 @@ const PING_PATH: &str = "/healthz?exclude=etcd";
 /// After this many intervals, a ping has timed out.
 const TIMEOUT_INTERVALS: u32 = 5;
 
-/// For this many intervals after a replacement, no ping is sent. A balancer that chooses a server for each request can
-/// lose pings on any connection, so more replacements would only add load.
+/// For this many intervals after a replacement, no ping leads to another. A balancer that chooses a server for each
+/// request can lose pings on any connection, so more replacements would only add load.
 const PAUSE_INTERVALS: u32 = 30;
 
 /// One of this many pings closes its connection, so that a server that was added later gets pings too. With this
@@ -38,22 +38,30 @@ impl Client {
     ///
     /// Without TLS, this returns at once: only a handshake shows that a connection has ever reached a running server.
     pub fn ping_connections(&self, interval: Duration) {
-        if !self.inner.has_tls {
+        if !self.can_ping() {
             return;
         }
-        let mut wait = interval;
+        let mut replaced_at: Option<Instant> = None;
         for number in 1.. {
-            if self.gate().pause(wait).is_err() {
+            if self.gate().pause(interval).is_err() {
                 return;
             }
-            wait = interval;
+            let may_replace =
+                replaced_at.is_none_or(|at| interval.saturating_mul(PAUSE_INTERVALS) <= at.elapsed());
             if let Some(error) = self.find_dead_connection(number, interval)
+                && may_replace
                 && let Ok(new) = self.inner.session.unconnected()
             {
                 self.replace_connections(&new, &error);
-                wait = interval.saturating_mul(PAUSE_INTERVALS);
+                replaced_at = Some(Instant::now());
             }
         }
+    }
+
+    /// Whether [`Client::ping_connections`] sends pings. If so, a running server answers some request every few
+    /// intervals, which [`Client::request_counts`] shows.
+    pub fn can_ping(&self) -> bool {
+        self.inner.has_tls
     }
 
     /// Sends the ping with this number, and returns its error if the connection is dead. Other errors are ignored,

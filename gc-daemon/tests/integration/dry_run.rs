@@ -52,6 +52,18 @@ fn r4_dry_run_counts_garbage_while_it_stays() {
 }
 
 #[test]
+fn r2_only_a_collector_says_that_it_collects() {
+    for (flag, check) in
+        [("--dry-run", "dry-run"), ("--controllers=namespace-controller", "other-controllers")]
+    {
+        let world = World::with("cm/a @ns", &[flag], |_| {});
+        let (code, page) = world.daemon.page("/readyz?verbose");
+        assert_eq!(code, 200, "{page}");
+        assert!(page.contains(&format!("[+]{check} ok")) && !page.contains("collecting"), "{page}");
+    }
+}
+
+#[test]
 fn r4_dry_run_searches_for_no_dependents() {
     let world = World::with("cm/owner @ns\ncm/kept @ns owners=[cm/owner]", &["--dry-run"], |_| {});
     world.delete("cm/owner @ns", "Orphan");

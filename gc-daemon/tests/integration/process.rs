@@ -75,7 +75,7 @@ impl Daemon {
                 panic!("it has ended: {status}");
             }
             let address = self.address_if_known()?;
-            (send(address, "GET", "/readyz", "")?.0 == 200).then_some(())
+            (self.request(address, "GET", "/readyz", "")?.0 == 200).then_some(())
         });
     }
 
@@ -87,13 +87,13 @@ impl Daemon {
     /// Sends a request without a body. Returns the status code and the body of the response.
     pub fn send(&self, method: &str, path: &str) -> (u16, String) {
         let address = eventually("it serves its pages", DEADLINE, || self.address_if_known());
-        eventually(path, DEADLINE, || send(address, method, path, ""))
+        eventually(path, DEADLINE, || self.request(address, method, path, ""))
     }
 
     /// Sends a PUT request. Returns the status code and the body of the response.
     pub fn put(&self, path: &str, body: &str) -> (u16, String) {
         let address = eventually("it serves its pages", DEADLINE, || self.address_if_known());
-        eventually(path, DEADLINE, || send(address, "PUT", path, body))
+        eventually(path, DEADLINE, || self.request(address, "PUT", path, body))
     }
 
     /// The value of a metric, given with its labels. `None` if the metric does not exist or is not finite.
@@ -154,6 +154,13 @@ impl Daemon {
     pub fn kill(&mut self) {
         self.child.kill().unwrap();
         self.child.wait().unwrap();
+    }
+
+    /// Sends the token once it is in the log. Without it, the daemon would search all sockets at each poll.
+    fn request(&self, address: SocketAddr, method: &str, path: &str, body: &str) -> Option<(u16, String)> {
+        let token =
+            self.log.lock().unwrap().iter().find_map(|line| Some(line.split_once("?token=")?.1.to_owned()));
+        send(address, &token.unwrap_or_default(), method, path, body)
     }
 
     /// The address of the plain port, once it is in the log.
@@ -219,10 +226,11 @@ impl TempFile {
 }
 
 /// Sends an HTTP request, and returns the status code and the body. Returns `None` if there is no valid response.
-fn send(address: SocketAddr, method: &str, path: &str, body: &str) -> Option<(u16, String)> {
+fn send(address: SocketAddr, token: &str, method: &str, path: &str, body: &str) -> Option<(u16, String)> {
     let mut stream = TcpStream::connect(address).ok()?;
     let headers = format!("Host: {address}\r\nConnection: close\r\nContent-Length: {}", body.len());
-    write!(stream, "{method} {path} HTTP/1.1\r\n{headers}\r\n\r\n{body}").ok()?;
+    write!(stream, "{method} {path} HTTP/1.1\r\n{headers}\r\nAuthorization: Bearer {token}\r\n\r\n{body}")
+        .ok()?;
     let mut answer = String::new();
     stream.read_to_string(&mut answer).ok()?;
     let (head, body) = answer.split_once("\r\n\r\n")?;

@@ -44,6 +44,10 @@ pub struct State {
     /// Describes a shortage of threads or file descriptors that leaves some kinds unwatched. A shortage makes the
     /// daemon unready, because only the operator can fix it.
     pub shortage: Option<String>,
+    /// Whether the API server has stopped answering. The daemon is then unready, although it has not paused yet.
+    pub is_server_silent: bool,
+    /// Whether `--controllers` leaves out the garbage collector.
+    pub is_collector_off: bool,
     /// The watched kinds by `resource.group`.
     kinds: BTreeMap<String, Kind>,
     /// Kinds that are defined (for example by a CRD) but not served, each with the time when this was first noticed.
@@ -245,8 +249,9 @@ impl Health {
         Report { checks: vec![ping, Check { name: "event-loop", result }], failed_code: 500 }
     }
 
-    /// The response of `/readyz`. It fails if the event loop is stuck, garbage collection is not running, the process
-    /// lacks threads or file descriptors, more than half of the kinds are unlisted, or there is no leader.
+    /// The response of `/readyz`. It fails if the event loop is stuck, garbage collection is not running, the API
+    /// server is silent, the process lacks threads or file descriptors, more than half of the kinds are unlisted, or
+    /// there is no leader.
     pub fn readyz(&self, now: Instant) -> Report {
         let write_access = self.account().write_access.clone();
         let state = self.state();
@@ -256,10 +261,11 @@ impl Health {
         };
         let result = match (&state.not_ready, &state.shortage) {
             (Some(reason), _) | (None, Some(reason)) => Err(Failure(reason.clone())),
+            (None, None) if state.is_server_silent => Err(Failure("the API server does not answer".into())),
             (None, None) => check_kinds(&state).map(|remark| with_denial(remark, denial)),
         };
         let mut checks = self.livez(now).checks;
-        checks.push(Check { name: "collecting", result });
+        checks.push(Check { name: work_check_name(&state), result });
         checks.extend(state.leader.clone().map(|result| Check { name: "leader-election", result }));
         if let (count @ 1.., names) = &state.malformed {
             let objects = if *count == 1 { "object is" } else { "objects are" };
@@ -307,6 +313,16 @@ impl Health {
             failing_kinds: Problems::new(failing.len(), failing),
             malformed_objects: Problems::new(*malformed_count, malformed),
         }
+    }
+}
+
+/// Users turn off the built-in collector when they read `collecting ok`. A remark would not do, because strangers get
+/// no remarks.
+fn work_check_name(state: &State) -> &'static str {
+    match (state.is_dry_run, state.is_collector_off) {
+        (true, _) => "dry-run",
+        (false, true) => "other-controllers",
+        (false, false) => "collecting",
     }
 }
 
@@ -460,6 +476,15 @@ mod tests {
             /readyz?verbose: [+]ping ok | [+]event-loop ok | [+]collecting ok | readyz check passed
         "#]]
         .assert_eq(&responses(&ready(&[]), Instant::now()));
+    }
+
+    #[test]
+    fn r2_not_ready_but_live_while_server_is_silent() {
+        let health = ready(&[]);
+        health.state().is_server_silent = true;
+        assert_eq!(health.readyz(Instant::now()).code(), 503);
+        assert_eq!(health.livez(Instant::now()).code(), 200);
+        assert_eq!(health.status(Instant::now()).not_ready, "the API server does not answer");
     }
 
     #[test]

@@ -12,6 +12,7 @@ mod malformed;
 mod notices;
 mod readers;
 mod reports;
+mod silence;
 mod unserved;
 mod unserved_owners;
 mod waiting_owners;
@@ -42,6 +43,7 @@ use crate::workers::{Shared, Workers, drop_stale_items};
 use limit_names::LimitNames;
 use malformed::MalformedObjects;
 use readers::{Readers, Received};
+use silence::Silence;
 use unserved::NamedResources;
 use unserved_owners::UnservedOwners;
 use waiting_owners::report_long_waits;
@@ -57,7 +59,7 @@ const FINDINGS_MAX: usize = 1_024;
 const TICK: Duration = Duration::from_secs(1);
 /// How often an orderly stop checks whether the last sweep of the orphan record has ended.
 const CLOSING_TICK: Duration = Duration::from_millis(10);
-/// The time between two pings, which detect a frozen API server behind a load balancer.
+/// The time between two pings, which detect an API server that is frozen or has stopped.
 const PING_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Everything that can wake the event loop.
@@ -118,6 +120,7 @@ pub fn run_event_loop(
         named_resources: NamedResources::new(context.settings.reloadable.named_resources.clone()),
         limit_names: LimitNames::new(context.settings.reloadable.options.clone()),
         watch_report: WatchReport::new(health, &context.metrics),
+        silence: Silence::default(),
         malformed: MalformedObjects::default(),
         unserved_owners: UnservedOwners::default(),
         controllers,
@@ -179,6 +182,7 @@ struct Loop<'a> {
     questions: Sender<Question>,
     workers: Workers,
     watch_report: WatchReport<'a>,
+    silence: Silence,
     malformed: MalformedObjects,
     unserved_owners: UnservedOwners,
     controllers: Controllers,
@@ -340,6 +344,7 @@ impl Loop<'_> {
             record.tick();
         }
         self.continue_recording();
+        self.silence.report(&self.context.client, self.health);
         self.watch_report.shortage(self.builder.monitors(), &self.readers);
         self.watch_report.unwatched_kinds(self.builder.monitors());
         report_long_waits(self.shared);

@@ -3,6 +3,7 @@
 mod accidents;
 pub(super) mod alerts;
 mod metrics;
+mod silence;
 mod stall;
 
 use std::path::PathBuf;
@@ -23,6 +24,7 @@ pub const SCENARIOS: &[Scenario] = &[
     own("refused_deletes_and_standby", metrics::refused_deletes_and_standby)
         .only_on_rig(super::LOOPBACK)
         .not_for_reference(),
+    own("silent_api_server", silence::is_reported).only_on_rig(OWN_SERVER).not_for_reference(),
     own("stalled_watch_cache", stall::is_reported)
         .only_on_rig(OWN_SERVER)
         .not_for_reference()

@@ -1,0 +1,34 @@
+//! The only API server of gc-daemon freezes, and then shuts down. In both cases, its watches stay open.
+
+use super::launcher;
+use crate::e2e::world::{DEADLINE, World};
+use crate::support::dirs::RunDir;
+use crate::support::failure::{Result, ensure};
+use crate::support::poll::{Poll, eventually};
+
+const SILENT: &str = "ready: the API server does not answer";
+
+pub fn is_reported(world: &mut World<'_>) -> Result<()> {
+    let rig = world.cluster().as_rig()?;
+    let dir = RunDir::new("gc-silence")?;
+    let replica = rig.start_replica(rig.etcd_address())?;
+    eventually("the second API server is ready", 2 * DEADLINE, || {
+        Ok(Poll::done_if_ok(replica.api.text("/readyz")))
+    })?;
+    let kubeconfig = rig.dir().join("replica-admin.kubeconfig");
+    // A dry run leaves the objects of other scenarios alone.
+    let daemon =
+        launcher(world, kubeconfig, &dir)?.start_with(|settings| settings.add_flags(&["--dry-run"]))?;
+
+    replica.process.signal("STOP")?;
+    world.wait_for_instance_page(&daemon, "/status", SILENT)?;
+    let log = daemon.process.whole_log();
+    ensure(!log.contains("no API server responds"), || {
+        format!("the report has waited for the pause:\n{log}")
+    })?;
+    replica.process.signal("CONT")?;
+    world.wait_for_instance_page(&daemon, "/status", "ready: yes")?;
+
+    replica.process.signal("TERM")?;
+    world.wait_for_instance_page(&daemon, "/status", SILENT)
+}
