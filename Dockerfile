@@ -19,6 +19,8 @@ RUN set -e; \
 
 WORKDIR /source
 COPY . .
+# The context has no repository. For --version, pass --build-arg GC_COMMIT=$(git rev-parse HEAD).
+ARG GC_COMMIT
 RUN set -e; \
     target="$(cat /cpu)-unknown-linux-gnu"; \
     export TARGET_CC="$(cat /cpu)-linux-gnu-gcc"; \

@@ -24,7 +24,7 @@ use serde_json::json;
 use crate::error::Error;
 use crate::flags::{Controller, Flags};
 use crate::settings::{exemptions, protections, retention, settings, trash};
-use crate::{config_file, reload};
+use crate::{COMMIT, config_file, reload};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
@@ -113,8 +113,11 @@ fn run_daemon(
     }
     let metrics = Arc::new(Metrics::new(sources.clone()));
     metrics.add_client(config.server(), client.request_counts());
+    let commit = if COMMIT.is_empty() { "unknown" } else { COMMIT };
+    metrics.set_build(VERSION, commit);
     let values = Arc::new(flags.values.clone().into());
     let pages = Pages::new(sources.clone(), metrics.clone(), flags.lease(), values, config_file::with_flags)
+        .of_commit(commit)
         .of_cluster(&config)
         .with_trash(&client, flags.trash.trash_dir.clone());
     let (reloads, _stop_reloads) = reload::start(flags, pages.flags.clone(), metrics.clone())?;

@@ -19,6 +19,11 @@ mod ttl_list;
 
 pub use ttl_list::list_ttls;
 
+/// The first digits of the commit that this program was built from. Empty if the build could not tell.
+pub(crate) const COMMIT: &str = env!("GC_BUILD_COMMIT");
+/// The version, followed by the commit if it is known, as `--version` prints them.
+pub const FULL_VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), env!("GC_BUILD_SUFFIX"));
+
 /// The log on standard error.
 pub mod logging {
     pub use gc_telemetry::logging::{init, log_panics};

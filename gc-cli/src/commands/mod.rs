@@ -36,7 +36,7 @@ error or a failed request, 2 if something was found, and 3 if a change was refus
 
 /// Explain stuck deletions, take back mistaken ones, and see what a deletion would remove.
 #[derive(Parser)]
-#[command(name = "kubectl-gc", bin_name = "kubectl gc", version, args_override_self = true)]
+#[command(name = "kubectl-gc", bin_name = "kubectl gc", version = gc_daemon::FULL_VERSION, args_override_self = true)]
 #[command(after_help = FOOTER)]
 pub(crate) struct Args {
     #[command(flatten, next_help_heading = "Global options")]

@@ -67,7 +67,7 @@ Examples:
 #[derive(Clone, Debug, PartialEq, Parser)]
 #[command(
     name = "gc-daemon",
-    version,
+    version = crate::FULL_VERSION,
     about = "A garbage collector for Kubernetes.",
     long_about = ABOUT,
     after_help = EXAMPLES,

@@ -328,7 +328,7 @@ fn r7_error_for_long_values_stays_on_one_line() {
 #[test]
 fn r1_version_and_help_exit_with_0() {
     let version = parse("--version").unwrap_err();
-    assert_eq!(version, Exit { text: format!("gc-daemon {}", env!("CARGO_PKG_VERSION")), code: 0 });
+    assert_eq!(version, Exit { text: format!("gc-daemon {}", crate::FULL_VERSION), code: 0 });
     assert_eq!(parse("--help").unwrap_err().code, 0);
     assert_eq!(parse("-h").unwrap_err().code, 0);
 }

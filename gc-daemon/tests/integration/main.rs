@@ -47,4 +47,5 @@ mod stored;
 mod survival;
 mod trash;
 mod ttl;
+mod version;
 mod watching;

@@ -37,6 +37,8 @@ pub struct Pages {
     pub(crate) to_config: ToConfig,
     /// True on the secure port. There the `Host` header is not checked.
     pub(crate) is_secure: bool,
+    /// The commit that `/statusz` names.
+    pub(crate) commit: &'static str,
     /// The name of the cluster on the live page; empty if it is not known.
     pub(crate) cluster: String,
     /// The only namespace that is watched; empty for all.
@@ -67,6 +69,7 @@ impl Pages {
             flags,
             to_config,
             is_secure: false,
+            commit: "unknown",
             cluster,
             watched_namespace: String::new(),
             client: None,
@@ -78,6 +81,12 @@ impl Pages {
     #[must_use]
     pub fn with_trash(self, client: &Client, directory: Option<PathBuf>) -> Pages {
         Pages { client: Some(client.clone()), trash: directory, ..self }
+    }
+
+    /// Makes `/statusz` name the commit that the program was built from.
+    #[must_use]
+    pub fn of_commit(self, commit: &'static str) -> Pages {
+        Pages { commit, ..self }
     }
 
     /// Makes the live page name the cluster of `config`: by its context and the address of its API server.

@@ -45,16 +45,18 @@ gc-daemon, the Kubernetes garbage collector
             ?key=ID for those of a search, with ?from=SECONDS, ?to=SECONDS, ?namespaces=LIST, ?tags=TAGS, ?before=NAME
 /flagz      the flags that are in effect, also those from --config
 /configz    the same in JSON, which --config can read
-/statusz    the version, and when gc-daemon was started
+/statusz    the version, the commit, and when gc-daemon was started
 /debug/flags/v
             PUT changes how much is logged: the body 4, or ?to=4, has the effect of -v 4
 ";
 
 /// Renders `/statusz`, with some of the fields that Kubernetes' own components show there.
-fn statusz(uptime: Duration) -> String {
+fn statusz(uptime: Duration, commit: &str) -> String {
     let started = jiff::Timestamp::now().checked_sub(uptime).unwrap_or_default();
     let (seconds, version) = (uptime.as_secs(), env!("CARGO_PKG_VERSION"));
-    format!("gc-daemon statusz\n\nStarted: {started:.0}\nUp: {seconds} s\nBinary version: {version}\n")
+    format!(
+        "gc-daemon statusz\n\nStarted: {started:.0}\nUp: {seconds} s\nBinary version: {version}\nCommit: {commit}\n"
+    )
 }
 
 /// Renders a health check. Its reasons can name objects, so only a trusted client gets them.
@@ -101,7 +103,7 @@ pub(crate) fn page(path: &str, query: &Query, accepts: &dyn Fn(&str) -> bool, pa
         }
         "/flagz" => Answer::ok(PLAIN_TEXT, flags().iter().map(|(key, it)| format!("{key}={it}\n")).collect()),
         "/configz" => Answer::json(&(pages.to_config)(flags())),
-        "/statusz" => Answer::ok(PLAIN_TEXT, statusz(journal.now())),
+        "/statusz" => Answer::ok(PLAIN_TEXT, statusz(journal.now(), pages.commit)),
         "/debug/journal" => match journal.find(query) {
             Ok(records) => Answer::json(&records),
             Err(error) => Answer::error(400, &error.to_string()),

@@ -79,6 +79,7 @@ pub struct Metrics {
     patches: Family<Labels<1>, Counter>,
     patch_conflicts: Family<Labels<1>, Counter>,
     leaders: Family<Labels<1>, Gauge>,
+    build: Family<Labels<2>, Gauge>,
     /// Relists: all completed lists of a watched resource except its first.
     pub watch_restarts: Counter,
     /// Lists and watches that failed and will be retried.
@@ -139,6 +140,8 @@ impl Metrics {
         register(&mut registry, "gc_watch_lag_seconds", help, watch_lag.histogram());
         let help = "1 if this instance holds the Lease with this name, else 0";
         let leaders = register(&mut registry, "leader_election_master_status", help, Family::default());
+        let help = "Always 1, with the version and the commit that this program was built from";
+        let build = register(&mut registry, "gc_build_info", help, Family::default());
         let help = "1 if the file of --config is invalid or has changes that need a restart, else 0";
         let config_outdated = register(&mut registry, "gc_config_outdated", help, Gauge::default());
         let (observed, health) = (Arc::<ObservedDeletions>::default(), Arc::clone(&sources.health));
@@ -163,6 +166,7 @@ impl Metrics {
             patches,
             patch_conflicts,
             leaders,
+            build,
             watch_restarts,
             watch_failures,
             events_dropped,
@@ -188,6 +192,11 @@ impl Metrics {
         };
         self.requests.get_or_create(&[("verb", verb.into()), ("code", code)]).inc();
         self.request_duration.get_or_create(&[("verb", verb.into())]).observe(duration.as_secs_f64());
+    }
+
+    /// Sets the labels of `gc_build_info`.
+    pub fn set_build(&self, version: &str, commit: &str) {
+        self.build.get_or_create(&[("commit", commit.into()), ("version", version.into())]).set(1);
     }
 
     /// Includes a client's requests in `rest_client_requests_total`. `server` is the URL of its API server.

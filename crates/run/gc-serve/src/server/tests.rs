@@ -34,6 +34,7 @@ pub(crate) fn pages() -> Pages {
         }),
         to_config: |values| values,
         is_secure: false,
+        commit: "unknown",
         cluster: "prod".into(),
     }
 }
@@ -254,7 +255,7 @@ fn r2_index_page_lists_all_pages() {
                     ?key=ID for those of a search, with ?from=SECONDS, ?to=SECONDS, ?namespaces=LIST, ?tags=TAGS, ?before=NAME
         /flagz      the flags that are in effect, also those from --config
         /configz    the same in JSON, which --config can read
-        /statusz    the version, and when gc-daemon was started
+        /statusz    the version, the commit, and when gc-daemon was started
         /debug/flags/v
                     PUT changes how much is logged: the body 4, or ?to=4, has the effect of -v 4
     "#]]

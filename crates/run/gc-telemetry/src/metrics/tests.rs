@@ -38,6 +38,7 @@ fn sample_metrics() -> Metrics {
     }
     let metrics = Metrics::new(sources);
     metrics.account().certificate_expiry = "2030-01-01T00:00:00Z".parse().ok();
+    metrics.set_build("1.2.3", "0123456789ab");
     metrics.sync_errors.inc();
     metrics.request("DELETE", 200, Duration::from_millis(3));
     metrics.request("DELETE", 200, Duration::from_millis(25));
