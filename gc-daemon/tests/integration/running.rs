@@ -51,6 +51,7 @@ fn r2_metrics_have_kube_controller_managers_names() {
         garbagecollector_controller_resources_sync_error_total counter
         gc_absence_unconfirmed_total counter
         gc_absent_owner_cache_entries gauge
+        gc_build_info gauge
         gc_cache_entries gauge
         gc_config_outdated gauge
         gc_deletes_total counter
