@@ -300,9 +300,9 @@ pub struct Flags {
 
     /// The address for metrics, health checks and the debug graph; 0 turns them off.
     ///
-    /// Only loopback addresses are allowed, because the debug graph contains the names of all objects. With port 0,
-    /// gc-daemon chooses a free port and prints the address to standard output:
-    /// {"metricsBindAddress":"127.0.0.1:40123"}.
+    /// Only loopback addresses are allowed. Other users than root and that of gc-daemon get only health checks and
+    /// metrics, unless they have the token from the log. With port 0, gc-daemon chooses a free port and prints the
+    /// address to standard output: {"metricsBindAddress":"127.0.0.1:40123","token":"TOKEN"}.
     #[arg(
         long,
         value_name = "ADDRESS",
