@@ -1,7 +1,7 @@
 //! What the plugin says about volumes in the trash, and how it brings them back.
 
 use expect_test::expect;
-use gc_loss::volume::{Change, Record, Volume};
+use gc_loss::volume::{Change, Countdown, Record, Volume};
 use gc_tests::sim::{ApiServer, Effect, FaultRule, Method, Timestamp};
 use serde_json::{Value, json};
 
@@ -27,8 +27,7 @@ fn trash(site: &Site, volume: &str, until_s: i64) -> String {
         finalize(server, &path(CLAIMS, &claim));
         let object = server.object(VOLUMES, "", volume).unwrap();
         let parsed = Volume::new(&object);
-        let mut countdown = parsed.new_countdown(600, 0);
-        countdown.until_s = until_s;
+        let countdown = Countdown { until_s, left_s: 600 };
         let claim_uid = parsed.claim_uid().unwrap();
         let record = Record { claim_uid, since_s: Timestamp::now().as_second(), countdown: Some(countdown) };
         patch(server, &path(VOLUMES, &object), &parsed.patch(Change::Keep(record)));

@@ -8,7 +8,7 @@ const ALL_CLASSES: &str = "*";
 /// The values of the flags.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// How long a volume outlives its claim at most. With zero, bound volumes lose their mark.
+    /// How long a volume outlives its claim. With zero, bound volumes lose their mark.
     pub period: Duration,
     /// The storage classes whose volumes are kept. A name is the administrator's word that no later volume gets the
     /// storage of an earlier one. `*`, or an empty list, selects the volumes for which there is other evidence.

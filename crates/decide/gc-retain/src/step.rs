@@ -180,7 +180,7 @@ fn marked<'a>(settings: &Settings, reading: &Reading<'a>) -> Step<'a> {
         None => Step::ReadClaim,
         // Also without evidence: by now, a new claim may have the storage that a release would destroy.
         Some(ClaimState::Absent | ClaimState::Waiting) => {
-            let countdown = volume.new_countdown(period_s, reading.server_time_s);
+            let countdown = Countdown::new(period_s, reading.server_time_s);
             Step::Patch(Change::Keep(Record {
                 claim_uid,
                 since_s: reading.server_time_s,
@@ -232,7 +232,7 @@ fn in_trash<'a>(settings: &Settings, reading: &Reading<'a>) -> Step<'a> {
         (None, Some(problem)) => return Step::Report(problem, REPORT_INTERVAL),
         (None, None) => {
             let period_s = period_s(settings, volume).unwrap_or(0);
-            return count(Some(volume.new_countdown(period_s, reading.server_time_s)));
+            return count(Some(Countdown::new(period_s, reading.server_time_s)));
         }
         (Some(countdown), None) => countdown,
     };

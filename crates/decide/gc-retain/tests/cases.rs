@@ -32,11 +32,11 @@ fn has_disk(world: &World) -> bool {
 }
 
 #[test]
-fn volume_is_kept_no_longer_than_it_lived() {
-    for (age_s, kept_s) in [(5, 600), (1_200, 1_200), (90_000, PERIOD_S), (-50, PERIOD_S)] {
+fn volume_of_any_age_gets_the_whole_period() {
+    for age_s in [5, 1_200, 90_000, -50] {
         let mut world = in_trash(age_s);
-        assert_eq!(volume(&world).fate(START_S), Fate::KeptUntil(START_S + kept_s));
-        world.run_for(kept_s - 100, 100);
+        assert_eq!(volume(&world).fate(START_S), Fate::KeptUntil(START_S + PERIOD_S));
+        world.run_for(PERIOD_S - 100, 100);
         assert!(has_disk(&world));
         world.run_for(100, 100);
         assert!(!has_disk(&world));

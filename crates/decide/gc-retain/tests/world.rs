@@ -158,7 +158,7 @@ impl World {
                     self.cluster.volumes.values().filter(|other| disk_of(other) == disk_of(volume.object));
                 assert_eq!(same_disk.count(), 1, "another volume names the disk");
                 let kept_s = self.now_s - self.gone_s[volume.claim_uid().unwrap()];
-                assert!(600 <= kept_s || volume.is_terminating(), "freed after {kept_s} s");
+                assert!(PERIOD_S <= kept_s || volume.is_terminating(), "freed after {kept_s} s");
             }
             Change::PutBack(_) => assert!(volume.is_legacy()),
             _ => assert!(volume.patch(change)["spec"]["persistentVolumeReclaimPolicy"].is_null()),

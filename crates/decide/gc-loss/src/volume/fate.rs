@@ -1,6 +1,6 @@
 //! What happens to the data of a volume.
 
-use super::{Evidence, Reclaim, Volume, format_time};
+use super::{Countdown, Evidence, Reclaim, Volume, format_time};
 
 /// What happens to the data of a volume if nobody acts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,7 +56,7 @@ impl Volume<'_> {
         if let Some(deleted_s) = self.deleted_in_trash_s() {
             return Fate::KeptUntil(deleted_s);
         }
-        let restarted = || self.new_countdown(self.period_s().unwrap_or(0), now_s);
+        let restarted = || Countdown::new(self.period_s().unwrap_or(0), now_s);
         Fate::KeptUntil(record.countdown.unwrap_or_else(restarted).until_s)
     }
 }

@@ -6,8 +6,6 @@ use serde_json::Value;
 
 use super::{Reclaim, Volume, format_time, keys, parse_time};
 
-/// A volume is kept no longer than it has lived, but at least for this time, if the period allows.
-const PERIOD_MIN_S: i64 = 600;
 /// A volume that is deleted within this time after its claim counts as deleted with it, as by `kubectl delete pvc,pv`.
 const SAME_DELETION_S: i64 = 30;
 
@@ -64,6 +62,11 @@ impl Mark {
 }
 
 impl Countdown {
+    /// The countdown of a volume that is put into the trash at `now_s`, to be kept for `period_s`.
+    pub fn new(period_s: i64, now_s: i64) -> Countdown {
+        Countdown { until_s: now_s.saturating_add(period_s), left_s: period_s }
+    }
+
     /// `until_s` in RFC 3339.
     pub fn until(&self) -> String {
         format_time(self.until_s)
@@ -114,20 +117,11 @@ impl Volume<'_> {
         self.annotation(keys::PERIOD)?.parse().ok().filter(|period_s| 0 < *period_s)
     }
 
-    /// The countdown that begins if the volume is put into the trash at `now_s`, to be kept for at most `period_s`.
-    pub fn new_countdown(&self, period_s: i64, now_s: i64) -> Countdown {
-        let lived_s = self.object.created_s().map(|created_s| now_s.saturating_sub(created_s));
-        // An age that is unknown or negative must not shorten the time.
-        let lived_s = lived_s.filter(|lived_s| 0 <= *lived_s).unwrap_or(i64::MAX);
-        let left_s = lived_s.max(PERIOD_MIN_S).min(period_s);
-        Countdown { until_s: now_s.saturating_add(left_s), left_s }
-    }
-
     /// Until when a marked volume is kept if its claim goes at `now_s`. This holds only while the admission policy is in
     /// force, which [`Volume::release_probe`] shows.
     pub fn countdown_if_claim_goes(&self, now_s: i64) -> Option<Countdown> {
         let is_marked = self.mark().stops_release() && self.policy == Reclaim::Delete && !self.is_in_trash;
-        Some(self.new_countdown(self.period_s()?, now_s)).filter(|_| is_marked)
+        Some(Countdown::new(self.period_s()?, now_s)).filter(|_| is_marked)
     }
 
     /// When somebody has deleted the volume, if it was in the trash by then. That frees it at once.

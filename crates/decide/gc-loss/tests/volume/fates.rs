@@ -14,7 +14,7 @@ fn each_state_has_its_fate() {
         (changed(bound(), Change::Retain), Fate::KeptForRestore),
         (changed(in_trash(), Change::ReserveForRestore), Fate::KeptForRestore),
         (in_trash(), Fate::KeptUntil(2_000)),
-        (changed(in_trash(), uncounted), Fate::KeptUntil(3_000)),
+        (changed(in_trash(), uncounted), Fate::KeptUntil(5_100)),
         (deleted_at(in_trash(), 1_030), Fate::KeptUntil(2_000)),
         (deleted_at(in_trash(), 1_031), Fate::KeptUntil(1_031)),
         (labelled(in_trash(), "gc-daemon/protected", "True"), Fate::KeptForGood),
@@ -38,8 +38,8 @@ fn risk_begins_a_margin_before_the_end() {
 #[test]
 fn only_a_marked_volume_is_promised_time() {
     let promised = |object: &Value, now_s| Some(Volume::new(object).countdown_if_claim_goes(now_s)?.left_s);
-    for (now_s, left_s) in [(-1, 3_600), (0, 600), (900, 900), (9_000, 3_600)] {
-        assert_eq!(promised(&marked(), now_s), Some(left_s));
+    for now_s in [-1, 0, 900, 9_000] {
+        assert_eq!(promised(&marked(), now_s), Some(3_600));
     }
     for object in [
         bound(),
