@@ -7,8 +7,9 @@ image:
   tag: ""
 imagePullSecrets: []
 
-# Log what would be deleted, but change nothing. gc-daemon then gets no permission to change objects.
-dryRun: false
+# Log what would be deleted, but change nothing. gc-daemon then gets no permission to change objects. A new release
+# is no dry run. `helm upgrade` ends a dry run only if you set this to false.
+# dryRun: true
 
 # Flags of gc-daemon, as in its --config file. gc-daemon reloads v, cascade-limit, scratch-* and orphan-wait-limit while
 # it runs. If another key changes, `helm upgrade` replaces the pods.
@@ -65,7 +66,8 @@ journal:
 # service account. It labels and reserves volumes, also if dryRun is true. Enable it in only one release.
 # Argo CD and a Kustomization of Flux do not remove it, even if you turn it off here: see docs/trash.md#uninstall.
 trash:
-  enabled: false
+  # A new release has no trash. `helm upgrade` removes a trash only if you set this to false.
+  # enabled: true
   # How long a volume outlives its claim: see docs/volumes.md. This needs Kubernetes 1.30.
   keepVolumesFor: 24h
   # By default, volumes are kept only where gc-daemon has evidence that no later volume can get their storage.
