@@ -1,8 +1,72 @@
 # Two instances of gc-daemon on the control plane. One leads, and the other one takes over if it fails.
 #
-#   kubectl apply -f deploy/rbac.yaml -f deploy/deployment.yaml
+#   kubectl apply -f deploy/deployment.yaml
 #
 # Before you apply it, set `image` to the image of a release, or to your own; see docs/install.md#the-image.
+#
+# rbac.yaml explains the permissions. The ClusterRole and its binding are not called gc-daemon, because a release of the
+# chart in any namespace has that name.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: gc-daemon
+  namespace: kube-system
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: gc-daemon-deployment
+rules:
+- apiGroups: ["*"]
+  resources: ["*"]
+  verbs: ["get", "list", "watch", "patch", "update", "delete"]
+- apiGroups: ["", "events.k8s.io"]
+  resources: ["events"]
+  verbs: ["create", "patch"]
+- apiGroups: ["authentication.k8s.io"]
+  resources: ["tokenreviews"]
+  verbs: ["create"]
+- apiGroups: ["authorization.k8s.io"]
+  resources: ["subjectaccessreviews"]
+  verbs: ["create"]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: gc-daemon
+  namespace: kube-system
+rules:
+- apiGroups: ["coordination.k8s.io"]
+  resources: ["leases"]
+  verbs: ["create"]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: gc-daemon
+  namespace: kube-system
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: gc-daemon
+subjects:
+- kind: ServiceAccount
+  name: gc-daemon
+  namespace: kube-system
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: gc-daemon-deployment
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: gc-daemon-deployment
+subjects:
+- kind: ServiceAccount
+  name: gc-daemon
+  namespace: kube-system
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:

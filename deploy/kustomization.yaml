@@ -5,5 +5,4 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
-- rbac.yaml
 - deployment.yaml

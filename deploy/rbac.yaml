@@ -1,19 +1,22 @@
-# The permissions that gc-daemon needs. The end-to-end tests run it with exactly these.
+# The account of a gc-daemon that runs on a node, with the permissions that it needs; see docs/node.md. The end-to-end
+# tests run gc-daemon with exactly these.
 #
 #   kubectl apply -f deploy/rbac.yaml
+#
+# The chart and deployment.yaml have accounts with other names, so that installing or removing one affects no other.
 #
 # Discovery (/api, /apis) and /version need no rule here: the roles system:discovery and system:public-info-viewer allow
 # them for every authenticated user.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: gc-daemon
+  name: gc-daemon-node
   namespace: kube-system
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
-  name: gc-daemon
+  name: gc-daemon-node
 rules:
 # gc-daemon lists and watches every resource, including custom resources that are installed later. It reads and deletes
 # objects, and removes owner references and finalizers. "*" includes "*/finalizers", which the admission plugin
@@ -35,20 +38,11 @@ rules:
   resources: ["subjectaccessreviews"]
   verbs: ["create"]
 ---
-# For those who may read the metrics. docs/operating.md has an example.
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRole
-metadata:
-  name: gc-daemon-metrics-reader
-rules:
-- nonResourceURLs: ["/metrics"]
-  verbs: ["get"]
----
 # The Leases of the leader election and of the orphan record. The ClusterRole allows everything but their creation.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
-  name: gc-daemon
+  name: gc-daemon-node
   namespace: kube-system
 rules:
 - apiGroups: ["coordination.k8s.io"]
@@ -58,26 +52,26 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
-  name: gc-daemon
+  name: gc-daemon-node
   namespace: kube-system
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
-  name: gc-daemon
+  name: gc-daemon-node
 subjects:
 - kind: ServiceAccount
-  name: gc-daemon
+  name: gc-daemon-node
   namespace: kube-system
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
-  name: gc-daemon
+  name: gc-daemon-node
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
-  name: gc-daemon
+  name: gc-daemon-node
 subjects:
 - kind: ServiceAccount
-  name: gc-daemon
+  name: gc-daemon-node
   namespace: kube-system

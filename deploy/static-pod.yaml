@@ -1,6 +1,6 @@
 # gc-daemon as a static pod, beside kube-apiserver. For control planes whose components are static pods, as with kubeadm.
 #
-# A static pod cannot use a service account, so it needs a kubeconfig. docs/deploy.md has the commands. In short:
+# A static pod cannot use a service account, so it needs a kubeconfig; see docs/node.md and docs/deploy.md. In short:
 #
 #   kubectl apply -f deploy/rbac.yaml
 #   install -D -o 65532 -m 0400 KUBECONFIG /etc/kubernetes/gc-daemon.conf

@@ -68,7 +68,7 @@ const AUDIT_POLICY: &str = r#"{
     "omitStages": ["RequestReceived"],
     "rules": [
         { "level": "Request", "verbs": ["delete", "deletecollection"] },
-        { "level": "Metadata", "users": ["system:serviceaccount:kube-system:gc-daemon"] },
+        { "level": "Metadata", "users": ["system:serviceaccount:kube-system:gc-daemon-node"] },
         { "level": "None" }
     ]
 }"#;

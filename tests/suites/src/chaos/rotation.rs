@@ -15,6 +15,7 @@ use crate::chaos::scenario_run::{ScenarioRun, Victim};
 use crate::support::failure::{Doing, Failure, Result};
 use crate::support::interrupt::sleep;
 use crate::support::kubeconfig;
+use crate::support::rig::DAEMON_ACCOUNT;
 
 /// How long a scenario leaves gc-daemon without access to the server before it takes the next step. Also the maximum
 /// random wait before a rotation.
@@ -107,7 +108,7 @@ fn new_token(run: &mut ScenarioRun<'_, '_>) -> Result<(String, String)> {
     let name = format!("token-{}", run.random.number_below(u64::MAX));
     api.create_bare(&secrets, "kube-system", &json!({ "name": name }))?;
     let spec = json!({ "boundObjectRef": { "apiVersion": "v1", "kind": "Secret", "name": name } });
-    Ok((secrets.path("kube-system", &name), api.create_token("kube-system", "gc-daemon", &spec)?))
+    Ok((secrets.path("kube-system", &name), api.create_token("kube-system", DAEMON_ACCOUNT, &spec)?))
 }
 
 /// Starts gc-daemon with the credentials in `user`, and waits for a random time. If `authority` is given, gc-daemon

@@ -110,7 +110,7 @@ const AUDIT_POLICY: &str = r#"{
     "omitStages": ["RequestReceived"],
     "rules": [
         { "level": "Request", "verbs": ["delete", "deletecollection"] },
-        { "level": "Metadata", "verbs": ["create", "update", "patch"], "users": ["system:serviceaccount:kube-system:gc-daemon"] },
+        { "level": "Metadata", "verbs": ["create", "update", "patch"], "users": ["system:serviceaccount:kube-system:gc-daemon-node"] },
         { "level": "None" }
     ]
 }"#;

@@ -17,7 +17,7 @@ use crate::support::json::{ValueExt, is_ready};
 use crate::support::kinds;
 use crate::support::kubeconfig;
 use crate::support::poll::{Poll, eventually_to};
-use crate::support::rig::{self, RBAC, Rig};
+use crate::support::rig::{self, DAEMON_ACCOUNT, RBAC, Rig};
 use crate::support::ttl_kinds::TTL_CONFIG;
 
 /// How long a cluster may take to become ready again. The kubelet waits up to five minutes before it restarts an API
@@ -134,7 +134,7 @@ impl Cluster {
             Backend::Existing(_) => Ok(self.kubeconfig.clone()),
             Backend::Kind(_) => {
                 let lifetime = json!({ "expirationSeconds": 24 * 60 * 60 });
-                let token = self.api.create_token("kube-system", "gc-daemon", &lifetime)?;
+                let token = self.api.create_token("kube-system", DAEMON_ACCOUNT, &lifetime)?;
                 let file = dir.file("daemon.kubeconfig");
                 let user = json!({ "token": token });
                 kubeconfig::change(&self.kubeconfig, &file, |it| it["users"][0]["user"] = user)?;

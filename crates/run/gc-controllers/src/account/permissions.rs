@@ -143,7 +143,7 @@ impl Needs<'_> {
         };
         format!(
             "this account may not {verbs} pods {scope}, {effect} use the account of deploy/rbac.yaml \
-             (docs/deploy.md shows how to create its kubeconfig)"
+             (docs/node.md shows how to create its kubeconfig)"
         )
     }
 }

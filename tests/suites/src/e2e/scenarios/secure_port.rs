@@ -14,8 +14,7 @@ use crate::support::net::ReservedPort;
 use crate::support::poll::Poll;
 use crate::support::{kinds, kubeconfig};
 
-/// Manifests for two service accounts. Only `prometheus` is bound to the role in `deploy/rbac.yaml` that allows reading
-/// metrics.
+/// Manifests for two service accounts. Only `prometheus` may read the metrics, as in docs/operating.md.
 const ACCOUNTS: &str = "
 apiVersion: v1
 kind: ServiceAccount
@@ -26,9 +25,15 @@ kind: ServiceAccount
 metadata: {name: stranger, namespace: gc-e2e-secure-port}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: {name: gc-e2e-secure-port}
+rules:
+- {nonResourceURLs: [/metrics], verbs: [get]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata: {name: gc-e2e-secure-port}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: gc-daemon-metrics-reader}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: gc-e2e-secure-port}
 subjects:
 - {kind: ServiceAccount, name: prometheus, namespace: gc-e2e-secure-port}
 ";

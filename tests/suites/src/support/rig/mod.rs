@@ -41,8 +41,10 @@ const AUDIT_POLICY: &str = r#"{
     "rules": [{ "level": "Request", "verbs": ["delete", "deletecollection"] }, { "level": "None" }]
 }"#;
 
-/// The user name of gc-daemon. `deploy/rbac.yaml` gives permissions to this service account.
-pub const DAEMON_USER: &str = "system:serviceaccount:kube-system:gc-daemon";
+/// The name of the service account in `deploy/rbac.yaml`, and of its roles.
+pub const DAEMON_ACCOUNT: &str = "gc-daemon-node";
+/// The user name of [`DAEMON_ACCOUNT`].
+pub const DAEMON_USER: &str = "system:serviceaccount:kube-system:gc-daemon-node";
 
 /// How long kube-apiserver may take to become ready. It needs 3 s on two idle cores, but longer while builds are
 /// running.

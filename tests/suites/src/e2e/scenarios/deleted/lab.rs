@@ -17,7 +17,7 @@ use crate::support::failure::{Doing, Result};
 use crate::support::kinds;
 use crate::support::poll::{Poll, eventually};
 use crate::support::process::Process;
-use crate::support::rig::{self, Rig, start_controllers};
+use crate::support::rig::{self, DAEMON_ACCOUNT, Rig, start_controllers};
 
 /// Runs the plugin. `port-forward` needs a kubelet, so the script answers it, and only for gc-daemon's real pod.
 /// `get` and `patch` go to the real kubectl.
@@ -104,7 +104,7 @@ impl Lab {
         if is_real {
             let binding = json!({
                 "metadata": { "name": namespace },
-                "roleRef": { "apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "gc-daemon" },
+                "roleRef": { "apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": DAEMON_ACCOUNT },
                 "subjects": [{ "kind": "ServiceAccount", "namespace": namespace, "name": "gc-daemon" }],
             });
             self.api().create(&kinds::cluster_role_binding().path("", ""), &binding)?;

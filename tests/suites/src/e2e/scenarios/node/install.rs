@@ -14,8 +14,7 @@ use crate::support::poll::Poll;
 use crate::support::process::output;
 
 const NAMESPACE: &str = "kube-system";
-/// Not `gc-daemon`, because the cluster already has the objects of `deploy/rbac.yaml` under that name.
-const RELEASE: &str = "gc-daemon-e2e";
+const RELEASE: &str = "gc-daemon";
 const LABEL: &str = "app.kubernetes.io/name=gc-daemon";
 
 /// The commands of the guide, with a kubeconfig from kubeadm. The cluster already has `deploy/rbac.yaml`.
@@ -23,7 +22,7 @@ const INSTALL_STATIC_POD: &str = "
     cd /root
     umask 077
     KUBECONFIG=/etc/kubernetes/admin.conf kubeadm kubeconfig user \
-        --client-name=system:serviceaccount:kube-system:gc-daemon \
+        --client-name=system:serviceaccount:kube-system:gc-daemon-node \
         --org=system:serviceaccounts:kube-system > gc-daemon.conf
     install -o 65532 -m 0400 gc-daemon.conf /etc/kubernetes/gc-daemon.conf
     install -m 0600 static-pod.yaml /etc/kubernetes/manifests/gc-daemon.yaml
