@@ -388,7 +388,7 @@ fn f1_short_failure_ends_beside_a_lasting_one() {
     let world = World::new(&format!("cm/owner @ns\ncm/other @ns\ncm/short @ns owners=[cm/other]{lasting}"));
     let down = || status(500, "InternalError", "failed calling webhook");
     world.fault(FaultRule::new("*/ns/configmaps/lasting-*", down()).for_method(Method::Delete));
-    world.fault(FaultRule::new("*/ns/configmaps/short", down()).for_method(Method::Delete).times(8));
+    world.fault(FaultRule::new("*/ns/configmaps/short", down()).for_method(Method::Delete).times(3));
     world.delete("cm/owner @ns", "Background");
     world.until("each has had a first write", |world| deleted_paths(world) == 500);
     world

@@ -412,7 +412,8 @@ fn f1_failed_writes_are_only_reported() {
     }
     breaker.finish_write(&pods, ms(0), ms(10_000), RequestEnd::Failed);
     assert_eq!(breaker.admit_write(&pods, ms(10_000)), Admission::Send);
-    assert_eq!(send_all(&mut breaker, &pods, ms(10_000)), WORKERS / 2, "as for any idle resource");
+    let reads_without_failures = send_all(&mut CircuitBreaker::new(WORKERS), &pods, ms(10_000));
+    assert_eq!(send_all(&mut breaker, &pods, ms(10_000)), reads_without_failures);
 }
 
 #[test]

@@ -104,7 +104,7 @@ fn run_delete(
                     Err(not_sent) => return Some(not_sent.outcome(&request)),
                 };
                 if place.is_some() && matches!(answer, Reply::Failed(_)) {
-                    notes.failed_write_group = Some(shared.group(request.target()));
+                    notes.failed_write_group = Some(shared.write_group(request.target()));
                 }
                 drop(place);
                 report_refusal(shared, &request, &answer);

@@ -19,5 +19,5 @@ mod shared;
 mod shared_reads;
 
 pub(crate) use pool::Workers;
-pub(crate) use queues::{apply_effects, drop_all_items, drop_stale_items};
+pub(crate) use queues::{apply_effects, drop_all_items, drop_stale_items, queue_probes};
 pub(crate) use shared::Shared;

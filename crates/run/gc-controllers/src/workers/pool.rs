@@ -143,11 +143,8 @@ fn work(shared: &Shared, job: Job) {
             Outcome::Retry(reason) => {
                 shared.failures.record(&item, attempts, Some(&reason));
                 if let Some(group) = notes.failed_write_group {
-                    let probe_delay =
-                        lock(&shared.failed_writes).add(group, &item, attempts.saturating_sub(1));
-                    if let Some(delay) = probe_delay {
-                        return item.retry_without_limit(delay);
-                    }
+                    let delay = lock(&shared.failed_writes).add(&item, group, shared.now());
+                    return item.retry_without_limit(delay);
                 }
                 let back_off_max = match job {
                     Job::Delete => Duration::MAX,

@@ -77,6 +77,12 @@ pub(super) fn queue_after_recovery(shared: &Shared, object: &Uid) {
     }
 }
 
+/// Queues the objects that test whether failed writes work again.
+pub(crate) fn queue_probes(shared: &Shared) {
+    let probes = lock(&shared.failed_writes).due_probes(shared.now());
+    queue_deletes(shared, &probes);
+}
+
 /// Queues an owner whose check may scan all references to it. A tenant can cause such checks again and again, so
 /// the delay grows with the number of references (F2).
 fn queue_rate_limited(shared: &Shared, owner: Uid, flow: u64) {

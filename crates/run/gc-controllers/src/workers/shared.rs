@@ -13,7 +13,7 @@ use gc_core::orphan_record::RecordEvent;
 use gc_core::recording::{AttemptStep, Entry};
 use gc_core::watches::Input;
 use gc_core::{Finding, HUGE_OBJECT_THRESHOLD, Reply, Request, State, Target};
-use gc_fair::{Class, FailedWrites};
+use gc_fair::{Class, FailedWrites, WriteGroup};
 use gc_graph::Uid;
 use gc_queue::Queue;
 use gc_telemetry::failures::Failures;
@@ -196,9 +196,11 @@ impl Shared {
         self.flows([Some(object)].into_iter()).first().copied().unwrap_or_default()
     }
 
-    /// The ID of the resource and namespace of `target`, for [`FailedWrites`].
-    pub(super) fn group(&self, target: &Target) -> u64 {
-        self.hasher.hash_one((&target.resource, &target.namespace))
+    pub(super) fn write_group(&self, target: &Target) -> WriteGroup {
+        WriteGroup {
+            resource: self.hasher.hash_one(&target.resource),
+            namespace: self.hasher.hash_one(&target.namespace),
+        }
     }
 
     /// Whether this object has more than [`HUGE_OBJECT_THRESHOLD`] owner references, according to the graph.
