@@ -68,19 +68,20 @@ journal:
 trash:
   # A new release has no trash. `helm upgrade` removes a trash only if you set this to false.
   # enabled: true
+  # The settings in comments show their defaults. An upgrade changes them only if you set them.
   # How long a volume outlives its claim: see docs/volumes.md. This needs Kubernetes 1.30.
-  keepVolumesFor: 24h
+  # keepVolumesFor: 24h
   # By default, volumes are kept only where gc-daemon has evidence that no later volume can get their storage.
   # If you name storage classes, only those are kept, also without evidence. Name no class whose storage is used again.
   # The entry "*" adds all classes with evidence, as in ["*", "mine"].
-  keepVolumesClasses: []
-  maxAge: 168h
-  maxSize: 1Gi
+  # keepVolumesClasses: []
+  # maxAge: 168h
+  # maxSize: 1Gi
   # The trash's own claim. Leave room above maxSize for its journal, which needs up to 200 MiB.
   size: 2Gi
   storageClassName: ""
   # The namespace of the Secret with the key. kube-system cannot be deleted.
-  keyNamespace: kube-system
+  # keyNamespace: kube-system
 
 # Refuse to delete objects with the label gc-daemon/protected=true, whoever asks: see docs/protection.md. It is also
 # enforced if dryRun is true. Enable it in only one release. Helm never removes the policy.

@@ -36,4 +36,26 @@ Each state is read from two objects, because an upgrade is also the way to bring
 {{- end }}
 {{- end }}
 {{- end }}
+
+{{- /* A default in the place of an earlier setting could let objects or disks expire, or replace the key. */}}
+{{- if (.Values.trash).enabled }}
+{{- $trash := print $name "-trash" }}
+{{- $settings := dict
+  "--keep-volumes-for" (dict "value" "keepVolumesFor" "default" "24h")
+  "--keep-volumes-classes" (dict "value" "keepVolumesClasses" "default" "")
+  "--trash-max-age" (dict "value" "maxAge" "default" "168h")
+  "--trash-max-size" (dict "value" "maxSize" "default" "1Gi")
+  "--trash-key-secret" (dict "value" "keyNamespace" "default" (print "kube-system/" $trash)) }}
+{{- $workload := or (lookup "apps/v1" "StatefulSet" $namespace $trash) (lookup "apps/v1" "Deployment" $namespace (print $trash "-volumes")) }}
+{{- range dig "spec" "template" "spec" "containers" list $workload }}
+{{- range .args }}
+{{- $flag := splitn "=" 2 . }}
+{{- with get $settings $flag._0 }}
+{{- if and (ne $flag._1 .default) (not (hasKey $.Values.trash .value)) }}
+{{- fail (printf "trash.%s is not set, and this release does not have its default; add --reuse-values to keep your earlier values, or set it" .value) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- end }}
