@@ -2,7 +2,8 @@
 #
 #   kubectl apply -f deploy/deployment.yaml
 #
-# Before you apply it, set `image` to the image of a release, or to your own; see docs/install.md#the-image.
+# Before you apply it, set `image` to the image of a release, or to your own; see docs/install.md#the-image. It is
+# an alternative to the chart: in the same namespace, it would replace the chart's Deployment.
 #
 # rbac.yaml explains the permissions. The ClusterRole and its binding are not called gc-daemon, because a release of the
 # chart in any namespace has that name.

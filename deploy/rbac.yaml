@@ -3,7 +3,7 @@
 #
 #   kubectl apply -f deploy/rbac.yaml
 #
-# The chart and deployment.yaml have accounts with other names, so that installing or removing one affects no other.
+# The chart and deployment.yaml have accounts with other names, so that installing or removing them does not affect it.
 #
 # Discovery (/api, /apis) and /version need no rule here: the roles system:discovery and system:public-info-viewer allow
 # them for every authenticated user.
