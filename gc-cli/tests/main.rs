@@ -32,6 +32,7 @@ mod rescues;
 mod restore;
 mod returned;
 mod safe_point;
+mod saving;
 mod screens;
 mod scripts;
 mod selection;

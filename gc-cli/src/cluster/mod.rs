@@ -14,6 +14,7 @@ mod reader;
 mod related;
 mod search;
 mod served_by;
+mod stored;
 pub(crate) mod types;
 pub(crate) mod users;
 

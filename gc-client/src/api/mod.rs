@@ -12,5 +12,6 @@ mod read_by_list;
 mod read_stored;
 pub(crate) mod review;
 pub(crate) mod similar;
+mod stored_version;
 pub(crate) mod watch_error;
 pub(crate) mod writer;

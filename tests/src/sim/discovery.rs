@@ -3,7 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
 
 use super::Switches;
 use super::render::{Clause, clauses};
@@ -155,6 +158,8 @@ fn legacy_resource(resource: &Resource) -> Value {
         "name": resource.plural, "singularName": resource.singular, "namespaced": resource.namespaced,
         "kind": resource.kind, "verbs": resource.verbs(),
     });
+    let hash = Sha256::digest(format!("{}/{}/{}", resource.group, resource.storage_version, resource.kind));
+    value["storageVersionHash"] = STANDARD.encode(&hash[..8]).into();
     add_names(&mut value, resource);
     value
 }

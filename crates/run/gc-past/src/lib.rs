@@ -3,6 +3,7 @@
 
 mod brief;
 mod census;
+mod intact;
 mod pinpoint;
 mod scan;
 mod server;
@@ -13,5 +14,6 @@ mod whole;
 
 pub use brief::replay_deletions;
 pub use gc_undo::{Findings, Gap};
+pub use intact::last_intact;
 pub use scan::Scan;
 pub use server::{Past, Place, current_version};

@@ -112,14 +112,31 @@ impl Watch<'_> {
 
     /// Passes the events of one short watch to `sink`, from the beginning of whichever cache answers.
     pub(crate) fn replay_once(&self, sink: &mut dyn FnMut(&str, Value)) {
-        if let Ok(End::Expired(Some(mut oldest))) = self.read(&mut 1, u64::MAX, WATCH_S, sink) {
-            let _ = self.read(&mut oldest, u64::MAX, WATCH_S, sink);
+        if let Ok(End::Expired(Some(mut oldest))) = self.read(&mut 1, &|_| false, WATCH_S, sink) {
+            let _ = self.read(&mut oldest, &|_| false, WATCH_S, sink);
+        }
+    }
+
+    /// Passes the events after the version `from` to `sink`, until `is_done`, an error, or a watch without an event.
+    pub(crate) fn replay_until(
+        &self,
+        from: u64,
+        is_done: &dyn Fn() -> bool,
+        sink: &mut dyn FnMut(&str, Value),
+    ) {
+        let mut seen = from;
+        for _ in 0..RESTARTS_MAX {
+            let before = seen;
+            let end = self.read(&mut seen, &|_| is_done(), LONG_WATCH_S, sink);
+            if !matches!(end, Ok(End::Timeout(_))) || seen == before {
+                return;
+            }
         }
     }
 
     /// The oldest version of the cache that answers. `None` if it has all, or does not say.
     pub(crate) fn oldest_cached(&self) -> Option<u64> {
-        match self.read(&mut 1, 0, WATCH_S, &mut |_, _| ()) {
+        match self.read(&mut 1, &|_| true, WATCH_S, &mut |_, _| ()) {
             Ok(End::Expired(oldest)) => oldest,
             _ => None,
         }
@@ -135,7 +152,7 @@ impl Watch<'_> {
     ) -> Result<End, Error> {
         let mut named = Vec::new();
         loop {
-            match self.read(seen, now, timeout_s, sink)? {
+            match self.read(seen, &|seen| now <= seen, timeout_s, sink)? {
                 End::Expired(oldest) => named.push(oldest),
                 end => return Ok(end),
             }
@@ -145,11 +162,11 @@ impl Watch<'_> {
         }
     }
 
-    /// Reads one watch, and advances `seen`.
+    /// Reads one watch, and advances `seen`. After each event, `is_complete` is asked with that version.
     fn read(
         &self,
         seen: &mut u64,
-        now: u64,
+        is_complete: &dyn Fn(u64) -> bool,
         timeout_s: u32,
         sink: &mut dyn FnMut(&str, Value),
     ) -> Result<End, Error> {
@@ -178,7 +195,7 @@ impl Watch<'_> {
             if let Some(kind @ ("ADDED" | "MODIFIED" | "DELETED")) = event["type"].as_str() {
                 sink(kind, object);
             }
-            if now <= *seen {
+            if is_complete(*seen) {
                 return Ok(End::Complete);
             }
             last_event = Instant::now();

@@ -9,6 +9,7 @@ mod keep_volumes;
 mod kubectl;
 mod object;
 mod plan;
+mod refresh;
 mod registrations;
 mod rehearsal;
 mod selection;
@@ -67,8 +68,7 @@ pub(crate) struct Flags {
     /// neither shown nor saved.
     #[arg(long)]
     allow_unlisted: bool,
-    /// Save the objects in this file or directory. The default is the current directory, or ~/.kube/gc in a Git work
-    /// tree, beside manifests or in the home directory. No file is overwritten.
+    /// Save the objects in this file or directory. The default is ~/.kube/gc. No file is overwritten.
     #[arg(long, value_name = "FILE")]
     save: Option<PathBuf>,
     /// Do not save the objects before deleting them.

@@ -16,7 +16,7 @@ use crate::cluster::ClusterView;
 use crate::cluster::connection::Connection;
 use crate::commands::preview::{Audience, Description, Survey};
 use crate::commands::shared::driver::{Change, Rehearsal, Sender};
-use crate::commands::shared::save::{Saved, save};
+use crate::commands::shared::save::{Saved, Tracker, save};
 use crate::output::failure::Failure;
 use crate::output::json;
 use crate::output::report::Report;
@@ -34,6 +34,7 @@ pub(super) struct Plan<'a> {
     /// With `--keep-volumes`.
     kept_volumes: Option<KeptVolumes>,
     saved: Option<Saved>,
+    tracker: Option<Tracker>,
     /// What has gone without being in the plan.
     unexpected: Option<Value>,
 }
@@ -73,6 +74,7 @@ impl<'a> Plan<'a> {
             before_hook,
             kept_volumes,
             saved: None,
+            tracker: None,
             unexpected: None,
         })
     }
@@ -213,8 +215,10 @@ impl Change for Plan<'_> {
             .map(|kept_volumes| kept_volumes.copies(cluster))
             .transpose()?
             .unwrap_or_default();
-        let saved = self.saved.insert(save(cluster, &objects, copies, self.flags.save.as_deref())?);
+        let (saved, tracker) = save(cluster, &objects, copies, self.flags.save.as_deref())?;
         let mut notice = saved.notice();
+        self.saved = Some(saved);
+        self.tracker = Some(tracker);
         if !consequences.destructive().is_empty() {
             notice.paragraph(
                 "",
@@ -249,6 +253,7 @@ impl Change for Plan<'_> {
             before_hook,
             kept_volumes,
             saved,
+            tracker,
             unexpected,
         } = self;
         let mut start = flags.wait.then(|| Start::read(cluster, survey)).flatten();
@@ -263,8 +268,15 @@ impl Change for Plan<'_> {
         };
         let end = match is_empty {
             true => Ok(End::Done),
-            false => Execution::new(cluster, connection, sender, confirmed, kept_volumes.as_mut())
-                .run(cluster, out),
+            false => Execution::new(
+                cluster,
+                connection,
+                sender,
+                confirmed,
+                kept_volumes.as_mut(),
+                tracker.as_mut(),
+            )
+            .run(cluster, out),
         };
         let has_finished = matches!(end, Ok(End::Done)) && flags.wait;
         let finished = kept_volumes

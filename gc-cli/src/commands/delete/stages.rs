@@ -21,14 +21,14 @@ use super::keep_volumes::KeptVolumes;
 use super::object::{self, Object};
 use super::registrations::Registrations;
 use super::selection::Selected;
-use super::{Flags, checks, consent, send, stuck, verify, waiting};
+use super::{Flags, checks, consent, refresh, send, stuck, verify, waiting};
 use crate::args::Format;
 use crate::cluster::connection::Connection;
 use crate::cluster::{Cluster, ClusterView, Gap, Outline};
 use crate::commands::preview::Survey;
 use crate::commands::shared::driver::Sender;
 use crate::commands::shared::loss::Request;
-use crate::commands::shared::save::Saved;
+use crate::commands::shared::save::{Saved, Tracker};
 use crate::output::failure::{Failure, Kind};
 use crate::output::report::Report;
 use crate::output::style::Style;
@@ -69,6 +69,8 @@ pub(super) struct Execution<'a> {
     confirmed: Confirmed<'a>,
     sender: &'a Sender,
     kept_volumes: Option<&'a mut KeptVolumes>,
+    /// Unless nothing was saved.
+    tracker: Option<&'a mut Tracker>,
     connection: &'a Connection,
     approval: Approval,
     /// The selected objects that may still exist.
@@ -95,6 +97,7 @@ impl<'a> Execution<'a> {
         sender: &'a Sender,
         confirmed: Confirmed<'a>,
         kept_volumes: Option<&'a mut KeptVolumes>,
+        tracker: Option<&'a mut Tracker>,
     ) -> Execution<'a> {
         let Confirmed { selected, survey, helm, .. } = confirmed;
         let outline = (cluster.outline == Outline::Complete).then_some(Scope::Cluster);
@@ -102,6 +105,7 @@ impl<'a> Execution<'a> {
             confirmed,
             sender,
             kept_volumes,
+            tracker,
             connection,
             approval: Approval::new(&cluster.inventory, &survey.plan),
             targets: Object::find_all(cluster, &selected.request.targets),
@@ -126,6 +130,11 @@ impl<'a> Execution<'a> {
                     .hint("to continue, run the command again"),
             }
         });
+        if let Some(tracker) = &mut self.tracker
+            && 0 < self.stages
+        {
+            refresh::at_the_end(cluster, tracker, out);
+        }
         if !matches!(end, Ok(End::Done)) {
             // A run that stops must not leave a broken webhook either.
             self.remove_returned_registrations(cluster, out);
@@ -158,7 +167,7 @@ impl<'a> Execution<'a> {
         while !self.targets.is_empty() {
             let survey =
                 if is_recent { self.confirmed.survey } else { &self.plan_again(cluster, out.style)? };
-            is_recent = false;
+            let is_just_saved = std::mem::take(&mut is_recent);
             let Some(stage) = survey.plan.stages.first() else { break };
             if self.stages == 0 && out.format == Format::Text {
                 out.blank();
@@ -171,6 +180,11 @@ impl<'a> Execution<'a> {
                 kept_volumes.exposed.secure(cluster, self.sender, self.confirmed.flags, out)?;
                 // That can take minutes, so the plan is made again.
                 continue;
+            }
+            if let Some(tracker) = &mut self.tracker
+                && (!is_just_saved || tracker.is_due())
+            {
+                refresh::before_stage(cluster, tracker, out)?;
             }
             self.stages += 1;
             let (awaited, is_last) = match self.helm.take_if(|_| is_left_to_helm(&cluster.inventory, stage)) {
@@ -354,7 +368,7 @@ impl<'a> Execution<'a> {
 
     /// Waits until `objects` are gone. Returns the answers of `why` if they are stuck, or the time is up.
     fn wait(
-        &self,
+        &mut self,
         cluster: &mut ClusterView,
         mut objects: Vec<Object>,
         out: &mut Report<'_>,
@@ -369,6 +383,9 @@ impl<'a> Execution<'a> {
                 progressed = Instant::now();
             }
             self.remove_returned_registrations(cluster, out);
+            if let Some(tracker) = &mut self.tracker {
+                refresh::while_waiting(cluster, tracker, out);
+            }
             let left = self.time_left().unwrap_or_else(|| IDLE_MAX.saturating_sub(progressed.elapsed()));
             if let Some(error) = error.filter(|_| left.is_zero()) {
                 return Err(error.into());

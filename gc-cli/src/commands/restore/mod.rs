@@ -90,8 +90,7 @@ pub(crate) struct Settings {
     /// data back.
     #[arg(long)]
     replace: bool,
-    /// Save objects in this file or directory. The default is the current directory, or ~/.kube/gc in a Git work
-    /// tree, beside manifests or in the home directory. No file is overwritten.
+    /// Save objects in this file or directory. The default is ~/.kube/gc. No file is overwritten.
     #[arg(long, value_name = "FILE")]
     pub(crate) save: Option<PathBuf>,
     /// Also create the ReplicaSets, ControllerRevisions, Pods and Jobs that a built-in controller would replace. This

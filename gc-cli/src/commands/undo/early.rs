@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use gc_client::ApiResource;
 use gc_past::{Place, replay_deletions};
 use gc_undo::Selection;
 
@@ -16,9 +17,10 @@ pub(super) fn save(cluster: &Cluster, selection: &Selection, path: Option<&Path>
     if wanted.name.is_empty() || namespace.is_empty() {
         return None;
     }
-    let resource = cluster.kinds.resolve_in_group(&wanted.group, &wanted.kind)?;
+    let mut resource = ApiResource::clone(cluster.kinds.resolve_in_group(&wanted.group, &wanted.kind)?);
+    cluster.use_stored_versions(std::slice::from_mut(&mut resource)).ok()?;
     let mut saved: Option<Saved> = None;
-    replay_deletions(&cluster.client, Place::new(resource, namespace).named(&wanted.name), &mut |object| {
+    replay_deletions(&cluster.client, Place::new(&resource, namespace).named(&wanted.name), &mut |object| {
         match &mut saved {
             Some(earlier) => _ = earlier.rewrite(cluster, [object].into_iter()),
             None => saved = save_copies(cluster, [object].into_iter(), path).ok(),

@@ -156,13 +156,6 @@ fn read_files(files: &[PathBuf], bytes_max: u64) -> Result<Vec<Manifest>, Failur
     Ok(manifests)
 }
 
-/// Whether a file looks like a manifest, and is not one that the plugin has saved.
-pub(crate) fn is_users_manifest(path: &Path) -> bool {
-    has_extension(path)
-        && read_start(path)
-            .is_some_and(|start| start.contains("apiVersion") && file::version(&start).is_none())
-}
-
 fn is_saved_file(path: &Path) -> bool {
     read_start(path).is_some_and(|start| file::version(&start).is_some())
 }

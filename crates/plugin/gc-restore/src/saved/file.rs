@@ -4,6 +4,7 @@
 use gc_api::ObjectExt;
 use serde_json::Value;
 
+use crate::object::{add_reference, set};
 use crate::saved::yaml;
 
 /// The version of the format that this crate writes, and the latest that it reads.
@@ -39,6 +40,17 @@ pub fn document(mut object: Value) -> String {
         metadata.remove("managedFields");
     }
     yaml::document(&object)
+}
+
+/// Gives a later version of a saved object those of its `earlier` owner references back that it can still have.
+pub fn keep_references<'a>(object: &mut Value, earlier: impl Iterator<Item = &'a Value>) {
+    let mut references = object.owners().to_vec();
+    for reference in earlier {
+        add_reference(&mut references, reference.clone());
+    }
+    if !references.is_empty() {
+        set(object, &["metadata", "ownerReferences"], references);
+    }
 }
 
 /// Gives an object that was read from such a file empty `managedFields` if it has none. There, their absence means that

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use gc_api::is_built_in;
 use gc_client::{ApiResource, Error, ListQuery, NamespaceFilter, oldest_version, watch_error};
 use gc_threads::lock;
 use gc_trash::{Cursor, Entry, Event, Gap, Selector, bucket};
@@ -117,8 +118,21 @@ impl Watcher {
         pending.cursors.insert(self.name.clone(), self.cursor);
     }
 
+    /// Another version can lack fields. A change of the definition ends the watch, so this is asked before each.
+    fn use_stored_version(&mut self) -> Result<(), Error> {
+        if is_built_in(&self.resource.group) {
+            return Ok(());
+        }
+        let mut stored = self.trash.context.client.stored_versions(&self.resource.group)?;
+        if let Some(version) = stored.remove(&self.resource.resource) {
+            self.resource.version = version;
+        }
+        Ok(())
+    }
+
     /// Reads one watch to its end. Returns whether it had caught up.
     fn watch(&mut self) -> Result<bool, Error> {
+        self.use_stored_version()?;
         let (client, collection) = (self.trash.context.client.clone(), self.resource.path("", ""));
         let invalid = |cause: String| Error::Decode { request: format!("GET {collection}"), cause };
         let probe = ListQuery { name: PROBE_NAME, is_metadata_enough: true, ..ListQuery::default() };

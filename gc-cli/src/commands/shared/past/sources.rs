@@ -28,7 +28,10 @@ pub(crate) fn open(cluster: &Cluster) -> Result<Past, Failure> {
             progress.show_past(done, total);
         }
     };
-    Past::open(&cluster.client, resources(cluster), &cluster.namespace, show).map_err(|error| match error {
+    let mut resources = resources(cluster);
+    // Deleted objects expire, so an error must not end the search.
+    cluster.noting(&"the stored versions of custom resources", cluster.use_stored_versions(&mut resources));
+    Past::open(&cluster.client, resources, &cluster.namespace, show).map_err(|error| match error {
         Error::Status(status) if status.code == 403 => Failure::new(format!(
             "you may not list anything in the namespace {}",
             cluster.namespace

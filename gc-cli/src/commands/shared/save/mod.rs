@@ -2,20 +2,27 @@
 
 mod place;
 mod read;
+mod tracker;
 mod write;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use gc_api::ObjectExt;
+use gc_client::ApiResource;
 use gc_core::Target;
 use gc_graph::Uid;
+use gc_loss::volume::keys;
 use gc_print::{Block, Command, Document};
 use gc_restore::file;
 use gc_why::shell_word;
 use serde_json::Value;
 
 pub(crate) use self::read::read_objects;
+use self::tracker::{Entry, server_version};
+pub(crate) use self::tracker::{Tracker, Unread};
 use crate::cluster::{Cluster, ClusterView};
 use crate::output::failure::Failure;
 use crate::output::{json, text};
@@ -115,43 +122,73 @@ pub(crate) fn sibling(path: &Path, suffix: &str, extension: &str) -> PathBuf {
 
 /// Saves those of `objects` that still exist. They must be in the inventory. Dependents that outlive them are saved too,
 /// if they can be read, so that a restore can give them their owners back.
-/// `copies` are saved as they are, in place of the objects with their UIDs.
+/// `copies` are saved as they are, in place of the objects with their UIDs. The tracker keeps the others up to date.
 ///
 /// `path` is a file or a directory; [`place`] has the default. No file is overwritten.
 pub(crate) fn save(
     cluster: &mut ClusterView,
     objects: &[Uid],
-    copies: Vec<Value>,
+    mut copies: Vec<Value>,
     path: Option<&Path>,
-) -> Result<Saved, Failure> {
+) -> Result<(Saved, Tracker), Failure> {
     let deleted: BTreeSet<Uid> = objects.iter().cloned().collect();
+    // The copy of a claim that goes has no mark, so the claim is tracked like any other object.
+    copies.retain(|copy| {
+        let is_plain = copy.is("", "PersistentVolumeClaim") && copy.annotation(keys::PRECAUTION).is_none();
+        !(is_plain && deleted.contains(&copy.graph_uid()))
+    });
     let copied: BTreeSet<Uid> = copies.iter().map(Value::graph_uid).collect();
     let wanted = &deleted | &direct_dependents(cluster, &deleted);
-    let (uids, targets) = locate(cluster, &(&wanted - &copied))?;
+    let (uids, mut targets) = locate(cluster, &(&wanted - &copied))?;
+    use_stored_versions(cluster, &mut targets).map_err(not_saved)?;
+    let read_after = server_version(cluster, &targets);
     let reads = read_objects(&cluster.client, &targets, |index, object| {
-        let is_same = object.graph_uid() == uids[index];
-        is_same.then(|| file::document(object))
+        if object.graph_uid() != uids[index] {
+            None
+        } else if deleted.contains(&uids[index]) {
+            Some(Entry::tracked(object, targets[index].clone(), read_after))
+        } else {
+            Some(Entry::fixed(object))
+        }
     });
-    let (mut documents, mut count, mut secrets) = (Vec::new(), 0, 0);
-    for ((uid, Target { resource, namespace, name }), read) in uids.iter().zip(&targets).zip(reads) {
-        let document = match read {
-            Ok(Some(document)) => document,
+    let (mut entries, mut count, mut secrets) = (Vec::new(), 0, 0);
+    for ((uid, target), read) in uids.iter().zip(&targets).zip(reads) {
+        let entry = match read {
+            Ok(Some(entry)) => entry,
             Err(error) if deleted.contains(uid) => {
-                let name = text::name(&resource.kind, &resource.api_version(), namespace, name, "");
-                return Err(not_saved(Failure::new(format!("cannot read {name}")).because(error)));
+                return Err(not_saved(
+                    Failure::new(format!("cannot read {}", name_of(target))).because(error),
+                ));
             }
             Ok(None) | Err(_) => continue,
         };
         count += usize::from(deleted.contains(uid));
-        secrets += usize::from(resource.to_string() == "secrets");
-        documents.push(document);
+        secrets += usize::from(target.resource.to_string() == "secrets");
+        entries.push(entry);
     }
-    let (survivors, precautions) = (documents.len() - count, copied.difference(&deleted).count());
+    let (survivors, precautions) = (entries.len() - count, copied.difference(&deleted).count());
     count += copied.len() - precautions;
-    documents.extend(copies.into_iter().map(file::document));
-    let (wanted, path) = write_file(cluster, &documents, file::BEFORE_DELETION, path).map_err(not_saved)?;
+    entries.extend(copies.into_iter().map(Entry::fixed));
+    let header = header(cluster, file::BEFORE_DELETION);
+    let documents = entries.iter().map(|entry| entry.document.as_str());
+    let (wanted, path) = write_file(cluster, &header, documents, path).map_err(not_saved)?;
+    let tracker = Tracker::new(path.clone(), header, entries, deleted);
     let earlier = (path != wanted).then_some(wanted);
-    Ok(Saved { path, count, survivors, precautions, secrets, earlier })
+    Ok((Saved { path, count, survivors, precautions, secrets, earlier }, tracker))
+}
+
+/// See [`Cluster::use_stored_versions`].
+fn use_stored_versions(cluster: &Cluster, targets: &mut [Target]) -> Result<(), Failure> {
+    let listed: HashSet<&ApiResource> = targets.iter().map(|target| &*target.resource).collect();
+    let mut resources = Vec::from_iter(listed.into_iter().cloned());
+    cluster.use_stored_versions(&mut resources)?;
+    let stored = BTreeMap::from_iter(resources.into_iter().map(|it| (it.to_string(), Arc::new(it))));
+    for target in targets {
+        if let Some(resource) = stored.get(&target.resource.to_string()) {
+            target.resource = Arc::clone(resource);
+        }
+    }
+    Ok(())
 }
 
 /// Saves whole objects as they are. `path` is as for [`save`].
@@ -164,31 +201,40 @@ pub(crate) fn save_copies(
     let objects =
         objects.inspect(|it| secrets += usize::from(it["apiVersion"] == "v1" && it["kind"] == "Secret"));
     let documents: Vec<String> = objects.map(file::document).collect();
-    let (_, path) = write_file(cluster, &documents, "", path)
+    let (_, path) = write_file(cluster, &header(cluster, ""), documents.iter().map(String::as_str), path)
         .map_err(|failure| failure.hint("name another file or directory with --save"))?;
     Ok(Saved { path, count: documents.len(), survivors: 0, precautions: 0, secrets, earlier: None })
 }
 
+fn header(cluster: &Cluster, occasion: &str) -> String {
+    file::header(&format!("{}, {}{occasion}", json::time(cluster.now_s()), cluster.server))
+}
+
 /// Returns the wanted name of the file, and the one that it has.
-fn write_file(
+fn write_file<'a>(
     cluster: &Cluster,
-    documents: &[String],
-    occasion: &str,
+    header: &'a str,
+    documents: impl Iterator<Item = &'a str>,
     path: Option<&Path>,
 ) -> Result<(PathBuf, PathBuf), Failure> {
-    let time = json::time(cluster.now_s());
-    let name = format!("kubectl-gc-{}.yaml", time.replace(':', ""));
+    let name = format!("kubectl-gc-{}.yaml", json::time(cluster.now_s()).replace(':', ""));
     let wanted = match path {
         Some(path) if !path.is_dir() => path.to_owned(),
         Some(directory) => directory.join(name),
         None => place::default_directory().join(name),
     };
-    let header = file::header(&format!("{time}, {}{occasion}", cluster.server));
-    let parts = [&header].into_iter().chain(documents).map(String::as_str);
-    match write::write_new(&wanted, parts) {
+    match write::write_new(&wanted, [header].into_iter().chain(documents)) {
         Ok(path) => Ok((wanted, path)),
-        Err(error) => Err(Failure::new(format!("cannot write {}", wanted.display())).because(error)),
+        Err(error) => Err(cannot_write(&wanted, error)),
     }
+}
+
+fn cannot_write(path: &Path, error: io::Error) -> Failure {
+    Failure::new(format!("cannot write {}", path.display())).because(error)
+}
+
+fn name_of(Target { resource, namespace, name }: &Target) -> String {
+    text::name(&resource.kind, &resource.api_version(), namespace, name, "")
 }
 
 fn direct_dependents(cluster: &ClusterView, owners: &BTreeSet<Uid>) -> BTreeSet<Uid> {

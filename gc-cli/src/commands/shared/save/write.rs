@@ -6,17 +6,35 @@ use std::path::{Path, PathBuf};
 
 /// Writes `parts` to `path`. If that exists, the name gets a number, as in `saved-2.yaml`. Returns the path.
 pub(super) fn write_new<'a>(path: &Path, parts: impl Iterator<Item = &'a str>) -> io::Result<PathBuf> {
-    // Neither `-f DIRECTORY` nor `-f *.yaml` finds what a killed process leaves behind.
+    let partial = write_partial(path, parts)?;
+    let linked = first_free(path, |path| link(&partial, path));
+    let _ = fs::remove_file(&partial);
+    let (path, ()) = linked?;
+    sync_directory(&path);
+    Ok(path)
+}
+
+/// Replaces the contents of `path` in one step. If that fails, the file stays as it was.
+pub(super) fn replace<'a>(path: &Path, parts: impl Iterator<Item = &'a str>) -> io::Result<()> {
+    let partial = write_partial(path, parts)?;
+    fs::rename(&partial, path).inspect_err(|_| _ = fs::remove_file(&partial))?;
+    sync_directory(path);
+    Ok(())
+}
+
+/// Neither `-f DIRECTORY` nor `-f *.yaml` finds what a killed process leaves behind under the returned name.
+fn write_partial<'a>(path: &Path, parts: impl Iterator<Item = &'a str>) -> io::Result<PathBuf> {
     let mut partial = path.as_os_str().to_owned();
     partial.push(".partial");
     let (partial, file) = first_free(Path::new(&partial), create_private)?;
-    let written = fill(file, parts).and_then(|()| first_free(path, |path| link(&partial, path)));
-    let _ = fs::remove_file(&partial);
-    let (path, ()) = written?;
-    // Windows and some file systems cannot sync a directory.
-    let directory = path.parent().filter(|it| !it.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    fill(file, parts).inspect_err(|_| _ = fs::remove_file(&partial))?;
+    Ok(partial)
+}
+
+/// Windows and some file systems cannot sync a directory.
+fn sync_directory(file: &Path) {
+    let directory = file.parent().filter(|it| !it.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let _ = File::open(directory).and_then(|it| it.sync_all());
-    Ok(path)
 }
 
 fn create_private(path: &Path) -> io::Result<File> {

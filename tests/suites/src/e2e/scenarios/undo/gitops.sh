@@ -103,7 +103,7 @@ own_files() {
     for place in manifests clone/docs empty .home; do
         (cd "$place" || exit; gc 0 delete secret/key --yes); secret key
     done
-    [[ $(find . -name 'kubectl-gc-*' -printf '%h\n' | LC_ALL=C sort | xargs) == "./.home/.kube/gc ./.home/.kube/gc ./.home/.kube/gc ./empty" ]] ||
+    [[ $(find . -name 'kubectl-gc-*' -printf '%h\n' | LC_ALL=C sort | xargs) == "./.home/.kube/gc ./.home/.kube/gc ./.home/.kube/gc ./.home/.kube/gc" ]] ||
         fail "the files are in other places"
     gc 0 delete secret/key --keep-volumes --yes --save manifests
     gc 0 delete -f manifests --keep-volumes --yes; said "skipped what kubectl gc has saved"
