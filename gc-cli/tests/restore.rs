@@ -8,6 +8,7 @@ mod holds;
 mod leftovers;
 mod operators;
 mod random;
+mod rollouts;
 mod selecting;
 mod undo;
 

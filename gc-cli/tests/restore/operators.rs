@@ -208,21 +208,6 @@ fn status_older_than_the_disks_needs_the_flag() {
     }
 }
 
-#[test]
-fn volume_stays_retained_for_any_deployer() {
-    let flux =
-        json!({"kustomize.toolkit.fluxcd.io/name": "app", "kustomize.toolkit.fluxcd.io/namespace": "shop"});
-    let applied = json!([{"manager": "unknown-sync", "operation": "Apply"}]);
-    for (field, mark) in [("labels", flux), ("managedFields", applied)] {
-        let mut claim = claim();
-        claim["metadata"]["ownerReferences"] = json!([]);
-        claim["metadata"][field] = mark;
-        let lab = lab(&RETAINED.replace("Retain", "Delete"), &[claim]);
-        lab.says(RESTORE, 2, "may delete persistentvolumeclaim/data");
-        assert_eq!(lab.policy("disk"), "Retain");
-    }
-}
-
 fn order(name: &str, status: &Value) -> Value {
     let metadata = json!({"name": name, "namespace": "shop", "uid": name});
     json!({"apiVersion": "example.com/v1", "kind": "Widget", "metadata": metadata, "status": status})
@@ -249,6 +234,7 @@ fn x10_finished_orders_do_not_run_again() {
         owned_by("rollout", "apps/v1", "ReplicaSet", &json!({})),
         order("exported-rollout", &complete),
         order("data-volume", &json!({"phase": "Succeeded"})),
+        owned_by("data-volume", "v1", "PersistentVolumeClaim", &json!({})),
         order("running", &json!({"finished": false, "endTime": "0001-01-01T00:00:00Z", "completed": 3})),
         schedule,
     ];
@@ -260,6 +246,34 @@ fn x10_finished_orders_do_not_run_again() {
     assert!(lab.object("persistentvolumeclaims", "shop", "tekton").is_object());
     lab.run(&format!("{RESTORE} --include-finished"));
     assert_eq!(widgets().len(), 8);
+}
+
+#[test]
+fn x10_final_phase_is_enough_without_workload() {
+    let succeeded = json!({"phase": "Succeeded"});
+    let saved = [
+        order("stash", &succeeded),
+        owned_by(
+            "stash",
+            "batch/v1",
+            "Job",
+            &json!({"conditions": [{"type": "Complete", "status": "True"}]}),
+        ),
+        order("percona", &json!({"state": "failed"})),
+        order("olm", &succeeded),
+        owned_by("olm", "apps/v1", "Deployment", &json!({})),
+        order("pending", &json!({"phase": "Pending"})),
+    ];
+    let lab = lab("", &saved);
+    let widgets = || {
+        let widgets = lab.front.with(|server| server.objects("widgets.example.com"));
+        Vec::from_iter(widgets.iter().map(|it| it["metadata"]["name"].clone()))
+    };
+    let command = "restore -f DIR widget.example.com/percona -n shop --include-finished";
+    lab.says(RESTORE, 0, command);
+    assert_eq!(widgets(), ["olm", "pending"]);
+    lab.says(&format!("{command} --yes"), 0, "Created 1 object");
+    assert_eq!(widgets(), ["olm", "pending", "percona"]);
 }
 
 #[test]

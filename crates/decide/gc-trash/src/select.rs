@@ -121,11 +121,14 @@ impl Head {
         let controller = owners.iter().find(|owner| owner.controller == Some(true));
         match Derived::of(&resource.group, &resource.kind, &self.name) {
             Some(Derived::Always) => return true,
+            // A rollout can come back only with its revisions, and a cluster deletes about one for each rollout.
+            Some(Derived::FromController) if resource.group == "apps" => return false,
             Some(Derived::FromController) => return controller.is_some(),
             _ => {}
         }
         match (&*resource.group, &*resource.resource) {
-            ("", "pods") => controller.is_some(),
+            // Only its pod shows which revision a replica has run on its disk.
+            ("", "pods") => controller.is_some_and(|owner| owner.kind != "StatefulSet"),
             ("batch", "jobs") => controller.is_some_and(|owner| owner.kind == "CronJob"),
             ("", _) => false,
             _ => matches!(owners, [owner] if owner.api_version == "v1" && owner.kind == "Pod"),

@@ -60,6 +60,13 @@ pub(crate) fn contains(whole: &Value, part: &Value) -> bool {
     }
 }
 
+/// The JSON merge patch that turns `from` into `to`.
+pub(crate) fn merge_patch(from: &Value, to: &Value) -> Value {
+    let (Some(old), Some(new)) = (from.as_object(), to.as_object()) else { return to.clone() };
+    let changed = old.keys().chain(new.keys()).filter(|key| from[key] != to[key]);
+    changed.map(|key| (key.clone(), merge_patch(&from[key], &to[key]))).collect::<Map<_, _>>().into()
+}
+
 /// A patch that changes nothing yet, and applies only to this version of `live`.
 pub(crate) fn patch_for(live: &Value) -> Value {
     json!({"metadata": {"uid": live["metadata"]["uid"], "resourceVersion": live["metadata"]["resourceVersion"]}})

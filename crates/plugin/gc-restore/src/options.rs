@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use gc_print::Command;
+
 /// The settings of a restore.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -36,6 +38,8 @@ pub struct Options {
     pub program: String,
     /// The end of a kubectl command in a remark, such as ` --context=prod`.
     pub cluster_flags: String,
+    /// The start of a command in a remark that restores other objects of the same files.
+    pub same_files: Command,
     /// The API server's time in seconds since the Unix epoch, for remarks about volumes in the trash.
     pub now_s: i64,
 }
@@ -56,6 +60,7 @@ impl Default for Options {
             named: BTreeSet::new(),
             program: "kubectl gc".into(),
             cluster_flags: String::new(),
+            same_files: Command::plugin("restore -f FILE"),
             now_s: 0,
             timeout: Duration::from_secs(120),
         }

@@ -59,12 +59,13 @@ impl<'a> Plan<'a> {
     pub(super) fn new(
         cluster: &ClusterView,
         objects: Vec<Value>,
-        options: Options,
+        mut options: Options,
         settings: &'a Settings,
         arguments: &'a Arguments,
         unused: &BTreeSet<String>,
     ) -> Result<Plan<'a>, Failure> {
         let started = Instant::now();
+        options.same_files = arguments.files_only();
         let selected = objects
             .iter()
             .enumerate()

@@ -7,7 +7,7 @@ use gc_api::{ObjectExt, quantity};
 use serde_json::{Map, Value};
 
 use crate::field_path;
-use crate::key::{ACCOUNT, CLAIM, Key, NAMESPACE, POD, SECRET, SERVICE, VOLUME, is_custom};
+use crate::key::{ACCOUNT, CLAIM, Key, NAMESPACE, POD, REVISION, SECRET, SERVICE, VOLUME, is_custom};
 use crate::object::{is_empty, remove, set};
 use crate::saved::body::{self, LAST_APPLIED};
 use crate::saved::{bookkeeping, embedded};
@@ -71,6 +71,7 @@ fn comparable(key: &Key, object: &Value) -> Value {
             remove(&mut object, "/spec", &["clusterIPs"]);
         }
         POD => remove_admitted(&mut object),
+        REVISION => remove(&mut object, "", &["revision"]),
         ACCOUNT => remove(&mut object, "", &["secrets"]),
         NAMESPACE | ("coordination.k8s.io", "Lease") => remove(&mut object, "", &["spec"]),
         ("rbac.authorization.k8s.io", "ClusterRole") if object["aggregationRule"].is_object() => {

@@ -9,13 +9,14 @@ use crate::decide::findings::{ObjectFinding, Wait};
 use crate::decide::reuse;
 use crate::decide::status::{self, Status};
 use crate::decide::write::Method;
-use crate::decide::{Action, Decision, History, Next, handover, moved_on};
+use crate::decide::{Action, Decision, History, Next, handover, moved_on, rollout};
 use crate::disks::binding::{detached, rebinds};
 use crate::disks::findings::{DiskFinding, PolicyFinding};
 use crate::disks::policy;
 use crate::key::Key;
 use crate::live::claim_state::{LastStep, last_step};
 use crate::live::doomed::is_stale;
+use crate::live::endpoints;
 use crate::live::findings::OwnerFinding;
 use crate::live::view::{Owner, View};
 use crate::object::{add_reference, conflict, is_same, patch_for, set};
@@ -38,6 +39,9 @@ pub(super) fn decide<'a>(view: &View<'a>, item: &Item, live: &Value, history: &H
     if let Some(next) = free_content(view, item, live) {
         decision.findings.push(DiskFinding::Imported);
         return Decision { next: Some(next), ..decision };
+    }
+    if let Some(decision) = rollout::resume(live) {
+        return decision;
     }
     let mut patch = patch_for(live);
     let mut wanted = repaired_references(view, item, live, &mut decision);
@@ -70,6 +74,11 @@ pub(super) fn decide<'a>(view: &View<'a>, item: &Item, live: &Value, history: &H
             .into_iter()
             .for_each(|(path, value)| set(&mut patch, path, value.clone()));
         decision.findings.push(ObjectFinding::DefaultAccount);
+    } else if lacks_notes(view, item, live) {
+        for (key, value) in endpoints::notes(&item.object) {
+            set(&mut patch, &["metadata", "annotations", key], value.clone());
+        }
+        decision.findings.push(ObjectFinding::BareEndpoints);
     }
     if view.live.is_settling(&item.key) {
         decision.wait = Some(Wait::StatusSettling.into());
@@ -98,6 +107,13 @@ pub(super) fn decide<'a>(view: &View<'a>, item: &Item, live: &Value, history: &H
         return Decision::new(Action::Keep);
     }
     decision
+}
+
+/// Whether the controller has made these Endpoints again, and no program has written to them since.
+fn lacks_notes(view: &View<'_>, item: &Item, live: &Value) -> bool {
+    endpoints::are_filled(view.archive, view.live, item)
+        && !is_same(&item.object, live)
+        && endpoints::notes(live).is_empty()
 }
 
 /// A sync has applied a user's imported snapshot again, and its content still belongs to the deleted one.

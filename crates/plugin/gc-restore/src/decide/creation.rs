@@ -9,7 +9,9 @@ use crate::decide::field_managers::unowned_fields;
 use crate::decide::findings::{Failure, Finding, ObjectFinding, Wait};
 use crate::decide::status::{self, Status};
 use crate::decide::write::Method;
-use crate::decide::{Action, Creation, Decision, History, Next, handover, moved_on, prerequisites, reuse};
+use crate::decide::{
+    Action, Creation, Decision, History, Next, handover, moved_on, prerequisites, reuse, rollout,
+};
 use crate::disks::binding::{Binding, binding, rebinds, unverified_disk};
 use crate::disks::findings::{DiskFinding, Loss};
 use crate::disks::snapshots::source_key;
@@ -42,6 +44,9 @@ pub(super) fn decide<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history:
     }
     let mut decision = Decision::new(Action::Create);
     decision.findings.extend(effects_of_creation(view.archive, item));
+    if view.order.rollouts.is_incomplete(view.archive, index) {
+        decision.findings.push(ObjectFinding::RevisionsMissing);
+    }
     decision.findings.extend(successor);
     let is_served = view.live.resource(item.key.kind(), item.api_version()).is_some();
     let wait = match seen {
@@ -78,6 +83,7 @@ pub(super) fn decide<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history:
     for (reference, key) in item.references() {
         match handover::owner(view, item, reference, key) {
             Owner::Ready(reference) => add_reference(&mut creation.references, reference),
+            Owner::Saved(_) if view.adoptees.contains(&index) => {}
             Owner::Saved(_) if view.order.is_early[index] => creation.is_unfinished = true,
             Owner::Saved(owner) => decision.needs.push(owner),
             Owner::Undecided(finding) => decision.wait = decision.wait.or(Some(finding.into())),
@@ -95,7 +101,8 @@ pub(super) fn decide<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history:
     decision.findings.extend(prerequisites::missing_claims(view, item));
     decision.findings.extend(unowned_fields(item));
     decision.findings.extend(history.refused.iter().copied().map(ObjectFinding::Reallocated));
-    decision.delay = unready_service(view, item).map(Finding::from);
+    decision.delay =
+        unready_service(view, item).or_else(|| rollout::starting_pod(view, index)).map(Finding::from);
     let first =
         bind_volume(view, item, &mut decision, &mut creation).or_else(|| import(view, item, &mut decision));
     // A sync is quicker than the restore once the old namespace is gone, and its claims would get empty disks.

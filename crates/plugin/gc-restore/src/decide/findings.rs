@@ -191,6 +191,8 @@ pub(crate) enum ObjectFinding {
     BareNamespace,
     NewToken,
     RunsAgain,
+    /// It was in a rollout, and the files lack its earlier revision or what ran that.
+    RevisionsMissing,
     /// `note` is the one that `--from-snapshots` has put on the claim.
     FromSnapshot {
         note: String,
@@ -213,6 +215,8 @@ pub(crate) enum ObjectFinding {
     /// An earlier run has left it incomplete.
     Continued,
     DefaultAccount,
+    /// A controller has made the Endpoints again, and they get the saved annotations.
+    BareEndpoints,
     SavedWithoutManagers,
     ManagersReturned,
     ManagersRefused {
@@ -280,6 +284,10 @@ pub(crate) enum Wait {
         service: Key,
     },
     StatusSettling,
+    /// The controller of a StatefulSet has yet to record its first template.
+    FirstRevision,
+    /// This pod of a DaemonSet has an earlier revision, and is not available yet.
+    OldPod(Key),
     Refused(RequestError),
     Conflict(RequestError),
     /// Patches succeed, and are needed again.

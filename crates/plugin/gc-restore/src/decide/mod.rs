@@ -17,6 +17,7 @@ pub(crate) mod replace;
 pub(crate) mod request;
 pub(crate) mod reuse;
 pub(crate) mod review;
+pub(crate) mod rollout;
 pub(crate) mod stale_status;
 pub(crate) mod status;
 pub(crate) mod write;

@@ -9,11 +9,12 @@ use crate::decide::write::{Method, Write};
 use crate::decide::{Creation, Decision, History, Next};
 use crate::disks::policy;
 use crate::key::{Key, VOLUME};
+use crate::live::endpoints;
 use crate::live::kept_volumes::bound_claim;
 use crate::live::view::View;
 use crate::object::{remove, set};
 use crate::saved::archive::Item;
-use crate::saved::{body, bookkeeping, embedded, progress_mark};
+use crate::saved::{body, bookkeeping, embedded, progress_mark, rollouts};
 
 /// The request that creates an item.
 pub(crate) fn create(view: &View<'_>, index: usize, creation: &Creation, history: &History) -> Option<Write> {
@@ -21,6 +22,12 @@ pub(crate) fn create(view: &View<'_>, index: usize, creation: &Creation, history
     view.live.resource(item.key.kind(), item.api_version())?;
     let mut body = body::fresh(&item.key, &item.object);
     embedded::replace(&mut body, &creation.replacements);
+    if let Some(template) = view.order.rollouts.first_template(view.archive, index) {
+        rollouts::postpone(&mut body, template);
+    }
+    if endpoints::are_filled(view.archive, view.live, item) {
+        endpoints::remove_filled(&mut body);
+    }
     if !status::keeps_bookkeeping(view, item) {
         bookkeeping::remove_bookkeeping(&mut body);
     }
@@ -55,6 +62,7 @@ pub(crate) fn create(view: &View<'_>, index: usize, creation: &Creation, history
         body,
         item: index,
         status,
+        starts: Some(view.archive.items[view.order.rollouts.started_by(index)].key.clone()),
     })
 }
 
@@ -89,5 +97,5 @@ pub(crate) fn request(
             (Method::Patch, view.live.target(key, "v1")?, policy::reservation(view, key, volume))
         }
     };
-    Some(Write { method, target, body, item: index, status: None })
+    Some(Write { method, target, body, item: index, status: None, starts: None })
 }

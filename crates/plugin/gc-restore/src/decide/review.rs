@@ -14,11 +14,11 @@ use crate::disks::findings::{DiskFinding, Loss};
 use crate::key::{CLAIM, Key, POD, SECRET, SERVICE, is_custom};
 use crate::live::cluster::Seen;
 use crate::live::view::{Owner, View};
-use crate::live::{kept_volumes, threat};
+use crate::live::{endpoints, kept_volumes, threat};
 use crate::object::{contains, is_same, remove};
 use crate::saved::archive::Item;
 use crate::saved::claims::volume_of;
-use crate::saved::{body, bookkeeping, embedded};
+use crate::saved::{body, bookkeeping, embedded, rollouts};
 
 /// Names the differences, old UIDs and missing configuration of one object, or of the one that is about to be created.
 pub(crate) fn review(view: &View<'_>, item: &Item, decision: &Decision<'_>, history: &History) -> Findings {
@@ -89,13 +89,16 @@ fn differences(
     let known = Vec::from_iter(history.findings.iter().chain(decision.findings.iter()));
     let is_loss_known = known.iter().any(|finding| finding.is_lost_volume());
     let has_other_volume = is_loss_known || known.iter().any(|finding| finding.is_detached_volume());
-    let mut saved = item.object.clone();
+    let mut saved = rollouts::resumed(&item.object).unwrap_or_else(|| item.object.clone());
     embedded::replace(&mut saved, &history.replacements);
     let mut live_body = live.clone();
     for object in [&mut saved, &mut live_body] {
         history.refused.iter().for_each(|allocation| allocation.remove_from(object));
         if has_other_volume {
             remove(object, "/spec", &["volumeName"]);
+        }
+        if endpoints::are_filled(view.archive, view.live, item) {
+            endpoints::remove_filled(object);
         }
         kept_volumes::remove_own_changes(item, live, object);
         // An object that was never deleted has had a life of its own since it was saved.
@@ -111,7 +114,8 @@ fn differences(
     forget_restart(&mut live_body);
     let Differences { mut lost, mut amended, added_metadata } =
         compare(&item.key, &saved, &live_body, !item.object.uid().is_empty());
-    let is_created = history.done == Some(Action::Create);
+    let has_got_notes = history.findings.contains(&ObjectFinding::BareEndpoints.into());
+    let is_created = history.done == Some(Action::Create) || has_got_notes;
     // Admission and controllers often add to a new object. In one that somebody else has made, that is a real difference.
     if !is_created {
         lost.append(&mut amended);

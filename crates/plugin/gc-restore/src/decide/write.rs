@@ -3,6 +3,7 @@
 use gc_api::Target;
 use serde_json::Value;
 
+use crate::key::Key;
 use crate::object::patch_for;
 use crate::saved::progress_mark::{is_unfinished, unmark};
 
@@ -31,6 +32,8 @@ pub struct Write {
     pub(crate) item: usize,
     /// The status that the created object gets.
     pub(crate) status: Option<Value>,
+    /// For the creation of an item: that item, or the workload whose pods start with it.
+    pub(crate) starts: Option<Key>,
 }
 
 impl Write {
@@ -45,6 +48,7 @@ impl Write {
             body,
             item: self.item,
             status: None,
+            starts: None,
         })
     }
 }

@@ -75,6 +75,8 @@ pub(crate) struct ListedClaim {
 }
 
 pub(crate) struct Live {
+    /// The time between the plan and the latest step.
+    pub(crate) elapsed: Duration,
     /// The claims in the namespaces of applications, if they were listed.
     pub(crate) claims: Option<BTreeMap<Key, ListedClaim>>,
     /// The StatefulSets, Deployments and pods in these namespaces. `None` if they cannot be listed.
@@ -104,6 +106,7 @@ pub(crate) struct Live {
 impl Live {
     pub(crate) fn new() -> Live {
         Live {
+            elapsed: Duration::ZERO,
             claims: None,
             workloads: None,
             guarded_volumes: BTreeSet::new(),

@@ -35,6 +35,11 @@ pub(crate) enum Skip {
     Finished {
         kind: String,
     },
+    /// The same, and only its phase or state shows that.
+    FinalPhase {
+        order: Key,
+        phase: String,
+    },
     /// Its claim gets its data from a snapshot.
     VolumeNotNeeded,
     /// The user has made the claim again from this snapshot or claim.

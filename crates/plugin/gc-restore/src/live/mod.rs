@@ -4,6 +4,7 @@ pub(crate) mod claim_state;
 pub(crate) mod cluster;
 pub(crate) mod deployers;
 pub(crate) mod doomed;
+pub(crate) mod endpoints;
 pub(crate) mod findings;
 pub(crate) mod kept_volumes;
 pub(crate) mod skip;

@@ -8,10 +8,11 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::key::{
-    API_SERVICE, CLAIM, DEPLOYMENT, ENDPOINTS, JOB, Key, POD, REPLICA_SET, SECRET, SERVICE, SNAPSHOT,
+    API_SERVICE, CLAIM, DEPLOYMENT, ENDPOINTS, JOB, Key, POD, REPLICA_SET, REVISION, SECRET, SNAPSHOT,
     SNAPSHOT_CONTENT, VOLUME, is_custom,
 };
 use crate::live::cluster::{Live, Seen};
+use crate::live::endpoints;
 use crate::live::findings::{Remains, Skip};
 use crate::live::kept_volumes::still_terminating;
 use crate::object::is_same;
@@ -19,7 +20,9 @@ use crate::options::Options;
 use crate::saved::archive::{Archive, Item};
 use crate::saved::body::{GUARDED_VOLUME, is_plain_default_account, token_account};
 use crate::saved::claims::{content_of, wanted_snapshot};
-use crate::saved::order::{REVISION, is_made_by};
+use crate::saved::completed_runs::final_phase;
+use crate::saved::order::is_made_by;
+use crate::saved::rollouts::is_between_revisions;
 
 /// The API group of VolumeGroupSnapshots.
 const GROUP_SNAPSHOTS: &str = "groupsnapshot.storage.k8s.io";
@@ -40,7 +43,9 @@ pub(crate) fn skips(
         let is_recreated = !needed.contains(&index) && is_recreated(archive, live, item, options);
         let is_chosen = archive.chosen.contains(&item.key) && item.controller().is_some();
         let recreated = || match is_recreated {
-            true if is_earlier_revision(item, &latest_revisions) => Some(Skip::EarlierRevision),
+            true if is_earlier_revision(item, &latest_revisions) && !is_current_revision(archive, item) => {
+                Some(Skip::EarlierRevision)
+            }
             true => Some(Skip::MadeByController { is_chosen }),
             false => None,
         };
@@ -118,6 +123,14 @@ fn is_earlier_revision(item: &Item, latest: &BTreeMap<&Key, u64>) -> bool {
     revision(item).zip(highest).is_some_and(|(revision, highest)| revision < *highest)
 }
 
+/// A StatefulSet that is restored in its rollout makes this revision again.
+fn is_current_revision(archive: &Archive, item: &Item) -> bool {
+    let set = item.controller().and_then(|key| archive.item(key));
+    set.is_some_and(|set| {
+        is_between_revisions(set) && set.object["status"]["currentRevision"] == *item.key.name
+    })
+}
+
 fn is_recreated(archive: &Archive, live: &Live, item: &Item, options: &Options) -> bool {
     let is_there = |key: &Key| archive.find(key).is_some() || live.object(key).is_some();
     let Some(controller) = item.controller() else {
@@ -148,7 +161,10 @@ fn of_its_own(archive: &Archive, live: &Live, item: &Item, options: &Options) ->
     } else if is_automatic(archive, live, item) {
         Some(Skip::MadeByController { is_chosen: false })
     } else if archive.finished.contains(key) && !options.include_finished {
-        Some(Skip::Finished { kind: key.kind.clone() })
+        Some(match final_phase(item) {
+            Some(phase) => Skip::FinalPhase { order: key.clone(), phase: phase.into() },
+            None => Skip::Finished { kind: key.kind.clone() },
+        })
     } else if key.kind() == POD && item.controller().is_some_and(|it| it.kind() == JOB) {
         // A Job does not adopt Pods that have the UID of another Job in their labels.
         Some(Skip::PodOfJob)
@@ -241,15 +257,7 @@ fn is_automatic(archive: &Archive, live: &Live, item: &Item) -> bool {
         ("discovery.k8s.io", "EndpointSlice") => object
             .label("endpointslice.kubernetes.io/managed-by")
             .is_some_and(|it| it.ends_with("-controller.k8s.io")),
-        ENDPOINTS => {
-            let service = Key::new(SERVICE, &key.namespace, &key.name);
-            let service =
-                archive.find(&service).map(|it| &archive.items[it].object).or_else(|| live.object(&service));
-            // The label stays when a Service loses its selector.
-            let is_managed =
-                object.label("endpoints.kubernetes.io/managed-by") == Some("endpoint-controller");
-            service.map_or(is_managed, |it| it["spec"]["selector"].is_object())
-        }
+        ENDPOINTS => endpoints::are_filled(archive, live, item) && endpoints::notes(object).is_empty(),
         POD => object.annotation("kubernetes.io/config.mirror").is_some(),
         API_SERVICE => object.label("kube-aggregator.kubernetes.io/automanaged").is_some(),
         _ => key.derived() == Some(Derived::Always),

@@ -28,6 +28,9 @@ pub(crate) struct View<'a> {
     pub(crate) skips: Vec<Option<Skip>>,
     /// A saved object that is still being deleted. Its controller may yet delete any claim.
     pub(crate) still_deleting: Option<&'a Key>,
+    /// The members of rollouts that are restored only because their workload is yet to be created. They get no owner
+    /// from the restore, because its controller adopts them.
+    pub(crate) adoptees: BTreeSet<usize>,
     /// The live objects that will be deleted whatever the restore does.
     going: BTreeSet<&'a Key>,
     /// The same, and those that a garbage collector may delete until their owner references are repaired.
@@ -62,13 +65,28 @@ impl<'a> View<'a> {
             going.contains(&item.key) && item.key.kind() != VOLUME && still_terminating(live, item).is_none()
         };
         let still_deleting = archive.items.iter().find(is_deleting).map(|item| &item.key);
-        let mut view = View { archive, order, live, options, skips, still_deleting, going, at_risk };
+        let adoptees = BTreeSet::new();
+        let mut view =
+            View { archive, order, live, options, skips, still_deleting, adoptees, going, at_risk };
+        view.include_members();
         for (index, item) in archive.items.iter().enumerate() {
             if let Some(skip) = view.left_to_operator(item) {
                 view.skips[index].get_or_insert(skip);
             }
         }
         view
+    }
+
+    /// A controller does not make the members of a rollout again. What they own stays left out.
+    fn include_members(&mut self) {
+        for (member, workload) in self.order.rollouts.members() {
+            let is_left_to_controller =
+                matches!(self.skips[member], Some(Skip::MadeByController { .. } | Skip::EarlierRevision));
+            if is_left_to_controller && !self.is_settled(workload) {
+                self.skips[member] = None;
+                self.adoptees.insert(member);
+            }
+        }
     }
 
     /// An operator would take its saved claim for one that it has initialized, although the new disk is empty.

@@ -110,12 +110,18 @@ impl Restore {
             Step::Done(result) => (&[][..], Some(result)),
             Step::Read(_) | Step::Pause(..) => return GatedStep::Step(step),
         };
-        let mut creations = writes.iter().filter(|write| write.method == Method::Create);
-        if let Some(write) = creations.find(|write| self.gate.unplanned.contains(&write.item)) {
-            self.histories[write.item].failure = Some(Failure::Unplanned.into());
+        let creations = writes.iter().filter(|write| write.method == Method::Create);
+        let mut started = creations.map(|write| self.order.rollouts.started_by(write.item));
+        if let Some(application) = started.find(|index| self.gate.unplanned.contains(index)) {
+            self.histories[application].failure = Some(Failure::Unplanned.into());
             return self.gated_step(now);
         }
-        let starts = |disk: &Disk| writes.iter().any(|write| disk.handover.begins_with(write));
+        let starts = |disk: &Disk| {
+            writes
+                .iter()
+                .filter_map(|write| write.starts.as_ref())
+                .any(|key| disk.handover.receivers.contains(key))
+        };
         let mut started = self.gate.disks.iter().filter(|disk| starts(disk));
         let is_held = started.any(|disk| matches!(disk.stage, Stage::Planned | Stage::OnlyCopy));
         if !is_held && result.is_none() {

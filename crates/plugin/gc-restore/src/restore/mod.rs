@@ -30,7 +30,7 @@ use crate::decide::creation::webhook_endpoints;
 use crate::decide::findings::{Failure, Finding, Findings, Wait};
 use crate::decide::request::{create, request};
 use crate::decide::write::Write;
-use crate::decide::{Action, Decision, History, Next, decide, prerequisites, reuse, status};
+use crate::decide::{Action, Decision, History, Next, decide, prerequisites, reuse, rollout, status};
 use crate::disks::binding::retain_named_volumes;
 use crate::disks::mixed::MixedDisks;
 use crate::disks::sharers;
@@ -46,7 +46,7 @@ use crate::saved::body::token_account;
 use crate::saved::claims::{content_of, volume_of};
 use crate::saved::completed_runs;
 use crate::saved::embedded::Replacements;
-use crate::saved::order::{Order, stage};
+use crate::saved::order::{Order, Stage, stage};
 use crate::saved::progress_mark::receiver_of;
 use crate::saved::selection::keep_selected;
 
@@ -238,6 +238,7 @@ impl Restore {
     fn decisions<'a>(&self, view: &View<'a>) -> Vec<Decision<'a>> {
         let histories = self.histories.iter().enumerate();
         let mut decisions: Vec<Decision<'_>> = histories.map(|(index, it)| decide(view, index, it)).collect();
+        rollout::hold_members(view, &mut decisions);
         let mut needed_by = vec![Vec::new(); decisions.len()];
         for (index, decision) in decisions.iter().enumerate() {
             decision.needs.iter().for_each(|needed| needed_by[*needed].push(index));
@@ -302,6 +303,7 @@ impl Restore {
                 .retain(|key, _| !related.contains(key) && ![NAMESPACE, CLAIM].contains(&key.kind()));
             self.owners_read_at = None;
         }
+        self.live.elapsed = now;
         self.end_status_waits(now);
         let unread = self.unread();
         if !unread.is_empty() {
@@ -377,20 +379,28 @@ impl Restore {
     /// The writes of the first stage that has any. `idle` is the time since a write last succeeded.
     fn next_writes(&self, view: &View<'_>, decisions: &[Decision<'_>], idle: Duration) -> Vec<Write> {
         let is_patient = |limit: Duration| idle < limit.min(self.options.timeout);
-        let is_ready =
-            |it: &Decision<'_>| it.next.is_some() && !(it.delay.is_some() && is_patient(WEBHOOK_WAIT_MAX));
+        let is_delayed = |it: &Decision<'_>| match it.delay {
+            Some(Finding::Wait(Wait::Webhook { .. })) => is_patient(WEBHOOK_WAIT_MAX),
+            Some(_) => is_patient(self.options.timeout),
+            None => false,
+        };
+        let is_ready = |it: &Decision<'_>| it.next.is_some() && !is_delayed(it);
         let holds_back = |it: &Decision<'_>| match it.wait {
             Some(Finding::Wait(Wait::StatusSettling)) => true,
             Some(Finding::Wait(Wait::NotServed { .. })) => is_patient(DEFINITION_WAIT_MAX),
             _ => false,
         };
-        let stages = || self.archive.items.iter().map(stage).zip(decisions).enumerate();
+        let stages = || (0..decisions.len()).map(|index| self.stage_of(index)).zip(decisions).enumerate();
         let first =
             stages().filter(|(_, (_, it))| is_ready(it) || holds_back(it)).map(|(_, (stage, _))| stage).min();
         // An object that exists is completed at once. A garbage collector may be about to delete it.
         let chosen = stages()
             .filter(|(_, (stage, it))| is_ready(it) && (Some(*stage) == first || it.creation.is_none()));
         chosen.filter_map(|(index, (_, it))| request(view, index, it, &self.histories[index])).collect()
+    }
+
+    fn stage_of(&self, index: usize) -> Stage {
+        stage(&self.archive.items[self.order.rollouts.started_by(index)])
     }
 
     /// The objects whose state is expected to change during a pause.
@@ -402,10 +412,14 @@ impl Restore {
                 || matches!(self.live.get(key), Seen::Unknown(error) if error.is_temporary())
         };
         let mut keys: BTreeSet<Key> = read.filter(is_unsettled).cloned().collect();
-        for (item, _) in self.archive.items.iter().zip(decisions).filter(|(_, it)| it.delay.is_some()) {
-            keys.extend(webhook_endpoints(&self.archive, item));
+        for (index, _) in decisions.iter().enumerate().filter(|(_, it)| it.delay.is_some()) {
+            keys.extend(webhook_endpoints(&self.archive, &self.archive.items[index]));
+            keys.extend(self.order.rollouts.members_of(index).map(|pod| self.archive.items[pod].key.clone()));
         }
-        for (item, _) in self.archive.items.iter().zip(decisions).filter(|(_, it)| it.wait.is_some()) {
+        for (item, decision) in self.archive.items.iter().zip(decisions).filter(|(_, it)| it.wait.is_some()) {
+            if decision.wait == Some(Wait::FirstRevision.into()) {
+                keys.insert(item.key.clone());
+            }
             // The claim is read again too, because the policy must not return if it is deleted meanwhile.
             keys.extend(volume_of(item).into_iter().flat_map(|volume| [volume, item.key.clone()]));
             // A sync can give the content of a snapshot the policy Delete again.

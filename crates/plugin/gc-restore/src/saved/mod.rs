@@ -12,5 +12,6 @@ pub mod file;
 pub(crate) mod helm_history;
 pub(crate) mod order;
 pub(crate) mod progress_mark;
+pub(crate) mod rollouts;
 pub(crate) mod selection;
 mod yaml;

@@ -6,18 +6,17 @@ use gc_api::json::{items, text};
 use gc_loss::pruning_finalizer;
 
 use crate::key::{
-    ACCOUNT, API_SERVICE, CLAIM, DEFINITION, DEPLOYMENT, JOB, Key, Kind, NAMESPACE, POD, REPLICA_SET, SECRET,
-    SERVICE, STATEFUL_SET, VOLUME, is_custom,
+    ACCOUNT, API_SERVICE, CLAIM, DAEMON_SET, DEFINITION, DEPLOYMENT, JOB, Key, Kind, NAMESPACE, POD,
+    REPLICA_SET, REVISION, SECRET, SERVICE, STATEFUL_SET, VOLUME, is_custom,
 };
 use crate::saved::applications::{self, Applications};
 use crate::saved::archive::{Archive, Item};
 use crate::saved::body::token_account;
 use crate::saved::claims::{self, claims_of};
+use crate::saved::rollouts::Rollouts;
 
-const DAEMON_SET: Kind<'_> = ("apps", "DaemonSet");
 const CRON_JOB: Kind<'_> = ("batch", "CronJob");
 const REPLICATION_CONTROLLER: Kind<'_> = ("", "ReplicationController");
-pub(crate) const REVISION: Kind<'_> = ("apps", "ControllerRevision");
 const ADMISSION: &str = "admissionregistration.k8s.io";
 
 /// Of the objects that can be written, those of the first stage go first.
@@ -96,6 +95,7 @@ pub(crate) struct Order {
     /// The same custom resources, and those whose StatefulSets have claims that are not saved.
     pub(crate) stateful: BTreeSet<Key>,
     pub(crate) receivers: Applications,
+    pub(crate) rollouts: Rollouts,
 }
 
 impl Order {
@@ -124,7 +124,9 @@ impl Order {
         let owners = sets.flat_map(|set| claims::with_owners(archive, set)).filter(|key| is_custom(key));
         let stateful = owners.chain(disks.keys()).cloned().collect();
         let receivers = applications::saved(archive, &disks);
-        let mut order = Order { is_early, needs, circles: BTreeSet::new(), disks, stateful, receivers };
+        let rollouts = Rollouts::new(archive);
+        let mut order =
+            Order { is_early, needs, circles: BTreeSet::new(), disks, stateful, receivers, rollouts };
         for (index, item) in archive.items.iter().enumerate() {
             for owner in item.embedded.iter().filter_map(|it| archive.find(&it.owner)) {
                 if order.waits_for(archive, owner, index) {

@@ -26,7 +26,7 @@ const SHOWN_MAX: usize = 12;
 impl Finding {
     pub(crate) fn remark(&self, options: &Options) -> Remark {
         match self {
-            Finding::Skip(skip) => skips::skip(skip),
+            Finding::Skip(skip) => skips::skip(skip, options),
             Finding::Owner(finding) => owners::owner(finding),
             Finding::InTemplate(finding, path) => {
                 owners::owner(finding).reworded(|text| format!("{text} ({path})"))

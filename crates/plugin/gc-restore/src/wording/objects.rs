@@ -15,6 +15,11 @@ pub(super) fn object(finding: &ObjectFinding) -> Remark {
         }
         ObjectFinding::NewToken => Remark::note(Reason::NewToken, "gets a new token"),
         ObjectFinding::RunsAgain => Remark::note(Reason::RunsAgain, "runs again from the beginning"),
+        ObjectFinding::RevisionsMissing => Remark::warning(
+            Reason::RevisionsMissing,
+            "was paused or in a rollout, and the files lack its pods, ReplicaSets or ControllerRevisions; new pods start \
+             on the latest revision, and a paused Deployment starts none",
+        ),
         ObjectFinding::FromSnapshot { note, is_confirmed } => {
             Remark::note(Reason::FromSnapshot, note).warning_if(!is_confirmed)
         }
@@ -55,6 +60,9 @@ pub(super) fn object(finding: &ObjectFinding) -> Remark {
         }
         ObjectFinding::DefaultAccount => {
             Remark::note(Reason::DefaultAccount, "a controller made it; gets the saved settings")
+        }
+        ObjectFinding::BareEndpoints => {
+            Remark::note(Reason::Recreated, "a controller made it; gets the saved annotations")
         }
         ObjectFinding::SavedWithoutManagers => Remark::note(
             Reason::FieldsUnowned,

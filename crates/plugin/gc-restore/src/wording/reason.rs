@@ -126,6 +126,8 @@ reasons! {
     OwnerUnknown,
     /// An owner reference is left out to protect the object.
     OwnerWithheld,
+    /// A pod with an earlier revision is not ready, so its DaemonSet would replace it.
+    PodNotReady,
     /// The volume gets its reclaim policy back.
     PolicyRestored,
     /// The cluster lacks an image pull Secret of the workload.
@@ -140,6 +142,10 @@ reasons! {
     ReleaseChanged,
     /// The record of the Helm release is missing.
     ReleaseMissing,
+    /// A StatefulSet has its earlier template until its controller has recorded that revision.
+    RevisionUnrecorded,
+    /// A workload was in a rollout, and the files lack its earlier revisions.
+    RevisionsMissing,
     /// The object runs again from the beginning.
     RunsAgain,
     /// An operator may set the object up as a new one.

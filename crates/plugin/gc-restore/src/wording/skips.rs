@@ -4,8 +4,9 @@ use super::disks::describe_remains;
 use super::reason::Reason;
 use super::remark::Remark;
 use crate::live::findings::Skip;
+use crate::options::Options;
 
-pub(super) fn skip(skip: &Skip) -> Remark {
+pub(super) fn skip(skip: &Skip, options: &Options) -> Remark {
     match skip {
         Skip::StillTerminating => Remark::warning(
             Reason::StillTerminating,
@@ -40,6 +41,12 @@ pub(super) fn skip(skip: &Skip) -> Remark {
         ),
         Skip::Finished { .. } => {
             Remark::note(Reason::Finished, "finished; to run them again, add --include-finished")
+        }
+        Skip::FinalPhase { order, phase } => {
+            let command = options.same_files.clone().mergeable(&order.reference().type_and_name());
+            let command = command.namespace(&order.namespace).word("--include-finished");
+            let message = format!("left out, because the status says {phase}; to create it, so that it may run again");
+            Remark::note(Reason::Finished, message).with_command(command, options)
         }
         Skip::VolumeNotNeeded => Remark::note(Reason::OtherSource, "not needed by the new claim"),
         Skip::OtherSource { source } => {

@@ -46,6 +46,16 @@ pub(super) fn wait(wait: &Wait, options: &Options) -> Remark {
             format!("{service} has no ready Pod yet; until it has one, requests that need the webhook fail"),
         ),
         Wait::StatusSettling => Remark::note(Reason::StatusSettling, "its operator gets time to read it"),
+        Wait::FirstRevision => Remark::note(
+            Reason::RevisionUnrecorded,
+            "has its earlier template and the strategy OnDelete until its controller has recorded that revision",
+        ),
+        Wait::OldPod(pod) => Remark::warning(
+            Reason::PodNotReady,
+            format!(
+                "{pod} is not ready yet; the DaemonSet gives such pods the latest revision when it starts"
+            ),
+        ),
         Wait::Refused(error) => Remark::note(Reason::Refused, &error.message),
         Wait::Conflict(error) => Remark::note(Reason::Conflict, &error.message),
         Wait::Undone => Remark::note(Reason::Conflict, "somebody else keeps undoing the change"),

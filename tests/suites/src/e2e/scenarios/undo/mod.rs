@@ -47,6 +47,7 @@ const CASES: &str = concat!(
     include_str!("gitops.sh"),
     include_str!("manual.sh"),
     include_str!("tenant.sh"),
+    include_str!("sameness.sh"),
     include_str!("handover.sh")
 );
 
@@ -72,10 +73,15 @@ fn undo_on_default_server(world: &World<'_>) -> Result<()> {
         "deleted_volume",
         "manual_volumes",
         "made_again",
+        "stalled_rollouts",
+        "stalled_daemons",
+        "manual_rollouts",
+        "leader_in_endpoints",
     ];
     // These delete cluster-scoped objects, which `undo` would offer to each case that deletes something at that moment.
     let mut later_cases = vec!["definition"];
-    let mut first_cases = vec!["editor_reads", "editor_changes", "editor_page", "handed_over"];
+    let mut first_cases =
+        vec!["editor_reads", "editor_changes", "editor_page", "handed_over", "held_rollouts"];
     match find_helm() {
         Some(_) => {
             first_cases.push("editor_release");
