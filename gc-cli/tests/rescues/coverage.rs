@@ -32,9 +32,13 @@ pub enum Situation {
     WentBackBesideNeighbor,
     /// The user had to pause a set by hand.
     SetNamed,
+    /// The objects were compared after a Secret was rotated during their deletion.
+    SameAfterRotation,
+    /// The images were compared for a StatefulSet with a partition.
+    SameBelowPartition,
 }
 
-pub const ALL: [Situation; 17] = {
+pub const ALL: [Situation; 19] = {
     use Situation::*;
     [
         Rescued,
@@ -54,5 +58,7 @@ pub const ALL: [Situation; 17] = {
         MadeFromOwnSnapshot,
         WentBackBesideNeighbor,
         SetNamed,
+        SameAfterRotation,
+        SameBelowPartition,
     ]
 };

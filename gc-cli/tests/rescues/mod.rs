@@ -2,7 +2,8 @@
 //! accident and what the user does next. The real commands run against the simulated API server, and the world moves
 //! between their requests. Parallel requests can arrive in any order, so two runs of a seed can differ in details.
 //!
-//! `RESCUES=100..2100 cargo test -p gc-cli no_rescue_loses` plays other seeds. A single seed prints its story.
+//! `RESCUES=100..2100 cargo test -p gc-cli no_rescue_loses` plays other seeds, and `0..800/16` every sixteenth. A
+//! single seed prints its story.
 
 mod agreement;
 mod api;
@@ -17,6 +18,8 @@ mod neighbor;
 mod operator;
 mod own_snapshot;
 mod pruning;
+mod rollouts;
+mod sameness;
 mod setup;
 mod shell;
 mod snapshots;
@@ -40,17 +43,18 @@ const STACK_BYTES: usize = 4 << 20;
 /// rescue after the application has written, a failed list of claims, a tenant's replicas, a conflict on a claim that
 /// the files lack, finishing beside the disk of a newer application, two saved claims of one name, a plain restore
 /// after `--replace`, a sync between the plan of `--replace` and its writes, a finish after a late Retain, a finalizer on
-/// newer disks, a newer application on an old disk, going back beside a substitute disk, and an empty disk beside
-/// substitutes.
-const RARE: [u64; 17] = [
+/// newer disks, a newer application on an old disk, going back beside a substitute disk, an empty disk beside
+/// substitutes, and two rotations of a Secret.
+const RARE: [u64; 19] = [
     65, 97, 164, 766, 772, 1_025, 20_225, 20_664, 9_550, 117_452, 200_442, 128_558, 127_389, 128_861,
-    127_259, 129_025, 137_253,
+    127_259, 129_025, 137_253, 144, 320,
 ];
 
 fn chosen_seeds() -> Option<Vec<u64>> {
     let text = std::env::var("RESCUES").ok()?;
     let (from, to) = text.split_once("..").expect("RESCUES must be a range, such as 100..200");
-    Some((from.parse().unwrap()..to.parse().unwrap()).collect())
+    let (to, step) = to.split_once('/').unwrap_or((to, "1"));
+    Some((from.parse().unwrap()..to.parse().unwrap()).step_by(step.parse().unwrap()).collect())
 }
 
 fn seeds() -> Vec<u64> {

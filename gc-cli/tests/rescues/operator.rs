@@ -2,6 +2,8 @@
 //! the tables in its finalizer, and OT's redis-operator 0.26 promotes an empty master and copies annotations. For a
 //! StatefulSet, it stands for Kubernetes and for the program in the pods.
 
+use std::sync::Arc;
+
 use gc_api::ObjectExt;
 use gc_api::json::Json;
 use gc_tests::sim::ApiServer;
@@ -9,6 +11,7 @@ use serde_json::{Value, json};
 
 use super::agreement::{Harm, Reason};
 use super::api::{CLAIM, DATABASE, Kind, NAMESPACE, POD, SET, VOLUME};
+use super::rollouts::{self, controlled_by};
 use super::world::World;
 
 #[derive(Default)]
@@ -26,6 +29,13 @@ pub fn claim_spec() -> Value {
     json!({"accessModes": ["ReadWriteOnce"], "storageClassName": "disks", "resources": {"requests": {"storage": "1Gi"}}})
 }
 
+/// The pods or the claims of the application.
+fn of_application(kind: Kind, server: &ApiServer) -> Vec<Arc<Value>> {
+    let mut objects = kind.list(server);
+    objects.retain(|object| object.name().contains("db-"));
+    objects
+}
+
 impl World {
     pub fn application(&self) -> Kind {
         if self.setup.is_custom { DATABASE } else { SET }
@@ -38,6 +48,11 @@ impl World {
         if !self.setup.is_custom {
             object["spec"]["volumeClaimTemplates"] =
                 json!([{"metadata": {"name": "data"}, "spec": claim_spec()}]);
+        }
+        if self.setup.rollouts.is_some() {
+            object["spec"]["template"] = rollouts::template("db", "15");
+            object["spec"]["updateStrategy"] =
+                json!({"type": "RollingUpdate", "rollingUpdate": {"partition": 0}});
         }
         if self.setup.wipes_in_finalizer {
             object["metadata"] = json!({"finalizers": ["unknown.example/drop"]});
@@ -132,7 +147,7 @@ impl World {
         match &application {
             Some(application) if application.is_terminating() => self.finalize(server),
             Some(application) if application["spec"]["replicas"] == 0 => {
-                POD.list(server).iter().for_each(|pod| POD.remove(server, pod.name()));
+                of_application(POD, server).iter().for_each(|pod| POD.remove(server, pod.name()));
                 self.operator.started.clear();
             }
             Some(application) => self.reconcile(server, application),
@@ -141,7 +156,7 @@ impl World {
         // The garbage collector.
         let owner = application.as_ref().map_or("", |it| it.uid());
         for kind in [POD, CLAIM] {
-            for object in kind.list(server).iter().filter(|it| !it.is_terminating()) {
+            for object in of_application(kind, server).iter().filter(|it| !it.is_terminating()) {
                 if object.owners().iter().any(|reference| reference["uid"] != owner) {
                     kind.delete(server, object.name());
                 }
@@ -157,11 +172,8 @@ impl World {
     }
 
     fn reconcile(&mut self, server: &mut ApiServer, application: &Value) {
-        let owners = json!([{
-            "apiVersion": application["apiVersion"], "kind": application["kind"], "name": "db",
-            "uid": application.uid(), "controller": true,
-        }]);
-        for name in self.setup.claims() {
+        let owners = controlled_by(application);
+        for (ordinal, name) in self.setup.claims().into_iter().enumerate() {
             let pod = name.trim_start_matches("data-");
             match CLAIM.get(server, &name) {
                 None => {
@@ -174,8 +186,11 @@ impl World {
                 Some(claim) if claim.is_terminating() => POD.delete(server, pod),
                 Some(_) if POD.get(server, pod).is_none() => {
                     let volumes = json!([{"name": "data", "persistentVolumeClaim": {"claimName": name}}]);
-                    let spec = json!({"nodeName": "node", "volumes": volumes});
-                    POD.create(server, pod, json!({"metadata": {"ownerReferences": owners}, "spec": spec}));
+                    let mut object = rollouts::replica(server, application, ordinal);
+                    object["metadata"]["ownerReferences"] = owners.clone();
+                    object["spec"]["nodeName"] = "node".into();
+                    object["spec"]["volumes"] = volumes;
+                    POD.create(server, pod, object);
                 }
                 Some(_) => {}
             }
@@ -185,7 +200,7 @@ impl World {
 
     fn start(&mut self, server: &ApiServer, application: &Value) {
         let disks = self.mounted_disks(server);
-        let has_old_pod = POD.list(server).iter().any(|pod| pod.is_terminating());
+        let has_old_pod = of_application(POD, server).iter().any(|pod| pod.is_terminating());
         if disks.len() < self.setup.replicas || has_old_pod {
             return;
         }

@@ -2,6 +2,8 @@
 
 use gc_tests::random::Random;
 
+use super::rollouts::{Rollout, Rollouts};
+
 #[derive(Clone, Copy, Debug)]
 pub struct Setup {
     /// Whether the application is a custom resource, and not a StatefulSet.
@@ -30,6 +32,8 @@ pub struct Setup {
     pub snapshots_recover: bool,
     /// If set, the user comes so late that the provisioner has called DeleteVolume.
     pub late_start: Option<LateStart>,
+    /// If set, the namespace has more workloads and a Secret.
+    pub rollouts: Option<Rollouts>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -96,6 +100,23 @@ impl Setup {
             has_sync: random.below(3) == 0,
             snapshots_recover: replicas != 3,
             late_start: None,
+            rollouts: None,
+        }
+    }
+
+    /// The application is a StatefulSet, whose disks survive.
+    pub fn with_rollouts(self, random: &mut Random) -> Setup {
+        let states = [Rollout::Done, Rollout::Held, Rollout::Held, Rollout::Stalled, Rollout::Manual];
+        let [db, web, agent] = [(); 3].map(|()| *random.pick(&states).unwrap());
+        Setup {
+            is_custom: false,
+            replicas: self.replicas.max(2),
+            owns_claims: false,
+            wipes_in_finalizer: false,
+            copies_annotations: false,
+            loses_first_disk: false,
+            rollouts: Some(Rollouts { db, web, agent }),
+            ..self
         }
     }
 

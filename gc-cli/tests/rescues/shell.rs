@@ -24,6 +24,8 @@ pub struct Shell {
     random: Random,
     /// Whether a request of the last command has failed.
     pub had_error: bool,
+    /// The exit status of the last command that has ended.
+    pub status: u8,
     /// The request of the next command with this number fails.
     pub failing_request: Option<usize>,
     /// The sync acts during the next command, after this many requests.
@@ -70,6 +72,7 @@ impl Shell {
             directory: TempDir::new().unwrap(),
             random: Random::new(!seed),
             had_error: false,
+            status: 0,
             failing_request: None,
             sync_after: None,
             requests: 0,
@@ -93,8 +96,22 @@ impl Shell {
         path.display().to_string()
     }
 
-    /// Returns the output, or `None` if the command was interrupted.
+    /// Returns the output, or `None` if the command was interrupted. If it stops because the driver's snapshots fail, the
+    /// user goes on without them.
     pub fn gc(&mut self, arguments: &str, interruption: Option<Interruption>) -> Option<Value> {
+        let output = self.gc_once(arguments, interruption)?;
+        let is_hopeless = self.with(|world, _| world.setup.snapshots == Snapshots::Failing);
+        if self.had_error || !is_hopeless || !output.to_string().contains("add --no-snapshot") {
+            return Some(output);
+        }
+        let again = match output["saved"]["file"].as_str() {
+            Some(file) => format!("restore -f {file}"),
+            None => arguments.into(),
+        };
+        self.gc_once(&format!("{again} --no-snapshot"), None)
+    }
+
+    fn gc_once(&mut self, arguments: &str, interruption: Option<Interruption>) -> Option<Value> {
         let kubeconfig = crate::world::kubeconfig(&self.front);
         let mut line = format!("kubectl-gc {arguments} --yes -o json --kubeconfig {}", kubeconfig.display());
         if !arguments.contains("--save") {
@@ -114,7 +131,9 @@ impl Shell {
             let may_destroy =
                 arguments.contains("--allow-data-loss") || arguments.contains("--delete-snapshots");
             world.check.is_finishing = arguments.contains("--finish") && !may_destroy;
-            let is_rescuing = !arguments.starts_with("delete") && !arguments.contains("--finish");
+            let is_rescuing = !arguments.starts_with("delete")
+                && !arguments.contains("--finish")
+                && !arguments.contains("--no-snapshot");
             Arc::new(Mutex::new(Disturbance::new(world.setup, random, is_rescuing)))
         });
         disturbance.lock().unwrap().failing_request = self.failing_request.take();
@@ -132,6 +151,7 @@ impl Shell {
         assert!(status.is_ok() || is_interrupted, "{line} has panicked after:\n{}", self.story);
 
         let output = (!is_interrupted).then(|| serde_json::from_slice(&out).unwrap_or_default());
+        self.status = status.unwrap_or(self.status);
         self.had_error = disturbance.lock().unwrap().has_failed;
         self.requests = disturbance.lock().unwrap().requests;
         let warnings = self.with(|world, server| {
@@ -140,7 +160,7 @@ impl Shell {
             world.check.has_unfinished_run |= self.had_error;
             world.settle(server);
             match &output {
-                Some(output) => world.judge_output(server, output, status.unwrap_or_default()),
+                Some(output) => world.judge_output(server, output, self.status),
                 None => world.check.has_unfinished_run = true,
             }
             let outlast_command =

@@ -73,6 +73,7 @@ const REPLICAS: Setup = Setup {
     has_sync: false,
     snapshots_recover: true,
     late_start: None,
+    rollouts: None,
 };
 
 /// A sync has created the application again, and deletes it after this many requests of `undo`.

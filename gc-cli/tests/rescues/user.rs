@@ -8,7 +8,7 @@ use gc_tests::random::Random;
 use serde_json::{Value, json};
 
 use super::agreement::Reason;
-use super::api::{CLAIM, NAMESPACE, POD, SNAPSHOT, VOLUME};
+use super::api::{CLAIM, DAEMON_SET, DEPLOYMENT, NAMESPACE, POD, SNAPSHOT, VOLUME};
 use super::coverage::Situation;
 use super::operator::claim_spec;
 use super::setup::{Accident, Setup, Snapshots};
@@ -41,6 +41,9 @@ pub fn play(seed: u64) -> Ending {
     if seed % 8 == 5 {
         setup = setup.with_late_start(&mut random);
     }
+    if matches!(seed % 16, 0 | 2) {
+        setup = setup.with_rollouts(&mut random);
+    }
     let mut user = User::new(seed, setup, random);
     user.have_accident();
     if user.random.below(4) == 0 {
@@ -52,6 +55,7 @@ pub fn play(seed: u64) -> Ending {
     user.insist(&user.rescue.clone());
     user.continue_after_timeout();
     user.shell.with(|world, server| world.judge_first_rescue(server));
+    user.judge_sameness();
     if setup.loses_first_disk
         && user.shell.with(|world, _| world.check.has_reinstalled)
         && user.random.below(2) == 0
@@ -109,6 +113,9 @@ impl User {
             Accident::Namespace | Accident::KeptNamespace => "namespace/shop".to_owned(),
             _ if self.setup.owns_claims => "database/db".into(),
             _ if self.setup.is_custom => format!("database/db{}", self.claim_arguments()),
+            _ if self.setup.rollouts.is_some() => {
+                format!("statefulset/db deployment/web daemonset/agent{}", self.claim_arguments())
+            }
             _ => format!("statefulset/db{}", self.claim_arguments()),
         };
         let saved = self.shell.folder("accident");
@@ -127,6 +134,12 @@ impl User {
             match accident {
                 Accident::Namespace => self.shell.with(|_, server| NAMESPACE.delete(server, "shop")),
                 _ => self.delete_application(),
+            }
+            if self.setup.rollouts.is_some() {
+                self.shell.with(|_, server| {
+                    DEPLOYMENT.delete(server, "web");
+                    DAEMON_SET.delete(server, "agent");
+                });
             }
             if loses_first_disk {
                 self.shell.with(|_, server| POD.remove(server, "db-0"));

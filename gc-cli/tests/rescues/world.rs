@@ -9,6 +9,8 @@ use serde_json::json;
 use super::api::{CLAIM, CLASS, CONTENT, DATABASE, SNAPSHOT};
 use super::check::Check;
 use super::operator::Operator;
+use super::rollouts::{self, Rollouts};
+use super::sameness::{self, Deleted};
 use super::setup::Setup;
 use super::snapshots::SOURCE_PROTECTION;
 use super::sync::Sync;
@@ -29,6 +31,7 @@ pub struct World {
     pub operator: Operator,
     pub sync: Option<Sync>,
     pub check: Check,
+    pub deleted: Deleted,
     /// Whether terminating pods still hold their claims.
     pub pods_linger: bool,
     /// Whether the running command may not read volumes and snapshot contents.
@@ -73,6 +76,7 @@ impl World {
             operator: Operator::default(),
             sync: None,
             check: Check::default(),
+            deleted: Deleted::default(),
             pods_linger: false,
             is_tenant: false,
             obeys_scale: false,
@@ -94,6 +98,14 @@ impl World {
         world.create_snapshot_classes(server);
         world.install(server);
         world.settle(server);
+        if let Some(rollouts) = setup.rollouts {
+            sameness::install_secret(server);
+            Rollouts::install(server);
+            world.settle(server);
+            rollouts.begin(server, setup.replicas);
+            world.settle(server);
+        }
+        world.deleted = Deleted::new(server);
         world.first_application = world.application().get(server, "db").unwrap().uid().into();
         let mounted = world.mounted_disks(server);
         assert_eq!(mounted.len(), setup.replicas);
@@ -151,6 +163,11 @@ impl World {
             self.settled_at = server.resource_version();
             server.settle(Timestamp::now());
             self.run_sync(server);
+            if self.setup.rollouts.is_some() {
+                rollouts::run_controllers(server);
+                sameness::rotate_secret(server);
+            }
+            self.deleted.update(server);
             self.run_operator(server);
             self.note_planned_end(server);
             self.run_storage(server);
