@@ -96,19 +96,29 @@ impl Shell {
         path.display().to_string()
     }
 
-    /// Returns the output, or `None` if the command was interrupted. If it stops because the driver's snapshots fail, the
-    /// user goes on without them.
+    /// Returns the output, or `None` if the command was interrupted. If it stops for a late snapshot, the user repeats the
+    /// restore, and gives the snapshots up if the driver fails.
     pub fn gc(&mut self, arguments: &str, interruption: Option<Interruption>) -> Option<Value> {
+        let told_before = self.story.len();
         let output = self.gc_once(arguments, interruption)?;
-        let is_hopeless = self.with(|world, _| world.setup.snapshots == Snapshots::Failing);
-        if self.had_error || !is_hopeless || !output.to_string().contains("add --no-snapshot") {
+        if !self.story[told_before..].contains("add --no-snapshot") {
             return Some(output);
         }
-        let again = match output["saved"]["file"].as_str() {
+        let is_hopeless = self.with(|world, _| {
+            world.check.has_unfinished_run = true;
+            world.setup.snapshots == Snapshots::Failing
+        });
+        if self.had_error {
+            return Some(output);
+        }
+        let mut again = match output["saved"]["file"].as_str() {
             Some(file) => format!("restore -f {file}"),
             None => arguments.into(),
         };
-        self.gc_once(&format!("{again} --no-snapshot"), None)
+        if is_hopeless {
+            again += " --no-snapshot";
+        }
+        self.gc(&again, None)
     }
 
     fn gc_once(&mut self, arguments: &str, interruption: Option<Interruption>) -> Option<Value> {
