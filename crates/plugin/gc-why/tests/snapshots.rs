@@ -62,6 +62,31 @@ fn x1_snapshot_has_no_credentials() {
 }
 
 #[test]
+fn x1_snapshot_has_only_annotations_that_rules_read() {
+    let progress =
+        json!({"retries": 3, "started": ago(50), "message": "the bucket is locked", "url": "hunter2"});
+    let annotations = json!({
+        "co.elastic.metrics/password": "hunter2",
+        "pre.hook.backup.velero.io/command": r#"["mysqldump", "-phunter2"]"#,
+        "nginx.ingress.kubernetes.io/configuration-snippet": "proxy_set_header Authorization 'Basic hunter2';",
+        "kopf.zalando.org/delete": progress.to_string(),
+    });
+    let metadata = json!({"annotations": annotations});
+    let stuck = json!({"deletionTimestamp": ago(60), "finalizers": [FINALIZER], "annotations": annotations});
+    let cluster = Cluster::with_operator(60).put("Widget shop/a", json!({"metadata": stuck})).put(
+        "Deployment ops/acme-operator",
+        json!({"metadata": metadata, "spec": {"template": {"metadata": metadata}}}),
+    );
+    let text = save(&cluster, "Widget shop/a");
+    assert!(
+        text.contains("acme-operator") && !text.contains("hunter2") && !text.contains("velero"),
+        "{text}"
+    );
+    assert!(answer(&text).contains("the bucket is locked"), "{}", answer(&text));
+    assert_eq!(answer(&text), cluster.why("Widget shop/a"));
+}
+
+#[test]
 fn x1_other_files_get_a_clear_error() {
     let later =
         save(&Cluster::with_operator(1), "Widget shop/a").replacen("\"version\": 1", "\"version\": 2", 1);

@@ -3,6 +3,7 @@
 //! A diagnosis is a pure function of [`Facts`]. If it needs a fact that is missing, it notes the question and goes on
 //! without the fact. [`Facts::gather`] has the caller answer these questions, and runs the diagnosis again.
 
+mod annotations;
 mod collected;
 mod entries;
 mod kind;
@@ -16,6 +17,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::discriminant;
 
+pub(crate) use self::annotations::is_pause;
 pub(crate) use self::redact::{DISK_FIELD, DRIVER_OBJECT_FIELD, EXPOSED_FIELD, REUSE_FIELD};
 pub use collected::{Collected, Ownership, WaitingOwner};
 use gc_api::json::Json;

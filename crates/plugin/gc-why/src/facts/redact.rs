@@ -6,10 +6,10 @@ use gc_api::json::Json;
 use gc_loss::volume::Volume;
 use serde_json::{Map, Value, json};
 
-use super::entries;
 use super::kind::Kind;
 use super::mask::mask;
 use super::question::{ANY_FAILURE, Answer, Question};
+use super::{annotations, entries};
 use crate::vendors::{Habit, known};
 use crate::words::{is_failure, names};
 
@@ -142,7 +142,7 @@ fn redact_object(object: &mut Value, siblings: &[String]) {
     }
     let Some(fields) = object.as_object_mut() else { return };
     if let Some(metadata) = fields.get_mut("metadata").and_then(Value::as_object_mut) {
-        redact_metadata(metadata, kind == "Secret");
+        redact_metadata(metadata);
     }
     if PLAIN_KINDS.contains(&kind.as_str()) {
         let webhooks = fields.get_mut("webhooks").and_then(Value::as_array_mut).into_iter().flatten();
@@ -161,14 +161,11 @@ fn redact_object(object: &mut Value, siblings: &[String]) {
     fields.retain(|key, value| is_whole(key) || keep(key, value, key == "status", siblings));
 }
 
-fn redact_metadata(metadata: &mut Map<String, Value>, is_secret: bool) {
+fn redact_metadata(metadata: &mut Map<String, Value>) {
+    let has_finalizers =
+        metadata.get("finalizers").and_then(Value::as_array).is_some_and(|it| !it.is_empty());
     if let Some(annotations) = metadata.get_mut("annotations").and_then(Value::as_object_mut) {
-        // Tools keep copies of the whole object in annotations, and a Secret can have a token there.
-        const COPIES: [&str; 5] = ["last-applied", "last-handled", "/applied", "/original", "token"];
-        let is_harmless =
-            |key: &str| known!(Habit::HarmlessAnnotations(it) => *it).any(|it| key.starts_with(it));
-        annotations
-            .retain(|key, _| !COPIES.iter().any(|it| key.contains(it)) && (!is_secret || is_harmless(key)));
+        annotations::redact(annotations, has_finalizers);
     }
     for entry in metadata.get_mut("managedFields").and_then(Value::as_array_mut).into_iter().flatten() {
         if let Some(fields) = entry.get_mut("fieldsV1") {
@@ -189,9 +186,9 @@ fn keep(key: &str, value: &mut Value, is_status: bool, siblings: &[String]) -> b
     }
     match (key, value) {
         ("selector" | "labels", Value::Object(_)) => true,
-        ("annotations", Value::Object(fields)) => {
-            let is_scope = |key: &str| known!(Habit::NamespaceAnnotation(it) => *it).any(|it| it == key);
-            fields.retain(|key, _| is_scope(key) || key.ends_with("/default-container"));
+        // Such as those of a pod template, or `podAnnotations` in a custom resource.
+        (_, Value::Object(fields)) if key.to_lowercase().ends_with("annotations") => {
+            annotations::redact(fields, false);
             true
         }
         ("env", Value::Array(variables)) => {
@@ -230,7 +227,7 @@ fn is_read_in_status(key: &str) -> bool {
 }
 
 /// Whether an object can have this name.
-fn is_name(text: &str) -> bool {
+pub(super) fn is_name(text: &str) -> bool {
     text.len() < 254
         && text.chars().all(|it| it.is_ascii_lowercase() || it.is_ascii_digit() || "-.".contains(it))
 }

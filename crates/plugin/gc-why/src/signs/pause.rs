@@ -4,7 +4,7 @@ use gc_api::json::Json;
 use gc_api::{ObjectExt, ObjectId, is_built_in};
 use serde_json::Value;
 
-use crate::facts::Facts;
+use crate::facts::{Facts, is_pause};
 use crate::vendors::{Habit, known};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,27 +48,4 @@ fn own(object: &Value) -> Vec<Pause> {
         .chain(marked("metadata.labels", Mark::Label))
         .chain(fields.map(|it| pause(it, Mark::Field(it))))
         .collect()
-}
-
-fn is_pause(key: &str, value: &str) -> bool {
-    let name = key.rsplit(['/', '.']).next().unwrap_or_default().to_lowercase().replace(['-', '_'], "");
-    let value = value.to_lowercase();
-    match name.as_str() {
-        "pause"
-        | "paused"
-        | "suspend"
-        | "suspended"
-        | "skipreconcile"
-        | "skipreconciliation"
-        | "pausereconcile"
-        | "pausereconciliation"
-        | "reconcilepaused"
-        | "reconciliationpaused"
-        | "pausedreconciliation" => value != "false",
-        "reconcile" | "reconciliationloop" | "reconciliation" => {
-            ["disabled", "false", "paused"].contains(&value.as_str())
-        }
-        other => known!(Habit::Pause { domain, name, value } => (*domain, *name, *value))
-            .any(|it| key.contains(it.0) && (it.1, it.2) == (other, &value)),
-    }
 }

@@ -24,8 +24,6 @@ pub(crate) enum Habit {
     Progress(&'static str),
     /// This field of the status is not about the deletion.
     OtherOperation(&'static str),
-    /// Annotations that begin like this have no credentials, even on a Secret.
-    HarmlessAnnotations(&'static str),
     /// Objects and keys of this domain finish a deletion although they are paused.
     IgnoresPause(&'static str),
     /// This label of a deployed object names the namespace that has the records of its Helm release by default.

@@ -68,7 +68,7 @@ pub(super) static VENDORS: &[(&str, &[Habit])] = &[
         deployed("helm.toolkit.fluxcd.io/name", "HelmRelease", "is upgraded or corrects drift"),
     ]),
     ("Gardener", &[Parts("status.managedResources")]),
-    ("Helm", &[Tool("helm"), HookAnnotation("helm.sh/hook"), HarmlessAnnotations("meta.helm.sh/")]),
+    ("Helm", &[Tool("helm"), HookAnnotation("helm.sh/hook")]),
     ("Karpenter", &[
         kept("NodeClass", "/termination", "nodeclaims.karpenter.sh", "spec.nodeClassRef.name"),
         Machine { kind: "NodeClaim", path: "status.nodeName", label: "" },
@@ -84,7 +84,6 @@ pub(super) static VENDORS: &[(&str, &[Habit])] = &[
         SharedFinalizer("kopf."),
         WatchesByFlag("kopf"),
         Progress("kopf.progress"),
-        HarmlessAnnotations("kopf.zalando.org/"),
     ]),
     ("Kubernetes and its projects", &[
         Tool("before-first-apply"),
