@@ -67,10 +67,15 @@ pub(crate) fn awaited_operator(archive: &Archive, live: &Live, key: &Key) -> Opt
         item.labelled_for().filter(|it| archive.find(it).is_some() && !archive.named.contains(it))?;
     let is_deleted = match live.get(&leader) {
         Seen::Present(object) => object.is_terminating(),
-        Seen::Absent => true,
+        // With a finalizer, the operator's work has ended with the object. Without one, it only begins then.
+        Seen::Absent => archive.item(&leader).is_some_and(|saved| !has_own_finalizer(&saved.object)),
         Seen::Unserved | Seen::Unknown(_) => false,
     };
     (is_deleted && is_same(&item.object, live.object(key)?)).then_some(leader)
+}
+
+fn has_own_finalizer(object: &Value) -> bool {
+    object.finalizers().any(|name| name != "orphan" && name != "foregroundDeletion")
 }
 
 /// Whether the object that `reference` names is gone. `owner` is its key.
