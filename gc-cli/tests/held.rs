@@ -754,14 +754,36 @@ fn r5_confirm_leaves_no_room_for_an_unshown_object() {
 }
 
 #[test]
-fn r5_confirm_covers_hidden_objects_that_it_has_announced() {
+fn r5_confirm_destroys_nothing_that_it_cannot_list() {
     let world = World::new(DATABASE, "--cascade-limit=pvc=0");
     world.delete_database();
-    world.apply("failing 403 */shop/secrets");
-    let output = run(&world.front, "held confirm db/orders --yes").0;
-    assert_has(&output, &["Not listed   1 object", "Confirmed", "exit status 0"]);
-    world.front.with(|server| server.faults.clear());
+    let objects = world.objects();
+    for (fault, expected) in [
+        (
+            "failing 403 */shop/persistentvolumeclaims",
+            ["you may not list persistentvolumeclaims", "exit status 3"],
+        ),
+        ("failing 403 */shop/secrets", ["you may not list secrets", "exit status 3"]),
+        ("failing 500 */shop/secrets", ["the plan is incomplete", "exit status 1"]),
+    ] {
+        world.apply(fault);
+        assert_has(&run(&world.front, "held confirm db/orders --yes").0, &expected);
+        world.front.with(|server| server.faults.clear());
+    }
+    world.settle();
+    assert_eq!(world.objects(), objects);
+    // No data can hide among these.
+    world.apply("failing 403 */shop/services");
+    assert_has(&run(&world.front, "held confirm db/orders --yes").0, &["Confirmed", "exit status 0"]);
     until("all are deleted", || world.objects().is_empty());
+}
+
+#[test]
+fn r5_keep_with_hidden_claims_is_no_success() {
+    let world = World::new(DATABASE, "--cascade-limit=pvc=0");
+    world.delete_database();
+    world.apply("failing 403 */shop/persistentvolumeclaims; refused leases");
+    assert_has(&run(&world.front, "held keep db/orders --yes").0, &["Kept", "exit status 2"]);
 }
 
 /// `orders` is held on its own, and then its definition is dropped with `users`.

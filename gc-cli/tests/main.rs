@@ -43,6 +43,7 @@ mod trash;
 mod trashed_volumes;
 mod tree;
 mod types;
+mod unread;
 mod usage;
 #[cfg(unix)]
 mod views;

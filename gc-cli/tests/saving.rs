@@ -209,6 +209,23 @@ fn delete_saves_the_stored_version_if_served() {
 }
 
 #[test]
+fn nothing_is_saved_in_the_current_directory() {
+    let lab = Lab::new(SYSTEM);
+    lab.front.with(|server| send(server, Request::new(Method::Delete, SECRET)));
+    let (home, kubeconfig) = (TempDir::new().unwrap(), crate::world::kubeconfig(&lab.front));
+    let output = std::process::Command::new(env!("CARGO_BIN_EXE_kubectl-gc"))
+        .args(["undo", "secret/password", "-n", "system", "--dry-run=client", "--kubeconfig"])
+        .arg(&kubeconfig)
+        .envs([("HOME", home.path()), ("USERPROFILE", home.path())])
+        .current_dir(lab.directory.path())
+        .output()
+        .unwrap();
+    assert_eq!(fs::read_dir(lab.directory.path()).unwrap().count(), 0, "{output:?}");
+    let mut files = fs::read_dir(home.path().join(".kube/gc")).unwrap().map(|entry| entry.unwrap().path());
+    assert_eq!(password(&files.find(|path| path.extension().is_some()).unwrap()), OLD);
+}
+
+#[test]
 fn undo_saves_the_stored_version() {
     let lab = with_gadget(true);
     lab.front.with(|server| apply(server, Timestamp::now(), "delete gadgets.example.com/a @shop"));

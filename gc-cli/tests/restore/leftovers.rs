@@ -105,26 +105,23 @@ fn unreadable_volumes_stop_the_restore_only_for_leftover_claims() {
 }
 
 #[test]
-fn user_who_can_read_neither_is_warned() {
+fn user_who_can_read_neither_creates_no_namespace() {
     let lab = forced_namespace();
     forbid(&lab, Method::Get, VOLUMES);
     forbid(&lab, Method::Get, CLAIMS);
-    let output = lab.says("restore -f DIR --yes", 0, "If it was finalized by force");
-    assert!(has_namespace(&lab, "shop"), "{output}");
+    let output = lab.says("restore -f DIR --yes", 3, "If it was finalized by force");
+    assert!(!has_namespace(&lab, "shop"), "{output}");
 }
 
 #[test]
-fn user_who_can_read_neither_is_warned_before_the_namespace_is_forced() {
-    const WARNING: &str = "If somebody finalizes it by force";
+fn user_who_can_read_neither_is_stopped_after_the_question() {
     let lab = namespace_after("stopped namespace-controller\ndelete ns/shop");
-    let command = format!("restore -f {}", lab.directory.path().display());
-    let declined = || run_with(&lab.front, &command, Some(&mut "n\n".as_bytes())).0;
     forbid(&lab, Method::Get, CLAIMS);
-    let output = declined();
-    assert!(!output.contains(WARNING), "{output}");
     forbid(&lab, Method::Get, VOLUMES);
-    let output = declined();
-    assert!(output.contains(WARNING) && output.contains("nothing was restored"), "{output}");
+    let mut user = BufReader::new(ForcingUser(&lab));
+    let command = format!("restore -f {}", lab.directory.path().display());
+    let (output, _) = run_with(&lab.front, &command, Some(&mut user));
+    assert!(output.contains("could destroy the data of claims") && !has_namespace(&lab, "shop"), "{output}");
 }
 
 #[test]

@@ -28,6 +28,8 @@ pub struct Contents {
     pub retained_volumes: Records,
     /// The resources that the server has not shown in full.
     pub gaps: BTreeMap<String, Gap>,
+    /// Those of them that the user may not list where members can be. The others concern only the search.
+    pub forbidden: BTreeMap<String, Gap>,
     /// Sentences about what the trash may lack.
     pub omissions: BTreeSet<String>,
     /// Whether references that the Orphan policy has removed are unknown.
@@ -49,6 +51,9 @@ impl Contents {
         let earlier: BTreeSet<String> = self.members.keys().cloned().collect();
         self.omissions.extend(omissions);
 
+        let forbidden =
+            found.gaps.iter().filter(|(_, gap)| matches!(gap, Gap::Forbidden | Gap::OtherNamespaces));
+        self.forbidden.extend(forbidden.map(|(resource, gap)| (resource.clone(), gap.clone())));
         self.gaps.extend(found.gaps);
         self.add_gaps_of_search(history);
         // The objects of a chosen definition are read once it exists again.
@@ -110,11 +115,16 @@ impl Contents {
         has_failed || !self.omissions.is_empty() || self.lacks_orphans
     }
 
-    /// Whether a failed request may have hidden the claims of a member. Restored now, it would start on empty disks.
+    /// Whether a failed or forbidden request may have hidden the claims of a member. Restored now, it would start on empty disks.
     pub fn may_lack_claims(&self) -> bool {
         let has_failed = matches!(self.gaps.get("persistentvolumeclaims"), Some(Gap::Failed(_)));
-        has_failed
+        (has_failed || self.are_claims_forbidden())
             && self.members.values().any(|it| it.id.kind == "StatefulSet" || !is_built_in(&it.id.group))
+    }
+
+    /// Whether the user may not list the claims where members can be.
+    pub fn are_claims_forbidden(&self) -> bool {
+        self.forbidden.get("persistentvolumeclaims") == Some(&Gap::Forbidden)
     }
 
     /// The namespaces among the members in which nothing was found but what Kubernetes puts into each.

@@ -1,4 +1,5 @@
-//! Decides whether a deletion may go on although some resources could not be listed, so that its plan may lack objects.
+//! Decides whether some resources that could not be listed can change the result of a command. The rule is the same for
+//! each command that deletes objects, lets them go, or brings them back.
 
 use std::collections::BTreeSet;
 
@@ -25,6 +26,15 @@ pub struct Doomed<'a> {
     pub uids: &'a [Uid],
 }
 
+/// What the rule has to know about the objects that a command deletes or brings back.
+#[derive(Clone, Debug)]
+pub struct Affected {
+    /// Whether all are namespaced.
+    pub is_local: bool,
+    /// The kinds that the listed objects name as their owners.
+    pub owner_kinds: BTreeSet<String>,
+}
+
 impl Unlisted<'_> {
     /// Whether its list has failed because an aggregated API or a conversion webhook is down. The user can accept that,
     /// but no other failure.
@@ -38,9 +48,14 @@ impl Doomed<'_> {
         self.uids.iter().filter_map(|uid| self.graph.get(uid))
     }
 
-    /// Whether only namespaced objects go.
-    fn is_local(&self) -> bool {
-        self.nodes().all(|node| !node.namespace().is_empty())
+    /// The input of the rule for forbidden resources.
+    pub fn affected(&self) -> Affected {
+        let owners = self.graph.nodes().flat_map(Node::named_owners);
+        let owner_kinds: BTreeSet<&str> = owners.map(|([_, kind, _], _)| kind).collect();
+        Affected {
+            is_local: self.nodes().all(|node| !node.namespace().is_empty()),
+            owner_kinds: owner_kinds.into_iter().map(String::from).collect(),
+        }
     }
 
     /// Whether the plan deletes the APIService of an unavailable API. That API cannot be needed for the plan.
@@ -50,11 +65,13 @@ impl Doomed<'_> {
         let mut names = services.filter_map(|node| node.name().split_once('.'));
         names.any(|(version, group)| format!("{group}/{version}") == api_version)
     }
+}
 
+impl Affected {
     /// The `forbidden` resources that a plan may name before its question, instead of being refused: the custom ones of
     /// a tenant.
     pub fn acceptable(&self, forbidden: &[Unlisted<'_>]) -> BTreeSet<String> {
-        if !self.is_local() {
+        if !self.is_local {
             return BTreeSet::new();
         }
         let custom = forbidden.iter().filter(|it| !it.is_part_of_kubernetes);
@@ -66,23 +83,22 @@ impl Doomed<'_> {
     pub fn refused<'n>(
         &self,
         forbidden: &[Unlisted<'n>],
-        unchecked: &'n BTreeSet<String>,
+        unchecked: impl IntoIterator<Item = &'n String>,
     ) -> BTreeSet<&'n str> {
-        if self.is_local() {
+        if self.is_local {
             forbidden.iter().filter(|it| self.can_hide_data(it)).map(|it| it.name).collect()
         } else {
-            forbidden.iter().map(|it| it.name).chain(unchecked.iter().map(String::as_str)).collect()
+            forbidden.iter().map(|it| it.name).chain(unchecked.into_iter().map(String::as_str)).collect()
         }
     }
 
     /// Whether objects of a resource can have data, or own objects that the plan would then lack.
     fn can_hide_data(&self, unlisted: &Unlisted<'_>) -> bool {
         let Some(resource) = unlisted.resource else { return true };
-        let mut owners = self.graph.nodes().flat_map(Node::named_owners);
         // Pods show which claims are in use.
         matches!(unlisted.name, "persistentvolumeclaims" | "secrets" | "configmaps" | "pods")
             || !resource.namespaced
-            || owners.any(|([_, kind, _], _)| kind == resource.kind)
+            || self.owner_kinds.contains(&resource.kind)
             || !unlisted.is_part_of_kubernetes
     }
 }

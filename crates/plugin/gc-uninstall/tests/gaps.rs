@@ -46,8 +46,8 @@ fn tenant_passes_if_no_data_can_hide() {
     ] {
         let forbidden = resource(forbidden);
         let found = deleting(&resource(deleted), "web", |doomed| {
-            let refused = !doomed.refused(&[unlisted(&forbidden)], &BTreeSet::new()).is_empty();
-            (refused, !doomed.acceptable(&[unlisted(&forbidden)]).is_empty())
+            let refused = !doomed.affected().refused(&[unlisted(&forbidden)], &BTreeSet::new()).is_empty();
+            (refused, !doomed.affected().acceptable(&[unlisted(&forbidden)]).is_empty())
         });
         assert_eq!(found, (is_refused, is_acceptable), "{deleted} without {forbidden}");
     }

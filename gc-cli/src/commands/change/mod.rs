@@ -2,7 +2,9 @@
 
 pub(crate) mod plan;
 
-use gc_api::{ObjectId, ServedBy};
+use std::collections::BTreeSet;
+
+use gc_api::{ObjectExt, ServedBy};
 use gc_client::Error;
 use gc_core::Target;
 use gc_graph::Uid;
@@ -13,12 +15,13 @@ use serde_json::{Value, json};
 use self::plan::{Edit, Plan, Planner};
 use crate::args::{Confirmation, Format, Objects};
 use crate::cluster::{Cluster, ClusterView};
-use crate::commands::shared::diagnosis;
+use crate::commands::shared::diagnosis::{self, Cascade};
 use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
+use crate::commands::shared::unread::{Hidden, check_failures};
 use crate::commands::shared::wake::Wakeups;
 use crate::output::failure::{Failure, Kind};
 use crate::output::json;
-use crate::output::report::{Report, describe_failures};
+use crate::output::report::Report;
 use crate::output::section::write_rows;
 use crate::output::style::Style;
 use crate::output::text::digest;
@@ -40,8 +43,10 @@ pub(crate) fn change(
         return Ok(());
     }
     // The lists for the dependents come first, because the search for data then sees those objects too.
-    let collected = collected(cluster, edit, &plans);
-    let mut edits = Edits { planner, cost: cost(cluster, edit, &plans), collected, plans: &plans };
+    let cascade = cascade(cluster, edit, &plans);
+    let hidden = hidden(cluster, edit, &plans, &cascade, driver.can_ask(out) && !confirmation.yes);
+    let cost = cost(cluster, edit, &plans);
+    let mut edits = Edits { planner, cost, collected: cascade.collected, hidden, plans: &plans };
     require_complete(cluster, out.style)?;
     let changed = driver.run(&mut edits, confirmation, cluster, out)?;
     let changed = changed.unwrap_or_else(|| plans.iter().map(|(_, plan)| plan).collect());
@@ -69,6 +74,7 @@ struct Edits<'a> {
     plans: &'a [(Target, Plan)],
     cost: Option<Cost>,
     collected: Collected,
+    hidden: Hidden,
 }
 
 impl<'a> Change for Edits<'a> {
@@ -91,6 +97,10 @@ impl<'a> Change for Edits<'a> {
             out.command("  ", command);
         }
         Ok(())
+    }
+
+    fn check(&mut self, _: &mut ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
+        self.hidden.check(out.style)
     }
 
     /// It does not depend on the order of the objects.
@@ -156,17 +166,36 @@ fn show_plans(plans: &[(Target, Plan)], out: &mut Report<'_>) {
 }
 
 /// What the garbage collector deletes when the changed objects go.
-fn collected(cluster: &mut ClusterView, edit: &Edit<'_>, plans: &[(Target, Plan)]) -> Collected {
-    let going: Vec<&Value> = plans.iter().filter_map(|(_, plan)| plan.going.as_ref()).collect();
-    if going.is_empty() {
-        return Collected::default();
+fn cascade(cluster: &mut ClusterView, edit: &Edit<'_>, plans: &[(Target, Plan)]) -> Cascade {
+    let uids = going_uids(plans);
+    if uids.is_empty() {
+        return Cascade::default();
     }
-    let uids: Vec<Uid> = going.iter().map(|object| Uid::new(&ObjectId::of(object).uid)).collect();
-    let mut collected = diagnosis::collected(cluster, &uids);
-    for owner in going {
-        collected.record_finalizers(owner, removed_finalizer(edit));
+    let mut cascade = diagnosis::collected(cluster, &uids);
+    for owner in plans.iter().filter_map(|(_, plan)| plan.going.as_ref()) {
+        cascade.collected.record_finalizers(owner, removed_finalizer(edit));
     }
-    collected
+    cascade
+}
+
+fn going_uids(plans: &[(Target, Plan)]) -> Vec<Uid> {
+    plans.iter().filter_map(|(_, plan)| plan.going.as_ref()).map(Value::graph_uid).collect()
+}
+
+/// Only the removal of a finalizer lets an object go. One that goes after the removal of an owner would go anyway.
+fn hidden(
+    cluster: &ClusterView,
+    edit: &Edit<'_>,
+    plans: &[(Target, Plan)],
+    cascade: &Cascade,
+    is_asked: bool,
+) -> Hidden {
+    if removed_finalizer(edit).is_empty() {
+        return Hidden::default();
+    }
+    let mut doomed = going_uids(plans);
+    doomed.extend(cascade.collected.objects.iter().map(|id| Uid::new(&id.uid)));
+    Hidden::around(cluster, &doomed, &cascade.forbidden, is_asked)
 }
 
 /// Empty if the edit removes no finalizer.
@@ -217,12 +246,7 @@ fn plan_all(
 
 /// Fails if a request has failed, because the plan may then miss a reason not to make the change.
 fn require_complete(cluster: &Cluster, style: &Style) -> Result<(), Failure> {
-    match describe_failures(cluster, style) {
-        Some(failures) => {
-            Err(Failure::incomplete("the plan is incomplete, so it was not applied").because(failures))
-        }
-        None => Ok(()),
-    }
+    check_failures(cluster, &BTreeSet::new(), style)
 }
 
 /// Sends the patches, and returns the plans that were applied. An object that has changed or is gone is reported and

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use gc_uninstall::gaps::{Doomed, Unlisted};
+use gc_uninstall::gaps::Doomed;
 
 use super::Flags;
-use crate::cluster::{Cluster, ClusterView, Fault};
+use crate::cluster::{Cluster, ClusterView};
 use crate::commands::preview::Survey;
+use crate::commands::shared::unread::{self, Hidden, outages, unlisted};
 use crate::output::failure::Failure;
-use crate::output::report::describe_failures;
 use crate::output::style::Style;
 use crate::output::text::shorten;
 
@@ -30,9 +30,8 @@ impl Gaps {
 
     /// For a user who is asked. A script needs `--allow-unlisted`, and so does the deletion of a namespace.
     pub(super) fn accept_forbidden(&mut self, cluster: &ClusterView, survey: &Survey) {
-        let names = cluster.gaps.forbidden();
-        let forbidden = Vec::from_iter(names.iter().map(|name| unlisted(cluster, name)));
-        self.forbidden = doomed(cluster, survey).acceptable(&forbidden);
+        self.forbidden =
+            Hidden::around(cluster, &survey.plan.preview.deleted, &cluster.gaps.forbidden(), true).accepted;
     }
 
     /// Whether only accepted requests have failed.
@@ -46,33 +45,11 @@ impl Gaps {
         flags: &Flags,
         style: &Style,
     ) -> Result<(), Failure> {
-        let Some(failures) = describe_failures(cluster, style).filter(|_| !self.covers_failures(cluster))
-        else {
-            return Ok(());
-        };
-        let helps = !flags.allow_unlisted && outages(cluster).len() == cluster.gaps.failures().len();
-        Err(Failure::incomplete("the plan is incomplete, so it was not applied")
-            .because(failures)
-            .hint_if(helps, "to delete without seeing or saving these objects, add --allow-unlisted"))
+        unread::check_failures(cluster, &self.unavailable, style).map_err(|failure| {
+            let helps = !flags.allow_unlisted && outages(cluster).len() == cluster.gaps.failures().len();
+            failure.hint_if(helps, "to delete without seeing or saving these objects, add --allow-unlisted")
+        })
     }
-}
-
-/// The failures that come from an unavailable aggregated API or conversion webhook.
-fn outages(cluster: &Cluster) -> BTreeSet<String> {
-    let mut names = BTreeSet::new();
-    for (name, fault) in cluster.gaps.failures() {
-        let has_discovery_failed = cluster.discovery.failed.iter().any(|(version, _)| *version == name);
-        if unlisted(cluster, &name).is_outage(has_discovery_failed, matches!(fault, Fault::Outage(_))) {
-            names.insert(name);
-        }
-    }
-    names
-}
-
-fn unlisted<'a>(cluster: &'a Cluster, name: &'a str) -> Unlisted<'a> {
-    let resource = cluster.resource_named(name);
-    let is_part_of_kubernetes = resource.is_some_and(|it| cluster.is_part_of_kubernetes(it));
-    Unlisted { name, resource, is_part_of_kubernetes }
 }
 
 fn doomed<'a>(cluster: &'a ClusterView, survey: &'a Survey) -> Doomed<'a> {
@@ -88,13 +65,9 @@ pub(super) fn check_permissions(
 ) -> Result<(), Failure> {
     let names = &cluster.gaps.forbidden() - &gaps.forbidden;
     let forbidden = Vec::from_iter(names.iter().map(|name| unlisted(cluster, name)));
-    let unlisted = Vec::from_iter(doomed(cluster, survey).refused(&forbidden, &survey.unchecked));
+    let unlisted = Vec::from_iter(doomed(cluster, survey).affected().refused(&forbidden, &survey.unchecked));
     if unlisted.is_empty() || flags.allow_unlisted {
         return Ok(());
     }
-    Err(Failure::refused(format!(
-        "the plan may lack objects, because you may not list {}",
-        shorten(unlisted, 3)
-    ))
-    .hint("to delete anyway, add --allow-unlisted"))
+    Err(unread::refusal(&shorten(unlisted, 3)).hint("to delete anyway, add --allow-unlisted"))
 }

@@ -17,6 +17,7 @@ use crate::args::Confirmation;
 use crate::cluster::ClusterView;
 use crate::commands::shared::diagnosis;
 use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
+use crate::commands::shared::unread::{self, Hidden};
 use crate::output::failure::Failure;
 use crate::output::json;
 use crate::output::report::Report;
@@ -30,6 +31,8 @@ pub(super) struct Plan<'a> {
     data: Data,
     /// What could not be read for the plan.
     failures: BTreeSet<String>,
+    /// Whether a person sees the plan and answers.
+    is_asked: bool,
 }
 
 impl<'a> Plan<'a> {
@@ -37,6 +40,7 @@ impl<'a> Plan<'a> {
         cluster: &mut ClusterView,
         holds: &'a mut Holds,
         selected: &[HeldCascade],
+        is_asked: bool,
     ) -> Result<Plan<'a>, Failure> {
         let restart = "restart gc-daemon with a --cascade-limit that allows the deletion, or without one";
         let Some(lease) = holds.lease.clone() else {
@@ -59,7 +63,14 @@ impl<'a> Plan<'a> {
         let protected = protected(cluster, &Vec::from_iter(parts.iter().flat_map(|it| &it.objects).cloned()));
         parts.iter_mut().for_each(|part| part.protect(cluster.inventory.graph(), &protected));
         let data = Data::assess(cluster, parts.iter().flat_map(Part::deleted).collect());
-        Ok(Plan { holds, lease, parts, data, failures: cluster.gaps.failures().into_keys().collect() })
+        Ok(Plan {
+            holds,
+            lease,
+            parts,
+            data,
+            failures: cluster.gaps.failures().into_keys().collect(),
+            is_asked,
+        })
     }
 
     pub(super) fn run(
@@ -75,6 +86,13 @@ impl<'a> Plan<'a> {
         Ok(false)
     }
 
+    /// gc-daemon deletes the held objects whether or not the user may list them.
+    fn hidden(&self, cluster: &ClusterView, parts: &[Part]) -> Hidden {
+        let mut doomed: Vec<Uid> = parts.iter().flat_map(Part::deleted).collect();
+        doomed.extend_from_slice(&self.data.others);
+        Hidden::around(cluster, &doomed, &cluster.gaps.forbidden(), self.is_asked)
+    }
+
     /// Lists the objects again. Fails if there is one that the plan does not have, or if there could be one.
     fn read_again(
         &self,
@@ -84,6 +102,7 @@ impl<'a> Plan<'a> {
     ) -> Result<Vec<Part>, Failure> {
         cluster.forget();
         let parts = read_parts(cluster, self.holds, selected)?;
+        self.hidden(cluster, &parts).check(style)?;
         let has_failed = cluster.gaps.failures().keys().any(|it| !self.failures.contains(it));
         for now in &parts {
             let shown = self.parts.iter().find(|it| it.hold.key == now.hold.key);
@@ -125,11 +144,20 @@ impl Change for Plan<'_> {
 
     fn show(&self, cluster: &ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
         self.data.show(cluster, out);
-        self.parts.iter().try_for_each(|part| {
+        for part in &self.parts {
             let title = format!("Delete {}: {}", subject(&part.hold), counted_objects(part.deleted_count()));
             text::write_plan(&title, &rows(cluster, part, self.holds.data(&part.hold), out.style), out);
-            Ok(())
-        })
+        }
+        if !self.hidden(cluster, &self.parts).accepted.is_empty() {
+            out.paragraph("Dependents that you may not list go too, and are not shown.");
+        }
+        Ok(())
+    }
+
+    /// An unrelated API that is down must not keep a hold for ever.
+    fn check(&mut self, cluster: &mut ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
+        unread::check_failures(cluster, &unread::outages(cluster), out.style)?;
+        self.hidden(cluster, &self.parts).check(out.style)
     }
 
     fn digest(&self) -> String {

@@ -15,7 +15,7 @@ use crate::output::style::Style;
 pub(super) struct Data {
     consequences: Consequences,
     /// The objects that go with the confirmed ones, but not as dependents: the contents of a namespace, for example.
-    others: Vec<Uid>,
+    pub(super) others: Vec<Uid>,
 }
 
 impl Data {

@@ -19,6 +19,7 @@ use super::text::{self, rows_by_resource, say, subject};
 use crate::args::Confirmation;
 use crate::cluster::ClusterView;
 use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
+use crate::commands::shared::unread::Hidden;
 use crate::commands::shared::wake::Wakeups;
 use crate::output::failure::Failure;
 use crate::output::json;
@@ -35,6 +36,8 @@ pub(super) struct Plan<'a> {
     /// One for each part.
     wakeups: Vec<Wakeups>,
     edits: BTreeMap<Uid, Edit>,
+    /// Whether objects that the user may not list can stay held.
+    may_miss_objects: bool,
 }
 
 impl<'a> Plan<'a> {
@@ -44,12 +47,14 @@ impl<'a> Plan<'a> {
         holds: &'a mut Holds,
         selected: Vec<HeldCascade>,
         orphans: bool,
+        is_asked: bool,
     ) -> Plan<'a> {
         cascade::read(cluster, &selected);
         let all = [&holds.held[..], &selected].concat();
         let listing = Listing::new(&cluster.inventory, &cluster.discovery, &all);
-        let objects = selected.iter().flat_map(|hold| listing.objects(hold));
-        let nodes = objects.filter_map(|uid| cluster.inventory.graph().get(&uid));
+        let objects = Vec::from_iter(selected.iter().flat_map(|hold| listing.objects(hold)));
+        let hidden = Hidden::around(cluster, &objects, &cluster.gaps.forbidden(), is_asked);
+        let nodes = objects.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
         let mut terminating: BTreeSet<String> = nodes.map(|node| node.namespace().to_owned()).collect();
         terminating.retain(|namespace| cluster.terminating_namespace(namespace).is_some());
 
@@ -68,7 +73,13 @@ impl<'a> Plan<'a> {
             }
             wakeups
         };
-        Plan { holds, wakeups: parts.iter().map(wakeups_of).collect(), parts, edits }
+        Plan {
+            holds,
+            wakeups: parts.iter().map(wakeups_of).collect(),
+            parts,
+            edits,
+            may_miss_objects: !hidden.decisive.is_empty(),
+        }
     }
 
     /// Returns whether objects are still held, or could not be kept.
@@ -84,10 +95,11 @@ impl<'a> Plan<'a> {
         }
         text::add_result(out, self.to_json(cluster, &Vec::from_iter(self.edits.keys().cloned())));
         if !self.edits.is_empty() {
-            return Ok(false);
+            return Ok(self.may_miss_objects);
         }
         say(out, "There is nothing to change.");
-        Ok(self.parts.iter().any(|it| !it.undecided.is_empty() || !it.lost.is_empty() || it.is_empty()))
+        Ok(self.may_miss_objects
+            || self.parts.iter().any(|it| !it.undecided.is_empty() || !it.lost.is_empty() || it.is_empty()))
     }
 
     fn rows(
@@ -257,7 +269,7 @@ impl Change for Plan<'_> {
         });
         if !is_counted || self.holds.read_again(cluster).is_err() {
             say(out, "The hold is listed until gc-daemon counts its objects again.");
-            return Ok(self.parts.iter().any(|it| !it.undecided.is_empty()));
+            return Ok(self.may_miss_objects || self.parts.iter().any(|it| !it.undecided.is_empty()));
         }
         let left: Vec<&HeldCascade> = selected.iter().filter_map(|it| self.holds.get(&it.key)).collect();
         for hold in &left {

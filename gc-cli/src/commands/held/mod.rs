@@ -83,13 +83,15 @@ pub(crate) fn run(
     };
     let selected = holds.select(cluster, program, selection, &unlisted)?;
     let left_out = if selection.all { holds.left_out(cluster) } else { Vec::new() };
-    let needs_attention = match action {
-        Action::Keep { orphan, confirmation, .. } => {
-            keep::Plan::new(cluster, &mut holds, selected, *orphan).run(cluster, confirmation, driver, out)
-        }
-        Action::Confirm { confirmation, .. } => confirm::Plan::new(cluster, &mut holds, &selected)
-            .and_then(|plan| plan.run(cluster, confirmation, driver, out)),
-    };
+    let (Action::Keep { confirmation, .. } | Action::Confirm { confirmation, .. }) = action;
+    let is_asked = driver.can_ask(out) && !confirmation.yes;
+    let needs_attention =
+        match action {
+            Action::Keep { orphan, .. } => keep::Plan::new(cluster, &mut holds, selected, *orphan, is_asked)
+                .run(cluster, confirmation, driver, out),
+            Action::Confirm { .. } => confirm::Plan::new(cluster, &mut holds, &selected, is_asked)
+                .and_then(|plan| plan.run(cluster, confirmation, driver, out)),
+        };
     // These come last, where a long plan does not hide them.
     let _ = out.print(cluster);
     let is_partial = !left_out.is_empty();

@@ -19,31 +19,11 @@ pub(super) fn missing_namespaces(cluster: &Cluster, entries: &[Entry]) -> Vec<St
     new_namespaces(entries).filter(|name| may_be_missing(cluster, name)).cloned().collect()
 }
 
-/// Warns of each namespace that is still terminating, if the user can read neither its claims nor the volumes.
-/// [`late_objection`] then cannot find leftover claims.
-pub(super) fn warn_if_claims_are_hidden(
-    cluster: &Cluster,
-    entries: &[Entry],
-    missing: &[String],
-    out: &mut Report<'_>,
-) {
-    for namespace in new_namespaces(entries).filter(|name| !missing.contains(name)) {
-        let is_checkable = list_leftover_claims(cluster, namespace).is_ok()
-            || list_endangered_volumes(cluster, std::slice::from_ref(namespace)).is_ok();
-        if !is_checkable {
-            out.warn(format!(
-                "cannot read the volumes, or the claims of the terminating namespace {namespace}. If somebody \
-                 finalizes it by force, creating it again lets its terminating claims go, which can destroy their data"
-            ));
-        }
-    }
-}
-
 /// The volumes whose data could be destroyed by creating the missing `namespaces`.
 ///
 /// # Errors
 ///
-/// If a claim is left in one, but the volumes cannot be read, and so cannot be retained.
+/// If a claim may be left in one, but the volumes cannot be read, and so cannot be retained.
 pub(super) fn volumes_at_risk(
     cluster: &Cluster,
     namespaces: &[String],
@@ -68,8 +48,15 @@ pub(super) fn late_objection(cluster: &Cluster, write: &Write, checked: &[String
     let name = leftovers::unchecked_namespace(write, checked).filter(|name| may_be_missing(cluster, name))?;
     let claims = match list_endangered_volumes(cluster, std::slice::from_ref(name)) {
         Ok(volumes) => claim_names(&volumes),
-        // A user who can read neither volumes nor claims is not stopped. docs/gaps.md lists this gap.
-        Err(_) => list_leftover_claims(cluster, name).ok()?,
+        Err(_) => match list_leftover_claims(cluster, name) {
+            Ok(claims) => claims,
+            Err(error) => {
+                return Some(format!(
+                    "the old namespace has gone, but creating it could destroy the data of claims that are left in \
+                     it: {error}. Restore again to see how to go on"
+                ));
+            }
+        },
     };
     if claims.is_empty() {
         return None;
@@ -148,23 +135,20 @@ fn check_claims(
     volumes_error: &Error,
     out: &mut Report<'_>,
 ) -> Result<(), Failure> {
-    let Ok(claims) = list_leftover_claims(cluster, namespace) else {
-        // This is no refusal: many users get their permissions in a namespace only once it exists.
-        out.warn(format!(
-            "cannot read the volumes, or the claims of the namespace {namespace}. If it was finalized by force, \
-             creating it lets its terminating claims go, which can destroy their data"
-        ));
-        return Ok(());
+    let text = match list_leftover_claims(cluster, namespace) {
+        Ok(claims) if claims.is_empty() => return Ok(()),
+        Ok(claims) => format!(
+            "These claims are left in the missing namespace {namespace}, and go as soon as it exists again: {}. That \
+             can destroy their data. Have an administrator give their volumes the policy Retain. Only then, or if the \
+             data may go, create the namespace yourself, and restore again:",
+            claims.join(", ")
+        ),
+        Err(_) => format!(
+            "The claims of the missing namespace {namespace} cannot be read. If it was finalized by force, those that \
+             are left go with their data as soon as it exists again. Have an administrator run this restore. Or, if \
+             no claim is left, create the namespace yourself, and restore again:"
+        ),
     };
-    if claims.is_empty() {
-        return Ok(());
-    }
-    let text = format!(
-        "These claims are left in the missing namespace {namespace}, and go as soon as it exists again: {}. That can \
-         destroy their data. Have an administrator give their volumes the policy Retain. Only then, or if the data may \
-         go, create the namespace yourself, and restore again:",
-        claims.join(", ")
-    );
     let command = Command::kubectl("create namespace").word(namespace);
     out.advise(&text, command);
     let message = format!("nothing was restored, because the volumes cannot be read: {volumes_error}");

@@ -19,13 +19,17 @@ use crate::commands::shared::volumes::disk_loss;
 use crate::output::failure::Failure;
 
 pub(super) fn run(cluster: &Cluster, mut preparation: Preparation<'_>) -> Result<Prepared, Failure> {
+    let mut has_volumes = false;
     while let Some(need) = preparation.next_need() {
-        preparation.observe(answer(cluster, need)?);
+        let answer = answer(cluster, need, has_volumes)?;
+        has_volumes |= matches!(&answer, Answer::Volumes(Ok(volumes)) if !volumes.is_empty());
+        preparation.observe(answer);
     }
     preparation.finish().ok_or_else(|| Failure::new("bug: the restore is not prepared"))
 }
 
-fn answer(cluster: &Cluster, need: Need) -> Result<Answer, Failure> {
+/// `has_volumes` says whether an earlier answer has shown volumes that the restore can hand to claims.
+fn answer(cluster: &Cluster, need: Need, has_volumes: bool) -> Result<Answer, Failure> {
     Ok(match need {
         Need::Objects(targets) => {
             Answer::Objects(targets.iter().cloned().zip(read_each(cluster, &targets)).collect())
@@ -37,7 +41,7 @@ fn answer(cluster: &Cluster, need: Need) -> Result<Answer, Failure> {
                 |volume: &Value| Some((volume.name().to_owned(), disk_loss(cluster, &Volume::new(volume))?));
             Answer::DiskLosses(volumes.iter().filter_map(loss).collect())
         }
-        Need::Applications(namespaces) => applications(cluster, &namespaces)?,
+        Need::Applications(namespaces) => applications(cluster, &namespaces, has_volumes)?,
         Need::Releases(releases) => Answer::Releases(records(cluster, releases)),
         Need::StatusRights(targets) => Answer::StatusRights(status::forbidden(cluster, targets)),
         Need::Roles(namespaces) => roles(cluster, &namespaces),
@@ -69,27 +73,42 @@ fn volumes(cluster: &Cluster, namespaces: &BTreeSet<String>) -> Result<Vec<Value
     })
 }
 
-/// Fails if a list fails for a passing cause: the safeguards for disks depend on these lists.
-fn applications(cluster: &Cluster, namespaces: &BTreeSet<String>) -> Result<Answer, Failure> {
-    let claims = list_if_allowed(cluster, "", "persistentvolumeclaims", namespaces)?;
+/// The safeguards for disks depend on these lists. So only a user whose restore touches no volume can do without one.
+fn applications(
+    cluster: &Cluster,
+    namespaces: &BTreeSet<String>,
+    has_volumes: bool,
+) -> Result<Answer, Failure> {
+    let claims = list_applications(cluster, "", "persistentvolumeclaims", namespaces, has_volumes)?;
     let mut workloads = Vec::new();
     for (group, resource) in [("apps", "statefulsets"), ("apps", "deployments"), ("", "pods")] {
-        workloads.extend(list_if_allowed(cluster, group, resource, namespaces)?.unwrap_or_default());
+        workloads.extend(
+            list_applications(cluster, group, resource, namespaces, has_volumes)?.unwrap_or_default(),
+        );
     }
     Ok(Answer::Applications { claims, workloads })
 }
 
-fn list_if_allowed(
+/// `None` if the list is forbidden, and not `is_needed`.
+fn list_applications(
     cluster: &Cluster,
     group: &str,
     resource: &str,
     namespaces: &BTreeSet<String>,
+    is_needed: bool,
 ) -> Result<Option<Vec<Value>>, Failure> {
     match cluster.list_in(group, resource, namespaces) {
-        Err(error) if !matches!(&error, Error::Status(status) if status.code == 403) => {
+        Ok(objects) => Ok(Some(objects)),
+        Err(Error::Status(status)) if status.code == 403 && !is_needed => Ok(None),
+        Err(Error::Status(status)) if status.code == 403 => {
+            let message = format!(
+                "nothing was restored, because you may not list {resource}, which show who uses the disks"
+            );
+            Err(Failure::refused(message).hint("ask somebody who may list them to run the restore"))
+        }
+        Err(error) => {
             Err(Failure::new(format!("cannot list {resource}")).because(error).hint("run the restore again"))
         }
-        listed => Ok(cluster.noting(&resource, listed)),
     }
 }
 

@@ -26,7 +26,6 @@ pub(super) fn run<'a>(
     let confirmation = offers.confirmation;
     let missing_namespaces = leftovers::missing_namespaces(cluster, &plan.entries);
     let left = leftovers::volumes_at_risk(cluster, &missing_namespaces, out)?;
-    leftovers::warn_if_claims_are_hidden(cluster, &plan.entries, &missing_namespaces, out);
     // A digest stands for the plan without this step.
     if confirmation.expect.is_none() && confirmation.dry_run == DryRun::None {
         let left_uids: BTreeSet<String> = left.iter().map(|volume| volume.uid().to_owned()).collect();

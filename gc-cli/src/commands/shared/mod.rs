@@ -10,5 +10,6 @@ pub(crate) mod safe_point;
 pub(crate) mod save;
 pub(crate) mod syncs;
 pub(crate) mod ttl;
+pub(crate) mod unread;
 pub(crate) mod volumes;
 pub(crate) mod wake;

@@ -1,14 +1,19 @@
 //! Says what does not come back.
 
-use gc_api::is_built_in;
+use std::collections::BTreeSet;
+
+use gc_api::json::Json;
+use gc_api::{ObjectExt, is_built_in};
 use gc_deployers::helm::Release;
 use gc_print::Command;
 use gc_undo::caveats::uninstalled_revision;
-use gc_undo::{Record, Undo, is_being_deleted};
+use gc_undo::{Contents, Gap, Record, Undo, is_being_deleted};
+use gc_uninstall::gaps::Affected;
 use serde_json::Value;
 
 use crate::cluster::Cluster;
 use crate::commands::shared::past::{Sources, print};
+use crate::commands::shared::unread::Hidden;
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 
@@ -17,6 +22,7 @@ pub(super) fn tell(
     cluster: &Cluster,
     undo: &Undo,
     sources: Option<&Sources>,
+    is_asked: bool,
     out: &mut Report<'_>,
 ) -> Vec<String> {
     let style = out.style;
@@ -51,8 +57,16 @@ pub(super) fn tell(
             style.program()
         ));
     }
+    let hidden = hidden(cluster, contents, is_asked);
+    if let Some(names) = hidden.names(style) {
+        losses.push(format!(
+            "Objects may be missing, because you may not list {names}. Have somebody who may list them run this \
+             command at once."
+        ));
+    }
     if let Some(sentence) = print::rights(cluster, &contents.gaps, sources, style) {
-        if contents.members().into_iter().any(can_take_any_kind) {
+        let may_matter = !hidden.accepted.is_empty() || contents.members().into_iter().any(can_take_any_kind);
+        if may_matter && hidden.decisive.is_empty() {
             out.tell(&sentence);
         } else {
             out.detail(&sentence);
@@ -69,6 +83,29 @@ pub(super) fn tell(
         out.advise(&text, print::undo_command(namespace));
     }
     if contents.has_gap() { [gaps, losses].concat() } else { losses }
+}
+
+/// The forbidden resources whose objects can have gone with the members.
+fn hidden(cluster: &Cluster, contents: &Contents, is_asked: bool) -> Hidden {
+    let members = contents.members();
+    let is_local = members.iter().all(|member| !member.id.namespace.is_empty());
+    let is_at_home = members.iter().all(|member| member.id.namespace == cluster.namespace);
+    let mut forbidden = BTreeSet::new();
+    for (name, gap) in &contents.forbidden {
+        // The search for a release covers the whole cluster, but `delete` lists only the namespaces of its objects.
+        let is_beyond = match gap {
+            Gap::OtherNamespaces => is_at_home,
+            _ => is_local && cluster.resource_named(name).is_some_and(|resource| !resource.namespaced),
+        };
+        if !is_beyond {
+            forbidden.insert(name.clone());
+        }
+    }
+    let mut owner_kinds = BTreeSet::new();
+    for object in members.iter().filter_map(|member| member.object()) {
+        owner_kinds.extend(object.owners().iter().map(|owner| owner.text("kind").to_owned()));
+    }
+    Hidden::new(cluster, &Affected { is_local, owner_kinds }, &forbidden, is_asked)
 }
 
 /// The dependents of other objects are of well-known kinds as a rule, so it hardly matters what the user may not list.

@@ -282,10 +282,14 @@ impl Session<'_, '_> {
 
     fn restore(mut self, cluster: &mut ClusterView, out: &mut Report<'_>) -> Result<bool, Failure> {
         self.name_left_volumes(out);
-        let mut losses = caveats::tell(cluster, &self.undo, self.sources.as_ref(), out);
+        let mut losses = caveats::tell(cluster, &self.undo, self.sources.as_ref(), self.can_ask, out);
         if self.undo.contents().may_lack_claims() {
-            return Err(Failure::new("the saved file may lack claims, so nothing was restored")
-                .hint("run this command again at once"));
+            let hint = if self.undo.contents().are_claims_forbidden() {
+                "have somebody who may list them run this command at once"
+            } else {
+                "run this command again at once"
+            };
+            return Err(Failure::new("the saved file may lack claims, so nothing was restored").hint(hint));
         }
         if self.flags.has_manifests()
             && let Some(sentence) = manifests::missing(cluster, &self.undo, out.style)

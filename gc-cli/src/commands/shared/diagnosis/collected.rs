@@ -1,6 +1,6 @@
 //! Finds what the garbage collector deletes once some objects are gone.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::{ObjectExt, is_built_in};
 use gc_graph::{Node, Uid};
@@ -10,9 +10,17 @@ use gc_why_client::object_id;
 use super::holders;
 use crate::cluster::{Cluster, ClusterView, Gap, Lookup};
 
+/// The result of [`collected`].
+#[derive(Default)]
+pub(crate) struct Cascade {
+    pub(crate) collected: Collected,
+    /// Those of its unlisted resources that the user may not list.
+    pub(crate) forbidden: BTreeSet<String>,
+}
+
 /// `owners` must be in the inventory. A list that fails is part of the answer. It makes the command incomplete only for
 /// Kubernetes' own resources, so that `release` still works while an unrelated API or conversion webhook is down.
-pub(crate) fn collected(cluster: &mut ClusterView, owners: &[Uid]) -> Collected {
+pub(crate) fn collected(cluster: &mut ClusterView, owners: &[Uid]) -> Cascade {
     holders::forget_report(cluster);
     let before = cluster.gaps.all();
     let listed = cluster.listed.clone();
@@ -21,6 +29,7 @@ pub(crate) fn collected(cluster: &mut ClusterView, owners: &[Uid]) -> Collected 
     }
     let mut collected = predict(cluster, owners);
     collected.unlisted = cluster.gaps.missing_resources();
+    let forbidden = cluster.gaps.forbidden();
     if !collected.unlisted.is_empty() {
         // Later questions have to notice these failures themselves.
         cluster.listed = listed;
@@ -30,7 +39,7 @@ pub(crate) fn collected(cluster: &mut ClusterView, owners: &[Uid]) -> Collected 
             _ => gap.is_forbidden(),
         });
     }
-    collected
+    Cascade { collected, forbidden }
 }
 
 fn predict(cluster: &ClusterView, owners: &[Uid]) -> Collected {

@@ -125,7 +125,7 @@ fn from_inventory(
                 return Answer::Collected(Collected::default());
             }
             let owners: Vec<Uid> = owners.iter().map(|id| observe(cluster, id)).collect();
-            Answer::Collected(collected(cluster, &owners))
+            Answer::Collected(collected(cluster, &owners).collected)
         }
         _ => Answer::Failed(0, "the object cannot be read".into()),
     }

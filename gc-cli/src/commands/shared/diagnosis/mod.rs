@@ -13,7 +13,7 @@ use gc_why::{Controller, Diagnosis, Facts, Subject, find_controller};
 pub(crate) use gc_why_client::object_id;
 
 pub(crate) use self::backlog::diagnose_with_backlog;
-pub(crate) use self::collected::collected;
+pub(crate) use self::collected::{Cascade, collected};
 pub(crate) use self::gather::{gather, new_facts};
 use crate::args::Format;
 use crate::cluster::{ClusterView, Gap};

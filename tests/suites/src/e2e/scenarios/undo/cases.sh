@@ -40,6 +40,13 @@ definition() {
     is "widgets.$ns.example/b" .spec.size 3
     absent "widgets.$ns.example/old"
     has_password key; is_owner "widgets.$ns.example/a" secret/key
+    gadget
+    gc 0 delete "gadgets.$ns.example/a" --yes --save saved.yaml
+    gc 0 restore -f saved.yaml --yes; has_whole_gadget
+    local uid
+    uid=$(field "gadgets.$ns.example/a" .metadata.uid)
+    k delete "gadgets.$ns.example/a"
+    gc '[02]' undo "$uid" --yes; has_whole_gadget
 }
 
 policies() {
@@ -151,7 +158,8 @@ tenant() {
     k create role secrets --resource secrets --verb get,list,watch,create,patch,delete
     k create rolebinding secrets --role secrets --user tenant
     soon k delete secret key --as tenant
-    gc 0 undo secret/key --yes --as tenant -v=1; said "you may not list them"
+    # The Secret can have owned objects of the other kinds.
+    gc 2 undo secret/key --yes --as tenant; said "Objects may be missing, because you may not list"
     has_password key
 }
 

@@ -138,3 +138,23 @@ chart() {
     printf '%s\n' 'apiVersion: v1' 'kind: Secret' 'metadata: {name: key}' 'data: {password: {{ randAlpha 12 | b64enc }} }' \
         > chart/templates/secret.yaml
 }
+
+# Creates the Gadget `a`. Its kind is stored as v1beta1, with a field that the preferred v1 lacks.
+gadget() {
+    k apply -f - << END
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: gadgets.$ns.example}
+spec:
+  group: $ns.example
+  scope: Namespaced
+  names: {kind: Gadget, plural: gadgets}
+  versions:
+  - {name: v1, served: true, storage: false, schema: {openAPIV3Schema: {type: object}}}
+  - {name: v1beta1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, properties: {size: {type: integer}}}}}
+END
+    soon gone "gadgets.$ns.example"
+    k create -f - <<< "{\"apiVersion\": \"$ns.example/v1beta1\", \"kind\": \"Gadget\", \"metadata\": {\"name\": \"a\"}, \"size\": 3}"
+}
+
+has_whole_gadget() { is "gadgets.v1beta1.$ns.example/a" .size 3; }

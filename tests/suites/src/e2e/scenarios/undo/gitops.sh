@@ -108,4 +108,13 @@ own_files() {
     gc 0 delete secret/key --keep-volumes --yes --save manifests
     gc 0 delete -f manifests --keep-volumes --yes; said "skipped what kubectl gc has saved"
     absent cm/settings; has_rows
+    # The Secret changes while the command waits, just before it goes with its owner.
+    k create configmap owner; k patch cm/owner -p 'metadata: {finalizers: [example.com/hold]}'
+    k create secret generic rotated --from-literal=password=old; owns cm/owner secret/rotated
+    gc 0 delete cm/owner --yes --save rotated.yaml &
+    soon has cm/owner .metadata.deletionGracePeriodSeconds 0
+    k patch secret/rotated -p 'stringData: {password: hunter2}'
+    k patch cm/owner -p 'metadata: {finalizers: null}'
+    wait $!; soon gone secret/rotated
+    gc 0 restore -f rotated.yaml --yes; has_password rotated
 }

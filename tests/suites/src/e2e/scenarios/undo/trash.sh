@@ -66,7 +66,8 @@ everything--after() {
 }
 
 later--before() {
-    begin; kept_claim old; secret key; secret old
+    begin; kept_claim old; secret key; secret old; gadget
+    soon records first "gadgets.$ns.example"
     k delete secret old
     k delete namespace "$ns"
     in_trash old
@@ -76,7 +77,7 @@ later--after() {
     gc 1 undo "namespace/$ns" --yes; said "The API server remembers"
     soon grep -q 'may lack' ../first.log
     gc '[02]' undo "namespace/$ns" --yes --trash "$(address)"
-    has_password key; absent secret/old; is pvc/data .spec.volumeName "$(volume old)"
+    has_password key; has_whole_gadget; absent secret/old; is pvc/data .spec.volumeName "$(volume old)"
     soon has pvc/data .status.phase Bound; finish old
     kept_disk old
     password_is_encrypted
