@@ -6,7 +6,8 @@
 //!
 //! The responses are those of kube-apiserver 1.36. The tests of this package compare them with recorded responses of a
 //! real server. The simulated server has no schemas: it does not validate `spec`, and sets hardly any default
-//! values. It does not support `managedFields`, server-side apply, YAML, authentication or authorization.
+//! values. It does not support server-side apply, YAML, authentication or authorization. It records no `managedFields`,
+//! and keeps only those that a patch sets.
 //!
 //! ```
 //! use gc_tests::sim::{ApiServer, Request, Timestamp};

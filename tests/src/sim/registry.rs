@@ -315,7 +315,6 @@ fn set_replicas(object: &mut Value) {
 fn prepare_for_update(resource: &Resource, part: Part, new: &mut Value, old: &Value) {
     object::set_top(new, "apiVersion", resource.stored_api_version().into());
     object::set_top(new, "kind", resource.kind.as_str().into());
-    object::set_meta(new, "managedFields", Value::Null);
     object::tidy(new);
     object::drop_repeated_references(new);
     match part {
