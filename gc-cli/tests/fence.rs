@@ -61,7 +61,7 @@ fn x10_terminating_claim_goes_with_its_pod() {
         Create 2 objects
           PersistentVolumeClaim   -n shop   data-db-0
           StatefulSet             -n shop   db
-          persistentvolumeclaim/data-db-0: persistentvolume/disk-data-db-0 gets its reclaim policy Delete back
+          persistentvolumeclaim/data-db-0: persistentvolume/disk-data-db-0 keeps the policy Retain until the rescue is finished
           persistentvolumeclaim/data-db-0: bound to persistentvolume/disk-data-db-0 again
           persistentvolumeclaim/data-db-0: saved while being deleted
 
@@ -71,9 +71,13 @@ fn x10_terminating_claim_goes_with_its_pod() {
           pod/db-0: a controller makes new ones
 
         Created 2 objects. Restored 1 claim with its old volume.
+
+        The old disks stay retained. When you have checked the data, finish the rescue:
+          kubectl gc undo --finish -n shop --kubeconfig=KUBECONFIG
         exit status 0
     "#]]
     .assert_eq(&site.run(RESTORE));
+    site.run("undo --finish -n shop --yes");
     assert_eq!(site.volumes(), "disk-data-db-0 Delete Bound, disk-logs Delete Bound");
 }
 
@@ -111,7 +115,8 @@ fn x10_fence_outlasts_the_command_for_an_operator() {
     site.write("volumes.json", &json!({"apiVersion": "v1", "kind": "List", "items": volumes}));
     expect![[r#"
         Update 1 object
-          persistentvolume/disk-logs: persistentvolume/disk-logs gets its reclaim policy Delete back
+          Warning: persistentvolume/disk-logs: the volume keeps the policy Retain; to finish its rescue, run:
+            kubectl gc undo --finish pv/disk-logs --kubeconfig=KUBECONFIG
 
         Already in the cluster: 1 object
           Warning: persistentvolume/disk-data: keeps the policy Retain, because persistentvolumeclaim/data is gone, or is not known to stay
@@ -119,8 +124,11 @@ fn x10_fence_outlasts_the_command_for_an_operator() {
         Created 0 objects, and updated 1.
 
         Warning: persistentvolume/disk-data: keeps the policy Retain, because persistentvolumeclaim/data is gone, or is not known to stay
+        Warning: persistentvolume/disk-logs: the volume keeps the policy Retain; to finish its rescue, run:
+          kubectl gc undo --finish pv/disk-logs --kubeconfig=KUBECONFIG
         exit status 2
     "#]].assert_eq(&site.run("restore -f DIR/volumes.json --yes"));
+    site.run("undo --finish pv/disk-logs --yes");
     assert_eq!(site.volumes(), "disk-data Retain Released, disk-logs Delete Bound");
 }
 
@@ -189,10 +197,14 @@ fn x10_terminating_volume_is_saved_and_restored() {
           persistentvolume/disk-data: saved while being deleted
 
         Created 2 objects. Restored 1 claim with its old volume.
-          persistentvolumeclaim/data: persistentvolume/disk-data gets its reclaim policy Delete back
+          persistentvolumeclaim/data: persistentvolume/disk-data keeps the policy Retain until the rescue is finished
+
+        The old disks stay retained. When you have checked the data, finish the rescue:
+          kubectl gc undo --finish -n shop --kubeconfig=KUBECONFIG
         exit status 0
     "#]]
     .assert_eq(&site.run(RESTORE));
+    site.run("undo --finish -n shop --yes");
     assert_eq!(site.volumes(), "disk-data Delete Bound");
 }
 
@@ -243,10 +255,11 @@ fn x10_restore_leaves_a_fence_that_is_still_needed() {
     site.run("delete cm/other --keep-volumes --yes --save DIR/other.yaml");
     site.run(&format!("delete widget/db {KEEP} --wait=false"));
     for (file, reason) in
-        [("other", "for another deletion"), ("saved", "until widget.example.com/db is gone")]
+        [("other", "until the rescue is finished"), ("saved", "until widget.example.com/db is gone")]
     {
         let output = site.run(&format!("restore -f DIR/{file}.yaml --yes --timeout 0"));
         assert!(output.contains(reason) && !output.contains("Delete back"), "{output}");
+        site.run("undo --finish -n shop --yes");
         assert_eq!(site.volumes(), "disk-data Retain Bound");
     }
     site.apply("delete persistentvolumeclaim/data @shop");
@@ -254,6 +267,7 @@ fn x10_restore_leaves_a_fence_that_is_still_needed() {
     let output = site.run(&format!("delete widget/db {KEEP}"));
     assert!(output.contains("were deleted too") && !output.contains("kubectl patch"), "{output}");
     assert!(site.run(RESTORE).ends_with("exit status 0\n"));
+    site.run("undo --finish -n shop --yes");
     assert_eq!(site.volumes(), "disk-data Delete Bound");
 }
 

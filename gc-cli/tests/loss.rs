@@ -133,10 +133,7 @@ fn x10_kept_volume_gets_its_policy_back_once_bound() {
     // Nothing binds the volume here. With the policy Delete, a released volume would be destroyed.
     let restore = format!("restore -f {directory}/saved.yaml --yes --timeout 0");
     let output = run(&front, &restore).0;
-    assert!(
-        output.contains("keeps the policy Retain until it is bound") && output.ends_with("exit status 2\n"),
-        "{output}"
-    );
+    assert!(output.contains("is not bound yet") && output.ends_with("exit status 2\n"), "{output}");
     assert_eq!(policy(), "Retain");
 
     let claim = front.with(|server| server.object("persistentvolumeclaims", "shop", "data").unwrap());
@@ -147,10 +144,9 @@ fn x10_kept_volume_gets_its_policy_back_once_bound() {
     );
     front.with(|server| apply(server, Timestamp::now(), r#"status pv/disk {"phase": "Bound"}"#));
     let output = run(&front, &restore).0;
-    assert!(
-        output.contains("gets its reclaim policy Delete back") && output.ends_with("exit status 0\n"),
-        "{output}"
-    );
+    assert!(output.contains("undo --finish -n shop") && output.ends_with("exit status 0\n"), "{output}");
+    assert_eq!(policy(), "Retain");
+    run(&front, "undo --finish -n shop --yes");
     assert_eq!(policy(), "Delete");
 }
 

@@ -50,6 +50,27 @@ fn only_finishing_puts_the_policy_back() {
 }
 
 #[test]
+fn planned_deletion_ends_like_a_rescue() {
+    let retain = json!({"spec": {"persistentVolumeReclaimPolicy": "Retain"}});
+    let mut for_good = retain.clone();
+    for_good["metadata"] =
+        json!({"annotations": {"kubectl-gc/reclaim-policy": null, "kubectl-gc/patched-policy": null}});
+    // The first patch changes nothing, so only the plan of `--finish` can tell its user.
+    for (own_patch, policy) in [(retain, "Delete"), (for_good, "Retain")] {
+        let site = Site::new("disk shop/data Delete");
+        site.run("delete pvc/data --keep-volumes --yes --save DIR");
+        site.apply(&format!("patch pv/disk-data {own_patch}"));
+        let output = site.run("restore -f DIR --yes");
+        assert_eq!(site.volumes(), "disk-data Retain Bound", "{output}");
+        assert_eq!(output.contains("undo --finish -n shop"), policy == "Delete", "{output}");
+        assert!(output.ends_with("status 0\n"), "{output}");
+        let output = site.run("undo --finish -n shop --yes");
+        assert_eq!(output.contains("put the policy Delete back"), policy == "Delete", "{output}");
+        assert_eq!(site.volumes(), format!("disk-data {policy} Bound"), "{output}");
+    }
+}
+
+#[test]
 fn last_copy_needs_its_own_flag() {
     let site = rescued();
     site.apply("uses pod/db @shop data\ndelete persistentvolumeclaim/data @shop");
@@ -115,8 +136,7 @@ fn restore_ends_a_deletion_that_was_given_up() {
     let site = Site::new(&format!("disk shop/data Delete\n{SLOW_OPERATOR}"));
     site.run("delete widget/db --keep-volumes --yes --save DIR --timeout 1s");
     site.front.with(|server| finalize(server, WIDGET));
-    // The flag keeps the volume retained, as a snapshot would.
-    let output = site.run("restore -f DIR --replace --yes");
+    let output = site.run("restore -f DIR --yes");
     assert_eq!(site.volumes(), "disk-data Retain Bound", "{output}");
     let output = site.run("undo --finish -n shop --yes");
     assert_eq!(site.volumes(), "disk-data Delete Bound", "{output}");

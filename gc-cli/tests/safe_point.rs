@@ -74,12 +74,15 @@ fn x10_creation_time_confirms_no_snapshot() {
 }
 
 #[test]
-fn x10_declined_or_failed_snapshot_leaves_the_only_copy() {
+fn x10_only_a_declined_snapshot_leaves_the_only_copy() {
     let failure = json!({"error": {"message": "quota exceeded"}});
     let (output, rows) = restore_beside_snapshots("--no-snapshot", &failure);
     assert!(output.contains("only copy") && rows.snapshot.is_none(), "{output}");
     let (output, rows) = restore_beside_snapshots("--timeout 3s", &failure);
-    assert!(output.contains("only copy") && output.contains("quota exceeded") && rows.disk == 10, "{output}");
+    assert!(
+        output.contains("quota exceeded") && output.ends_with("status 3\n") && rows.disk == 100,
+        "{output}"
+    );
 }
 
 #[test]

@@ -4,7 +4,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::json;
 
-use crate::storage::{CLAIMS, Site, delete, patch};
+use crate::storage::{CLAIMS, Site, delete, finalize, patch};
 
 const RECORD: &str = "/api/v1/namespaces/flux/secrets/sh.helm.release.v1.web.v1";
 const DELETION: &str = "delete persistentvolumeclaim/data @shop";
@@ -149,8 +149,18 @@ fn rescue_stays_open_while_its_sync_is_paused() {
     );
     assert_eq!(site.volumes(), "disk-data Retain Bound");
     site.front.with(|server| patch(server, &format!("{syncs}/web"), &json!({"spec": {"suspend": null}})));
-    site.run("undo --finish -n shop --yes");
-    assert_eq!(site.volumes(), "disk-data Delete Bound");
+
+    // The resume is the second generation. Until Flux has applied that, its inventory is from before the accident.
+    let listed = json!([{"id": "shop_data__PersistentVolumeClaim"}]);
+    for (generation, entries, policy) in
+        [(1, &listed, "Retain"), (2, &json!([]), "Retain"), (2, &listed, "Delete")]
+    {
+        let ready = json!({"type": "Ready", "status": "True", "observedGeneration": generation});
+        let status = json!({"status": {"conditions": [ready], "inventory": {"entries": entries}}});
+        site.front.with(|server| patch(server, &format!("{syncs}/web/status"), &status));
+        let output = site.run("undo --finish -n shop --yes");
+        assert_eq!(site.volumes(), format!("disk-data {policy} Bound"), "{output}");
+    }
 }
 
 const APPLICATION: &str = "/apis/argoproj.io/v1/namespaces/shop/applications/web";
@@ -187,6 +197,7 @@ fn pause_ends_the_retries_and_resume_ends_their_failure() {
         let (pause, resume) = output.split_once("resume the sync").expect(&output);
         assert!(pause.contains(r#""operation":null"#), "{output}");
         assert_eq!(resume.contains(r#""status":{"operationState":null}"#), restarts, "{output}");
+        assert!(resume.contains(r#""argocd.argoproj.io/refresh":"normal""#), "{output}");
         assert_eq!(resume.contains("hooks"), restarts, "{output}");
     }
 }
@@ -201,7 +212,7 @@ fn application_that_still_lists_a_claim_has_not_deleted_it() {
         site.apply("delete pod/db @shop");
         let output = site.run("restore -f DIR --yes");
         assert!(output.ends_with(&format!("exit status {status}\n")), "{output}");
-        assert_eq!(output.contains("may delete"), !is_listed, "{output}");
+        assert_eq!(output.contains("no longer lists it"), !is_listed, "{output}");
         assert_eq!(site.volumes(), "disk-data Retain Bound");
     }
 }
@@ -212,7 +223,7 @@ fn finish_waits_for_a_self_heal_that_the_accident_has_ended() {
     site.apply("delete pod/db @shop");
     site.run("restore -f DIR --yes");
     let output = site.run("undo --finish -n shop --yes");
-    assert!(output.contains(r#"'{"status":{"operationState":null}}'"#), "{output}");
+    assert!(output.contains(r#""status":{"operationState":null}"#), "{output}");
     assert_eq!(site.volumes(), "disk-data Retain Bound");
 
     set_status(&site, &json!({"operationState": {"startedAt": "2999-01-01T00:00:00Z"}}));
@@ -221,23 +232,55 @@ fn finish_waits_for_a_self_heal_that_the_accident_has_ended() {
 }
 
 #[test]
-fn finish_waits_for_a_prune_that_argo_cd_has_announced() {
+fn only_its_name_finishes_an_unwanted_disk() {
     let site = argo("Succeeded");
     site.apply("delete pod/db @shop");
     site.run("restore -f DIR --yes");
     let entry = json!({"kind": "PersistentVolumeClaim", "namespace": "shop", "name": "data", "requiresPruning": true});
     set_status(&site, &json!({"resources": [entry]}));
-    for (prunes, state) in [(true, "disk-data Retain Bound"), (false, "disk-data Delete Bound")] {
-        let policy = json!({"spec": {"syncPolicy": {"automated": {"prune": prunes}}}});
-        site.front.with(|server| patch(server, APPLICATION, &policy));
+    let output = site.run("undo --finish -f DIR --yes");
+    assert!(
+        output.contains("kubectl gc undo --finish pv/disk-data") && output.ends_with("status 2\n"),
+        "{output}"
+    );
+    assert_eq!(site.volumes(), "disk-data Retain Bound");
+
+    let output = site.run("undo --finish pv/disk-data --yes");
+    assert!(output.contains("A prune can then destroy") && output.ends_with("status 0\n"), "{output}");
+    assert_eq!(site.volumes(), "disk-data Delete Bound");
+}
+
+#[test]
+fn finish_waits_for_an_unknown_program() {
+    for (manager, policy) in [("unknown-sync", "Retain"), ("kubectl", "Delete"), ("helm", "Delete")] {
+        let site = Site::new("disk shop/data Delete");
+        site.run("delete pvc/data --keep-volumes --yes --save DIR");
+        site.run("restore -f DIR --yes");
+        let entry = json!({"manager": manager, "operation": "Apply", "fieldsV1": {"f:spec": {}}});
+        let managers = json!({"metadata": {"managedFields": [entry]}});
+        site.front
+            .with(|server| patch(server, "/api/v1/namespaces/shop/persistentvolumeclaims/data", &managers));
         let output = site.run("undo --finish -n shop --yes");
-        assert_eq!(
-            output.contains("does not show that Git has persistentvolumeclaim/data"),
-            prunes,
-            "{output}"
-        );
-        assert_eq!(site.volumes(), state);
+        assert_eq!(site.volumes(), format!("disk-data {policy} Bound"), "{output}");
     }
+}
+
+#[test]
+fn namespace_that_argo_cd_has_created_is_no_threat() {
+    let site = Site::new("disk shop/data Delete");
+    let managers =
+        json!({"metadata": {"managedFields": [{"manager": "argocd-controller", "operation": "Apply"}]}});
+    site.front.with(|server| patch(server, "/api/v1/namespaces/shop", &managers));
+    let pod = "/api/v1/namespaces/shop/pods/db";
+    site.apply("uses pod/db @shop data");
+    site.front.with(|server| patch(server, pod, &json!({"metadata": {"finalizers": ["example.com/hold"]}})));
+    site.apply(&format!("delete namespace/shop\n{DELETION}"));
+    site.run("undo namespace/shop --yes --timeout=0 --save DIR");
+    site.front.with(|server| finalize(server, pod));
+    let output = site.run("restore -f DIR --yes");
+    assert!(!output.contains("may delete") && output.ends_with("status 0\n"), "{output}");
+    site.front.with(|server| patch(server, "/api/v1/namespaces/shop", &managers));
+    assert_finishes(&site);
 }
 
 /// The claim has returned. The Application prunes by itself, and its status has the claim and these other entries.
@@ -254,7 +297,7 @@ fn restored_beside_pruning(others: &[serde_json::Value]) -> Site {
 
 fn assert_held_for(site: &Site, object: &str) {
     let output = site.run("undo --finish -n shop --yes");
-    assert!(output.contains(&format!("does not show that Git has {object}")), "{output}");
+    assert!(output.contains(&format!("shows that Git has {object}")), "{output}");
     assert_eq!(site.volumes(), "disk-data Retain Bound");
 }
 
@@ -302,13 +345,4 @@ fn finish_waits_until_argo_cd_has_seen_the_claim() {
     assert_held_for(&with_mark("web:/PersistentVolumeClaim:shop/data"), "persistentvolumeclaim/data");
     // Argo CD never lists a claim to which an operator has copied the mark of its own resource.
     assert_finishes(&with_mark("web:example.com/Database:shop/data"));
-}
-
-#[test]
-fn finish_ignores_a_prune_that_is_turned_off() {
-    let site =
-        restored_beside_pruning(&[json!({"kind": "Namespace", "name": "shop", "requiresPruning": true})]);
-    let options = json!({"spec": {"syncPolicy": {"syncOptions": ["Prune=false"]}}});
-    site.front.with(|server| patch(server, APPLICATION, &options));
-    assert_finishes(&site);
 }

@@ -123,6 +123,7 @@ fn check(disks: &[Disk], interruptions: &[Interruption], has_finalizer: bool) {
     });
     outputs += &site.run(&format!("{RESTORE} --timeout 20s"));
     assert!(!outputs.contains("differs from") && !outputs.ends_with("exit status 1\n"), "{outputs}");
+    outputs += &site.run("undo --finish -n shop --yes");
     assert_eq!(site.volumes(), before, "{outputs}");
     let volumes = site.front.with(|server| server.objects(VOLUMES));
     assert!(

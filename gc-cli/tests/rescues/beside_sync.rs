@@ -48,10 +48,8 @@ pub fn play(seed: u64) -> Ending {
         user.shell.with(|world, server| world.heal(server));
     }
     let commands_max = match sync {
-        // The operation of the Application has to be ended too.
-        Sync::Set => COMMANDS_MAX + 1,
-        // A set that leaves its Application alone needs a second pause and a second resumption.
-        Sync::IgnoringSet => COMMANDS_MAX + 2,
+        // Both the set and its Application need a pause and a resumption.
+        Sync::Set | Sync::IgnoringSet => COMMANDS_MAX + 2,
         _ => COMMANDS_MAX,
     };
     let commands = user.type_all(&format!("kubectl gc {}", user.rescue), commands_max);

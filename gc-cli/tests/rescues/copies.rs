@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
-use gc_tests::sim::ApiServer;
+use gc_tests::sim::{ApiServer, Request, Timestamp};
 use serde_json::{Value, json};
 
 use super::api::{CLAIM, CONTENT, Kind, SNAPSHOT, VOLUME};
@@ -158,7 +158,7 @@ fn x10_contents_without_a_snapshot_hold_their_claim_back() {
     let output = site.run_beside("restore -f DIR --from-snapshots --yes", |server| {
         bind_imports(server, 9);
         if CLAIM.get(server, "data").is_some() && VOLUME.list(server).is_empty() {
-            crate::world::apply(server, gc_tests::sim::Timestamp::now(), "volume pv/new shop/data");
+            crate::world::apply(server, Timestamp::now(), "volume pv/new shop/data");
             CLAIM.patch(server, "data", &json!({"spec": {"volumeName": "new"}}));
         }
     });
@@ -180,7 +180,32 @@ fn x10_error_of_a_destroyed_copy_is_printed() {
         }
     });
     assert!(output.contains("has no disk") && output.contains("can not find snapshot"), "{output}");
-    assert!(!output.contains("The new disks") && output.ends_with("status 2\n"), "{output}");
+    assert!(!output.contains("are bound, run again") && output.ends_with("status 2\n"), "{output}");
+}
+
+#[test]
+fn x10_claim_shows_that_a_ready_copy_is_gone() {
+    let site = site();
+    site.front.with(|server| {
+        add_snapshot(server, "last", &json!({}), "Retain", 1);
+        SNAPSHOT.delete(server, "last");
+    });
+    site.apply("delete persistentvolumeclaim/data @shop");
+    site.run_beside("undo volumesnapshot/last pvc/data --yes --save DIR", |server| bind_imports(server, 9));
+    let restored = site.run_beside("restore -f DIR --from-snapshots --yes --timeout=3s", |server| {
+        bind_imports(server, 9);
+        let Some(claim) = CLAIM.get(server, "data") else { return };
+        let event = json!({
+            "metadata": {"name": "data"}, "involvedObject": {"namespace": "shop", "uid": claim.uid()},
+            "reason": "ProvisioningFailed", "message": "cannot find snapshot",
+        });
+        server.handle(Timestamp::now(), &Request::post("/api/v1/namespaces/shop/events", &event));
+    });
+    let finished = site.run("undo --finish -n shop --yes");
+    for output in [restored, finished] {
+        assert!(output.contains("cannot find snapshot") && output.ends_with("status 2\n"), "{output}");
+        assert!(!output.contains("are bound, run again") && !output.contains("Finished"), "{output}");
+    }
 }
 
 #[test]

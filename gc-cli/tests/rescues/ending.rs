@@ -31,8 +31,8 @@ impl World {
         let has_started =
             output.items("objects").iter().any(|it| it["name"] == "db" && it["action"] == "Create");
         let lacks_snapshot = |disk: &Value| disk["snapshotClass"].is_string() && disk["cut"] != true;
-        if has_started && status == 0 && output.items("disks").iter().any(lacks_snapshot) {
-            untrue.push("SilentStart: the planned snapshot is missing, and the exit status is 0".into());
+        if has_started && output.items("disks").iter().any(lacks_snapshot) {
+            untrue.push("UnsafeStart: the planned snapshot is missing".into());
         }
         untrue
     }

@@ -86,7 +86,11 @@ impl World {
                 "annotations": {"meta.helm.sh/release-name": "db", "meta.helm.sh/release-namespace": "shop"},
                 "labels": {"helm.toolkit.fluxcd.io/name": "db", "helm.toolkit.fluxcd.io/namespace": "gitops"},
             }),
-            _ => json!({"annotations": {"argocd.argoproj.io/tracking-id": "db:apps/StatefulSet:shop/db"}}),
+            _ => {
+                let kind = self.application();
+                let id = format!("db:{}/{}:shop/db", gc_graph::group_of(kind.api_version), kind.name);
+                json!({"annotations": {"argocd.argoproj.io/tracking-id": id}})
+            }
         };
         json!({"metadata": metadata})
     }

@@ -1,5 +1,6 @@
 //! The object of Argo CD or Flux that has applied another, and may prune it.
 
+use gc_api::json::Json;
 use gc_api::{ObjectExt, Reference};
 use serde_json::Value;
 
@@ -33,8 +34,26 @@ impl<'a> Deployer<'a> {
     /// so it counts only if such an Application is found.
     pub fn suspected(json: &'a Value) -> Option<Deployer<'a>> {
         let is_applied = json.annotation("kubectl.kubernetes.io/last-applied-configuration").is_some();
-        let label = json.label("app.kubernetes.io/instance").filter(|_| is_applied);
+        let label = json
+            .label("app.kubernetes.io/instance")
+            .filter(|_| is_applied || Deployer::is_applied_by_argo(json));
         Deployer::of(json).or(label.map(Deployer::application))
+    }
+
+    /// Whether the field manager of Argo CD is on a whole object.
+    pub fn is_applied_by_argo(object: &Value) -> bool {
+        object.managers().iter().any(|entry| entry["manager"] == "argocd-controller")
+    }
+
+    /// The entry of `object` in the list of a whole sync of Argo CD or Flux.
+    pub fn entry_for<'s>(sync: &'s Value, object: &Value) -> Option<&'s Value> {
+        let Reference { group, kind, namespace, name } = object.reference();
+        let flux_id = format!("{namespace}_{}_{group}_{kind}", name.replace(':', "__"));
+        let mut entries = sync.items("status.inventory.entries").iter().chain(sync.items("status.resources"));
+        entries.find(|entry| {
+            let id = ["group", "kind", "namespace", "name"].map(|field| entry.text(field));
+            entry["id"] == flux_id || id == [&group, &kind, &namespace, &name]
+        })
     }
 
     fn application(mark: &'a str) -> Deployer<'a> {
@@ -65,11 +84,6 @@ impl<'a> Deployer<'a> {
     /// Whether the whole `deployer` may prune `object` if that returns. Flux prunes an object only once.
     pub fn may_prune(&self, object: &Value, deployer: &Value) -> bool {
         self.resource == APPLICATIONS && !lists(deployer, object)
-    }
-
-    /// Whether this is an Application that still has `object` from Git, and so has not pruned it.
-    pub fn still_wants(&self, object: &Value, deployer: &Value) -> bool {
-        self.resource == APPLICATIONS && lists(deployer, object)
     }
 
     /// Says whether the deployer deletes `object` again. `candidates` are the readable objects of [`Deployer::resource`].
@@ -110,16 +124,5 @@ impl<'a> Deployer<'a> {
 
 /// Whether the inventory of an Application or a Kustomization has the object.
 fn lists(deployer: &Value, object: &Value) -> bool {
-    let Reference { group, kind, namespace, name } = object.reference();
-    let flux_id = format!("{namespace}_{}_{group}_{kind}", name.replace(':', "__"));
-    let mut flux_entries = deployer["status"]["inventory"]["entries"].as_array().into_iter().flatten();
-    if flux_entries.any(|entry| entry["id"] == flux_id) {
-        return true;
-    }
-    let mut argo_entries = deployer["status"]["resources"].as_array().into_iter().flatten();
-    argo_entries.any(|entry| {
-        let id =
-            ["group", "kind", "namespace", "name"].map(|field| entry[field].as_str().unwrap_or_default());
-        id == [&group, &kind, &namespace, &name] && entry["requiresPruning"] != true
-    })
+    Deployer::entry_for(deployer, object).is_some_and(|entry| entry["requiresPruning"] != true)
 }

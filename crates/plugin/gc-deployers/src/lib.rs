@@ -3,3 +3,4 @@
 
 pub mod helm;
 pub mod sync;
+pub mod wanted;

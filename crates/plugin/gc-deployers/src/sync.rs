@@ -7,11 +7,13 @@ use gc_api::{ObjectExt, Reference};
 use gc_loss::Deployer;
 use serde_json::{Value, json};
 
-const ARGO: &str = "argoproj.io";
+pub(crate) const ARGO: &str = "argoproj.io";
 const HELM_CONTROLLER: &str = "helm.toolkit.fluxcd.io";
 const KUSTOMIZE_CONTROLLER: &str = "kustomize.toolkit.fluxcd.io";
 /// On a sync that was paused with [`Switch::pause`]: its settings before the pause.
 const PAUSED: &str = "kubectl-gc/paused";
+/// Makes Argo CD look into Git before it compares an Application.
+const REFRESH: &str = "argocd.argoproj.io/refresh";
 
 /// How one sync is turned off and on.
 #[derive(Clone, Debug)]
@@ -21,7 +23,7 @@ pub struct Switch {
     pub sync: Reference,
     /// The merge patch that pauses it. `None` if that has been applied.
     pub pause: Option<Value>,
-    /// The merge patch that gives it its settings back. It can be empty.
+    /// The merge patch that gives it its settings back.
     pub resume: Value,
     /// Whether `resume` also makes Argo CD forget a sync that has not succeeded. The next one then runs its hooks again.
     pub restarts: bool,
@@ -43,14 +45,6 @@ pub fn deployers_of(object: &Value) -> Vec<Reference> {
     Deployer::suspected(object).map(|mark| mark.reference()).into_iter().chain(release).collect()
 }
 
-/// Whether objects of this kind can have a [`Switch`].
-pub fn is_sync(group: &str, kind: &str) -> bool {
-    matches!(
-        (group, kind),
-        (ARGO, "Application" | "ApplicationSet") | (HELM_CONTROLLER | KUSTOMIZE_CONTROLLER, _)
-    )
-}
-
 fn reference(group: &str, kind: &str, namespace: &str, name: &str) -> Reference {
     Reference { group: group.into(), kind: kind.into(), namespace: namespace.into(), name: name.into() }
 }
@@ -59,51 +53,6 @@ fn reference(group: &str, kind: &str, namespace: &str, name: &str) -> Reference 
 pub fn authors_of(object: &Value) -> impl Iterator<Item = &str> {
     let entries = object.managers().iter().filter(|entry| entry["fieldsV1"]["f:spec"].is_object());
     entries.map(|entry| entry.text("manager")).filter(|name| !name.starts_with("kubectl-gc"))
-}
-
-/// Whether a whole Application may delete `object` by itself. Only its status can show that it will not.
-pub fn may_prune(application: &Value, object: &Value) -> bool {
-    let automated = application.at("spec.syncPolicy.automated");
-    if automated["prune"] != true
-        || automated["enabled"] == false
-        || is_exempt_from_pruning(application, object)
-    {
-        return false;
-    }
-    let is_entry = |entry: &&Value| {
-        reference(entry.text("group"), entry.text("kind"), entry.text("namespace"), entry.text("name"))
-            == object.reference()
-    };
-    match application.items("status.resources").iter().find(is_entry) {
-        Some(entry) => entry["requiresPruning"] == true && entry["hook"] != true,
-        // Argo CD has not seen the object since it has returned.
-        None => is_tracked_by(application, object),
-    }
-}
-
-/// The option of an object overrides that of its Application.
-fn is_exempt_from_pruning(application: &Value, object: &Value) -> bool {
-    let own = object.annotation("argocd.argoproj.io/sync-options").unwrap_or_default().split(',');
-    let inherited = application.items("spec.syncPolicy.syncOptions").iter().map(|option| option.text(""));
-    own.chain(inherited).find_map(|option| option.trim().strip_prefix("Prune=")) == Some("false")
-}
-
-/// Whether the Application has applied this very object. Operators and claim templates copy its marks to others.
-fn is_tracked_by(application: &Value, object: &Value) -> bool {
-    if !Deployer::suspected(object).is_some_and(|mark| mark.can_be(&application.reference())) {
-        return false;
-    }
-    match object.annotation("argocd.argoproj.io/tracking-id") {
-        // The form is APPLICATION:GROUP/KIND:NAMESPACE/NAME.
-        Some(id) => {
-            id.contains(&format!("/{}:", object.kind())) && id.ends_with(&format!("/{}", object.name()))
-        }
-        None => {
-            let applied = object.annotation("kubectl.kubernetes.io/last-applied-configuration");
-            let applied: Value = applied.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default();
-            applied.kind() == object.kind() && applied.name() == object.name()
-        }
-    }
 }
 
 /// How some syncs are paused.
@@ -138,9 +87,10 @@ pub fn pausing(syncs: &[Value], definition: Option<&Value>) -> Pausing {
             let has_effect =
                 template.is_some_and(|it| it.pause.is_some() || set.text("spec.templatePatch").is_empty());
             if has_effect {
-                // The set pauses the Application, but leaves its operations alone.
-                let own = Switch::new(sync, is_active.then(|| json!({})), json!({})).with_operations(sync);
-                pausing.switches.extend((is_active || own.restarts).then_some(own));
+                // The set pauses the Application, but leaves its operations and its cached revision alone.
+                pausing
+                    .switches
+                    .push(Switch::new(sync, is_active.then(|| json!({})), json!({})).with_operations(sync));
             } else if is_active {
                 pausing.unpausable.insert(set.reference());
             }
@@ -176,6 +126,8 @@ impl Switch {
         if let Some(pause) = &mut self.pause {
             pause["operation"] = Value::Null;
         }
+        // Otherwise it syncs its cached revision first, and so repeats a prune whose commit has been reverted.
+        self.resume["metadata"]["annotations"][REFRESH] = "normal".into();
         let last = application.at("status.operationState");
         if last.is_object() && last["phase"] != "Succeeded" {
             self.restarts = true;
@@ -188,7 +140,9 @@ impl Switch {
     /// What an Application that is not paused still needs, if its self-heal has been off since `time_s` or longer.
     pub fn restart(&self, time_s: i64) -> Option<Switch> {
         self.stalled_since_s.filter(|since_s| *since_s <= time_s)?;
-        Some(Switch { pause: None, resume: json!({"status": {"operationState": null}}), ..self.clone() })
+        let resume =
+            json!({"metadata": {"annotations": {REFRESH: "normal"}}, "status": {"operationState": null}});
+        Some(Switch { pause: None, resume, ..self.clone() })
     }
 
     /// The field manager for both patches, if kubectl's own will not do. flux-operator reverts what that has written.

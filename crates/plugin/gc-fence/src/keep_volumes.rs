@@ -116,7 +116,7 @@ impl KeepVolumes {
             return Some(parsed.patch(Change::Retain));
         }
         // The volume is retained already. It needs a mark only if an annotation records an earlier policy to put back.
-        // If it has no marks, an earlier deletion has retained it, and only a restore may put that policy back.
+        // If it has no marks, an earlier deletion has retained it, and only `undo --finish` may put that policy back.
         let marks = Marks::of(volume);
         let policy = parsed.retained_from()?;
         let marks = if marks.is_empty() { self.own(mark.max(Mark::Running)) } else { marks.with(own) };

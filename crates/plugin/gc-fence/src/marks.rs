@@ -54,7 +54,8 @@ impl<'a> Marks<'a> {
         self.0.keys().any(|id| *id != RESCUE)
     }
 
-    pub(crate) fn with_rescue(mut self) -> Marks<'a> {
+    /// Adds the mark of a rescue.
+    pub fn with_rescue(mut self) -> Marks<'a> {
         self.0.insert(RESCUE, Mark::Kept);
         self
     }

@@ -21,8 +21,7 @@ pub enum ClaimState {
 /// Why a policy could return now.
 #[derive(Clone, Copy, Debug)]
 pub enum Occasion<'a> {
-    /// The runs of `delete --keep-volumes` with these marks have ended, or their files are restored. After an accident,
-    /// there are none.
+    /// The runs of `delete --keep-volumes` with these marks have ended, and have not deleted the claim.
     Planned(&'a Marks<'a>),
     /// The user finishes the rescue.
     Finish {

@@ -150,21 +150,21 @@ fn unlisted_volumes_are_not_taken_for_none() {
 }
 
 #[test]
-fn policy_returns_only_when_nothing_can_delete_the_claim() {
+fn restore_puts_no_policy_back() {
     let saved = [kept(""), claim("")];
     for (live, expected) in [
-        (&[kept(""), claim("metadata.uid=old")][..], "Keep, Update PolicyRestored"),
-        (&[kept("")], "Keep, Create PolicyRestored VolumeRebound"),
+        (&[kept(""), claim("metadata.uid=old")][..], "Keep, Update StillRetained"),
+        (&[kept("")], "Keep, Create StillRetained VolumeRebound"),
         (&[kept("status.phase=Pending"), claim("")], "Keep, Update VolumeUnbound"),
         (&[kept("@fence=1,2"), claim("")], "Keep, Update StillRetained"),
-        (&[kept("@fence=2:kept"), claim("")], "Keep, Keep StillRetained"),
+        (&[kept("@fence=rescue:kept"), claim("")], "Keep, Keep StillRetained"),
         (&[volume("policy:Delete"), claim("")], "Keep, Keep"),
     ] {
         assert_eq!(plan(&saved, live), expected);
     }
     assert_eq!(
         plan(&[kept(""), kept("@fence=2:kept"), claim("")], &[kept("@fence=1,2"), claim("")]),
-        "Keep, Update PolicyRestored"
+        "Keep, Update StillRetained"
     );
     assert_eq!(
         plan(&[kept(""), claim(""), set("")], &[kept(""), claim(""), set("terminating")]),
@@ -175,12 +175,12 @@ fn policy_returns_only_when_nothing_can_delete_the_claim() {
 }
 
 #[test]
-fn lone_volume_gets_its_policy_if_its_claim_stays() {
+fn lone_volume_stays_retained() {
     let orphan =
         r#"metadata.ownerReferences=[{"apiVersion":"a.io/v1","kind":"Removed","name":"x","uid":"x"}]"#;
     for (of_volume, of_claim, expected) in [
-        ("", "", "Update PolicyRestored"),
-        ("@reclaim-policy=Delete,older", "", "Update PolicyRestored"),
+        ("", "", "Update StillRetained"),
+        ("@reclaim-policy=Delete,older", "", "Update StillRetained"),
         ("policy:Delete", "", "Keep"),
         ("status.phase=Released", "", "Keep StillRetained"),
         ("spec.claimRef.uid=new", "metadata.uid=new", "Keep StillRetained"),

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use gc_restore::snapshots::waits_for_source;
 use gc_restore::{StorageRead, from_snapshots};
 use serde_json::Value;
 
@@ -10,7 +11,7 @@ use super::plan::Plan;
 use super::read::request_error;
 use crate::cluster::{Cluster, ClusterView};
 use crate::commands::shared::driver::Driver;
-use crate::commands::shared::safe_point::list;
+use crate::commands::shared::safe_point::{events_in, list};
 use crate::commands::shared::volumes::{Claims, RetainOffers};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
@@ -35,7 +36,9 @@ pub(super) fn read(cluster: &Cluster, plan: &mut Plan<'_>) {
     let claims = cluster.list_in("", "persistentvolumeclaims", &namespaces).map_err(request_error);
     let volumes = cluster.list_volumes(|_| true).map_err(request_error);
     let contents = list(cluster, "volumesnapshotcontents", "").map_err(request_error);
-    plan.restore.observe_storage(StorageRead { claims, volumes, contents });
+    let is_any_pending = claims.iter().flatten().any(waits_for_source);
+    let events = if is_any_pending { events_in(cluster, &namespaces) } else { Vec::new() };
+    plan.restore.observe_storage(StorageRead { claims, volumes, contents, events });
 }
 
 /// Retains the disks that a finished run has left exposed. Ends with the last read.
@@ -55,7 +58,7 @@ pub(super) fn retain_rest(
     while plan.restore.awaits_new_volume() && started.elapsed() < plan.settings.timeout {
         for (snapshot, error) in plan.restore.errors_of_sources() {
             if named.insert(snapshot.clone()) {
-                out.tell(&format!("volumesnapshot/{} is not ready: {error}", snapshot.name));
+                out.tell(&format!("No disk from volumesnapshot/{} yet: {error}", snapshot.name));
                 out.print(cluster)?;
             }
         }

@@ -109,9 +109,8 @@ fn names<'a>(claims: impl Iterator<Item = &'a ClaimAccount>, out: &Report<'_>) -
 fn advise_on_disks(plan: &Plan<'_>, account: &Account, out: &mut Report<'_>) {
     let unretained = names(account.claims.iter().filter(|it| it.needs_retain), out);
     if !unretained.is_empty() {
-        let text = format!(
-            "The new disks of {unretained} are not retained. When these claims are bound, run again:"
-        );
+        let text =
+            format!("No disk is retained yet for {unretained}. When these claims are bound, run again:");
         out.conclude(Finding::new(Topic::Warning, text).with([plan.arguments.command()]));
     }
     let uncertain = Vec::from_iter(account.claims.iter().filter(|it| it.can_try_disk));

@@ -55,14 +55,24 @@ pub(super) fn run(
     let is_dry_run = confirmation.dry_run != DryRun::None;
     let mut progress = driver.reborrow().run(plan, confirmation, cluster, out);
     while let Ok(Some(Progress::AtSafePoint)) = progress {
+        // `--yes` has agreed to a plan that had this snapshot.
+        if confirmation.yes && plan.disks.iter().any(Disk::is_unconfirmed) {
+            break;
+        }
         progress = driver.reborrow().run(&mut Start(plan), confirmation, cluster, out);
     }
     let run = match progress {
-        Ok(Some(Progress::Done(result))) => Run::Done(result),
-        Ok(Some(Progress::AtSafePoint | Progress::Refused)) => Run::Stopped(
-            Failure::refused("the application must not start, because a snapshot is missing")
-                .hint("to go on without it, leave out --require-snapshot"),
-        ),
+        Ok(Some(Progress::Done(result))) if !plan.leaves_unconfirmed_disk() => Run::Done(result),
+        Ok(Some(_)) => {
+            let hint = if plan.settings.require_snapshot {
+                "to go on without it, use --no-snapshot in place of --require-snapshot"
+            } else {
+                "to go on without it, add --no-snapshot"
+            };
+            Run::Stopped(
+                Failure::refused("the application must not start, because a snapshot is missing").hint(hint),
+            )
+        }
         Ok(None) if is_dry_run => return Run::Dry,
         Ok(None) => Run::NothingToDo,
         Err(failure) => Run::Stopped(failure),
@@ -151,6 +161,12 @@ impl Plan<'_> {
                 Step::Done(result) => return Progress::Done(result),
             }
         }
+    }
+
+    /// Whether a planned snapshot is missing for an application that somebody else starts, and would after a success.
+    fn leaves_unconfirmed_disk(&self) -> bool {
+        let mut disks = self.disks.iter().zip(&self.handovers);
+        disks.any(|(disk, handover)| disk.is_unconfirmed() && handover.receivers.is_empty())
     }
 
     /// Says each reason once. What the user has to do comes last, where it stays on the screen.

@@ -74,7 +74,8 @@ pub(super) fn show_risks(cluster: &Cluster, disks: &[&Disk], is_required: bool, 
     sentences.extend(unconfirmed);
     let only_copies = claim_names(disks.iter().copied().filter(|disk| disk.state != State::Cut), out.style);
     if !only_copies.is_empty() && !is_required {
-        sentences.push(format!("The application will get {doubt}the only copy of {only_copies}."));
+        let verb = if doubt.is_empty() { "will" } else { "would" };
+        sentences.push(format!("The application {verb} get {doubt}the only copy of {only_copies}."));
     }
     sentences.extend(users(cluster, disks.iter().copied(), out.style));
     sentences.extend(replica_risk(disks.iter().map(|disk| &*disk.claim)).map(String::from));
@@ -87,8 +88,8 @@ pub(super) fn show_risks(cluster: &Cluster, disks: &[&Disk], is_required: bool, 
 pub(super) fn advise_continuing(cluster: &Cluster, plan: &Plan<'_>, out: &mut Report<'_>) {
     let users = users(cluster, plan.disks.iter(), out.style);
     let users = users.unwrap_or_else(|| "No pod runs on the disks at the moment.".into());
-    let condition =
-        if plan.settings.require_snapshot { "a snapshot can be taken" } else { "you have copied the data" };
+    let needs_snapshot = plan.settings.require_snapshot || plan.disks.iter().any(Disk::is_unconfirmed);
+    let condition = if needs_snapshot { "a snapshot can be taken" } else { "you have copied the data" };
     let text = format!("{users} When {condition}, continue");
     match plan.source {
         Some(_) => out.todo(&format!("{text}:"), plan.arguments.command()),

@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 
 use gc_api::{ObjectExt, Reference};
 use gc_client::{Error, ListQuery};
-use gc_deployers::sync::{Pausing, Switch, authors_of, deployers_of, may_prune, pausing};
+use gc_deployers::sync::{Pausing, Switch, authors_of, deployers_of, pausing};
+use gc_deployers::wanted::is_in_doubt;
 use gc_print::Command;
 use gc_restore::Key;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::cluster::Cluster;
 use crate::output::finding::{Finding, Topic};
@@ -23,14 +24,6 @@ pub(crate) struct Syncs {
     others: BTreeSet<String>,
     /// See [`Pausing::unpausable`].
     unpausable: BTreeSet<Reference>,
-    /// Why a sync could not be read. It may be paused, or about to prune.
-    pub(crate) failed_read: Option<Error>,
-}
-
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Prune {
-    pub(crate) sync: Reference,
-    pub(crate) object: Reference,
 }
 
 impl Syncs {
@@ -48,7 +41,6 @@ impl Syncs {
         let mut syncs = Vec::new();
         let mut others = BTreeSet::new();
         let mut ambiguous = Vec::new();
-        let mut failed_read = None;
         while let Some(wanted) = open.pop() {
             if !seen.insert(wanted.clone()) {
                 continue;
@@ -60,7 +52,7 @@ impl Syncs {
                     continue;
                 }
                 Ok(several) => ambiguous.extend(several),
-                Err(error) => failed_read = Some(error),
+                Err(_) => {}
             }
             others.insert(format!("the {} {}", wanted.kind, wanted.name));
         }
@@ -71,11 +63,8 @@ impl Syncs {
             syncs.iter().any(|sync| sync.kind() == "Application").then(|| read_definition(cluster));
         let Pausing { switches, unpausable, .. } = pausing(&syncs, definition.flatten().as_ref());
         // These get no command that pauses them, because they may belong to another application.
-        match with_parents(cluster, ambiguous) {
-            Ok(candidates) => syncs.extend(candidates),
-            Err(error) => failed_read = Some(error),
-        }
-        Syncs { objects: syncs, switches, others, unpausable, failed_read }
+        syncs.extend(with_parents(cluster, ambiguous));
+        Syncs { objects: syncs, switches, others, unpausable }
     }
 
     /// Lets each Application count as paused whose self-heal has been off since `time_s` or longer.
@@ -87,15 +76,11 @@ impl Syncs {
         }
     }
 
-    /// Those of these whole objects, and of the syncs themselves, that a sync may delete by itself.
-    pub(crate) fn prunes(&self, objects: &[Value]) -> BTreeSet<Prune> {
-        let mut prunes = BTreeSet::new();
-        for object in objects.iter().chain(&self.objects) {
-            for sync in self.objects.iter().filter(|sync| may_prune(sync, object)) {
-                prunes.insert(Prune { sync: sync.reference(), object: object.reference() });
-            }
-        }
-        prunes
+    /// Those of these whole objects, and of the syncs themselves, that are not known to be wanted. A sync that could not
+    /// be read wants nothing.
+    pub(crate) fn in_doubt(&self, objects: &[Value]) -> BTreeSet<Reference> {
+        let all = objects.iter().chain(&self.objects);
+        all.filter(|object| is_in_doubt(object, &self.objects)).map(Value::reference).collect()
     }
 
     /// Whether one has the pause of a printed command.
@@ -154,8 +139,7 @@ impl Syncs {
 
     /// The last step. A parent resumes after its child.
     pub(crate) fn resume(&self) -> Option<Finding> {
-        let needed = self.switches.iter().rev().filter(|switch| switch.resume != json!({}));
-        let commands = needed.map(|switch| patch_command(switch, &switch.resume));
+        let commands = self.switches.iter().rev().map(|switch| patch_command(switch, &switch.resume));
         let mut text = "When the application is back, and Git has it, resume the sync".to_owned();
         if self.switches.iter().any(|switch| switch.restarts) {
             text +=
@@ -166,7 +150,7 @@ impl Syncs {
 }
 
 /// These syncs, and those that may deploy them, at any depth.
-fn with_parents(cluster: &Cluster, mut open: Vec<Value>) -> Result<Vec<Value>, Error> {
+fn with_parents(cluster: &Cluster, mut open: Vec<Value>) -> Vec<Value> {
     let mut seen = BTreeSet::new();
     let mut reached = Vec::new();
     while let Some(sync) = open.pop() {
@@ -174,11 +158,11 @@ fn with_parents(cluster: &Cluster, mut open: Vec<Value>) -> Result<Vec<Value>, E
             continue;
         }
         for parent in deployers_of(&sync) {
-            open.extend(find(cluster, &parent)?);
+            open.extend(find(cluster, &parent).unwrap_or_default());
         }
         reached.push(sync);
     }
-    Ok(reached)
+    reached
 }
 
 fn patch_command(switch: &Switch, patch: &Value) -> Command {

@@ -71,7 +71,8 @@ pub(crate) struct Flags {
     #[arg(long, value_name = "FILE")]
     pub(super) trash_key: Option<PathBuf>,
     /// End the rescues of a namespace, of the saved files in -f, or of pv/NAME...: put the reclaim policies of bound
-    /// volumes back, and list what stays. This destroys nothing. With --dry-run, list the open rescues.
+    /// volumes back, and list what stays. This destroys nothing. A volume that you name is finished even if no
+    /// sync shows that Git has its claim. With --dry-run, list the open rescues.
     #[arg(long, conflicts_with_all = ["kustomize", "selector", "helm", "since", "replace"])]
     pub(super) finish: bool,
     /// With --finish, also destroy the snapshots of the finished disks. They may be the only copy of what the

@@ -2,6 +2,7 @@
 
 use gc_api::ObjectExt;
 use gc_api::json::text;
+use gc_loss::Deployer;
 use serde_json::{Value, json};
 
 use crate::decide::findings::ObjectFinding;
@@ -60,9 +61,10 @@ fn is_of_replacement(entry: &Value) -> bool {
         && ["f:data", "f:binaryData"].iter().any(|it| entry["fieldsV1"][it].is_object())
 }
 
-/// Whether somebody is known to use server-side apply for the object. Helm does from version 4.
+/// Whether somebody is known to use server-side apply for the object. Helm does from version 4. Argo CD counts in any case,
+/// because `undo --finish` may know it only by its manager.
 pub(crate) fn expects_apply(saved: &Value) -> bool {
-    is_applied(saved) || saved.annotation(HELM_RELEASE).is_some()
+    is_applied(saved) || saved.annotation(HELM_RELEASE).is_some() || Deployer::is_applied_by_argo(saved)
 }
 
 /// Whether kubectl has left out field managers that the next apply needs. Client-side apply needs none, and controllers

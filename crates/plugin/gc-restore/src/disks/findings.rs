@@ -1,12 +1,12 @@
 //! What the rules about disks find. The key of a variant is that of the volume, unless it has another name.
 
-use gc_loss::volume::{DiskLoss, Fate, Reclaim, Volume};
+use gc_loss::volume::{DiskLoss, Fate, Volume};
 use jiff::Timestamp;
 use serde_json::Value;
 
 use crate::key::Key;
 use crate::live::cluster::RequestError;
-use crate::live::findings::{Remains, Threats};
+use crate::live::findings::Remains;
 
 /// What becomes of the disk of a claim.
 #[derive(Clone, PartialEq, Eq)]
@@ -209,7 +209,6 @@ impl From<SearchFinding> for DiskFinding {
 /// What becomes of the reclaim policy of a volume that the plugin has retained.
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) enum PolicyFinding {
-    Returns(Key, Reclaim),
     Retained(Key, Retention),
     /// The volume stays retained until it is bound.
     Unbound(Key),
@@ -220,13 +219,10 @@ pub(crate) enum PolicyFinding {
 /// Why a bound volume keeps the policy Retain.
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) enum Retention {
-    Threatened(Threats),
     RescueOpen,
     RescueOpenForLoneVolume,
     /// The application of the claim is left for a later run.
     ApplicationMissing,
-    /// A `delete --keep-volumes` that the files do not undo has retained it too.
-    OtherDeletion,
     /// The restore waits for the volume itself to go.
     VolumeGoing,
     /// This saved object is still being deleted.

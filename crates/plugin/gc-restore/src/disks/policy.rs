@@ -1,15 +1,14 @@
-//! What a restore does with the reclaim policy of a volume that the plugin has retained. [`returning_policy`] decides.
+//! What a restore does with a volume that the plugin has retained: it begins a rescue, and puts no policy back. A person
+//! may have come to rely on that Retain, and a patch that changes nothing leaves no trace.
 
 use gc_api::ObjectExt;
-use gc_fence::Marks;
-use gc_fence::rescue::{self, ClaimState, Occasion, has_unended_deletion, returning_policy};
-use gc_loss::volume::{Change, Phase, Volume, keys};
+use gc_fence::{Marks, rescue};
+use gc_loss::volume::{Phase, Volume, keys};
 use serde_json::Value;
 
 use crate::disks::findings::{PolicyFinding, Retention};
 use crate::key::{Key, NAMESPACE, VOLUME};
 use crate::live::kept_volumes::bound_claim;
-use crate::live::threat;
 use crate::live::view::View;
 use crate::object::is_same;
 use crate::saved::archive::Item;
@@ -22,69 +21,25 @@ pub(crate) enum Return {
     Leave(Option<PolicyFinding>),
 }
 
-/// The marks of the planned deletions that the files undo.
-fn saved_marks<'a>(view: &View<'a>, key: &Key) -> Marks<'a> {
-    view.archive.item(key).map(|saved| Marks::of(&saved.object)).unwrap_or_default()
+/// The patch that reserves a volume for its claim.
+pub(crate) fn reservation(_: &View<'_>, _: &Key, volume: &Value) -> Value {
+    rescue::reserve(volume)
 }
 
-/// The patch that reserves a volume for its claim. Unless the deletion was planned, this begins a rescue.
-pub(crate) fn reservation(view: &View<'_>, key: &Key, volume: &Value) -> Value {
-    // After `--replace`, the rescue stays open for later runs too.
-    let is_planned = saved_marks(view, key).has_deletion() && !view.options.replaces;
-    if is_planned && !Volume::new(volume).policy.destroys_data() {
-        Volume::new(volume).patch(Change::ReserveForRestore)
-    } else {
-        rescue::reserve(volume)
-    }
-}
-
-/// Why the rescue of this disk goes on, whatever the occasion. `claim` is the saved one.
-fn objection(view: &View<'_>, claim: Option<&Item>, key: &Key, volume: &Value) -> Option<Retention> {
-    let threats = claim.map(|claim| threat::to_claim(view, claim, volume)).unwrap_or_default();
-    if !threats.is_empty() {
-        return Some(Retention::Threatened(threats));
-    }
-    if view.live.guarded_volumes.contains(&key.name) || view.options.replaces {
-        return Some(open_rescue(claim));
-    }
-    view.postponed_receiver_of(&claim_of(volume)?)?;
-    Some(Retention::ApplicationMissing)
-}
-
-fn open_rescue(claim: Option<&Item>) -> Retention {
-    match claim {
+/// The step for a volume once it is bound to a claim that stays. `claim` is the saved one.
+fn once_bound(view: &View<'_>, claim: Option<&Item>, key: &Key, volume: &Value) -> Return {
+    let cause = match claim {
+        _ if claim_of(volume).is_some_and(|it| view.postponed_receiver_of(&it).is_some()) => {
+            Retention::ApplicationMissing
+        }
         Some(_) => Retention::RescueOpen,
         // Whoever restores a volume without its claim has asked for nothing but its policy.
         None => Retention::RescueOpenForLoneVolume,
-    }
-}
-
-/// The step for a volume once it is bound to a claim that stays.
-fn once_bound(view: &View<'_>, claim: Option<&Item>, key: &Key, volume: &Value) -> Return {
-    let ended = saved_marks(view, key);
-    let others = Marks::of(volume).without(&ended);
-    if let Some(cause) = objection(view, claim, key, volume) {
-        let objection = PolicyFinding::Retained(key.clone(), cause);
-        // The restore of its file ends a deletion that was given up, or the rescue could never be finished.
-        return match others.patch(volume).filter(|_| has_unended_deletion(volume)) {
-            Some(patch) => Return::Patch(patch, objection),
-            None => Return::Leave(Some(objection)),
-        };
-    }
-    // Earlier builds have printed `kubectl get pv NAME -o yaml | kubectl gc restore -f -` to end a rescue.
-    let is_piped = claim.is_none() && view.archive.item(key).is_some_and(|saved| view.is_exported(saved));
-    let occasion = if is_piped && !others.has_deletion() {
-        Occasion::Finish { allows_data_loss: false }
-    } else {
-        Occasion::Planned(&ended)
     };
-    if let Some(policy) = returning_policy(volume, ClaimState::Stays, occasion) {
-        let patch = Volume::new(volume).patch(Change::PutBack(policy));
-        return Return::Patch(patch, PolicyFinding::Returns(key.clone(), policy));
-    }
-    let cause = if others.has_deletion() { Retention::OtherDeletion } else { open_rescue(claim) };
     let finding = PolicyFinding::Retained(key.clone(), cause);
-    match others.patch(volume) {
+    // The rescue takes the place of the deletions that the files undo. One that was given up would keep it open.
+    let undone = view.archive.item(key).map(|saved| Marks::of(&saved.object)).unwrap_or_default();
+    match Marks::of(volume).without(&undone).with_rescue().patch(volume) {
         Some(patch) => Return::Patch(patch, finding),
         None => Return::Leave(Some(finding)),
     }

@@ -192,6 +192,22 @@ pub(crate) fn has_other_source(saved: &Value, live: &Value) -> bool {
     !source.is_empty() && is_chosen && !has_saved_volume && live.uid() != saved.uid()
 }
 
+/// Whether a whole claim is to be filled from a snapshot or another claim, and has no volume yet.
+pub fn waits_for_source(claim: &Value) -> bool {
+    let claim = VolumeClaim::new(claim);
+    claim.source().is_some() && claim.volume.is_none()
+}
+
+/// Why the provisioner has last failed to make a disk for a claim that has none. If a driver lacks `ListSnapshots`,
+/// nothing else shows that the data of a snapshot is gone.
+pub fn provisioning_error<'a>(claim: &Value, events: &'a [Value]) -> Option<&'a str> {
+    let is_about_claim = |event: &&Value| event["involvedObject"]["uid"] == claim.uid();
+    let failures =
+        events.iter().filter(is_about_claim).filter(|event| event["reason"] == "ProvisioningFailed");
+    let last = failures.max_by_key(|event| event["lastTimestamp"].as_str())?;
+    last["message"].as_str().filter(|_| waits_for_source(claim))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -10,6 +10,7 @@ use crate::decide::Action;
 use crate::decide::findings::Finding;
 use crate::disks::findings::DiskFinding;
 use crate::disks::outcome::{Judgement, Outcome, judge, made_from_snapshot, new_volume_of};
+use crate::disks::snapshots::{provisioning_error, source_key};
 use crate::key::{CLAIM, Key, SNAPSHOT, VOLUME};
 use crate::live::cluster::RequestError;
 use crate::live::findings::Skip;
@@ -28,6 +29,8 @@ pub struct StorageRead {
     pub volumes: Result<Vec<Value>, RequestError>,
     /// All VolumeSnapshotContents.
     pub contents: Result<Vec<Value>, RequestError>,
+    /// The Events beside the claims, as far as they could be read. Only a claim from a snapshot needs them.
+    pub events: Vec<Value>,
 }
 
 /// What has become of one saved claim.
@@ -78,7 +81,16 @@ impl Restore {
         self.observe_list(volumes, read.volumes);
         let contents = read.contents.unwrap_or_default();
         self.match_snapshots(&contents);
-        self.live.snapshot_errors = snapshot_errors(&Copies::of(&contents, []));
+        let mut errors = snapshot_errors(&Copies::of(&contents, []));
+        let view = self.view();
+        for claim in self.claims() {
+            let error =
+                made_from_snapshot(&view, claim).and_then(|live| provisioning_error(live, &read.events));
+            if let Some((source, error)) = source_key(claim).zip(error) {
+                errors.entry(source).or_insert_with(|| error.into());
+            }
+        }
+        self.live.snapshot_errors = errors;
     }
 
     fn observe_list(&mut self, keys: BTreeSet<Key>, listed: Result<Vec<Value>, RequestError>) {

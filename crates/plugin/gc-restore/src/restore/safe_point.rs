@@ -241,7 +241,7 @@ impl Restore {
         mixed::may_be_empty(&self.view(), claim) || self.mixed().any(|mixed| mixed.rescued.contains(claim))
     }
 
-    /// Keeps a volume from getting its policy back, because its snapshots may go with it.
+    /// Records that a volume has the snapshot of a safe point.
     #[doc(hidden)]
     pub fn guard_volume(&mut self, name: &str) {
         self.live.guarded_volumes.insert(name.into());
@@ -308,17 +308,12 @@ impl Restore {
             let Some((application, claims)) = view.applications_of(&item.key).next() else { continue };
             let Some(volume) = volume_with_data(view, &item.key) else { continue };
             // An earlier run was interrupted before the snapshot.
-            let secured = if self.options.requires_snapshots {
-                &self.live.copied_volumes
-            } else {
-                &self.live.guarded_volumes
-            };
             let is_rescued = Marks::of(&volume).has_rescue()
                 || self.options.requires_snapshots
                     && view.staying(&item.key).is_some_and(|it| !is_same(&item.object, it));
             let is_left = is_rescued
                 && !view.lacks_disk(&item.key)
-                && !secured.contains(&key.name)
+                && !self.live.copied_volumes.contains(&key.name)
                 && !moved_on::runs(view, application, claims);
             // The claim of a deleted volume has to go and return too.
             let is_awaited = view.is_going(&key) && view.restored(&key).is_some();

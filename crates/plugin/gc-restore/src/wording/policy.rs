@@ -1,6 +1,4 @@
-//! When a retained volume gets its reclaim policy back, and what keeps its rescue open.
-
-use std::collections::BTreeMap;
+//! Why a volume stays retained, and what keeps its rescue open.
 
 use gc_print::Command;
 
@@ -9,18 +7,13 @@ use super::remark::Remark;
 use crate::disks::findings::{PolicyFinding, Retention};
 use crate::disks::finish::Obstacle;
 use crate::key::Key;
-use crate::live::findings::{Suspect, Threats};
 use crate::options::Options;
 
 pub(super) fn policy(finding: &PolicyFinding, options: &Options) -> Remark {
     match finding {
-        PolicyFinding::Returns(volume, policy) => {
-            let effect = format!("gets its reclaim policy {} back", policy.as_str());
-            about_volume(Remark::routine, Reason::PolicyRestored, volume, &effect)
-        }
         PolicyFinding::Retained(volume, cause) => retention(volume, cause, options),
         PolicyFinding::Unbound(volume) => {
-            let effect = "keeps the policy Retain until it is bound; then run this command again";
+            let effect = "is not bound yet; when it is, run this command again";
             about_volume(Remark::note, Reason::VolumeUnbound, volume, effect)
         }
         PolicyFinding::ClaimMayGo(claim) => Remark::warning(
@@ -32,20 +25,14 @@ pub(super) fn policy(finding: &PolicyFinding, options: &Options) -> Remark {
 
 fn retention(volume: &Key, cause: &Retention, options: &Options) -> Remark {
     match cause {
-        Retention::Threatened(threats) => {
-            let ending = format!(
-                ", because {}; when the cause is repaired, and a later sync has kept the claim",
-                describe_threats(threats)
-            );
-            until_finished(volume, &ending, options)
-        }
         Retention::RescueOpen => still_retained(Remark::routine, volume, " until the rescue is finished"),
-        Retention::RescueOpenForLoneVolume => until_finished(volume, "; to finish its rescue", options),
+        Retention::RescueOpenForLoneVolume => {
+            let command = Command::plugin("undo --finish").mergeable(&format!("pv/{}", volume.name));
+            still_retained(Remark::warning, volume, "; to finish its rescue, run")
+                .with_command(command, options)
+        }
         Retention::ApplicationMissing => {
             still_retained(Remark::note, volume, " at least until its application is restored")
-        }
-        Retention::OtherDeletion => {
-            until_finished(volume, " for another deletion; when that and its operator have finished", options)
         }
         Retention::VolumeGoing => still_retained(Remark::note, volume, " until the rescue is finished"),
         Retention::StillDeleting(object) => {
@@ -61,25 +48,6 @@ fn about_volume(make: fn(Reason, String) -> Remark, reason: Reason, volume: &Key
 /// `ending` continues "keeps the policy Retain".
 fn still_retained(make: fn(Reason, String) -> Remark, volume: &Key, ending: &str) -> Remark {
     about_volume(make, Reason::StillRetained, volume, &format!("keeps the policy Retain{ending}"))
-}
-
-fn until_finished(volume: &Key, ending: &str, options: &Options) -> Remark {
-    let command = Command::plugin("undo --finish").mergeable(&format!("pv/{}", volume.name));
-    still_retained(Remark::warning, volume, &format!("{ending}, run")).with_command(command, options)
-}
-
-fn describe_threats(threats: &Threats) -> String {
-    let by_name: BTreeMap<String, &Key> = threats.iter().map(|(suspect, key)| (name(suspect), key)).collect();
-    Vec::from_iter(by_name.iter().map(|(suspect, key)| format!("{suspect} may delete {key}"))).join(", and ")
-}
-
-fn name(suspect: &Suspect) -> String {
-    match suspect {
-        Suspect::OperatorOf(key) => format!("the operator of {key}"),
-        Suspect::Object(key) => key.with_namespace(),
-        Suspect::Named { kind, name } => format!("the {kind} {name}"),
-        Suspect::Program(name) => format!("the program {name}"),
-    }
 }
 
 impl Obstacle {
@@ -103,11 +71,9 @@ impl Obstacle {
                 "a custom resource in its namespace may still be terminating, and its operator can delete the claim"
             }
             Obstacle::SyncPaused => {
-                "a sync of its namespace is paused or has stalled, and can delete the claim when it resumes"
+                "its sync is paused or has stalled, and can delete the claim when it resumes"
             }
-            Obstacle::SyncPrunes => {
-                "Argo CD may prune an object that can take a claim of its namespace along"
-            }
+            Obstacle::SyncPrunes => "a sync may prune the claim, or an object that takes it along",
             Obstacle::GoingBack => "a restore --from-snapshots has begun to go back to its snapshot",
         }
     }

@@ -69,12 +69,12 @@ pub(super) fn other_source() -> Remark {
 pub(super) fn fails(snapshot: &Key, error: &str, is_claim: bool) -> Remark {
     let message = if is_claim {
         format!(
-            "has no disk, because volumesnapshot/{} is not ready, and its data may be gone: {error}; if that passes, run \
+            "has no disk from volumesnapshot/{}, whose data may be gone: {error}; if that passes, run \
              this command again",
             snapshot.name
         )
     } else {
-        format!("is not ready, and its data may be gone: {error}")
+        format!("cannot be used, and its data may be gone: {error}")
     };
     Remark::warning(Reason::DiskUnknown, message)
 }

@@ -3,6 +3,8 @@
 
 mod take;
 
+use std::collections::BTreeSet;
+
 use gc_api::ObjectExt;
 use gc_client::Error;
 use gc_loss::volume::Snapshot;
@@ -62,6 +64,10 @@ impl Disk {
     pub(crate) fn choose_class(&mut self, classes: &[Value]) {
         self.class = class_for(&self.volume, classes).cloned();
         self.has_ambiguous_class = self.class.is_none() && !classes_of(&self.volume, classes).is_empty();
+    }
+
+    pub(crate) fn is_unconfirmed(&self) -> bool {
+        matches!(self.state, State::Unconfirmed(_))
     }
 
     /// Whether a new read shows the content of its snapshot, with the policy Retain.
@@ -138,6 +144,11 @@ pub(crate) fn list_snapshots<'a>(cluster: &Cluster, namespaces: impl Iterator<It
         }
     }
     listed
+}
+
+/// Events only add the cause to what the claims show, so a failed list is no error.
+pub(crate) fn events_in(cluster: &Cluster, namespaces: &BTreeSet<String>) -> Vec<Value> {
+    cluster.list_in("", "events", namespaces).unwrap_or_default()
 }
 
 pub(crate) fn list(cluster: &Cluster, resource: &str, namespace: &str) -> Result<Vec<Value>, Error> {

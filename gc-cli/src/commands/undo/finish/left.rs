@@ -8,8 +8,6 @@ use gc_restore::finish::{Disk, Facts, MayDestroy, Verdict};
 use serde_json::Value;
 
 use super::print::{ONLY_COPY, claims, identify, snapshots_of};
-use super::read::Deployed;
-use crate::commands::shared::syncs::Prune;
 use crate::commands::shared::volumes::{finish_command, restore_command};
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
@@ -105,24 +103,5 @@ pub(super) fn snapshots(facts: &Facts, finished: &[Disk], may_destroy: MayDestro
         out.conclude(
             Finding::new(Topic::Note, text).with([finish_command(removable).word("--delete-snapshots")]),
         );
-    }
-}
-
-/// Says what the syncs need before a rescue can end.
-pub(super) fn syncs(deployed: BTreeMap<String, Deployed>, out: &mut Report<'_>) {
-    for Deployed { mut syncs, objects } in deployed.into_values() {
-        for Prune { sync, object } in syncs.prunes(&objects) {
-            let text = format!(
-                "{} does not show that Git has {}. If you need that object, check that Git has it and that the \
-                 Application has no error. Finish again when Argo CD has synced.",
-                sync.shown(""),
-                object.shown(""),
-            );
-            out.conclude(Finding::new(Topic::Todo, text));
-        }
-        syncs.keep_paused();
-        if let Some(resume) = syncs.resume() {
-            out.conclude(resume);
-        }
     }
 }

@@ -5,13 +5,14 @@ mod own_snapshots;
 mod print;
 mod read;
 mod send;
+mod syncs;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
 use gc_client::Error;
 use gc_fence::rescue::ClaimState;
-use gc_restore::finish::{Agreement, Disk, MayDestroy, OwnSnapshot, Scope};
+use gc_restore::finish::{Agreement, Disk, MayDestroy, OwnSnapshot, OwnSnapshotStep, Scope};
 use gc_threads::lock;
 use serde_json::{Value, json};
 
@@ -40,7 +41,7 @@ pub(super) fn run(
         return Err(Failure::new("--finish needs -n NAMESPACE, -f FILE, pv/NAME or -A")
             .hint("to list all open rescues, add --dry-run"));
     }
-    let facts = read::facts(cluster, &scope).map_err(|it| {
+    let (facts, mut advice) = read::facts(cluster, &scope).map_err(|it| {
         let is_forbidden = matches!(&it, Error::Status(status) if status.code == 403);
         Failure::new("cannot read what is left")
             .because(it)
@@ -58,11 +59,9 @@ pub(super) fn run(
     let ended = Vec::from_iter(ending.extract_if(.., |disk| !may_destroy.needs_write(&facts, disk)));
     let (open_snapshots, snapshots): (Vec<_>, Vec<_>) =
         scope.own_snapshots(&facts).into_iter().partition(own_snapshots::is_open);
-    own_snapshots::name_open(&open_snapshots, out);
-    if !facts.paused_namespaces.is_empty() || !facts.pruning_namespaces.is_empty() {
-        left::syncs(read::deployed(cluster, &scope, &facts)?, out);
-    }
-    let mut plan = Plan { scope, agreed: Agreement { facts, ending, may_destroy }, snapshots };
+    own_snapshots::name_open(cluster, &open_snapshots, out);
+    advice.conclude(out);
+    let mut plan = Plan { scope, agreed: Agreement { facts, ending, may_destroy }, snapshots, advice };
     let finished = driver.run(&mut plan, &flags.confirmation(), cluster, out)?;
     if out.format != Format::Text {
         let are_snapshots_finished = finished.is_some() && !out.has_failed();
@@ -88,7 +87,8 @@ pub(super) fn run(
     } else if plan.question().is_none() && open.is_empty() && open_snapshots.is_empty() {
         out.tell("No rescue is open.");
     }
-    Ok(!open.is_empty())
+    let lacks_disk = open_snapshots.iter().any(|it| matches!(it.step, OwnSnapshotStep::Awaited(_)));
+    Ok(!open.is_empty() || lacks_disk)
 }
 
 fn count(disks: usize, snapshots: usize) -> String {
@@ -104,6 +104,7 @@ struct Plan {
     agreed: Agreement,
     /// The user's own snapshots whose rescue ends.
     snapshots: Vec<OwnSnapshot>,
+    advice: syncs::Advice,
 }
 
 /// Why each disk that is not finished has failed in one round. `None` if it is no longer as it was shown.
@@ -112,7 +113,7 @@ type Failures = BTreeMap<String, Option<PatchError>>;
 impl Plan {
     fn round(&self, writes: &Writes<'_>) -> Result<Failures, Failure> {
         // The user may have thought long about the question.
-        let mut facts = read::facts(writes.cluster, &self.scope)?;
+        let (mut facts, _) = read::facts(writes.cluster, &self.scope)?;
         let mut disks = self.scope.disks(&facts);
         disks.retain(|disk| self.agreed.includes(disk));
         let changed = disks.extract_if(.., |disk| !self.agreed.covers(&facts, disk));
@@ -170,6 +171,7 @@ impl Change for Plan {
     fn show(&self, _: &ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
         print::plan(&self.agreed.facts, &self.agreed.ending, self.agreed.may_destroy, out);
         own_snapshots::show_plan(&self.snapshots, out);
+        self.advice.warn(out);
         Ok(())
     }
 

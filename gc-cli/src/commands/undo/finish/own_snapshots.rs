@@ -9,11 +9,13 @@ use gc_client::Error;
 use gc_core::Propagation;
 use gc_print::Command;
 use gc_restore::finish::{OwnSnapshot, OwnSnapshotStep, Scope};
+use gc_restore::snapshots::provisioning_error;
 use serde_json::{Value, json};
 
 use super::read;
 use crate::cluster::Cluster;
 use crate::commands::shared::driver::{DeleteOptions, Sender};
+use crate::commands::shared::safe_point::events_in;
 use crate::output::failure::Failure;
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
@@ -57,7 +59,7 @@ fn names<'a>(snapshots: impl IntoIterator<Item = &'a OwnSnapshot>, style: &Style
     style.list(&Vec::from_iter(snapshots.into_iter().map(name)))
 }
 
-pub(super) fn name_open(open: &[OwnSnapshot], out: &mut Report<'_>) {
+pub(super) fn name_open(cluster: &Cluster, open: &[OwnSnapshot], out: &mut Report<'_>) {
     let mut offered: BTreeSet<&String> = BTreeSet::new();
     let mut by_cause: BTreeMap<String, Vec<&OwnSnapshot>> = BTreeMap::new();
     for snapshot in open {
@@ -74,6 +76,11 @@ pub(super) fn name_open(open: &[OwnSnapshot], out: &mut Report<'_>) {
                     offered.extend(contents);
                     out.conclude(way_to_give_up(snapshot, contents, out.style));
                 }
+            }
+            OwnSnapshotStep::Awaited(claim) => {
+                let events = events_in(cluster, &[snapshot.namespace.clone()].into());
+                text += &format!(" persistentvolumeclaim/{} is pending", claim.name());
+                text += &provisioning_error(claim, &events).map_or(".".into(), |error| format!(": {error}"));
             }
             OwnSnapshotStep::Exposed(content) => {
                 let advice = format!("To keep the data of {}, run at once:", name(snapshot));
@@ -135,7 +142,8 @@ pub(super) fn finish(
     let mut fewest = left.len();
     let mut progress_at = None;
     while !left.iter().all(is_open) && progress_at.is_none_or(|at: Instant| at.elapsed() < PATIENCE) {
-        left = scope.own_snapshots(&read::facts(cluster, scope)?);
+        let (facts, _) = read::facts(cluster, scope)?;
+        left = scope.own_snapshots(&facts);
         left.retain(|snapshot| agreed.iter().any(|shown| name(shown) == name(snapshot)));
         let is_agreed = |snapshot: &&OwnSnapshot| {
             agreed.iter().any(|shown| name(shown) == name(snapshot) && shown.policy == snapshot.policy)
@@ -188,6 +196,7 @@ fn send(cluster: &Cluster, sender: &Sender, step: &OwnSnapshotStep) -> Result<()
         }
         OwnSnapshotStep::Wait
         | OwnSnapshotStep::Open(_)
+        | OwnSnapshotStep::Awaited(_)
         | OwnSnapshotStep::Abandoned(_)
         | OwnSnapshotStep::Exposed(_) => Ok(()),
     }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::json::Json;
-use gc_api::{ObjectExt, claims_of};
+use gc_api::{ObjectExt, Reference, claims_of};
 use gc_fence::Marks;
 use gc_fence::rescue::{ClaimState, Occasion, has_unended_deletion, is_retained_by_others, returning_policy};
 use gc_loss::volume::{Change, Phase, Reclaim, Snapshot, Volume, VolumeClaim};
@@ -11,6 +11,7 @@ use serde_json::Value;
 
 use super::obstacle::{Obstacle, Verdict};
 use crate::disks::snapshots::{claim_name, cut_time, guarded_volume, is_confirmed, is_import, is_original};
+use crate::key::{CLAIM, Key};
 use crate::object::{patch_for, set};
 use crate::saved::claims::source_of;
 
@@ -33,10 +34,10 @@ pub struct Facts {
     pub cleaning_namespaces: BTreeSet<String>,
     /// The namespaces that exist, and are not terminating.
     pub staying_namespaces: BTreeSet<String>,
-    /// The namespaces with an application whose sync has the plugin's pause, or has stalled.
-    pub paused_namespaces: BTreeSet<String>,
-    /// The namespaces in which a sync may prune a claim, a snapshot, or an object that can take one along.
-    pub pruning_namespaces: BTreeSet<String>,
+    /// The claims and snapshots whose sync has the plugin's pause, or has stalled.
+    pub paused: BTreeSet<Reference>,
+    /// Those that a sync may prune, or take along with another object.
+    pub unwanted: BTreeSet<Reference>,
 }
 
 /// What a rescue has left of one disk.
@@ -116,6 +117,7 @@ impl Facts {
             return Some(Obstacle::CopyIsGoing);
         }
         let Some(volume) = disk.volume.as_ref().map(Volume::new) else { return Some(Obstacle::OnlySnapshot) };
+        let claim = Key::new(CLAIM, &disk.namespace, &disk.claim).reference();
         Some(match self.claim_state(disk) {
             _ if volume.is_terminating() => Obstacle::VolumeIsGoing,
             ClaimState::Unsettled => Obstacle::ClaimIsGoing,
@@ -126,8 +128,8 @@ impl Facts {
                 Obstacle::OperatorCleansUp
             }
             // If Git still lacks the claim, the resumed sync deletes it.
-            ClaimState::Stays if self.paused_namespaces.contains(&disk.namespace) => Obstacle::SyncPaused,
-            ClaimState::Stays if self.pruning_namespaces.contains(&disk.namespace) => Obstacle::SyncPrunes,
+            ClaimState::Stays if self.paused.contains(&claim) => Obstacle::SyncPaused,
+            ClaimState::Stays if self.unwanted.contains(&claim) => Obstacle::SyncPrunes,
             // The next step deletes the claim, and some storage systems destroy the snapshots with their disk.
             ClaimState::Stays if self.is_going_back(disk) => Obstacle::GoingBack,
             ClaimState::Stays => return None,
@@ -159,6 +161,14 @@ impl Facts {
     pub fn pods_of<'a>(&'a self, claim: &'a Value) -> impl Iterator<Item = &'a Value> {
         let neighbors = self.pods.iter().filter(|pod| pod.namespace() == claim.namespace());
         neighbors.filter(|pod| claims_of(pod).iter().any(|used| used.claim == claim.name()))
+    }
+
+    /// The claim or snapshot, with the pods and those of the StatefulSets `sets` that use it. An operator can delete a
+    /// claim that it does not own, but it owns these.
+    pub fn users_of(&self, object: &Value, sets: &[Value]) -> Vec<Value> {
+        let neighbors = sets.iter().filter(|set| set.namespace() == object.namespace());
+        let makers = neighbors.filter(|set| object.name().contains(&format!("-{}-", set.name())));
+        makers.chain(self.pods_of(object)).chain([object]).cloned().collect()
     }
 
     fn shares_storage(&self, volume: &Volume<'_>) -> bool {

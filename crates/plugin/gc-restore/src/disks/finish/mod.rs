@@ -14,5 +14,5 @@ pub use self::facts::{Disk, Facts, release_patch};
 pub(crate) use self::obstacle::Obstacle;
 pub use self::obstacle::Verdict;
 pub use self::own_snapshots::{OwnSnapshot, OwnSnapshotStep};
-pub use self::scope::Scope;
+pub use self::scope::{Scope, Subject};
 pub use self::staying::{ReadOwner, can_have_operator};

@@ -8,7 +8,10 @@ use serde_json::Value;
 
 use super::facts::Facts;
 use super::scope::Scope;
+use crate::disks::snapshots::waits_for_source;
+use crate::key::{Key, SNAPSHOT};
 use crate::object::{patch_for, set};
+use crate::saved::claims::source_of;
 
 /// A snapshot whose copy a rescue keeps.
 #[derive(Clone, Debug)]
@@ -42,6 +45,8 @@ pub enum OwnSnapshotStep {
     Wait,
     /// Leaves the rescue open. The text is a clause that says why.
     Open(&'static str),
+    /// Leaves the rescue open, because this whole claim has got no disk from the snapshot.
+    Awaited(Value),
     /// Leaves the rescue open, because the snapshot is gone. These contents are left of it.
     Abandoned(Vec<String>),
     /// Leaves the rescue open. This content is not retained, and its snapshot is not known to stay.
@@ -53,6 +58,9 @@ impl OwnSnapshotStep {
     pub fn obstacle(&self) -> Option<&'static str> {
         match self {
             OwnSnapshotStep::Open(cause) => Some(cause),
+            OwnSnapshotStep::Awaited(_) => {
+                Some("a claim has got no disk from it yet, so its data may be gone")
+            }
             OwnSnapshotStep::Abandoned(_) => Some("the snapshot is gone"),
             OwnSnapshotStep::Exposed(_) => Some(
                 "the snapshot is not bound, or is being deleted, and its content has the policy Delete again",
@@ -138,11 +146,18 @@ impl Facts {
                  delete it and finish again",
             );
         }
-        if self.paused_namespaces.contains(content.namespace) {
-            return OwnSnapshotStep::Open("a sync of its namespace is paused or has stalled");
+        // A driver without `ListSnapshots` calls every import ready.
+        let mut waiting =
+            self.claims.iter().filter(|it| it.namespace() == content.namespace && waits_for_source(it));
+        if let Some(claim) = waiting.find(|claim| source_of(claim) == content.snapshot_name) {
+            return OwnSnapshotStep::Awaited(claim.clone());
         }
-        if self.pruning_namespaces.contains(content.namespace) {
-            return OwnSnapshotStep::Open("Argo CD may prune an object of its namespace");
+        let snapshot = Key::new(SNAPSHOT, content.namespace, content.snapshot_name).reference();
+        if self.paused.contains(&snapshot) {
+            return OwnSnapshotStep::Open("its sync is paused or has stalled");
+        }
+        if self.unwanted.contains(&snapshot) {
+            return OwnSnapshotStep::Open("a sync may prune it");
         }
         if let Some(exposed) = former.iter().find(|it| it.view().deletes_copy()) {
             return OwnSnapshotStep::Patch {

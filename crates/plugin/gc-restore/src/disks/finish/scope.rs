@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
+use gc_fence::rescue::ClaimState;
 use gc_loss::volume::VolumeClaim;
 use serde_json::Value;
 
 use super::facts::{Disk, Facts};
 use crate::disks::claim_manifests::claims_of_templates;
-use crate::key::{CLAIM, VOLUME, kind_of};
+use crate::key::{CLAIM, Key, SNAPSHOT, VOLUME, kind_of};
 
 /// The rescues that the arguments mean.
 #[derive(Clone, Debug, Default)]
@@ -24,7 +25,46 @@ pub struct Scope {
     pub default_namespace: String,
 }
 
+/// A claim or a snapshot whose data gets a policy back that destroys it with this object.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Subject {
+    /// The whole object.
+    pub object: Value,
+    /// The volume of a claim.
+    pub volume: Option<String>,
+    /// Whether the user has selected it by the name of a volume.
+    pub is_named: bool,
+}
+
 impl Scope {
+    /// The objects that no sync may prune.
+    pub fn subjects(&self, facts: &Facts) -> Vec<Subject> {
+        let mut subjects = Vec::new();
+        for disk in
+            self.disks(facts).into_iter().filter(|it| it.returning_policy(ClaimState::Stays, false).is_some())
+        {
+            let Some(object) = facts.claim_of(&disk).cloned() else { continue };
+            subjects.push(Subject {
+                object,
+                is_named: self.volumes.contains(&disk.name),
+                volume: Some(disk.name),
+            });
+        }
+        for own in self.own_snapshots(facts) {
+            let key = Key::new(SNAPSHOT, &own.namespace, &own.name);
+            let Some(object) = facts.snapshots.iter().find(|it| Key::of(it) == key).cloned() else {
+                continue;
+            };
+            subjects.push(Subject {
+                object,
+                volume: None,
+                is_named: !self.volumes.is_empty() && self.saved.is_empty(),
+            });
+        }
+        subjects
+    }
+
     /// Whether no argument narrows it.
     pub fn is_everything(&self) -> bool {
         self.namespace.is_empty() && self.volumes.is_empty() && self.saved.is_empty()

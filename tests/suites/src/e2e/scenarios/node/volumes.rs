@@ -37,6 +37,8 @@ pub fn come_back(world: &mut World<'_>) -> Result<()> {
     let new_pod = site.running_pod("shop")?;
     let text = site.in_pod(&new_pod, "cat /data/file")?;
     ensure(text.trim() == old_pod.uid, || format!("{new_pod} reads {text:?}, not {}", old_pod.uid))?;
+    wait_for_volume(&site, &volume, "Bound Retain")?;
+    site.gc("undo --finish -f shop.yaml --yes")?;
     wait_for_volume(&site, &volume, "Bound Delete")?;
 
     for object in [&deployment, &claim] {

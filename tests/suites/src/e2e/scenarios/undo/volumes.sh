@@ -147,10 +147,9 @@ manifest() {
         spec: {accessModes: ["ReadWriteOnce"], resources: {requests: {storage: "1Gi"}}}}' > claim.json
     gc 0 restore -f claim.json --yes; said "finish the rescue"
     is_back old
-    # Earlier builds have printed this way to end a rescue.
     k get "$(pv old)" -o yaml > volume.yaml
-    gc 0 restore -f volume.yaml --yes
-    has_policy old Delete
+    gc 2 restore -f volume.yaml --yes; said "undo --finish $(pv old)"
+    finish old
 }
 
 not_restored() {

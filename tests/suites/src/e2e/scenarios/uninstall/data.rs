@@ -43,6 +43,8 @@ pub fn volume_survives_only_if_kept(lab: &mut Lab) -> Result<()> {
     )?;
     lab.run(&format!("{delete} --keep-volumes --save kept.yaml && {}", wait("Released")), 0)?;
     lab.run("kubectl gc restore -f kept.yaml --yes", 0)?;
+    contains(&lab.run("kubectl get pv/disk --no-headers", 0)?, &["Retain", "Bound"])?;
+    lab.run("kubectl gc undo --finish -f kept.yaml --yes", 0)?;
     contains(&lab.run("kubectl get pv/disk --no-headers", 0)?, &["Delete", "Bound"])?;
     ensure(file.exists(), || "WRONG DELETE: a kept volume has lost its data".into())?;
 
