@@ -12,7 +12,7 @@ use super::Restore;
 use crate::decide::findings::{AdministratorsPart, Failure, Finding};
 use crate::decide::stale_status::has_used_disk;
 use crate::decide::status::has_status;
-use crate::decide::write::{Method, Write};
+use crate::decide::write::Write;
 use crate::decide::{Action, Next, moved_on};
 use crate::disks::mixed::{self, MixedDisks};
 use crate::disks::{snapshots, surviving_snapshots};
@@ -42,7 +42,7 @@ pub struct Handover {
 impl Handover {
     /// Whether this write lets a program use the disk.
     pub fn begins_with(&self, write: &Write) -> bool {
-        write.method == Method::Create && self.receivers.contains(&super::key_of(&write.target))
+        write.starts.as_ref().is_some_and(|started| self.receivers.contains(started))
     }
 }
 
