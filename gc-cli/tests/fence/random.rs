@@ -124,10 +124,17 @@ fn check(disks: &[Disk], interruptions: &[Interruption], has_finalizer: bool) {
     outputs += &site.run(&format!("{RESTORE} --timeout 20s"));
     assert!(!outputs.contains("differs from") && !outputs.ends_with("exit status 1\n"), "{outputs}");
     outputs += &site.run("undo --finish -n shop --yes");
-    assert_eq!(site.volumes(), before, "{outputs}");
-    let volumes = site.front.with(|server| server.objects(VOLUMES));
-    assert!(
-        volumes.iter().all(|volume| !volume["metadata"]["annotations"].to_string().contains("kubectl-gc")),
-        "{outputs}"
-    );
+    let mut expected = before;
+    for volume in site.front.with(|server| server.objects(VOLUMES)) {
+        let name = volume["metadata"]["name"].as_str().unwrap();
+        if is_terminating(&volume) {
+            // The rescue of a volume that is being deleted does not end.
+            for policy in ["Delete", "Recycle"] {
+                expected = expected.replace(&format!("{name} {policy}"), &format!("{name} Retain"));
+            }
+        } else {
+            assert!(!volume["metadata"]["annotations"].to_string().contains("kubectl-gc"), "{outputs}");
+        }
+    }
+    assert_eq!(site.volumes(), expected, "{outputs}");
 }
