@@ -224,3 +224,9 @@ pub(crate) fn distinctive(name: &str) -> impl Iterator<Item = String> {
     let words = name.split(|it: char| !it.is_ascii_alphanumeric()).map(str::to_lowercase);
     words.filter(|word| 3 <= word.len() && !COMMON.contains(&word.as_str()))
 }
+
+/// Whether an object can have this name.
+pub(crate) fn is_name(text: &str) -> bool {
+    text.len() < 254
+        && text.chars().all(|it| it.is_ascii_lowercase() || it.is_ascii_digit() || "-.".contains(it))
+}

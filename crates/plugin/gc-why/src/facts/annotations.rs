@@ -3,8 +3,8 @@
 
 use serde_json::{Map, Value};
 
-use super::redact::is_name;
 use crate::vendors::{Habit, habits, known};
+use crate::words::is_name;
 
 /// The beginnings of the annotations that gc-daemon and the plugin write.
 const OWN_PREFIXES: [&str; 2] = ["gc-daemon/", "kubectl-gc/"];

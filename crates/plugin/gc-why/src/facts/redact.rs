@@ -11,7 +11,7 @@ use super::mask::mask;
 use super::question::{ANY_FAILURE, Answer, Question};
 use super::{annotations, entries};
 use crate::vendors::{Habit, known};
-use crate::words::{is_failure, names};
+use crate::words::{is_failure, is_name, names};
 
 /// The field in which a redacted volume has its disk. The other details of its source are dropped.
 pub(crate) const DISK_FIELD: &str = "disk";
@@ -224,12 +224,6 @@ fn is_read_in_status(key: &str) -> bool {
     let mut paths = known!(Habit::InstalledBy { path, .. } => path.to_lowercase());
     STATUS_ENDINGS.iter().any(|it| key.ends_with(it))
         || paths.any(|it| it.strip_prefix("status.") == Some(key))
-}
-
-/// Whether an object can have this name.
-pub(super) fn is_name(text: &str) -> bool {
-    text.len() < 254
-        && text.chars().all(|it| it.is_ascii_lowercase() || it.is_ascii_digit() || "-.".contains(it))
 }
 
 /// Keeps the name of the program, and the flags about namespaces as `FLAG=VALUE`.

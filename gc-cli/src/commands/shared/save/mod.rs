@@ -5,7 +5,7 @@ mod read;
 mod tracker;
 mod write;
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -179,8 +179,9 @@ pub(crate) fn save(
 
 /// See [`Cluster::use_stored_versions`].
 fn use_stored_versions(cluster: &Cluster, targets: &mut [Target]) -> Result<(), Failure> {
-    let listed: HashSet<&ApiResource> = targets.iter().map(|target| &*target.resource).collect();
-    let mut resources = Vec::from_iter(listed.into_iter().cloned());
+    let listed: BTreeMap<String, &ApiResource> =
+        targets.iter().map(|target| (target.resource.to_string(), &*target.resource)).collect();
+    let mut resources = Vec::from_iter(listed.into_values().cloned());
     cluster.use_stored_versions(&mut resources)?;
     let stored = BTreeMap::from_iter(resources.into_iter().map(|it| (it.to_string(), Arc::new(it))));
     for target in targets {

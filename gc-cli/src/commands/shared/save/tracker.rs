@@ -178,7 +178,7 @@ impl Tracker {
                 }
                 Ok(Some(Seen::Deleted) | None) => deleted.push(index),
                 Err(error) => {
-                    unread.push(Unread { uid: known.uid.clone(), name: name_of(&known.target), error })
+                    unread.push(Unread { uid: known.uid.clone(), name: name_of(&known.target), error });
                 }
             }
         }
