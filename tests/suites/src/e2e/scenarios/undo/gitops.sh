@@ -46,12 +46,12 @@ pruned_claim() {
     undo_pruning pvc/data "expect it to be deleted again" true
     sync_application; outlives_claim
     gc 2 restore -f saved.yaml --yes; has_rows
-    said "undo --finish $(pv old)"
-    gc 2 undo --finish "$(pv old)" --yes; said "does not show that Git has"
+    said "undo --finish -n $ns"
+    gc 2 undo --finish --yes; said "shows that Git has"; said "undo --finish $(pv old)"
     is "$(pv old)" .spec.persistentVolumeReclaimPolicy Retain
     # The claim is back in Git.
     k patch "application/$ns" --type merge -p "status: {resources: [{kind: PersistentVolumeClaim, namespace: $ns, name: data}]}"
-    finish old
+    gc 0 undo --finish --yes; is "$(pv old)" .spec.persistentVolumeReclaimPolicy Delete
 }
 
 # A terminating Application also deletes what is created meanwhile.
@@ -62,7 +62,7 @@ generated_application() {
     argo_object ApplicationSet; controls "applicationset/$ns" "application/$ns"
     k delete "application/$ns" pvc/data --wait=false
     undo_pruning "application/$ns" "can still be stopped" finish_application
-    said "applicationset.argoproj.io/$ns -n $ns may delete"
+    said "unless it still generates it"
     k delete "application/$ns" --wait=false
     sync_application; outlives_claim
 }
