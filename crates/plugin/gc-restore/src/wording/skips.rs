@@ -3,6 +3,7 @@
 use super::disks::describe_remains;
 use super::reason::Reason;
 use super::remark::Remark;
+use crate::key::Key;
 use crate::live::findings::Skip;
 use crate::options::Options;
 
@@ -42,12 +43,7 @@ pub(super) fn skip(skip: &Skip, options: &Options) -> Remark {
         Skip::Finished { .. } => {
             Remark::note(Reason::Finished, "finished; to run them again, add --include-finished")
         }
-        Skip::FinalPhase { order, phase } => {
-            let command = options.same_files.clone().mergeable(&order.reference().type_and_name());
-            let command = command.namespace(&order.namespace).word("--include-finished");
-            let message = format!("left out, because the status says {phase}; to create it, so that it may run again");
-            Remark::note(Reason::Finished, message).with_command(command, options)
-        }
+        Skip::FinalPhase { order, phase } => final_phase(order, phase, options),
         Skip::VolumeNotNeeded => Remark::note(Reason::OtherSource, "not needed by the new claim"),
         Skip::OtherSource { source } => {
             Remark::note(Reason::OtherSource, format!("was made again from {source}, and stays as it is"))
@@ -110,4 +106,12 @@ pub(super) fn skip(skip: &Skip, options: &Options) -> Remark {
             Remark::note(Reason::ReleaseChanged, message).warning_if(*has_only_records)
         }
     }
+}
+
+fn final_phase(order: &Key, phase: &str, options: &Options) -> Remark {
+    let command = options.same_files.clone().mergeable(&order.reference().type_and_name());
+    let command = command.namespace(&order.namespace).word("--include-finished");
+    let message =
+        format!("left out, because the status says {phase}; to create it, so that it may run again");
+    Remark::note(Reason::Finished, message).with_command(command, options)
 }
