@@ -1,13 +1,13 @@
 //! Turns a decision into its request.
 
 use gc_api::ObjectExt;
+use gc_fence::rescue;
 use gc_loss::volume::Volume;
 use serde_json::Value;
 
 use crate::decide::status::{self, Status};
 use crate::decide::write::{Method, Write};
 use crate::decide::{Creation, Decision, History, Next};
-use crate::disks::policy;
 use crate::key::{Key, VOLUME};
 use crate::live::endpoints;
 use crate::live::kept_volumes::bound_claim;
@@ -93,9 +93,7 @@ pub(crate) fn request(
             (*method, view.live.target(key, item.api_version())?, body.clone())
         }
         Next::Revert(key, body) => (Method::Patch, view.live.target(key, "v1")?, body.clone()),
-        Next::Reserve(key, volume) => {
-            (Method::Patch, view.live.target(key, "v1")?, policy::reservation(view, key, volume))
-        }
+        Next::Reserve(key, volume) => (Method::Patch, view.live.target(key, "v1")?, rescue::reserve(volume)),
     };
     Some(Write { method, target, body, item: index, status: None, starts: None })
 }

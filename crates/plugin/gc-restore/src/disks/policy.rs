@@ -2,7 +2,7 @@
 //! may have come to rely on that Retain, and a patch that changes nothing leaves no trace.
 
 use gc_api::ObjectExt;
-use gc_fence::{Marks, rescue};
+use gc_fence::Marks;
 use gc_loss::volume::{Phase, Volume, keys};
 use serde_json::Value;
 
@@ -19,11 +19,6 @@ pub(crate) enum Return {
     Patch(Value, PolicyFinding),
     Wait(PolicyFinding),
     Leave(Option<PolicyFinding>),
-}
-
-/// The patch that reserves a volume for its claim.
-pub(crate) fn reservation(_: &View<'_>, _: &Key, volume: &Value) -> Value {
-    rescue::reserve(volume)
 }
 
 /// The step for a volume once it is bound to a claim that stays. `claim` is the saved one.

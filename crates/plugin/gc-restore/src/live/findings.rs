@@ -1,7 +1,5 @@
 //! What a look at the cluster finds: why an object is left out, what becomes of its owners, and who may delete it again.
 
-use std::collections::BTreeMap;
-
 use gc_loss::volume::{DiskLoss, Volume};
 
 use crate::key::Key;
@@ -127,23 +125,6 @@ pub(crate) enum DeployerFinding {
         verdict: String,
     },
 }
-
-/// Who may delete an object again.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Suspect {
-    OperatorOf(Key),
-    Object(Key),
-    /// A deployer that was not found.
-    Named {
-        kind: String,
-        name: String,
-    },
-    /// A field manager.
-    Program(String),
-}
-
-/// Each suspect, with the first object that it may delete.
-pub(crate) type Threats = BTreeMap<Suspect, Key>;
 
 /// What may be left of a deleted volume.
 #[derive(Clone, PartialEq, Eq)]

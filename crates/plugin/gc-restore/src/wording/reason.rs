@@ -128,8 +128,6 @@ reasons! {
     OwnerWithheld,
     /// A pod with an earlier revision is not ready, so its DaemonSet would replace it.
     PodNotReady,
-    /// The volume gets its reclaim policy back.
-    PolicyRestored,
     /// The cluster lacks an image pull Secret of the workload.
     PullSecretMissing,
     /// The object is only a record of the past.
