@@ -68,6 +68,9 @@ everything--after() {
 later--before() {
     begin; kept_claim old; secret key; secret old; gadget
     soon records first "gadgets.$ns.example"
+    k create deployment web --image=web:1
+    soon has deployment/web .status.replicas 1
+    k rollout pause deployment/web; k set image deployment/web web=web:2
     k delete secret old
     k delete namespace "$ns"
     in_trash old
@@ -78,6 +81,7 @@ later--after() {
     soon grep -q 'may lack' ../first.log
     gc '[02]' undo "namespace/$ns" --yes --trash "$(address)"
     has_password key; has_whole_gadget; absent secret/old; is pvc/data .spec.volumeName "$(volume old)"
+    is replicasets '.items[*].spec.template.spec.containers[0].image' web:1
     soon has pvc/data .status.phase Bound; finish old
     kept_disk old
     password_is_encrypted
