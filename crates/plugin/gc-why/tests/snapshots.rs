@@ -67,6 +67,7 @@ fn x1_snapshot_has_only_annotations_that_rules_read() {
         json!({"retries": 3, "started": ago(50), "message": "the bucket is locked", "url": "hunter2"});
     let annotations = json!({
         "co.elastic.metrics/password": "hunter2",
+        "kubectl-gc/restore-rollout": r#"{"env": [{"name": "PASSWORD", "value": "hunter2"}]}"#,
         "pre.hook.backup.velero.io/command": r#"["mysqldump", "-phunter2"]"#,
         "nginx.ingress.kubernetes.io/configuration-snippet": "proxy_set_header Authorization 'Basic hunter2';",
         "kopf.zalando.org/delete": progress.to_string(),

@@ -1,13 +1,27 @@
 //! The annotations that rules read. Any other can have a password, such as a hook's command or a proxy's configuration,
 //! so it never becomes a fact. A rule that reads another annotation needs an entry here, or in the table of vendors.
 
+use gc_loss::volume::keys;
 use serde_json::{Map, Value};
 
 use crate::vendors::{Habit, habits, known};
 use crate::words::is_name;
 
-/// The beginnings of the annotations that gc-daemon and the plugin write.
-const OWN_PREFIXES: [&str; 2] = ["gc-daemon/", "kubectl-gc/"];
+/// The beginning of the annotations that gc-daemon writes.
+const DAEMON_PREFIX: &str = "gc-daemon/";
+
+/// The plugin's marks on volumes and snapshots. Its other annotations can have parts of saved objects.
+const MARKS: [&str; 9] = [
+    keys::EARLIER_POLICY,
+    keys::PATCHED_POLICY,
+    keys::EARLIER_DELETION_POLICY,
+    keys::CUT_TIME,
+    keys::SOURCE_DISK,
+    keys::COMMANDS,
+    keys::RETAINED_LATE,
+    keys::DELETED_FIRST,
+    keys::PRECAUTION,
+];
 
 /// The annotations of Kubernetes and Helm.
 const KEYS: [&str; 7] = [
@@ -49,7 +63,7 @@ fn is_known(key: &str) -> bool {
         Habit::Drains(drain) => drain.deadline == key || drain.exemptions.contains(&key),
         _ => false,
     });
-    is_of_vendor || KEYS.contains(&key) || OWN_PREFIXES.iter().any(|prefix| key.starts_with(prefix))
+    is_of_vendor || KEYS.contains(&key) || MARKS.contains(&key) || key.starts_with(DAEMON_PREFIX)
 }
 
 fn is_reference(key: &str, value: &str) -> bool {
