@@ -18,6 +18,8 @@ pub(crate) struct Hidden {
     pub(crate) decisive: BTreeSet<String>,
     /// The user accepts these with the answer to the question.
     pub(crate) accepted: BTreeSet<String>,
+    /// Whether a user who was asked could accept all decisive resources.
+    is_acceptable: bool,
 }
 
 impl Hidden {
@@ -29,9 +31,11 @@ impl Hidden {
         is_asked: bool,
     ) -> Hidden {
         let forbidden = Vec::from_iter(forbidden.iter().map(|name| unlisted(cluster, name)));
-        let accepted = if is_asked { affected.acceptable(&forbidden) } else { BTreeSet::new() };
-        let refused = affected.refused(&forbidden, []).into_iter().map(String::from);
-        Hidden { decisive: &BTreeSet::from_iter(refused) - &accepted, accepted }
+        let refused = BTreeSet::from_iter(affected.refused(&forbidden, []).into_iter().map(String::from));
+        let acceptable = affected.acceptable(&forbidden);
+        let is_acceptable = refused.is_subset(&acceptable);
+        let accepted = if is_asked { acceptable } else { BTreeSet::new() };
+        Hidden { decisive: &refused - &accepted, accepted, is_acceptable }
     }
 
     /// Like [`Hidden::new`], for objects of the inventory.
@@ -53,10 +57,13 @@ impl Hidden {
 
     /// Fails if there is a decisive resource.
     pub(crate) fn check(&self, style: &Style) -> Result<(), Failure> {
-        match self.names(style) {
-            Some(names) => Err(refusal(&names).hint("ask somebody who may list them to run this command")),
-            None => Ok(()),
-        }
+        let Some(names) = self.names(style) else { return Ok(()) };
+        let hint = if self.is_acceptable {
+            "run this command in a terminal without --yes to accept that, or ask somebody who may list them to run it"
+        } else {
+            "ask somebody who may list them to run this command"
+        };
+        Err(refusal(&names).hint(hint))
     }
 }
 
