@@ -2,6 +2,7 @@
 
 mod left;
 mod own_snapshots;
+mod owners;
 mod print;
 mod read;
 mod send;

@@ -3,13 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use gc_api::json::Json;
-use gc_api::{ObjectExt, Reference};
 use gc_client::Error;
-use gc_core::Target;
 use gc_restore::finish::{Disk, Facts, Scope, can_have_operator};
 use serde_json::Value;
 
+use super::owners::read_whole_owner;
 use super::syncs::{self, Advice};
 use crate::cluster::{Cluster, send_in_parallel};
 use crate::commands::shared::safe_point;
@@ -91,17 +89,4 @@ fn may_have_terminating_resource(cluster: &Cluster, namespace: &str) -> bool {
         is_found.fetch_or(has_terminating || has_failed, Ordering::Relaxed);
     });
     is_found.into_inner()
-}
-
-pub(super) fn read_whole_owner(
-    cluster: &Cluster,
-    reference: &Value,
-    namespace: &str,
-) -> Result<Option<Value>, Error> {
-    let owner = Reference::new(reference.group(), reference.kind(), namespace, reference.text("name"));
-    let Ok(Target { resource, namespace, name }) = cluster.locate(&owner) else { return Ok(None) };
-    match cluster.client.read_object(&resource, &namespace, &name) {
-        Err(Error::Status(status)) if status.code == 404 => Ok(None),
-        read => read.map(Some),
-    }
 }

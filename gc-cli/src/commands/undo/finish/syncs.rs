@@ -10,7 +10,7 @@ use gc_deployers::wanted::is_managed;
 use gc_restore::finish::{Facts, Scope};
 use serde_json::Value;
 
-use super::read::read_whole_owner;
+use super::owners::read_whole_owner;
 use crate::cluster::Cluster;
 use crate::commands::shared::syncs::Syncs;
 use crate::commands::shared::volumes::finish_command;
