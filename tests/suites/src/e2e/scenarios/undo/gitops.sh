@@ -74,11 +74,12 @@ project_first() {
     gc 1 undo "appproject/$ns" "application/$ns" --yes --save saved.yaml; said "Held back: appproject"
     sync_application; has_rows
     gc 0 release --finalizer resources-finalizer.argocd.argoproj.io "application/$ns" --yes
-    gc 2 restore -f saved.yaml --yes
+    gc 0 restore -f saved.yaml --yes
     sync_application; has_rows; is "application/$ns" .spec.project "$ns"
-    # A restore without the Application does not trust its saved list either, and Git has moved on.
-    gc 2 restore -f saved.yaml pvc/data --yes
+    # Git has moved on. No restore puts the policy back, and the end of the rescue sees that the claim is not wanted.
+    gc 0 restore -f saved.yaml pvc/data --yes
     k patch "application/$ns" --type merge -p 'status: {resources: null}'
+    gc 2 undo --finish --yes; said "shows that Git has"
     sync_application; outlives_claim
 }
 
