@@ -83,3 +83,38 @@ fn x10_workload_and_its_pods_fail_together() {
 fn x10_missing_revision_is_named() {
     lab("", &[]).says(RESTORE, 2, "new pods start on the latest revision");
 }
+
+#[test]
+fn x10_pod_that_never_started_shows_no_revision() {
+    let [revision, mut pod] = dependents();
+    pod["metadata"]["labels"]["controller-revision-hash"] = json!("db-16");
+    let mut set = set();
+    set["spec"]["updateStrategy"] = json!({"type": "OnDelete"});
+    for (phase, status, words) in [("Pending", 2, "start on the latest revision"), ("Running", 0, "Created")]
+    {
+        pod["status"] = json!({"phase": phase});
+        let lab = Lab::new("ns/shop");
+        let list = json!({"apiVersion": "v1", "kind": "List", "items": [set, revision, pod]});
+        lab.write("saved.json", list.to_string());
+        lab.says(RESTORE, status, words);
+    }
+}
+
+#[test]
+fn x10_paused_deployment_gets_its_replica_set_back() {
+    for (is_paused, revision, is_restored) in [(true, "1", true), (true, "2", false), (false, "1", false)] {
+        let lab = Lab::new("ns/shop");
+        let annotations = |revision| json!({"deployment.kubernetes.io/revision": revision});
+        let metadata = json!({"name": "web", "namespace": "shop", "annotations": annotations(revision)});
+        let deployment = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": metadata, "spec": {"paused": is_paused}});
+        lab.write("saved.json", deployment.to_string());
+        lab.says(RESTORE, 0, "Created 1");
+        let uid = lab.object("deployments.apps", "shop", "web")["metadata"]["uid"].clone();
+        let owners = json!([{"apiVersion": "apps/v1", "kind": "Deployment", "name": "web", "uid": uid, "controller": true}]);
+        let metadata = json!({"name": "web-15", "namespace": "shop", "annotations": annotations("1"), "ownerReferences": owners});
+        let saved = json!({"apiVersion": "apps/v1", "kind": "ReplicaSet", "metadata": metadata, "spec": {"replicas": 3}});
+        lab.write("saved.json", saved.to_string());
+        lab.says(RESTORE, 0, if is_restored { "Created 1" } else { "Nothing to do" });
+        assert_eq!(lab.has("replicasets.apps", "web-15"), is_restored);
+    }
+}

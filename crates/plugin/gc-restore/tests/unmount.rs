@@ -99,3 +99,25 @@ fn scaling_to_zero_lets_no_claim_go() {
         assert_eq!(may_scale_to_zero(&namespace, "db"), is_safe, "{case}");
     }
 }
+
+#[test]
+fn x10_stopped_pods_keep_their_revision_or_the_upgrade_is_named() {
+    let reserve = Step::ReserveVolume { name: "disk".into(), claim_uid: "old".into() };
+    let partition = json!({"type": "RollingUpdate", "rollingUpdate": {"partition": 1}});
+    let on_delete = json!({"type": "OnDelete"});
+    for (case, strategy, manager, is_volume_terminating, step, is_upgraded) in [
+        ("a partition", &partition, "helm", false, reserve.clone(), false),
+        ("a terminating volume cannot be reserved", &partition, "helm", true, scale_down(1), true),
+        ("OnDelete", &on_delete, "helm", false, scale_down(1), true),
+        ("OnDelete with an operator", &on_delete, "operator", false, reserve, true),
+    ] {
+        let mut namespace = shop(1, manager, "Retain", &[]);
+        namespace.set["spec"]["updateStrategy"] = strategy.clone();
+        namespace.set["status"] = json!({"replicas": 1, "currentRevision": "15", "updateRevision": "16"});
+        let mut claim = mounted(is_volume_terminating);
+        claim.pods.as_mut().unwrap()[0]["metadata"]["labels"] = json!({"controller-revision-hash": "15"});
+        let plan = Plan::new(&namespace, &[&claim]);
+        assert!(plan.steps.contains(&step), "{case}: {plan:?}");
+        assert_eq!(plan.cautions.contains(&Caution::Upgrade("db".into())), is_upgraded, "{case}");
+    }
+}

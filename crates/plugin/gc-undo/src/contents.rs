@@ -11,7 +11,7 @@ use crate::findings::Gap;
 use crate::history::History;
 use crate::link::Link;
 use crate::links::Links;
-use crate::object::version_of;
+use crate::object::{has_never_started, version_of};
 use crate::record::{Record, Records};
 use crate::surroundings::Surroundings;
 
@@ -206,8 +206,27 @@ impl Contents {
     /// The whole objects, sorted by kind and name.
     pub fn objects(&self) -> Vec<Value> {
         let parts = [&self.namespaces, &self.companions, &self.retained_volumes, &self.members];
-        whole_objects(parts.into_iter().flat_map(Records::values))
+        let stand_ins = stand_ins(&self.members);
+        whole_objects(parts.into_iter().flat_map(Records::values).filter(|it| !stand_ins.contains(&*it.uid)))
     }
+}
+
+/// The UIDs of the pods that a StatefulSet has made in the place of other members, and that have never started.
+/// `kubectl delete all` deletes the pods first. A restore takes the latest of a name, which can have another revision.
+fn stand_ins(members: &Records) -> BTreeSet<&str> {
+    let mut pods = Vec::from_iter(members.values().filter(|it| it.is_core("Pod")));
+    pods.sort_by_key(|pod| (pod.created_s, pod.deleted_by));
+    let mut replicas = BTreeSet::new();
+    let mut stand_ins = BTreeSet::new();
+    for pod in pods {
+        let Some(object) = pod.object() else { continue };
+        let Some(controller) = object.controller() else { continue };
+        let is_first = replicas.insert((&pod.id, controller.text("uid").to_owned()));
+        if !is_first && has_never_started(&object) {
+            stand_ins.insert(&*pod.uid);
+        }
+    }
+    stand_ins
 }
 
 /// The objects of records, sorted by kind and name. Of two records of one object, the later counts.
@@ -228,6 +247,35 @@ fn keep_whole<'a>(records: &mut Records, more: impl IntoIterator<Item = &'a Reco
     for record in more {
         if !records.get(&record.uid).is_some_and(Record::has_object) {
             records.insert(record.uid.clone(), record.clone());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn x10_replacement_of_a_pod_counts_only_if_it_has_started() {
+        let initializing = json!([{"restartCount": 0, "state": {"running": {}}}]);
+        for (status, saved) in [
+            (json!({"phase": "Pending"}), vec!["old"]),
+            (json!({"phase": "Pending", "initContainerStatuses": initializing}), vec!["new", "old"]),
+            (json!({"phase": "Running"}), vec!["new", "old"]),
+        ] {
+            let mut contents = Contents::default();
+            for (uid, version, status) in [("old", 1, json!({"phase": "Running"})), ("new", 2, status)] {
+                let owners = json!([{"kind": "StatefulSet", "name": "db", "uid": "set", "controller": true}]);
+                let metadata = json!({"name": "db-0", "uid": uid, "ownerReferences": owners});
+                let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "status": status});
+                let mut record = Record::listed(&pod, 0);
+                record.set_object(&pod);
+                record.observe_absence(version);
+                contents.members.insert(uid.into(), record);
+            }
+            assert_eq!(Vec::from_iter(contents.objects().iter().map(ObjectExt::uid)), saved);
         }
     }
 }

@@ -39,7 +39,7 @@ pub use journal::Noted;
 pub use links::Links;
 pub use listing::ListFiles;
 pub use neighbors::Neighbors;
-pub use object::{is_being_deleted, uid_of, version_of};
+pub use object::{has_never_started, is_being_deleted, uid_of, version_of};
 pub use record::{Record, Records};
 pub use replay::Replay;
 pub use rescue::LiveStorage;

@@ -33,3 +33,11 @@ pub(crate) fn revive(object: &mut Value) {
         finalizers.retain(|name| name != "orphan" && name != "foregroundDeletion");
     }
 }
+
+/// Whether no container of a whole pod has run, so that it has not touched its disks.
+pub fn has_never_started(pod: &Value) -> bool {
+    let has_run =
+        |container: &Value| container["state"]["waiting"].is_null() || container["restartCount"] != 0;
+    let init_containers = pod["status"]["initContainerStatuses"].as_array();
+    pod["status"]["phase"] == "Pending" && !init_containers.into_iter().flatten().any(has_run)
+}

@@ -8,7 +8,7 @@ use gc_restore::{Action, Key, Reason};
 use super::mixed::selection;
 use super::plan::Plan;
 use crate::cluster::Cluster;
-use crate::commands::shared::mounts::scale_to_zero;
+use crate::commands::shared::mounts::{scale_to_zero, upgrade_caution};
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 
@@ -61,12 +61,14 @@ fn advise_stopping(cluster: &Cluster, plan: &Plan<'_>, out: &mut Report<'_>) -> 
         return false;
     }
     let sets = running.iter().filter(|key| key.group == "apps");
+    let cautions = sets.clone().filter_map(|set| upgrade_caution(cluster, &set.namespace, &set.name));
+    let cautions: String = cautions.map(|caution| caution + " ").collect();
     let commands: Vec<Command> =
         sets.filter_map(|set| scale_to_zero(cluster, &set.namespace, &set.name)).collect();
     let text = "The application has to start anew on all its old disks. Pause its operator, if it has one, \
                 and stop all its pods";
     let ending = if commands.is_empty() { ", in a way that deletes no claim." } else { ":" };
-    out.conclude(Finding::new(Topic::Todo, format!("{text}{ending}")).with(commands));
+    out.conclude(Finding::new(Topic::Todo, format!("{cautions}{text}{ending}")).with(commands));
     out.todo("When the pods are gone:", plan.arguments.command());
     true
 }

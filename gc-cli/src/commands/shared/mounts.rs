@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use gc_api::ObjectExt;
 use gc_loss::volume::Advice;
 use gc_print::Command;
-use gc_restore::unmount::{Caution, Mounted, Namespace, Plan, Step, holds_claim, may_scale_to_zero};
+use gc_restore::unmount::{
+    Caution, Mounted, Namespace, Plan, Step, holds_claim, is_in_rollout, may_scale_to_zero,
+};
 use serde_json::Value;
 
 use crate::cluster::{Cluster, Lookup};
@@ -141,6 +143,9 @@ fn sentence(caution: &Caution, namespace: &str) -> String {
         Caution::MayCreateEmptyClaim(set) => {
             format!("statefulset/{set} -n {namespace} may create an empty claim, which --replace exchanges.")
         }
+        Caution::Upgrade(set) => format!(
+            "statefulset/{set} -n {namespace} is in a rollout: its old pods will start again on the latest revision."
+        ),
     }
 }
 
@@ -171,4 +176,10 @@ fn scale(namespace: &str, name: &str, replicas: u64) -> Command {
 /// The command that stops a StatefulSet. `None` if that could let a claim go.
 pub(crate) fn scale_to_zero(cluster: &Cluster, namespace: &str, name: &str) -> Option<Command> {
     may_scale_to_zero(&LiveNamespace { cluster, name: namespace }, name).then(|| scale(namespace, name, 0))
+}
+
+/// What to know before [`scale_to_zero`], if that ends a rollout.
+pub(crate) fn upgrade_caution(cluster: &Cluster, namespace: &str, name: &str) -> Option<String> {
+    let set = LiveNamespace { cluster, name: namespace }.stateful_set(name);
+    is_in_rollout(&set).then(|| sentence(&Caution::Upgrade(name.into()), namespace))
 }

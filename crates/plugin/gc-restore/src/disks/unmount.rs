@@ -2,7 +2,8 @@
 //!
 //! A StatefulSet replaces a deleted pod at once, with an empty claim, and the members of a database that stop one after
 //! the other can lose commits. Beside Patroni, two orders were safe: scaling to 0, and reserving the volumes and then
-//! deleting all pods at once. An operator scales up again, so it needs the second.
+//! deleting all pods at once. An operator scales up again, so it needs the second. So does a partition: at 0 replicas,
+//! Kubernetes takes the rollout for complete.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -88,6 +89,8 @@ pub enum Caution {
     MayBeScaledUp(String),
     /// Nothing keeps this StatefulSet from creating an empty claim.
     MayCreateEmptyClaim(String),
+    /// Pods of this StatefulSet run an earlier revision, and start again on the latest.
+    Upgrade(String),
 }
 
 /// How the user lets the mounted claims of one namespace go.
@@ -118,6 +121,13 @@ pub fn may_scale_to_zero(namespace: &dyn Namespace, name: &str) -> bool {
     set.is_object() && !deletes_scaled_claims(&set) && endangers_no_other_claim(namespace, &[])
 }
 
+/// Whether a whole StatefulSet has pods on an earlier revision. Scaling it to 0 and back upgrades them all.
+pub fn is_in_rollout(set: &Value) -> bool {
+    let count = |field: &str| set["status"][field].as_u64().unwrap_or(0);
+    let has_two_revisions = set.text("status.currentRevision") != set.text("status.updateRevision");
+    has_two_revisions && count("updatedReplicas") < count("replicas")
+}
+
 impl Plan {
     /// `claims` are all in `namespace`.
     pub fn new(namespace: &dyn Namespace, claims: &[&Mounted]) -> Plan {
@@ -129,10 +139,19 @@ impl Plan {
             let set = set_name.map(|name| namespace.stateful_set(name));
             match set {
                 Some(set) if plan.stop_set(namespace, &set, &pods, claims) == Stop::ScaleDown => {
+                    if is_in_rollout(&set) {
+                        plan.cautions.insert(Caution::Upgrade(set.name().into()));
+                    }
                     let replicas = replicas(&set).unwrap_or(1);
                     stops.push(Step::ScaleDown { name: set.name().into(), uid: set.uid().into(), replicas });
                 }
-                _ => stops.extend(pods.into_iter().map(|pod| Step::DeletePod(pod.into()))),
+                set => {
+                    let whole_pods = claims.iter().flat_map(|it| it.pods.iter().flatten());
+                    let mut stopped = whole_pods.filter(|pod| pods.contains(pod.name()));
+                    let upgraded = set.filter(|set| stopped.any(|pod| returns_upgraded(pod, set)));
+                    plan.cautions.extend(upgraded.map(|set| Caution::Upgrade(set.name().into())));
+                    stops.extend(pods.into_iter().map(|pod| Step::DeletePod(pod.into())));
+                }
             }
         }
         plan.steps.append(&mut stops);
@@ -196,7 +215,9 @@ impl Plan {
         let may_stop_all = set["spec"]["replicas"] == pods.len()
             || has_terminating_volume && endangers_no_other_claim(namespace, claims);
         let may_scale = may_stop_all && Some(0) < replicas(set) && !deletes_scaled_claims(set);
-        if may_scale && !may_be_scaled_up(set) && !volumes.is_empty() {
+        let is_held = is_in_rollout(set) && 0 < partition(set);
+        let needs_reservation = may_be_scaled_up(set) || is_held && !has_terminating_volume;
+        if may_scale && !needs_reservation && !volumes.is_empty() {
             return Stop::ScaleDown;
         }
         // A terminating volume cannot be bound again, so a reservation would not help.
@@ -219,6 +240,20 @@ impl Plan {
 
 fn replicas(set: &Value) -> Option<u64> {
     set["spec"]["replicas"].as_u64()
+}
+
+/// How many replicas return on the current revision, and not on the latest.
+fn partition(set: &Value) -> u64 {
+    set["spec"]["updateStrategy"]["rollingUpdate"]["partition"].as_u64().unwrap_or(0)
+}
+
+/// Whether `set` replaces this pod with one of a later revision.
+fn returns_upgraded(pod: &Value, set: &Value) -> bool {
+    let first = set["spec"]["ordinals"]["start"].as_u64().unwrap_or(0);
+    let ordinal = pod.name().rsplit('-').next().and_then(|it| it.parse::<u64>().ok());
+    let is_held = ordinal.is_some_and(|it| it.saturating_sub(first) < partition(set));
+    let revisions = pod.label("controller-revision-hash").zip(set["status"]["updateRevision"].as_str());
+    !is_held && revisions.is_some_and(|(own, latest)| own != latest)
 }
 
 /// Whether the `safe` claims are known to be the only terminating ones of the namespace.

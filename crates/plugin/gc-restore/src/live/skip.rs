@@ -40,7 +40,9 @@ pub(crate) fn skips(
     let needed = needed(archive);
     let latest_revisions = latest_revisions(archive);
     let reason = |(index, item): (usize, &Item)| {
-        let is_recreated = !needed.contains(&index) && is_recreated(archive, live, item, options);
+        let is_recreated = !needed.contains(&index)
+            && is_recreated(archive, live, item, options)
+            && !is_of_paused_deployment(live, item, &latest_revisions);
         let is_chosen = archive.chosen.contains(&item.key) && item.controller().is_some();
         let recreated = || match is_recreated {
             true if is_earlier_revision(item, &latest_revisions) && !is_current_revision(archive, item) => {
@@ -100,7 +102,7 @@ fn needed(archive: &Archive) -> BTreeSet<usize> {
 /// The number of a ReplicaSet or ControllerRevision in the history of its controller.
 fn revision(item: &Item) -> Option<u64> {
     match item.key.kind() {
-        REPLICA_SET => item.object.annotation("deployment.kubernetes.io/revision")?.parse().ok(),
+        REPLICA_SET => deployment_revision(&item.object),
         REVISION => item.object["revision"].as_u64(),
         _ => None,
     }
@@ -129,6 +131,19 @@ fn is_current_revision(archive: &Archive, item: &Item) -> bool {
     set.is_some_and(|set| {
         is_between_revisions(set) && set.object["status"]["currentRevision"] == *item.key.name
     })
+}
+
+/// A paused Deployment makes no ReplicaSet. If it has a later revision than the files, it needs none of theirs.
+fn is_of_paused_deployment(live: &Live, item: &Item, latest: &BTreeMap<&Key, u64>) -> bool {
+    let Some(key) = item.controller().filter(|it| it.kind() == DEPLOYMENT) else { return false };
+    let Some(deployment) = live.object(key).filter(|it| !it.is_terminating()) else { return false };
+    let is_owner = item.object.controller().is_some_and(|it| it["uid"] == deployment.uid());
+    let has_moved_on = latest.get(key).copied() < deployment_revision(deployment);
+    is_owner && deployment["spec"]["paused"] == true && !has_moved_on
+}
+
+fn deployment_revision(object: &Value) -> Option<u64> {
+    object.annotation("deployment.kubernetes.io/revision")?.parse().ok()
 }
 
 fn is_recreated(archive: &Archive, live: &Live, item: &Item, options: &Options) -> bool {

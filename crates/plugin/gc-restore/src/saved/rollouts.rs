@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
+use gc_undo::has_never_started;
 use serde_json::{Value, json};
 
 use crate::key::{DAEMON_SET, DEPLOYMENT, Key, POD, REPLICA_SET, REVISION, STATEFUL_SET};
@@ -62,7 +63,25 @@ impl Rollouts {
     pub(crate) fn is_incomplete(&self, archive: &Archive, index: usize) -> bool {
         let workload = &archive.items[index];
         let lacks_members = !self.members.contains_key(&index) && reports_rollout(workload);
-        lacks_members || has_held_replicas(workload) && current_template(archive, workload).is_none()
+        let lacks_template = has_held_replicas(workload) && current_template(archive, workload).is_none();
+        lacks_members || lacks_template || self.has_lost_its_pods(archive, index)
+    }
+
+    /// Whether the pods that ran were gone before their StatefulSet, so that nothing shows their revisions. Its
+    /// controller has replaced them with pods of the latest revision, if at all.
+    fn has_lost_its_pods(&self, archive: &Archive, index: usize) -> bool {
+        let set = &archive.items[index];
+        let object = &set.object;
+        let has_two_revisions = set.key.kind() == STATEFUL_SET
+            && object.text("status.currentRevision") != object.text("status.updateRevision");
+        if !has_two_revisions || has_held_replicas(set) || object["spec"]["replicas"] == 0 {
+            return false;
+        }
+        if !self.members.contains_key(&index) {
+            return object["status"]["replicas"] == 0;
+        }
+        let mut pods = self.members_of(index).map(|member| &archive.items[member]);
+        pods.all(|pod| has_never_started(&pod.object) && !is_outdated(pod, set))
     }
 
     /// The template with which a StatefulSet has to begin. Its controller takes the first template that it sees for the
