@@ -11,11 +11,11 @@ use crate::args::{Format, Preview, advice};
 use crate::cluster::{Cluster, ClusterView};
 use crate::commands::change::plan::Edit;
 use crate::commands::preview::Deletion;
-use crate::commands::shared::driver::Driver;
 use crate::commands::{
     Args, Command, change, complete, delete, deleted, held, help, jobs, lint, orphans, preview, restore,
     tree, ui, undo, wait, why,
 };
+use crate::driver::Driver;
 use crate::output::failure::Failure;
 use crate::output::progress::Progress;
 use crate::output::report;

@@ -11,9 +11,9 @@ use gc_undo::{History, Selection, Wanted};
 use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
 use crate::commands::Args;
-use crate::commands::shared::past::{self, Sources};
 use crate::output::failure::Failure;
 use crate::output::style::Style;
+use crate::past::{self, Sources};
 
 const FILE_FLAGS: [&str; 5] = ["-f", "--filename", "-k", "--kustomize", "--kubeconfig"];
 

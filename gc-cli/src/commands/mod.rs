@@ -12,7 +12,6 @@ pub(crate) mod lint;
 pub(crate) mod orphans;
 pub(crate) mod preview;
 pub(crate) mod restore;
-pub(crate) mod shared;
 pub(crate) mod tree;
 pub(crate) mod ui;
 pub(crate) mod undo;

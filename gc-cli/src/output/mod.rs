@@ -13,3 +13,4 @@ pub(crate) mod row;
 pub(crate) mod section;
 pub(crate) mod style;
 pub(crate) mod text;
+pub(crate) mod ttl;

@@ -54,7 +54,7 @@ fn no_path_attribute_leaves_its_crate() {
 fn x6_only_named_cli_modules_can_write() {
     // gc-client cannot change an object without a `Writer`.
     let files = rust_files("gc-cli/src").into_iter().filter(|(_, source)| source.contains("Writer"));
-    let allowed = ["gc-cli/src/commands/shared/driver/sender.rs"];
+    let allowed = ["gc-cli/src/driver/sender.rs"];
     assert_eq!(files.map(|(file, _)| file).collect::<Vec<_>>(), allowed);
 }
 

@@ -15,10 +15,8 @@ use serde_json::{Value, json};
 use self::plan::{Edit, Plan, Planner};
 use crate::args::{Confirmation, Format, Objects};
 use crate::cluster::{Cluster, ClusterView};
-use crate::commands::shared::diagnosis::{self, Cascade};
-use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
-use crate::commands::shared::unread::{Hidden, check_failures};
-use crate::commands::shared::wake::Wakeups;
+use crate::diagnosis::{self, Cascade};
+use crate::driver::{Change, Driver, Rehearsal, Sender};
 use crate::output::failure::{Failure, Kind};
 use crate::output::json;
 use crate::output::report::Report;
@@ -26,6 +24,8 @@ use crate::output::section::write_rows;
 use crate::output::style::Style;
 use crate::output::text::digest;
 use crate::select::selector::{Selected, select};
+use crate::unread::{Hidden, check_failures};
+use crate::volumes::wake::Wakeups;
 
 /// If any object cannot be changed, none is.
 pub(crate) fn change(

@@ -15,13 +15,13 @@ use serde_json::{Value, json};
 
 use crate::cluster::owners::judge;
 use crate::cluster::{Cluster, ClusterView};
-use crate::commands::shared::diagnosis;
-use crate::commands::shared::ttl::stays_until;
-use crate::commands::shared::wake::Wakeups;
+use crate::diagnosis;
 use crate::output::failure::Failure;
 use crate::output::section::Label;
 use crate::output::text::{digest, name};
+use crate::output::ttl::stays_until;
 use crate::select::selector::Named;
+use crate::volumes::wake::Wakeups;
 
 /// A change to the metadata of an object.
 pub(crate) enum Edit<'a> {

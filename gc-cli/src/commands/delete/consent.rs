@@ -12,7 +12,7 @@ use super::keep_volumes::cannot_keep;
 use crate::args::Format;
 use crate::cluster::ClusterView;
 use crate::commands::preview::Survey;
-use crate::commands::shared::loss::{Request, VolumeAdvice, loss_names, write_losses, write_remedies};
+use crate::loss::{Request, VolumeAdvice, loss_names, write_losses, write_remedies};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::style::Style;

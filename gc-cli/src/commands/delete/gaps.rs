@@ -7,10 +7,10 @@ use gc_uninstall::gaps::Doomed;
 use super::Flags;
 use crate::cluster::{Cluster, ClusterView};
 use crate::commands::preview::Survey;
-use crate::commands::shared::unread::{self, Hidden, outages, unlisted};
 use crate::output::failure::Failure;
 use crate::output::style::Style;
 use crate::output::text::shorten;
+use crate::unread::{self, Hidden, outages, unlisted};
 
 /// What the deletion goes on without. Any other failure stops it, also before a later stage.
 pub(super) struct Gaps {

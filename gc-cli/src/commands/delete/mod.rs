@@ -33,7 +33,7 @@ use crate::args::values::{OptionalValue, parse_boolean, parse_timeout};
 use crate::args::{Confirmation, DryRun, Format, HelmFlag, Objects, cascade_parser};
 use crate::cluster::connection::Connection;
 use crate::cluster::{ClusterView, Gap};
-use crate::commands::shared::driver::Driver;
+use crate::driver::Driver;
 use crate::output::failure::{Failure, Kind};
 use crate::output::report::Report;
 use crate::output::text::shorten;

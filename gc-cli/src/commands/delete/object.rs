@@ -5,7 +5,7 @@ use gc_graph::Uid;
 use gc_uninstall::Delete;
 
 use crate::cluster::{Cluster, ClusterView};
-use crate::commands::shared::driver::DeleteOptions;
+use crate::driver::DeleteOptions;
 use crate::output::text;
 pub(super) use crate::output::text::objects as count;
 

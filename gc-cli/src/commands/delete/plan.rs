@@ -15,12 +15,12 @@ use crate::args::{DryRun, Format};
 use crate::cluster::ClusterView;
 use crate::cluster::connection::Connection;
 use crate::commands::preview::{Audience, Description, Survey};
-use crate::commands::shared::driver::{Change, Rehearsal, Sender};
-use crate::commands::shared::save::{Saved, Tracker, save};
+use crate::driver::{Change, Rehearsal, Sender};
 use crate::output::failure::Failure;
 use crate::output::json;
 use crate::output::report::Report;
 use crate::output::style::Style;
+use crate::save::{Saved, Tracker, save};
 
 pub(super) struct Plan<'a> {
     flags: &'a Flags,

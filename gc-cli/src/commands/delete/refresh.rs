@@ -4,10 +4,10 @@ use gc_client::Error;
 
 use super::object::Object;
 use crate::cluster::{Cluster, ClusterView};
-use crate::commands::shared::save::{Tracker, Unread};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::text::and_more;
+use crate::save::{Tracker, Unread};
 
 /// Fails unless the file has the present version of each object that the lists for this stage have shown.
 pub(super) fn before_stage(

@@ -15,7 +15,7 @@ use super::object::Object;
 use super::{send, waiting};
 use crate::cluster::{Cluster, ClusterView};
 use crate::commands::preview::Survey;
-use crate::commands::shared::driver::Sender;
+use crate::driver::Sender;
 
 const RESOURCES: [(&str, &str); 3] = [
     ("admissionregistration.k8s.io", "validatingwebhookconfigurations"),

@@ -10,7 +10,7 @@ use super::Flags;
 use super::object::{self, Object};
 use super::send::send;
 use crate::cluster::{Cluster, ClusterView};
-use crate::commands::shared::driver::{Rehearsal, Sender};
+use crate::driver::{Rehearsal, Sender};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 

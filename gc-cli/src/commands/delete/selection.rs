@@ -9,7 +9,7 @@ use gc_uninstall::hooks;
 use super::Flags;
 use crate::cluster::ClusterView;
 use crate::commands::preview::Survey;
-use crate::commands::shared::loss::Request;
+use crate::loss::Request;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::text::and_more;

@@ -9,7 +9,7 @@ use gc_threads::lock;
 
 use super::object::Object;
 use crate::cluster::{Cluster, send_in_parallel};
-use crate::commands::shared::driver::{DeleteOptions, Sender};
+use crate::driver::{DeleteOptions, Sender};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::text::and_more;

@@ -26,13 +26,13 @@ use crate::args::Format;
 use crate::cluster::connection::Connection;
 use crate::cluster::{Cluster, ClusterView, Gap, Outline};
 use crate::commands::preview::Survey;
-use crate::commands::shared::driver::Sender;
-use crate::commands::shared::loss::Request;
-use crate::commands::shared::save::{Saved, Tracker};
+use crate::driver::Sender;
+use crate::loss::Request;
 use crate::output::failure::{Failure, Kind};
 use crate::output::report::Report;
 use crate::output::style::Style;
 use crate::output::text::and_more;
+use crate::save::{Saved, Tracker};
 
 /// The pause between two looks at the objects of a stage. It doubles after each look.
 const PAUSE_MIN: Duration = Duration::from_millis(50);

@@ -9,7 +9,7 @@ use gc_why::{Diagnosis, Subject};
 use super::object::Object;
 use crate::cluster::ClusterView;
 use crate::cluster::connection::Connection;
-use crate::commands::shared::diagnosis;
+use crate::diagnosis;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 

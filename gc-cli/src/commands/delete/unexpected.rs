@@ -10,10 +10,10 @@ use serde_json::{Value, json};
 use super::Flags;
 use crate::cluster::ClusterView;
 use crate::commands::preview::Survey;
-use crate::commands::shared::past::{self, print};
-use crate::commands::shared::save::save_copies;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
+use crate::past::{self, print};
+use crate::save::save_copies;
 
 /// The cluster before the first DELETE.
 pub(super) struct Start {

@@ -12,10 +12,10 @@ use super::object::Object;
 use super::registrations::{Registrations, Sweep};
 use super::waiting;
 use crate::cluster::{Cluster, ClusterView};
-use crate::commands::shared::save::read_objects;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::text::and_more;
+use crate::save::read_objects;
 
 /// How long the operator's pods get to stop. The usual grace period is 30 s.
 const PODS_WAIT_MAX: Duration = Duration::from_secs(45);

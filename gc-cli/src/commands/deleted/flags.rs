@@ -6,9 +6,9 @@ use gc_undo::Selection;
 use crate::args::since::{Since, parse_since};
 use crate::args::values::is_uid;
 use crate::cluster::Cluster;
-use crate::commands::shared::past;
 use crate::output::failure::Failure;
 use crate::output::style::Style;
+use crate::past;
 
 const DEFAULT_SINCE: &str = "1h";
 

@@ -17,12 +17,12 @@ use crate::cluster::connection::Connection;
 use crate::cluster::daemon::Daemon;
 use crate::cluster::port_forward::PortForward;
 use crate::cluster::{Cluster, ClusterView};
-use crate::commands::shared::past::disks::Disks;
-use crate::commands::shared::past::explain::{self, Explained};
-use crate::commands::shared::past::{self, Sources, journal, print};
 use crate::output::failure::Failure;
 use crate::output::json::time;
 use crate::output::report::Report;
+use crate::past::disks::Disks;
+use crate::past::explain::{self, Explained};
+use crate::past::{self, Sources, journal, print};
 
 /// Prints the deletions that `flags` select. A past deletion needs no attention, so the result is never true.
 pub(crate) fn run(

@@ -9,12 +9,12 @@ use gc_undo::{Deletion, History, Links, Record};
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
-use crate::commands::shared::audit;
-use crate::commands::shared::past::explain::Explained;
-use crate::commands::shared::past::print;
 use crate::output::json::time;
 use crate::output::report::Report;
 use crate::output::text;
+use crate::past::audit;
+use crate::past::explain::Explained;
+use crate::past::print;
 
 /// With the fields of `-o json`.
 pub(super) struct Objects {

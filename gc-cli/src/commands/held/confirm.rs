@@ -15,14 +15,14 @@ use super::send::{self, RequestState};
 use super::text::{self, counted, rows_by_resource, say, subject};
 use crate::args::Confirmation;
 use crate::cluster::ClusterView;
-use crate::commands::shared::diagnosis;
-use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
-use crate::commands::shared::unread::{self, Hidden};
+use crate::diagnosis;
+use crate::driver::{Change, Driver, Rehearsal, Sender};
 use crate::output::failure::Failure;
 use crate::output::json;
 use crate::output::report::Report;
 use crate::output::style::Style;
 use crate::output::text::digest;
+use crate::unread::{self, Hidden};
 
 pub(super) struct Plan<'a> {
     holds: &'a mut Holds,

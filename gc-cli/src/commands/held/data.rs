@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::text::rows_by_resource;
 use crate::cluster::ClusterView;
-use crate::commands::shared::loss::{Assessor, Consequences, Request, write_losses};
+use crate::loss::{Assessor, Consequences, Request, write_losses};
 use crate::output::report::Report;
 use crate::output::style::Style;
 

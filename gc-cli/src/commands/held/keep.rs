@@ -18,14 +18,14 @@ use super::send::{self, RequestState};
 use super::text::{self, rows_by_resource, say, subject};
 use crate::args::Confirmation;
 use crate::cluster::ClusterView;
-use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
-use crate::commands::shared::unread::Hidden;
-use crate::commands::shared::wake::Wakeups;
+use crate::driver::{Change, Driver, Rehearsal, Sender};
 use crate::output::failure::Failure;
 use crate::output::json;
 use crate::output::report::Report;
 use crate::output::style::Style;
 use crate::output::text::{digest, name};
+use crate::unread::Hidden;
+use crate::volumes::wake::Wakeups;
 
 /// The maximum number of failed patches that are reported one by one.
 const REPORTED_FAILURES_MAX: usize = 10;

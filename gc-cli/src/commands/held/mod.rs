@@ -18,7 +18,7 @@ use clap::Subcommand;
 use crate::args::Confirmation;
 use crate::cluster::ClusterView;
 use crate::cluster::connection::Connection;
-use crate::commands::shared::driver::Driver;
+use crate::driver::Driver;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use holds::Holds;

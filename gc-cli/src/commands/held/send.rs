@@ -15,7 +15,7 @@ use serde_json::{Map, Value, json};
 
 use super::lease::Lease;
 use crate::cluster::{Cluster, ClusterView, send_in_parallel};
-use crate::commands::shared::driver::Sender;
+use crate::driver::Sender;
 use crate::output::failure::Failure;
 use crate::output::text::{self, digest};
 

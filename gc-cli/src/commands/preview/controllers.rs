@@ -10,7 +10,7 @@ use gc_uninstall::{Index, Need};
 use gc_why::{Controller, Facts};
 
 use crate::cluster::ClusterView;
-use crate::commands::shared::diagnosis;
+use crate::diagnosis;
 
 /// Deleted objects that stay terminating until a controller removes `finalizer`.
 pub(super) struct Held {

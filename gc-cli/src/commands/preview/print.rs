@@ -11,7 +11,7 @@ use super::controllers::Held;
 use super::survey::Survey;
 use super::{protection, table};
 use crate::cluster::ClusterView;
-use crate::commands::shared::loss::{VolumeAdvice, write_losses, write_remedies};
+use crate::loss::{VolumeAdvice, write_losses, write_remedies};
 use crate::output::json;
 use crate::output::report::Report;
 use crate::output::style::Style;

@@ -9,7 +9,7 @@ use gc_uninstall::Index;
 use gc_why::{Facts, PROTECTION_LABEL, has_protection_label, is_protection_installed, protected_objects};
 
 use crate::cluster::ClusterView;
-use crate::commands::shared::diagnosis;
+use crate::diagnosis;
 
 /// The deleted objects that have the label, and the claims whose volumes have it.
 #[derive(Default)]

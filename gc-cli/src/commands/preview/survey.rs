@@ -12,8 +12,8 @@ use super::controllers::{self, Held};
 use super::services;
 use super::{protection, volumes};
 use crate::cluster::{ClusterView, Gap, Outline};
-use crate::commands::shared::diagnosis;
-use crate::commands::shared::loss::{Assessor, Consequences, Request};
+use crate::diagnosis;
+use crate::loss::{Assessor, Consequences, Request};
 use crate::output::text::digest;
 
 /// The plan of a deletion, and what was found out about the controllers that take part in it.

@@ -9,7 +9,7 @@ use crate::cluster::connection::Connection;
 use crate::cluster::daemon::Daemon;
 use crate::cluster::port_forward::{self, DaemonPod, ForwardError};
 use crate::cluster::{Cluster, ClusterView};
-use crate::commands::shared::loss::{Consequences, parts_of_trash};
+use crate::loss::{Consequences, parts_of_trash};
 use crate::output::json::time;
 use crate::output::report::Report;
 

@@ -8,9 +8,9 @@ use serde_json::Value;
 
 use super::again::Arguments;
 use crate::cluster::Cluster;
-use crate::commands::shared::mounts::pods_of;
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
+use crate::volumes::mounts::pods_of;
 
 const PROVISIONER: &str = "volume.kubernetes.io/storage-provisioner";
 

@@ -6,7 +6,7 @@ use gc_print::Command;
 
 use super::{Flags, Settings};
 use crate::cluster::Cluster;
-use crate::commands::shared::save::Saved;
+use crate::save::Saved;
 
 /// The arguments of `restore`.
 pub(super) struct Arguments {

@@ -14,10 +14,10 @@ use serde_json::Value;
 use super::plan::Plan;
 use super::print::is_storage;
 use crate::cluster::{Cluster, Lookup};
-use crate::commands::shared::mounts::pods_of;
-use crate::commands::shared::safe_point::State;
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
+use crate::safe_point::State;
+use crate::volumes::mounts::pods_of;
 
 pub(super) fn is_missing_storage(entry: &Entry) -> bool {
     entry.action == Action::Fail && is_storage(entry)

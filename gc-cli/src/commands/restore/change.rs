@@ -9,11 +9,11 @@ use super::read::{read_all, request_error};
 use super::{administrator, advise_keeping, deployers, mixed, print, replace, safe_point, send};
 use crate::args::Format;
 use crate::cluster::ClusterView;
-use crate::commands::shared::driver::{Change, Rehearsal, Sender};
-use crate::commands::shared::mounts::Unmounting;
-use crate::commands::shared::safe_point::Disk;
+use crate::driver::{Change, Rehearsal, Sender};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
+use crate::safe_point::Disk;
+use crate::volumes::mounts::Unmounting;
 
 impl Change for Plan<'_> {
     const DONE: &'static str = "restored";

@@ -10,11 +10,11 @@ use serde_json::Value;
 use super::plan::Plan;
 use super::read::request_error;
 use crate::cluster::{Cluster, ClusterView};
-use crate::commands::shared::driver::Driver;
-use crate::commands::shared::safe_point::{events_in, list};
-use crate::commands::shared::volumes::{Claims, RetainOffers};
+use crate::driver::Driver;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
+use crate::safe_point::{events_in, list};
+use crate::volumes::{Claims, RetainOffers};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 

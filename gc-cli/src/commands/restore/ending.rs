@@ -10,11 +10,11 @@ use super::{
 };
 use crate::args::Format;
 use crate::cluster::Cluster;
-use crate::commands::shared::driver::Change;
-use crate::commands::shared::volumes::name_claims;
+use crate::driver::Change;
 use crate::output::failure::Failure;
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
+use crate::volumes::name_claims;
 
 pub(crate) struct Ending {
     /// Whether something is not restored as it was saved.

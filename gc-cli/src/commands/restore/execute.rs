@@ -12,12 +12,12 @@ use super::read::{read, request_error};
 use super::{disks, leftovers, print, safe_point, send};
 use crate::args::{DryRun, Format};
 use crate::cluster::{Cluster, ClusterView};
-use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
-use crate::commands::shared::safe_point::{Disk, State, take};
-use crate::commands::shared::volumes::RetainOffers;
+use crate::driver::{Change, Driver, Rehearsal, Sender};
 use crate::output::failure::Failure;
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
+use crate::safe_point::{Disk, State, take};
+use crate::volumes::RetainOffers;
 
 /// The user is told what the restore waits for once the pauses are this long.
 const LONG_PAUSE: Duration = Duration::from_secs(1);

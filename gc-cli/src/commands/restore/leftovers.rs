@@ -9,9 +9,9 @@ use gc_restore::{Entry, Write};
 use serde_json::Value;
 
 use crate::cluster::{Cluster, Lookup};
-use crate::commands::shared::volumes::RetainOffers;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
+use crate::volumes::RetainOffers;
 
 /// The namespaces that the plan creates, and that are gone already. [`late_objection`] checks those that are still
 /// terminating.

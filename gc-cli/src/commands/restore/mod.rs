@@ -48,15 +48,15 @@ use self::plan::Plan;
 use crate::args::Confirmation;
 use crate::args::values::{OptionalValue, parse_boolean, parse_timeout};
 use crate::cluster::{Cluster, ClusterView};
-use crate::commands::shared::driver::{Driver, show_warnings};
-use crate::commands::shared::mounts::Unmounting;
-use crate::commands::shared::save::{Saved, sibling};
-use crate::commands::shared::volumes::RetainOffers;
+use crate::driver::{Driver, show_warnings};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::style::Style;
+use crate::save::{Saved, sibling};
 use crate::select::manifests::{self, Manifest};
 use crate::select::saved::{choose, pairs, separate};
+use crate::volumes::RetainOffers;
+use crate::volumes::mounts::Unmounting;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Flags {

@@ -8,9 +8,9 @@ use gc_restore::{Action, Key, Reason};
 use super::mixed::selection;
 use super::plan::Plan;
 use crate::cluster::Cluster;
-use crate::commands::shared::mounts::{scale_to_zero, upgrade_caution};
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
+use crate::volumes::mounts::{scale_to_zero, upgrade_caution};
 
 /// Whether the restore ends with steps that a sync would take back.
 pub(super) fn needs_pause(plan: &Plan<'_>) -> bool {

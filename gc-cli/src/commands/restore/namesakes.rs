@@ -5,9 +5,9 @@ use gc_loss::volume::Volume;
 use serde_json::Value;
 
 use super::plan::Plan;
-use crate::commands::shared::volumes::{describe_life, name_claims_of, restore_command};
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
+use crate::volumes::{describe_life, name_claims_of, restore_command};
 
 pub(super) fn name(plan: &Plan<'_>, out: &mut Report<'_>) {
     let (mut older, newer): (Vec<&Value>, Vec<&Value>) =

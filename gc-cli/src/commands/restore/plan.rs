@@ -13,16 +13,16 @@ use super::again::Arguments;
 use super::safeguards::Holds;
 use super::{Settings, prepare, print, replace};
 use crate::cluster::{Cluster, ClusterView};
-use crate::commands::shared::mounts::Unmounting;
-use crate::commands::shared::safe_point::Disk;
-use crate::commands::shared::save::Saved;
-use crate::commands::shared::syncs::Syncs;
-use crate::commands::shared::volumes::name_claims;
 use crate::output::failure::Failure;
 use crate::output::finding::{Finding, Topic};
 use crate::output::json;
 use crate::output::report::Report;
 use crate::output::text::digest;
+use crate::safe_point::Disk;
+use crate::save::Saved;
+use crate::syncs::Syncs;
+use crate::volumes::mounts::Unmounting;
+use crate::volumes::name_claims;
 
 pub(super) struct Plan<'a> {
     pub(super) settings: &'a Settings,

@@ -13,10 +13,10 @@ use serde_json::Value;
 use super::read::{read_each, request_error};
 use super::{deployers, status};
 use crate::cluster::{Cluster, send_in_parallel};
-use crate::commands::shared::mounts::pods_of;
-use crate::commands::shared::safe_point::{Listed, list_classes, list_snapshots};
-use crate::commands::shared::volumes::disk_loss;
 use crate::output::failure::Failure;
+use crate::safe_point::{Listed, list_classes, list_snapshots};
+use crate::volumes::disk_loss;
+use crate::volumes::mounts::pods_of;
 
 pub(super) fn run(cluster: &Cluster, mut preparation: Preparation<'_>) -> Result<Prepared, Failure> {
     let mut has_volumes = false;

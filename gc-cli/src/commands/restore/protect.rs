@@ -8,11 +8,11 @@ use super::leftovers;
 use super::plan::Plan;
 use crate::args::DryRun;
 use crate::cluster::ClusterView;
-use crate::commands::shared::driver::Driver;
-use crate::commands::shared::mounts::Unmounting;
-use crate::commands::shared::volumes::{Claims, RetainOffers};
+use crate::driver::Driver;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
+use crate::volumes::mounts::Unmounting;
+use crate::volumes::{Claims, RetainOffers};
 
 /// Returns the plan as it is afterwards.
 pub(super) fn run<'a>(

@@ -13,13 +13,13 @@ use serde_json::Value;
 
 use super::print::count;
 use crate::cluster::Cluster;
-use crate::commands::shared::driver::{DeleteOptions, Sender};
-use crate::commands::shared::mounts::pods_of;
-use crate::commands::shared::save::{Saved, save_copies};
-use crate::commands::shared::volumes::{PatchError, patch_volume};
+use crate::driver::{DeleteOptions, Sender};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::text::{self};
+use crate::save::{Saved, save_copies};
+use crate::volumes::mounts::pods_of;
+use crate::volumes::{PatchError, patch_volume};
 
 pub(super) fn name(cluster: &Cluster, Newcomer { key, .. }: &Newcomer) -> String {
     text::name(&key.kind, "v1", &key.namespace, &key.name, &cluster.namespace)

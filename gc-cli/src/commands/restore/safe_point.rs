@@ -8,12 +8,12 @@ use gc_restore::{Account, Action, Entry, Handover, Key, Outcome, Reason, Restore
 
 use super::plan::Plan;
 use crate::cluster::Cluster;
-use crate::commands::shared::mounts::pods_of;
-use crate::commands::shared::safe_point::{Disk, State, ambiguity, claim_names};
-use crate::commands::shared::volumes::{name_claims, replica_risk};
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::output::style::Style;
+use crate::safe_point::{Disk, State, ambiguity, claim_names};
+use crate::volumes::mounts::pods_of;
+use crate::volumes::{name_claims, replica_risk};
 
 pub(super) fn show_plan(disks: &[Disk], out: &mut Report<'_>) {
     let classes: BTreeSet<String> =

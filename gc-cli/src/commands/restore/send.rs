@@ -10,8 +10,8 @@ use gc_threads::lock;
 use serde_json::Value;
 
 use crate::cluster::{Cluster, send_in_parallel};
-use crate::commands::shared::driver::Sender;
-use crate::commands::shared::volumes::patch_volume;
+use crate::driver::Sender;
+use crate::volumes::patch_volume;
 
 /// The progress line is redrawn after this number of writes.
 const PROGRESS_EVERY: usize = 100;

@@ -11,12 +11,12 @@ use serde_json::{Value, json};
 use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
 use crate::cluster::daemon::Daemon;
-use crate::commands::shared::past::disks::Disks;
-use crate::commands::shared::past::explain::{Explained, explain, first_objects};
-use crate::commands::shared::past::{self, Sources, journal, print};
 use crate::output::failure::Failure;
 use crate::output::json::time;
 use crate::output::style::Style;
+use crate::past::disks::Disks;
+use crate::past::explain::{Explained, explain, first_objects};
+use crate::past::{self, Sources, journal, print};
 
 /// The page shows the last hour.
 const PERIOD_S: i64 = 3_600;

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::args::Format;
 use crate::cluster::connection::Connection;
 use crate::cluster::{Cluster, ClusterView};
-use crate::commands::shared::diagnosis::{diagnose_with_backlog, new_facts};
+use crate::diagnosis::{diagnose_with_backlog, new_facts};
 use crate::output::failure::Failure;
 use crate::output::report::{Report, describe_failures};
 use crate::output::style::Style;

@@ -12,10 +12,10 @@ use gc_uninstall::gaps::Affected;
 use serde_json::Value;
 
 use crate::cluster::Cluster;
-use crate::commands::shared::past::{Sources, print};
-use crate::commands::shared::unread::Hidden;
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
+use crate::past::{Sources, print};
+use crate::unread::Hidden;
 
 /// Returns those of the sentences that say what may be missing after the restore.
 pub(super) fn tell(

@@ -13,13 +13,13 @@ use serde_json::Value;
 use super::{Session, not_found};
 use crate::args::Format;
 use crate::cluster::{Cluster, ClusterView};
-use crate::commands::shared::past::{print, table, table_from};
-use crate::commands::shared::save::{Saved, save_copies};
-use crate::commands::shared::volumes::Claims;
-use crate::commands::shared::volumes::expiry;
 use crate::output::failure::Failure;
 use crate::output::json::time;
 use crate::output::report::Report;
+use crate::past::{print, table, table_from};
+use crate::save::{Saved, save_copies};
+use crate::volumes::Claims;
+use crate::volumes::expiry;
 
 /// Without `-o wide`, this many chosen deletions get a line.
 const ANNOUNCED_MAX: usize = 8;

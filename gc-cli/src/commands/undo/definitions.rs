@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use crate::args::Confirmation;
 use crate::cluster::{Cluster, ClusterView};
-use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
+use crate::driver::{Change, Driver, Rehearsal, Sender};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 

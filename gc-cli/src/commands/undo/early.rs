@@ -7,7 +7,7 @@ use gc_past::{Place, replay_deletions};
 use gc_undo::Selection;
 
 use crate::cluster::Cluster;
-use crate::commands::shared::save::{Saved, save_copies};
+use crate::save::{Saved, save_copies};
 
 /// Returns the file, if the watch cache has the object. Errors are left to the search, which reads and saves again.
 pub(super) fn save(cluster: &Cluster, selection: &Selection, path: Option<&Path>) -> Option<Saved> {

@@ -12,9 +12,9 @@ use crate::args::values::{OptionalValue, is_uid, parse_boolean};
 use crate::args::{Confirmation, DryRun, SelectorFlags, parse_dry_run};
 use crate::cluster::Cluster;
 use crate::commands::restore::Settings;
-use crate::commands::shared::past;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
+use crate::past;
 use crate::select::saved::pairs;
 use crate::select::selector::parse_labels;
 

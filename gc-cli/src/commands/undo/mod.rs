@@ -24,16 +24,16 @@ pub(crate) use self::flags::Flags;
 use crate::cluster::connection::Connection;
 use crate::cluster::{Cluster, ClusterView};
 use crate::commands::restore;
-use crate::commands::shared::driver::Driver;
-use crate::commands::shared::mounts::Unmounting;
-use crate::commands::shared::past::Sources;
-use crate::commands::shared::past::trash::Trash;
-use crate::commands::shared::save::{Saved, save_copies};
-use crate::commands::shared::volumes::{Claims, RetainOffers};
+use crate::driver::Driver;
 use crate::output::failure::Failure;
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::output::style::Style;
+use crate::past::Sources;
+use crate::past::trash::Trash;
+use crate::save::{Saved, save_copies};
+use crate::volumes::mounts::Unmounting;
+use crate::volumes::{Claims, RetainOffers};
 
 /// Returns whether something is not restored as it was saved.
 pub(crate) fn run(

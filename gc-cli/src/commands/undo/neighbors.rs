@@ -11,13 +11,13 @@ use super::Session;
 use super::caveats::read_live;
 use crate::cluster::Cluster;
 use crate::commands::restore;
-use crate::commands::shared::past::print;
-use crate::commands::shared::save::save_copies;
 use crate::output::failure::Failure;
 use crate::output::finding::{Finding, Topic};
 use crate::output::kinds;
 use crate::output::report::Report;
 use crate::output::text::shorten;
+use crate::past::print;
+use crate::save::save_copies;
 
 const TITLE: &str = "Deleted at about the same time, but not selected";
 /// A sentence names this many of the neighbors.

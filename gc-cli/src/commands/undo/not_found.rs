@@ -10,12 +10,12 @@ use crate::args::Format;
 use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
 use crate::cluster::daemon::Daemon;
-use crate::commands::shared::past::{Sources, journal, print, table};
-use crate::commands::shared::volumes::advise_restoring;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::style::Style;
 use crate::output::text;
+use crate::past::{Sources, journal, print, table};
+use crate::volumes::advise_restoring;
 
 /// How many commands are suggested.
 const SUGGESTIONS_MAX: usize = 5;

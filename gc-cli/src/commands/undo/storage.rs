@@ -11,11 +11,11 @@ use gc_undo::{LiveStorage, Record, Selection, Undo};
 use serde_json::Value;
 
 use crate::cluster::Cluster;
-use crate::commands::shared::safe_point;
-use crate::commands::shared::volumes::name_claims_of;
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::output::style::Style;
+use crate::safe_point;
+use crate::volumes::name_claims_of;
 
 /// Names the disks that may belong to the same accident, and that the `needed` objects lack: those that this command
 /// has `retained`, and the `kept` ones of that time. No printed command destroys them.

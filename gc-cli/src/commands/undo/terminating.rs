@@ -11,9 +11,9 @@ use serde_json::Value;
 
 use crate::cluster::{Cluster, Lookup};
 use crate::commands::restore::urge_retaining;
-use crate::commands::shared::mounts::pods_of;
-use crate::commands::shared::past::print;
 use crate::output::report::Report;
+use crate::past::print;
+use crate::volumes::mounts::pods_of;
 
 /// What keeps the terminating claims and volumes from going.
 #[derive(Default)]

@@ -12,11 +12,11 @@ use serde_json::{Value, json};
 
 use super::past::Remembered;
 use crate::cluster::Cluster;
-use crate::commands::shared::audit;
-use crate::commands::shared::past::disks::Disks;
-use crate::commands::shared::past::{self, causes, print};
 use crate::output::report::Report;
 use crate::output::style::Style;
+use crate::past::audit;
+use crate::past::disks::Disks;
+use crate::past::{self, causes, print};
 
 /// The deletion of one object, as far as the sources know it.
 pub(super) struct Gone<'a> {

@@ -27,11 +27,11 @@ use crate::args::{Format, Objects};
 use crate::cluster::connection::Connection;
 use crate::cluster::daemon::Daemon;
 use crate::cluster::{Cluster, ClusterView};
-use crate::commands::shared::diagnosis::{diagnose_with_backlog, new_facts};
-use crate::commands::shared::volumes::advise_restoring;
+use crate::diagnosis::{diagnose_with_backlog, new_facts};
 use crate::output::failure::{Failure, Kind};
 use crate::output::report::Report;
 use crate::select::selector::{Selected, select};
+use crate::volumes::advise_restoring;
 
 /// Without `--daemon`, only an object that is at most a day old is checked for a predecessor.
 const RECREATED_WITHIN_S: i64 = 86_400;

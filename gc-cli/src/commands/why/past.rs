@@ -8,9 +8,9 @@ use gc_undo::{History, Record, Selection, Wanted};
 
 use crate::cluster::connection::Connection;
 use crate::cluster::{Cluster, daemon};
-use crate::commands::shared::past::{self, Sources, print};
 use crate::output::report::Report;
 use crate::output::style::Style;
+use crate::past::{self, Sources, print};
 
 /// With more names of one resource than this, one search for the whole resource is faster.
 const NAMES_MAX: usize = 8;

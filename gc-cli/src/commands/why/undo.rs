@@ -9,9 +9,9 @@ use gc_undo::Record;
 use serde_json::Value;
 
 use crate::cluster::{Cluster, Lookup};
-use crate::commands::shared::volumes::expiry;
 use crate::output::report::Report;
 use crate::select::selector::Selected;
+use crate::volumes::expiry;
 
 /// `kubectl gc deleted` lists the deletions of this period, and offers to take them back.
 const RECENT_S: i64 = 3_600;

@@ -12,13 +12,13 @@ use serde_json::Value;
 use crate::args::Format;
 use crate::cluster::Cluster;
 use crate::commands::delete::Flags;
-use crate::commands::shared::driver::Sender;
-use crate::commands::shared::mounts::pods_of;
-use crate::commands::shared::safe_point::{self, Disk, State, claim_names};
+use crate::driver::Sender;
 use crate::output::failure::Failure;
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::output::style::Style;
+use crate::safe_point::{self, Disk, State, claim_names};
+use crate::volumes::mounts::pods_of;
 
 /// How long the snapshots may take without `--timeout`.
 const SNAPSHOTS_WITHIN: Duration = Duration::from_secs(300);

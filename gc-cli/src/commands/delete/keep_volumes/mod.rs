@@ -21,12 +21,12 @@ pub(super) use self::read::cannot_keep;
 use super::Flags;
 use crate::cluster::{Cluster, ClusterView, send_in_parallel};
 use crate::commands::preview::Survey;
-use crate::commands::shared::driver::Sender;
-use crate::commands::shared::save::read_objects;
-use crate::commands::shared::volumes::{PatchError, patch_volume};
+use crate::driver::Sender;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::text::digest;
+use crate::save::read_objects;
+use crate::volumes::{PatchError, patch_volume};
 
 /// How often the volumes are read again if one has changed before its patch.
 const ATTEMPTS_MAX: usize = 5;

@@ -11,10 +11,10 @@ use serde_json::{Value, json};
 
 use crate::args::Format;
 use crate::cluster::Cluster;
-use crate::commands::shared::volumes::{finish_command, replica_risk};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::text::name;
+use crate::volumes::{finish_command, replica_risk};
 
 /// What becomes, or has become, of a volume. The names are in the JSON output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

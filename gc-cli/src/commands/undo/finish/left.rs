@@ -8,9 +8,9 @@ use gc_restore::finish::{Disk, Facts, MayDestroy, Verdict};
 use serde_json::Value;
 
 use super::print::{ONLY_COPY, claims, identify, snapshots_of};
-use crate::commands::shared::volumes::{finish_command, restore_command};
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
+use crate::volumes::{finish_command, restore_command};
 
 /// Without `-o wide`, this many disks are described one by one: the old and the new ones of three replicas.
 const DESCRIBED_MAX: usize = 6;

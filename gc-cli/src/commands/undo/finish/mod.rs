@@ -21,11 +21,11 @@ use self::send::Writes;
 use super::flags::Flags;
 use crate::args::{DryRun, Format};
 use crate::cluster::{ClusterView, send_in_parallel};
-use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
-use crate::commands::shared::volumes::PatchError;
+use crate::driver::{Change, Driver, Rehearsal, Sender};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::text::counted;
+use crate::volumes::PatchError;
 
 /// How often all is read again after a conflict. A disk takes several patches, and each can meet one.
 const ROUNDS_MAX: usize = 10;

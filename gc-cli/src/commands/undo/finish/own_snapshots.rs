@@ -14,12 +14,12 @@ use serde_json::{Value, json};
 
 use super::read;
 use crate::cluster::Cluster;
-use crate::commands::shared::driver::{DeleteOptions, Sender};
-use crate::commands::shared::safe_point::events_in;
+use crate::driver::{DeleteOptions, Sender};
 use crate::output::failure::Failure;
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::output::style::Style;
+use crate::safe_point::events_in;
 
 /// An earlier content goes when the sidecar of its driver has seen the deletion. That handles a few each second, so the
 /// command waits for as long as some snapshot is finished within this time.

@@ -7,9 +7,9 @@ use gc_loss::volume::{REUSE_WARNING, Volume};
 use gc_restore::finish::{Disk, Facts, MayDestroy, Verdict};
 use serde_json::{Value, json};
 
-use crate::commands::shared::volumes::{describe_life, name_claims};
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
+use crate::volumes::{describe_life, name_claims};
 
 pub(super) const ONLY_COPY: &str = "may be the only copy of what the application has overwritten since";
 

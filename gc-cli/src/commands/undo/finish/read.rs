@@ -10,9 +10,9 @@ use serde_json::Value;
 use super::owners::read_whole_owner;
 use super::syncs::{self, Advice};
 use crate::cluster::{Cluster, send_in_parallel};
-use crate::commands::shared::safe_point;
 use crate::commands::undo::flags::Flags;
 use crate::output::failure::Failure;
+use crate::safe_point;
 use crate::select::manifests;
 use crate::select::saved::pairs;
 

@@ -9,8 +9,8 @@ use gc_restore::unmarking;
 use serde_json::Value;
 
 use crate::cluster::Cluster;
-use crate::commands::shared::driver::{DeleteOptions, Sender};
-use crate::commands::shared::volumes::{PatchError, patch_volume, retain};
+use crate::driver::{DeleteOptions, Sender};
+use crate::volumes::{PatchError, patch_volume, retain};
 
 pub(super) struct Writes<'a> {
     pub(super) cluster: &'a Cluster,

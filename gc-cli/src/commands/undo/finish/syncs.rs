@@ -12,10 +12,10 @@ use serde_json::Value;
 
 use super::owners::read_whole_owner;
 use crate::cluster::Cluster;
-use crate::commands::shared::syncs::Syncs;
-use crate::commands::shared::volumes::finish_command;
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
+use crate::syncs::Syncs;
+use crate::volumes::finish_command;
 
 /// What the user is told about syncs.
 #[derive(Default)]

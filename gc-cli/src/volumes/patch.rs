@@ -9,7 +9,7 @@ use gc_core::Target;
 use gc_loss::volume::is_stored;
 use serde_json::Value;
 
-use crate::commands::shared::driver::Sender;
+use crate::driver::Sender;
 
 /// How often a patch is sent after temporary errors. A disk can be destroyed within seconds, so the pauses are short.
 const ATTEMPTS_MAX: u32 = 6;

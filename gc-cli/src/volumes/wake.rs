@@ -15,7 +15,7 @@ use serde_json::Value;
 
 use crate::args::Format;
 use crate::cluster::{Cluster, ClusterView};
-use crate::commands::shared::driver::Sender;
+use crate::driver::Sender;
 use crate::output::report::Report;
 use crate::output::style::Style;
 

@@ -11,8 +11,8 @@ use serde_json::Value;
 
 use super::{Disk, State, list};
 use crate::cluster::Cluster;
-use crate::commands::shared::driver::Sender;
-use crate::commands::shared::volumes::patch_volume;
+use crate::driver::Sender;
+use crate::volumes::patch_volume;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 

@@ -1,5 +1,6 @@
 //! Searches the past for deletions, for `undo`, `deleted`, `why` and `delete`.
 
+pub(crate) mod audit;
 pub(crate) mod causes;
 pub(crate) mod disks;
 pub(crate) mod explain;

@@ -15,7 +15,7 @@ use super::candidates::{Candidates, can_have_data};
 use super::holders;
 use super::requests;
 use crate::cluster::{ClusterView, Gap};
-use crate::commands::shared::loss::{Assessor, Request};
+use crate::loss::{Assessor, Request};
 use crate::output::style::Style;
 use crate::select::helm::{Driver, Release};
 

@@ -12,7 +12,7 @@ use gc_loss::{Answer, Facts, Question};
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, ClusterView};
-use crate::commands::shared::save::read_objects;
+use crate::save::read_objects;
 use crate::select::helm::{Driver, Release};
 
 /// Where an answer comes from. Single objects are read together, because a list can be faster.

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
 use crate::cluster::owners::judge;
-use crate::commands::shared::ttl::stays_until;
+use crate::output::ttl::stays_until;
 
 /// The end of a log that is searched. The kubelet applies `limitBytes` to the beginning of these lines.
 const LOG_TAIL: &str = "tailLines=2000&limitBytes=8000000";

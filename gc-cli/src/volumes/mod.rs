@@ -2,8 +2,10 @@
 
 mod contents;
 mod groups;
+pub(crate) mod mounts;
 mod offer;
 mod patch;
+pub(crate) mod wake;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -16,7 +16,7 @@ use serde_json::Value;
 use super::{PatchError, contents, disk_loss, groups, name_claims_of, patch_volume};
 use crate::args::Confirmation;
 use crate::cluster::{Cluster, ClusterView, send_urgently};
-use crate::commands::shared::driver::{Change, Driver, Rehearsal, Sender};
+use crate::driver::{Change, Driver, Rehearsal, Sender};
 use crate::output::failure::{Failure, Kind};
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;

@@ -11,7 +11,7 @@ use gc_threads::lock;
 use serde_json::Value;
 
 use crate::cluster::{Cluster, send_urgently};
-use crate::commands::shared::driver::Sender;
+use crate::driver::Sender;
 use crate::output::report::Report;
 use crate::output::style::Style;
 

@@ -7,7 +7,7 @@ use gc_loss::volume::{Doubt, Mark, POLICY_NAME, Reclaim, Volume};
 use gc_loss::{Assessment, has_manifest, matches};
 
 use crate::cluster::{Cluster, ClusterView};
-use crate::commands::shared::volumes::is_release_stopped;
+use crate::volumes::is_release_stopped;
 
 /// The chart names each part of the trash like this, whatever the name of the release.
 const PART_NAMES: &str = "*gc-daemon*-trash*";

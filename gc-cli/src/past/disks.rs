@@ -11,9 +11,9 @@ use gc_undo::{History, Record};
 use serde::{Serialize, Serializer};
 
 use crate::cluster::Cluster;
-use crate::commands::shared::volumes::{disk_loss, name_claims};
 use crate::output::report::Report;
 use crate::output::style::Style;
+use crate::volumes::{disk_loss, name_claims};
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
