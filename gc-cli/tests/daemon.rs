@@ -93,7 +93,7 @@ fn x8_ui_without_a_daemon_changes_nothing() {
     let url = plugin.start_ui();
     assert!(get(&url, "/ui").starts_with("<!doctype html>"));
     assert!(get(&url, "/ui/status").contains(r#""isDryRun": true"#));
-    assert!(get(&url, "/ui/waiting").contains(r#""name": "held""#), "an old deletion is shown at once");
+    assert!(get(&url, "/ui/stuck").contains(r#""name": "held""#), "an old deletion is shown at once");
     eventually("wouldDelete", || get(&url, "/ui/journal?name=garbage"));
     assert!(front.with(|server| server.requests().all(|request| request.method == Method::Get)));
 }

@@ -12,7 +12,6 @@ mod endings;
 mod fence;
 mod formats;
 mod gone;
-mod health;
 mod held;
 mod incomplete;
 mod jobs;

@@ -3,11 +3,8 @@
 #![allow(clippy::needless_pass_by_value, reason = "an `Expect` is written in place, by value")]
 
 mod attempts;
-mod deletions;
-mod live_page;
 mod orphan_record;
 mod owner;
-mod preview;
 mod recording;
 mod watches;
 

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use gc_api::ApiResource;
 use gc_core::orphan_record::{Owners, RecordEvent};
-use gc_core::{ApiResource, Options, State};
+use gc_core::{Options, State};
 use gc_graph::{SourceId, Uid};
 
 /// A new leader with a capacity of four owners, which has inherited this many.

@@ -1,53 +1,27 @@
 //! Tests of the owner reference helpers for controller authors (P1).
-#![allow(deprecated)]
 
-use gc_core::owner::{
-    Editable, Owner, OwnerError, Problem, adopt_patch, is_controlled_by, is_owned_by, metadata,
-    new_controller_ref, new_owner_ref, release_patch, set_controller_reference, set_owner_reference,
-    validate,
-};
-use gc_core::{ObjectMeta, OwnerReference};
+use gc_api::{ObjectMeta, OwnerReference};
+use gc_core::owner::metadata::{self, Owner};
+use gc_core::owner::{Editable, Problem, validate};
 use serde_json::json;
 
-const OWNER: Owner<'_> =
-    Owner { api_version: "apps/v1", kind: "ReplicaSet", namespace: "a", name: "rs", uid: "u-rs" };
+const OWNER: Owner<'_> = Owner {
+    api_version: "apps/v1",
+    kind: "ReplicaSet",
+    namespace: "a",
+    name: "rs",
+    uid: "u-rs",
+    block_owner_deletion: None,
+};
 
-/// Owners that have most fields in common with [`OWNER`], but are different objects.
-fn other_owners() -> [Owner<'static>; 3] {
-    [
-        Owner { api_version: "extensions/v1", ..OWNER },
-        Owner { kind: "Deployment", ..OWNER },
-        Owner { name: "other", ..OWNER },
-    ]
+fn plain_reference(owner: &Owner<'_>) -> OwnerReference {
+    let [api_version, kind, name, uid] =
+        [owner.api_version, owner.kind, owner.name, owner.uid].map(String::from);
+    OwnerReference { api_version, kind, name, uid, controller: None, block_owner_deletion: None }
 }
 
-#[test]
-fn p1_owners_differ_by_group_kind_and_name() {
-    for other in other_owners() {
-        let mut references = vec![new_owner_ref(&OWNER)];
-        set_owner_reference(&mut references, &other, "a").unwrap();
-        assert_eq!(references, [new_owner_ref(&OWNER), new_owner_ref(&other)]);
-    }
-}
-
-#[test]
-fn p1_controllers_differ_by_group_kind_and_name() {
-    for other in other_owners() {
-        let mut references = Vec::new();
-        set_controller_reference(&mut references, &OWNER, "a").unwrap();
-        set_controller_reference(&mut references, &other, "a").unwrap_err();
-        assert_eq!(references.len(), 1);
-    }
-}
-
-#[test]
-fn p1_controllers_are_owners_but_not_vice_versa() {
-    let mut references = Vec::new();
-    set_controller_reference(&mut references, &OWNER, "a").unwrap();
-    set_owner_reference(&mut references, &Owner { name: "plain", uid: "u-plain", ..OWNER }, "a").unwrap();
-    let uids = ["u-rs", "u-plain", "u-nobody"];
-    assert_eq!(uids.map(|uid| is_controlled_by(&references, uid)), [true, false, false]);
-    assert_eq!(uids.map(|uid| is_owned_by(&references, uid)), [true, true, false]);
+fn controller_reference(owner: &Owner<'_>) -> OwnerReference {
+    OwnerReference { controller: Some(true), block_owner_deletion: Some(true), ..plain_reference(owner) }
 }
 
 #[test]
@@ -70,48 +44,8 @@ fn p1_kubernetes_events_cannot_be_owners() {
 }
 
 #[test]
-fn p1_only_controller_references_set_both_flags() {
-    let controller = new_controller_ref(&OWNER);
-    assert_eq!((controller.controller, controller.block_owner_deletion), (Some(true), Some(true)));
-    let owner = new_owner_ref(&OWNER);
-    assert_eq!((owner.controller, owner.block_owner_deletion), (None, None));
-}
-
-#[test]
-fn p1_second_controller_is_refused_and_named() {
-    let mut references = Vec::new();
-    set_controller_reference(&mut references, &OWNER, "a").unwrap();
-    let other = Owner { name: "other", uid: "u-other", ..OWNER };
-    let error = set_controller_reference(&mut references, &other, "a").unwrap_err();
-    assert_eq!(error.to_string(), "ReplicaSet rs is already its controller");
-    assert_eq!(references.len(), 1);
-    set_owner_reference(&mut references, &other, "a").unwrap();
-    assert!(is_owned_by(&references, "u-other") && !is_controlled_by(&references, "u-other"));
-}
-
-#[test]
-fn controller_runtime_699_another_version_is_the_same_owner() {
-    let mut references = Vec::new();
-    set_controller_reference(&mut references, &OWNER, "a").unwrap();
-    set_controller_reference(&mut references, &Owner { api_version: "apps/v2", ..OWNER }, "a").unwrap();
-    assert_eq!(references.len(), 1);
-    assert_eq!(references[0].api_version, "apps/v2");
-}
-
-#[test]
-fn controller_runtime_675_namespaces_must_match() {
-    let mut references = Vec::new();
-    let other = set_controller_reference(&mut references, &OWNER, "b").unwrap_err();
-    assert!(matches!(other, OwnerError::OtherNamespace { .. }));
-    let cluster = set_owner_reference(&mut references, &OWNER, "").unwrap_err();
-    assert!(matches!(cluster, OwnerError::NamespacedOwner { .. }));
-    assert!(references.is_empty());
-    set_owner_reference(&mut references, &Owner { namespace: "", ..OWNER }, "b").unwrap();
-}
-
-#[test]
 fn p1_validation_names_every_problem() {
-    let good = new_controller_ref(&OWNER);
+    let good = controller_reference(&OWNER);
     let references = vec![
         good.clone(),
         OwnerReference { name: String::new(), uid: "x".into(), ..good.clone() },
@@ -136,33 +70,12 @@ fn p1_validation_names_every_problem() {
 }
 
 #[test]
-fn p1_patches_include_the_dependents_uid() {
-    assert_eq!(
-        release_patch("u-dep", "u-rs").to_string(),
-        r#"{"metadata":{"ownerReferences":[{"$patch":"delete","uid":"u-rs"}],"uid":"u-dep"}}"#
-    );
-    assert_eq!(adopt_patch("u-dep", &OWNER)["metadata"]["uid"], "u-dep");
-    assert_eq!(adopt_patch("u-dep", &OWNER)["metadata"]["ownerReferences"][0]["controller"], true);
-}
-
-#[test]
-fn p1_recreated_owner_replaces_the_old_uid() {
-    let recreated = Owner { uid: "u-new", ..OWNER };
-    let mut references = vec![new_controller_ref(&OWNER)];
-    set_controller_reference(&mut references, &recreated, "a").unwrap();
-    assert_eq!(references, [new_controller_ref(&recreated)]);
-    set_owner_reference(&mut references, &recreated, "a").unwrap();
-    assert_eq!(references, [new_controller_ref(&recreated)]);
-    set_owner_reference(&mut references, &OWNER, "a").unwrap();
-    assert_eq!(references, [new_owner_ref(&OWNER)]);
-}
-
-#[test]
 fn p1_owner_without_uid_replaces_nothing() {
-    let (mut references, unsaved) = (vec![new_controller_ref(&OWNER)], Owner { uid: "", ..OWNER });
-    set_controller_reference(&mut references, &unsaved, "a").unwrap_err();
-    assert_eq!(references, [new_controller_ref(&OWNER)]);
-    let refused = metadata::set_owner_reference(&mut dependent(), &unsaved.into());
+    let unsaved = Owner { uid: "", ..OWNER };
+    let mut dependent = dependent();
+    dependent.0.owner_references = vec![controller_reference(&OWNER)];
+    let refused = metadata::set_owner_reference(&mut dependent, &unsaved);
+    assert_eq!(dependent.0.owner_references, [controller_reference(&OWNER)]);
     assert_eq!(refused, Err(metadata::Error::IncompleteOwner { field: "uid" }));
 }
 
@@ -174,19 +87,20 @@ fn dependent() -> Editable {
 #[test]
 fn p1_gc_owners_edits_our_metadata() {
     let mut dependent = dependent();
-    metadata::set_controller_reference(&mut dependent, &OWNER.into()).unwrap();
-    assert_eq!(dependent.0.owner_references, [new_controller_ref(&OWNER)]);
+    metadata::set_controller_reference(&mut dependent, &OWNER).unwrap();
+    assert_eq!(dependent.0.owner_references, [controller_reference(&OWNER)]);
     assert!(metadata::add_finalizer(&mut dependent, "f") && metadata::contains_finalizer(&dependent, "f"));
-    assert_eq!(metadata::Owner::new("v1", "Pod", &dependent), Owner::new("v1", "Pod", &dependent.0).into());
+    let as_owner = Owner::new("v1", "Pod", &dependent);
+    assert_eq!((as_owner.namespace, as_owner.name, as_owner.uid), ("a", "child", "u-dep"));
     let patch = json!({"metadata": {"uid": "u-dep", "resourceVersion": "7", "ownerReferences": []}});
-    assert_eq!(metadata::release_patch(&dependent, &OWNER.into()), Ok(patch));
+    assert_eq!(metadata::release_patch(&dependent, &OWNER), Ok(patch));
 }
 
 #[test]
 fn p1_s9_malformed_metadata_gets_no_patch() {
     let mut dependent = dependent();
     dependent.0.malformed = Some(gc_api::Malformed::TooLarge);
-    assert!(metadata::adopt_patch(&dependent, &OWNER.into()).is_err());
+    assert!(metadata::adopt_patch(&dependent, &OWNER).is_err());
     assert!(metadata::finalizers_patch(&dependent).is_err());
 }
 
@@ -194,7 +108,7 @@ fn p1_s9_malformed_metadata_gets_no_patch() {
 #[test]
 fn p1_x6_added_owner_keeps_its_current_flags() {
     let (earlier, other) = (Owner { uid: "u-old", ..OWNER }, Owner { name: "db", uid: "u-db", ..OWNER });
-    let (plain, controller) = (new_owner_ref, new_controller_ref);
+    let (plain, controller) = (plain_reference, controller_reference);
     for (before, after) in [
         (vec![controller(&OWNER)], vec![controller(&OWNER)]),
         (vec![plain(&earlier), controller(&OWNER)], vec![controller(&OWNER)]),
@@ -203,7 +117,7 @@ fn p1_x6_added_owner_keeps_its_current_flags() {
     ] {
         let mut dependent = dependent();
         dependent.0.owner_references = before;
-        dependent.add_owner(&OWNER.into()).unwrap();
+        dependent.add_owner(&OWNER).unwrap();
         assert_eq!(dependent.0.owner_references, after);
     }
 }

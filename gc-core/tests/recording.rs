@@ -23,15 +23,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use expect_test::{Expect, expect};
-use gc_core::api::{Discovery, Error, Field, Malformed, MetaBatch, MetaRef, ObjectFields, WatchEvent};
+use gc_api::{
+    Discovery, Error, Field, Malformed, MetaBatch, MetaRef, ObjectFields, ObjectMeta, Reply, Step, WatchEvent,
+};
 use gc_core::namespaces::{self, Listing, Namespace, NamespacedKinds, Termination};
 use gc_core::recording::{AttemptId, AttemptStep, ControllerInput, Entry, Line, Replay, Start, Subject};
 use gc_core::ttl::{self, Job, Profile};
 use gc_core::watches::{GraphBuilder, MonitorId, Notice, Output};
-use gc_core::{
-    DeleteAttempt, FoundDependents, ObjectMeta, Options, OrphanAttempt, OrphanStep, ReleaseAttempt, Reply,
-    State, Step,
-};
+use gc_core::{DeleteAttempt, FoundDependents, Options, OrphanAttempt, OrphanStep, ReleaseAttempt, State};
 use gc_graph::Uid;
 use gc_graph::fixture::{self, Fixture};
 use serde_json::json;

@@ -2,9 +2,9 @@
 
 use std::{fmt, io};
 
+use gc_api::Propagation;
 use gc_controllers::ttl::config_error::ConfigError as TtlConfigError;
 use gc_controllers::ttl::list::ListError;
-use gc_core::Propagation;
 use gc_serve::CertificateError;
 use gc_telemetry::recording::RecordingError;
 use gc_threads::ThreadError;

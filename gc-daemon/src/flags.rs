@@ -16,4 +16,3 @@ mod values;
 pub(crate) use controllers::Controller;
 pub use defs::Flags;
 pub use exit::Exit;
-pub use gc_telemetry::logging::LogFormat;

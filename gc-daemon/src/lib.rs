@@ -24,17 +24,6 @@ pub(crate) const COMMIT: &str = env!("GC_BUILD_COMMIT");
 /// The version, followed by the commit if it is known, as `--version` prints them.
 pub const FULL_VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), env!("GC_BUILD_SUFFIX"));
 
-/// The log on standard error.
-pub mod logging {
-    pub use gc_telemetry::logging::{init, log_panics};
-}
-
-/// The limit on open files.
-pub mod open_files {
-    #[cfg(unix)]
-    pub use gc_controllers::open_files::raise_limit;
-}
-
 // The example in the README runs as a test.
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]

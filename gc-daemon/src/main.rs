@@ -12,9 +12,11 @@ use std::thread::Builder;
 
 use clap::Parser;
 use crossbeam_channel::{Receiver, RecvTimeoutError, bounded, select};
+use gc_controllers::open_files;
 use gc_daemon::daemon::{daemon, stop_timeout};
 use gc_daemon::flags::Flags;
-use gc_daemon::{logging, open_files, replay};
+use gc_daemon::replay;
+use gc_telemetry::logging;
 use gc_threads::ThreadError;
 use log::{info, warn};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
@@ -48,7 +50,7 @@ fn main() -> ExitCode {
     };
     logging::init(flags.verbosity, flags.log_format);
     if flags.dry_run {
-        gc_telemetry::logging::begin_dry_run();
+        logging::begin_dry_run();
     }
     logging::log_panics();
     open_files::raise_limit();

@@ -1,12 +1,10 @@
 //! Converts the flags to the settings of the controllers.
 
+use gc_api::Propagation;
 use gc_controllers::ttl::config;
-use gc_controllers::{
-    NamespaceSettings, Protection, Reloadable, RetentionSettings, Settings, TrashSettings, TtlSettings,
-};
-use gc_core::Propagation;
-use gc_core::scratch::Exemptions;
+use gc_controllers::{NamespaceSettings, Reloadable, Settings, TrashSettings, TtlSettings};
 use gc_core::ttl::Profile;
+use gc_loss::scratch::Exemptions;
 
 use crate::error::Error;
 use crate::flags::{Controller, Flags};
@@ -38,15 +36,15 @@ pub(crate) fn settings(flags: &Flags) -> Result<Settings, Error> {
 }
 
 /// The protection controllers that the flags enable.
-pub(crate) fn protections(flags: &Flags) -> impl Iterator<Item = Protection> {
+pub(crate) fn protections(flags: &Flags) -> impl Iterator<Item = gc_protection::Controller> {
     Controller::ALL.into_iter().filter_map(|controller| match controller {
         Controller::Protection(protection) if flags.runs(controller) => Some(protection),
         _ => None,
     })
 }
 
-pub(crate) fn retention(Flags { trash, .. }: &Flags) -> Option<RetentionSettings> {
-    Some(RetentionSettings { period: trash.keep_volumes_for?, classes: trash.keep_volumes_classes.clone() })
+pub(crate) fn retention(Flags { trash, .. }: &Flags) -> Option<gc_retain::Settings> {
+    Some(gc_retain::Settings { period: trash.keep_volumes_for?, classes: trash.keep_volumes_classes.clone() })
 }
 
 pub(crate) fn trash(Flags { trash, scratch_namespaces, .. }: &Flags) -> Option<TrashSettings> {
@@ -77,9 +75,9 @@ pub(crate) fn reloadable(flags: &Flags) -> Reloadable {
         options: gc_core::Options {
             orphan_wait_limit: Some(flags.orphan_wait_limit).filter(|limit| !limit.is_zero()),
             cascade_limits: flags.cascade_limit.clone(),
+            exemptions: exemptions.clone(),
             ..gc_core::Options::default()
-        }
-        .with_exemptions(&exemptions),
+        },
         named_resources: vec![
             ("--gc-ignored-resources", flags.gc_ignored_resources.clone()),
             ("--cascade-limit", limited.collect()),
@@ -106,7 +104,7 @@ fn enabled_profiles(flags: &Flags) -> Result<Vec<Profile>, Error> {
         let (profile, controller) = (profile.name(), controller_of(profile).name());
         return Err(Error::ProfileWithoutController { profile: profile.to_owned(), controller });
     }
-    let mut profiles = config::with_built_in(given);
+    let mut profiles = gc_core::ttl::with_built_in(given);
     profiles.retain(|profile| flags.runs(controller_of(profile)));
     // A job that is deleted with Foreground or Orphan stays terminating for ever if the garbage collector ignores its
     // resource.

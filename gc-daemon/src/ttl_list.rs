@@ -22,5 +22,5 @@ fn list(flags: &Flags, out: &mut dyn Write) -> Result<(), Error> {
     let config =
         Config::load(flags.kubeconfig.as_deref(), flags.context.as_deref()).map_err(Error::Client)?;
     let client = Client::new(&config, &Options::default()).map_err(Error::Client)?;
-    list::list_ttls(&client, &config::with_built_in(given), out).map_err(Error::TtlList)
+    list::list_ttls(&client, &gc_core::ttl::with_built_in(given), out).map_err(Error::TtlList)
 }

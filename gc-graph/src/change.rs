@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::{Uid, quoted};
+use crate::Uid;
 
 /// Identifies a watch. The caller assigns one number to each resource that it watches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -60,6 +60,11 @@ impl fmt::Display for Coordinate {
         }
         write!(f, "{} ({})", quoted(&self.name), quoted(&self.uid.to_string()))
     }
+}
+
+/// An owner reference can contain whole sentences. Without quotes, they could be mistaken for a part of the message.
+fn quoted(text: &str) -> String {
+    if text.contains(char::is_whitespace) { format!("{text:?}") } else { text.to_owned() }
 }
 
 /// An owner that appears in owner references, but that no watch currently reports.

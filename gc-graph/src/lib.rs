@@ -122,7 +122,6 @@ mod intern;
 mod k8s;
 mod node;
 mod pages;
-mod printable;
 mod query;
 mod references;
 mod slab;
@@ -141,8 +140,6 @@ pub use change::{
 pub use deprecated::ResourceVersion;
 pub use graph::Graph;
 pub use node::{Node, OwnerState};
-#[doc(hidden)]
-pub use printable::{printable, quoted, shell_word};
 pub use query::{BLOCKING_CHAIN_LIMIT, BlockingChain, BlockingStep};
 #[cfg(any(test, feature = "fixture"))]
 #[doc(hidden)]

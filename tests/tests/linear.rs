@@ -3,8 +3,9 @@
 
 mod world;
 
+use gc_api::Propagation;
+
 use self::world::{Object, Work, World};
-use gc_core::Propagation;
 
 /// The number of dependents in the large run; the small one has a tenth. With it, the hash tables are almost full and
 /// waste little memory, so the tests can set tight memory limits.

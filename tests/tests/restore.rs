@@ -9,10 +9,10 @@ use std::ops::ControlFlow;
 use std::time::Duration;
 
 use expect_test::{Expect, expect};
+use gc_api::MetaBatch;
 use gc_client::list_watch::{Call, ListWatch};
 use gc_client::wire::{ListEnd, WireEvent};
 use gc_client::{Discovery, Error, MetaRef, OwnerReferenceRef, ReflectorOptions, WatchEvent};
-use gc_core::api::MetaBatch;
 use gc_core::watches::{GraphBuilder, MonitorId, Notice, Output};
 use gc_core::{Options, State};
 use gc_tests::experiment::config_maps;

@@ -3,7 +3,7 @@
 //!
 //! Each mutant is first tested with the fast tests of its own crate, which `.cargo/mutants.toml` selects. The surviving
 //! mutants are tested again with all tests of the crate, of gc-tests (the simulation), and of gc-client and gc-cli,
-//! which test `gc_core::api` and `gc_core::explain`.
+//! which test `gc_api` and `gc_explain`.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -31,7 +31,7 @@ const CRATES: [(&str, &str); 20] = [
     ("gc-fair", "crates/decide/gc-fair"),
     ("gc-namespaces", "crates/decide/gc-namespaces"),
     ("gc-ttl", "crates/decide/gc-ttl"),
-    ("gc-protection", "crates/decide/gc-in-use"),
+    ("gc-protection", "crates/decide/gc-protection"),
     ("gc-edit", "crates/plugin/gc-edit"),
     ("gc-held", "crates/plugin/gc-held"),
     ("gc-print", "crates/plugin/gc-print"),

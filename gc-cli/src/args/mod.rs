@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use clap::builder::{NonEmptyStringValueParser, PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args as ClapArgs, Subcommand, ValueEnum};
-use gc_core::Propagation;
+use gc_api::Propagation;
 
 use self::values::{FALSE, OptionalValue, TRUE, parse_boolean, parse_timeout};
 

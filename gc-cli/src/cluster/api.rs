@@ -1,15 +1,12 @@
 //! The connection to an API server, and the reads that return their result.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::sync::Mutex;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use gc_api::ServedBy;
-use gc_api::{ObjectExt, Reference};
+use gc_api::{Kinds, ObjectExt, Reference, ServedBy, Target};
 use gc_client::{ApiResource, Client, Discovery, Error, Options, Request};
-use gc_core::{Kinds, Target};
 use gc_graph::group_of;
 use serde_json::Value;
 

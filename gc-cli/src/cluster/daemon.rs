@@ -1,7 +1,7 @@
 //! Queries the HTTP endpoints of gc-daemon.
 
+use gc_api::escape_into;
 use gc_client::{Client, Config, Error, Options, Request};
-use gc_core::api::escape_into;
 use gc_graph::Coordinate;
 use serde::de::DeserializeOwned;
 
@@ -82,7 +82,7 @@ impl Daemon {
         relatives["isComplete"] == true && relatives["objects"].as_array().is_some_and(|it| it.len() == 1)
     }
 
-    /// Asks gc-daemon for the objects that match `text`. [`gc_core::explain::search`] describes the matching.
+    /// Asks gc-daemon for the objects that match `text`. [`gc_explain::search`] describes the matching.
     pub(crate) fn search(&self, text: &str) -> Result<Vec<Coordinate>, Failure> {
         self.get(&path("/ui/search", &[("text", text)]))
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use gc_core::{CascadeCause, CascadeSize, Cascades, DataAtStake, HeldCascade, HeldWithData};
+use gc_core::cascades::{CascadeCause, CascadeSize, Cascades, DataAtStake, HeldCascade, HeldWithData};
 use serde::Deserialize;
 
 use crate::cluster::daemon::Daemon;

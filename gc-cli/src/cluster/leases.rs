@@ -1,7 +1,7 @@
 //! Finds the Leases of gc-daemon, whose name and namespace are flags of gc-daemon.
 
 use gc_client::Error;
-use gc_core::lease::{self, DEFAULT_NAME};
+use gc_core::cascades::lease::{self, DEFAULT_NAME};
 use serde_json::Value;
 
 use crate::cluster::connection::Connection;

@@ -1,7 +1,8 @@
 //! Reads the owners of an object, and classifies them as the garbage collector does.
 
+use gc_api::policy_of_finalizers;
 use gc_client::{ApiResource, ObjectMeta, OwnerReference};
-use gc_core::{Class, Facts, Verdict, policy_of_finalizers, verdict};
+use gc_core::{Class, Facts, Verdict, verdict};
 use gc_why_client::{OwnerState, read_owner};
 
 use crate::cluster::Cluster;

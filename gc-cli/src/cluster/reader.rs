@@ -5,11 +5,12 @@ use std::ops::Deref;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
+use gc_api::{Kinds, Target};
 use gc_client::wire::{self, Format};
 use gc_client::{ApiResource, Error, MetaRef, ObjectMeta};
-use gc_core::explain::{Inventory, Remaining, Scope};
-use gc_core::{Kinds, Target};
+use gc_explain::Remaining;
 use gc_graph::{Coordinate, OwnerState, Uid};
+use gc_inventory::{Inventory, Scope};
 use gc_threads::lock;
 use serde_json::Value;
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use gc_core::explain::Scope;
 use gc_graph::Uid;
+use gc_inventory::Scope;
 use gc_uninstall::scope::{is_in_outline, related};
 
 use super::reader::{ClusterView, Outline};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use gc_client::{ApiResource, Error};
-use gc_core::explain::Scope;
+use gc_inventory::Scope;
 
 use super::gaps::Gap;
 use super::reader::{ClusterView, is_relevant};

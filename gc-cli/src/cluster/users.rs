@@ -4,9 +4,11 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
+use gc_api::{CLAIM_FINALIZER, VOLUME_FINALIZER};
 use gc_client::{Error, Fields, ObjectMeta};
-use gc_core::explain::{CLAIM_FINALIZER, Cause, FoundCause, VOLUME_FINALIZER};
+use gc_explain::Cause;
 use gc_graph::Uid;
+use gc_inventory::FoundCause;
 use gc_loss::volume::{ClaimRef, Volume};
 use gc_protection::pod;
 

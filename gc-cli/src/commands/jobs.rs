@@ -2,11 +2,11 @@
 
 use std::ops::ControlFlow;
 
+use gc_api::ApiResource;
 use gc_client::{Fields, MetaRef};
-use gc_core::ApiResource;
-use gc_core::explain::age;
 use gc_core::ttl::{Profile, Verdict};
 use gc_graph::group_of;
+use gc_print::age;
 use serde_json::{Value, json};
 
 use crate::args::Format;

@@ -1,4 +1,4 @@
-//! The commands, and the flags that all of them have. `shared` has the steps that several commands use.
+//! The commands, and the flags that all of them have.
 
 pub(crate) mod change;
 pub(crate) mod complete;

@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
-use gc_core::explain::{Inventory, ObjectHistory, age};
 use gc_graph::{Node, Uid};
+use gc_inventory::Inventory;
+use gc_print::age;
+use gc_why::ObjectHistory;
 use serde_json::{Value, json};
 
 use crate::args::{Format, Objects};

@@ -1,15 +1,12 @@
 //! `kubectl gc wait`: waits until objects are deleted, and prints a line whenever their blockers change.
 
-use std::io;
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{io, thread};
 
-use gc_api::is_built_in;
+use gc_api::{Target, is_built_in};
 use gc_client::Error;
-use gc_core::Target;
-use gc_core::explain::age;
 use gc_graph::Uid;
-use gc_print::Block;
+use gc_print::{Block, age};
 use serde_json::json;
 
 use crate::args::{Format, Objects, SelectorFlags};

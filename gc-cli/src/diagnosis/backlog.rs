@@ -1,6 +1,6 @@
 //! Completes a diagnosis with the holds for which gc-daemon's Lease has no room.
 
-use gc_core::{HeldCascade, HeldWithData};
+use gc_core::cascades::{HeldCascade, HeldWithData};
 use gc_why::{Diagnosis, Facts, Subject};
 
 use super::diagnose;

@@ -8,8 +8,8 @@ use std::sync::Mutex;
 
 use gc_api::{ObjectId, is_built_in};
 use gc_client::ApiResource;
-use gc_core::explain::Scope;
 use gc_graph::{Node, OwnerState};
+use gc_inventory::Scope;
 use gc_threads::lock;
 use gc_why_client::object_id;
 

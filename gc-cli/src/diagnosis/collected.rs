@@ -24,7 +24,7 @@ pub(crate) fn collected(cluster: &mut ClusterView, owners: &[Uid]) -> Cascade {
     holders::forget_report(cluster);
     let before = cluster.gaps.all();
     let listed = cluster.listed.clone();
-    if !listed.contains(&gc_core::explain::Scope::Cluster) {
+    if !listed.contains(&gc_inventory::Scope::Cluster) {
         cluster.list_families(owners);
     }
     let mut collected = predict(cluster, owners);

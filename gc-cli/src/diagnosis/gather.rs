@@ -4,15 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
 use gc_api::ObjectId;
-use gc_core::explain::FoundCause;
 use gc_graph::{Node, Uid};
+use gc_inventory::FoundCause;
 use gc_threads::lock;
 use gc_why::{Answer, Collected, Facts, Holders, Question};
 
 use super::collected::collected;
-use super::holders;
 use super::losses::Appraiser;
-use super::requests;
+use super::{holders, requests};
 use crate::cluster::users::find_users;
 use crate::cluster::{Cluster, ClusterView, Fault, send_in_parallel};
 use crate::output::failure::Failure;
@@ -113,7 +112,7 @@ fn from_inventory(
         Question::Dependents(id) => {
             let uid = observe(cluster, id);
             holders::forget_report(cluster);
-            if !cluster.listed.contains(&gc_core::explain::Scope::Cluster) {
+            if !cluster.listed.contains(&gc_inventory::Scope::Cluster) {
                 cluster.list_families(std::slice::from_ref(&uid));
             }
             gc_why_client::dependents(&cluster.inventory, &uid)

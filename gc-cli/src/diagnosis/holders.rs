@@ -3,8 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use gc_core::explain::{Cause, FoundCause, Remaining};
+use gc_explain::{Cause, Remaining};
 use gc_graph::{Node, Uid};
+use gc_inventory::FoundCause;
 
 use crate::cluster::ClusterView;
 use crate::cluster::users::find_users;

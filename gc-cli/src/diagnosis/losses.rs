@@ -2,18 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use gc_api::{ObjectId, is_built_in};
+use gc_api::{ObjectId, Propagation, Target, is_built_in};
+use gc_assess::{Assessment, Claim, Remedy};
 use gc_client::Error;
-use gc_core::{Propagation, Target};
 use gc_graph::{Node, Uid};
 use gc_loss::volume::Volume;
-use gc_loss::{Assessment, Claim, Class, Remedy, Rule};
+use gc_loss::{Class, Rule};
 use gc_why::{Deletion, Facts, Leftovers, Loss, Losses, protected_objects};
 use gc_why_client::object_id;
 
 use super::candidates::{Candidates, can_have_data};
-use super::holders;
-use super::requests;
+use super::{holders, requests};
 use crate::cluster::{ClusterView, Gap};
 use crate::loss::{Assessor, Request};
 use crate::output::style::Style;

@@ -1,9 +1,8 @@
 //! Answers the questions of gc-why that need one request, or the pages of one list.
 
-use gc_api::ObjectId;
+use gc_api::{ObjectId, escape_into};
 use gc_client::wire::{self, Format};
 use gc_client::{ApiResource, Error, Request};
-use gc_core::api::escape_into;
 use gc_why::{Answer, Owners, Question, is_refusal};
 use gc_why_client::{failed, get, list};
 use serde_json::{Value, json};

@@ -3,8 +3,8 @@
 use std::thread;
 use std::time::Duration;
 
+use gc_api::{Propagation, Target};
 use gc_client::{Error, MERGE_PATCH, Method, Request, Writer};
-use gc_core::{Propagation, Target};
 use gc_graph::Uid;
 use gc_restore::{FIELD_MANAGER, PATCH_MANAGER};
 use serde_json::{Value, json};

@@ -3,12 +3,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use gc_api::{ObjectExt, Reference};
+use gc_api::{ObjectExt, Reference, Target, escape_into};
+use gc_assess::{Answer, Facts, Question};
 use gc_client::{ApiResource, Error};
-use gc_core::Target;
-use gc_core::api::escape_into;
 use gc_graph::{Uid, group_of};
-use gc_loss::{Answer, Facts, Question};
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, ClusterView};

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_assess::{Assessment, Loss, Pruning};
 use gc_graph::Uid;
-use gc_loss::{Assessment, Loss, Pruning};
 
 use crate::cluster::ClusterView;
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use gc_assess::{Claim, Loss, Pruning, Remedy, Route, Unseen};
 use gc_graph::Uid;
-use gc_loss::{Claim, Loss, Pruning, Remedy, Route, Unseen};
 use serde_json::{Value, json};
 
 use super::consequences::Consequences;

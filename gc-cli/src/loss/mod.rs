@@ -10,10 +10,10 @@ mod trash;
 
 use std::collections::BTreeSet;
 
-use gc_core::Propagation;
+use gc_api::Propagation;
+use gc_assess::{Assessment, Effect, Facts, Question};
 use gc_graph::{Graph, Uid};
 use gc_loss::volume::Volume;
-use gc_loss::{Assessment, Effect, Facts, Question};
 use gc_uninstall::Deletion;
 
 pub(crate) use self::consequences::Consequences;
@@ -40,7 +40,7 @@ impl<'a> Assessor<'a> {
     pub(crate) fn assess(&mut self, cluster: &mut ClusterView, protected: &[Uid]) -> Assessment {
         loop {
             let listed = Listed { cluster, assessor: self, protected };
-            match gc_loss::assess(&listed, &self.facts, &self.request.options) {
+            match gc_assess::assess(&listed, &self.facts, &self.request.options) {
                 Err(questions) => self.facts.extend(answers::answer(cluster, questions)),
                 Ok(mut assessment) => {
                     let mut new = companions::find(cluster, &assessment.deleted);
@@ -120,7 +120,7 @@ struct Listed<'a> {
     protected: &'a [Uid],
 }
 
-impl gc_loss::Cluster for Listed<'_> {
+impl gc_assess::Cluster for Listed<'_> {
     fn graph(&self) -> &Graph {
         self.cluster.inventory.graph()
     }

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::is_built_in;
-use gc_core::explain::FinalizerEntry;
+use gc_assess::{Claim, Loss, Pruning, Unseen};
+use gc_explain::FinalizerEntry;
 use gc_graph::{Node, Uid, group_of};
 use gc_loss::volume::RETAIN_WARNING;
-use gc_loss::{Claim, Class, Loss, Pruning, Rule, Unseen};
+use gc_loss::{Class, Rule};
 
 use super::consequences::{Consequences, is_volume_or_claim};
 use crate::cluster::{Cluster, ClusterView};

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::Reference;
+use gc_assess::{Loss, Pruning, Remedy};
 use gc_graph::{Uid, group_of};
 use gc_loss::volume::Volume;
-use gc_loss::{Loss, Pruning, Remedy};
 use gc_print::Command;
 
 use crate::cluster::ClusterView;

@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_assess::Assessment;
 use gc_graph::Uid;
 use gc_loss::volume::{Doubt, Mark, POLICY_NAME, Reclaim, Volume};
-use gc_loss::{Assessment, has_manifest, matches};
+use gc_loss::{has_manifest, matches};
 
 use crate::cluster::{Cluster, ClusterView};
 use crate::volumes::is_release_stopped;

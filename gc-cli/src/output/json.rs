@@ -4,9 +4,10 @@
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
-use gc_core::Target;
-use gc_core::explain::{Health, Inventory};
+use gc_api::Target;
 use gc_graph::{Node, Uid};
+use gc_inventory::Inventory;
+use gc_why::Health;
 use serde::Serialize;
 use serde_json::{Value, json};
 

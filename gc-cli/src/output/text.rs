@@ -1,9 +1,9 @@
 //! Formats object names and lists of names for text output, and computes the digests for `--expect`.
 
 use gc_api::Reference;
+use gc_api::Target;
 pub(crate) use gc_api::and_more;
-use gc_core::Target;
-pub(crate) use gc_graph::printable;
+pub(crate) use gc_api::printable;
 use gc_graph::{Node, group_of};
 
 /// How many names are listed if the output does not go to a terminal.

@@ -1,8 +1,8 @@
 //! Says whether a TTL will delete an object.
 
-use gc_core::ApiResource;
-use gc_core::explain::age;
+use gc_api::ApiResource;
 use gc_core::ttl::Profile;
+use gc_print::age;
 use serde_json::Value;
 
 /// Describes what will delete an object that has no owners: its TTL or a user. The text completes the sentence "it

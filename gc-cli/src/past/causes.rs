@@ -6,9 +6,10 @@ use std::sync::Mutex;
 use gc_api::{ObjectExt, ObjectId};
 use gc_client::{ApiResource, ListQuery, OwnerReference};
 use gc_core::Class;
-use gc_core::journal::{self, DeletedObject, Deletions, ReasonName};
+use gc_journal::OwnerState;
+use gc_journal::journal::{self, DeletedObject, Deletions, ReasonName};
 use gc_threads::lock;
-use gc_undo::cause::{Clues, JournalClues, OwnerState};
+use gc_undo::cause::{Clues, JournalClues};
 use gc_why_client::{self as live, read_owner};
 
 use crate::cluster::{Cluster, send_in_parallel};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use gc_core::journal::{DeletedVolume, Volumes};
 use gc_graph::Uid;
+use gc_journal::journal::{DeletedVolume, Volumes};
 use gc_loss::volume::{Advice, RETAIN_WARNING, Volume};
 use gc_print::Command;
 use gc_undo::disk_state::{DiskState, Risk, Stakes};

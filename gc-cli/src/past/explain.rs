@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gc_core::journal::Deletions;
+use gc_journal::journal::Deletions;
 use gc_undo::cause::{Cause, Clues};
 use gc_undo::{Deletion, History, Record};
 

@@ -1,6 +1,6 @@
 //! Reads the deletions in gc-daemon's journal, and says which it lacks.
 
-use gc_core::journal::{DELETED_OBJECTS_MAX, DeletedObject, Deletions};
+use gc_journal::journal::{DELETED_OBJECTS_MAX, DeletedObject, Deletions};
 use gc_undo::Noted;
 use serde_json::json;
 

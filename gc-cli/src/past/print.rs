@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use gc_api::Reference;
-use gc_core::explain::age;
 use gc_loss::volume::Volume;
-use gc_print::Command;
+use gc_print::{Command, age};
 use gc_undo::{Deletion, Gap, History, Period, Record};
 use serde_json::{Value, json};
 

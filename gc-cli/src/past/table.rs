@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use gc_core::explain::age;
+use gc_print::age;
 use gc_undo::{Deletion, History, Record};
 
 use super::print::{ago, claim_of};

@@ -6,8 +6,8 @@ mod take;
 use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
+use gc_claims::Snapshot;
 use gc_client::Error;
-use gc_loss::volume::Snapshot;
 use gc_restore::snapshots::{GROUP, class_for, classes_of};
 use serde_json::{Value, json};
 

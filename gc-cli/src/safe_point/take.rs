@@ -3,9 +3,8 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use gc_api::ObjectExt;
+use gc_api::{ObjectExt, Target};
 use gc_client::Error;
-use gc_core::Target;
 use gc_restore::{RequestError, SnapshotAttempt, SnapshotStep};
 use serde_json::Value;
 

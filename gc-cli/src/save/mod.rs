@@ -10,14 +10,12 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use gc_api::ObjectExt;
+use gc_api::{ObjectExt, Target, shell_word};
 use gc_client::ApiResource;
-use gc_core::Target;
 use gc_graph::Uid;
 use gc_loss::volume::keys;
 use gc_print::{Block, Command, Document};
 use gc_restore::file;
-use gc_why::shell_word;
 use serde_json::Value;
 
 pub(crate) use self::read::read_objects;

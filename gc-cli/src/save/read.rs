@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
-use gc_api::ObjectExt;
+use gc_api::{ObjectExt, Target};
 use gc_client::{Client, Error};
-use gc_core::Target;
 use gc_threads::lock;
 use serde_json::Value;
 

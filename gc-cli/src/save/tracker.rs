@@ -9,10 +9,9 @@ use std::path::PathBuf;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use gc_api::ObjectExt;
 use gc_api::json::Json;
+use gc_api::{ObjectExt, Target};
 use gc_client::Error;
-use gc_core::Target;
 use gc_graph::Uid;
 use gc_past::{Place, current_version, last_intact};
 use gc_restore::file;

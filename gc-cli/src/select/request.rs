@@ -1,8 +1,8 @@
 //! A deletion, as the command line describes it.
 
-use gc_core::Propagation;
+use gc_api::Propagation;
+use gc_assess::Options;
 use gc_graph::Uid;
-use gc_loss::Options;
 
 /// A deletion that the user asks about.
 #[derive(Clone)]

@@ -5,8 +5,8 @@ use std::sync::Mutex;
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
+use gc_claims::Snapshot;
 use gc_client::Error;
-use gc_loss::volume::Snapshot;
 use gc_threads::lock;
 use serde_json::Value;
 

@@ -2,7 +2,7 @@
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
-use gc_loss::volume::Snapshot;
+use gc_claims::Snapshot;
 use gc_print::Command;
 use serde_json::Value;
 

@@ -12,9 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use gc_api::json::Json;
 use gc_api::{ObjectExt, Reference};
 use gc_client::{Error, ListQuery};
-use gc_core::explain::age;
 use gc_loss::volume::{DiskLoss, Phase, Volume, is_denied_by_trash};
-use gc_print::Command;
+use gc_print::{Command, age};
 use gc_restore::waiting_siblings;
 use serde_json::Value;
 

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 
-use gc_api::ObjectExt;
+use gc_api::{ObjectExt, Target};
+use gc_claims::Snapshot;
 use gc_client::ApiResource;
-use gc_core::Target;
 use gc_fence::rescue;
-use gc_loss::volume::{self, Fate, Snapshot, Volume};
+use gc_loss::volume::{self, Fate, Volume};
 use gc_restore::snapshots::GROUP;
 use gc_threads::lock;
 use gc_undo::Record;

@@ -1,11 +1,10 @@
 //! The one function with which the plugin patches a volume.
 
-use std::fmt;
-use std::thread;
 use std::time::Duration;
+use std::{fmt, thread};
 
+use gc_api::Target;
 use gc_client::Error;
-use gc_core::Target;
 use gc_loss::volume::is_stored;
 use serde_json::Value;
 

@@ -4,11 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use gc_api::ObjectExt;
-use gc_api::Reference;
 use gc_api::stateful_set::{WAKE_ANNOTATION, deletes_scaled_claims};
+use gc_api::{ObjectExt, Reference, Target};
 use gc_client::{Error, OwnerReference};
-use gc_core::Target;
 use gc_edit::wake;
 use gc_print::Command;
 use serde_json::Value;

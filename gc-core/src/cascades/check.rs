@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use gc_api::{MANY_OWNERS_THRESHOLD, ObjectMeta, Outcome, OwnerReference};
 use gc_fair::memory::shorten;
 use gc_graph::{Coordinate, Graph, Node, Uid};
 use serde::{Deserialize, Serialize};
@@ -10,7 +11,6 @@ use super::hold::owner_key;
 use super::releases::Release;
 use super::restored::RESTORE_LASTS;
 use super::{CascadeCause, CascadeContext, CascadeSize, Cascades, HeldCascade, Root};
-use crate::{MANY_OWNERS_THRESHOLD, ObjectMeta, Outcome, OwnerReference};
 
 /// How long the size of an allowed cascade is cached. During this time, as many objects as were counted may be deleted
 /// without a recount. Restored objects use [`RESTORE_LASTS`] instead.

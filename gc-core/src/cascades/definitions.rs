@@ -10,11 +10,10 @@
 
 use std::time::Duration;
 
+use gc_api::{ApiResource, Kinds, OwnerReference, Reply, Target};
 use gc_graph::{Graph, Observation, Uid, group_of};
 use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
-
-use crate::{ApiResource, Kinds, OwnerReference, Reply, Target};
 
 const GROUP: &str = "apiextensions.k8s.io";
 const KIND: &str = "CustomResourceDefinition";

@@ -4,10 +4,9 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fmt;
 
+use gc_api::{ApiResource, OwnerReference};
 use gc_graph::{Coordinate, Uid, group_of};
 use serde::{Deserialize, Serialize};
-
-use crate::{ApiResource, OwnerReference};
 
 /// A kind, in all versions of its API group.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

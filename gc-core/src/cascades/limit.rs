@@ -2,8 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::scratch::Exemptions;
-
 /// The highest configurable cascade limit. Counting a cascade also stops after this many owner references, because the
 /// state lock is held while counting. Visiting that many references takes a few milliseconds.
 pub const CASCADE_LIMIT_MAX: usize = 20_000;
@@ -13,8 +11,6 @@ pub const RESTORED: &str = "restored";
 
 /// The [`CascadeLimit::resource`] of [`CascadeLimit::data`]. A resource cannot have a space in its name.
 const DATA: &str = "objects with data";
-/// The beginning of the [`CascadeLimit::resource`] of an entry that is no limit, but has the exemptions as JSON.
-const EXEMPTIONS: &str = "except ";
 
 /// How many objects a cascade may have.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,18 +38,6 @@ impl CascadeLimit {
 
     /// The resource that the limit names. `None` for the total, for restored objects and for data.
     pub fn named_resource(&self) -> Option<&str> {
-        self.resource
-            .as_deref()
-            .filter(|resource| ![RESTORED, DATA].contains(resource) && !resource.starts_with(EXEMPTIONS))
-    }
-
-    /// See `Options::with_exemptions`.
-    pub(crate) fn from_exemptions(exemptions: &Exemptions) -> CascadeLimit {
-        let json = serde_json::to_string(exemptions).unwrap_or_default();
-        CascadeLimit { resource: Some(format!("{EXEMPTIONS}{json}")), objects: 0, percent: 0 }
-    }
-
-    pub(crate) fn to_exemptions(&self) -> Option<Exemptions> {
-        serde_json::from_str(self.resource.as_ref()?.strip_prefix(EXEMPTIONS)?).ok()
+        self.resource.as_deref().filter(|resource| ![RESTORED, DATA].contains(resource))
     }
 }

@@ -131,8 +131,10 @@ pub(super) fn sorted<'a>(holds: impl Iterator<Item = &'a Held>) -> Vec<&'a HeldC
 
 #[cfg(test)]
 mod tests {
+    use gc_api::OwnerReference;
+
     use super::*;
-    use crate::{CascadeCause, CascadeSize, OwnerReference};
+    use crate::cascades::{CascadeCause, CascadeSize};
 
     #[test]
     fn r5_tenant_cannot_push_out_held_cascades_of_others() {

@@ -9,7 +9,7 @@
 //! owners may have only a few dependents, so all restored objects of a namespace count as one cascade.
 //!
 //! With [`CascadeLimit::data`], a cascade of any size is held if it can destroy data, other than
-//! [scratch data](crate::scratch).
+//! [scratch data](gc_loss::scratch).
 
 mod check;
 mod count;
@@ -33,12 +33,13 @@ mod wording;
 
 use std::time::Duration;
 
+use gc_api::Kinds;
 use gc_graph::{Graph, Uid};
 use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
-use crate::scratch::ScratchIndex;
-use crate::{Kinds, WatchProgress};
+use crate::scratch_index::ScratchIndex;
+use crate::watches::WatchProgress;
 use check::Allowance;
 pub(crate) use check::limited_owners;
 pub use data::{DataAtStake, HeldWithData};

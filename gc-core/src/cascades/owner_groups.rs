@@ -5,13 +5,13 @@
 use std::time::Duration;
 
 use gc_api::expected::Defines;
+use gc_api::{ApiResource, Kinds};
 use gc_graph::{Coordinate, Effect, Graph, Node, SourceId, Uid};
 use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
 use super::definitions::Definitions;
 use super::{CascadeContext, Cascades, GroupKind, Root};
-use crate::{ApiResource, Kinds};
 
 /// The minimum time between two searches for the owners of a kind, because each reads all nodes of the graph.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(5);

@@ -2,10 +2,9 @@
 
 use std::fmt;
 
-use gc_graph::quoted;
+use gc_api::{OwnerReference, quoted};
 
 use super::{CascadeCause, DataAtStake, GroupKind, HeldCascade, Root};
-use crate::OwnerReference;
 
 impl HeldCascade {
     /// The cause in a few words, without the namespace. A single owner has the form that kubectl prints, such as

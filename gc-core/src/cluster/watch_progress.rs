@@ -24,6 +24,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use gc_api::ApiResource;
 use gc_api::expected::Defines;
 use gc_fair::memory::shrink;
 use gc_graph::{Graph, SourceId, Uid, group_of};
@@ -32,7 +33,6 @@ use serde::{Deserialize, Serialize};
 
 use super::failing_kinds::FailingKinds;
 use super::missing_kinds::MissingKinds;
-use crate::ApiResource;
 
 /// The code assumes that a new watch replays all missed events within this time, and that no event takes longer to
 /// arrive.
@@ -138,13 +138,13 @@ impl WatchProgress {
     }
 
     /// The resource that `source` lists.
-    pub(crate) fn resource(&self, source: SourceId) -> Option<&Arc<ApiResource>> {
+    pub fn resource(&self, source: SourceId) -> Option<&Arc<ApiResource>> {
         self.watches.get(&source).map(|watch| &watch.resource)
     }
 
     /// All watched resources, in the order in which a search for dependents lists them. The resources that have
     /// failed come first: if one fails again, the others need not be listed.
-    pub(crate) fn resources(&self) -> Vec<Arc<ApiResource>> {
+    pub fn resources(&self) -> Vec<Arc<ApiResource>> {
         let has_failed = |resource: &ApiResource| self.failing.has_failed(resource);
         let mut resources: Vec<_> =
             self.watches.iter().map(|(source, watch)| (source.0, &watch.resource)).collect();
@@ -187,7 +187,7 @@ impl WatchProgress {
     }
 
     /// The names of the resources whose watches are caught up.
-    pub(crate) fn caught_up(&self, now: Duration) -> HashMap<SourceId, String> {
+    pub fn caught_up(&self, now: Duration) -> HashMap<SourceId, String> {
         let watches = self.watches.iter().filter(|(_, watch)| watch.behind(now, now).is_none());
         watches.map(|(source, watch)| (*source, watch.resource.to_string())).collect()
     }

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use gc_api::{OwnerReference, Target};
 use gc_graph::{Uid, group_of};
 
+use crate::Class;
 use crate::state::{State, from_proof_time};
-use crate::{Class, OwnerReference, Target};
 
 /// The result of classifying an owner from the graph and the caches, without an API request.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,7 +30,7 @@ pub(crate) enum Known {
 impl State {
     /// Classifies an owner reference as far as possible without a request (D5). An owner in foreground deletion must be
     /// read. If `may_reuse_read` is set, an earlier read of that owner is enough, if it is at most
-    /// [`crate::WAITING_AGE_MAX`] old.
+    /// [`gc_api::WAITING_AGE_MAX`] old.
     pub(crate) fn classify(
         &self,
         reference: &OwnerReference,

@@ -2,14 +2,11 @@
 
 use std::time::Duration;
 
+use gc_api::{MANY_OWNERS_THRESHOLD, ObjectMeta, OwnerReference, Propagation, Target, policy_of_finalizers};
 use gc_graph::{Coordinate, Node, Uid};
-use gc_verdict::{FactSource, OwnerFact, Reason};
 
 use super::classify::Known;
-use crate::{
-    Class, Facts, MANY_OWNERS_THRESHOLD, ObjectMeta, OwnerReference, Propagation, State, Target, Verdict,
-    policy_of_finalizers, verdict,
-};
+use crate::{Class, FactSource, Facts, OwnerFact, Reason, State, Verdict, verdict};
 
 /// How long an attempt may spend on further reads after it has found an owner in foreground deletion. If it takes
 /// longer, it removes the item's references to absent owners instead of deleting the item (D9). The next attempt then

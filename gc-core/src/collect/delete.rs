@@ -6,8 +6,8 @@ mod recurrence;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
+use gc_api::{Finding, HUGE_OBJECT_THRESHOLD, ObjectMeta, Outcome, Propagation, Reply, Request, Step, Why};
 use gc_graph::{Node, Uid};
-use gc_verdict::Reason;
 
 use super::decision::{Decision, Item, Source};
 use super::foreground;
@@ -15,10 +15,7 @@ use super::owner_check::{OwnerCheck, Pending, Progress, keeps_changing, read_ite
 use super::patch_attempt::PatchAttempt;
 use super::step::{EVIDENCE_VOID, forget, require_uid, retry, unprocessed};
 use crate::cascades::DefinitionRead;
-use crate::{
-    Finding, HUGE_OBJECT_THRESHOLD, ObjectMeta, Outcome, Propagation, Reply, Request, State, Step, Verdict,
-    Why,
-};
+use crate::{Reason, State, Verdict};
 
 /// One attempt to delete a node. Step it with `None` first, then with the reply to each request, until it is done.
 ///

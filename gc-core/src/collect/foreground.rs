@@ -3,13 +3,14 @@
 
 use std::ops::ControlFlow::{self, Break, Continue};
 
+use gc_api::{Evidence, FOREGROUND_FINALIZER, Outcome, Reply, Step, Why};
 use gc_graph::{Node, Uid};
 
 use super::blocking_cycle::owners_in_a_cycle;
 use super::patch_attempt::{Change, PatchAttempt};
 use super::step::forget;
+use crate::State;
 use crate::cluster::Wait;
-use crate::{Evidence, FOREGROUND_FINALIZER, Outcome, Reply, State, Step, Why};
 
 /// The patch that `owner` needs now, or the end of its attempt if it has to wait.
 pub(super) fn begin(state: &mut State, owner: &Uid) -> ControlFlow<Step, PatchAttempt> {

@@ -11,13 +11,11 @@ mod orphan;
 mod owner_check;
 mod patch;
 mod patch_attempt;
+mod reason;
 mod step;
+mod verdict;
 
 pub use delete::DeleteAttempt;
-pub use gc_api::{
-    Evidence, FOREGROUND_FINALIZER, Finding, HUGE_OBJECT_THRESHOLD, MANY_OWNERS_THRESHOLD, ORPHAN_FINALIZER,
-    Outcome, PROOF_AGE_MAX, PatchedField, RETRY_AFTER_MAX, Reply, Request, Step, Target, WAITING_AGE_MAX,
-    Why, policy_of_finalizers,
-};
-pub use gc_verdict::{Class, FactSource, Facts, OwnerFact, Reason, Verdict, verdict};
 pub use orphan::{DependentSearch, FoundDependents, OrphanAttempt, OrphanStep, ReleaseAttempt};
+pub use reason::{FactSource, OwnerFact, Reason};
+pub use verdict::{Class, Facts, Verdict, verdict};

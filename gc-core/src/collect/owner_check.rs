@@ -5,18 +5,17 @@
 
 use std::time::Duration;
 
-use gc_graph::{Coordinate, Uid, quoted};
-use gc_verdict::FactSource;
+use gc_api::{
+    Evidence, ObjectMeta, Outcome, OwnerReference, Propagation, Reply, Request, Target, Why, quoted,
+};
+use gc_graph::{Coordinate, Uid};
 
 use super::classify::Known;
 use super::decision::{Decision, Item, Source};
 use super::patch::{Edit, edit_references};
 use super::step::EVIDENCE_EXPIRED;
 use crate::state::CONFIRM_DELAY;
-use crate::{
-    Class, Evidence, ObjectMeta, Outcome, OwnerReference, Propagation, Reply, Request, State, Target,
-    Verdict, Why,
-};
+use crate::{Class, FactSource, State, Verdict};
 
 /// The maximum number of decisions in one attempt, if the item or its owners keep changing (D11). After that, the item
 /// returns to the queue with back-off.

@@ -8,11 +8,12 @@
 use std::collections::BTreeSet;
 
 use gc_api::json_patch::{EDITS_MAX, json_array, json_patch, remove, replace, test};
+use gc_api::{ObjectMeta, OwnerReference, PatchType, PatchedField, Request, Target};
 use gc_graph::{Coordinate, Node, OwnerState, Uid};
 use serde_json::{Value, json};
 
+use crate::State;
 use crate::state::is_orphaning_in;
-use crate::{ObjectMeta, OwnerReference, PatchType, PatchedField, Request, State, Target};
 
 /// An object with more owner references than this gets JSON patches. To apply any strategic merge patch, the API server
 /// compares all references with each other, which takes half a minute for 10,000 references.

@@ -1,15 +1,15 @@
 //! Changes the metadata of one object: reads it, patches the version that was read, and does both again after a
 //! conflict.
 
-use gc_api::Evidence;
-use gc_api::json_patch;
+use gc_api::{
+    Evidence, ORPHAN_FINALIZER, ObjectMeta, Outcome, OwnerReference, Reply, Request, Step, Target, Why,
+    json_patch,
+};
 use gc_graph::{Coordinate, Uid};
 
 use super::patch::{self, Edit, OrphaningOwners};
 use super::step::{forget, require_uid, retry};
-use crate::{
-    ORPHAN_FINALIZER, ObjectMeta, Outcome, OwnerReference, Reply, Request, State, Step, Target, Why,
-};
+use crate::State;
 
 /// How many times an attempt starts again after a rejected patch. The next rejection ends the attempt with a retry.
 /// Most rejections are conflicts with other writers, but a 404, a 415 or a 422 counts too.

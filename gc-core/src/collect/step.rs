@@ -1,6 +1,6 @@
 //! What the steps of all attempts of the garbage collector have in common.
 
-use crate::{Outcome, Reply, Step, Why};
+use gc_api::{Outcome, Reply, Step, Why};
 
 /// The reason for a retry if an attempt's evidence has expired.
 pub(crate) const EVIDENCE_EXPIRED: &str = "the server answers so slowly that earlier reads have expired";

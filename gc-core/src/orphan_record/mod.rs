@@ -14,10 +14,9 @@ mod sweep;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use gc_api::PROOF_AGE_MAX;
 use gc_graph::{Coordinate, Effect, Graph, Node, Observation, Uid};
 use serde::{Deserialize, Serialize};
-
-use crate::PROOF_AGE_MAX;
 pub(crate) use sweep::View;
 use sweep::{Searched, Sweeps};
 pub use sweep::{Sweep, SweepList};

@@ -4,14 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use gc_api::{ApiResource, MetaRef, is_possible_name};
 use gc_graph::{Coordinate, Effect, Graph, Node, Uid};
 use hashbrown::HashSet;
 use serde::{Deserialize, Serialize};
 
 use super::{Access, Entry, OrphanRecord};
-use crate::api::MetaRef;
-use crate::cluster::is_possible_name;
-use crate::{ApiResource, WatchProgress};
+use crate::watches::WatchProgress;
 
 /// The time between two sweeps, each of which can list hundreds of kinds.
 const INTERVAL: Duration = Duration::from_secs(60);

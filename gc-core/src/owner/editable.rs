@@ -1,8 +1,7 @@
 //! Lets the functions of gc-owners work on the metadata of this crate.
 
+use gc_api::{ObjectMeta, OwnerReference};
 use gc_owners::{Error, Metadata, Owner, Reference, set_owner_reference};
-
-use crate::api::{ObjectMeta, OwnerReference};
 
 /// An [`ObjectMeta`] that the functions in [`metadata`](crate::owner::metadata) accept.
 ///

@@ -1,8 +1,7 @@
 //! Finds the problems in a list of owner references.
 
+use gc_api::OwnerReference;
 use gc_graph::group_of;
-
-use crate::api::OwnerReference;
 
 /// A problem with an owner reference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

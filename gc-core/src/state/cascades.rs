@@ -1,12 +1,10 @@
 //! Applies the limit on mass deletion to the state.
 
+use gc_api::{MANY_OWNERS_THRESHOLD, ObjectMeta, Outcome, OwnerReference, Reply};
 use gc_graph::{Effect, OwnerState, Uid};
 
 use super::State;
-use crate::cascades::{CascadeContext, DefinitionRead, limited_owners};
-use crate::{
-    CascadeCause, Cascades, HeldCascade, MANY_OWNERS_THRESHOLD, ObjectMeta, Outcome, OwnerReference, Reply,
-};
+use crate::cascades::{CascadeCause, CascadeContext, Cascades, DefinitionRead, HeldCascade, limited_owners};
 
 impl State {
     /// The cascades that `--cascade-limit` holds.

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use gc_api::{ApiResource, Kinds};
 use gc_graph::{Effect, Graph, Observation, SourceId, Uid};
 
 use super::{State, to_proof_time};
-use crate::{ApiResource, Kinds};
 
 impl State {
     /// Applies an object from a list or a watch event.

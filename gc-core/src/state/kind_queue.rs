@@ -3,8 +3,9 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
+use gc_api::quoted;
 use gc_fair::memory::shorten;
-use gc_graph::{Graph, Node, Uid, quoted};
+use gc_graph::{Graph, Node, Uid};
 use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 

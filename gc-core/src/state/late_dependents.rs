@@ -129,19 +129,6 @@ impl State {
         self.late.of_orphaning.contains_key(owner)
     }
 
-    /// Always `None`.
-    #[cfg(any(test, feature = "fixture"))]
-    #[deprecated(note = "late dependents have no deadline")]
-    pub fn next_overdue(&self) -> Option<std::time::Duration> {
-        None
-    }
-
-    /// Calls [`State::prune_late_dependents`], and queues nothing.
-    #[deprecated(note = "late dependents have no deadline; use `prune_late_dependents`")]
-    pub fn queue_overdue(&mut self, _effects: &mut Vec<Effect>) {
-        self.prune_late_dependents();
-    }
-
     /// Frees the memory for late dependents and owners that have left the graph. Call this now and then.
     pub fn prune_late_dependents(&mut self) {
         let graph = &self.graph;

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use gc_api::{ApiResource, OwnerReference, Target};
 use gc_graph::{Coordinate, Node, OwnerState, Uid};
 
 use super::{State, from_proof_time};
-use crate::{ApiResource, OwnerReference, Target};
 
 /// Owners.
 impl State {

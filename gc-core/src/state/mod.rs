@@ -18,14 +18,16 @@ mod virtual_delete;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gc_api::{Clock, Evidence};
+use gc_api::{ApiResource, Clock, Evidence, Kinds};
 use gc_graph::{Coordinate, Graph, Node};
+use gc_loss::scratch::Exemptions;
 use hashbrown::HashSet;
 use serde::{Deserialize, Serialize};
 
+use crate::cascades::Cascades;
 use crate::orphan_record::OrphanRecord;
-use crate::scratch::{Exemptions, ScratchIndex};
-use crate::{ApiResource, Cascades, Kinds, WatchProgress};
+use crate::scratch_index::ScratchIndex;
+use crate::watches::WatchProgress;
 use back_off::BackOff;
 pub(crate) use back_off::{Delay, Round};
 use kind_queue::KindQueue;
@@ -34,7 +36,7 @@ pub(crate) use lookup::is_orphaning_in;
 pub use options::Options;
 pub(crate) use owner_cache::CONFIRM_DELAY;
 use owner_cache::OwnerCache;
-use terminating::Terminating;
+pub use terminating::{Deletion, Terminating};
 pub use unserved_owners::UnservedOwner;
 
 /// Everything that the garbage collector's decisions depend on. The caller protects it with one lock, which must never
@@ -69,9 +71,9 @@ pub struct State {
 
 impl State {
     /// An empty state.
-    pub fn new(mut options: Options) -> State {
+    pub fn new(options: Options) -> State {
         let mut scratch = ScratchIndex::default();
-        scratch.set_exemptions(options.take_exemptions());
+        scratch.set_exemptions(options.exemptions.clone());
         State {
             clock: Clock::default(),
             graph: Graph::new(),
@@ -93,12 +95,11 @@ impl State {
 
     /// Replaces the settings. A new `absent_owners_max` has no effect, and held cascades stay held even if the limits
     /// or the exemptions change.
-    pub fn set_options(&mut self, mut options: Options) {
-        let exemptions = options.take_exemptions();
-        if options.cascade_limits != self.options.cascade_limits || exemptions != *self.exemptions() {
+    pub fn set_options(&mut self, options: Options) {
+        if options.cascade_limits != self.options.cascade_limits || options.exemptions != *self.exemptions() {
             self.cascades.forget_counts();
         }
-        self.scratch.set_exemptions(exemptions);
+        self.scratch.set_exemptions(options.exemptions.clone());
         self.options = options;
     }
 
@@ -107,7 +108,7 @@ impl State {
         self.scratch.exemptions()
     }
 
-    /// Whether the data of `node` is [scratch data](crate::scratch): it is the claim of an ephemeral volume, or an
+    /// Whether the data of `node` is [scratch data](gc_loss::scratch): it is the claim of an ephemeral volume, or an
     /// exemption covers it.
     pub fn is_scratch(&self, node: Node<'_>) -> bool {
         self.scratch.contains(node)
@@ -148,6 +149,17 @@ impl State {
     /// Which watches are caught up, and the owners that wait for them.
     pub fn watches(&self) -> &WatchProgress {
         &self.watches
+    }
+
+    /// The objects that are being deleted, for reports.
+    pub fn terminating(&self) -> &Terminating {
+        &self.terminating
+    }
+
+    /// Notes the finalizers of a terminating object, as a watch event does.
+    #[cfg(any(test, feature = "fixture"))]
+    pub fn observe_terminating(&mut self, now: Duration, meta: &gc_api::MetaRef<'_>) {
+        self.terminating.observe(now, meta, false);
     }
 
     /// How many absent owners are cached.

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use gc_loss::scratch::Exemptions;
 use serde::{Deserialize, Serialize};
 
-use crate::CascadeLimit;
-use crate::scratch::Exemptions;
+use crate::cascades::CascadeLimit;
 
 /// Settings of the garbage collector.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -22,26 +22,9 @@ pub struct Options {
     pub orphan_wait_limit: Option<Duration>,
     /// A cascade that exceeds any of these limits is held. Empty means no limit.
     pub cascade_limits: Vec<CascadeLimit>,
-}
-
-impl Options {
-    /// Replaces the default exemptions. They become an entry of `cascade_limits`, because a new field would break the
-    /// programs that name all fields. So set the limits first.
-    #[must_use]
-    pub fn with_exemptions(mut self, exemptions: &Exemptions) -> Options {
-        self.take_exemptions();
-        if *exemptions != Exemptions::default() {
-            self.cascade_limits.push(CascadeLimit::from_exemptions(exemptions));
-        }
-        self
-    }
-
-    /// Removes the exemptions, so that `cascade_limits` has only limits.
-    pub(super) fn take_exemptions(&mut self) -> Exemptions {
-        let exemptions = self.cascade_limits.iter().find_map(CascadeLimit::to_exemptions);
-        self.cascade_limits.retain(|limit| limit.to_exemptions().is_none());
-        exemptions.unwrap_or_default()
-    }
+    /// What the user has declared to be scratch data.
+    #[serde(default)]
+    pub exemptions: Exemptions,
 }
 
 impl Default for Options {
@@ -51,6 +34,7 @@ impl Default for Options {
             decides_from_graph: true,
             orphan_wait_limit: None,
             cascade_limits: Vec::new(),
+            exemptions: Exemptions::default(),
         }
     }
 }

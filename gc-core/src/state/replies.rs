@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use gc_api::{ApiResource, Evidence, Finding, Outcome, Reply, Target, Why};
 use gc_graph::{Coordinate, Uid};
 
 use super::State;
 use super::owner_cache::CONFIRM_DELAY;
-use crate::{ApiResource, Evidence, Finding, Outcome, Reply, Target, Why};
 
 impl State {
     /// Whether a read that found no object at `coordinate` proves it absent (D16). If the graph contains the object,

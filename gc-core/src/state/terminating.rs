@@ -2,32 +2,35 @@
 
 use std::time::Duration;
 
+use gc_api::MetaRef;
 use gc_fair::memory::shorten;
 use gc_graph::{Graph, Node, Uid};
 use hashbrown::HashMap;
-
-use crate::api::MetaRef;
 
 /// The maximum number of tracked objects. With typical finalizers, this many objects take 3 MB.
 const OBJECTS_MAX: usize = 20_000;
 /// The maximum number of finalizers that are stored per object.
 const FINALIZERS_MAX: usize = 8;
 
+/// The objects that the watches have shown terminating.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Terminating {
-    pub objects: HashMap<Uid, Deletion>,
+pub struct Terminating {
+    objects: HashMap<Uid, Deletion>,
 }
 
+/// What is known about the deletion of one object.
 #[derive(Clone, Debug)]
-pub(crate) struct Deletion {
+pub struct Deletion {
+    /// When a watch first showed the deletion.
     pub first_seen: Duration,
     /// Whether the deletion was first seen in a list. If so, it can be much older than `first_seen`.
     pub is_from_list: bool,
+    /// The first few finalizers.
     pub finalizers: Box<[Box<str>]>,
 }
 
 impl Terminating {
-    pub fn observe(&mut self, now: Duration, meta: &MetaRef<'_>, is_from_list: bool) {
+    pub(crate) fn observe(&mut self, now: Duration, meta: &MetaRef<'_>, is_from_list: bool) {
         if !meta.being_deleted {
             return;
         }
@@ -40,6 +43,16 @@ impl Terminating {
         }
     }
 
+    /// The deletion of this object, if it is tracked.
+    pub fn get(&self, uid: &Uid) -> Option<&Deletion> {
+        self.objects.get(uid)
+    }
+
+    /// All tracked objects, in no order.
+    pub fn iter(&self) -> impl Iterator<Item = (&Uid, &Deletion)> + Clone {
+        self.objects.iter()
+    }
+
     /// The finalizers of a terminating object. `None` if the object is not tracked, or if it has so many finalizers
     /// that some may not have been stored.
     pub fn finalizers(&self, uid: &Uid) -> Option<Vec<String>> {
@@ -47,16 +60,16 @@ impl Terminating {
         (finalizers.len() < FINALIZERS_MAX).then(|| finalizers.iter().map(ToString::to_string).collect())
     }
 
-    pub fn forget(&mut self, uid: &Uid) {
+    pub(crate) fn forget(&mut self, uid: &Uid) {
         self.objects.remove(uid);
     }
 
     /// Forgets the objects that are no longer in `graph` or no longer terminating. Call this after a list.
-    pub fn forget_absent(&mut self, graph: &Graph) {
+    pub(crate) fn forget_absent(&mut self, graph: &Graph) {
         self.objects.retain(|uid, _| graph.get(uid).is_some_and(Node::is_being_deleted));
     }
 
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.objects.len()
     }
 }

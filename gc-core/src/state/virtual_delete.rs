@@ -4,10 +4,11 @@
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
+use gc_api::Finding;
 use gc_graph::{Coordinate, Effect, Node, Uid};
 
 use super::owner_cache::AbsentPrefix;
-use crate::{Finding, State};
+use crate::State;
 
 /// A virtual node with more coordinates than this gets an [`AbsentPrefix`], because the cache of absent owners keeps
 /// only a limited number for one UID. An owner has only one coordinate unless some references are wrong.

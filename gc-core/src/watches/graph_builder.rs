@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use gc_api::expected::Defines;
+use gc_api::{ApiResource, Discovery, Error, Malformed, MetaBatch, WatchEvent};
 use gc_graph::{Node, Observation, Uid};
 use hashbrown::HashSet;
 use serde::{Deserialize, Serialize};
@@ -10,7 +11,6 @@ use serde::{Deserialize, Serialize};
 use super::monitors::{Monitor, MonitorId, Monitors};
 use super::{DiscoveryTrigger, Notice, Output};
 use crate::State;
-use crate::api::{ApiResource, Discovery, Error, Malformed, MetaBatch, WatchEvent};
 
 /// How long collection waits for the lists of all resources, at startup (S4) and after a restore. It is also how long
 /// collection waits for the watches to reconnect after an outage (S7). After this timeout, collection runs with the

@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
+use gc_api::{Discovery, Finding, MetaBatch, WatchEvent};
+
 use super::{GraphBuilder, MonitorId, Output};
-use crate::api::{Discovery, MetaBatch, WatchEvent};
+use crate::cascades::HeldCascade;
 use crate::orphan_record::RecordEvent;
-use crate::{Finding, HeldCascade, Options, State};
+use crate::{Options, State};
 
 /// An input of the garbage collector. Each variant has the parameters of the method that it links to.
 #[derive(Clone, Debug)]

@@ -6,7 +6,7 @@
 //!
 //! ```
 //! use std::time::Duration;
-//! use gc_core::api::{ApiResource, Discovery, MetaBatch, MetaRef, WatchEvent};
+//! use gc_api::{ApiResource, Discovery, MetaBatch, MetaRef, WatchEvent};
 //! use gc_core::watches::{GraphBuilder, Notice, Output};
 //! use gc_core::{Options, State};
 //!
@@ -48,7 +48,7 @@ use gc_graph::{Coordinate, Effect};
 pub use crate::cluster::WatchProgress;
 pub use crate::state::UnservedOwner;
 
-use crate::api::{ApiResource, Error, Malformed};
+use gc_api::{ApiResource, Error, Malformed};
 
 /// What the caller must do after an event.
 #[derive(Debug, Default)]

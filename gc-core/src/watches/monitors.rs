@@ -4,14 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use gc_api::expected::{Defines, ExpectedKinds, may_have_stored_objects};
+use gc_api::{ApiResource, Discovery, Error, Kinds, MetaRef};
 use gc_graph::{Observation, SourceId};
 use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
 use super::stored_versions::StoredVersions;
 use super::{DiscoveryTrigger, Notice};
-use crate::Kinds;
-use crate::api::{ApiResource, Discovery, Error, MetaRef};
 use crate::cluster::MissingKinds;
 
 /// How long a resource must be missing from discovery before its watch is stopped. The watch is kept for as long as a

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::api::{Discovery, Error};
+use gc_api::{Discovery, Error};
 
 /// The normal interval between discoveries, as in kube-controller-manager.
 const INTERVAL: Duration = Duration::from_secs(30);

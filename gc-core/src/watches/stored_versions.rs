@@ -7,9 +7,8 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use gc_api::{ApiResource, Discovery, Error};
 use serde::{Deserialize, Serialize};
-
-use crate::api::{ApiResource, Discovery, Error};
 
 /// How long the watch of a namespaced resource stays on the preferred version after the storage version has failed too.
 /// The wait is long because the resource can still be listed per namespace (S11), and each version switch would
@@ -76,8 +75,9 @@ fn stored_version<'a>(resource: &ApiResource, error: &'a Error) -> Option<&'a st
 
 #[cfg(test)]
 mod tests {
+    use gc_api::Status;
+
     use super::*;
-    use crate::api::Status;
 
     #[test]
     fn s10_served_stored_version_replaces_the_preferred_one() {

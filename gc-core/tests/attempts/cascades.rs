@@ -3,13 +3,11 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use expect_test::expect;
-use gc_core::api::MetaRef;
-use gc_core::explain::Inventory;
-use gc_core::{
-    CASCADE_LIMIT_MAX, CascadeLimit, FOREGROUND_FINALIZER, Kinds, Options, Outcome, Propagation, RESTORED,
-    Why,
-};
+use gc_api::{FOREGROUND_FINALIZER, Kinds, MetaRef, Outcome, Propagation, Why};
+use gc_core::Options;
+use gc_core::cascades::{CASCADE_LIMIT_MAX, CascadeLimit, RESTORED};
 use gc_graph::{Effect, Node, OwnerReferenceRef, SourceId, Uid};
+use gc_inventory::Inventory;
 use proptest::prelude::*;
 
 use super::world::{World, check_with_cascade_limits, check_with_restore_limit};

@@ -2,7 +2,8 @@
 //! garbagecollector_test.go.
 
 use expect_test::expect;
-use gc_core::{ApiResource, Finding, Kinds, Options, State};
+use gc_api::{ApiResource, Finding, Kinds};
+use gc_core::{Options, State};
 use gc_graph::Uid;
 use gc_graph::fixture::Fixture;
 

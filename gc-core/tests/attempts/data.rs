@@ -1,7 +1,7 @@
 //! The limit `data` (R5i), where the order of events matters.
 
 use expect_test::expect;
-use gc_core::CascadeLimit;
+use gc_core::cascades::CascadeLimit;
 
 use super::world::check_with_data_limit;
 

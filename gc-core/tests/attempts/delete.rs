@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use super::world::{World, check};
 use expect_test::expect;
-use gc_core::api::Status;
-use gc_core::{Finding, Outcome, Reply, Target, Why};
+use gc_api::{Finding, Outcome, Reply, Status, Target, Why};
 use gc_graph::{Coordinate, Uid};
+
+use super::world::{World, check};
 
 #[test]
 fn d1_deleted_and_terminating_items_cost_no_request() {
@@ -881,7 +881,7 @@ fn s7_expired_proof_is_read_again() {
         gone cm/owner @ns uid=o";
     let mut world = World::new(world);
     world.attempt("f");
-    world.now += gc_core::PROOF_AGE_MAX + Duration::from_millis(1);
+    world.now += gc_api::PROOF_AGE_MAX + Duration::from_millis(1);
     world.attempt("c");
     expect![[r#"
         read ns/first -> f v1
@@ -901,7 +901,7 @@ fn s7_proof_is_valid_until_its_maximum_age() {
          both cm/other @ns uid=d owners=[cm/owner#o]",
     );
     world.attempt("c");
-    world.now += gc_core::PROOF_AGE_MAX;
+    world.now += gc_api::PROOF_AGE_MAX;
     world.attempt("d");
     assert_eq!(world.transcript().matches("read ns/owner").count(), 1);
 }

@@ -3,14 +3,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::world::{World, check, check_from_graph};
 use expect_test::expect;
-use gc_core::api::Error;
-use gc_core::{
-    ApiResource, DeleteAttempt, Finding, Kinds, Options, OrphanAttempt, OrphanStep, Outcome, PatchedField,
-    Reply, Request, Step, Target, Why,
-};
+use gc_api::{ApiResource, Error, Finding, Kinds, Outcome, PatchedField, Reply, Request, Step, Target, Why};
+use gc_core::{DeleteAttempt, Options, OrphanAttempt, OrphanStep};
 use gc_graph::{SourceId, Uid};
+
+use super::world::{World, check, check_from_graph};
 
 #[test]
 fn d2_recreated_item_is_another_object() {

@@ -3,11 +3,10 @@
 use std::time::Duration;
 
 use expect_test::expect;
-use gc_core::journal::{
-    ActionName, DeletionQuery, FactSource, Journal, OwnerFact, Query, Reason, ReasonName, Record, SIZES_KEPT,
-};
-use gc_core::{Class, OwnerReference, Propagation, Reply, Request, Target};
+use gc_api::{OwnerReference, Propagation, Reply, Request, Target};
+use gc_core::{Class, FactSource, OwnerFact, Reason};
 use gc_graph::Coordinate;
+use gc_journal::journal::{ActionName, DeletionQuery, Journal, Query, ReasonName, Record, SIZES_KEPT};
 use jiff::Timestamp;
 
 use super::world::{World, check_from_graph};

@@ -3,12 +3,12 @@
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use super::world::{World, check};
 use expect_test::expect;
-use gc_core::{
-    DeleteAttempt, Finding, FoundDependents, Options, OrphanAttempt, OrphanStep, Outcome, Step, Why,
-};
+use gc_api::{Finding, Outcome, Step, Why};
+use gc_core::{DeleteAttempt, FoundDependents, Options, OrphanAttempt, OrphanStep};
 use gc_graph::{Coordinate, Uid};
+
+use super::world::{World, check};
 
 fn answering(world: &str, reply: &str, requests: impl Iterator<Item = usize>) -> World {
     let mut script = world.to_owned();

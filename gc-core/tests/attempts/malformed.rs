@@ -1,7 +1,7 @@
 //! Objects with malformed metadata (S9), and kinds that are served by more than one resource (D18).
 
 use expect_test::expect;
-use gc_core::Kinds;
+use gc_api::Kinds;
 use gc_graph::SourceId;
 
 use super::world::{World, check, check_from_graph};

@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use gc_core::api::MetaRef;
+use gc_api::{ApiResource, MetaRef, Outcome, Why};
 use gc_core::orphan_record::{Owners, RecordEvent, SweepList};
-use gc_core::{ApiResource, Outcome, Why};
 use gc_graph::{Effect, OwnerReference, Uid};
 
 use super::world::World;

@@ -1,8 +1,9 @@
 //! Attempts to orphan dependents, as transcripts.
 
-use super::world::{World, check, check_from_graph};
 use expect_test::expect;
-use gc_core::Outcome;
+use gc_api::Outcome;
+
+use super::world::{World, check, check_from_graph};
 
 #[test]
 fn o1_o2_finalizer_is_removed_after_all_dependents_are_released() {

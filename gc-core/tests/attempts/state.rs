@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use expect_test::expect;
-use gc_core::{CascadeLimit, Options, Outcome};
+use gc_api::Outcome;
+use gc_core::Options;
+use gc_core::cascades::CascadeLimit;
 use gc_graph::{Coordinate, Uid};
 
 use super::world::{World, check, check_from_graph};

@@ -54,14 +54,17 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use expect_test::Expect;
-use gc_core::api::{Malformed, MetaBatch, WatchEvent};
-use gc_core::journal::{Journal, Query, Reason, Record};
+use gc_api::{
+    ApiResource, Finding, Kinds, Malformed, MetaBatch, ObjectMeta, Outcome, OwnerReference, PatchType, Reply,
+    Request, Step, Target, WatchEvent,
+};
+use gc_core::cascades::{CascadeCause, CascadeLimit, HeldCascade, RESTORED};
 use gc_core::{
-    ApiResource, CascadeCause, CascadeLimit, DeleteAttempt, DependentSearch, Finding, FoundDependents,
-    HeldCascade, Kinds, ObjectMeta, Options, OrphanAttempt, OrphanStep, Outcome, OwnerReference, PatchType,
-    RESTORED, ReleaseAttempt, Reply, Request, State, Step, Target,
+    DeleteAttempt, DependentSearch, FoundDependents, Options, OrphanAttempt, OrphanStep, Reason,
+    ReleaseAttempt, State,
 };
 use gc_graph::{Coordinate, Effect, SourceId, Uid};
+use gc_journal::journal::{Journal, Query, Record};
 use jiff::Timestamp;
 use serde_json::Value;
 

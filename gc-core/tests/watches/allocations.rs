@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use gc_core::api::{Discovery, MetaBatch, MetaRef, OwnerReferenceRef, WatchEvent};
+use gc_api::{Discovery, MetaBatch, MetaRef, OwnerReferenceRef, WatchEvent};
 use gc_core::watches::{GraphBuilder, Notice, Output};
 use gc_core::{Options, State};
 

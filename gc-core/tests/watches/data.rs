@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use gc_core::api::{Discovery, MetaBatch, MetaRef, OwnerReferenceRef, WatchEvent};
+use gc_api::{Discovery, MetaBatch, MetaRef, OwnerReferenceRef, Reply, WatchEvent};
+use gc_core::cascades::{CascadeLimit, Cascades, HeldCascade};
 use gc_core::recording::{Entry, Line, Replay, Start};
-use gc_core::scratch::Exemptions;
 use gc_core::watches::{GraphBuilder, MonitorId, Notice, Output};
-use gc_core::{CascadeLimit, Cascades, DeleteAttempt, HeldCascade, Options, Reply, State};
+use gc_core::{DeleteAttempt, Options, State};
+use gc_loss::scratch::Exemptions;
 
 use crate::resource;
 
@@ -117,7 +118,7 @@ fn labelled_garbage() -> Watch {
     let (mut watch, mut exemptions, owner) = (Watch::new(), Exemptions::default(), uid(0));
     exemptions.labels = vec!["ci".into()];
     let options = Options { cascade_limits: vec![CascadeLimit::data()], ..Options::default() };
-    watch.state.set_options(options.with_exemptions(&exemptions));
+    watch.state.set_options(Options { exemptions, ..options });
     let owner =
         MetaBatch::from(&MetaRef { uid: &owner, name: &owner, namespace: "ns", ..Default::default() });
     let mut listed = owner.clone();

@@ -8,9 +8,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use gc_core::api::{ApiResource, Discovery, MetaRef, WatchEvent};
+use gc_api::{ApiResource, Discovery, MetaRef, Outcome, Reply, Request, Step, WatchEvent};
+use gc_core::cascades::CascadeLimit;
 use gc_core::watches::{GraphBuilder, MonitorId, Notice, Output};
-use gc_core::{CascadeLimit, DeleteAttempt, Options, Outcome, Reply, Request, State, Step};
+use gc_core::{DeleteAttempt, Options, State};
 use gc_graph::{OwnerReferenceRef, Uid};
 
 use crate::resource;

@@ -9,11 +9,12 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use expect_test::{Expect, expect};
-use gc_core::api::{ApiResource, Discovery, Error, Malformed, MetaBatch, MetaRef, Status, WatchEvent};
-use gc_core::watches::{GraphBuilder, MonitorId, Notice, Output};
-use gc_core::{
-    DeleteAttempt, FoundDependents, Options, OrphanAttempt, OrphanStep, Outcome, Reply, Request, State, Step,
+use gc_api::{
+    ApiResource, Discovery, Error, Malformed, MetaBatch, MetaRef, Outcome, Reply, Request, Status, Step,
+    WatchEvent,
 };
+use gc_core::watches::{GraphBuilder, MonitorId, Notice, Output};
+use gc_core::{DeleteAttempt, FoundDependents, Options, OrphanAttempt, OrphanStep, State};
 use gc_graph::{OwnerReferenceRef, Uid};
 
 use crate::resource;

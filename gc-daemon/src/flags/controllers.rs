@@ -1,6 +1,6 @@
 //! The names in `--controllers`.
 
-use gc_controllers::Protection;
+use gc_protection::Controller as Protection;
 
 /// The controllers that `--controllers` can turn on or off.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

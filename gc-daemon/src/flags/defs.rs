@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use clap::{Arg, Parser};
 use gc_client::NamespaceFilter;
+use gc_core::cascades::{CascadeLimit, lease};
 use gc_core::leader_election::Timing;
-use gc_core::scratch::ExemptOwner;
-use gc_core::{CascadeLimit, lease};
 use gc_graph::Coordinate;
+use gc_loss::scratch::ExemptOwner;
 use gc_serve::Guard;
 use gc_telemetry::logging::LogFormat;
 

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use gc_api::parse_duration;
-use gc_core::scratch::ExemptOwner;
-use gc_core::{CASCADE_LIMIT_MAX, CascadeLimit, RESTORED};
+use gc_core::cascades::{CASCADE_LIMIT_MAX, CascadeLimit, RESTORED};
+use gc_loss::scratch::ExemptOwner;
 use gc_telemetry::logging::{LogFormat, VERBOSITY_MAX};
 use gc_telemetry::text::{DNS_SUBDOMAIN_BYTES_MAX, is_dns_subdomain};
 

@@ -4,7 +4,8 @@ use std::fs;
 use std::path::Path;
 
 use expect_test::expect;
-use gc_core::{CascadeCause, CascadeSize, HeldCascade, ObjectMeta};
+use gc_api::ObjectMeta;
+use gc_core::cascades::{CascadeCause, CascadeSize, HeldCascade};
 use gc_tests::sim::{ApiServer, Request, Timestamp};
 use serde_json::{Value, json};
 

@@ -8,7 +8,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use expect_test::expect;
-use gc_daemon::flags::{Flags, LogFormat};
+use gc_daemon::flags::Flags;
+use gc_telemetry::logging::LogFormat;
 use gc_tests::http::Front;
 use gc_tests::sim::{ApiServer, Effect, FaultRule, Method};
 

@@ -8,9 +8,10 @@ use std::rc::Rc;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use gc_api::{Reply, Request, Target};
 use gc_client::wire::{self, Format};
 use gc_client::{Discovery, Error, Status, discover_with, parse_status};
-use gc_core::{DependentSearch, FoundDependents, Reply, Request, Target};
+use gc_core::{DependentSearch, FoundDependents};
 use gc_graph::{Coordinate, Uid};
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
@@ -152,7 +153,7 @@ impl Link {
     }
 
     /// Whether the server cannot read some object of `resource` (S11).
-    pub(super) fn has_unreadable(&self, resource: &gc_core::ApiResource) -> bool {
+    pub(super) fn has_unreadable(&self, resource: &gc_api::ApiResource) -> bool {
         let mut unreadable = self.server.switches.unreadable.iter();
         unreadable.any(|(name, _)| *name == sim::qualify(&resource.resource, &resource.group))
     }
@@ -432,7 +433,7 @@ impl Link {
     /// Lists a resource in one request. The inner error says why the list has failed.
     pub(super) fn list_whole(
         &mut self,
-        resource: &gc_core::ApiResource,
+        resource: &gc_api::ApiResource,
         namespace: &str,
         mut sink: impl FnMut(&gc_client::MetaRef<'_>),
     ) -> Result<Result<(), String>, Violation> {

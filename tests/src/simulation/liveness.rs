@@ -3,18 +3,17 @@
 
 use std::collections::BTreeSet;
 
+use gc_api::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
 use gc_client::OwnerReference;
-use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
 use gc_graph::Uid;
 use hashbrown::HashSet;
 
 use super::collector::Collector;
-use super::job_truth;
 use super::kinds::{JOB, KINDS, all_kinds};
 use super::left_alone::LeftAlone;
 use super::link::Link;
-use super::malformed;
 use super::truth::{Check, Object, Owner, Truth, Violation, show_reference};
+use super::{job_truth, malformed};
 use crate::sim::{Resource, built_in};
 
 pub(super) fn check(collector: &Collector, link: &Link) -> Result<(), Violation> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use gc_core::Request;
+use gc_api::Request;
 
 use super::malformed;
 use super::truth::{Object, Truth};

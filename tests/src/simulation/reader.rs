@@ -5,10 +5,10 @@ use std::collections::{BTreeSet, VecDeque};
 use std::ops::ControlFlow;
 use std::time::Duration;
 
+use gc_api::MetaBatch;
 use gc_client::list_watch::{Call, Close, ListWatch};
 use gc_client::wire::{Format, ListEnd, WatchReader, WireEvent, read_list};
 use gc_client::{ApiResource, Error, MetaRef, ReflectorOptions, WatchEvent, parse_status};
-use gc_core::api::MetaBatch;
 use gc_core::watches::MonitorId;
 
 use super::Mistake;

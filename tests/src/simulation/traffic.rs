@@ -1,6 +1,6 @@
 //! The requests and replies of an attempt that are on their way.
 
-use gc_core::{PatchedField, Reply, Request};
+use gc_api::{PatchedField, Reply, Request};
 
 use super::link::{CUT, Link, text};
 use super::truth::{Cause, Check, Violation, precondition, short_uid};

@@ -4,11 +4,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use gc_api::{ApiResource, MetaBatch, Reply, Request, Step};
 use gc_client::wire::{Format, read_object_fields};
 use gc_client::{Field, Fields, MetaRef, ObjectFields, WatchEvent};
-use gc_core::api::MetaBatch;
 use gc_core::ttl::{Attempt, Engine, Gone, Job, Limits, Outcome, Profile};
-use gc_core::{ApiResource, Reply, Request, Step};
 use gc_graph::Uid;
 use serde_json::Value;
 
@@ -199,7 +198,7 @@ impl TtlController {
 
     /// Deletes a Job without reading it first ([`Mistake::ExpireAsObserved`]).
     fn expire_as_observed(&mut self, due: &Job, link: &mut Link) -> Result<String, Violation> {
-        let target = gc_core::Target {
+        let target = gc_api::Target {
             resource: self.resource.clone(),
             namespace: due.namespace.clone(),
             name: due.name.clone(),

@@ -119,7 +119,7 @@ fn no_decision_of_gc_daemon_depends_on_a_report() {
         for (_, file, imports) in library(&package.folder).imports() {
             for import in imports {
                 let Import::External(path) = &import else { continue };
-                let is_through_core = ["gc_core::explain", "gc_core::journal", "gc_core::recording"]
+                let is_through_core = ["gc_explain", "gc_journal::journal", "gc_core::recording"]
                     .iter()
                     .any(|report| path.join("::").starts_with(report));
                 assert!(!is_report(&import) && !is_through_core, "{} uses {import:?}", file.display());

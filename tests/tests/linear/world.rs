@@ -4,10 +4,11 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use gc_core::{
-    DeleteAttempt, FOREGROUND_FINALIZER, Finding, FoundDependents, Kinds, ORPHAN_FINALIZER, ObjectMeta,
-    Options, OrphanAttempt, OrphanStep, Outcome, OwnerReference, Propagation, Reply, Request, State, Step,
+use gc_api::{
+    FOREGROUND_FINALIZER, Finding, Kinds, ORPHAN_FINALIZER, ObjectMeta, Outcome, OwnerReference, Propagation,
+    Reply, Request, Step,
 };
+use gc_core::{DeleteAttempt, FoundDependents, Options, OrphanAttempt, OrphanStep, State};
 use gc_graph::{Effect, Observation, OwnerReferenceRef, SourceId, Uid};
 use gc_queue::WorkQueue;
 use gc_tests::experiment::config_maps;

@@ -109,7 +109,7 @@ pub(super) fn scheduled() -> Vec<Step> {
             "mutants",
             &[
                 "cargo install --locked --debug --root target/tools cargo-mutants@27.1.0",
-                "cargo xtask mutants --crate gc-retain -- --exclude '**/deprecated/**'",
+                "cargo xtask mutants --crate gc-retain",
                 "cargo xtask mutants --crate gc-loss -- --file '**/volume/*.rs'",
             ],
         ),

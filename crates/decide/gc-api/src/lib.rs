@@ -18,6 +18,7 @@ mod meta;
 mod namespace_filter;
 mod object;
 mod outcome;
+mod printable;
 mod quantity;
 mod request;
 mod resource;
@@ -26,9 +27,7 @@ mod terminating;
 mod text;
 mod write;
 
-pub use batch::MetaBatch;
-#[doc(hidden)]
-pub use batch::append;
+pub use batch::{MetaBatch, append};
 pub use duration::parse_duration;
 pub use error::{Error, Status};
 pub use event::WatchEvent;
@@ -48,6 +47,7 @@ pub use object::{
     is_reserved, stateful_set,
 };
 pub use outcome::{Finding, Outcome, Why};
+pub use printable::{printable, quoted, shell_word};
 pub use quantity::quantity;
 pub use request::{PatchedField, RETRY_AFTER_MAX, Reply, Request, Target};
 pub use resource::{ApiResource, Discovery, NAME_BYTES_MAX, escape_into};

@@ -3,10 +3,10 @@
 use std::fmt;
 use std::time::Duration;
 
-use gc_graph::{Coordinate, Uid, quoted};
+use gc_graph::{Coordinate, Uid};
 use serde::{Deserialize, Serialize};
 
-use crate::{Evidence, Propagation};
+use crate::{Evidence, Propagation, quoted};
 
 /// The result of an attempt. It tells the caller what to do with the queue item.
 #[derive(Clone, Debug, PartialEq, Eq)]

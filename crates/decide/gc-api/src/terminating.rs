@@ -2,8 +2,7 @@
 
 use std::fmt;
 
-use gc_graph::quoted;
-
+use crate::quoted;
 use crate::text::and_more;
 
 /// How many finalizers the text names.

@@ -12,10 +12,6 @@ pub enum Class {
     ManyOwnersBriefly,
     /// An attempt that reads or changes an object with a huge number of owner references.
     HugeObject,
-    /// An orphaning owner that keeps its worker after its turn has ended. gc-daemon uses [`Class::Orphaning`].
-    LongOrphaning,
-    /// An orphaning owner that patches a batch of its dependents. gc-daemon uses [`Class::ReleaseThread`].
-    Releases,
     /// A read that checks whether an owner exists that is known only from references.
     VirtualOwnerRead,
     /// A search for dependents. It also needs a slot of [`Class::FirstSearch`] or of [`Class::RepeatedSearch`].
@@ -40,8 +36,6 @@ pub(crate) struct Limit {
     pub counts_for: Duration,
     /// After this time, the holder must give up its slot if another namespace waits for one.
     pub expires_after: Duration,
-    /// The threads that the holders divide among themselves.
-    pub threads: usize,
     pub retry: Retry,
 }
 
@@ -54,7 +48,6 @@ pub(crate) enum Share {
     /// Four fifths of the slots that other namespaces have left, so that the next namespace finds some too. It always
     /// gets its first slot, even beyond the total.
     Most,
-    All,
 }
 
 /// When work that gets no slot is tried again.
@@ -80,7 +73,6 @@ impl Class {
             share: Share::One,
             counts_for: Duration::MAX,
             expires_after: Duration::MAX,
-            threads: 1,
             retry: Retry::InTurn { delay: SECOND, step: Duration::from_millis(10) },
         };
         let searches = |total| Limit { retry: Retry::ByCaller { delay: SECOND }, ..long_attempts(total) };
@@ -110,9 +102,6 @@ impl Class {
                 retry: Retry::ByCaller { delay: SECOND },
                 ..long_attempts(workers.saturating_mul(4))
             },
-            // These two keep their limits for other programs that use them.
-            Class::LongOrphaning => long_attempts(workers / 4),
-            Class::Releases => Limit { share: Share::All, threads: 16, ..unlimited },
             // References can name one slow object with thousands of UIDs. Waiting for its read could occupy all workers.
             // The step is usually enough for one read.
             Class::VirtualOwnerRead => Limit {

@@ -3,7 +3,7 @@
 use std::hash::Hash;
 use std::time::Duration;
 
-use hashbrown::{HashMap, HashSet};
+use hashbrown::HashMap;
 
 use crate::limits::{Class, Limit, Retry, Share};
 use crate::postponed::Postponed;
@@ -134,16 +134,6 @@ impl<N: Clone + Eq + Hash> Slots<N> {
         slot.is_expired(now) && self.pools.get(&slot.class).is_some_and(is_contended)
     }
 
-    /// How many threads the holder of `slot` may use now, at least 1. The threads of its class are divided equally
-    /// among namespaces, and each namespace's share among its slots. So more slots give a tenant no more threads.
-    pub fn threads(&self, slot: Slot) -> usize {
-        let Some(Pool { holders, limit, .. }) = self.pools.get(&slot.class) else { return 1 };
-        let Some(own) = holders.iter().find(|holder| holder.number == slot.number) else { return 1 };
-        let namespaces: HashSet<&N> = holders.iter().map(|holder| &holder.namespace).collect();
-        let own_slots = holders.iter().filter(|holder| holder.namespace == own.namespace).count();
-        (limit.threads / (namespaces.len() * own_slots)).max(1)
-    }
-
     fn pool(&mut self, class: Class) -> &mut Pool<N> {
         self.pools.entry(class).or_insert_with(|| Pool {
             class,
@@ -186,7 +176,7 @@ impl<N: Clone + Eq + Hash> Pool<N> {
         match self.limit.share {
             Share::One => own.next().is_some(),
             Share::OnePerObject => own.any(|holder| holder.object == object),
-            Share::Most | Share::All => false,
+            Share::Most => false,
         }
     }
 

@@ -20,11 +20,11 @@ fn take_all(slots: &mut Slots<u64>, class: Class, now: Duration) -> Vec<Slot> {
 fn f2_each_class_has_its_own_slots() {
     let totals = |workers| {
         let mut slots = Slots::new(workers);
-        [ManyOwners, ManyOwnersBriefly, HugeObject, LongOrphaning, Releases, VirtualOwnerRead]
+        [ManyOwners, ManyOwnersBriefly, HugeObject, VirtualOwnerRead]
             .map(|class| take_all(&mut slots, class, START).len())
     };
-    assert_eq!(totals(20), [5, 5, 2, 5, 100, 100]);
-    assert_eq!(totals(1), [1, 1, 1, 1, 100, 100]);
+    assert_eq!(totals(20), [5, 5, 2, 100]);
+    assert_eq!(totals(1), [1, 1, 1, 100]);
 }
 
 #[test]
@@ -105,16 +105,6 @@ fn f2_second_read_of_a_name_is_postponed() {
     assert_eq!(delays, [10, 20, 10]);
     slots.release(first);
     assert!(read(&mut slots, "ns", 1).is_ok());
-}
-
-#[test]
-fn f2_namespaces_get_equal_shares_of_threads() {
-    let mut slots = Slots::new(20);
-    let many: Vec<_> = (0..10).map(|_| slots.take(Releases, &1, START).unwrap()).collect();
-    let other = slots.take(Releases, &2, START).unwrap();
-    assert_eq!((slots.threads(many[0]), slots.threads(other)), (1, 8));
-    many.into_iter().for_each(|slot| slots.release(slot));
-    assert_eq!(slots.threads(other), 16);
 }
 
 #[test]

@@ -14,7 +14,7 @@ use serde_json::Value;
 ///
 /// A field is a JSON pointer such as `/spec/prune`, or `annotation:KEY`, or `label:KEY`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Condition(pub(crate) &'static str);
+pub struct Condition(pub &'static str);
 
 impl Condition {
     /// Whether the condition has no test.
@@ -49,7 +49,7 @@ fn passes(test: &str, object: &Value) -> bool {
 }
 
 /// The value of a field, or null.
-pub(crate) fn field<'a>(name: &str, object: &'a Value) -> &'a Value {
+pub fn field<'a>(name: &str, object: &'a Value) -> &'a Value {
     match name.split_once(':') {
         Some(("annotation", key)) => &object["metadata"]["annotations"][key],
         Some(("label", key)) => &object["metadata"]["labels"][key],

@@ -1,6 +1,6 @@
 //! The part of the model that needs only metadata.
 
-use gc_graph::{Node, Uid, group_of};
+use gc_graph::{Node, Uid};
 
 use crate::rule::{Class, Rule};
 
@@ -52,14 +52,6 @@ pub fn is_named_after_pod(claim: &str, pod: &str) -> bool {
 /// The API groups and kinds of the objects that run once, like a Job.
 pub const RUNS: [(&str, &str); 4] =
     [("batch", "Job"), ("tekton.dev", "PipelineRun"), ("tekton.dev", "TaskRun"), ("argoproj.io", "Workflow")];
-
-/// Whether all owners of a claim or a Secret are [`RUNS`], so that it is probably of no use without them. By default,
-/// such an object is scratch data for the daemon. The plugin still names it, because a person reads its answer.
-pub fn belongs_to_runs(node: Node<'_>) -> bool {
-    let mut owners = node.named_owners().peekable();
-    owners.peek().is_some()
-        && owners.all(|([api_version, kind, _], _)| RUNS.contains(&(group_of(api_version), kind)))
-}
 
 /// The UID of the claim for which a volume was provisioned. Provisioners name a volume `PREFIX-UID`, usually with the
 /// prefix `pvc`. The volume may have been bound to another claim since.

@@ -6,17 +6,19 @@ use crate::condition::field;
 use crate::pattern::matches;
 
 /// A kind whose objects have the data of PersistentVolumes. The table of rules says what their deletion destroys.
-pub(crate) struct Backend {
+pub struct Backend {
     /// The CSI driver of the volumes. `*` matches any text.
     driver: &'static str,
-    pub(crate) kind: &'static str,
-    pub(crate) group: &'static str,
+    /// The kind of the objects.
+    pub kind: &'static str,
+    /// The API group of the objects.
+    pub group: &'static str,
     /// The field of a volume that has the name of the object.
     name: &'static str,
     /// Whether each volume has an object of its own, which the driver deletes with it.
-    pub(crate) goes_with_volume: bool,
+    pub goes_with_volume: bool,
     /// Whether the driver deletes the volume and its claim with the object.
-    pub(crate) deletes_claim: bool,
+    pub deletes_claim: bool,
 }
 
 const HANDLE: &str = "/spec/csi/volumeHandle";
@@ -36,7 +38,7 @@ const fn shared(
 }
 
 /// The comment of each row names the vendor's source file that it follows.
-pub(crate) const BACKENDS: &[Backend] = &[
+pub const BACKENDS: &[Backend] = &[
     // longhorn/longhorn-manager: csi/controller_server.go, controller/volume_controller.go
     Backend { deletes_claim: true, ..own("driver.longhorn.io", "Volume", "longhorn.io", HANDLE) },
     // openebs/lvm-localpv and openebs/zfs-localpv: pkg/driver/controller.go
@@ -58,7 +60,7 @@ impl Backend {
     }
 
     /// The name of the object that has the data of a whole PersistentVolume, if it is of this kind.
-    pub(crate) fn name_in<'a>(&self, volume: &'a Value) -> Option<&'a str> {
+    pub fn name_in<'a>(&self, volume: &'a Value) -> Option<&'a str> {
         let driver = volume["spec"]["csi"]["driver"].as_str()?;
         field(self.name, volume).as_str().filter(|_| matches(self.driver, driver))
     }

@@ -1,10 +1,6 @@
 //! All tests of gc-loss.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
 
-mod inventories;
 mod reuse;
 mod rules;
-mod storage;
-mod unowned;
 mod volume;
-mod world;

@@ -2,7 +2,7 @@
 
 use gc_api::ObjectExt;
 use gc_api::json::text;
-use gc_core::scratch::Exemptions;
+use gc_loss::scratch::Exemptions;
 use gc_loss::volume::Volume;
 use serde_json::Value;
 

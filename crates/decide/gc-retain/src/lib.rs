@@ -2,7 +2,6 @@
 #![forbid(unsafe_code)]
 
 mod claim;
-mod deprecated;
 mod disks;
 mod settings;
 mod step;
@@ -10,8 +9,6 @@ mod survey;
 mod tracker;
 
 pub use claim::{ClaimState, Surroundings, Worth};
-#[expect(deprecated, reason = "released names")]
-pub use deprecated::{Change, Claim, Decision, Look, Timers, decide, needs_claim};
 pub use disks::{Disks, Sharing};
 pub use settings::Settings;
 pub use step::{Reading, Step, next_step};

@@ -6,10 +6,11 @@
 use std::time::Duration;
 
 use gc_api::ObjectExt;
+use gc_loss::has_manifest;
 use gc_loss::volume::{
     Change, Countdown, Doubt, Evidence, Mark, Phase, Problem, Reclaim, Record, StorageClass, Volume,
+    placeholder_reason,
 };
-use gc_loss::{has_manifest, placeholder_reason};
 use serde_json::Value;
 
 use crate::claim::{ClaimState, Worth};

@@ -3,7 +3,6 @@
 
 mod cases;
 mod cluster;
-mod deprecated;
 mod evidence;
 mod histories;
 mod legacy;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use gc_core::scratch::Exemptions;
+use gc_loss::scratch::Exemptions;
 use gc_loss::volume::{Change, Problem, Reclaim, Volume};
 use gc_retain::{ClaimState, Disks, Reading, Settings, Step, Surroundings, Tracker, next_step};
 use serde_json::{Value, json};

@@ -6,7 +6,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use flate2::read::GzDecoder;
 use gc_api::ObjectExt;
-use gc_loss::{Question, pruned_by};
+use gc_assess::{Question, pruned_by};
 use serde_json::Value;
 
 /// The limit for an unpacked record. A packed one has at most 1 MiB.

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use gc_api::json::Json;
 use gc_api::{ObjectExt, Reference};
-use gc_loss::Deployer;
 use serde_json::{Value, json};
+
+use crate::Deployer;
 
 pub(crate) const ARGO: &str = "argoproj.io";
 const HELM_CONTROLLER: &str = "helm.toolkit.fluxcd.io";

@@ -2,9 +2,9 @@
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
-use gc_loss::Deployer;
 use serde_json::Value;
 
+use crate::Deployer;
 use crate::sync::{ARGO, deployers_of};
 
 /// Whether a whole object has the annotation, label or field manager of a sync, of whatever vendor.

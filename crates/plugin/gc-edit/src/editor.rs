@@ -1,8 +1,8 @@
 //! The changes to one version of one object.
 
-use gc_core::api::Malformed;
-use gc_core::owner::{Editable, Owner, metadata};
-use gc_core::{ApiResource, Class, FOREGROUND_FINALIZER, ORPHAN_FINALIZER, ObjectMeta, OwnerReference};
+use gc_api::{ApiResource, FOREGROUND_FINALIZER, Malformed, ORPHAN_FINALIZER, ObjectMeta, OwnerReference};
+use gc_core::Class;
+use gc_core::owner::{Editable, metadata};
 use serde_json::{Value, json};
 
 /// Why a change must not be made.
@@ -132,11 +132,12 @@ impl OwnerEditor<'_> {
             return Err(Refusal::OwnerTerminating);
         }
         let (api_version, ObjectMeta { namespace, name, uid, .. }) = (&resource.api_version(), owner);
-        let owner = Owner { api_version, kind: &resource.kind, namespace, name, uid };
+        let kind = &resource.kind;
+        let owner = metadata::Owner { api_version, kind, namespace, name, uid, block_owner_deletion: None };
         let mut edited = Editable(self.0.clone());
         let adopted = match is_controller {
-            true => metadata::set_controller_reference(&mut edited, &owner.into()),
-            false => edited.add_owner(&owner.into()),
+            true => metadata::set_controller_reference(&mut edited, &owner),
+            false => edited.add_owner(&owner),
         };
         adopted.map_err(Refusal::InvalidOwner)?;
         let references = edited.0.owner_references;

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use gc_api::stateful_set::{WAKE_ANNOTATION, desired_pods, stateful_set_of};
-use gc_core::{OwnerReference, Target};
+use gc_api::{OwnerReference, Target};
 use serde_json::{Value, json};
 
 /// The name of the StatefulSet, if `object` looks like one of its claims, and `owner` like the pod of that claim.

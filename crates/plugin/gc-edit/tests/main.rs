@@ -1,10 +1,12 @@
 //! All tests of gc-edit.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
 
+mod held;
+
 use std::collections::BTreeSet;
 
+use gc_api::{ApiResource, ObjectMeta, OwnerReference, Target};
 use gc_core::Class::{Dangling, Orphaned, Solid, Waiting};
-use gc_core::{ApiResource, ObjectMeta, OwnerReference, Target};
 use gc_edit::{Editor, Fate, Refusal, wake};
 use serde_json::json;
 

@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
+use gc_claims::VolumeClaim;
 use gc_graph::{Graph, Node};
-use gc_loss::volume::{Change, Phase, Volume, VolumeClaim, keys};
-use gc_loss::{bound_claim, is_ephemeral_claim, managed_reason, placeholder_reason};
+use gc_loss::volume::{Change, Phase, Volume, bound_claim, keys, placeholder_reason};
+use gc_loss::{is_ephemeral_claim, managed_reason};
 use serde_json::Value;
 
 use crate::marks::{Mark, Marks};
@@ -129,12 +130,6 @@ impl KeepVolumes {
         patch["metadata"]["annotations"][keys::EARLIER_POLICY] = record.into();
         patch["metadata"]["annotations"][keys::COMMANDS] = marks.with_rescue().to_value();
         Some(patch)
-    }
-
-    /// The earlier name of [`KeepVolumes::retain_patch`].
-    #[deprecated(note = "use `retain_patch`")]
-    pub fn raise(&self, storage: &Storage, pair: Pair<'_>) -> Option<Value> {
-        self.retain_patch(storage, pair)
     }
 
     /// The volume and its claim as they are to be saved: as they will be once the volume is retained.

@@ -11,7 +11,3 @@ pub use keep_volumes::{KeepVolumes, Obstacle, Outcome, Review};
 pub use marks::Marks;
 pub use reach::{Reach, is_custom};
 pub use storage::{Pair, Storage};
-
-/// The earlier name of [`KeepVolumes`].
-#[deprecated(note = "use `KeepVolumes`")]
-pub type Fence = KeepVolumes;

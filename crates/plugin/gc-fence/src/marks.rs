@@ -99,10 +99,4 @@ impl<'a> Marks<'a> {
             self.patch(volume)
         }
     }
-
-    /// Like [`Marks::leave_on`], for the name of a policy.
-    #[deprecated(note = "use `leave_on`")]
-    pub fn lift(&self, volume: &Value, policy: &str) -> Option<Value> {
-        self.leave_on(volume, Reclaim::parse(policy)?)
-    }
 }

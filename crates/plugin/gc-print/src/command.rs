@@ -75,14 +75,6 @@ impl Command {
         Command { program, ..Command::default() }.words(words.split_whitespace())
     }
 
-    /// A command that can take more objects than `object` between `start` and `end`. All are quoted already.
-    #[deprecated(note = "use `Command::kubectl` and `Command::mergeable`")]
-    pub fn on(start: &str, object: String, end: &str) -> Command {
-        let mut command = Command::verbatim(start.into(), end.trim_start().into());
-        command.objects.insert(Argument::Verbatim(object));
-        command
-    }
-
     fn verbatim(start: String, end: String) -> Command {
         Command::default()
             .with(Argument::Verbatim(start))
@@ -157,11 +149,6 @@ impl Command {
     /// Redirects the output to `file`.
     pub fn writing_to(self, file: &str) -> Command {
         Command { end: Some(End::File(file.into())), ..self }
-    }
-
-    /// Passes the objects of `kubectl get` to `restore`.
-    pub fn piped_to_restore(self) -> Command {
-        self.words(["-o", "yaml"]).piped_to(Command::plugin("restore -f -"))
     }
 
     /// Passes the output to `next`.

@@ -1,6 +1,6 @@
 //! The flags that select the cluster, as kubectl and Helm spell them.
 
-use gc_graph::shell_word;
+use gc_api::shell_word;
 
 /// Writes commands for the user's shell and cluster.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,6 +1,6 @@
 //! Fits a document to the width of the terminal.
 
-use gc_graph::printable;
+use gc_api::printable;
 use textwrap::core::display_width;
 
 use crate::command::Command;

@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 #![forbid(unsafe_code)]
 
+mod age;
 mod command;
 mod document;
 mod flags;
@@ -9,6 +10,7 @@ mod render;
 mod volumes;
 mod wrap;
 
+pub use age::age;
 pub use command::Command;
 pub use document::{Block, Cell, Color, Document};
 pub use flags::Renderer;

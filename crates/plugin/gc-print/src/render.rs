@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use gc_graph::shell_word;
+use gc_api::shell_word;
 
 use crate::command::{Argument, Command, End, Program};
 use crate::flags::Renderer;

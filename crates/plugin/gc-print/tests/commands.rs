@@ -12,7 +12,7 @@ fn each_program_gets_the_cluster() {
     let get = Command::kubectl("get pv");
     let cases = [
         (
-            get.clone().piped_to_restore(),
+            get.clone().words(["-o", "yaml"]).piped_to(Command::plugin("restore -f -")),
             "kubectl get pv -o yaml --context=prod | kubectl cascade restore -f - --context=prod",
         ),
         (get.clone().writing_to("a"), "kubectl get pv --context=prod > a"),
@@ -66,13 +66,4 @@ fn volume_commands_match_those_of_the_daemon() {
     for advice in [Advice::Retain, Advice::RetainAndPrint, Advice::Free] {
         assert_eq!(Command::patch_volumes(&["a"], &advice).to_string(), advice.command(&["a"]));
     }
-}
-
-#[test]
-#[expect(deprecated, reason = "other programs still call it")]
-fn quoted_commands_stay_as_they_are() {
-    let mut commands = vec![Command::on("kubectl get", "'b c'".into(), " | cat")];
-    Command::on("kubectl get", "a".into(), "| cat").add_to(&mut commands);
-    assert_eq!(prod().line(&commands[0]), "kubectl get 'b c' a | cat");
-    assert_eq!(Command::from("a | b".to_owned()).to_string(), "a | b");
 }

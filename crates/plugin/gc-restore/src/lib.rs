@@ -26,7 +26,6 @@ pub use disks::mixed::MixedDisks;
 pub use disks::outcome::Outcome;
 pub use disks::snapshot_attempt::{SnapshotAttempt, SnapshotStep};
 pub use disks::{finish, snapshots, unmount};
-pub use gc_print::Command;
 pub use key::Key;
 pub use live::cluster::RequestError;
 pub use options::Options;

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use gc_api::ObjectExt;
+use gc_claims::VolumeClaim;
 use gc_graph::{Coordinate, Uid};
 use gc_journal::journal::{DeletedVolume, Fate, Volumes};
-use gc_loss::volume::{DiskLoss, Volume, VolumeClaim, keys};
+use gc_loss::volume::{DiskLoss, Volume, keys};
 use serde_json::Value;
 
 use crate::history::History;

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
-use gc_loss::volume::Volume;
-use gc_loss::{managed_reason, placeholder_reason};
+use gc_loss::managed_reason;
+use gc_loss::volume::{Volume, placeholder_reason};
 use serde_json::Value;
 
 use crate::record::Record;
@@ -45,12 +45,6 @@ pub fn needs_retain_for_restore(volume: &Volume<'_>, now_s: i64) -> bool {
     // A terminating volume cannot be bound. With Retain, the object goes without its disk, and can be created again.
     let is_unusable = volume.is_terminating() && volume.policy.destroys_data();
     is_unusable || volume.is_at_risk(now_s, RESTORE_S)
-}
-
-/// Like [`needs_retain_for_restore`], for a whole volume.
-#[deprecated(note = "use `needs_retain_for_restore`")]
-pub fn needs_rescue(volume: &Value, now_s: i64) -> bool {
-    needs_retain_for_restore(&Volume::new(volume), now_s)
 }
 
 /// Why the data of a live volume may not outlive its claim. `None` if it does.

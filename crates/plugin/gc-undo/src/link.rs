@@ -80,7 +80,7 @@ pub(crate) fn of_follower(id: &Reference, object: &Value) -> Vec<Link> {
         }
         _ => None,
     };
-    let labelled = gc_loss::deleted_by_label_with(object).map(Link::Labelled);
+    let labelled = gc_assess::deleted_by_label_with(object).map(Link::Labelled);
     [release, built_in, labelled].into_iter().flatten().collect()
 }
 
@@ -96,12 +96,12 @@ pub(crate) fn of_leader(id: &Reference, object: &Value) -> Vec<Link> {
             let defined = spec["group"].as_str().zip(spec["names"]["kind"].as_str());
             Vec::from_iter(defined.map(|(group, kind)| Link::Kind(group.into(), kind.into())))
         }
-        (group, kind) if !gc_loss::kinds_deleted_by_label(kind, group).is_empty() => {
+        (group, kind) if !gc_assess::kinds_deleted_by_label(kind, group).is_empty() => {
             vec![Link::Labelled(id.clone())]
         }
         _ => Vec::new(),
     };
-    let (listed, _) = gc_loss::pruned_by(object);
+    let (listed, _) = gc_assess::pruned_by(object);
     for entry in listed {
         // An inventory does not say whether a kind has namespaces.
         links.push(Link::Listed(Reference { namespace: String::new(), ..entry.clone() }));

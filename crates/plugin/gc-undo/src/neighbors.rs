@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use gc_api::Reference;
-use gc_loss::Deployer;
+use gc_deployers::Deployer;
 use serde_json::Value;
 
 use crate::clock::Period;

@@ -4,7 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectExt;
-use gc_loss::volume::{Blocker, Content, Copies, CopyFate, Phase, Volume, WantedSnapshot};
+use gc_claims::{Blocker, Content, Copies, CopyFate, WantedSnapshot};
+use gc_loss::volume::{Phase, Volume};
 use jiff::Timestamp;
 use serde_json::Value;
 

@@ -30,7 +30,7 @@ pub enum Step {
     ReadVolumes,
     /// Offers to retain these volumes, and passes them to [`Undo::observe_retained`] as they are afterwards.
     /// If [`LiveStorage`] has had contents of snapshots, some of those can be among them. One that belongs to a
-    /// [group](gc_loss::volume::Snapshot::group) is only named, because its own policy keeps nothing.
+    /// [group](gc_claims::Snapshot::group) is only named, because its own policy keeps nothing.
     Retain(Vec<Value>),
     /// Asks a source, with [`Undo::known`], and passes its answer to [`Undo::observe`].
     Read(Read),

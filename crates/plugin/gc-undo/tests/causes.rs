@@ -1,7 +1,8 @@
 //! The cause of a deletion, from a history, the owners as they are now, and a journal.
 
 use gc_api::ObjectId;
-use gc_undo::cause::{Clues, JournalClues, OwnerState};
+use gc_journal::OwnerState;
+use gc_undo::cause::{Clues, JournalClues};
 use gc_undo::{History, Replay, Selection};
 use serde_json::{Value, json};
 

@@ -5,7 +5,7 @@ mod causes;
 mod disks;
 mod steps;
 
-use gc_undo::caveats::Source;
+use gc_deployers::Deployer;
 use gc_undo::search::{first_version, samples};
 use gc_undo::{Clock, Intent, Links, Records, Replay, deletions};
 use serde_json::{Value, json};
@@ -84,7 +84,7 @@ fn search_finds_every_boundary() {
 fn argo_verdict_follows_the_application() {
     let annotations = json!({"argocd.argoproj.io/tracking-id": "web:/Secret:shop/key"});
     let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"namespace": "shop", "name": "key", "annotations": annotations}});
-    let verdict = |applications: &[Value]| Source::of(&secret).unwrap().verdict(&secret, applications);
+    let verdict = |applications: &[Value]| Deployer::of(&secret).unwrap().verdict(&secret, applications);
     let mut application = json!({"metadata": {"name": "web"}});
     assert!(verdict(&[]).contains("unknown"));
     assert!(verdict(&[application.clone()]).contains("a sync with pruning"));
@@ -92,18 +92,4 @@ fn argo_verdict_follows_the_application() {
     assert!(verdict(&[application.clone()]).contains("expect it to be deleted again"));
     application["status"] = json!({"resources": [{"kind": "Secret", "namespace": "shop", "name": "key"}]});
     assert!(verdict(&[application]).contains("still lists it"));
-}
-
-#[test]
-#[expect(deprecated, reason = "a released function")]
-fn cloud_resource_does_not_come_back() {
-    use gc_undo::caveats::destroyed;
-    let metadata = json!({"uid": "a", "resourceVersion": "5", "finalizers": ["finalizer.managedresource.crossplane.io"]});
-    let mut bucket = json!({"apiVersion": "s3.aws.upbound.io/v1", "kind": "Bucket", "metadata": metadata});
-    let mut replay = Replay::default();
-    replay.apply("DELETED", &bucket);
-    let records = replay.finish().0;
-    assert!(destroyed(&records["a"], &bucket).unwrap().contains("what its deletion destroys"));
-    bucket["spec"] = json!({"deletionPolicy": "Orphan"});
-    assert_eq!(destroyed(&records["a"], &bucket), None);
 }

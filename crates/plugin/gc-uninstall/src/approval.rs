@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use gc_explain::Inventory;
 use gc_graph::{Node, Uid};
+use gc_inventory::Inventory;
 
 use crate::kind::Role;
 use crate::plan::{Plan, Stage};

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use gc_explain::Inventory;
+use gc_assess::Loss;
 use gc_graph::Uid;
-use gc_loss::Loss;
+use gc_inventory::Inventory;
 
 use crate::index::Index;
 use crate::need::Reason;

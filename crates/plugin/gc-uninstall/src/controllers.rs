@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectId;
-use gc_explain::Inventory;
 use gc_graph::{Node, Uid};
+use gc_inventory::Inventory;
 use serde_json::Value;
 
 use crate::index::Index;

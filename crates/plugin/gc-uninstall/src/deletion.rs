@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use gc_api::{Kinds, Propagation};
-use gc_explain::{Inventory, Preview};
 use gc_graph::Uid;
+use gc_inventory::{Inventory, Preview};
 
 /// The objects to delete, and the cluster around them.
 #[non_exhaustive]

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use gc_api::Kinds;
-use gc_explain::Inventory;
+use gc_assess::Assessment;
 use gc_graph::Uid;
-use gc_loss::Assessment;
+use gc_inventory::Inventory;
 
 use crate::kind::Role;
 use crate::plan::{Plan, Stage, StageKind};

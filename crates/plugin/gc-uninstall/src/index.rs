@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use gc_explain::Inventory;
 use gc_graph::{Node, Uid};
+use gc_inventory::Inventory;
 
 use crate::kind::Role;
 

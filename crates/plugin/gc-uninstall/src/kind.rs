@@ -3,8 +3,8 @@
 use gc_api::{
     CLAIM_FINALIZER, DEFINITION_FINALIZER, FOREGROUND_FINALIZER, ORPHAN_FINALIZER, VOLUME_FINALIZER,
 };
-use gc_explain::Inventory;
 use gc_graph::{Node, Uid, group_of};
+use gc_inventory::Inventory;
 
 /// Finalizers that Kubernetes removes as soon as other objects are gone.
 pub(crate) const ROUTINE: [&str; 5] =

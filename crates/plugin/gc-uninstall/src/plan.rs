@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use gc_api::Propagation;
-use gc_explain::Preview;
 use gc_graph::Uid;
+use gc_inventory::Preview;
 
 use crate::need::{Need, Reason};
 

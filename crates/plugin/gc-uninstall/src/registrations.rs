@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectExt;
-use gc_explain::Inventory;
 use gc_graph::Uid;
+use gc_inventory::Inventory;
 use serde_json::Value;
 
 use crate::kind::Role;

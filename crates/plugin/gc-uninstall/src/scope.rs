@@ -5,8 +5,8 @@
 use std::collections::BTreeSet;
 
 use gc_api::{Kinds, MetaRef};
-use gc_explain::{Inventory, Scope};
 use gc_graph::{Node, Uid};
+use gc_inventory::{Inventory, Scope};
 
 use crate::kind::ROUTINE;
 

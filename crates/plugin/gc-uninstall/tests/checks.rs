@@ -1,8 +1,8 @@
 //! The reasons against a plan, the order around Helm, and the registrations that return.
 
 use gc_api::Propagation::Background;
+use gc_assess::{Assessment, Effect, Options};
 use gc_graph::{Graph, Uid};
-use gc_loss::{Assessment, Effect, Options};
 use gc_uninstall::registrations::{Shown, Verdict};
 use gc_uninstall::{Approval, checks, hooks};
 use serde_json::json;
@@ -72,7 +72,7 @@ fn only_a_useless_namesake_is_deleted_again() {
 /// A deletion of all objects.
 struct Everything<'a>(&'a Graph);
 
-impl gc_loss::Cluster for Everything<'_> {
+impl gc_assess::Cluster for Everything<'_> {
     fn graph(&self) -> &Graph {
         self.0
     }
@@ -90,7 +90,7 @@ impl gc_loss::Cluster for Everything<'_> {
 fn new_loss_is_neither_shown_nor_saved() {
     let inventory = World::parse("Secret saved @shop\nSecret shown @shop\nSecret new @shop").inventory();
     let mut losses =
-        gc_loss::assess(&Everything(inventory.graph()), &[].into(), &Options::default()).unwrap().losses;
+        gc_assess::assess(&Everything(inventory.graph()), &[].into(), &Options::default()).unwrap().losses;
     losses.iter_mut().for_each(|loss| loss.is_in_object = loss.object == Uid::new("saved"));
     let new = checks::new_losses(&losses, &uids("shown"));
     assert_eq!(Vec::from_iter(new.iter().map(|loss| loss.object.to_string())), ["new"]);

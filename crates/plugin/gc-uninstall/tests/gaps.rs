@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use gc_api::{ApiResource, ObjectMeta};
-use gc_explain::Inventory;
 use gc_graph::Uid;
+use gc_inventory::Inventory;
 use gc_uninstall::gaps::{Doomed, Unlisted};
 
 use crate::world::resource;

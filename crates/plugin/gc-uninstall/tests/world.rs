@@ -1,8 +1,8 @@
 //! A small cluster in memory. The name of an object is also its UID.
 
 use gc_api::{ApiResource, Kinds, ObjectMeta, OwnerReference, Propagation};
-use gc_explain::Inventory;
 use gc_graph::{Coordinate, Uid};
+use gc_inventory::Inventory;
 use gc_uninstall::{Deletion, Need, Plan, Reason};
 
 /// The group, the plural, the kind, and whether it is namespaced.

@@ -205,10 +205,10 @@ impl<'a> Case<'a> {
 
     /// The steps that remove the finalizer by hand, one for each namespace.
     pub(crate) fn release(&self, resort: Resort) -> Vec<Step> {
-        use gc_core::explain::{
-            CLAIM_FINALIZER, DEFINITION_FINALIZER, NAMESPACE_FINALIZER, VOLUME_FINALIZER,
+        use gc_api::{
+            CLAIM_FINALIZER, DEFINITION_FINALIZER, FOREGROUND_FINALIZER, NAMESPACE_FINALIZER,
+            ORPHAN_FINALIZER, VOLUME_FINALIZER,
         };
-        use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
         const NAMED_MAX: usize = 30;
         // Removing one of these never lets a deletion finish as it was meant.
         let is_kept = match self.finalizer {

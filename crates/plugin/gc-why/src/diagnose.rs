@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use gc_api::{ObjectExt, ObjectId};
-use gc_core::FOREGROUND_FINALIZER;
-use gc_core::explain::Outlook;
+use gc_api::{FOREGROUND_FINALIZER, ObjectExt, ObjectId};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -18,7 +16,7 @@ use crate::rules::{api, hold, orphan_record, orphaning, reclaim, rules};
 use crate::signs::events;
 use crate::signs::message::{Message, Source};
 use crate::walk::{Walk, obstacles};
-use crate::{price, rights};
+use crate::{Outlook, price, rights};
 
 /// What a user asks about.
 #[non_exhaustive]

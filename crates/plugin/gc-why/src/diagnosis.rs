@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use gc_api::ObjectId;
-use gc_core::explain::Outlook;
 
+use crate::Outlook;
 use crate::ancestors::Ancestor;
 use crate::facts::{Losses, Owners};
 use crate::finding::{Cause, Evidence, Finding, Request, TrashState};

@@ -9,6 +9,8 @@ mod diagnosis;
 mod effect;
 mod facts;
 mod finding;
+mod health;
+mod history;
 mod marks;
 mod price;
 mod rights;
@@ -31,8 +33,8 @@ pub use facts::{
     Ownership, Question, Reason, WaitingOwner,
 };
 pub use finding::State;
-pub use gc_api::stateful_set::{WAKE_ANNOTATION, deletes_scaled_claims, desired_pods, stateful_set_of};
-pub use gc_api::{ObjectId, is_built_in};
+pub use health::{Health, Outlook};
+pub use history::{FieldManager, ObjectHistory};
 pub use marks::PROTECTION_LABEL;
 pub use price::Cost;
 pub use rules::is_refusal;
@@ -41,4 +43,4 @@ pub use rules::protection::{
     protected_objects,
 };
 pub use snapshot::Snapshot;
-pub use wording::{Style, command_to_free_all, free_all, shell_word};
+pub use wording::{Style, command_to_free_all};

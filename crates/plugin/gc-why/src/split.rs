@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::mem::{Discriminant, discriminant};
 
 use gc_api::{ObjectExt, ObjectId};
-use gc_core::explain::Outlook;
 
+use crate::Outlook;
 use crate::case::End;
 use crate::facts::{Facts, Group, Reason};
 use crate::finding::{Cause, Evidence, Finding, Kubelet, State, Step};

@@ -2,11 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gc_api::{ObjectExt, ObjectId};
-use gc_core::FOREGROUND_FINALIZER;
-use gc_core::explain::{DEFINITION_FINALIZER, NAMESPACE_FINALIZER, Outlook};
+use gc_api::{DEFINITION_FINALIZER, FOREGROUND_FINALIZER, NAMESPACE_FINALIZER, ObjectExt, ObjectId};
 use serde_json::Value;
 
+use crate::Outlook;
 use crate::case::{Case, End, Trail, Undeleted};
 use crate::controller::find_controller;
 use crate::facts::{Answer, Facts, Group, Holders, Missing, Question, Reason};

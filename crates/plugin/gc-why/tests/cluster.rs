@@ -1,7 +1,7 @@
 //! A list of objects that answers questions as an API server would.
 
-use gc_core::api::ApiResource;
-use gc_why::{Answer, Facts, Group, Holders, ObjectId, Owners, Question, Reason, Style, Subject, diagnose};
+use gc_api::{ApiResource, ObjectId};
+use gc_why::{Answer, Facts, Group, Holders, Owners, Question, Reason, Style, Subject, diagnose};
 use serde_json::{Value, json};
 
 pub const NOW_S: i64 = 1_800_000_000;

@@ -166,7 +166,7 @@ fn x1_client_without_a_name_is_no_evidence() {
 fn x1_controller_that_writes_is_not_gone() {
     let cluster =
         Cluster::default().put("ClusterRole other", json!({})).put("Widget shop/a", added_by("kopf", 1));
-    let id = gc_why::ObjectId::of(&cluster.objects[1]);
+    let id = gc_api::ObjectId::of(&cluster.objects[1]);
     let describe = |cluster: &Cluster| {
         cluster.gather(|facts| gc_why::find_controller(facts, FINALIZER, &id)).1.describe()
     };

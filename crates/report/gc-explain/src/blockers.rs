@@ -2,14 +2,16 @@
 
 use std::cell::OnceCell;
 
-use gc_api::{ApiResource, FOREGROUND_FINALIZER};
+use gc_api::{
+    ApiResource, CLAIM_FINALIZER, DEFINITION_FINALIZER, FOREGROUND_FINALIZER, NAMESPACE_FINALIZER,
+    VOLUME_FINALIZER,
+};
 use gc_graph::{Graph, Node, Uid, group_of};
 use hashbrown::HashMap;
 
-use crate::{CLAIM_FINALIZER, DEFINITION_FINALIZER, NAMESPACE_FINALIZER, VOLUME_FINALIZER};
-
 /// The objects that are searched.
 pub trait Objects {
+    /// The objects and their owners.
     fn graph(&self) -> &Graph;
     /// The resource from whose list or watch the object came.
     fn resource(&self, node: Node<'_>) -> Option<&ApiResource>;
@@ -21,6 +23,7 @@ pub trait Objects {
 
 /// A target, or an object that blocks a target's deletion directly or transitively.
 pub struct Step {
+    /// The object.
     pub object: Uid,
     /// The index of the step that `object` blocks, and the blocked object's finalizer that waits for `object`. `None`
     /// for a target.
@@ -29,13 +32,16 @@ pub struct Step {
     pub blocks: Option<usize>,
 }
 
+/// One search.
 pub struct Blockers<'a> {
+    /// What is searched.
     pub objects: &'a dyn Objects,
     /// The contents of all terminating namespaces and definitions, by their names. Only a definition's has a dot.
     contents: OnceCell<HashMap<&'a str, Vec<Node<'a>>>>,
 }
 
 impl<'a> Blockers<'a> {
+    /// Prepares a search. It reads nothing yet.
     pub fn new(objects: &'a dyn Objects) -> Blockers<'a> {
         Blockers { objects, contents: OnceCell::new() }
     }
@@ -102,10 +108,12 @@ impl<'a> Blockers<'a> {
     }
 }
 
+/// Whether the object is a Namespace.
 pub fn is_namespace(node: Node<'_>) -> bool {
     node.kind() == "Namespace" && node.api_version() == "v1"
 }
 
+/// Whether the object is a CustomResourceDefinition.
 pub fn is_definition(node: Node<'_>) -> bool {
     node.kind() == "CustomResourceDefinition" && group_of(node.api_version()) == "apiextensions.k8s.io"
 }

@@ -4,7 +4,5 @@
 pub mod journal;
 mod owner;
 pub mod tally;
-mod view;
 
 pub use owner::{Owner, OwnerState};
-pub use view::{AsView, View};

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use gc_api::Request;
 use gc_client::RateToken;
-use gc_core::Request;
 use gc_fair::RequestEnd;
 
 use crate::context::Context;

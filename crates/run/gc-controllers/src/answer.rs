@@ -1,7 +1,7 @@
 //! Converts the result of a request to what the attempt, the circuit breaker and the metrics need.
 
+use gc_api::{Reply, Target};
 use gc_client::{Error, Terminating};
-use gc_core::{Reply, Target};
 use gc_fair::RequestEnd;
 use gc_telemetry::metrics::status_code;
 

@@ -11,9 +11,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use gc_api::{Reply, Request, Step};
 use gc_client::{Client, NamespaceFilter, Writer};
 use gc_core::recording::{ControllerInput, Entry};
-use gc_core::{Reply, Request, Step};
 use gc_queue::{Guard, Queue};
 use gc_telemetry::events::Recorder;
 use gc_telemetry::journal::SharedJournal;

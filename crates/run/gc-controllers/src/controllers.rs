@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 
 use gc_client::Discovery;
-use gc_core::scratch::Exemptions;
 use gc_graph::Uid;
+use gc_loss::scratch::Exemptions;
 use gc_queue::Queue;
 
 use crate::context::Context;

@@ -1,6 +1,6 @@
 //! The annotation of the Lease that passes the held cascades on to the next leader (R5g).
 
-use gc_core::{Cascades, HeldCascade};
+use gc_core::cascades::{Cascades, HeldCascade};
 
 /// The annotation of the Lease in which the leader saves the held cascades for the next leader (R5g).
 pub(crate) const HELD_ANNOTATION: &str = HeldCascade::ANNOTATION;

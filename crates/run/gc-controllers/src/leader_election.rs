@@ -11,10 +11,10 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, Sender, TryRecvError, after, bounded, select};
+use gc_api::MetaBatch;
 use gc_client::{Client, Config, Error, Method, Options, Request, RequestCounts, WatchEvent, Writer};
-use gc_core::api::MetaBatch;
+use gc_core::cascades::{Cascades, HeldCascade, lease};
 use gc_core::leader_election::{LeaderElector, Lease, LeaseReply, LeaseRequest, Next, Timing};
-use gc_core::{Cascades, HeldCascade, lease};
 use gc_graph::Coordinate;
 use gc_telemetry::cascades::RELEASE_ANNOTATION;
 use gc_telemetry::health::Failure;

@@ -14,7 +14,6 @@ mod clock;
 mod context;
 mod controller;
 mod controllers;
-mod deprecated;
 mod discovery;
 mod error;
 mod event_loop;
@@ -43,12 +42,8 @@ mod write_places;
 
 pub use context::{Context, THREADS_STOP_WITHIN};
 pub use controllers::Controllers;
-#[expect(deprecated, reason = "released programs use them")]
-pub use deprecated::{initial_state, run};
 pub use error::Error;
 pub use event_loop::run_event_loop;
-pub use gc_protection::Controller as Protection;
-pub use gc_retain::Settings as RetentionSettings;
 pub use leader_election::{Election, Leadership};
 pub use namespaces::REQUESTS_IN_PARALLEL as NAMESPACE_REQUESTS_IN_PARALLEL;
 pub use orphan_record::LAST_SWEEP_WITHIN;

@@ -1,11 +1,11 @@
 //! Requests that this program postpones or drops by itself.
 //!
-//! Such a request has no [`Reply`](gc_core::Reply), because the API server has not seen it. The worker ends the attempt
+//! Such a request has no [`Reply`](gc_api::Reply), because the API server has not seen it. The worker ends the attempt
 //! without another step, so no journal entry, metric or recording shows an answer.
 
 use std::time::Duration;
 
-use gc_core::{Outcome, Request};
+use gc_api::{Outcome, Request};
 
 /// Why a request was not sent. Each `Duration` is the retry delay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

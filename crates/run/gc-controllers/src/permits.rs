@@ -3,7 +3,7 @@
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use gc_core::{ApiResource, Request, Target};
+use gc_api::{ApiResource, Request, Target};
 use gc_fair::{Admission, CircuitBreaker, RequestEnd, WRITE_TIMEOUT};
 use gc_threads::lock;
 use log::warn;

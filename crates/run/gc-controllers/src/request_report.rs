@@ -2,8 +2,8 @@
 
 use std::time::Instant;
 
-use gc_core::journal::Reason;
-use gc_core::{Reply, Request};
+use gc_api::{Reply, Request};
+use gc_core::Reason;
 use gc_fair::RequestEnd;
 use log::{debug, info, trace};
 

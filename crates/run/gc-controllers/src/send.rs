@@ -14,10 +14,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use gc_api::{Reply, Request, Target};
 use gc_client::wire::Parts;
 use gc_client::{Client, DeleteOptions, Error, PatchType, Terminating, Writer};
-use gc_core::journal::Reason;
-use gc_core::{Reply, Request, Target};
+use gc_core::Reason;
 use gc_fair::RequestEnd;
 use gc_protection::{Change, Write};
 

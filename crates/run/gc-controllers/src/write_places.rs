@@ -3,7 +3,7 @@
 use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use gc_core::Target;
+use gc_api::Target;
 use gc_fair::WritePlaces;
 use gc_graph::Uid;
 use gc_threads::lock;

@@ -117,7 +117,7 @@ impl Builder {
         let flags = self.parse_flags()?;
         // Each watch needs a file descriptor, and all collectors of the process share the limit.
         #[cfg(unix)]
-        gc_daemon::open_files::raise_limit();
+        gc_controllers::open_files::raise_limit();
         let namespaces =
             self.namespaces.clone().filter(|_| !self.has_flag("--namespaces")).unwrap_or_default();
         Collector::start(Setup {

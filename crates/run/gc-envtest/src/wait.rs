@@ -3,9 +3,8 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
+use gc_api::{Kinds, ObjectId};
 use gc_client::{ApiResource, Client, Discovery, discover};
-use gc_core::Kinds;
-use gc_why::ObjectId;
 use serde::Serialize;
 
 use crate::error::Error;

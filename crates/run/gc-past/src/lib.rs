@@ -13,7 +13,6 @@ mod watch;
 mod whole;
 
 pub use brief::replay_deletions;
-pub use gc_undo::{Findings, Gap};
 pub use intact::last_intact;
 pub use scan::Scan;
 pub use server::{Past, Place, current_version};

@@ -8,10 +8,9 @@ mod volumes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gc_core::Holder;
-use gc_core::explain::{Relative, Relatives, Stuck, search};
-use gc_core::journal::{Record, Summary};
+use gc_explain::{Relative, Relatives, Stuck, search, terminating};
 use gc_graph::{Coordinate, Node, Uid};
+use gc_journal::journal::{Record, Summary};
 use gc_telemetry::sources::Sources;
 use gc_telemetry::status::{HoldFilter, Status};
 use gc_threads::lock;
@@ -56,16 +55,10 @@ pub(crate) fn data(path: &str, query: &Query, pages: &Pages, viewer: &Viewer<'_>
     let view = View { pages, viewer, namespace: parameter("namespace") };
     Some(match path {
         "/ui/events" => {
-            let mut data =
-                json!({"status": view.status(), "stuck": view.stuck(), "deletions": view.deletions()});
-            // The page does not use this field, but released programs may.
-            if parameter("waiting") != "false" {
-                data["waiting"] = json!(view.waiting());
-            }
+            let data = json!({"status": view.status(), "stuck": view.stuck(), "deletions": view.deletions()});
             Answer::ok(EVENTS, format!("data: {data}\n\n"))
         }
         "/ui/status" => Answer::json(&view.status()),
-        "/ui/waiting" => Answer::json(&view.waiting()),
         "/ui/stuck" => Answer::json(&view.stuck()),
         "/ui/deletions" => Answer::json(&view.deletions()),
         "/ui/search" => Answer::json(&view.with_claims(json!(view.search(parameter("text"))))),
@@ -166,8 +159,9 @@ impl View<'_> {
         status["hasCascadeLimit"] =
             lock(&self.pages.flags).get("cascade-limit").is_some_and(|it| !it.is_empty()).into();
         status["terminatingCount"] =
-            lock(&self.pages.sources.state).long_terminating_len(self.pages.sources.journal.now()).into();
-        status["allTerminatingCount"] = lock(&self.pages.sources.state).terminating_len().into();
+            terminating::count_long(&lock(&self.pages.sources.state), self.pages.sources.journal.now())
+                .into();
+        status["allTerminatingCount"] = terminating::count(&lock(&self.pages.sources.state)).into();
         status["watchedNamespace"] = self.pages.watched_namespace.as_str().into();
         let ignored = lock(&self.pages.flags).get("gc-ignored-resources").cloned().unwrap_or_default();
         status["ignoredKindCount"] = ignored.split_terminator(',').count().into();
@@ -175,20 +169,6 @@ impl View<'_> {
         status["isInPlugin"] = lock(&self.pages.flags).contains_key("in-plugin").into();
         status["cluster"] = self.pages.cluster.as_str().into();
         status
-    }
-
-    fn waiting(&self) -> Vec<Holder> {
-        let mut holders =
-            lock(&self.pages.sources.state).holders_in(self.pages.sources.journal.now(), self.namespace);
-        for holder in &mut holders {
-            holder.objects.retain(|it| self.is_visible(&it.object));
-            if holder.objects.is_empty() {
-                *holder = Holder { count: holder.count, ..Holder::default() };
-            }
-        }
-        // A count for one namespace would say too much about a namespace that the client may not list.
-        holders.retain(|it| self.namespace.is_empty() || !it.objects.is_empty());
-        holders
     }
 
     /// The causes of `kubectl gc stuck`. A cause without a visible object keeps only its count.
@@ -279,7 +259,7 @@ impl View<'_> {
             let mut fields = json!(relative);
             match state.graph().get(&relative.object.uid) {
                 Some(node) if node.is_being_deleted() => {
-                    fields["finalizers"] = state.awaited_by(node).collect();
+                    fields["finalizers"] = terminating::awaited_by(&state, node).collect();
                 }
                 Some(node) if !is_dry_run && held.contains(node) => fields["isHeld"] = true.into(),
                 _ => {}

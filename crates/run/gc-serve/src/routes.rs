@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use gc_core::explain::Remaining;
+use gc_explain::Remaining;
 use gc_graph::Uid;
 use gc_telemetry::metrics;
 use gc_telemetry::sources::Sources;

@@ -3,8 +3,9 @@
 use std::collections::VecDeque;
 use std::sync::Mutex;
 
-use gc_core::cascades::HoldOrder;
-use gc_core::{CASCADE_LIMIT_MAX, CascadeCause, Cascades, DataAtStake, HeldCascade, HeldWithData};
+use gc_core::cascades::{
+    CASCADE_LIMIT_MAX, CascadeCause, Cascades, DataAtStake, HeldCascade, HeldWithData, HoldOrder,
+};
 use gc_graph::Coordinate;
 use gc_threads::lock;
 
@@ -145,12 +146,6 @@ pub fn describe_hold(
     format!("{objects} are not deleted{with_it}, because {reason}; {keep}; to delete them, {confirm}")
 }
 
-/// Like [`describe`], for a dry run, which cannot stop another collector.
-#[deprecated = "use describe_hold_in_dry_run"]
-pub fn describe_in_dry_run(cascade: &HeldCascade) -> String {
-    describe_hold_in_dry_run(&cascade.clone().into())
-}
-
 /// Like [`describe`], for a dry run, which cannot stop another collector. It also names the data at stake.
 pub fn describe_hold_in_dry_run(HeldWithData { cascade, data, .. }: &HeldWithData) -> String {
     format!(
@@ -207,7 +202,7 @@ fn list_data(data: &[DataAtStake]) -> String {
 #[cfg(test)]
 mod tests {
     use expect_test::expect;
-    use gc_core::CascadeSize;
+    use gc_core::cascades::CascadeSize;
     use gc_graph::Uid;
 
     use super::*;

@@ -6,9 +6,10 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
+use gc_api::{OwnerReference, Reply, Request, Target};
 use gc_client::Terminating;
-use gc_core::journal::{PastCascade, Reason};
-use gc_core::{OwnerReference, Reply, Request, Target};
+use gc_core::Reason;
+use gc_journal::journal::PastCascade;
 use gc_threads::lock;
 use log::{Level, debug, info, log_enabled};
 
@@ -160,7 +161,7 @@ mod tests {
     use std::sync::Arc;
 
     use expect_test::expect;
-    use gc_core::ApiResource;
+    use gc_api::ApiResource;
 
     use super::*;
 

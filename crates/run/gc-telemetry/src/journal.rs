@@ -9,14 +9,15 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
+use gc_api::{ApiResource, MetaBatch, Reply, Request};
 use gc_client::WatchEvent;
-use gc_core::api::MetaBatch;
-use gc_core::journal::{
-    ActionName, DeletionQuery, Deletions, Journal, PastCascade, Query, RECORDS_MAX, Reason, Record,
-    SIZES_KEPT, Summary, Volumes,
-};
-use gc_core::{ApiResource, Reply, Request, RequestEnd, State};
+use gc_core::{Reason, State};
+use gc_fair::RequestEnd;
 use gc_graph::{Coordinate, Graph, Node, SourceId};
+use gc_journal::journal::{
+    ActionName, DeletionQuery, Deletions, Journal, PastCascade, Query, RECORDS_MAX, Record, SIZES_KEPT,
+    Summary, Volumes,
+};
 use gc_threads::{ThreadError, lock};
 use jiff::Timestamp;
 

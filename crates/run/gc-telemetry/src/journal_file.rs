@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use gc_core::journal::{Query, RECORDS_MAX, Record, StoredRecord};
+use gc_journal::journal::{Query, RECORDS_MAX, Record, StoredRecord};
 use jiff::Timestamp;
 use log::{info, warn};
 

@@ -7,8 +7,8 @@
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
+use gc_api::MetaBatch;
 use gc_client::WatchEvent;
-use gc_core::api::MetaBatch;
 use gc_graph::Uid;
 use gc_threads::lock;
 use hashbrown::HashMap;

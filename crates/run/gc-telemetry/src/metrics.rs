@@ -23,8 +23,8 @@ use std::fmt;
 use std::sync::{Arc, MutexGuard};
 use std::time::{Duration, Instant};
 
+use gc_api::{Propagation, Request};
 use gc_client::{Error, RequestCounts};
-use gc_core::{Propagation, Request};
 use gc_graph::Uid;
 use prometheus_client::encoding::{prometheus_text, text};
 use prometheus_client::metrics::counter::Counter;

@@ -5,12 +5,12 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use gc_api::{MetaBatch, quoted};
 use gc_client::WatchEvent;
 use gc_core::State;
-use gc_core::api::MetaBatch;
-use gc_core::journal::{DeletedVolume, Fate, Journal};
-use gc_core::tally::{Cause, Deleted, QUIET, Report, Tally};
-use gc_graph::{Coordinate, SourceId, group_of, quoted};
+use gc_graph::{Coordinate, SourceId, group_of};
+use gc_journal::journal::{DeletedVolume, Fate, Journal};
+use gc_journal::tally::{Cause, Deleted, QUIET, Report, Tally};
 use gc_threads::lock;
 use log::{Level, log};
 

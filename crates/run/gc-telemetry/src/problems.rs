@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use gc_core::{CascadeCause, DataAtStake, HeldWithData};
+use gc_core::cascades::{CascadeCause, DataAtStake, HeldWithData};
 use gc_graph::Coordinate;
 use jiff::Timestamp;
 use serde::Serialize;

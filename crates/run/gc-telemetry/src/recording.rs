@@ -12,9 +12,10 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant, SystemTime};
 
 use crossbeam_channel::{Receiver, Sender, bounded, unbounded};
+use gc_api::Reply;
+use gc_core::State;
 use gc_core::recording::{Entry, Line, Start};
 use gc_core::watches::GraphBuilder;
-use gc_core::{Reply, State};
 use gc_threads::ThreadError;
 use jiff::Timestamp;
 use log::{info, warn};

@@ -5,8 +5,9 @@
 use std::fmt::{self, Write as _};
 use std::time::Instant;
 
-use gc_core::journal::PastCascade;
-use gc_graph::{Coordinate, printable};
+use gc_api::printable;
+use gc_graph::Coordinate;
+use gc_journal::journal::PastCascade;
 use gc_threads::lock;
 use serde::Serialize;
 
@@ -212,8 +213,8 @@ impl fmt::Display for Status {
 #[cfg(test)]
 mod tests {
     use expect_test::expect;
-    use gc_core::api::MetaRef;
-    use gc_core::{ApiResource, State};
+    use gc_api::{ApiResource, MetaRef};
+    use gc_core::State;
     use gc_graph::{SourceId, Uid};
     use gc_queue::{Clock, Config, Queue};
 

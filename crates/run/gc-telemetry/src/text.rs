@@ -13,7 +13,7 @@ pub fn is_dns_subdomain(text: &str) -> bool {
 /// Joins at most `max` of the `count` names with commas, and appends "and N more" for the rest.
 pub fn list_names<T: Into<String>>(names: impl IntoIterator<Item = T>, count: usize, max: usize) -> String {
     let names: Vec<String> = names.into_iter().take(max).map(Into::into).collect();
-    gc_core::api::and_more(names.join(", "), count.saturating_sub(names.len()))
+    gc_api::and_more(names.join(", "), count.saturating_sub(names.len()))
 }
 
 /// Truncates a string to at most `bytes_max` bytes, at a character boundary.

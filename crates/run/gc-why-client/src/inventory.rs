@@ -1,9 +1,10 @@
 //! Answers questions from objects that the caller has listed.
 
-use gc_core::FOREGROUND_FINALIZER;
-use gc_core::explain::{Cause, FoundCause, Inventory};
+use gc_api::{FOREGROUND_FINALIZER, ObjectId};
+use gc_explain::Cause;
 use gc_graph::{Node, Uid};
-use gc_why::{Answer, Group, ObjectId};
+use gc_inventory::{FoundCause, Inventory};
+use gc_why::{Answer, Group};
 
 /// The identity of an object in the graph.
 pub fn object_id(node: Node<'_>) -> ObjectId {

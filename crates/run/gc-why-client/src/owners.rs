@@ -2,9 +2,10 @@
 
 use std::fmt;
 
+use gc_api::{FOREGROUND_FINALIZER, Kinds, ORPHAN_FINALIZER, ObjectId};
 use gc_client::{ApiResource, Client, Discovery, Error, OwnerReference};
-use gc_core::{Class, FOREGROUND_FINALIZER, Kinds, ORPHAN_FINALIZER};
-use gc_why::{ObjectId, OwnerClass, Owners};
+use gc_core::Class;
+use gc_why::{OwnerClass, Owners};
 
 /// What an owner reference leads to. `Display` says it in words.
 #[derive(Debug)]

@@ -1,7 +1,7 @@
 //! Answers the questions that need one request, or the pages of one list.
 
+use gc_api::escape_into;
 use gc_client::{ApiResource, Client, Error, Request};
-use gc_core::api::escape_into;
 use gc_why::Answer;
 use serde_json::Value;
 

@@ -4,9 +4,8 @@ pub(crate) mod plan;
 
 use std::collections::BTreeSet;
 
-use gc_api::{ObjectExt, ServedBy};
+use gc_api::{ObjectExt, ServedBy, Target};
 use gc_client::Error;
-use gc_core::Target;
 use gc_graph::Uid;
 use gc_print::Command;
 use gc_why::{Collected, Cost};

@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use gc_api::ObjectId;
+use gc_api::{ObjectId, Target};
 use gc_client::{ObjectMeta, OwnerReference};
 use gc_core::Class;
-use gc_core::Target;
-use gc_core::explain::{FinalizerEntry, KnownFinalizer};
-use gc_core::owner::{OwnerError, metadata};
+use gc_core::owner::metadata;
 use gc_edit::{Editor, Fate, OwnerEditor, Refusal};
+use gc_explain::{FinalizerEntry, KnownFinalizer};
 use gc_graph::group_of;
 use gc_why_client::read_owner;
 use serde_json::{Value, json};
@@ -296,7 +295,9 @@ impl Subject<'_> {
             }
             // The advice of gc-owners is for programs that have not set the namespace yet.
             Refusal::InvalidOwner(metadata::Error::NamespacedOwner { owner }) => {
-                invalid.because(OwnerError::NamespacedOwner { owner })
+                invalid.because(format!(
+"a cluster-scoped dependent cannot have an owner in a namespace ({owner:?}): it would never be \
+                     collected"))
             }
             Refusal::InvalidOwner(error) => invalid.because(error),
         }

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use gc_assess::{Loss, Pruning, Remedy};
 use gc_loss::volume::{Advice, Volume};
-use gc_loss::{Loss, Pruning, Remedy};
 use gc_print::Command;
 use gc_uninstall::checks::includable;
 

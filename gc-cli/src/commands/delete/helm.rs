@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::process::{self, Stdio};
 use std::time::Duration;
 
-use gc_core::Propagation;
+use gc_api::Propagation;
 use gc_print::Command;
 use jiff::Timestamp;
 use serde_json::Value;

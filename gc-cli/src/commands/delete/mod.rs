@@ -23,7 +23,7 @@ mod waiting;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use gc_core::Propagation;
+use gc_api::Propagation;
 use serde_json::Value;
 
 use self::kubectl::KubectlFlags;

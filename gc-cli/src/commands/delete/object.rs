@@ -1,6 +1,6 @@
 //! An object of a plan, apart from the inventory, which is discarded after each stage.
 
-use gc_core::Target;
+use gc_api::Target;
 use gc_graph::Uid;
 use gc_uninstall::Delete;
 

@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use gc_api::ObjectExt;
+use gc_api::{ObjectExt, Target};
 use gc_client::Error;
-use gc_core::Target;
 use gc_uninstall::references::Service;
 use gc_uninstall::registrations::{Shown, Verdict};
 use gc_uninstall::services::LostServices;

@@ -2,8 +2,8 @@
 
 use std::sync::Mutex;
 
+use gc_api::{Propagation, Target};
 use gc_client::Error;
-use gc_core::{Propagation, Target};
 use gc_graph::Uid;
 use gc_threads::lock;
 

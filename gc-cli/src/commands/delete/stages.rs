@@ -4,14 +4,15 @@ use std::collections::BTreeSet;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use gc_api::Target;
 use gc_client::Error;
-use gc_core::Target;
-use gc_core::explain::{Outlook, Scope, age};
 use gc_graph::Uid;
+use gc_inventory::Scope;
+use gc_print::age;
 use gc_uninstall::checks::{listed_although_gone, new_losses};
 use gc_uninstall::hooks::is_left_to_helm;
 use gc_uninstall::{Approval, Stage};
-use gc_why::Diagnosis;
+use gc_why::{Diagnosis, Outlook};
 use serde_json::Value;
 
 use super::dependents::Dependents;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use gc_core::Target;
+use gc_api::Target;
 use gc_graph::Uid;
 use gc_why::{Diagnosis, Subject};
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use gc_graph::Uid;
-use gc_past::{Gap, current_version};
-use gc_undo::Record;
+use gc_past::current_version;
+use gc_undo::{Gap, Record};
 use serde_json::{Value, json};
 
 use super::Flags;

@@ -3,9 +3,7 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use gc_api::ObjectExt;
-use gc_api::Reference;
-use gc_core::Target;
+use gc_api::{ObjectExt, Reference, Target};
 use gc_print::Command;
 
 use super::object::Object;

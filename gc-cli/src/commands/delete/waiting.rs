@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
+use gc_api::Target;
 use gc_client::{Client, Error};
-use gc_core::Target;
 use gc_graph::Uid;
 use gc_threads::lock;
 

@@ -4,9 +4,8 @@ mod flags;
 mod objects;
 
 use gc_api::ObjectExt;
-use gc_core::explain::age;
-use gc_core::journal::Deletions;
-use gc_print::Command;
+use gc_journal::journal::Deletions;
+use gc_print::{Command, age};
 use gc_undo::{Deletion, History, Record};
 use serde_json::json;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use gc_api::json::Json;
-use gc_core::journal::Deletions;
+use gc_journal::journal::Deletions;
 use gc_print::{Block, Cell};
 use gc_undo::{Deletion, History, Links, Record};
 use serde_json::{Value, json};
@@ -12,9 +12,8 @@ use crate::cluster::Cluster;
 use crate::output::json::time;
 use crate::output::report::Report;
 use crate::output::text;
-use crate::past::audit;
 use crate::past::explain::Explained;
-use crate::past::print;
+use crate::past::{audit, print};
 
 /// With the fields of `-o json`.
 pub(super) struct Objects {

@@ -1,12 +1,12 @@
 //! Reads the objects of held deletions.
 
-use gc_core::HeldCascade;
+use gc_core::cascades::HeldCascade;
 
 use crate::cluster::{Cluster, ClusterView};
 
 /// Lists all objects that the `selected` deletions can contain, and their owners.
 pub(super) fn read(cluster: &mut ClusterView, selected: &[HeldCascade]) {
-    cluster.list(gc_held::scopes(selected));
+    cluster.list(gc_edit::held::scopes(selected));
     cluster.read_missing_owners();
 }
 

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use gc_core::{CASCADE_LIMIT_MAX, DataAtStake, HeldCascade};
+use gc_core::cascades::{CASCADE_LIMIT_MAX, DataAtStake, HeldCascade};
+use gc_edit::held::{Confirmation as Part, Listing};
 use gc_graph::Uid;
-use gc_held::{Confirmation as Part, Listing};
 use serde_json::{Value, json};
 
 use super::cascade;

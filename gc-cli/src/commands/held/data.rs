@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use gc_core::{DataAtStake, Propagation};
+use gc_api::Propagation;
+use gc_core::cascades::DataAtStake;
 use gc_graph::Uid;
 use serde_json::Value;
 

@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 
 use gc_client::NamespaceFilter;
-use gc_core::cascades::HoldOrder;
-use gc_core::scratch::{ExemptOwner, Exemptions};
-use gc_core::{CascadeCause, GroupKind, HeldCascade};
+use gc_core::cascades::{CascadeCause, GroupKind, HeldCascade, HoldOrder};
 use gc_graph::group_of;
+use gc_loss::scratch::{ExemptOwner, Exemptions};
 
 use super::holds::Holds;
 use crate::output::report::Report;

@@ -3,8 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use gc_core::cascades::HoldOrder;
-use gc_core::{CascadeCause, DataAtStake, HeldCascade, HeldWithData};
+use gc_core::cascades::{CascadeCause, DataAtStake, HeldCascade, HeldWithData, HoldOrder};
 use gc_graph::{Coordinate, group_of};
 
 use super::Selection;

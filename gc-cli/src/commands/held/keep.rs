@@ -6,9 +6,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gc_core::{HeldCascade, Target};
+use gc_api::Target;
+use gc_core::cascades::HeldCascade;
+use gc_edit::held::{Edit, Listing, Rescue};
 use gc_graph::{Coordinate, Uid};
-use gc_held::{Edit, Listing, Rescue};
 use gc_print::Command;
 use serde_json::{Value, json};
 
@@ -61,11 +62,14 @@ impl<'a> Plan<'a> {
         let listing = Listing::new(&cluster.inventory, &cluster.discovery, &all);
         let parts: Vec<Rescue> =
             selected.into_iter().map(|hold| Rescue::new(&listing, hold, &terminating)).collect();
-        let places = if orphans { Vec::new() } else { gc_held::successor_places(&listing, &parts) };
+        let places = if orphans { Vec::new() } else { gc_edit::held::successor_places(&listing, &parts) };
         let successors = find_successors(cluster, places);
 
-        let edits =
-            gc_held::edits(&Listing::new(&cluster.inventory, &cluster.discovery, &all), &parts, successors);
+        let edits = gc_edit::held::edits(
+            &Listing::new(&cluster.inventory, &cluster.discovery, &all),
+            &parts,
+            successors,
+        );
         let wakeups_of = |part: &Rescue| {
             let mut wakeups = Wakeups::default();
             for edit in part.kept.iter().filter_map(|uid| edits.get(uid)) {

@@ -1,9 +1,9 @@
 //! gc-daemon's Lease, which lists held deletions and takes requests for them.
 
-use gc_api::ObjectExt;
+use gc_api::{ObjectExt, Target};
 use gc_client::Error;
-use gc_core::lease::{DEFAULT_NAME, DEFAULT_NAMESPACE, has_holds};
-use gc_core::{HeldCascade, HeldWithData, Target};
+use gc_core::cascades::lease::{DEFAULT_NAME, DEFAULT_NAMESPACE, has_holds};
+use gc_core::cascades::{HeldCascade, HeldWithData};
 use serde_json::{Map, Value};
 
 use crate::cluster::connection::Connection;

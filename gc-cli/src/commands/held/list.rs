@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use gc_core::{CascadeCause, HeldCascade};
+use gc_core::cascades::{CascadeCause, HeldCascade};
 use gc_print::Command;
 use serde_json::{Value, json};
 

@@ -1,7 +1,7 @@
 //! Searches for the Lease that names the held deletions.
 
 use gc_client::Error;
-use gc_core::lease::DEFAULT_NAMESPACE;
+use gc_core::cascades::lease::DEFAULT_NAMESPACE;
 
 use super::lease::Lease;
 use crate::cluster::connection::Connection;

@@ -5,11 +5,11 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use gc_api::ObjectExt;
+use gc_api::{ObjectExt, Target};
 use gc_client::Error;
-use gc_core::{HeldCascade, Target};
+use gc_core::cascades::HeldCascade;
+use gc_edit::held::{Edit, Stale};
 use gc_graph::Uid;
-use gc_held::{Edit, Stale};
 use gc_threads::lock;
 use serde_json::{Map, Value, json};
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use gc_core::{CASCADE_LIMIT_MAX, CascadeCause, CascadeSize, HeldCascade};
+use gc_core::cascades::{CASCADE_LIMIT_MAX, CascadeCause, CascadeSize, HeldCascade};
 use gc_graph::Uid;
 use serde_json::Value;
 

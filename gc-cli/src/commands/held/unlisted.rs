@@ -5,9 +5,9 @@
 use std::collections::BTreeMap;
 
 use gc_client::Error;
-use gc_core::explain::Scope;
-use gc_core::{CascadeCause, CascadeSize, HeldCascade};
+use gc_core::cascades::{CascadeCause, CascadeSize, HeldCascade};
 use gc_graph::Uid;
+use gc_inventory::Scope;
 
 use super::holds::{Holds, is_named};
 use crate::cluster::{Cluster, ClusterView};

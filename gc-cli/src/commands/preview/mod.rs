@@ -9,7 +9,7 @@ mod table;
 mod trash;
 mod volumes;
 
-use gc_core::Propagation;
+use gc_api::Propagation;
 use gc_graph::Uid;
 
 pub(crate) use self::print::{Audience, Description};

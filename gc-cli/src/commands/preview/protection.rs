@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gc_api::ObjectExt;
-use gc_core::api::escape_into;
+use gc_api::{ObjectExt, escape_into};
 use gc_graph::Uid;
 use gc_uninstall::Index;
 use gc_why::{Facts, PROTECTION_LABEL, has_protection_label, is_protection_installed, protected_objects};

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
 use gc_client::Fields;
-use gc_core::explain::Scope;
 use gc_graph::Uid;
+use gc_inventory::Scope;
 use gc_uninstall::Need;
 use gc_uninstall::references::{self, Service};
 use gc_uninstall::services::{Callers, LostServices};

@@ -2,15 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use gc_core::explain::{Preview, Scope};
+use gc_assess::{Assessment, Route};
 use gc_graph::Uid;
-use gc_loss::{Assessment, Route};
+use gc_inventory::{Preview, Scope};
 use gc_uninstall::services::LostServices;
 use gc_uninstall::{Plan, can_serve};
 
 use super::controllers::{self, Held};
-use super::services;
-use super::{protection, volumes};
+use super::{protection, services, volumes};
 use crate::cluster::{ClusterView, Gap, Outline};
 use crate::diagnosis;
 use crate::loss::{Assessor, Consequences, Request};

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gc_api::Derived;
-use gc_graph::{Node, Uid, group_of, quoted};
+use gc_api::{Derived, quoted};
+use gc_graph::{Node, Uid, group_of};
 
 use crate::cluster::ClusterView;
 use crate::output::report::Report;

@@ -1,7 +1,8 @@
 //! What a user who may not read volumes hands over to an administrator.
 
 use gc_api::ObjectExt;
-use gc_loss::volume::{Advice, VolumeClaim};
+use gc_claims::VolumeClaim;
+use gc_loss::volume::Advice;
 use gc_print::Command;
 use gc_restore::Restore;
 use serde_json::Value;

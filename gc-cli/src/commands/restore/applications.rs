@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
-use gc_loss::volume::VolumeClaim;
+use gc_claims::VolumeClaim;
 use gc_print::Command;
 use gc_restore::unmount::Mounted;
 use gc_restore::{Action, Entry, Key};

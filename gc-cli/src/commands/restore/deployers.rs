@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use gc_api::{ObjectExt, Reference};
-use gc_loss::{pruned_by, pruning_finalizer};
+use gc_assess::{pruned_by, pruning_finalizer};
 use gc_print::Command;
 use gc_restore::{Entry, Reason};
 use serde_json::Value;

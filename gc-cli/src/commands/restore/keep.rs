@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use gc_api::ObjectExt;
+use gc_claims::Snapshot;
 use gc_loss::Rule;
-use gc_loss::volume::Snapshot;
 use gc_print::Command;
 use serde_json::Value;
 

@@ -33,10 +33,9 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use gc_api::{ObjectExt, Reference};
+use gc_api::{ObjectExt, Reference, shell_word};
 use gc_print::Command;
 use gc_restore::{Action, Options, Restore};
-use gc_why::shell_word;
 use serde_json::Value;
 
 pub(crate) use self::administrator::urge_retaining;

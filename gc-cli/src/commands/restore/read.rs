@@ -1,7 +1,7 @@
 //! Reads the objects that a restore asks for.
 
+use gc_api::Target;
 use gc_client::Error;
-use gc_core::Target;
 use gc_restore::{RequestError, Restore};
 use serde_json::Value;
 

@@ -2,7 +2,7 @@
 //! steps is that of Rook's guide to disaster recovery.
 
 use gc_api::{ObjectExt, is_built_in};
-use gc_loss::pruning_finalizer;
+use gc_assess::pruning_finalizer;
 use gc_print::Command;
 use gc_restore::{Action, Entry, Reason, waits_for_controller};
 use serde_json::Value;

@@ -3,9 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use gc_api::ObjectExt;
+use gc_api::{ObjectExt, Propagation};
 use gc_client::Error;
-use gc_core::Propagation;
 use gc_graph::Uid;
 use gc_restore::Newcomer;
 use gc_restore::unmount::Mounted;
@@ -16,7 +15,7 @@ use crate::cluster::Cluster;
 use crate::driver::{DeleteOptions, Sender};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
-use crate::output::text::{self};
+use crate::output::text;
 use crate::save::{Saved, save_copies};
 use crate::volumes::mounts::pods_of;
 use crate::volumes::{PatchError, patch_volume};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use gc_api::Target;
 use gc_client::Request;
-use gc_core::Target;
 use gc_restore::ForbiddenStatus;
 use serde_json::{Value, json};
 

@@ -240,7 +240,7 @@ fn in_process(
         flags.values.insert("gc-ignored-resources".into(), flags.gc_ignored_resources.join(","));
     }
     #[cfg(unix)]
-    gc_daemon::open_files::raise_limit();
+    gc_controllers::open_files::raise_limit();
     let run = move || gc_daemon::daemon::daemon_with_config(&flags, &config, &stopped).map_err(Failure::new);
     let thread = spawn("event-loop", run)?;
     while TcpStream::connect(address).is_err() {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectExt;
-use gc_core::journal::Volumes;
+use gc_journal::journal::Volumes;
 use gc_print::Command;
 use gc_undo::{Deletion, History, Record, Selection};
 use serde_json::{Value, json};

@@ -3,9 +3,8 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use gc_api::ObjectExt;
+use gc_api::{ObjectExt, Target};
 use gc_client::{ApiResource, Error};
-use gc_core::Target;
 use serde_json::Value;
 
 use crate::args::Confirmation;

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use gc_api::ObjectExt;
-use gc_loss::volume::{ClaimRef, Volume, VolumeClaim};
+use gc_claims::VolumeClaim;
+use gc_loss::volume::{ClaimRef, Volume};
 use gc_restore::unmount::Mounted;
 use gc_undo::Record;
 use gc_undo::disks::{Release, companions, surviving_pods};

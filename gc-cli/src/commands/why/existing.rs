@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use gc_core::journal::Record;
+use gc_journal::journal::Record;
 use gc_why::{Diagnosis, Style};
 
 use super::gone::Gone;

@@ -1,9 +1,8 @@
 //! `kubectl gc why` for an object that is gone: what the API server, the trash and the journal remember of it.
 
-use gc_api::ObjectExt;
-use gc_api::ObjectId;
-use gc_core::journal::{self, Volumes};
+use gc_api::{ObjectExt, ObjectId};
 use gc_deployers::sync::deployers_of;
+use gc_journal::journal::{self, Volumes};
 use gc_print::{Block, Cell, Command};
 use gc_undo::cause::{Cause, Clues, Trigger};
 use gc_undo::{Deletion, History, Links, Record};
@@ -14,9 +13,8 @@ use super::past::Remembered;
 use crate::cluster::Cluster;
 use crate::output::report::Report;
 use crate::output::style::Style;
-use crate::past::audit;
 use crate::past::disks::Disks;
-use crate::past::{self, causes, print};
+use crate::past::{self, audit, causes, print};
 
 /// The deletion of one object, as far as the sources know it.
 pub(super) struct Gone<'a> {

@@ -1,7 +1,7 @@
 //! Finds the entry of gc-daemon's journal for an object that does not exist any more (X1b).
 
-use gc_core::Target;
-use gc_core::journal::{ActionName, DELETED_OBJECTS_MAX, Deletions, Record};
+use gc_api::Target;
+use gc_journal::journal::{ActionName, DELETED_OBJECTS_MAX, Deletions, Record};
 
 use crate::cluster::ClusterView;
 use crate::cluster::connection::Connection;

@@ -10,10 +10,9 @@ mod undo;
 
 use std::path::PathBuf;
 
-use gc_api::{ObjectExt, ObjectId};
+use gc_api::{ObjectExt, ObjectId, Target};
 use gc_client::Error;
-use gc_core::Target;
-use gc_core::journal::Record;
+use gc_journal::journal::Record;
 use gc_print::Command;
 use gc_why::{Answer, Diagnosis, Facts, Question, Subject};
 use serde_json::json;

@@ -1,9 +1,8 @@
 //! When `why` offers `undo` for an object that exists.
 
-use gc_api::ObjectExt;
-use gc_core::Target;
-use gc_core::explain::{CLAIM_FINALIZER, VOLUME_FINALIZER};
-use gc_loss::volume::{ClaimPhase, Volume, VolumeClaim, keys};
+use gc_api::{CLAIM_FINALIZER, ObjectExt, Target, VOLUME_FINALIZER};
+use gc_claims::{ClaimPhase, VolumeClaim};
+use gc_loss::volume::{Volume, keys};
 use gc_print::Command;
 use gc_undo::Record;
 use serde_json::Value;

@@ -1,7 +1,6 @@
 //! Reads a release from the records that Helm keeps in the cluster.
 
-use gc_api::ObjectExt;
-use gc_core::api::escape_into;
+use gc_api::{ObjectExt, escape_into};
 use gc_deployers::helm::{self, decode};
 use jiff::Timestamp;
 use serde_json::Value;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use gc_core::Propagation;
+use gc_api::Propagation;
 use gc_graph::Uid;
 
 use super::release::{Driver, Release, has_resource_policy};

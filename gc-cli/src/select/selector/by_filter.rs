@@ -2,9 +2,9 @@
 
 use std::ops::ControlFlow;
 
+use gc_api::escape_into;
 use gc_client::wire::{self, WireError};
 use gc_client::{ApiResource, Error, ObjectMeta, Request};
-use gc_core::api::escape_into;
 
 use super::{Selected, Selection, resources, skip, target_in};
 use crate::args::SelectorFlags;

@@ -3,9 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use gc_api::{LabelSelector, ObjectExt, is_built_in};
+use gc_api::{LabelSelector, ObjectExt, Target, is_built_in};
 use gc_client::{ApiResource, Discovery};
-use gc_core::Target;
 use gc_graph::group_of;
 
 use super::{RemovedKinds, namespaces_for_projects, target_in};

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use gc_core::Target;
-use gc_core::journal::Record;
+use gc_api::Target;
 use gc_graph::Uid;
+use gc_journal::journal::Record;
 
 use super::target_in;
 use crate::cluster::ClusterView;

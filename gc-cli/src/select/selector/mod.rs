@@ -8,8 +8,8 @@ mod by_uid;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use gc_api::Target;
 use gc_client::{ApiResource, Error, ObjectMeta, similar_resource};
-use gc_core::Target;
 use gc_graph::Uid;
 use serde_json::Value;
 

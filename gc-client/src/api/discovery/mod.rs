@@ -85,6 +85,7 @@ pub type Get<'g> = &'g dyn Fn(&str, &str) -> Result<Response, Error>;
 /// # Errors
 ///
 /// As [`discover`].
+// The simulation and the fuzz tests answer these requests without a server.
 #[doc(hidden)]
 pub fn discover_with(get: Get<'_>) -> Result<Discovery, Error> {
     Ok(discover_all(get, &AtomicBool::new(false))?.0)

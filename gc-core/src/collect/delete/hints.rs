@@ -1,11 +1,13 @@
 //! What the caller may ask an attempt in order to schedule, share and prefetch its requests. No verdict depends on the
 //! answers.
 
+use gc_api::{HUGE_OBJECT_THRESHOLD, Target};
+
 use super::{DeleteAttempt, Stage};
+use crate::State;
 use crate::collect::classify::Known;
 use crate::collect::decision::Item;
 use crate::collect::owner_check::Pending;
-use crate::{HUGE_OBJECT_THRESHOLD, State, Target};
 
 impl DeleteAttempt {
     /// Whether the request in flight is a read of an owner that other attempts may share. False for the read that
@@ -19,7 +21,7 @@ impl DeleteAttempt {
         matches!(self.stage, Stage::CheckOwners(Pending::ReadItem(Item { is_virtual: true, .. })))
     }
 
-    /// Whether the attempt has ended with [`crate::Outcome::Retry`] although nothing failed: an owner exists, but its
+    /// Whether the attempt has ended with [`gc_api::Outcome::Retry`] although nothing failed: an owner exists, but its
     /// kind is not watched, so only further reads can detect its deletion.
     pub fn polls_owner(&self) -> bool {
         self.check.polls_owner

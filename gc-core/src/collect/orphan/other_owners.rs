@@ -1,11 +1,12 @@
 //! Checks the other owners of a dependent before it is released, so that the release cannot turn it into garbage (O1).
 
+use gc_api::{MANY_OWNERS_THRESHOLD, ObjectMeta, OwnerReference, Reply, Step, Target, Why};
 use gc_graph::{Coordinate, Uid};
 
+use crate::State;
 use crate::collect::decision::Item;
 use crate::collect::owner_check::{OwnerCheck, Pending, Progress, keeps_changing, read_item};
 use crate::collect::step::{EVIDENCE_VOID, forget, require_uid, retry};
-use crate::{MANY_OWNERS_THRESHOLD, ObjectMeta, OwnerReference, Reply, State, Step, Target, Why};
 
 pub(super) const POLICY_CHANGED: &str = "its owner is no longer being orphaned";
 

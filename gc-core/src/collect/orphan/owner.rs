@@ -15,6 +15,7 @@
 
 use std::time::Duration;
 
+use gc_api::{Outcome, Reply, Step, Why};
 use gc_graph::{Coordinate, Node, Uid};
 use hashbrown::HashSet;
 
@@ -23,10 +24,10 @@ use super::releases::Releases;
 use super::removal::{Removal, Search, check_orphaning};
 use super::search::FoundDependents;
 use super::step::{OrphanStep, stays};
+use crate::State;
 use crate::cluster::Wait;
 use crate::collect::step::{EVIDENCE_VOID, forget, retry, unprocessed};
 use crate::orphan_record::Entered;
-use crate::{Outcome, Reply, State, Step, Why};
 
 /// One attempt to orphan the dependents of an owner that is being deleted with the finalizer `orphan`.
 #[derive(Clone, Debug, Default)]

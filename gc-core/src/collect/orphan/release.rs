@@ -2,6 +2,10 @@
 
 use std::time::Duration;
 
+use gc_api::{
+    Evidence, HUGE_OBJECT_THRESHOLD, MANY_OWNERS_THRESHOLD, Outcome, OwnerReference, Reply, Request, Step,
+    Target, Why,
+};
 use gc_graph::{Coordinate, Node, OwnerState, Uid};
 
 use super::other_owners::{OtherOwners, POLICY_CHANGED};
@@ -11,10 +15,7 @@ use crate::collect::patch::OrphaningOwners;
 use crate::collect::patch_attempt::{Change, PatchAttempt};
 use crate::collect::step::{EVIDENCE_VOID, forget, retry, unprocessed};
 use crate::state::is_orphaning_in;
-use crate::{
-    Class, Evidence, HUGE_OBJECT_THRESHOLD, MANY_OWNERS_THRESHOLD, Outcome, OwnerReference, Reply, Request,
-    State, Step, Target, Why,
-};
+use crate::{Class, State};
 
 /// How often an owner with a malformed dependent is checked again. If that dependent is in the graph, the check costs
 /// no request.

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use gc_api::Outcome;
 use gc_graph::Uid;
 use hashbrown::HashSet;
 
 use super::RELEASES_MAX;
 use super::release::ReleaseAttempt;
 use super::step::OrphanStep;
-use crate::{Outcome, State};
+use crate::State;
 
 /// The maximum total length of the dependents' names in one batch of releases from the graph. `RELEASES_MAX` alone does
 /// not bound memory well, because the name of a single Role can take thousands of bytes (F3).

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use gc_api::{ApiResource, Evidence, ORPHAN_FINALIZER, Outcome, Reply, Step, Why};
 use gc_graph::{Coordinate, Node, Uid};
 use hashbrown::HashSet;
 
@@ -11,10 +12,10 @@ use super::release::{MALFORMED_RETRY, ReleaseAttempt, is_owned, keeps_owner};
 use super::releases::Releases;
 use super::search::{DependentSearch, FoundDependents};
 use super::step::{OrphanStep, stays};
+use crate::State;
 use crate::cluster::Wait;
 use crate::collect::patch_attempt::{Change, PatchAttempt};
 use crate::collect::step::{forget, retry};
-use crate::{ApiResource, Evidence, ORPHAN_FINALIZER, Outcome, Reply, State, Step, Why};
 
 /// How many searches of one attempt may find more dependents than fit into a result. After that, the owner returns to
 /// the queue with back-off, because the releases may have no effect.

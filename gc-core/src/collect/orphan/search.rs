@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
+use gc_api::{ApiResource, is_possible_name};
 use gc_graph::{Coordinate, Uid};
 use serde::{Deserialize, Serialize};
 
 use super::RELEASES_MAX;
-use crate::cluster::is_possible_name;
-use crate::{ApiResource, State};
+use crate::State;
 
 /// Tells the caller what to list in order to find an owner's dependents. The lists must be consistent reads (without a
 /// resourceVersion) that begin after the search was requested.

@@ -1,11 +1,11 @@
 //! What the attempt of an orphaning owner asks of its caller.
 
+use gc_api::{Outcome, Request, Step};
 use gc_graph::Coordinate;
 
 use super::release::ReleaseAttempt;
 use super::search::DependentSearch;
 use crate::cluster::Wait;
-use crate::{Outcome, Request, Step};
 
 /// The next step of an [`OrphanAttempt`](crate::OrphanAttempt).
 #[derive(Clone, Debug, PartialEq, Eq)]

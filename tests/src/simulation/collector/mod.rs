@@ -9,11 +9,12 @@ use std::collections::VecDeque;
 use std::rc::Rc;
 use std::time::Duration;
 
+use gc_api::{Finding, MetaBatch, Outcome};
 use gc_client::{ApiResource, Discovery, Error, MetaRef, ReflectorOptions, WatchEvent};
-use gc_core::api::MetaBatch;
+use gc_core::State;
+use gc_core::orphan_record::RecordEvent;
 use gc_core::recording::{Entry, Line, Replay, Start};
 use gc_core::watches::{DiscoveryResult, GraphBuilder, MonitorId, Notice, Output, Schedule};
-use gc_core::{Finding, Outcome, State};
 use gc_graph::fixture::print;
 use gc_graph::{Coordinate, Effect, Uid};
 use gc_queue::WorkQueue;
@@ -27,7 +28,6 @@ use super::reader::{Reader, Received};
 use super::record::Keeper;
 use super::truth::{Cause, Violation, short_uid};
 use super::ttl::TtlController;
-use gc_core::orphan_record::RecordEvent;
 
 /// Runs whose seed is a multiple of this number also test recording (R5d). Before each discovery result is applied,
 /// they serialize the collector's state and continue with the deserialized copy.

@@ -1,10 +1,8 @@
 //! Simulated workers. Sending a request, handling it on the server and processing the reply are separate steps, so that
 //! other events can interleave.
 
-use gc_core::{
-    DeleteAttempt, OrphanAttempt, OrphanStep, Outcome, PatchedField, ReleaseAttempt, Request, Step, Target,
-};
-use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
+use gc_api::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Outcome, PatchedField, Request, Step, Target};
+use gc_core::{DeleteAttempt, OrphanAttempt, OrphanStep, ReleaseAttempt};
 use gc_graph::Uid;
 
 use super::Collector;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use gc_core::PROOF_AGE_MAX;
+use gc_api::PROOF_AGE_MAX;
 use serde_json::Value;
 
 use super::NAMESPACE;

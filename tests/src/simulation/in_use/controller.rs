@@ -3,8 +3,7 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
-use gc_core::api::WatchEvent;
-use gc_core::{ObjectMeta, Request};
+use gc_api::{ObjectMeta, Request, WatchEvent};
 use gc_protection::{Answer, Attempt, Controller, Key, Outcome, Step, Tracker};
 
 use super::Cluster;

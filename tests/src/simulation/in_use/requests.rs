@@ -1,7 +1,6 @@
 //! Carries the steps of an attempt to the server, as gc-client does, and injects faults.
 
-use gc_core::api::{Field, ObjectFields};
-use gc_core::{ApiResource, Reply, Request};
+use gc_api::{ApiResource, Field, ObjectFields, Reply, Request};
 use gc_protection::{Answer, Attempt, Change, FieldPaths, Write};
 use serde_json::{Value, json};
 

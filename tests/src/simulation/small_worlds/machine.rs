@@ -7,10 +7,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use gc_core::{
-    ApiResource, DeleteAttempt, FOREGROUND_FINALIZER, Finding, FoundDependents, Kinds, ORPHAN_FINALIZER,
-    Options, OrphanAttempt, OrphanStep, Outcome, PatchedField, ReleaseAttempt, Reply, Request, State, Step,
+use gc_api::{
+    ApiResource, FOREGROUND_FINALIZER, Finding, Kinds, ORPHAN_FINALIZER, Outcome, PatchedField, Reply,
+    Request, Step,
 };
+use gc_core::{DeleteAttempt, FoundDependents, Options, OrphanAttempt, OrphanStep, ReleaseAttempt, State};
 use gc_graph::{Coordinate, Effect, Observation, SourceId, Uid, fixture};
 use hashbrown::HashMap;
 

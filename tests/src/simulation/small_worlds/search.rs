@@ -1,8 +1,8 @@
 //! Explores every interleaving of steps in one small cluster (a *world*), and checks each step and each final state.
 
+use gc_api::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER, PatchedField, Request};
+use gc_core::Options;
 use hashbrown::HashMap;
-
-use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Options, PatchedField, Request};
 
 use super::super::truth::{Check, Violation};
 use super::graphs::{OBJECTS_MAX, World};

@@ -6,18 +6,17 @@
 //! finalizers, nothing can undo a deletion, and changes by users are counted. So each distinct content of an object
 //! gets a *content number*, from which its resourceVersion is derived.
 
-use hashbrown::HashMap;
 use std::sync::Arc;
 
+use gc_api::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Reply, Request};
 use gc_client::{ObjectMeta, OwnerReference};
-use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Reply, Request};
+use hashbrown::HashMap;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::super::kinds::{DEFINITIONS_PATH, KINDS, Kind};
 use super::super::link::{reply, to_wire};
-use super::super::truth::precondition;
-use super::super::truth::{COLLECTOR, Check, Violation};
+use super::super::truth::{COLLECTOR, Check, Violation, precondition};
 use super::graphs::{OBJECTS_MAX, World};
 use crate::sim::{self, ApiServer, Snapshot, object_meta};
 

@@ -1,7 +1,7 @@
 //! The dependents that must survive a deletion with Orphan which the collector has not completed.
 
+use gc_api::Target;
 use gc_client::OwnerReference;
-use gc_core::Target;
 
 use super::{Cause, Check, Object, Owner, Truth, Violation, show_reference};
 

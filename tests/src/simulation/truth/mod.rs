@@ -7,8 +7,8 @@ mod kept;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use gc_api::{ApiResource, FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Propagation, Request};
 use gc_client::{ObjectMeta, OwnerReference};
-use gc_core::{ApiResource, FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Propagation, Request};
 use serde_json::Value;
 
 pub(super) use super::checks::{Check, Violation};
@@ -501,7 +501,7 @@ impl Truth {
             && self
                 .waiting_until
                 .get(uid)
-                .is_some_and(|&until| self.began(cause.since) <= self.began(until) + gc_core::WAITING_AGE_MAX)
+                .is_some_and(|&until| self.began(cause.since) <= self.began(until) + gc_api::WAITING_AGE_MAX)
     }
 
     /// If the collector has completed the Orphan deletion of the owner in `reference`, returns a description of that

@@ -1,6 +1,6 @@
 //! The name of an object, also in texts and commands.
 
-use gc_graph::quoted;
+use crate::quoted;
 
 /// The name of an object, in any version of its API. Unlike the UID, it stays the same in a restore.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

@@ -3,7 +3,7 @@
 //! A command can be run long after it was printed. So each that can lead to a loss is a JSON patch, which first tests
 //! that the volume is still in the state for which it was meant.
 
-use gc_graph::shell_word;
+use gc_api::shell_word;
 use serde_json::{Value, json};
 
 use super::{Reclaim, Volume, keys};

@@ -1,8 +1,7 @@
 //! One model of a PersistentVolume, for gc-daemon and the plugin.
 //!
 //! [`Volume`] parses the object once. [`Fate`] says what happens to its data, [`Change`] has every patch that our
-//! programs send, and [`Problem`] and [`Advice`] have what they tell a person. [`VolumeClaim`] and [`Snapshot`] are views
-//! of the objects around a volume. [`Copies`] has the data of snapshots, and decides its [`CopyFate`].
+//! programs send, and [`Problem`] and [`Advice`] have what they tell a person.
 //!
 //! ```
 //! use gc_loss::volume::{Fate, Volume};
@@ -15,10 +14,7 @@
 
 mod advice;
 mod change;
-mod claim;
 mod class;
-mod copy;
-mod copy_fate;
 mod disk;
 mod disk_loss;
 mod driver_object;
@@ -29,7 +25,6 @@ mod legacy;
 mod probe;
 mod problem;
 mod reuse;
-mod snapshot;
 mod trash;
 
 use gc_api::ObjectExt;
@@ -40,19 +35,14 @@ use serde_json::Value;
 
 pub use self::advice::Advice;
 pub use self::change::{Change, is_stored};
-pub use self::claim::{ClaimPhase, ClaimSource, VolumeClaim};
 pub use self::class::StorageClass;
-pub use self::copy::{Content, Copies, StoredCopy};
-pub use self::copy_fate::{Blocker, CopyFate, WantedSnapshot};
 pub use self::disk::Disk;
 pub use self::disk_loss::DiskLoss;
 pub use self::driver_object::DriverObject;
 pub use self::fate::Fate;
-pub(crate) use self::legacy::legacy_period_s;
 pub use self::probe::{POLICY_NAME, is_denied_by_trash};
 pub use self::problem::Problem;
 pub use self::reuse::{Doubt, Evidence, RETAIN_WARNING, REUSE_WARNING};
-pub use self::snapshot::Snapshot;
 pub use self::trash::{Countdown, Mark, Record};
 
 /// The finalizers that keep a deleted volume until its provisioner has destroyed the disk.

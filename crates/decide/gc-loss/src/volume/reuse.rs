@@ -79,7 +79,7 @@ impl<'a> Volume<'a> {
     }
 
     /// `None` for a volume that a person has made.
-    pub(crate) fn provisioner(&self) -> Option<&'a str> {
+    pub fn provisioner(&self) -> Option<&'a str> {
         self.annotation("pv.kubernetes.io/provisioned-by")
     }
 

@@ -2,7 +2,7 @@
 
 use gc_api::ObjectExt;
 use gc_api::json::{items, text};
-use gc_loss::volume::Snapshot;
+use gc_claims::Snapshot;
 use serde_json::Value;
 
 use crate::decide::field_managers::unowned_fields;

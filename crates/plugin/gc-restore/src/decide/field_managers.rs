@@ -2,7 +2,7 @@
 
 use gc_api::ObjectExt;
 use gc_api::json::text;
-use gc_loss::Deployer;
+use gc_deployers::Deployer;
 use serde_json::{Value, json};
 
 use crate::decide::findings::ObjectFinding;

@@ -8,7 +8,8 @@ use gc_api::{
     CLAIM_FINALIZER, DEFINITION_FINALIZER, FOREGROUND_FINALIZER, ORPHAN_FINALIZER, ObjectExt,
     VOLUME_FINALIZER,
 };
-use gc_loss::{Class, Rule, pruned_by};
+use gc_assess::pruned_by;
+use gc_loss::{Class, Rule};
 use serde_json::Value;
 
 use crate::decide::access::{Grant, pod_of};

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use gc_api::json::Json;
 use gc_api::{ObjectExt, claims_of};
-use gc_loss::volume::VolumeClaim;
+use gc_claims::VolumeClaim;
 use serde_json::Value;
 
 use crate::decide::findings::Objection;

@@ -1,6 +1,6 @@
 //! Prepares the content of a deleted, imported snapshot for the new one.
 
-use gc_loss::volume::Snapshot;
+use gc_claims::Snapshot;
 use serde_json::Value;
 
 use crate::decide::Next;

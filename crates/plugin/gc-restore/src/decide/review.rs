@@ -3,7 +3,8 @@
 
 use gc_api::ObjectExt;
 use gc_api::json::text;
-use gc_loss::volume::{Volume, VolumeClaim};
+use gc_claims::VolumeClaim;
+use gc_loss::volume::Volume;
 use serde_json::Value;
 
 use crate::decide::compare::{Differences, absent_fields, changed_ids, compare};

@@ -1,8 +1,9 @@
 //! Decides which volume a claim gets when it is created.
 
 use gc_api::ObjectExt;
+use gc_claims::VolumeClaim;
 use gc_fence::rescue;
-use gc_loss::volume::{Doubt, Reclaim, Volume, VolumeClaim, keys};
+use gc_loss::volume::{Doubt, Reclaim, Volume, keys};
 use serde_json::Value;
 
 use crate::disks::findings::{DiskFinding, Loss, Reuse};

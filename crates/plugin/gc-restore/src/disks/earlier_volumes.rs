@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 
 use gc_api::json::{items, text};
 use gc_api::{ObjectExt, quantity};
-use gc_loss::volume::{Phase, Volume, VolumeClaim};
+use gc_claims::VolumeClaim;
+use gc_loss::volume::{Phase, Volume};
 use serde_json::Value;
 
 use crate::disks::binding::wiped;

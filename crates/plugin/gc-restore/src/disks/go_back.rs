@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
-use gc_loss::volume::{Content, Volume, VolumeClaim};
+use gc_claims::{Content, VolumeClaim};
+use gc_loss::volume::Volume;
 use serde_json::{Value, json};
 
 use crate::disks::findings::{GoBackRefusal, SnapshotSource};

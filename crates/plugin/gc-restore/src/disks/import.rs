@@ -2,7 +2,8 @@
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
-use gc_loss::volume::{Content, Snapshot, keys};
+use gc_claims::{Content, Snapshot};
+use gc_loss::volume::keys;
 use serde_json::{Value, json};
 
 use crate::disks::snapshots::copy_of;

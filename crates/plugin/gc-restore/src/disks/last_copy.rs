@@ -2,7 +2,8 @@
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
-use gc_loss::volume::{Content, Copies, Snapshot, StoredCopy, Volume, VolumeClaim, WantedSnapshot};
+use gc_claims::{Content, Copies, Snapshot, StoredCopy, VolumeClaim, WantedSnapshot};
+use gc_loss::volume::Volume;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 

@@ -4,7 +4,8 @@
 use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
-use gc_loss::volume::{Volume, VolumeClaim};
+use gc_claims::VolumeClaim;
+use gc_loss::volume::Volume;
 
 use crate::disks::binding::wiped;
 use crate::disks::findings::DiskFinding;
@@ -93,10 +94,6 @@ fn is_named(view: &View<'_>, claims: &BTreeSet<Key>) -> bool {
         .iter()
         .filter_map(|key| view.order.receivers.get(key))
         .any(|own| own.is_superset(claims))
-}
-
-pub(crate) fn may_be_empty(view: &View<'_>, claim: &Key) -> bool {
-    matches!(disk(view, claim), Disk::Empty | Disk::Substitute)
 }
 
 fn disk(view: &View<'_>, claim: &Key) -> Disk {

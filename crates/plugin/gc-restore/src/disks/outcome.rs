@@ -1,7 +1,8 @@
 //! Decides from the last read of a restore what has become of the data of a saved claim.
 
 use gc_api::ObjectExt;
-use gc_loss::volume::{Volume, VolumeClaim};
+use gc_claims::VolumeClaim;
+use gc_loss::volume::Volume;
 use gc_undo::disk_state::DiskState;
 use serde_json::Value;
 

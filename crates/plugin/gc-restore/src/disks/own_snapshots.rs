@@ -2,7 +2,8 @@
 //! `Retain` for as long as another content names the copy.
 
 use gc_api::ObjectExt;
-use gc_loss::volume::{Copies, CopyFate, Snapshot, WantedSnapshot, keys};
+use gc_claims::{Copies, CopyFate, Snapshot, WantedSnapshot};
+use gc_loss::volume::keys;
 use serde_json::{Value, json};
 
 use crate::disks::import::{content_for_copy, import_name};

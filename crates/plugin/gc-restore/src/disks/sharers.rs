@@ -2,7 +2,7 @@
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
-use gc_loss::volume::{Copies, Snapshot};
+use gc_claims::{Copies, Snapshot};
 use serde_json::Value;
 
 use crate::key::{Key, NAMESPACE};

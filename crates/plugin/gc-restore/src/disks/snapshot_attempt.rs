@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use gc_api::ObjectExt;
 use gc_api::json::items;
+use gc_claims::{Snapshot, VolumeClaim};
 use gc_fence::rescue;
-use gc_loss::volume::{Snapshot, Volume, VolumeClaim};
+use gc_loss::volume::Volume;
 use serde_json::Value;
 
 use crate::disks::findings::SnapshotFault;
@@ -98,14 +99,6 @@ impl SnapshotAttempt {
             snapshot: Value::Null,
             earlier_names: None,
         }
-    }
-
-    /// Changes nothing.
-    #[must_use]
-    #[doc(hidden)]
-    #[deprecated(note = "every snapshot counts as a possible last copy")]
-    pub fn beside_empty_disk(self, _is_beside_empty_disk: bool) -> SnapshotAttempt {
-        self
     }
 
     /// The VolumeSnapshot, once it is created or found.

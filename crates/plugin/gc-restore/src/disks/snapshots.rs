@@ -1,7 +1,7 @@
 //! VolumeSnapshots: the manifests, patches and marks of those that the plugin takes at a safe point.
 
 use gc_api::ObjectExt;
-use gc_loss::volume::{ClaimSource, Snapshot, VolumeClaim};
+use gc_claims::{ClaimSource, Snapshot, VolumeClaim};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 

@@ -1,7 +1,7 @@
 //! Finds the snapshots of a saved disk that the user may want instead of the disk.
 
 use gc_api::ObjectExt;
-use gc_loss::volume::{Copies, Snapshot, StoredCopy};
+use gc_claims::{Copies, Snapshot, StoredCopy};
 use serde_json::Value;
 
 use crate::disks::findings::DiskFinding;

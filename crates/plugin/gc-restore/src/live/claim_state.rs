@@ -1,7 +1,8 @@
 //! Compares a saved claim with its volume in the cluster, and with the claim that has its name now.
 
 use gc_api::ObjectExt;
-use gc_loss::volume::{Phase, Volume, VolumeClaim};
+use gc_claims::VolumeClaim;
+use gc_loss::volume::{Phase, Volume};
 use serde_json::Value;
 
 use crate::key::Key;

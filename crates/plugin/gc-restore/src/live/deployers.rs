@@ -4,8 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::{ObjectExt, Reference};
+use gc_assess::{listed_by, pruned_by, prunes_elsewhere, pruning_finalizer};
+use gc_deployers::Deployer;
 use gc_deployers::helm::Release;
-use gc_loss::{Deployer, listed_by, pruned_by, prunes_elsewhere, pruning_finalizer};
 use serde_json::Value;
 
 use crate::key::{Key, is_custom};

@@ -101,7 +101,7 @@ pub(crate) enum OwnerFinding {
     Returned(Key),
 }
 
-/// What a deployer, such as Argo CD, means for an object. A `verdict` comes from [`gc_loss::Deployer::verdict`].
+/// What a deployer, such as Argo CD, means for an object. A `verdict` comes from [`gc_deployers::Deployer::verdict`].
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) enum DeployerFinding {
     /// The object deploys to another cluster.

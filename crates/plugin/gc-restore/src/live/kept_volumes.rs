@@ -1,7 +1,8 @@
 //! The claims and volumes that `kubectl gc delete --keep-volumes` has retained and saved, although they were to stay.
 
 use gc_api::ObjectExt;
-use gc_loss::volume::{Reclaim, Snapshot, Volume, keys};
+use gc_claims::Snapshot;
+use gc_loss::volume::{Reclaim, Volume, keys};
 use serde_json::Value;
 
 use crate::key::{Key, NAMESPACE, SNAPSHOT_CONTENT, VOLUME};

@@ -1,11 +1,12 @@
 //! Decides which saved objects are left out.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use gc_api::json::Json;
 use gc_api::{Derived, ObjectExt};
-use gc_loss::volume::{Blocker, Copies, CopyFate, Snapshot, Volume};
+use gc_claims::{Blocker, Copies, CopyFate, Snapshot};
+use gc_loss::volume::Volume;
 use serde_json::Value;
-
-use std::collections::{BTreeMap, BTreeSet};
 
 use crate::key::{
     API_SERVICE, CLAIM, DEPLOYMENT, ENDPOINTS, JOB, Key, POD, REPLICA_SET, REVISION, SECRET, SNAPSHOT,

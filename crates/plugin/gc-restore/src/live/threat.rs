@@ -1,7 +1,8 @@
 //! Finds out whether the cause of a deletion may still be at work.
 
 use gc_api::ObjectExt;
-use gc_loss::{Deployer, pruning_finalizer};
+use gc_assess::pruning_finalizer;
+use gc_deployers::Deployer;
 
 use crate::key::{Key, is_custom};
 use crate::live::cluster::Seen;

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
 use gc_api::json::text;
-use gc_loss::volume::{Volume, VolumeClaim};
+use gc_claims::VolumeClaim;
+use gc_loss::volume::Volume;
 use serde_json::Value;
 
 use crate::key::{Key, VOLUME, is_custom};

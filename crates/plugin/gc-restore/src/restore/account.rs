@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gc_loss::volume::{Copies, Volume, VolumeClaim};
+use gc_claims::{Copies, VolumeClaim};
+use gc_loss::volume::Volume;
 use serde_json::Value;
 
 use super::{Entry, Restore};

@@ -5,7 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::{ApiResource, ObjectExt, Reference, Target};
-use gc_loss::volume::{DiskLoss, Volume, VolumeClaim};
+use gc_claims::VolumeClaim;
+use gc_loss::volume::{DiskLoss, Volume};
 use serde_json::Value;
 
 use super::{Restore, key_of};
@@ -14,7 +15,7 @@ use crate::decide::findings::{AdministratorsPart, Failure, Finding, Irreplaceabl
 use crate::decide::hold::{self, Hold};
 use crate::decide::replace::{Newcomer, newcomer};
 use crate::decide::status::{self, Status};
-use crate::decide::{Action, handover, moved_on, stale_status};
+use crate::decide::{Action, moved_on, stale_status};
 use crate::disks::binding::retain_volumes_of_lost_claims;
 use crate::disks::earlier_volumes::{self, Found};
 use crate::disks::findings::DiskFinding;
@@ -32,15 +33,13 @@ const NAMESPACES_MAX: usize = 3;
 
 impl Restore {
     /// The resources, such as `applications.argoproj.io`, that have to be listed to find the deployers of saved objects.
-    #[doc(hidden)]
-    pub fn deployer_resources(&self) -> BTreeSet<&'static str> {
+    pub(crate) fn deployer_resources(&self) -> BTreeSet<&'static str> {
         let unmatched = self.archive.items.iter().filter(|item| item.deployer.is_none());
         unmatched.filter_map(deployers::mark).map(|mark| mark.resource).collect()
     }
 
     /// Records the objects of [`Restore::deployer_resources`]. Afterwards there can be more to read.
-    #[doc(hidden)]
-    pub fn match_deployers(&mut self, live: &[Reference]) {
+    pub(crate) fn match_deployers(&mut self, live: &[Reference]) {
         deployers::assign(&mut self.archive, live);
     }
 
@@ -79,8 +78,7 @@ impl Restore {
     }
 
     /// Gives up one of [`Restore::claims_with_hidden_volumes`], because its pods must go on running for now.
-    #[doc(hidden)]
-    pub fn leave_to_administrator(&mut self, claim: &Key) {
+    pub(crate) fn leave_to_administrator(&mut self, claim: &Key) {
         if let Some(index) = self.archive.find(claim) {
             self.histories[index].failure =
                 Some(Failure::Administrator(AdministratorsPart::ClaimInUse).into());
@@ -100,24 +98,8 @@ impl Restore {
             || self.archive.unselected.contains(key)
     }
 
-    /// The custom resources that do not get their old disks, because somebody has made them again without their status.
-    #[doc(hidden)]
-    pub fn recreated_owners(&self) -> Vec<&Key> {
-        let view = self.view();
-        let lacks_disk = |key: &Key| {
-            let saved = self.archive.item(key).and_then(volume_of).filter(|_| !view.is_lost(key));
-            saved.is_some_and(|volume| {
-                self.live.object(key).is_none_or(|it| !VolumeClaim::new(it).names(&volume.name))
-            })
-        };
-        let holders = self.order.disks.iter().filter(|(_, claims)| claims.iter().any(lacks_disk));
-        let holders = holders.filter_map(|(key, _)| self.archive.item(key));
-        holders.filter(|holder| handover::is_recreated(&view, holder)).map(|holder| &holder.key).collect()
-    }
-
     /// The objects whose status is about to be written.
-    #[doc(hidden)]
-    pub fn status_targets(&self) -> Vec<Target> {
+    pub(crate) fn status_targets(&self) -> Vec<Target> {
         let view = self.view();
         let due = self.archive.items.iter().filter(|item| status::of(&view, item) == Status::Due);
         due.filter_map(|item| self.live.target(&item.key, item.api_version())).collect()
@@ -132,14 +114,12 @@ impl Restore {
     }
 
     /// Records that the kind has no subresource `status`, so that the status is stored with the object.
-    #[doc(hidden)]
-    pub fn store_status_inline(&mut self, target: &Target) {
+    pub(crate) fn store_status_inline(&mut self, target: &Target) {
         self.live.status_writes.insert(key_of(target), StatusWrite::Done);
     }
 
     /// Records that the user may not write this status. `claims` are the live ones in the object's namespace.
-    #[doc(hidden)]
-    pub fn forbid_status(&mut self, target: &Target, claims: &[Value]) {
+    pub(crate) fn forbid_status(&mut self, target: &Target, claims: &[Value]) {
         let key = key_of(target);
         let Some(item) = self.archive.item(&key) else { return };
         let is_unsaved = |claim: &&Value| self.archive.find(&Key::of(claim)).is_none();
@@ -150,7 +130,6 @@ impl Restore {
 
     /// Gives each claim that lacks a volume the one among `volumes` that belonged to a claim of its name. Call it once
     /// with all PersistentVolumes, when nothing is [unread](Restore::unread). Afterwards there can be more to read.
-    #[doc(hidden)]
     pub fn match_volumes(&mut self, volumes: Result<&[Value], &RequestError>) {
         retain_volumes_of_lost_claims(&mut self.archive, &self.live);
         self.respect_other_sources();
@@ -225,8 +204,7 @@ impl Restore {
 
     /// Asks `loss_of` about the volume of each saved claim. Call it after [`Restore::match_volumes`], when nothing is
     /// [unread](Restore::unread).
-    #[doc(hidden)]
-    pub fn check_disks(&mut self, loss_of: impl Fn(&Volume<'_>) -> Option<DiskLoss>) {
+    pub(crate) fn check_disks(&mut self, loss_of: impl Fn(&Volume<'_>) -> Option<DiskLoss>) {
         for (item, history) in self.archive.items.iter().zip(&mut self.histories) {
             let Some(key) = volume_of(item) else { continue };
             let saved = self.archive.item(&key).map(|volume| &volume.object);
@@ -246,14 +224,12 @@ impl Restore {
     }
 
     /// The Helm releases of which records are about to be created. Ask when nothing is [unread](Restore::unread).
-    #[doc(hidden)]
-    pub fn releases(&self) -> BTreeSet<Release> {
+    pub(crate) fn releases(&self) -> BTreeSet<Release> {
         self.created().into_iter().filter_map(|index| Release::of(&self.archive.items[index])).collect()
     }
 
     /// Leaves out the saved records of a release if its `live` records show that it was installed or changed since.
-    #[doc(hidden)]
-    pub fn match_release(&mut self, release: &Release, live: &[Value]) {
+    pub(crate) fn match_release(&mut self, release: &Release, live: &[Value]) {
         if !helm_history::has_moved_on(&self.archive, release, live) {
             return;
         }
@@ -269,22 +245,22 @@ impl Restore {
     }
 
     /// Whether this restore creates a workload or a binding, and so may let a controller work again.
-    #[doc(hidden)]
-    pub fn may_start_controller(&self) -> bool {
+    pub(crate) fn may_start_controller(&self) -> bool {
         self.created().into_iter().any(|index| Access::can_start(&self.archive.items[index]))
     }
 
     /// What the controllers that return may change. `rbac` has the live roles and bindings. Unless `is_complete`, the
     /// user may not read all of them.
-    #[doc(hidden)]
-    pub fn grants(&self, rbac: &[Value], is_complete: bool) -> Vec<Grant> {
+    pub(crate) fn grants(&self, rbac: &[Value], is_complete: bool) -> Vec<Grant> {
         Access::new(&self.archive, &self.created(), rbac, is_complete).grants()
     }
 
     /// Where a terminating object can be that needs one of the created objects: each of these `resources` with a
     /// namespace, which is empty for all.
-    #[doc(hidden)]
-    pub fn places_of_users<'r>(&self, resources: &[&'r ApiResource]) -> Vec<(&'r ApiResource, String)> {
+    pub(crate) fn places_of_users<'r>(
+        &self,
+        resources: &[&'r ApiResource],
+    ) -> Vec<(&'r ApiResource, String)> {
         let created = self.created().into_iter().map(|index| &self.archive.items[index].key);
         let needed: Vec<&Key> = created.filter(|key| hold::can_be_needed(key)).collect();
         let groups: BTreeSet<&str> =
@@ -307,8 +283,7 @@ impl Restore {
 
     /// Holds back the objects that could finish the deletion of one of the `terminating` objects. Each of these is
     /// whole, and comes with the plural name of its resource.
-    #[doc(hidden)]
-    pub fn hold_back(&mut self, grants: &[Grant], terminating: &[(String, Value)]) -> Vec<Hold> {
+    pub(crate) fn hold_back(&mut self, grants: &[Grant], terminating: &[(String, Value)]) -> Vec<Hold> {
         let created = self.created();
         let holds = hold::holds(&self.archive, &self.live, &created, grants, terminating);
         for (index, finding) in hold::failures(&self.archive, &self.live, &holds) {

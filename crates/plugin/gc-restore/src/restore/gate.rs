@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use gc_api::ObjectExt;
-use gc_loss::volume::{Volume, VolumeClaim};
+use gc_claims::VolumeClaim;
+use gc_loss::volume::Volume;
 use serde_json::Value;
 
 use super::{Entry, Handover, Restore, Step};

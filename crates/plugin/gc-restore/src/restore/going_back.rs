@@ -1,7 +1,7 @@
 //! `--from-snapshots` takes back only what the user has deleted. The files can have healthy applications too.
 
 use gc_api::ObjectExt;
-use gc_loss::volume::VolumeClaim;
+use gc_claims::VolumeClaim;
 
 use super::Restore;
 use crate::key::{CLAIM, Key, POD, SNAPSHOT, SNAPSHOT_CONTENT};

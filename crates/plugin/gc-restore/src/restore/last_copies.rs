@@ -3,7 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use gc_loss::volume::{Copies, Volume};
+use gc_claims::Copies;
+use gc_loss::volume::Volume;
 use serde_json::Value;
 
 use super::Restore;

@@ -2,7 +2,8 @@
 //! exists again. These rules decide whether a restore may create a namespace.
 
 use gc_api::{ObjectExt, Target};
-use gc_loss::volume::{Phase, Volume, VolumeClaim};
+use gc_claims::VolumeClaim;
+use gc_loss::volume::{Phase, Volume};
 use serde_json::Value;
 
 use super::report::Entry;

@@ -4,7 +4,8 @@
 use std::collections::BTreeSet;
 
 use gc_api::{ApiResource, ObjectExt, is_built_in};
-use gc_loss::volume::{Phase, Volume, VolumeClaim};
+use gc_claims::VolumeClaim;
+use gc_loss::volume::{Phase, Volume};
 use serde_json::Value;
 
 use super::gate::Gate;

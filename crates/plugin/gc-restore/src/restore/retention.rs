@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gc_loss::volume::{Snapshot, Volume};
+use gc_claims::Snapshot;
+use gc_loss::volume::Volume;
 use gc_undo::disks::needs_retain_for_restore;
 use serde_json::Value;
 

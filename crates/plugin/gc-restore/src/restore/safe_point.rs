@@ -4,8 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectExt;
+use gc_claims::VolumeClaim;
 use gc_fence::Marks;
-use gc_loss::volume::{Volume, VolumeClaim, keys};
+use gc_loss::volume::{Volume, keys};
 use serde_json::Value;
 
 use super::Restore;
@@ -16,7 +17,7 @@ use crate::decide::write::Write;
 use crate::decide::{Action, Next, moved_on};
 use crate::disks::mixed::{self, MixedDisks};
 use crate::disks::{snapshots, surviving_snapshots};
-use crate::key::{CLAIM, Key, STATEFUL_SET, VOLUME, is_custom, kind_of};
+use crate::key::{CLAIM, Key, STATEFUL_SET, is_custom, kind_of};
 use crate::live::cluster::ListedClaim;
 use crate::live::view::View;
 use crate::object::is_same;
@@ -48,8 +49,7 @@ impl Handover {
 
 impl Restore {
     /// The namespaces whose claims [`Restore::match_claims`] needs.
-    #[doc(hidden)]
-    pub fn namespaces_of_applications(&self) -> BTreeSet<String> {
+    pub(crate) fn namespaces_of_applications(&self) -> BTreeSet<String> {
         let created = self.created().into_iter().map(|index| &self.archive.items[index].key);
         let with_disks =
             self.archive.items.iter().filter(|item| {
@@ -68,8 +68,7 @@ impl Restore {
 
     /// Finds the disks that the files lack among the live `claims`. A second `undo` does not save the claims that the
     /// first one has brought back. `volumes` are as for [`Restore::match_volumes`].
-    #[doc(hidden)]
-    pub fn match_claims(&mut self, claims: Vec<Value>, volumes: &[Value]) {
+    pub(crate) fn match_claims(&mut self, claims: Vec<Value>, volumes: &[Value]) {
         let mut listed = BTreeMap::new();
         for claim in claims.into_iter().filter(|claim| !claim.is_terminating()) {
             let key = Key::of(&claim);
@@ -86,8 +85,7 @@ impl Restore {
 
     /// Finds the applications that the restore does not create. `workloads` has the StatefulSets, Deployments and pods in
     /// the namespaces of applications. Call it after [`Restore::match_claims`].
-    #[doc(hidden)]
-    pub fn match_workloads(&mut self, workloads: Vec<Value>) {
+    pub(crate) fn match_workloads(&mut self, workloads: Vec<Value>) {
         let sets = workloads.iter().filter(|object| kind_of(object) == STATEFUL_SET);
         let claims = self.live.claims.iter().flat_map(BTreeMap::values).map(|listed| &listed.claim);
         applications::add_others(
@@ -152,8 +150,7 @@ impl Restore {
 
     /// Holds back each application that would get both empty and rescued disks, unless the user has named it. A hold
     /// lasts for the whole run, because the plan has no safe point for that application.
-    #[doc(hidden)]
-    pub fn hold_mixed(&mut self) {
+    pub(crate) fn hold_mixed(&mut self) {
         if self.order.receivers.is_empty() {
             return;
         }
@@ -235,43 +232,15 @@ impl Restore {
         self.mixed.values()
     }
 
-    /// Whether the disk of this claim, or another one of its application, may be empty.
-    #[doc(hidden)]
-    pub fn meets_empty_disk(&self, claim: &Key) -> bool {
-        mixed::may_be_empty(&self.view(), claim) || self.mixed().any(|mixed| mixed.rescued.contains(claim))
-    }
-
     /// Records that a volume has the snapshot of a safe point.
-    #[doc(hidden)]
-    pub fn guard_volume(&mut self, name: &str) {
+    pub(crate) fn guard_volume(&mut self, name: &str) {
         self.live.guarded_volumes.insert(name.into());
-    }
-
-    /// The names of the saved volumes whose safe points can be cleaned up after this restore. The snapshot of a lost disk
-    /// is its last copy, unless the user has gone back to it.
-    #[doc(hidden)]
-    pub fn surviving_volumes(&self) -> BTreeSet<String> {
-        let view = self.view();
-        let mut names = BTreeSet::new();
-        for item in &self.archive.items {
-            let Some(name) = VolumeClaim::new(&item.object).volume else { continue };
-            let is_in_use =
-                self.live.object(&item.key).is_some_and(|live| VolumeClaim::new(live).names(name));
-            let is_made_again =
-                self.archive.item(&Key::new(VOLUME, "", name)).is_some_and(|it| view.is_made_again(it));
-            let is_in_use = is_in_use && view.postponed_receiver_of(&item.key).is_none();
-            if item.has_other_source || is_in_use && !view.is_lost(&item.key) && !is_made_again {
-                names.insert(name.to_owned());
-            }
-        }
-        names
     }
 
     /// The disks that the plan hands over. Their claims are created before their receivers, so the safe point is reached
     /// when a step has a write with which a handover [begins](Handover::begins_with). The caller can drop the writes of
     /// that step, take its time, and call [`Restore::resume`].
-    #[doc(hidden)]
-    pub fn handovers(&self) -> Vec<Handover> {
+    pub(crate) fn handovers(&self) -> Vec<Handover> {
         let view = self.view();
         let mut handovers: Vec<Handover> = Vec::new();
         for receiver in self.created().into_iter().map(|index| &self.archive.items[index]) {
@@ -339,17 +308,9 @@ impl Restore {
         self.progress_at = None;
     }
 
-    /// Whether a saved claim has lost its disk.
-    #[doc(hidden)]
-    pub fn has_lost_disks(&self) -> bool {
-        let view = self.view();
-        self.archive.items.iter().any(|item| view.is_lost(&item.key))
-    }
-
     /// Names the snapshots of saved disks, and guards the volumes of earlier safe points. `live` has the cluster's
     /// VolumeSnapshots and VolumeSnapshotContents.
-    #[doc(hidden)]
-    pub fn match_snapshots(&mut self, live: &[Value]) {
+    pub(crate) fn match_snapshots(&mut self, live: &[Value]) {
         let view = self.view();
         let findings: Vec<_> =
             self.archive.items.iter().map(|item| surviving_snapshots::of_claim(&view, item, live)).collect();

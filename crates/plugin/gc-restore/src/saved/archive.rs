@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::json::text;
 use gc_api::{ApiResource, ObjectExt};
+use gc_claims::VolumeClaim;
 use gc_deployers::helm::Release;
 use gc_fence::Marks;
-use gc_loss::volume::{VolumeClaim, keys};
+use gc_loss::volume::keys;
 use serde_json::{Value, json};
 
 use crate::key::{API_SERVICE, DEFINITION, Key, Kind, NAMESPACE, is_custom, kind_of};
@@ -61,7 +62,7 @@ impl Item {
 
     /// The custom resource with which an operator deletes this item, although that is not its owner.
     pub(crate) fn labelled_for(&self) -> Option<Key> {
-        gc_loss::deleted_by_label_with(&self.object).as_ref().map(Key::of_reference)
+        gc_assess::deleted_by_label_with(&self.object).as_ref().map(Key::of_reference)
     }
 
     /// Whether it is created to go back to a snapshot.

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectExt;
 use gc_api::json::{items, text};
-use gc_loss::volume::{ClaimSource, Snapshot, Volume, VolumeClaim, WantedSnapshot};
+use gc_claims::{ClaimSource, Snapshot, VolumeClaim, WantedSnapshot};
+use gc_loss::volume::Volume;
 use gc_loss::{Class, Rule};
 use gc_uninstall::references::required_by_pods;
 use serde_json::Value;
@@ -103,7 +104,7 @@ pub(crate) fn claims_of_replicas(set: &Item, replicas: u64) -> BTreeSet<Key> {
 /// Whether a claim names `holder` in a label of its operator's domain, such as `strimzi.io/cluster`.
 pub(crate) fn is_labelled_for(claim: &Value, holder: &Item) -> bool {
     let Key { namespace, group, kind, name } = &holder.key;
-    if gc_loss::deleted_by_label_with(claim) == Some(holder.key.reference()) {
+    if gc_assess::deleted_by_label_with(claim) == Some(holder.key.reference()) {
         return true;
     }
     let naming = labels(claim).filter(|(_, value)| *value == name);

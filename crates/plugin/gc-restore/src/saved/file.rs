@@ -15,7 +15,7 @@ const MARK: &str = "# Objects saved by kubectl gc, format ";
 
 /// The beginning of a file. `origin` says when and where the objects were read.
 pub fn header(origin: &str) -> String {
-    let origin = gc_graph::printable(origin);
+    let origin = gc_api::printable(origin);
     format!("{MARK}{VERSION}\n# {origin}\n# To create them again: kubectl gc restore -f FILE\n")
 }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::json::{items, text};
-use gc_loss::pruning_finalizer;
+use gc_assess::pruning_finalizer;
 
 use crate::key::{
     ACCOUNT, API_SERVICE, CLAIM, DAEMON_SET, DEFINITION, DEPLOYMENT, JOB, Key, Kind, NAMESPACE, POD,

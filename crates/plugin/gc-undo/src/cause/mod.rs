@@ -7,7 +7,7 @@ use gc_api::json::Json;
 use gc_api::{ObjectExt, ObjectId};
 use serde_json::Value;
 
-pub use gc_journal::{Owner, OwnerState};
+use gc_journal::{Owner, OwnerState};
 
 pub use self::clues::{Clues, JournalClues};
 

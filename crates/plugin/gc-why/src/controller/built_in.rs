@@ -1,9 +1,8 @@
 //! The state of a controller of kube-controller-manager, or of gc-daemon in its place.
 
-use gc_api::{ObjectExt, ObjectId};
-use gc_core::api::NamespaceFilter;
-use gc_core::explain::FinalizerEntry;
-use gc_core::lease::{DEFAULT_NAME, DEFAULT_NAMESPACE, is_of_daemon};
+use gc_api::{NamespaceFilter, ObjectExt, ObjectId};
+use gc_core::cascades::lease::{DEFAULT_NAME, DEFAULT_NAMESPACE, is_of_daemon};
+use gc_explain::FinalizerEntry;
 use serde_json::Value;
 
 use super::lease::{self, Leases};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use gc_api::json::Json;
 use gc_api::{ObjectExt, ObjectId, is_built_in};
-use gc_core::explain::FinalizerEntry;
+use gc_explain::FinalizerEntry;
 use serde_json::Value;
 
 use super::workloads::containers;

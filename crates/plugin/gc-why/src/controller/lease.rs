@@ -2,7 +2,7 @@
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
-use gc_core::explain::FinalizerEntry;
+use gc_explain::FinalizerEntry;
 use serde_json::Value;
 
 use crate::facts::{Facts, Missing};

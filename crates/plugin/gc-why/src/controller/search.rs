@@ -1,7 +1,7 @@
 //! Combines the evidence about workloads, permissions and Leases into the state of one controller.
 
 use gc_api::{ObjectExt, ObjectId, is_built_in};
-use gc_core::explain::{FinalizerEntry, FoundBy};
+use gc_explain::{FinalizerEntry, FoundBy};
 use serde_json::Value;
 
 use super::clues::Clues;

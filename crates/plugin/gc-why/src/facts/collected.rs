@@ -1,8 +1,7 @@
 //! The question what the garbage collector deletes after some objects.
 
 use gc_api::json::Json;
-use gc_api::{ObjectExt, ObjectId};
-use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
+use gc_api::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER, ObjectExt, ObjectId};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 

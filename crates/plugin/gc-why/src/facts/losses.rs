@@ -37,7 +37,7 @@ pub struct Losses {
     pub unlisted: Vec<String>,
 }
 
-/// A [`gc_loss::Loss`] or a [`gc_loss::Pruning`] that can be stored.
+/// A [`gc_assess::Loss`] or a [`gc_assess::Pruning`] that can be stored.
 #[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]

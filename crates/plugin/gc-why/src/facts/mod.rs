@@ -21,9 +21,8 @@ pub(crate) use self::annotations::is_pause;
 pub(crate) use self::redact::{DISK_FIELD, DRIVER_OBJECT_FIELD, EXPOSED_FIELD, REUSE_FIELD};
 pub use collected::{Collected, Ownership, WaitingOwner};
 use gc_api::json::Json;
-use gc_api::{ObjectExt, ObjectId};
-use gc_core::HeldWithData;
-use gc_core::api::ApiResource;
+use gc_api::{ApiResource, ObjectExt, ObjectId};
+use gc_core::cascades::HeldWithData;
 pub(crate) use kind::Kind;
 pub use leftovers::Leftovers;
 pub(crate) use losses::CLAIMS;
@@ -316,7 +315,7 @@ impl Facts {
     pub(crate) fn waiting_owners(&self, object: &Value) -> Vec<&Value> {
         let blocking = object.owners().iter().filter(|it| it["blockOwnerDeletion"] == true);
         let owners = blocking.filter_map(|reference| self.owner(object, reference));
-        owners.filter(|it| it.is_terminating() && it.has_finalizer(gc_core::FOREGROUND_FINALIZER)).collect()
+        owners.filter(|it| it.is_terminating() && it.has_finalizer(gc_api::FOREGROUND_FINALIZER)).collect()
     }
 
     /// The owner that a reference of `object` names, if it exists.

@@ -175,7 +175,7 @@ impl Group {
     }
 }
 
-/// A [`gc_core::explain::Cause`] that can be stored.
+/// A [`gc_explain::Cause`] that can be stored.
 #[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -192,9 +192,9 @@ pub enum Reason {
     Nothing,
 }
 
-impl From<&gc_core::explain::Cause> for Reason {
-    fn from(cause: &gc_core::explain::Cause) -> Reason {
-        use gc_core::explain::Cause;
+impl From<&gc_explain::Cause> for Reason {
+    fn from(cause: &gc_explain::Cause) -> Reason {
+        use gc_explain::Cause;
         match cause {
             Cause::InUse(finalizer) => Reason::InUse((*finalizer).into()),
             Cause::Finalizer(finalizer) => Reason::Finalizer(finalizer.clone()),

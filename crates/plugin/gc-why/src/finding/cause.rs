@@ -1,7 +1,7 @@
 //! The kinds of causes. A cause is about the objects of its finding.
 
 use gc_api::ObjectId;
-use gc_core::HeldCascade;
+use gc_core::cascades::HeldCascade;
 use gc_loss::volume::Fate;
 
 #[derive(Clone, Debug, PartialEq, Eq)]

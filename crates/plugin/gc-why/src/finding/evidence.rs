@@ -1,7 +1,7 @@
 //! The kinds of evidence: what was seen, and what it means.
 
 use gc_api::ObjectId;
-use gc_core::explain::FinalizerEntry;
+use gc_explain::FinalizerEntry;
 use gc_loss::volume::Fate;
 
 use super::cause::{Cause, Operation};

@@ -14,7 +14,8 @@ pub(crate) use candidate::{Candidate, Resemblance};
 pub(crate) use cause::{Cause, Operation, Task, TaskState, TrashState};
 pub(crate) use evidence::{Comeback, Evidence, HoldSource, Kubelet, LostNode, Removal};
 use gc_api::{ObjectExt, ObjectId};
-use gc_core::explain::Outlook;
+
+use crate::Outlook;
 pub(crate) use price::{Destruction, Price, Scope, When, with_waiting};
 pub(crate) use request::Request;
 use serde_json::Value;

@@ -1,8 +1,8 @@
 //! What a step leads to. A rule notes the deletion; what that destroys is asked when all rules are done.
 
 use gc_api::{ObjectExt, ObjectId, claims_of};
-use gc_core::DataAtStake;
-use gc_core::explain::FinalizerEntry;
+use gc_core::cascades::DataAtStake;
+use gc_explain::FinalizerEntry;
 use gc_loss::{Class, Rule};
 use serde_json::Value;
 

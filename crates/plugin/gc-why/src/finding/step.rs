@@ -1,7 +1,6 @@
 //! The kinds of steps that an answer advises.
 
-use gc_api::ObjectId;
-use gc_core::Propagation;
+use gc_api::{ObjectId, Propagation};
 use gc_loss::volume::Advice;
 use serde_json::Value;
 

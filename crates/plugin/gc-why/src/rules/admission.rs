@@ -4,11 +4,11 @@
 
 use gc_api::json::Json;
 use gc_api::{ObjectExt, ObjectId};
-use gc_core::explain::Outlook;
 use serde_json::{Value, json};
 
 use super::api;
 use super::webhooks::{advise_on_failure, applies, find_webhook, with_broken_webhook};
+use crate::Outlook;
 use crate::controller::service;
 use crate::facts::{Answer, Facts, Missing, Question};
 use crate::finding::{Cause, Evidence, Finding, Operation, Price, Step, When, stuck_if};

@@ -2,10 +2,10 @@
 //! while nobody knows whether objects are left.
 
 use gc_api::json::Json;
-use gc_api::{ObjectExt, ObjectId};
-use gc_core::explain::{NAMESPACE_FINALIZER, Outlook};
+use gc_api::{NAMESPACE_FINALIZER, ObjectExt, ObjectId};
 use serde_json::Value;
 
+use crate::Outlook;
 use crate::controller::service;
 use crate::facts::{Facts, Holders};
 use crate::finding::{Cause, Evidence, Finding, Program, Standing, State, Step};

@@ -2,11 +2,11 @@
 
 use gc_api::json::Json;
 use gc_api::{ObjectExt, ObjectId};
-use gc_core::explain::Outlook;
 use serde_json::Value;
 
 use super::pod::{SILENT_S, advise_on_node, has_stopped, is_shut_down, kubelet, lost_node};
 use super::{in_use, webhooks};
+use crate::Outlook;
 use crate::case::End;
 use crate::facts::{Facts, Group, Reason};
 use crate::finding::{Cause, Containers, Evidence, Finding, Kubelet, Operation, Step, ids, stuck_if};

@@ -2,9 +2,9 @@
 
 use gc_api::ObjectId;
 use gc_api::json::Json;
-use gc_core::explain::Outlook;
 use serde_json::Value;
 
+use crate::Outlook;
 use crate::facts::Facts;
 use crate::finding::{Cause, Evidence, Finding, Step};
 use crate::signs::events;

@@ -4,13 +4,12 @@
 use std::collections::BTreeMap;
 
 use gc_api::json::Json;
-use gc_api::{ObjectExt, ObjectId};
-use gc_core::cascades::HoldOrder;
-use gc_core::explain::Outlook;
-use gc_core::lease::{self, DEFAULT_NAME, DEFAULT_NAMESPACE};
-use gc_core::{CascadeCause, CascadeSize, DataAtStake, HeldCascade, HeldWithData, OwnerReference};
+use gc_api::{ObjectExt, ObjectId, OwnerReference};
+use gc_core::cascades::lease::{self, DEFAULT_NAME, DEFAULT_NAMESPACE};
+use gc_core::cascades::{CascadeCause, CascadeSize, DataAtStake, HeldCascade, HeldWithData, HoldOrder};
 use serde_json::Value;
 
+use crate::Outlook;
 use crate::case::{Living, Undeleted};
 use crate::facts::{Facts, Missing, OwnerClass};
 use crate::finding::{Cause, Destruction, Evidence, Finding, HoldName, HoldSource, Price, Step, When};

@@ -1,14 +1,14 @@
 //! Objects that nobody has deleted, and that use a terminating object.
 
 use gc_api::json::Json;
-use gc_api::{ObjectExt, ObjectId, claims_of};
-use gc_core::FOREGROUND_FINALIZER;
-use gc_core::explain::{CLAIM_FINALIZER, FinalizerEntry, Outlook, VOLUME_FINALIZER};
+use gc_api::{CLAIM_FINALIZER, FOREGROUND_FINALIZER, ObjectExt, ObjectId, VOLUME_FINALIZER, claims_of};
+use gc_explain::FinalizerEntry;
 use serde_json::Value;
 
 use super::comeback::recreator;
 use super::pod::{advise_on_node, has_stopped, is_shut_down, lost_node};
 use super::stale_claims::claims_lost_at_zero;
+use crate::Outlook;
 use crate::case::End;
 use crate::facts::{Facts, Reason};
 use crate::finding::{

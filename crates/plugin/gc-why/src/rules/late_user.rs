@@ -3,9 +3,7 @@
 //! Both collectors look at the dependents again when one of them goes. The claim cannot go before the pod does.
 
 use gc_api::json::Json;
-use gc_api::{ObjectExt, ObjectId, claims_of};
-use gc_core::FOREGROUND_FINALIZER;
-use gc_core::explain::CLAIM_FINALIZER;
+use gc_api::{CLAIM_FINALIZER, FOREGROUND_FINALIZER, ObjectExt, ObjectId, claims_of};
 use serde_json::Value;
 
 use crate::case::Undeleted;

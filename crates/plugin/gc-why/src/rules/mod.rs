@@ -33,11 +33,11 @@ mod webhooks;
 pub use admission::is_refusal;
 pub(crate) use finalizer::add_consequences;
 use gc_api::ObjectId;
-use gc_core::explain::Outlook;
 use serde_json::Value;
 
 use self::awaited::{drain, hooks, named, parts, tasks};
 use self::finalizer::{down, failing, marker, paused, place, silent, waiting};
+use crate::Outlook;
 use crate::case::{Case, End, Living, Trail, Undeleted};
 use crate::facts::{Facts, Holders};
 use crate::finding::Finding;

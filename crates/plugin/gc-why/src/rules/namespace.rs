@@ -3,12 +3,11 @@
 use std::collections::BTreeMap;
 
 use gc_api::json::Json;
-use gc_api::{ObjectExt, ObjectId};
-use gc_core::explain::{NAMESPACE_FINALIZER, Outlook};
-use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
+use gc_api::{FOREGROUND_FINALIZER, NAMESPACE_FINALIZER, ORPHAN_FINALIZER, ObjectExt, ObjectId};
 use gc_loss::Rule;
 use serde_json::Value;
 
+use crate::Outlook;
 use crate::case::End;
 use crate::controller::find_controller;
 use crate::facts::{Facts, Group, Holders, Reason};

@@ -1,12 +1,11 @@
 //! Objects that should have been deleted with their owner, namespace or definition, but are not terminating.
 
 use gc_api::json::Json;
-use gc_api::{ObjectExt, ObjectId};
-use gc_core::FOREGROUND_FINALIZER;
-use gc_core::explain::{NAMESPACE_FINALIZER, Outlook};
+use gc_api::{FOREGROUND_FINALIZER, NAMESPACE_FINALIZER, ObjectExt, ObjectId};
 use serde_json::Value;
 
 use super::namespace;
+use crate::Outlook;
 use crate::case::End;
 use crate::controller::{Controller, find_controller};
 use crate::facts::Facts;

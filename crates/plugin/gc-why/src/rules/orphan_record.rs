@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use gc_api::json::Json;
 use gc_api::{ObjectExt, ObjectId};
-use gc_core::lease::{DEFAULT_NAMESPACE, ORPHAN_RECORD_ANNOTATION};
+use gc_core::cascades::lease::{DEFAULT_NAMESPACE, ORPHAN_RECORD_ANNOTATION};
 use gc_core::orphan_record::Owners;
 use serde_json::Value;
 

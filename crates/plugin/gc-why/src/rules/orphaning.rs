@@ -1,11 +1,10 @@
 //! Dependents that cannot lose the reference to an owner that was deleted with Orphan.
 
-use gc_api::ObjectId;
-use gc_core::ORPHAN_FINALIZER;
-use gc_core::explain::Outlook;
+use gc_api::{ORPHAN_FINALIZER, ObjectId};
 use serde_json::Value;
 
 use super::admission;
+use crate::Outlook;
 use crate::case::{Case, Trail};
 use crate::facts::{Answer, Facts, Group, Question, Reason};
 use crate::finding::{Cause, Evidence, Finding};

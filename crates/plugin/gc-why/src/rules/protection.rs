@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use gc_api::json::Json;
 use gc_api::{ObjectExt, ObjectId};
-use gc_core::explain::Outlook;
+use gc_claims::VolumeClaim;
 use gc_graph::Uid;
-use gc_loss::bound_claim;
-use gc_loss::volume::VolumeClaim;
+use gc_loss::volume::bound_claim;
 use serde_json::Value;
 
+use crate::Outlook;
 use crate::case::{Living, Undeleted};
 use crate::facts::{Facts, Missing};
 use crate::finding::{Cause, Evidence, Finding, Step, stuck_if};

@@ -3,12 +3,11 @@
 //! precondition.
 
 use gc_api::json::Json;
-use gc_api::{ObjectExt, ObjectId};
-use gc_core::explain::Outlook;
-use gc_core::{Propagation, policy_of_finalizers};
+use gc_api::{ObjectExt, ObjectId, Propagation, policy_of_finalizers};
 use serde_json::Value;
 
 use super::admission;
+use crate::Outlook;
 use crate::case::Undeleted;
 use crate::facts::Facts;
 use crate::finding::{Cause, Finding, Price, Step, When, ids};

@@ -1,14 +1,15 @@
 //! Volumes that the trash keeps, and claims that wait for one.
 
-use gc_api::{ObjectExt, ObjectId};
-use gc_core::explain::{Outlook, VOLUME_FINALIZER};
+use gc_api::{ObjectExt, ObjectId, VOLUME_FINALIZER};
+use gc_claims::{ClaimPhase, VolumeClaim};
 use gc_loss::volume::{
-    self, Advice, ClaimPhase, Disk, DiskLoss, DriverObject, Fate, PROVISIONER_FINALIZERS, Phase, Problem,
-    RETAIN_WARNING, Reclaim, Volume, VolumeClaim,
+    self, Advice, Disk, DiskLoss, DriverObject, Fate, PROVISIONER_FINALIZERS, Phase, Problem, RETAIN_WARNING,
+    Reclaim, Volume,
 };
 use serde::Deserialize;
 use serde_json::Value;
 
+use crate::Outlook;
 use crate::case::{Case, Living};
 use crate::facts::{CLAIMS, DISK_FIELD, DRIVER_OBJECT_FIELD, EXPOSED_FIELD, Facts, Missing, REUSE_FIELD};
 use crate::finding::{Cause, Evidence, Finding, Step, TrashState};

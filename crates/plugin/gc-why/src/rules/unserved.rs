@@ -1,8 +1,7 @@
 //! Owner references to kinds that the API server does not serve.
 
 use gc_api::json::Json;
-use gc_api::{ObjectExt, ObjectId};
-use gc_core::FOREGROUND_FINALIZER;
+use gc_api::{FOREGROUND_FINALIZER, ObjectExt, ObjectId};
 use serde_json::Value;
 
 use crate::case::{End, Living};

@@ -2,10 +2,10 @@
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
-use gc_core::explain::{FieldManager, ObjectHistory};
 use serde_json::Value;
 
 use crate::vendors::{Habit, known};
+use crate::{FieldManager, ObjectHistory};
 
 /// The API server gives this name to a client without a User-Agent.
 pub(crate) const UNNAMED: &str = "unknown";

@@ -1,6 +1,6 @@
 //! The title of each cause, and its name in JSON.
 
-use gc_core::CascadeCause;
+use gc_core::cascades::CascadeCause;
 
 use super::names::only;
 use crate::diagnosis::View;

@@ -3,7 +3,7 @@
 use std::borrow::Borrow;
 
 use gc_api::ObjectId;
-pub use gc_graph::shell_word;
+pub use gc_api::shell_word;
 use gc_loss::volume::Advice;
 use gc_print::{Command, Renderer};
 use serde_json::json;

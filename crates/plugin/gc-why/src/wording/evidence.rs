@@ -1,15 +1,13 @@
 //! The sentence for each kind of evidence.
 
 use gc_api::ObjectId;
-use gc_core::CASCADE_LIMIT_MAX;
-use gc_core::explain::age;
-use gc_print::Command;
+use gc_core::cascades::CASCADE_LIMIT_MAX;
+use gc_print::{Command, age};
 
-use super::command;
 use super::names::{only, shorten};
 use super::row::Label::{self, Controller, Reason};
 use super::row::Row;
-use super::{causes, collected, data, standing, steps};
+use super::{causes, collected, command, data, standing, steps};
 use crate::diagnosis::View;
 use crate::finding::{Comeback, Evidence, Finding, HoldSource, Kubelet, LostNode, Proof, Removal};
 use crate::marks::PROTECTION_LABEL;

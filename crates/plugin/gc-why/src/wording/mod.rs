@@ -16,5 +16,5 @@ mod steps;
 mod text;
 mod volumes;
 
-pub use command::{Style, shell_word};
-pub use volumes::{command_to_free_all, free_all};
+pub use command::Style;
+pub use volumes::command_to_free_all;

@@ -1,7 +1,7 @@
 //! The names of objects, and ages.
 
 use gc_api::ObjectId;
-use gc_core::explain::age;
+use gc_print::age;
 use serde_json::{Value, json};
 
 use crate::diagnosis::View;

@@ -1,11 +1,11 @@
 //! The sentences about the state of a program.
 
 use gc_api::ObjectId;
-use gc_core::explain::{Health, age};
-use gc_print::Command;
+use gc_print::{Command, age};
 
 use super::names::only;
 use super::row::{Label, Row};
+use crate::Health;
 use crate::controller::Controller;
 use crate::diagnosis::View;
 use crate::facts::Missing;

@@ -1,9 +1,8 @@
 //! The sentence and the command for each step.
 
-use gc_api::ObjectId;
 use gc_api::json::format_time;
 use gc_api::stateful_set::WAKE_ANNOTATION;
-use gc_core::Propagation;
+use gc_api::{ObjectId, Propagation};
 use gc_loss::volume::REUSE_WARNING;
 use gc_print::Command;
 use serde_json::json;

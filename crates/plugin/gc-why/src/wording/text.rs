@@ -1,12 +1,12 @@
 //! An answer as text for a terminal.
 
-use gc_core::explain::Outlook;
 use gc_print::{Block, Cell, Color, Document, Layout};
 
 use super::command::Style;
 use super::row::{Label, Row};
 use super::section::Section;
 use super::{brief, data};
+use crate::Outlook;
 use crate::ancestors::{Ancestor, Reason};
 use crate::diagnosis::{Diagnosis, Fate, Verdict, View};
 use crate::facts::{Losses, Owners};
@@ -65,11 +65,6 @@ impl Diagnosis {
         }
         document.append(self.notes_to_document());
         document
-    }
-
-    /// Only the end of [`Diagnosis::to_text`], with what is no cause, such as the last events about a deleted object.
-    pub fn notes_to_text(&self, style: Style<'_>) -> String {
-        render(&self.notes_to_document(), style)
     }
 
     /// The same end of [`Diagnosis::to_document`].

@@ -4,7 +4,7 @@ use gc_api::ObjectId;
 use gc_loss::volume::Advice;
 use gc_print::Command;
 
-use super::command::{self, Style};
+use super::command;
 use crate::diagnosis::Diagnosis;
 use crate::finding::Step;
 
@@ -24,9 +24,4 @@ pub fn command_to_free_all(diagnoses: &[Diagnosis]) -> Option<Command> {
     volumes.sort_unstable();
     volumes.dedup();
     (1 < volumes.len()).then(|| command::on_volumes(&volumes, &Advice::Free))
-}
-
-/// [`command_to_free_all`] as a line for a shell.
-pub fn free_all(diagnoses: &[Diagnosis], style: Style<'_>) -> Option<String> {
-    command_to_free_all(diagnoses).map(|command| style.line(&command))
 }

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use gc_core::State;
 use gc_graph::Uid;
 
 use super::moment::PROVEN_LAG_MAX;
 use super::{Entry, Journal};
-use crate::View;
 
 impl Journal {
     /// Says whether this instance is the cluster's garbage collector from `now` on. A standby and a dry run are not:
@@ -16,9 +16,9 @@ impl Journal {
     }
 
     /// The value of [`Entry::is_bypass`] for a deletion that this instance has not requested.
-    pub(super) fn judge_bypass(&mut self, state: &dyn View, entry: &Entry) -> bool {
+    pub(super) fn judge_bypass(&mut self, state: &State, entry: &Entry) -> bool {
         let Some(since) = self.collecting_since.filter(|_| !entry.owners.is_empty()) else { return false };
-        if state.is_held(&entry.uid) {
+        if state.hold_of(&entry.uid).is_some() {
             return true;
         }
         if entry.is_late {

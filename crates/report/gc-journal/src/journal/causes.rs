@@ -1,7 +1,7 @@
 //! Finds the deletions that caused an entry.
 
+use gc_core::Class;
 use gc_graph::{Coordinate, Uid};
-use gc_verdict::Class;
 
 use super::moment::Moment;
 use super::{ActionName, Deletion, Entry, Journal};

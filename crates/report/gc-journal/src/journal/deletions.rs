@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
+use gc_core::State;
 use gc_graph::{Graph, Node, Uid, group_of};
 use hashbrown::HashMap;
 use jiff::Timestamp;
@@ -12,7 +13,6 @@ use super::containers::is_namespace;
 use super::reclaim::is_volume;
 use super::volumes::{Pairs, in_present_state};
 use super::{ClaimAndVolume, Deletion, Entry, Journal, ReasonName, Timeline, Volumes, as_text};
-use crate::AsView;
 
 /// The maximum number of objects and of causes on a page. Even with the longest names, such a page is smaller than the
 /// 16 MiB that gc-client accepts.
@@ -340,13 +340,8 @@ impl Deletions {
 
     /// The selected claims and volumes in their present state. Unless the query selects single objects or causes, this
     /// includes those that were deleted before the period and are still terminating. Scans the graph if there are any.
-    pub fn claims_and_volumes(&self, state: &impl AsView) -> Vec<ClaimAndVolume> {
-        in_present_state(
-            self.pairs.clone(),
-            state.as_view(),
-            self.whole_namespace.as_deref(),
-            self.started_at,
-        )
+    pub fn claims_and_volumes(&self, state: &State) -> Vec<ClaimAndVolume> {
+        in_present_state(self.pairs.clone(), state, self.whole_namespace.as_deref(), self.started_at)
     }
 }
 

@@ -31,9 +31,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gc_api::{ApiResource, OwnerReference, PatchedField, Reply, Request};
+use gc_core::{Class, FactSource, OwnerFact, Reason};
 use gc_fair::memory::{shorten, shrink};
 use gc_graph::{Coordinate, Uid};
-use gc_verdict::Class;
 use hashbrown::HashMap;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -42,7 +42,6 @@ use containers::Containers;
 use moment::{Moment, PROVEN_LAG_MAX};
 
 pub use deletions::{Cause, DELETED_OBJECTS_MAX, DeletedObject, DeletionQuery, Deletions};
-pub use gc_verdict::{FactSource, OwnerFact, Reason};
 pub use record::{ActionName, DeletionRecord, OwnerRecord, Query, RECORDS_MAX, Record};
 pub use sizes::{PastCascade, SIZES_KEPT};
 pub use stored::{Restorer, StoredRecord};

@@ -4,14 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gc_api::{ApiResource, MetaBatch, MetaRef, WatchEvent};
+use gc_core::{Class, FactSource, OwnerFact, State};
 use gc_graph::{Node, OwnerState, SourceId, Uid};
-use gc_verdict::Class;
 
 use super::containers::{is_definition, is_namespace};
 use super::moment::Moment;
 use super::reclaim::{is_claim, is_volume};
-use super::{ActionName, Entry, FactSource, Journal, OWNERS_MAX, OwnerFact, ReasonName};
-use crate::{AsView, View};
+use super::{ActionName, Entry, Journal, OWNERS_MAX, ReasonName};
 
 type Begun<'a> = &'a mut dyn FnMut(&Journal, &Arc<ApiResource>, Node<'_>);
 
@@ -37,13 +36,7 @@ impl Journal {
 
     /// Records the deletions in a watch event, and those that a new list reveals after a watch has missed them. Call
     /// this before the event is applied to the graph.
-    pub fn observe(
-        &mut self,
-        now: Duration,
-        state: &impl AsView,
-        source: SourceId,
-        event: &WatchEvent<MetaBatch>,
-    ) {
+    pub fn observe(&mut self, now: Duration, state: &State, source: SourceId, event: &WatchEvent<MetaBatch>) {
         self.observe_with(now, state, source, event, &mut |_, _, _| ());
     }
 
@@ -52,14 +45,13 @@ impl Journal {
     pub fn observe_with(
         &mut self,
         now: Duration,
-        state: &impl AsView,
+        state: &State,
         source: SourceId,
         event: &WatchEvent<MetaBatch>,
         begun: &mut dyn FnMut(&Journal, &Arc<ApiResource>, Node<'_>),
     ) {
-        let state = state.as_view();
         self.revised.clear();
-        let Some(resource) = state.resource(source) else { return };
+        let Some(resource) = state.watches().resource(source) else { return };
         let late = Moment { at: now, version: 0, is_late: true };
         let moment_of = |meta: &MetaRef<'_>| Moment {
             version: meta.resource_version.parse().unwrap_or(0),
@@ -105,7 +97,7 @@ impl Journal {
 
     /// A terminating object in a first list may have been deleted long ago, so it gets no entry. A container still
     /// explains the deletions of its contents.
-    fn observe_listed(&mut self, state: &dyn View, seen: &Seen<'_>, begun: Begun<'_>) {
+    fn observe_listed(&mut self, state: &State, seen: &Seen<'_>, begun: Begun<'_>) {
         if state.graph().get(&seen.uid).is_some_and(|node| !node.is_virtual()) {
             self.observe_deletion(state, seen, begun);
         } else {
@@ -115,8 +107,8 @@ impl Journal {
 
     /// The API server ends the watch of a custom resource when its definition is gone, and may not send the last
     /// events.
-    fn observe_objects_of_definition(&mut self, state: &dyn View, definition: &Seen<'_>, begun: Begun<'_>) {
-        let resources = state.resources();
+    fn observe_objects_of_definition(&mut self, state: &State, definition: &Seen<'_>, begun: Begun<'_>) {
+        let resources = state.watches().resources();
         let Some(resource) = resources.iter().find(|it| it.to_string() == definition.name) else { return };
         // A later version belongs to an object of a new definition with the same name.
         let is_old =
@@ -139,7 +131,7 @@ impl Journal {
         }
     }
 
-    fn observe_deletion(&mut self, state: &dyn View, seen: &Seen<'_>, begun: Begun<'_>) {
+    fn observe_deletion(&mut self, state: &State, seen: &Seen<'_>, begun: Begun<'_>) {
         self.observe_container(seen);
         let was_gone = self.deletion_entry(&seen.uid).is_some_and(|entry| entry.gone_at.is_some());
         let first_new = self.next_number();
@@ -179,7 +171,7 @@ impl Journal {
         true
     }
 
-    fn add_entry(&mut self, state: &dyn View, seen: &Seen<'_>) {
+    fn add_entry(&mut self, state: &State, seen: &Seen<'_>) {
         let node = state.graph().get(&seen.uid);
         // If the object was already terminating, the time of its deletion is unknown. Either its entry was evicted, or
         // the deletion began before this process started. Record only its removal.

@@ -6,13 +6,13 @@
 use std::time::Duration;
 
 use gc_api::{ApiResource, MetaRef};
+use gc_core::State;
 use gc_fair::memory::shrink;
 use gc_graph::{Graph, Node, Uid};
 use gc_loss::{claim_uid_of_volume, is_ephemeral_claim};
 
 use super::moment::{Moment, PROVEN_LAG_MAX};
 use super::{ActionName, Entry, Journal};
-use crate::View;
 
 /// Their controllers remove them after they have destroyed the disk, or when the policy is no longer `Delete`.
 const RECLAIM_FINALIZERS: [&str; 2] =
@@ -53,7 +53,7 @@ impl Journal {
     }
 
     /// Notes whether an object that is terminating or gone has scratch data.
-    pub(super) fn observe_scratch(&mut self, state: &dyn View, uid: &Uid) {
+    pub(super) fn observe_scratch(&mut self, state: &State, uid: &Uid) {
         let Some(entry) = self.deletion_entry(uid) else { return };
         let volume = is_volume(&entry.resource).then_some(&*entry.name);
         let claim = volume.and_then(|volume| claim_in(state.graph(), volume));

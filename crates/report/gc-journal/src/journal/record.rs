@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use gc_api::OwnerReference;
+use gc_core::{Class, FactSource};
 use gc_graph::Uid;
-use gc_verdict::Class;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::{Deletion, Entry, FactSource, Journal, OwnerEntry, ReasonName, ends_grace_period};
+use super::{Deletion, Entry, Journal, OwnerEntry, ReasonName, ends_grace_period};
 
 /// A query returns this many entries at most.
 pub const RECORDS_MAX: usize = 100;

@@ -7,13 +7,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gc_api::{ApiResource, OwnerReference};
+use gc_core::OwnerFact;
 use gc_graph::Uid;
 use hashbrown::HashMap;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::moment::Moment;
-use super::{ACCEPTED, ActionName, Deletion, DeletionRecord, Entry, Journal, Name, OwnerFact, Record};
+use super::{ACCEPTED, ActionName, Deletion, DeletionRecord, Entry, Journal, Name, Record};
 
 /// A line of the journal file: a [`Record`] with further fields, which older files lack.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

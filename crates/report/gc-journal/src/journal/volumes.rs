@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use gc_core::State;
 use gc_fair::{BACKLOG_MIN, Shares};
 use gc_graph::{Coordinate, Graph, Node, Uid};
 use gc_loss::volume::Volume;
@@ -12,7 +13,6 @@ use serde::{Deserialize, Serialize};
 
 use super::reclaim::{claim_in, is_claim, is_volume};
 use super::{Entry, Journal, as_text};
-use crate::View;
 
 /// The maximum length of [`Volumes::items`].
 const ITEMS_MAX: usize = 1_000;
@@ -174,13 +174,15 @@ impl Journal {
 /// See `Deletions::claims_and_volumes`.
 pub(super) fn in_present_state(
     mut pairs: Pairs,
-    state: &dyn View,
+    state: &State,
     whole_namespace: Option<&str>,
     started_at: Timestamp,
 ) -> Vec<ClaimAndVolume> {
     let graph = state.graph();
     let mut namespaces = HashMap::new();
-    for (uid, first_seen) in state.terminating().filter(|_| whole_namespace.is_some()) {
+    for (uid, &gc_core::Deletion { first_seen, .. }) in
+        state.terminating().iter().filter(|_| whole_namespace.is_some())
+    {
         let Some(node) = graph.get(uid).filter(|node| node.is_being_deleted()) else { continue };
         let time = started_at.checked_add(first_seen).unwrap_or(started_at);
         if is_namespace(node) && whole_namespace.is_some_and(|chosen| ["", node.name()].contains(&chosen)) {

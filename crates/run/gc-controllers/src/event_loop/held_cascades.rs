@@ -1,8 +1,8 @@
 //! Passes the cascading deletions that `--cascade-limit` holds between the state, the Lease and the user (R5).
 
+use gc_api::printable;
+use gc_core::cascades::{CascadeCause, HeldWithData};
 use gc_core::watches::Input;
-use gc_core::{CascadeCause, HeldWithData};
-use gc_graph::printable;
 use gc_telemetry::cascades;
 use log::{info, warn};
 

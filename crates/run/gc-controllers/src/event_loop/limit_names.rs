@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_client::Discovery;
-use gc_core::{CascadeLimit, Options};
+use gc_core::Options;
+use gc_core::cascades::CascadeLimit;
 
 /// The flag, as `Reloadable::named_resources` names it.
 pub(super) const FLAG: &str = "--cascade-limit";

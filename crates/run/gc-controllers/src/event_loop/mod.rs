@@ -24,9 +24,10 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, Sender, bounded, never, select, tick};
+use gc_api::Finding;
 use gc_client::Discovery;
+use gc_core::State;
 use gc_core::watches::{GraphBuilder, Input, MonitorId, Output};
-use gc_core::{Finding, State};
 use gc_telemetry::health::{Failure, Health};
 use gc_threads::ThreadError;
 use log::{debug, info, warn};

@@ -7,10 +7,10 @@ use std::thread::JoinHandle;
 use std::time::Instant;
 
 use crossbeam_channel::{Receiver, Sender, bounded};
+use gc_api::MetaBatch;
 use gc_client::{ApiResource, Client, Fields, MetaRef, ReflectorOptions, WatchEvent};
-use gc_core::api::MetaBatch;
-use gc_core::scratch::Exemptions;
 use gc_core::watches::MonitorId;
+use gc_loss::scratch::Exemptions;
 use gc_telemetry::sources::GraphChanges;
 use hashbrown::HashMap;
 

@@ -1,7 +1,7 @@
 //! Warns about flags that refer to resources that the API server does not serve.
 
 use gc_client::{Discovery, similar_resource};
-use gc_core::scratch::ExemptOwner;
+use gc_loss::scratch::ExemptOwner;
 use log::warn;
 
 use super::limit_names::{self, Names};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use gc_core::UnservedOwner;
-use gc_graph::quoted;
+use gc_api::quoted;
+use gc_core::watches::UnservedOwner;
 use log::warn;
 
 use crate::workers::Shared;

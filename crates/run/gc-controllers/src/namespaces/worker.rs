@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use gc_api::Request;
 use gc_client::wire::Parts;
 use gc_client::{ApiResource, Error, Terminating};
-use gc_core::Request;
-use gc_core::journal::Reason;
+use gc_core::Reason;
 use gc_core::namespaces::{Listing, Namespace, Outcome, Reply, Step, Termination};
 use gc_core::recording::ControllerInput;
 use gc_graph::Uid;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use gc_api::ObjectExt;
 use gc_client::{ApiResource, Client, Error, Method, Request, Writer};
-use gc_core::lease::ORPHAN_RECORD_ANNOTATION as ANNOTATION;
+use gc_core::cascades::lease::ORPHAN_RECORD_ANNOTATION as ANNOTATION;
 use gc_core::orphan_record::Owners;
 use gc_graph::Coordinate;
 use jiff::Timestamp;

@@ -10,8 +10,8 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Sender, bounded};
+use gc_api::MetaBatch;
 use gc_client::WatchEvent;
-use gc_core::api::MetaBatch;
 use gc_core::orphan_record::RecordEvent;
 use gc_core::watches::Input;
 use gc_graph::Coordinate;

@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use gc_core::Reply;
+use gc_api::Reply;
 use gc_protection::{Change, Write};
 use log::{info, trace};
 

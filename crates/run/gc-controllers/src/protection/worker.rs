@@ -3,8 +3,8 @@
 use std::ops::ControlFlow;
 use std::time::Duration;
 
+use gc_api::{Reply, Target};
 use gc_client::{ApiResource, Fields, MetaRef};
-use gc_core::{Reply, Target};
 use gc_protection::{Answer, Attempt, Controller, FieldPaths, Key, Outcome, Step};
 use gc_threads::lock;
 use log::{Level, log};

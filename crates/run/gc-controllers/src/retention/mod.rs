@@ -10,9 +10,9 @@ use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use gc_api::Kinds;
 use gc_client::{ApiResource, Discovery};
-use gc_core::Kinds;
-use gc_core::scratch::Exemptions;
+use gc_loss::scratch::Exemptions;
 use gc_queue::{Config, Limit, Queue, RateLimiter};
 use gc_retain::{Disks, Settings, Tracker};
 use gc_threads::{ThreadError, lock};

@@ -3,10 +3,9 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use gc_api::ObjectExt;
+use gc_api::{ObjectExt, Propagation, Reply, Request, Target};
 use gc_client::{ApiResource, Error, ListQuery};
-use gc_core::journal::Reason;
-use gc_core::{Propagation, Reply, Request, Target};
+use gc_core::Reason;
 use gc_graph::Uid;
 use gc_loss::volume::{Change, Reclaim, Volume};
 use gc_retain::{ClaimState, Disks, Reading, Sharing, Step, Surroundings, next_step};

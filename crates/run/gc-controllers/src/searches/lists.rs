@@ -5,8 +5,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
+use gc_api::ApiResource;
 use gc_client::{Error, MetaRef};
-use gc_core::{ApiResource, FoundDependents};
+use gc_core::FoundDependents;
 use gc_fair::Search;
 use gc_graph::{Coordinate, Uid};
 use gc_threads::{in_parallel, lock};

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use gc_api::{Reply, Target};
 use gc_client::{ApiResource, Error, Writer};
-use gc_core::{Reply, Target};
 use gc_trash_store::{PrivateKey, PublicKey};
 use log::{info, warn};
 

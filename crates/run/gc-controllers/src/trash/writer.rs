@@ -89,7 +89,7 @@ impl TrashController {
         let (key, now_s) = (lock(&self.key).clone(), now_s());
         let (mut store, mut failure) = (lock(&self.store), None);
         if let Some(Gap { reason, resources, .. }) = gaps.first() {
-            let names = gc_core::api::and_more(String::from_iter(resources.first().cloned()), gaps.len() - 1);
+            let names = gc_api::and_more(String::from_iter(resources.first().cloned()), gaps.len() - 1);
             warn!("the trash may lack deletions of {names}, because {reason}");
         }
         gaps.into_iter().for_each(|gap| store.state.add_gap(gap));

@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use gc_client::Fields;
-pub use gc_core::ttl::with_built_in;
 use gc_core::ttl::{Profile, ProfileSpec, configured_profile};
 use gc_telemetry::text::yaml_problem;
 use serde::Deserialize;

@@ -8,11 +8,11 @@ use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use gc_api::{PROOF_AGE_MAX, Reply, Request};
 use gc_client::wire::Parts;
 use gc_client::{ApiResource, Discovery, Fields, MetaRef, ReflectorOptions, WatchEvent};
 use gc_core::recording::ControllerInput;
 use gc_core::ttl::{Attempt, Engine, Job, Limits, Outcome, Profile, Reason, Report, is_scope_eligible};
-use gc_core::{PROOF_AGE_MAX, Reply, Request, journal};
 use gc_graph::{Coordinate, Uid};
 use gc_queue::Queue;
 use gc_threads::{ThreadError, lock};
@@ -159,7 +159,7 @@ impl TtlController {
         // Time out reads after `PROOF_AGE_MAX`, because the attempt would discard a later reply (F2).
         let timeout = if matches!(request, Request::Read(_)) { PROOF_AGE_MAX } else { Duration::MAX };
         let parts = Parts::Fields(&self.fields);
-        let (reply, _) = send(&self.context, request, journal::Reason::Expired, parts, timeout);
+        let (reply, _) = send(&self.context, request, gc_core::Reason::Expired, parts, timeout);
         if reply != Reply::Deleted {
             trace!("{request:?} -> {reply:?}");
         }

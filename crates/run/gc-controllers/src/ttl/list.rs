@@ -4,9 +4,9 @@
 use std::io::{self, Write};
 use std::ops::ControlFlow;
 
+use gc_api::printable;
 use gc_client::{Client, Error, Fields, MetaRef};
 use gc_core::ttl::{Profile, Verdict};
-use gc_graph::printable;
 use jiff::Timestamp;
 
 use crate::discovery;

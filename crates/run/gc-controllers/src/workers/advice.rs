@@ -1,6 +1,6 @@
 //! What a user can do about an object whose attempts keep failing. The log, `/status` and Events show this advice.
 
-use gc_core::{Propagation, Target};
+use gc_api::{Propagation, Target};
 
 /// For garbage that is created again after each deletion (D19).
 pub(super) const KEEPS_COMING_BACK: &str = "this garbage is created again after each deletion, so each further deletion \
@@ -43,7 +43,7 @@ pub(super) fn conflicts(target: &Target, policy: Propagation) -> String {
 mod tests {
     use std::sync::Arc;
 
-    use gc_core::ApiResource;
+    use gc_api::ApiResource;
 
     use super::*;
 

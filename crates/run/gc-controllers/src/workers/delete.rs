@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use gc_api::{Outcome, Reply, Request, Step};
 use gc_client::RateToken;
+use gc_core::DeleteAttempt;
 use gc_core::recording::{AttemptId, AttemptStep};
-use gc_core::{DeleteAttempt, Outcome, Reply, Request, Step};
 use gc_fair::Class;
 use gc_graph::{Node, Uid};
 use gc_telemetry::failures::FAILURES_MIN;

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use gc_api::{Outcome, Reply, Request};
 use gc_client::wire::Parts;
-use gc_core::journal::Reason;
 use gc_core::recording::{AttemptId, AttemptStep};
-use gc_core::{FoundDependents, OrphanAttempt, OrphanStep, Outcome, Reply, Request, State};
+use gc_core::{FoundDependents, OrphanAttempt, OrphanStep, Reason, State};
 use gc_fair::Class;
 use gc_graph::{Node, Uid};
 use gc_telemetry::failures::FAILURES_MIN;

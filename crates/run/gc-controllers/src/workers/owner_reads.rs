@@ -3,11 +3,10 @@
 
 use std::time::Duration;
 
+use gc_api::{HUGE_OBJECT_THRESHOLD, MANY_OWNERS_THRESHOLD, Outcome, Reply, Request, Target, Why};
 use gc_client::RateToken;
 use gc_client::wire::Parts;
-use gc_core::{
-    DeleteAttempt, HUGE_OBJECT_THRESHOLD, MANY_OWNERS_THRESHOLD, Outcome, Reply, Request, Target, Why,
-};
+use gc_core::DeleteAttempt;
 use gc_fair::Class;
 use gc_threads::in_parallel;
 use hashbrown::{HashMap, HashSet};

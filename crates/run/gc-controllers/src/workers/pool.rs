@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use gc_core::Outcome;
+use gc_api::Outcome;
 use gc_graph::Uid;
 use gc_telemetry::failures::FAILURES_MIN;
 use gc_threads::{ThreadError, lock};

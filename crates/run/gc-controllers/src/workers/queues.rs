@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use gc_core::HUGE_OBJECT_THRESHOLD;
+use gc_api::HUGE_OBJECT_THRESHOLD;
 use gc_graph::{Effect, Node, Uid};
 use gc_threads::lock;
 use log::debug;

@@ -2,10 +2,10 @@
 
 use std::sync::Mutex;
 
+use gc_api::{Outcome, Step};
 use gc_client::RateToken;
-use gc_core::journal::Reason;
 use gc_core::recording::{AttemptId, AttemptStep};
-use gc_core::{Outcome, ReleaseAttempt, Step};
+use gc_core::{Reason, ReleaseAttempt};
 use gc_fair::Class;
 use gc_graph::Uid;
 use gc_threads::lock;

@@ -7,12 +7,12 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::Sender;
+use gc_api::{Finding, HUGE_OBJECT_THRESHOLD, Reply, Request, Target};
 use gc_client::wire::Parts;
-use gc_core::journal::Reason;
 use gc_core::orphan_record::RecordEvent;
 use gc_core::recording::{AttemptStep, Entry};
 use gc_core::watches::Input;
-use gc_core::{Finding, HUGE_OBJECT_THRESHOLD, Reply, Request, State, Target};
+use gc_core::{Reason, State};
 use gc_fair::{Class, FailedWrites, WriteGroup};
 use gc_graph::Uid;
 use gc_queue::Queue;

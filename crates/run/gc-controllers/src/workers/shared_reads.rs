@@ -4,7 +4,7 @@
 use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::Instant;
 
-use gc_core::Target;
+use gc_api::Target;
 use gc_fair::LATE_AFTER;
 use gc_threads::lock;
 

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
+use gc_api::ObjectId;
 use gc_client::{ApiResource, Error, Fields};
-use gc_core::explain::Inventory;
 use gc_graph::Uid;
+use gc_inventory::Inventory;
 use gc_protection::pod;
-use gc_why::{Answer, Holders, ObjectId};
+use gc_why::{Answer, Holders};
 use gc_why_client::{dependents, group, object_id};
 
 use super::requests::Server;
@@ -73,7 +74,7 @@ impl Listing {
     fn add_users_of_volumes(&mut self, server: &Server<'_>) {
         for volume in self.terminating("PersistentVolume") {
             let Answer::Objects(read) = server.get("persistentvolumes", "", &volume.name) else { continue };
-            let claim = read.first().and_then(gc_loss::bound_claim);
+            let claim = read.first().and_then(gc_loss::volume::bound_claim);
             if let Some(claim) =
                 claim.filter(|it| self.inventory.graph().get(it).is_some_and(|it| !it.is_virtual()))
             {

@@ -6,9 +6,10 @@ mod requests;
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use gc_api::ObjectId;
 use gc_client::{Client, Discovery, OwnerReference};
 use gc_core::Class;
-use gc_why::{Answer, Facts, ObjectId, Question, Style, Subject, diagnose};
+use gc_why::{Answer, Facts, Question, Style, Subject, diagnose};
 
 use self::holders::Listing;
 use self::requests::Server;

@@ -1,8 +1,9 @@
 //! Reads the owners of an object, and classifies them as the garbage collector does.
 
+use gc_api::ObjectId;
 use gc_client::OwnerReference;
 use gc_core::Class;
-use gc_why::{Answer, ObjectId, OwnerClass};
+use gc_why::{Answer, OwnerClass};
 use gc_why_client::{OwnerState, owners, read_owner};
 
 use super::requests::Server;

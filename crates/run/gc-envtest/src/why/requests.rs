@@ -1,7 +1,7 @@
 //! Answers the questions that need one request.
 
+use gc_api::Kinds;
 use gc_client::{ApiResource, Client, Discovery, Error};
-use gc_core::Kinds;
 use gc_why::Answer;
 use gc_why_client::{failed, get, list};
 

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use gc_api::ObjectExt;
 use gc_client::{ApiResource, Client, ListQuery, Request};
-use gc_core::journal::{DeletedVolume, Fate, Volumes};
 use gc_graph::Uid;
+use gc_journal::journal::{DeletedVolume, Fate, Volumes};
 use gc_loss::volume::{DiskLoss, Volume, keys};
 use gc_threads::lock;
 use hashbrown::HashMap;

@@ -1,7 +1,7 @@
 use expect_test::{Expect, expect};
+use gc_api::MetaRef;
 use gc_client::{Client, Config, Options, Request};
 use gc_core::State;
-use gc_core::api::MetaRef;
 use gc_graph::{SourceId, Uid};
 use gc_telemetry::metrics::{self, Metrics};
 use gc_telemetry::sources::Sources;
@@ -312,7 +312,7 @@ fn r14_parts_of_the_page_are_json() {
     lock(&pages.sources.state).observe(&observation, &mut Vec::new());
     let server = start(pages);
     let mut actual = String::new();
-    for path in ["/ui/search?text=img", "/ui/relatives?uid=u", "/ui/waiting", "/ui/deletions"] {
+    for path in ["/ui/search?text=img", "/ui/relatives?uid=u", "/ui/deletions"] {
         let answer = get(&server, path);
         assert!(answer.contains("\r\nContent-Type: application/json\r\n"), "{answer}");
         let mut json: Value = serde_json::from_str(answer.split_once("\r\n\r\n").unwrap().1).unwrap();
@@ -325,23 +325,9 @@ fn r14_parts_of_the_page_are_json() {
         > [{"apiVersion":"rbac.authorization.k8s.io/v1","kind":"ClusterRole","name":"<img src=x onerror=alert(1)>","namespace":"","uid":"u"}]
         /ui/relatives?uid=u
         > {"isComplete":true,"objects":[{"apiVersion":"rbac.authorization.k8s.io/v1","hiddenDependents":{},"hiddenOwners":0,"kind":"ClusterRole","level":0,"name":"<img src=x onerror=alert(1)>","namespace":"","owners":[],"state":"exists","uid":"u"}]}
-        /ui/waiting
-        > []
         /ui/deletions
         > {"causeCount":0,"causes":[],"count":0,"minutes":[0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0]}
     "#]].assert_eq(&actual);
-}
-
-#[test]
-fn r14_events_have_waiting_objects_unless_declined() {
-    use std::io::{BufRead, BufReader};
-    let server = start(pages());
-    let has_waiting = ["", "?waiting=false"].map(|query| {
-        let stream = connect(&server, format!("GET /ui/events{query} HTTP/1.1\r\n\r\n").as_bytes());
-        let mut lines = BufReader::new(stream).lines().map(Result::unwrap);
-        lines.find(|line| line.starts_with("data: ")).unwrap().contains(r#""waiting":"#)
-    });
-    assert_eq!(has_waiting, [true, false]);
 }
 
 #[test]
@@ -393,7 +379,7 @@ fn r14_names_of_other_sites_are_refused() {
         answer.split(' ').nth(1).unwrap().parse::<u16>().unwrap()
     };
     for host in ["localhost", "LOCALHOST:80", "127.0.0.1:10262", "[::1]:10262", "[::1]", "10.0.0.1"] {
-        assert_eq!(code("/ui/waiting", &format!("Host: {host}")), 200, "{host}");
+        assert_eq!(code("/ui/stuck", &format!("Host: {host}")), 200, "{host}");
     }
     for host in ["example.com", "localhost.example.com:80", "127.0.0.1.example.com", "", ":", "a:localhost"] {
         assert_eq!(code("/status", &format!("Host: {host}")), 403, "{host}");
@@ -406,19 +392,11 @@ fn r14_names_of_other_sites_are_refused() {
 fn r14_r13_only_the_files_of_the_page_are_public() {
     let server = start_secure();
     let client = secure_client(server.local_addr);
-    let paths = [
-        "/ui",
-        "/ui/page.js",
-        "/ui/page.css",
-        "/ui/waiting",
-        "/ui/stuck",
-        "/ui/deletions",
-        "/ui/search",
-        "/ui/relatives",
-    ];
+    let paths =
+        ["/ui", "/ui/page.js", "/ui/page.css", "/ui/stuck", "/ui/deletions", "/ui/search", "/ui/relatives"];
     let codes = paths.map(|path| client.send(&Request::get(path, "")).unwrap().code);
     // The API server is unreachable, so all paths that need authorization return 503.
-    assert_eq!(codes, [200, 200, 200, 503, 503, 503, 503, 503]);
+    assert_eq!(codes, [200, 200, 200, 503, 503, 503, 503]);
 }
 
 #[test]

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use gc_core::journal::DeletionQuery;
 use gc_graph::Uid;
+use gc_journal::journal::DeletionQuery;
 use jiff::Timestamp;
 
 /// The period without `since`.

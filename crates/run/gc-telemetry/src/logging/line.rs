@@ -2,7 +2,7 @@
 
 use std::io::{self, IsTerminal};
 
-use gc_graph::printable;
+use gc_api::printable;
 use jiff::Timestamp;
 use log::Level;
 

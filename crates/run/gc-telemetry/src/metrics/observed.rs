@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use gc_core::tally::{Category, Cause, DATA_SIZES, SIZES};
+use gc_journal::tally::{Category, Cause, DATA_SIZES, SIZES};
 use gc_threads::lock;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;

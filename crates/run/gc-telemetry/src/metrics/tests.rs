@@ -2,9 +2,9 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use expect_test::expect_file;
-use gc_core::api::{MetaRef, OwnerReferenceRef};
+use gc_api::{ApiResource, MetaRef, OwnerReferenceRef, PatchType, PatchedField, Propagation, Target};
+use gc_core::State;
 use gc_core::ttl::{Engine, Limits, Profile};
-use gc_core::{ApiResource, PatchType, PatchedField, Propagation, State, Target};
 use gc_graph::{SourceId, Uid};
 use gc_threads::lock;
 

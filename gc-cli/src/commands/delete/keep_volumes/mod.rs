@@ -8,8 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use gc_api::ObjectExt;
-use gc_core::Target;
+use gc_api::{ObjectExt, Target};
 use gc_fence::{KeepVolumes, Obstacle, Pair, Reach, Review, Storage, is_custom};
 use gc_loss::volume::{Reclaim, Volume};
 use gc_threads::lock;

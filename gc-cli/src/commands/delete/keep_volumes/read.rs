@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
+use gc_claims::VolumeClaim;
 use gc_client::Error;
 use gc_fence::{KeepVolumes, Storage};
-use gc_loss::bound_claim;
-use gc_loss::volume::{Volume, VolumeClaim};
+use gc_loss::volume::{Volume, bound_claim};
 use serde_json::Value;
 
 use super::print::name_of;

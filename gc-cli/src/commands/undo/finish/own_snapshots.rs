@@ -4,9 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use gc_api::ObjectExt;
+use gc_api::{ObjectExt, Propagation};
 use gc_client::Error;
-use gc_core::Propagation;
 use gc_print::Command;
 use gc_restore::finish::{OwnSnapshot, OwnSnapshotStep, Scope};
 use gc_restore::snapshots::provisioning_error;

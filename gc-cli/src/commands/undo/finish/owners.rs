@@ -1,9 +1,8 @@
 //! Reads the owner that a reference names.
 
 use gc_api::json::Json;
-use gc_api::{ObjectExt, Reference};
+use gc_api::{ObjectExt, Reference, Target};
 use gc_client::Error;
-use gc_core::Target;
 use serde_json::Value;
 
 use crate::cluster::Cluster;

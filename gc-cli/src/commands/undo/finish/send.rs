@@ -1,8 +1,7 @@
 //! The writes that end the rescue of one disk.
 
-use gc_api::ObjectExt;
+use gc_api::{ObjectExt, Propagation};
 use gc_client::Error;
-use gc_core::Propagation;
 use gc_fence::rescue::ClaimState;
 use gc_restore::finish::{Disk, release_patch};
 use gc_restore::unmarking;

@@ -122,7 +122,6 @@ pub fn hides_objects(world: &mut World<'_>) -> Result<()> {
     world.all_gone(&[&probe])?;
     let tenant = client(port, &token(world, "tenant")?)?;
     for (path, expected) in [
-        ("/ui/waiting", "held-own"),
         ("/ui/stuck", "held-own"),
         (&format!("/ui/search?text={}", world.namespace()), "held-own"),
         (&format!("/ui/relatives?uid={}", own.uid), "held-own"),
@@ -130,7 +129,6 @@ pub fn hides_objects(world: &mut World<'_>) -> Result<()> {
         ("/ui/deletions", "gone-own"),
         ("/ui/journal", "gone-own"),
         ("/ui/deleted", "gone-own"),
-        (&format!("/ui/waiting?namespace={other}"), "[]"),
         (&format!("/ui/stuck?namespace={other}"), r#""count": 0"#),
         ("/ui/status", "unservedKinds"),
     ] {
@@ -144,7 +142,7 @@ pub fn hides_objects(world: &mut World<'_>) -> Result<()> {
             return Err(Failure::new(format!("{path} shows too much to a tenant: {seen}")));
         }
     }
-    // Each event of the stream `/ui/events` has the data of `/ui/status`, `/ui/waiting` and `/ui/deletions`.
+    // Each event of the stream `/ui/events` has the data of `/ui/status`, `/ui/stuck` and `/ui/deletions`.
     let mut event = String::new();
     let mut events = BufReader::new(tenant.open("/ui/events", "text/event-stream", DEADLINE)?);
     events.read_line(&mut event).doing(|| "cannot read /ui/events".into())?;

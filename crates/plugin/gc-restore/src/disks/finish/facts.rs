@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::json::Json;
 use gc_api::{ObjectExt, Reference, claims_of};
+use gc_claims::{Snapshot, VolumeClaim};
 use gc_fence::Marks;
 use gc_fence::rescue::{ClaimState, Occasion, has_unended_deletion, is_retained_by_others, returning_policy};
-use gc_loss::volume::{Change, Phase, Reclaim, Snapshot, Volume, VolumeClaim};
+use gc_loss::volume::{Change, Phase, Reclaim, Volume};
 use serde_json::Value;
 
 use super::obstacle::{Obstacle, Verdict};

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectExt;
-use gc_loss::volume::{Content, Copies, CopyFate, Snapshot, StoredCopy, Volume, WantedSnapshot, keys};
+use gc_claims::{Content, Copies, CopyFate, Snapshot, StoredCopy, WantedSnapshot};
+use gc_loss::volume::{Volume, keys};
 use serde_json::Value;
 
 use super::facts::Facts;

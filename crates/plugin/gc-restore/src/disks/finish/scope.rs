@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
+use gc_claims::VolumeClaim;
 use gc_fence::rescue::ClaimState;
-use gc_loss::volume::VolumeClaim;
 use serde_json::Value;
 
 use super::facts::{Disk, Facts};

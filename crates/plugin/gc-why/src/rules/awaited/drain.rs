@@ -2,9 +2,9 @@
 
 use gc_api::json::{Json, parse_time};
 use gc_api::{ObjectExt, ObjectId};
-use gc_core::explain::Outlook;
 use serde_json::Value;
 
+use crate::Outlook;
 use crate::case::{Case, Trail};
 use crate::controller::pods;
 use crate::facts::Facts;

@@ -2,10 +2,10 @@
 
 use gc_api::json::Json;
 use gc_api::{ObjectExt, ObjectId, is_built_in};
-use gc_core::explain::Outlook;
 use serde_json::Value;
 
 use super::tasks;
+use crate::Outlook;
 use crate::case::{Case, Living, Trail};
 use crate::facts::Facts;
 use crate::finding::{Finding, Step, Task};

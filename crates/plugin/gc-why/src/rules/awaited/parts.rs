@@ -2,7 +2,7 @@
 
 use gc_api::json::Json;
 use gc_api::{ObjectExt, ObjectId, is_built_in};
-use gc_loss::volume::{Snapshot, VolumeClaim};
+use gc_claims::{Snapshot, VolumeClaim};
 use serde_json::Value;
 
 use crate::case::{Case, Trail};

@@ -1,8 +1,8 @@
 //! The controller does not run, or cannot work on the objects.
 
 use gc_api::ObjectExt;
-use gc_core::explain::Outlook;
 
+use crate::Outlook;
 use crate::case::Case;
 use crate::controller::Controller;
 use crate::finding::{Finding, Proof, Resort, State, Step, stuck_if};

@@ -1,8 +1,7 @@
 //! The controller runs, and fails.
 
-use gc_core::explain::Outlook;
-
 use super::silent::add_dangling;
+use crate::Outlook;
 use crate::case::Case;
 use crate::finding::{Evidence, Finding, Price, Resort, Step, stuck_if};
 use crate::rules::faults;

@@ -2,9 +2,9 @@
 
 use gc_api::json::Json;
 use gc_api::{ObjectId, is_built_in};
-use gc_core::explain::Outlook;
 use serde_json::Value;
 
+use crate::Outlook;
 use crate::case::Case;
 use crate::facts::Missing;
 use crate::finding::{Evidence, Finding, Resort, State, Step};

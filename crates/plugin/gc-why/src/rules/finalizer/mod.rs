@@ -8,7 +8,7 @@ pub(super) mod place;
 pub(super) mod silent;
 pub(super) mod waiting;
 
-use gc_core::explain::CLAIM_FINALIZER;
+use gc_api::CLAIM_FINALIZER;
 
 use crate::case::Case;
 use crate::finding::{Evidence, Finding, Price, Removal, Step, When};

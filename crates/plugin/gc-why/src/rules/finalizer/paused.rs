@@ -1,8 +1,8 @@
 //! The controller has been told to leave the objects alone.
 
 use gc_api::ObjectId;
-use gc_core::explain::Outlook;
 
+use crate::Outlook;
 use crate::case::Case;
 use crate::finding::{Evidence, Finding, Step, stuck_if};
 use crate::signs::message::Source;

@@ -2,10 +2,10 @@
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
-use gc_core::explain::Outlook;
 use gc_loss::volume::{Phase, Reclaim, Volume};
 use serde_json::Value;
 
+use crate::Outlook;
 use crate::case::Case;
 use crate::finding::{Evidence, Finding, Resort, stuck_if};
 use crate::rules::pod::{has_stopped, is_shut_down, lost_node};

@@ -1,12 +1,11 @@
 //! The controller says nothing, or nothing new.
 
 use gc_api::json::Json;
-use gc_api::{ObjectExt, ObjectId, is_built_in};
-use gc_core::FOREGROUND_FINALIZER;
-use gc_core::explain::{CLAIM_FINALIZER, Outlook, VOLUME_FINALIZER};
+use gc_api::{CLAIM_FINALIZER, FOREGROUND_FINALIZER, ObjectExt, ObjectId, VOLUME_FINALIZER, is_built_in};
 use gc_loss::volume::{ClaimRef, Phase, Volume};
 use serde_json::Value;
 
+use crate::Outlook;
 use crate::case::{Case, End};
 use crate::facts::Missing;
 use crate::finding::{Evidence, Finding, Resort, State, Step, stuck_if};

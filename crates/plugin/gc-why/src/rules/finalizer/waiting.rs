@@ -1,7 +1,6 @@
 //! The controller works, or waits for other objects.
 
-use gc_core::explain::Outlook;
-
+use crate::Outlook;
 use crate::case::Case;
 use crate::finding::{Cause, Evidence, Finding, Resort, State, Step, Task};
 use crate::rules::faults;

@@ -1,0 +1,6 @@
+//! All tests of gc-journal.
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
+#![allow(clippy::needless_pass_by_value, reason = "an `Expect` is written in place, by value")]
+
+mod deletions;
+mod terminating_claims;
