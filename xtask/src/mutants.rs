@@ -3,7 +3,7 @@
 //!
 //! Each mutant is first tested with the fast tests of its own crate, which `.cargo/mutants.toml` selects. The surviving
 //! mutants are tested again with all tests of the crate, of gc-tests (the simulation), and of gc-client and gc-cli,
-//! which test `gc_api` and `gc_explain`.
+//! which test `gc_api` and the plans of the plugin.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -33,7 +33,8 @@ const CRATES: [(&str, &str); 20] = [
     ("gc-ttl", "crates/decide/gc-ttl"),
     ("gc-protection", "crates/decide/gc-protection"),
     ("gc-edit", "crates/plugin/gc-edit"),
-    ("gc-held", "crates/plugin/gc-held"),
+    ("gc-assess", "crates/plugin/gc-assess"),
+    ("gc-claims", "crates/plugin/gc-claims"),
     ("gc-print", "crates/plugin/gc-print"),
     ("gc-fence", "crates/plugin/gc-fence"),
     ("gc-uninstall", "crates/plugin/gc-uninstall"),
@@ -42,7 +43,6 @@ const CRATES: [(&str, &str); 20] = [
     ("gc-loss", "crates/decide/gc-loss"),
     ("gc-trash", "crates/decide/gc-trash"),
     ("gc-retain", "crates/decide/gc-retain"),
-    ("gc-verdict", "crates/decide/gc-verdict"),
     ("gc-core", "gc-core"),
     ("gc-graph", "gc-graph"),
 ];

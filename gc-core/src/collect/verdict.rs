@@ -53,6 +53,18 @@ pub enum Verdict {
 }
 
 /// Decides what to do with an object, given the state of its owners.
+///
+/// ```
+/// use gc_core::{Class, Facts, Propagation, Verdict, verdict};
+///
+/// let facts = Facts {
+///     classes: &[Class::Dangling, Class::Solid],
+///     has_dependents: false,
+///     has_dependent_in_foreground_deletion: false,
+///     finalizer_policy: Propagation::Background,
+/// };
+/// assert_eq!(verdict(&facts), Verdict::RemoveReferences(vec![0]));
+/// ```
 pub fn verdict(facts: &Facts<'_>) -> Verdict {
     let any = |class| facts.classes.contains(&class);
     if facts.classes.is_empty() {

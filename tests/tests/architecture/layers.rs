@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
+use std::path::Path;
 
 use crate::imports::{Import, Library};
 use crate::product_lines::product_lines;
 use crate::quoted;
-use crate::tables::{table, table_of};
+use crate::tables::{section, table, table_of};
 use crate::tree::{Crate, crate_of, crates, crates_of_daemon, read, root, rust_files};
 
 pub fn library(folder: &str) -> Library {
@@ -102,29 +103,52 @@ fn circles_are_found_through_re_exports() {
     assert_eq!(Library::read(&source.join("lib.rs")).circles(), ["a uses b::inner", "b::inner uses a"]);
 }
 
-fn is_report(import: &Import) -> bool {
-    let (Import::Module(path) | Import::External(path)) = import;
-    path.first().is_some_and(|it| ["report", "gc_journal", "gc_explain"].contains(&it.as_str()))
+/// The folders of each row of the drawing in ARCHITECTURE.md, from the top.
+fn layers() -> Vec<Vec<String>> {
+    let tree = section("ARCHITECTURE.md", "The tree");
+    let drawing = tree.split("```").nth(1).expect("a drawing of the layers");
+    let folders_of =
+        |row: &str| row.split("   ").next().unwrap().split_whitespace().map(String::from).collect();
+    drawing.lines().skip(1).map(folders_of).collect()
 }
 
 #[test]
-fn no_decision_of_gc_daemon_depends_on_a_report() {
-    let core = library("gc-core");
-    let users = core.imports().filter(|(.., imports)| imports.iter().any(is_report));
-    let folders: BTreeSet<String> =
-        users.map(|(module, ..)| module.first().cloned().unwrap_or_default()).collect();
-    assert_eq!(folders, BTreeSet::from(["report".to_owned()]));
-
-    for package in crates().into_iter().filter(|package| package.folder.starts_with("crates/decide/")) {
-        for (_, file, imports) in library(&package.folder).imports() {
-            for import in imports {
-                let Import::External(path) = &import else { continue };
-                let is_through_core = ["gc_explain", "gc_journal::journal", "gc_core::recording"]
-                    .iter()
-                    .any(|report| path.join("::").starts_with(report));
-                assert!(!is_report(&import) && !is_through_core, "{} uses {import:?}", file.display());
-            }
+fn folders_import_only_downwards() {
+    let layers = layers();
+    let row_of = |package: &Crate| {
+        let has = |folders: &Vec<String>| folders.iter().any(|it| Path::new(&package.folder).starts_with(it));
+        layers.iter().position(has).expect(&package.folder)
+    };
+    let products: Vec<Crate> = crates().into_iter().filter(Crate::is_product).collect();
+    for package in &products {
+        for name in package.own_dependencies() {
+            let dependency = products.iter().find(|it| it.name == name).expect(&name);
+            let is_exception = package.name == "gc-envtest" && name == "gc-daemon";
+            assert!(
+                row_of(package) <= row_of(dependency) || is_exception,
+                "{} depends on {name}",
+                package.name
+            );
         }
+    }
+}
+
+#[test]
+fn packages_are_named_like_their_folders() {
+    for Crate { name, folder, .. } in crates().into_iter().filter(Crate::is_product) {
+        assert!(Path::new(&folder).ends_with(&name), "{name} is in {folder}");
+    }
+}
+
+fn is_recording(import: &Import) -> bool {
+    matches!(import, Import::Module(path) if path.first().is_some_and(|it| it == "recording"))
+}
+
+#[test]
+fn no_decision_depends_on_the_recording() {
+    for (module, file, imports) in library("gc-core").imports() {
+        let is_part_of_it = module.first().is_some_and(|it| it == "recording");
+        assert!(is_part_of_it || !imports.iter().any(is_recording), "{} uses the recording", file.display());
     }
 }
 
@@ -139,9 +163,9 @@ fn gc_daemon_links_no_crate_of_the_plugin() {
 /// ended.
 fn schedules_or_reports(path: &[String]) -> bool {
     match path.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-        ["gc_fair", "RequestEnd", ..] | ["gc_core", "journal", "Reason", ..] => false,
+        ["gc_fair", "RequestEnd", ..] => false,
         ["gc_fair" | "gc_queue" | "gc_telemetry" | "gc_threads" | "log", ..] => true,
-        ["gc_core", "journal" | "recording" | "explain", ..] => true,
+        ["gc_journal" | "gc_explain", ..] | ["gc_core", "recording", ..] => true,
         _ => false,
     }
 }
@@ -150,14 +174,14 @@ fn schedules_or_reports(path: &[String]) -> bool {
 fn audited_files_neither_schedule_nor_report() {
     let rows = table("Auditing one DELETE");
     let files: Vec<&str> = rows.iter().flat_map(|row| quoted(&row[0])).collect();
-    assert!(files.contains(&"crates/decide/gc-verdict/src/verdict.rs"), "the list of files has moved");
+    assert!(files.contains(&"gc-core/src/collect/verdict.rs"), "the list of files has moved");
     let mut libraries = BTreeMap::new();
     for file in files {
         let library = libraries.entry(crate_of(file).folder).or_insert_with_key(|folder| library(folder));
         let (.., imports) = library.imports().find(|(_, path, _)| path.ends_with(file)).expect(file);
         for import in imports {
             let is_external = matches!(&import, Import::External(path) if schedules_or_reports(path));
-            assert!(!is_external && !is_report(&import), "{file} must not use {import:?}");
+            assert!(!is_external && !is_recording(&import), "{file} must not use {import:?}");
         }
     }
 }

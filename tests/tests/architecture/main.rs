@@ -131,12 +131,12 @@ fn gc_queue_does_not_mention_kubernetes() {
 }
 
 #[test]
-fn no_test_is_ignored_and_no_todo_left() {
+fn nothing_is_ignored_unfinished_or_deprecated() {
     for (file, source) in all_rust_files() {
         if file.ends_with("architecture/main.rs") {
             continue;
         }
-        for word in ["#[ignore", "FIXME", "XXX", "todo!(", "unimplemented!("] {
+        for word in ["#[ignore", "FIXME", "XXX", "todo!(", "unimplemented!(", "#[deprecated"] {
             assert!(!source.contains(word), "{file} has {word}");
         }
     }

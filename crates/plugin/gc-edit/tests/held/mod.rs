@@ -1,4 +1,4 @@
-//! All tests of gc-held.
+//! The plans of `held keep` and `held confirm`.
 
 mod world;
 
