@@ -102,7 +102,8 @@ fn computing() -> Vec<Step> {
     ];
     let steps = [
         Step::new("clippy", &[clippy]).quick().after("gctest"),
-        Step::new("programs", &programs).after("clippy"),
+        Step::new("released-examples", &[".ci/released-examples"]).after("clippy"),
+        Step::new("programs", &programs).after("released-examples"),
         // It has a directory of its own, and uses the time in which the tests wait.
         Step::new("optimized", &simulator).after("build"),
         Step::new("small-worlds", &[&format!("{SIMULATE} --small-worlds")]).needs(&["optimized"]),

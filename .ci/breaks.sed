@@ -1,0 +1,2 @@
+# The deliberate breaks since the released commit, as extended regular expressions. .ci/released-examples applies them
+# to the old examples. Each does exactly what its upgrade step in CHANGELOG.md says, and quotes that step.
