@@ -1,2 +1,9 @@
 # The deliberate breaks since the released commit, as extended regular expressions. .ci/released-examples applies them
 # to the old examples. Each does exactly what its upgrade step in CHANGELOG.md says, and quotes that step.
+
+# `gc_core::explain::Inventory` is now `gc_inventory::Inventory`.
+s/\bgc_core::explain::Inventory\b/gc_inventory::Inventory/g
+# `gc_core::journal` is now `gc_journal::journal`.
+s/\bgc_core::journal\b/gc_journal::journal/g
+# `gc_core::api` is now `gc_api`.
+s/\bgc_core::api\b/gc_api/g
