@@ -7,3 +7,5 @@ s/\bgc_core::explain::Inventory\b/gc_inventory::Inventory/g
 s/\bgc_core::journal\b/gc_journal::journal/g
 # `gc_core::api` is now `gc_api`.
 s/\bgc_core::api\b/gc_api/g
+# `gc-daemon/contrib/gctest` is now `gc-daemon.invalid/gctest`.
+s|"gc-daemon/contrib/gctest|"gc-daemon.invalid/gctest|g
