@@ -5,7 +5,7 @@
 s/\bgc_core::explain::Inventory\b/gc_inventory::Inventory/g
 # `gc_core::journal` is now `gc_journal::journal`.
 s/\bgc_core::journal\b/gc_journal::journal/g
-# `gc_core::api` is now `gc_api`.
-s/\bgc_core::api\b/gc_api/g
+# `gc_core::api::WatchEvent` is now `gc_core::WatchEvent`, and so are `Discovery`, `MetaBatch` and `MetaRef`.
+s/\bgc_core::api\b/gc_core/g
 # `gc-daemon/contrib/gctest` is now `gc-daemon.invalid/gctest`.
 s|"gc-daemon/contrib/gctest|"gc-daemon.invalid/gctest|g

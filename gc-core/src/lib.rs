@@ -23,10 +23,11 @@ pub use collect::{
     Class, DeleteAttempt, DependentSearch, FactSource, Facts, FoundDependents, OrphanAttempt, OrphanStep,
     OwnerFact, Reason, ReleaseAttempt, Verdict, verdict,
 };
-// What a program needs to run an attempt, so that it need not depend on gc-api.
+// What a program needs to run a collector, so that it need not depend on gc-api.
 #[doc(inline)]
 pub use gc_api::{
-    ApiResource, Kinds, ObjectMeta, Outcome, OwnerReference, Propagation, Reply, Request, Step, Why,
+    ApiResource, Discovery, Kinds, MetaBatch, MetaRef, ObjectMeta, Outcome, OwnerReference, Propagation,
+    Reply, Request, Step, WatchEvent, Why,
 };
 #[doc(inline)]
 pub use gc_election as leader_election;

@@ -6,7 +6,7 @@
 //!
 //! ```
 //! use std::time::Duration;
-//! use gc_api::{ApiResource, Discovery, MetaBatch, MetaRef, WatchEvent};
+//! use gc_core::{ApiResource, Discovery, MetaBatch, MetaRef, WatchEvent};
 //! use gc_core::watches::{GraphBuilder, Notice, Output};
 //! use gc_core::{Options, State};
 //!
