@@ -49,6 +49,13 @@ fn r5d_stored_snapshot_opens() {
     assert!(out.starts_with("9 decisions repeated: 0 differ"), "{out}");
 }
 
+/// The file has the exemptions as a limit, and the events of the orphan record as releases.
+#[test]
+fn r5d_stored_exemptions_and_orphan_record_still_apply() {
+    let out = replay("exemptions-recording");
+    assert!(out.starts_with("10 decisions repeated: 0 differ, 0 cannot be compared"), "{out}");
+}
+
 #[test]
 fn r1_stored_configuration_sets_each_flag() {
     let flags = Flags::from_args(["gc-daemon", "--config", &stored("config.yaml")]).unwrap();
