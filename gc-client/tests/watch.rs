@@ -12,7 +12,7 @@ use crate::support::{Reply, Seen, Server, anonymous_client, config_maps, hide_ad
 use crossbeam_channel::never;
 use expect_test::expect;
 use gc_client::{ApiResource, Client, MetaRef, Reflector, ReflectorOptions, WatchEvent};
-use gc_client::{Error, Field, Fields, ObjectFields};
+use gc_client::{Error, Field, Fields, ListQuery, ObjectFields};
 use gc_fixtures::encode::{self, EncodeMeta};
 
 const PROTOBUF: &str = "application/vnd.kubernetes.protobuf";
@@ -549,6 +549,28 @@ fn o3_list_is_complete_after_last_page() {
         >?limit=5000 >?limit=5000: a: complete
     "#]]
     .assert_eq(&scripts.map(list_once).concat());
+}
+
+#[test]
+fn repeated_continue_token_fails_the_list() {
+    let page =
+        r#"{"kind":"PodList","metadata":{"continue":"again"},"items":[{"metadata":{"name":"a","uid":"u"}}]}"#;
+    let query = ListQuery { name: "a", labels: "app=web", fields: "b=c", ..ListQuery::default() };
+    let server = scripted(Vec::from_iter((0..4).map(|_| json(200, "", page))));
+    let whole = client(&server).list_selected(&pods(), query, &mut drop);
+    let metadata = client(&server).list_metadata(&pods(), query, &mut |_| ());
+    for result in [whole, metadata] {
+        assert_eq!(
+            error_text(&result.unwrap_err()),
+            "GET /api/v1/pods: cannot read the answer: the list repeats a page"
+        );
+    }
+    expect![[r#"
+        GET /api/v1/pods?limit=500&labelSelector=app%3Dweb&fieldSelector=b%3Dc%2Cmetadata.name%3Da
+        GET /api/v1/pods?limit=500&continue=again&labelSelector=app%3Dweb&fieldSelector=b%3Dc%2Cmetadata.name%3Da
+        GET /api/v1/pods?limit=5000&labelSelector=app%3Dweb&fieldSelector=b%3Dc%2Cmetadata.name%3Da
+        GET /api/v1/pods?limit=5000&continue=again&labelSelector=app%3Dweb&fieldSelector=b%3Dc%2Cmetadata.name%3Da"#]]
+    .assert_eq(&server.lines().join("\n"));
 }
 
 /// A list of the namespace `ns` must fail if it contains an object from another namespace. Otherwise the namespace

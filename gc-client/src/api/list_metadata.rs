@@ -3,7 +3,7 @@
 use std::ops::ControlFlow;
 
 use crate::api::list::{PAGE_SIZE, PAGES_MAX, SILENCE_MAX, can_continue, is_cache_behind, page_path};
-use crate::api::list_objects::ListQuery;
+use crate::api::list_objects::{ListQuery, REPEATED_PAGE};
 use crate::api::read::ACCEPT_METADATA_LIST;
 use crate::http::ACCEPT_JSON;
 use crate::{ApiResource, Client, Error, MetaRef};
@@ -22,8 +22,8 @@ impl Client {
         sink: &mut dyn FnMut(MetaRef<'_>),
     ) -> Result<Option<u64>, Error> {
         let path = resource.path(query.namespace, "");
-        let name = query.name_parameter();
-        let parameters = name.clone() + &query.version_parameters();
+        let selectors = query.selector_parameters();
+        let parameters = selectors.clone() + &query.version_parameters();
         let unpaged = path.clone() + &parameters.replacen('&', "?", 1);
         let invalid = |cause| Error::Decode { request: format!("GET {path}"), cause };
         let silence_max = self.command_timeout().unwrap_or(SILENCE_MAX);
@@ -50,11 +50,15 @@ impl Client {
             if query.version.is_some() && version != query.version {
                 return Err(invalid("the server does not list earlier versions".into()));
             }
-            page = match &*end.continue_token {
+            let next = match &*end.continue_token {
                 "" => return Ok(version),
-                token if can_continue(token) => page_path(&path, PAGE_SIZE, token) + &name,
+                token if can_continue(token) => page_path(&path, PAGE_SIZE, token) + &selectors,
                 _ => unpaged.clone(),
             };
+            if next == page {
+                return Err(invalid(REPEATED_PAGE.into()));
+            }
+            page = next;
         }
         Err(invalid(format!("the list has more than {PAGES_MAX} pages")))
     }

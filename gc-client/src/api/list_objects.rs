@@ -36,6 +36,10 @@ pub struct ListQuery<'a> {
     pub namespace: &'a str,
     /// Empty for all names.
     pub name: &'a str,
+    /// A label selector. Empty for all objects.
+    pub labels: &'a str,
+    /// A field selector. Empty for all objects.
+    pub fields: &'a str,
     /// Lists the objects as they were at this resourceVersion.
     pub version: Option<u64>,
     /// Whether the server may leave out everything but the metadata.
@@ -50,17 +54,27 @@ impl ListQuery<'_> {
             .unwrap_or_default()
     }
 
-    /// The parameter that selects the name, with a leading `&`, or nothing.
-    pub fn name_parameter(&self) -> String {
-        let mut parameter = String::new();
+    /// The parameters that select the name, the labels and the fields, each with a leading `&`.
+    pub fn selector_parameters(&self) -> String {
+        let mut fields = self.fields.to_owned();
         if !self.name.is_empty() {
             let name = self.name.replace('\\', r"\\").replace(',', r"\,").replace('=', r"\=");
-            parameter.push_str("&fieldSelector=");
-            escape_into(&mut parameter, &format!("metadata.name={name}"));
+            let separator = if fields.is_empty() { "" } else { "," };
+            fields.extend([separator, "metadata.name=", &name]);
         }
-        parameter
+        let mut parameters = String::new();
+        for (key, selector) in [("&labelSelector=", self.labels), ("&fieldSelector=", &fields)] {
+            if !selector.is_empty() {
+                parameters.push_str(key);
+                escape_into(&mut parameters, selector);
+            }
+        }
+        parameters
     }
 }
+
+/// Why a list fails whose next page is the one that was just read.
+pub(super) const REPEATED_PAGE: &str = "the list repeats a page";
 
 impl Client {
     /// Like [`Client::list`], but `sink` receives whole objects, each with its `apiVersion` and `kind`.
@@ -77,22 +91,24 @@ impl Client {
         self.list_selected(resource, ListQuery { namespace, ..ListQuery::default() }, sink).map(drop)
     }
 
-    /// Like [`Client::list_objects`], for a query. Returns the resourceVersion of the list, if that is a number.
+    /// Like [`Client::list_objects`], for a query. Returns the resourceVersion of the list, if that is a number. If the
+    /// list has to start again, `sink` receives some objects twice.
     ///
     /// # Errors
     ///
     /// As [`Client::list_objects`]. The status is 410 if the version has expired. It is an [`Error::Decode`] if the
-    /// server answers with another version.
+    /// server answers with another version, or repeats a continue token.
     pub fn list_selected(
         &self,
         resource: &ApiResource,
         query: ListQuery<'_>,
         sink: &mut dyn FnMut(Value),
     ) -> Result<Option<u64>, Error> {
-        let (path, name) = (resource.path(query.namespace, ""), query.name_parameter());
+        let path = resource.path(query.namespace, "");
+        let selectors = query.selector_parameters();
         let accept = if query.is_metadata_enough { ACCEPT_METADATA_JSON } else { ACCEPT_JSON };
         // Servers before 1.19 ignore `resourceVersionMatch`, but a limit has the same effect.
-        let parameters = name.clone() + &query.version_parameters();
+        let parameters = selectors.clone() + &query.version_parameters();
         let unpaged = path.clone() + &parameters.replacen('&', "?", 1);
         let invalid = |cause| Error::Decode { request: format!("GET {path}"), cause };
         let mut page_request = page_path(&path, FULL_PAGE_SIZE, "") + &parameters;
@@ -119,11 +135,15 @@ impl Client {
                 fields.insert("kind".into(), resource.kind.as_str().into());
                 sink(object);
             }
-            page_request = match page.metadata.continue_token.as_deref() {
+            let next = match page.metadata.continue_token.as_deref() {
                 None | Some("") => return Ok(version),
-                Some(token) if can_continue(token) => page_path(&path, FULL_PAGE_SIZE, token) + &name,
+                Some(token) if can_continue(token) => page_path(&path, FULL_PAGE_SIZE, token) + &selectors,
                 Some(_) => unpaged.clone(),
             };
+            if next == page_request {
+                return Err(invalid(REPEATED_PAGE.into()));
+            }
+            page_request = next;
         }
         Err(invalid(format!("the list has more than {PAGES_MAX} pages")))
     }

@@ -37,7 +37,7 @@ impl Client {
         name: &str,
     ) -> Result<Response, Error> {
         let is_metadata_enough = get.accept != ACCEPT_JSON;
-        let query = ListQuery { namespace, name, is_metadata_enough, version: None };
+        let query = ListQuery { namespace, name, is_metadata_enough, ..ListQuery::default() };
         // After the first time, begin with the list. Otherwise each read would leave a 403 in the audit log.
         if has_listed.load(Ordering::Relaxed) {
             let listed = self.read_by_list(resource, query);
@@ -60,7 +60,7 @@ impl Client {
         resource: &ApiResource,
         query: ListQuery<'_>,
     ) -> Result<Response, Error> {
-        let parameters = query.name_parameter() + &query.version_parameters();
+        let parameters = query.selector_parameters() + &query.version_parameters();
         let path = resource.path(query.namespace, "") + &parameters.replacen('&', "?", 1);
         let request =
             Request::get(&path, if query.is_metadata_enough { ACCEPT_METADATA_JSON } else { ACCEPT_JSON });

@@ -40,7 +40,8 @@ impl Client {
         accept: &str,
         answer: Result<Response, Error>,
     ) -> Result<Response, Error> {
-        let query = ListQuery { namespace, name, is_metadata_enough: accept != ACCEPT_JSON, version: None };
+        let query =
+            ListQuery { namespace, name, is_metadata_enough: accept != ACCEPT_JSON, ..ListQuery::default() };
         let has_failed = answer.as_ref().is_err_and(|error| !proves_absent(error, resource, query));
         if has_failed || self.read_source.is_none() {
             return answer;
@@ -104,14 +105,14 @@ impl Client {
     /// The resourceVersion of a consistent list. `None` if it is not a number.
     fn listed_version(&self, resource: &ApiResource, query: ListQuery<'_>) -> Result<Option<u64>, Error> {
         let first_page = resource.path(query.namespace, "") + "?limit=1";
-        let list = match self.get_json(&(first_page.clone() + &query.name_parameter()), ACCEPT_METADATA_JSON)
-        {
-            // While one unreadable object keeps the cache from starting, only lists without a selector are served.
-            Err(Error::Status(status)) if status.code == 429 => {
-                self.get_json(&first_page, ACCEPT_METADATA_JSON)?
-            }
-            list => list?,
-        };
+        let list =
+            match self.get_json(&(first_page.clone() + &query.selector_parameters()), ACCEPT_METADATA_JSON) {
+                // While one unreadable object keeps the cache from starting, only lists without a selector are served.
+                Err(Error::Status(status)) if status.code == 429 => {
+                    self.get_json(&first_page, ACCEPT_METADATA_JSON)?
+                }
+                list => list?,
+            };
         Ok(list["metadata"]["resourceVersion"].as_str().and_then(|version| version.parse().ok()))
     }
 

@@ -58,7 +58,13 @@ impl<'a> Place<'a> {
     }
 
     pub(crate) fn query(&self, version: Option<u64>, is_metadata_enough: bool) -> ListQuery<'a> {
-        ListQuery { namespace: self.namespace, name: self.name, version, is_metadata_enough }
+        ListQuery {
+            namespace: self.namespace,
+            name: self.name,
+            version,
+            is_metadata_enough,
+            ..ListQuery::default()
+        }
     }
 }
 

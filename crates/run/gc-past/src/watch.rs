@@ -171,7 +171,7 @@ impl Watch<'_> {
         sink: &mut dyn FnMut(&str, Value),
     ) -> Result<End, Error> {
         let collection = self.resource.path(self.query.namespace, "");
-        let name = self.query.name_parameter();
+        let name = self.query.selector_parameters();
         let path = format!("{collection}?watch=1&timeoutSeconds={timeout_s}&resourceVersion={seen}{name}");
         let mut stream = match self.client.open_watch(&path, "application/json", RESPONSE_TIMEOUT) {
             Ok(stream) => BufReader::new(stream),

@@ -48,7 +48,7 @@ impl Past {
     /// The records of releases that Helm has begun to uninstall. Only a label shows that.
     pub(crate) fn read_uninstalled(&self, place: Place<'_>) -> Result<Vec<Value>, Gap> {
         let collection = place.resource.path(place.namespace, "");
-        let name = place.query(None, false).name_parameter();
+        let name = place.query(None, false).selector_parameters();
         let path = format!("{collection}?labelSelector={UNINSTALLED_SELECTOR}{name}");
         let response = self.client.send_ok(&Request::get(&path, "application/json"))?;
         let list: Value = serde_json::from_slice(&response.body).map_err(|it| Gap::Failed(it.to_string()))?;

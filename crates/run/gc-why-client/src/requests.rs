@@ -1,7 +1,9 @@
 //! Answers the questions that need one request, or the pages of one list.
 
-use gc_api::escape_into;
-use gc_client::{ApiResource, Client, Error, Request};
+use std::collections::BTreeSet;
+
+use gc_api::ObjectExt;
+use gc_client::{ApiResource, Client, Error, ListQuery};
 use gc_why::Answer;
 use serde_json::Value;
 
@@ -29,7 +31,7 @@ pub fn get(client: &Client, resource: &ApiResource, namespace: &str, name: &str)
 ///
 /// # Errors
 ///
-/// If the request for a page fails, or its response is not JSON.
+/// If the list cannot be read up to its last page.
 pub fn list(
     client: &Client,
     resource: &ApiResource,
@@ -37,29 +39,26 @@ pub fn list(
     labels: &str,
     fields: &str,
 ) -> Result<Answer, Error> {
-    const METADATA: &str = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
-    let accept = if resource.kind == "Secret" { METADATA } else { "application/json" };
-    let (mut objects, mut token) = (Vec::new(), String::new());
-    loop {
-        let mut path = resource.path(if resource.namespaced { namespace } else { "" }, "") + "?limit=500";
-        let parameters = [("&labelSelector=", labels), ("&fieldSelector=", fields), ("&continue=", &token)];
-        for (key, value) in parameters.into_iter().filter(|(_, value)| !value.is_empty()) {
-            path.push_str(key);
-            escape_into(&mut path, value);
+    let is_secret = resource.kind == "Secret";
+    let query =
+        ListQuery { namespace, labels, fields, is_metadata_enough: is_secret, ..ListQuery::default() };
+    let mut objects = Vec::new();
+    // A list that starts again repeats objects.
+    let mut seen = BTreeSet::new();
+    client.list_selected(resource, query, &mut |mut object| {
+        // The server may send more than the metadata.
+        if is_secret && let Some(fields) = object.as_object_mut() {
+            fields.retain(|key, _| ["apiVersion", "kind", "metadata"].contains(&key.as_str()));
         }
-        let response = client.send_ok(&Request::get(&path, accept))?;
-        let mut page: Value = serde_json::from_slice(&response.body)
-            .map_err(|error| Error::Decode { request: format!("GET {path}"), cause: error.to_string() })?;
-        let items = page.get_mut("items").and_then(Value::as_array_mut).map(std::mem::take);
-        objects.extend(items.into_iter().flatten().map(|it| typed(resource, it)));
-        match page["metadata"]["continue"].as_str().filter(|next| !next.is_empty() && *next != token) {
-            Some(next) => token = next.to_owned(),
-            None => return Ok(Answer::Objects(objects)),
+        let is_new = seen.insert([object.namespace().to_owned(), object.name().to_owned()]);
+        if is_new {
+            objects.push(object);
         }
-    }
+    })?;
+    Ok(Answer::Objects(objects))
 }
 
-/// The items of a list have no kind.
+/// An object that was read with a list has no kind.
 fn typed(resource: &ApiResource, mut object: Value) -> Value {
     if let Some(fields) = object.as_object_mut() {
         fields.insert("apiVersion".into(), resource.api_version().into());
