@@ -543,7 +543,7 @@ fn objects_are_saved_or_nothing_is_deleted() {
     let output = run(&directory.path().join("saved.yaml"));
     assert!(output.contains(r#""outcome": "Deleted""#) && output.contains("exit status 0"), "{output}");
     let saved = fs::read_to_string(directory.path().join("saved.yaml")).unwrap();
-    assert!(saved.contains("kind: ConfigMap") && saved.contains("kind: Secret"), "{saved}");
+    assert!(saved.contains("kind: 'ConfigMap'") && saved.contains("kind: 'Secret'"), "{saved}");
 }
 
 #[test]

@@ -231,7 +231,7 @@ fn x10_pruned_objects_are_saved_but_get_no_request() {
         &format!("delete ns/flux-system --yes --allow-data-loss --timeout 0 --save {directory}/saved.yaml"),
     );
     let saved = std::fs::read_to_string(format!("{directory}/saved.yaml")).unwrap();
-    assert!(saved.contains("name: password") && saved.contains("name: app\n"), "{saved}");
+    assert!(saved.contains("name: 'password'") && saved.contains("name: 'app'"), "{saved}");
     assert_eq!(
         writes(&front),
         ["Delete /apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations/apps"]

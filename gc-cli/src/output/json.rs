@@ -74,7 +74,9 @@ impl Document {
     }
 
     pub(crate) fn to_yaml(&self) -> io::Result<String> {
-        serde_saphyr::to_string(self).map_err(io::Error::other)
+        // kubectl refuses a block whose text begins with a tab.
+        let options = serde_saphyr::ser_options! { prefer_block_scalars: false };
+        serde_saphyr::to_string_with_options(self, options).map_err(io::Error::other)
     }
 }
 
@@ -142,4 +144,15 @@ pub(crate) fn health(health: &Health) -> Value {
 /// Formats a Unix time in RFC 3339, such as `2026-01-01T00:00:00Z`.
 pub(crate) fn time(seconds: i64) -> String {
     jiff::Timestamp::from_second(seconds).map(|time| time.to_string()).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn yaml_quotes_text_that_begins_with_a_tab() {
+        let document = Document { incomplete: Vec::new(), fields: json!({"log": "\tat main\nat run\n"}) };
+        assert_eq!(document.to_yaml().unwrap(), "log: \"\\tat main\\nat run\\n\"\n");
+    }
 }

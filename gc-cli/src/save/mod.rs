@@ -152,7 +152,7 @@ pub(crate) fn save(
     let (mut entries, mut count, mut secrets) = (Vec::new(), 0, 0);
     for ((uid, target), read) in uids.iter().zip(&targets).zip(reads) {
         let entry = match read {
-            Ok(Some(entry)) => entry,
+            Ok(Some(entry)) => entry.map_err(not_saved)?,
             Err(error) if deleted.contains(uid) => {
                 return Err(not_saved(
                     Failure::new(format!("cannot read {}", name_of(target))).because(error),
@@ -166,7 +166,9 @@ pub(crate) fn save(
     }
     let (survivors, precautions) = (entries.len() - count, copied.difference(&deleted).count());
     count += copied.len() - precautions;
-    entries.extend(copies.into_iter().map(Entry::fixed));
+    for copy in copies {
+        entries.push(Entry::fixed(copy).map_err(not_saved)?);
+    }
     let header = header(cluster, file::BEFORE_DELETION);
     let documents = entries.iter().map(|entry| entry.document.as_str());
     let (wanted, path) = write_file(cluster, &header, documents, path).map_err(not_saved)?;
@@ -199,10 +201,15 @@ pub(crate) fn save_copies(
     let mut secrets = 0;
     let objects =
         objects.inspect(|it| secrets += usize::from(it["apiVersion"] == "v1" && it["kind"] == "Secret"));
-    let documents: Vec<String> = objects.map(file::document).collect();
+    let documents: Vec<String> = objects.map(document).collect::<Result<_, _>>()?;
     let (_, path) = write_file(cluster, &header(cluster, ""), documents.iter().map(String::as_str), path)
         .map_err(|failure| failure.hint("name another file or directory with --save"))?;
     Ok(Saved { path, count: documents.len(), survivors: 0, precautions: 0, secrets, earlier: None })
+}
+
+fn document(object: Value) -> Result<String, Failure> {
+    let name = object.reference().type_and_name();
+    file::document(object).map_err(|error| Failure::new(format!("cannot write {name} as YAML")).because(error))
 }
 
 fn header(cluster: &Cluster, occasion: &str) -> String {

@@ -19,7 +19,7 @@ use gc_threads::lock;
 use gc_undo::{Record, is_being_deleted, version_of};
 use serde_json::Value;
 
-use super::{cannot_write, name_of, read_objects, sibling, write};
+use super::{cannot_write, document, name_of, read_objects, sibling, write};
 use crate::cluster::{Cluster, send_in_parallel};
 use crate::output::failure::Failure;
 
@@ -50,12 +50,12 @@ struct Tracked {
 }
 
 impl Entry {
-    pub(super) fn fixed(object: Value) -> Entry {
-        Entry { document: file::document(object), tracked: None, first: None }
+    pub(super) fn fixed(object: Value) -> Result<Entry, Failure> {
+        Ok(Entry { document: document(object)?, tracked: None, first: None })
     }
 
     /// `read_after` is the result of [`server_version`] before the object was read.
-    pub(super) fn tracked(object: Value, target: Target, read_after: Option<u64>) -> Entry {
+    pub(super) fn tracked(object: Value, target: Target, read_after: Option<u64>) -> Result<Entry, Failure> {
         let tracked = (!is_being_deleted(&object)).then(|| Tracked {
             uid: object.graph_uid(),
             target,
@@ -64,7 +64,7 @@ impl Entry {
             owners: object.owners().to_vec(),
             read_after,
         });
-        Entry { tracked, ..Entry::fixed(object) }
+        Ok(Entry { tracked, ..Entry::fixed(object)? })
     }
 }
 
@@ -140,7 +140,7 @@ impl Tracker {
         let namespaces = namespaces.filter(|it| it.target.resource.to_string() == "namespaces");
         self.deleted_namespaces.extend(namespaces.map(|it| it.target.name.clone()));
         for (index, object) in changed.into_iter().chain(deleted_versions) {
-            refreshed.edited.extend(self.update(index, object));
+            refreshed.edited.extend(self.update(index, object)?);
         }
         for index in deleted {
             self.entries[index].tracked = None;
@@ -207,32 +207,34 @@ impl Tracker {
     }
 
     /// Takes a later version of an object. Returns its name if its content has changed for the first time.
-    fn update(&mut self, index: usize, mut object: Value) -> Option<String> {
+    fn update(&mut self, index: usize, mut object: Value) -> Result<Option<String>, Failure> {
         let entry = &mut self.entries[index];
-        let tracked = entry.tracked.as_mut()?;
+        let Some(tracked) = entry.tracked.as_mut() else { return Ok(None) };
         // A watch that was cut off can end with a version from before the last read.
         if tracked.resource_version.parse().is_ok_and(|known: u64| version_of(&object) <= known) {
-            return None;
+            return Ok(None);
         }
         let content = content_hash(&object);
         let is_edited = content != tracked.content;
         // A namespace loses its pods first. What their controllers and elections then record is part of the deletion.
         if !is_edited && self.deleted_namespaces.contains(object.namespace()) {
-            return None;
+            return Ok(None);
         }
         // So is the removal of a reference to a deleted owner.
         let owners = tracked.owners.iter().filter(|it| self.doomed.contains(&Uid::new(it.text("uid"))));
         file::keep_references(&mut object, owners);
-        tracked.owners = object.owners().to_vec();
-        tracked.resource_version = object.resource_version().into();
+        let owners = object.owners().to_vec();
+        let resource_version = object.resource_version().to_owned();
+        let earlier = std::mem::replace(&mut entry.document, document(object)?);
+        tracked.owners = owners;
+        tracked.resource_version = resource_version;
         tracked.content = content;
         self.is_written = false;
-        let earlier = std::mem::replace(&mut entry.document, file::document(object));
         if !is_edited || entry.first.is_some() {
-            return None;
+            return Ok(None);
         }
         entry.first = Some(earlier);
-        Some(name_of(&tracked.target))
+        Ok(Some(name_of(&tracked.target)))
     }
 
     fn write(&mut self) -> Result<(), Failure> {

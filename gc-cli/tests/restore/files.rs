@@ -45,7 +45,10 @@ fn file_of_a_released_build_is_restored() {
 fn stored_file_has_the_current_format() {
     let objects: Vec<Value> = serde_saphyr::from_multiple(FORMAT_1).unwrap();
     let header = file::header("2026-12-27T09:00:00Z, context prod, server https://10.0.0.1");
-    assert_eq!(header + &objects.into_iter().map(file::document).collect::<String>(), FORMAT_1);
+    assert!(FORMAT_1.starts_with(&header), "{header}");
+    let documents: String = objects.iter().map(|object| file::document(object.clone()).unwrap()).collect();
+    assert!(documents.starts_with("---\napiVersion: 'v1'\n"), "{documents}");
+    assert_eq!(serde_saphyr::from_multiple::<Value>(&documents).unwrap(), objects);
 }
 
 #[test]
@@ -129,13 +132,13 @@ fn spec_from(lab: &Lab, name: &str, text: impl AsRef<[u8]>) -> Value {
 fn dump_means_what_it_means_to_kubectl() {
     // kubectl writes these strings without quotes, and indents the text after U+2028.
     let dump = "apiVersion: v1\nitems:\n- apiVersion: example.com/v1\n  kind: Widget\n  metadata:\n    name: a\n  spec:\n    \
-                strings: [tRue, nULL, yEs, .iNf, .Nan, 12e4567]\n    others: [0644, True, NO, Null]\n    \
+                strings: [tRue, nULL, yEs, .iNf, .Nan, 12e4567]\n    others: [0644, -0644, 0_644, True, NO, Null]\n    \
                 text: |\n      a\u{2028}       b\nkind: List\n";
     let utf16: Vec<u8> =
         format!("\u{feff}{}", dump.replace('\n', "\r\n")).encode_utf16().flat_map(u16::to_le_bytes).collect();
     let expected = json!({
         "strings": ["tRue", "nULL", "yEs", ".iNf", ".Nan", "12e4567"],
-        "others": [420, true, false, null],
+        "others": [420, -420, 420, true, false, null],
         "text": "a\u{2028} b\n",
     });
     for text in [dump.as_bytes(), &utf16] {
@@ -170,7 +173,7 @@ fn any_value_survives_the_file() {
     let values = prop::strategy::ValueTree::current(&values);
     let widget =
         json!({"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": "a"}, "spec": values});
-    let restored = spec_from(&Lab::new("define Widget widgets.example.com"), "a", file::document(widget));
+    let restored = spec_from(&Lab::new("define Widget widgets.example.com"), "a", file::document(widget).unwrap());
     for (index, value) in values.iter().enumerate() {
         assert_eq!(&restored[index], value);
     }

@@ -33,10 +33,6 @@ pub(super) fn as_kubectl_reads(text: &str) -> Cow<'_, str> {
 }
 
 fn plain(source: &str) -> Option<String> {
-    // A file mode such as 0644.
-    if let Some(octal) = source.strip_prefix('0').filter(|it| it.bytes().all(|byte| byte.is_ascii_digit())) {
-        return u64::from_str_radix(octal, 8).ok().map(|number| number.to_string());
-    }
     let unsigned = source.trim_start_matches(['+', '-']);
     let is_mixed_case =
         WORDS.iter().any(|word| word.eq_ignore_ascii_case(unsigned)) && !has_usual_case(unsigned);

@@ -177,6 +177,8 @@ fn options() -> Options {
         },
         duplicate_keys: DuplicateKeyPolicy::LastWins,
         non_finite_float_policy: NonFiniteFloatPolicy::AsString,
+        // A file mode such as 0644.
+        legacy_octal_numbers: true,
         ignore_binary_tag_for_string: true,
         with_snippet: false,
     }

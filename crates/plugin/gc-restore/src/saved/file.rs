@@ -3,9 +3,9 @@
 
 use gc_api::ObjectExt;
 use serde_json::Value;
+use serde_saphyr::SerializeError;
 
 use crate::object::{add_reference, set};
-use crate::saved::yaml;
 
 /// The version of the format that this crate writes, and the latest that it reads.
 pub const VERSION: u32 = 1;
@@ -33,13 +33,19 @@ pub fn version(text: &str) -> Option<u32> {
 }
 
 /// The document for one object. `managedFields` are long, and are kept only if somebody uses server-side apply.
-pub fn document(mut object: Value) -> String {
+///
+/// # Errors
+///
+/// If the object cannot be written as YAML.
+pub fn document(mut object: Value) -> Result<String, SerializeError> {
     if !is_applied(&object)
         && let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut)
     {
         metadata.remove("managedFields");
     }
-    yaml::document(&object)
+    // In quotes, a text means the same in YAML 1.1, which kubectl reads, and in YAML 1.2.
+    let options = serde_saphyr::ser_options! { quote_all: true };
+    Ok(format!("---\n{}", serde_saphyr::to_string_with_options(&object, options)?))
 }
 
 /// Gives a later version of a saved object those of its `earlier` owner references back that it can still have.

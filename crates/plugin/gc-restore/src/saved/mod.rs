@@ -14,4 +14,3 @@ pub(crate) mod order;
 pub(crate) mod progress_mark;
 pub(crate) mod rollouts;
 pub(crate) mod selection;
-mod yaml;
