@@ -446,7 +446,9 @@ fn x1_earlier_snapshot_still_finds_protected_objects() {
     )
     .unwrap();
     snapshot["facts"]["answers"].as_array_mut().unwrap().retain(|pair| pair[0]["losses"].is_null());
-    std::fs::write(&file, snapshot.to_string()).unwrap();
+    // As PowerShell saves it.
+    let utf16: Vec<u8> = format!("\u{feff}{snapshot}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+    std::fs::write(&file, utf16).unwrap();
     let output = run(&front, &format!("why --from {}", file.display())).0;
     assert!(output.starts_with("This answer is incomplete"), "{output}");
     assert!(output.contains("Protected from deletion: persistentvolumeclaim/c11"), "{output}");

@@ -116,6 +116,18 @@ fn x10_format_1_is_restored() {
 }
 
 #[test]
+fn x10_key_from_powershell_opens_the_trash() {
+    let lab = Lab::new("ns/later");
+    let stored = concat!(env!("CARGO_MANIFEST_DIR"), "/../crates/run/gc-trash-store/tests/format-1");
+    let key = fs::read_to_string(format!("{stored}/test-key")).unwrap();
+    let utf16: Vec<u8> = format!("\u{feff}{key}\r\n").encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let file = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&file, utf16).unwrap();
+    let output = lab.undo(&format!("secret/key -n later --trash {stored} --trash-key {}", file.path().display()));
+    assert!(lab.front.with(|server| server.object("secrets", "later", "key")).is_some(), "{output}");
+}
+
+#[test]
 fn x10_damaged_state_hides_no_entry() {
     let lab = Lab::new("");
     lab.fill(&lab.key, &[("wanted", 5)]);

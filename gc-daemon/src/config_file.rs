@@ -33,7 +33,7 @@ pub(crate) struct Setting {
 
 pub(crate) fn read(file: &Path) -> Result<Contents, FileError> {
     let bytes = gc_client::read_file(file, "check the path").map_err(FileError::Unreadable)?;
-    let text = String::from_utf8(bytes).map_err(|_| FileError::NotText)?;
+    let text = gc_client::decode_text(&bytes).ok_or(FileError::NotText)?;
     // Reject an empty file, which a full disk can leave behind. Loading it would reset settings such as `cascade-limit`
     // to their defaults.
     let contents = Some(parse(&text)?).filter(|it| !it.is_empty());

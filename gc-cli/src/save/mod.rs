@@ -21,6 +21,7 @@ use serde_json::Value;
 pub(crate) use self::read::read_objects;
 use self::tracker::{Entry, server_version};
 pub(crate) use self::tracker::{Tracker, Unread};
+pub(crate) use self::write::create_private;
 use crate::cluster::{Cluster, ClusterView};
 use crate::output::failure::Failure;
 use crate::output::{json, text};

@@ -37,7 +37,8 @@ fn sync_directory(file: &Path) {
     let _ = File::open(directory).and_then(|it| it.sync_all());
 }
 
-fn create_private(path: &Path) -> io::Result<File> {
+/// Creates a file that only the user can read. Fails if it exists.
+pub(crate) fn create_private(path: &Path) -> io::Result<File> {
     let mut options = OpenOptions::new();
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
@@ -50,6 +51,9 @@ fn fill<'a>(mut file: File, mut parts: impl Iterator<Item = &'a str>) -> io::Res
 }
 
 /// Gives the file `from` the name `to`. Unlike a rename, this fails if `to` exists.
+///
+/// tempfile's `persist_noclobber` fails on file systems that have neither links nor an exclusive rename, such as some
+/// FUSE mounts. A user could then neither save nor delete.
 fn link(from: &Path, to: &Path) -> io::Result<()> {
     match fs::hard_link(from, to) {
         // The file system has no links. Reserve the name, and replace the empty file.

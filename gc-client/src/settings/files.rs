@@ -58,7 +58,7 @@ pub fn file_error(path: &Path, error: &io::Error, default_fix: &str) -> String {
 }
 
 /// Decodes UTF-8, or UTF-16 with a byte order mark, which PowerShell's `>` writes. Returns `None` for other content.
-pub(crate) fn decode_text(bytes: &[u8]) -> Option<Cow<'_, str>> {
+pub fn decode_text(bytes: &[u8]) -> Option<Cow<'_, str>> {
     let (text, _, has_errors) = encoding_rs::UTF_8.decode(bytes);
     (!has_errors).then_some(text)
 }

@@ -67,6 +67,20 @@ fn r1_stored_configuration_sets_each_flag() {
 }
 
 #[test]
+fn r1_configuration_from_powershell_means_the_same() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let values_of = |bytes: &[u8]| {
+        fs::write(&file, bytes).unwrap();
+        Flags::from_args(["gc-daemon", "--config", file.path().to_str().unwrap()]).unwrap().values
+    };
+    let text = fs::read_to_string(stored("config.yaml")).unwrap();
+    let marked = format!("\u{feff}{}", text.replace('\n', "\r\n"));
+    let utf16: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    assert_eq!(values_of(marked.as_bytes()), values_of(text.as_bytes()));
+    assert_eq!(values_of(&utf16), values_of(text.as_bytes()));
+}
+
+#[test]
 fn t1_stored_ttl_configuration_applies() {
     let flags = ["--config", &stored("config.yaml"), "--ttl-config", &stored("ttl-config.yaml")];
     let world = World::with("ns/ns", &flags, |server| {

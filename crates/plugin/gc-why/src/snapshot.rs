@@ -60,7 +60,6 @@ impl Snapshot {
     ///
     /// A sentence about the file, if it is no snapshot, is damaged, or has a later version.
     pub fn from_text(text: &str) -> Result<Snapshot, String> {
-        let text = text.trim_start_matches('\u{feff}');
         let damaged =
             |error: serde_json::Error| format!("it is damaged, or is not from why --snapshot: {error}");
         match serde_json::from_str::<Header>(text).map_err(damaged)? {

@@ -1,8 +1,8 @@
 //! `why --snapshot FILE` and `why --from FILE`.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
-use std::io::{self, Write};
+use std::fs;
+use std::io::Write;
 use std::path::Path;
 
 use gc_why::{Diagnosis, Facts, Snapshot, Subject, diagnose};
@@ -12,6 +12,7 @@ use crate::cluster::ClusterView;
 use crate::output::coverage::Coverage;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
+use crate::save::create_private;
 
 pub(super) fn save(
     cluster: &ClusterView,
@@ -24,7 +25,7 @@ pub(super) fn save(
     (snapshot.subjects, snapshot.facts, snapshot.selects_many) = (subjects, facts, cluster.selects_many);
     (snapshot.failures, snapshot.footer) = (cluster.failures(), cluster.footer(out.style));
     snapshot.not_included = cluster.not_included();
-    match create(path, &snapshot.to_text()) {
+    match create_private(path).and_then(|mut file| file.write_all(snapshot.to_text().as_bytes())) {
         Ok(()) => out.warn(format!(
             "{} has no data of Secrets, but names, statuses, events and lines of logs; read it before you share it",
             path.display()
@@ -33,13 +34,10 @@ pub(super) fn save(
     }
 }
 
-/// Creates a file that only the user can read. An existing file stays as it is.
-fn create(path: &Path, text: &str) -> io::Result<()> {
-    let mut options = File::options();
-    options.write(true).create_new(true);
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    options.open(path)?.write_all(text.as_bytes())
+fn read(path: &Path) -> Result<Snapshot, String> {
+    let bytes = fs::read(path).map_err(|error| error.to_string())?;
+    let text = gc_client::decode_text(&bytes).ok_or("it is not a text file")?;
+    Snapshot::from_text(&text)
 }
 
 /// A snapshot in place of a cluster.
@@ -49,9 +47,7 @@ struct Stored {
 
 /// Prints the answers to the questions in a snapshot, and returns the exit status.
 pub(crate) fn replay(path: &Path, mut out: Report<'_>) -> Result<u8, Failure> {
-    let text = fs::read_to_string(path).map_err(|error| error.to_string());
-    let snapshot = text.and_then(|text| Snapshot::from_text(&text));
-    let mut snapshot = snapshot
+    let mut snapshot = read(path)
         .map_err(|error| Failure::new(format!("--from: cannot read {}", path.display())).because(error))?;
     let diagnoses: Vec<Diagnosis> =
         snapshot.subjects.iter().map(|it| diagnose(&snapshot.facts, it, out.style.is_wide)).collect();

@@ -24,12 +24,13 @@ pub(super) fn of_secret(cluster: &Cluster, secret: &str) -> Result<PrivateKey, F
 
 pub(super) fn of_file(path: &Path) -> Result<PrivateKey, Failure> {
     let failure = || Failure::new(format!("--trash-key {}", path.display()));
-    let mut bytes = std::fs::read(path).map_err(|error| failure().because(error))?;
-    // PowerShell writes a byte order mark and UTF-16.
-    bytes.retain(u8::is_ascii_graphic);
-    PrivateKey::parse(&String::from_utf8_lossy(&bytes)).ok_or_else(|| {
+    let bytes = std::fs::read(path).map_err(|error| failure().because(error))?;
+    let text = gc_client::decode_text(&bytes);
+    // An editor or a terminal can have broken the line.
+    let key: Option<String> = text.map(|text| text.split_whitespace().collect());
+    key.as_deref().and_then(PrivateKey::parse).ok_or_else(|| {
         failure()
-            .because(if bytes.is_empty() { "the file is empty" } else { "this is not a key" })
+            .because(if key.as_deref() == Some("") { "the file is empty" } else { "this is not a key" })
             .hint("save the output of: `kubectl get secret NAME -o \"jsonpath={.data.key}\"`")
     })
 }

@@ -4,6 +4,7 @@ mod appended;
 mod dialect;
 mod parse;
 
+use std::borrow::Cow;
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -113,7 +114,7 @@ pub(crate) fn read_saved(files: &[OsString], is_recursive: bool) -> Result<Vec<M
 /// The objects in a text that comes from `source`. `prepare` changes each document before a list is taken apart.
 pub(crate) fn read_text(source: &str, text: &str, prepare: fn(&mut Value)) -> Result<Vec<Manifest>, Failure> {
     let objects =
-        parse::objects(text.as_bytes(), prepare).map_err(|cause| error(source, &cause.to_string()))?;
+        parse::objects(text, prepare).map_err(|cause| error(source, &cause.to_string()))?;
     Ok(objects
         .into_iter()
         .map(|object| Manifest { source: source.to_owned(), object, is_saved: false, has_contents: false })
@@ -167,8 +168,13 @@ fn read_start(path: &Path) -> Option<String> {
     }
     let mut bytes = Vec::new();
     File::open(path).ok()?.take(START_BYTES_MAX).read_to_end(&mut bytes).ok()?;
-    let (text, _, _) = encoding_rs::UTF_8.decode(&bytes);
-    Some(text.into_owned())
+    Some(decode(&bytes).into_owned())
+}
+
+/// Decodes UTF-8, or UTF-16 with a byte order mark. Invalid bytes are replaced, because a comment may be in Latin-1.
+fn decode(bytes: &[u8]) -> Cow<'_, str> {
+    let (text, _, _) = encoding_rs::UTF_8.decode(bytes);
+    text
 }
 
 /// Whether the name of a file says that it is a manifest.
@@ -183,13 +189,14 @@ fn error(source: &str, cause: &str) -> Failure {
 
 fn manifests_in(source: &str, bytes: Result<Vec<u8>, InputError>) -> Result<Vec<Manifest>, Failure> {
     let bytes = bytes.map_err(|cause| error(source, &cause.to_string()))?;
-    let (start, _, _) = encoding_rs::UTF_8.decode(&bytes[..bytes.len().min(200)]);
-    let version = file::version(&start);
-    let has_contents = file::is_from_before_deletion(&start);
+    let text = decode(&bytes);
+    let version = file::version(&text);
+    let has_contents = file::is_from_before_deletion(&text);
     if let Some(version) = version.filter(|it| file::VERSION < *it) {
         return Err(error(source, &format!("it has the format {version}, which needs a newer kubectl gc")));
     }
-    let mut objects = parse::objects(&bytes, |_| ()).map_err(|cause| error(source, &cause.to_string()))?;
+    let mut objects = parse::objects(&text, |_| ()).map_err(|cause| error(source, &cause.to_string()))?;
+    drop(text);
     drop(bytes);
     objects.iter_mut().filter(|_| version.is_some()).for_each(file::fill_in_managed_fields);
     Ok(objects

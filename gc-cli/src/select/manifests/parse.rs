@@ -1,4 +1,4 @@
-//! Parses the bytes of a manifest file into Kubernetes objects.
+//! Parses the text of a manifest file into Kubernetes objects.
 
 use std::{fmt, io, thread};
 
@@ -82,26 +82,26 @@ impl fmt::Display for ParseError {
     }
 }
 
-/// Parses YAML documents or a sequence of JSON values, in UTF-8 or, with a byte order mark, in UTF-16.
-pub(super) fn objects(bytes: &[u8], prepare: fn(&mut Value)) -> Result<Vec<Value>, ParseError> {
+/// Parses YAML documents or a sequence of JSON values.
+pub(super) fn objects(text: &str, prepare: fn(&mut Value)) -> Result<Vec<Value>, ParseError> {
     thread::scope(|scope| {
         let builder = thread::Builder::new().name("parser".into()).stack_size(STACK_BYTES);
-        let parser = builder.spawn_scoped(scope, || parse(bytes, prepare));
+        let parser = builder.spawn_scoped(scope, || parse(text, prepare));
         let parser = parser.map_err(ParseError::NoThread)?;
         parser.join().unwrap_or(Err(ParseError::Panicked))
     })
 }
 
-fn parse(bytes: &[u8], prepare: fn(&mut Value)) -> Result<Vec<Value>, ParseError> {
-    let (text, _, _) = encoding_rs::UTF_8.decode(bytes);
+fn parse(text: &str, prepare: fn(&mut Value)) -> Result<Vec<Value>, ParseError> {
+    // This is UTF-16 without a byte order mark. The parser would only name a character that no editor shows.
     if text.contains('\0') {
         return Err(ParseError::NotText);
     }
     // YAML can begin with a brace too.
     let documents = if text.trim_start().starts_with('{') {
-        json_documents(&text).or_else(|error| yaml_documents(&text).map_err(|_| error))?
+        json_documents(text).or_else(|error| yaml_documents(text).map_err(|_| error))?
     } else {
-        yaml_documents(&text)?
+        yaml_documents(text)?
     };
     let mut objects = Vec::new();
     for (line, mut document) in documents.into_iter().filter(|(_, document)| !document.is_null()) {
@@ -133,7 +133,6 @@ fn yaml_documents(text: &str) -> Result<Vec<(usize, Value)>, ParseError> {
     }
     let mut documents = Vec::new();
     for (line, part) in parts {
-        // Files that were joined with `cat` keep their byte order marks.
         let rewritten = as_kubectl_reads(part.trim_start_matches('\u{feff}'));
         let parsed = serde_saphyr::from_multiple_with_options::<Value>(&rewritten, options());
         let parsed = parsed.map_err(|error| describe(&error, line, part))?;
@@ -143,6 +142,8 @@ fn yaml_documents(text: &str) -> Result<Vec<(usize, Value)>, ParseError> {
 }
 
 /// Splits at lines that have only `---` and maybe a comment. Returns each part with the number of its first line.
+///
+/// The parser can split too, but refuses the byte order marks inside files that were joined with `cat`.
 fn split_documents(text: &str) -> Vec<(usize, &str)> {
     let (mut parts, mut first_line, mut start, mut end) = (Vec::new(), 1, 0, 0);
     // A directive such as `%YAML 1.1` belongs to the document after the separator.

@@ -35,7 +35,7 @@ pub fn read(file: Option<&Path>, allowed: Allowed<'_>) -> Result<Vec<Profile>, C
     let error = |problem| ConfigError { file: file.to_owned(), problem };
     let bytes =
         gc_client::read_file(file, "check the path").map_err(|why| error(Problem::Unreadable(why)))?;
-    let text = String::from_utf8(bytes).map_err(|_| error(Problem::NotText))?;
+    let text = gc_client::decode_text(&bytes).ok_or_else(|| error(Problem::NotText))?;
     parse(&text, allowed).map_err(error)
 }
 

@@ -20,7 +20,7 @@ pub enum Problem {
     /// The file cannot be read, for this reason.
     #[error("{0}")]
     Unreadable(String),
-    /// The file is not UTF-8.
+    /// The file is neither UTF-8 nor UTF-16 with a byte order mark.
     #[error("it is not a text file; write profiles in YAML, see docs/ttl.md")]
     NotText,
     /// The file has only white space.
