@@ -1,4 +1,7 @@
 //! Random numbers for jitter (xorshift64*, Vigna 2016). The generator is seeded, so that simulations are reproducible.
+//!
+//! A library would give other numbers, and may change them in any release. The rare seeds that the simulation's tests
+//! name would then no longer reach their cases.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;

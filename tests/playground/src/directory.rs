@@ -4,7 +4,8 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// A directory that is deleted when this value is dropped.
+/// A directory that is deleted when this value is dropped. tempfile cannot take over an existing directory, which a
+/// playground in the background gets from the process that starts it.
 pub struct Directory(PathBuf);
 
 impl Directory {

@@ -63,12 +63,11 @@ impl Patch {
             Patch::Merge(patch) => json_patch::merge(&mut new, patch),
             Patch::Strategic(patch) => strategic(&mut new, patch)?,
             Patch::Json(operations) => {
-                for operation in operations {
-                    if apply_operation(&mut new, operation).is_none() {
-                        let message = "the server rejected our request due to an error in our request";
-                        return Err(ApiError::status(422, "Invalid", message, json!({})));
-                    }
-                }
+                let message = "the server rejected our request due to an error in our request";
+                let rejected = || ApiError::status(422, "Invalid", message, json!({}));
+                let patch: json_patch::Patch = serde_json::from_value(json!(operations)).map_err(|_| rejected())?;
+                // Unlike in kube-apiserver, a `test` for null fails if the path is missing.
+                json_patch::patch(&mut new, &patch).map_err(|_| rejected())?;
             }
         }
         if !new.is_object() {
@@ -210,59 +209,4 @@ fn merge_list(present: &[Value], patch: &[Value], merge_key: &str) -> Result<Vec
         }
     }
     Ok(in_order(merged, patch, present, |v| v.get(merge_key)))
-}
-
-/// Applies one operation of a JSON patch (RFC 6902). Returns `None` if the operation is malformed, its path does not
-/// exist, or it is a `test` that fails.
-fn apply_operation(target: &mut Value, operation: &Value) -> Option<()> {
-    let path = operation.get("path")?.as_str()?;
-    let value = || operation.get("value").cloned();
-    let from = || operation.get("from")?.as_str();
-    match operation.get("op")?.as_str()? {
-        "add" => add(target, path, value()?),
-        "remove" => remove(target, path).map(|_| ()),
-        "replace" => {
-            *target.pointer_mut(path)? = value()?;
-            Some(())
-        }
-        "test" => (target.pointer(path).unwrap_or(&Value::Null) == &value()?).then_some(()),
-        "move" => {
-            let moved = remove(target, from()?)?;
-            add(target, path, moved)
-        }
-        "copy" => {
-            let copied = target.pointer(from()?)?.clone();
-            add(target, path, copied)
-        }
-        _ => None,
-    }
-}
-
-fn add(target: &mut Value, path: &str, value: Value) -> Option<()> {
-    let (parent, last) = path.rsplit_once('/')?;
-    let last = last.replace("~1", "/").replace("~0", "~");
-    match target.pointer_mut(parent)? {
-        Value::Object(map) => {
-            map.insert(last, value);
-            Some(())
-        }
-        Value::Array(list) => {
-            let index = if last == "-" { list.len() } else { last.parse().ok()? };
-            (index <= list.len()).then(|| list.insert(index, value))
-        }
-        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => None,
-    }
-}
-
-fn remove(target: &mut Value, path: &str) -> Option<Value> {
-    let (parent, last) = path.rsplit_once('/')?;
-    let last = last.replace("~1", "/").replace("~0", "~");
-    match target.pointer_mut(parent)? {
-        Value::Object(map) => map.remove(&last),
-        Value::Array(list) => {
-            let index: usize = last.parse().ok()?;
-            (index < list.len()).then(|| list.remove(index))
-        }
-        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => None,
-    }
 }

@@ -123,23 +123,14 @@ impl Request {
     /// The decoded value of a query parameter; the first one if there are several.
     pub fn query(&self, key: &str) -> Option<String> {
         let (_, query) = self.target.split_once('?')?;
-        // No client escapes the name of a parameter.
-        query.split('&').find_map(|pair| match pair.strip_prefix(key)? {
-            "" => Some(String::new()),
-            rest => rest.strip_prefix('=').map(|value| unescape(value, true)),
-        })
+        let (_, value) = form_urlencoded::parse(query.as_bytes()).find(|(name, _)| name == key)?;
+        Some(value.into_owned())
     }
 
     /// Whether a boolean query parameter is present and has a value other than `false` or `0`.
     pub fn query_flag(&self, key: &str) -> bool {
         self.query(key).is_some_and(|v| v != "false" && v != "0")
     }
-}
-
-/// Decodes percent-encoding. `+` means a space only in queries. Invalid escapes stay as they are.
-pub(crate) fn unescape(text: &str, plus_is_space: bool) -> String {
-    let text = if plus_is_space { text.replace('+', " ") } else { text.to_owned() };
-    percent_encoding::percent_decode_str(&text).decode_utf8_lossy().into_owned()
 }
 
 /// Identifies an open watch in calls such as [`ApiServer::poll_watch`](super::ApiServer::poll_watch).

@@ -10,7 +10,7 @@ use super::patch::Patch;
 use super::protobuf;
 use super::registry::{Actor, Part, Scope};
 use super::render::{self, Form, Shape};
-use super::request::{Method, Request, Response, unescape};
+use super::request::{Method, Request, Response};
 use super::resources::Resource;
 use super::status::{self, ApiError};
 use super::watch::Watch;
@@ -51,7 +51,7 @@ pub(crate) struct Target<'p> {
 
 /// Splits a path into its decoded segments.
 pub(crate) fn segments(path: &str) -> Vec<String> {
-    path.split('/').filter(|p| !p.is_empty()).map(|p| unescape(p, false)).collect()
+    path.split('/').filter(|p| !p.is_empty()).map(|p| percent_encoding::percent_decode_str(p).decode_utf8_lossy().into_owned()).collect()
 }
 
 impl Route<'_> {

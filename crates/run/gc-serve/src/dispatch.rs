@@ -43,10 +43,7 @@ pub(crate) fn answer(bytes: &[u8], pages: &Pages, is_trusted: IsTrusted<'_>, adm
     };
     let (method, target) = (request.method.unwrap_or_default(), request.path.unwrap_or_default());
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
-    let mut query = match parse_query(query) {
-        Ok(query) => query,
-        Err(what) => return Answer::error(400, &what.to_string()),
-    };
+    let mut query = parse_query(query);
     let values = |name: &'static str| {
         let headers = request.headers.iter().filter(|header| header.name.eq_ignore_ascii_case(name));
         headers.map(|header| header.value)

@@ -101,10 +101,7 @@ fn own_answer(bytes: &[u8], pages: &Pages, is_trusted: &dyn Fn(Option<&str>) -> 
     }
     let target = request.path.unwrap_or_default();
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
-    let query = match parse_query(query) {
-        Ok(query) => query,
-        Err(error) => return Some(Answer::error(400, &error.to_string())),
-    };
+    let query = parse_query(query);
     let authorization =
         request.headers.iter().find(|header| header.name.eq_ignore_ascii_case("authorization"));
     let token = sent_token(&query, authorization.map(|header| header.value).unwrap_or_default());
@@ -185,7 +182,7 @@ mod tests {
 
     #[test]
     fn why_takes_only_possible_names() {
-        let query = parse_query("apiVersion=apps%2Fv1&kind=Deployment&namespace=shop&name=web").unwrap();
+        let query = parse_query("apiVersion=apps%2Fv1&kind=Deployment&namespace=shop&name=web");
         let id = subject(&query).unwrap();
         assert_eq!(
             [id.api_version, id.kind, id.namespace, id.name],

@@ -1,8 +1,11 @@
 //! Finds the root of the workspace, and manages temporary directories.
 
-use std::os::unix::fs::DirBuilderExt;
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use tempfile::TempDir;
 
 use crate::support::failure::{Doing, Result};
 
@@ -21,26 +24,23 @@ pub fn keep() {
 }
 
 /// A temporary directory for one run. Dropping it deletes the directory, unless [`keep`] was called.
-pub struct RunDir(PathBuf);
+pub struct RunDir(TempDir);
 
 impl RunDir {
     /// Creates a directory in the system's directory for temporary files. Only its owner can read it, because it will
     /// contain tokens.
     pub fn new(name: &str) -> Result<RunDir> {
-        static COUNT: AtomicU32 = AtomicU32::new(0);
-        let count = COUNT.fetch_add(1, Ordering::Relaxed);
-        let path = std::env::temp_dir().join(format!("{name}-{}-{count}", std::process::id()));
-        let created = std::fs::DirBuilder::new().mode(0o700).create(&path);
-        created.doing(|| format!("cannot create {}", path.display()))?;
-        Ok(RunDir(path))
+        let prefix = format!("{name}-");
+        let created = tempfile::Builder::new().prefix(&prefix).permissions(Permissions::from_mode(0o700)).tempdir();
+        created.map(RunDir).doing(|| "cannot create a temporary directory".into())
     }
 
     pub fn path(&self) -> &Path {
-        &self.0
+        self.0.path()
     }
 
     pub fn file(&self, name: &str) -> PathBuf {
-        self.0.join(name)
+        self.path().join(name)
     }
 
     /// Writes a file into the directory, and returns its path.
@@ -61,10 +61,8 @@ impl RunDir {
 impl Drop for RunDir {
     fn drop(&mut self) {
         if IS_KEPT.load(Ordering::Relaxed) {
-            eprintln!("logs are kept in {}", self.0.display());
-        } else {
-            // Best effort: the system eventually cleans up its temporary directory.
-            std::fs::remove_dir_all(&self.0).ok();
+            self.0.disable_cleanup(true);
+            eprintln!("logs are kept in {}", self.path().display());
         }
     }
 }

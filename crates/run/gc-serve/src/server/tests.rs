@@ -169,14 +169,10 @@ fn r7_bad_requests_get_a_code_and_a_reason() {
         > HTTP/1.1 400 Bad Request | the body must be a whole number, such as 4
         PUT /debug/flags/v?to=11
         > HTTP/1.1 400 Bad Request | ?to= must be a whole number from 0 to 10
-        GET /debug/controllers/garbagecollector/graph?uid=%
-        > HTTP/1.1 400 Bad Request | the query has a broken %-escape in "%"
-        GET /debug/controllers/garbagecollector/graph?uid=%4
-        > HTTP/1.1 400 Bad Request | the query has a broken %-escape in "%4"
-        GET /debug/controllers/garbagecollector/graph?uid=%zz
-        > HTTP/1.1 400 Bad Request | the query has a broken %-escape in "%zz"
-        GET /debug/controllers/garbagecollector/graph?uid=%ff
-        > HTTP/1.1 400 Bad Request | the query has a broken %-escape in "%ff"
+        PUT /debug/flags/v?to=%4
+        > HTTP/1.1 400 Bad Request | ?to= must be a whole number from 0 to 10
+        PUT /debug/flags/v?to=%ff
+        > HTTP/1.1 400 Bad Request | ?to= must be a whole number from 0 to 10
         GET
         > HTTP/1.1 400 Bad Request | not an HTTP/1.1 request: invalid token
     "#]]);

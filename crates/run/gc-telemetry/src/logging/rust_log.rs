@@ -1,7 +1,7 @@
 //! Reads the directives in `RUST_LOG`.
 //!
-//! The syntax is that of `env_logger`. Its own parser is not used, because it prints errors in another format than the
-//! log, and accepts a misspelled level as the name of a module.
+//! The syntax is that of `env_logger`. Its parser, env_filter, accepts a misspelled level as the name of a module, and
+//! does not show the directives, so no warning could name one that has no effect.
 
 use std::fmt;
 
