@@ -89,7 +89,7 @@ impl Layout {
     }
 
     fn listing_row(self, indent: &str, row: &Row) -> String {
-        let widest = words(&row.last).iter().map(|word| word.trim_end().len()).max().unwrap_or(0);
+        let widest = words(&row.last).iter().map(|word| display_width(word.trim_end())).max().unwrap_or(0);
         let fits = self.width_after(display_width(&row.start)).is_some_and(|width| widest <= width);
         if fits || row.ends_with_command || self.columns.is_none() {
             return self.table_row(indent, row);
@@ -117,7 +117,7 @@ fn align(indent: &str, rows: &[Vec<Cell>], renderer: &Renderer) -> Vec<Row> {
         let mut start = indent.to_owned();
         for (text, width) in texts.iter().zip(&widths) {
             start += text;
-            start += &" ".repeat(width.saturating_sub(text.chars().count()));
+            start += &" ".repeat(width.saturating_sub(display_width(text)));
         }
         // All lines of an indented cell keep its indentation.
         let (spaces, last) = last.split_at(last.len() - last.trim_start().len());
@@ -133,7 +133,7 @@ fn column_widths(rows: &[Vec<String>]) -> Vec<usize> {
     let mut widths = vec![0; rows.iter().map(Vec::len).max().unwrap_or(0)];
     for row in rows {
         for (width, cell) in widths.iter_mut().zip(row) {
-            *width = (printable(cell).chars().count() + GAP).max(*width);
+            *width = (display_width(&printable(cell)) + GAP).max(*width);
         }
     }
     widths

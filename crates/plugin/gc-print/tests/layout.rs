@@ -26,6 +26,15 @@ fn narrow_last_columns_continue_below() {
 }
 
 #[test]
+fn cells_are_aligned_by_their_columns() {
+    let rows = ["数据库", "café", "a…"].map(|name| vec![name.into(), "x".into()]);
+    assert_eq!(render(80, Block::Table("", rows.into())), "数据库   x\ncafé     x\na…       x\n");
+    let word = "é".repeat(20);
+    let rows = vec![vec!["a".into(), word.as_str().into()]];
+    assert_eq!(render(30, Block::Listing("", rows)), format!("a   {word}\n"));
+}
+
+#[test]
 fn names_and_quoted_text_stay_whole() {
     let text = "see pod/a -n b or `c d e`, not `one two";
     assert_eq!(
