@@ -207,7 +207,7 @@ impl ClusterView {
         self.gaps.extend(self.cluster.discovery.failed.iter().map(unavailable));
         let mut lists: Vec<(&ApiResource, &str)> = Vec::new();
         let needs_list =
-            |it: &&ApiResource| is_relevant(it) && !self.remaining.watched.contains(&it.to_string());
+            |it: &&ApiResource| it.is_searched() && !self.remaining.watched.contains(&it.to_string());
         for resource in self.cluster.discovery.resources.iter().filter(needs_list) {
             for scope in scopes {
                 match scope {
@@ -323,12 +323,6 @@ impl ClusterView {
 /// The gap for an API version that discovery could not read.
 fn unavailable((version, cause): &(String, String)) -> Gap {
     Gap::Unlisted(version.clone(), Fault::Outage(cause.clone()))
-}
-
-/// Whether a search has to list `resource`: it is the preferred version, and supports list and delete. Events are
-/// excluded: they are numerous, have no finalizers, and own nothing.
-pub(super) fn is_relevant(resource: &ApiResource) -> bool {
-    resource.preferred && resource.can_list && resource.can_delete && resource.resource != "events"
 }
 
 /// Like [`send_in_parallel`], for the patches that race with a provisioner.

@@ -6,7 +6,7 @@ use gc_client::{ApiResource, Error};
 use gc_inventory::Scope;
 
 use super::gaps::Gap;
-use super::reader::{ClusterView, is_relevant};
+use super::reader::ClusterView;
 use crate::output::failure::Failure;
 
 impl ClusterView {
@@ -17,7 +17,7 @@ impl ClusterView {
 
     /// Lists everything in the namespace of `--namespace`, or else as much of the cluster as the user may.
     pub(crate) fn list_all(&mut self) -> Result<(), Failure> {
-        let namespaced = self.discovery.resources.iter().filter(|it| is_relevant(it) && it.namespaced);
+        let namespaced = self.discovery.resources.iter().filter(|it| it.is_searched() && it.namespaced);
         let namespaced: Vec<String> = namespaced.map(ApiResource::to_string).collect();
         self.search(&namespaced, |cluster, namespace| {
             let scope =

@@ -69,7 +69,7 @@ impl Candidates {
 
     /// Lists all objects of a namespace but its events, and returns the resources that cannot be listed.
     pub(super) fn list_namespace(&mut self, cluster: &mut ClusterView, namespace: &str) -> BTreeSet<String> {
-        self.list(cluster, &[namespace.to_owned()].into(), |resource| resource.resource != "events")
+        self.list(cluster, &[namespace.to_owned()].into(), ApiResource::is_searched)
     }
 
     /// Lists the metadata of the `wanted` resources, and returns those that cannot be listed.
@@ -81,7 +81,7 @@ impl Candidates {
     ) -> BTreeSet<String> {
         let resources = cluster.discovery.resources.iter();
         let resources = resources.filter(|resource| {
-            resource.preferred && resource.can_list && resource.can_delete && wanted(resource)
+            resource.is_deletable() && wanted(resource)
         });
         let resources: Vec<ApiResource> = resources.cloned().collect();
         let mut lists: Vec<(&ApiResource, &String)> = resources

@@ -44,6 +44,18 @@ impl ApiResource {
         if self.group.is_empty() { self.version.clone() } else { format!("{}/{}", self.group, self.version) }
     }
 
+    /// Whether a search for objects that can be deleted lists this resource. Other versions have the same objects.
+    pub fn is_deletable(&self) -> bool {
+        self.preferred && self.can_list && self.can_delete
+    }
+
+    /// Whether a search for owners, dependents and finalizers lists this resource. The Events of Kubernetes are left
+    /// out: they are numerous, have no finalizers, and own nothing. That does not hold for a custom resource `events`.
+    pub fn is_searched(&self) -> bool {
+        let is_event = self.resource == "events" && ["", "events.k8s.io"].contains(&self.group.as_str());
+        self.is_deletable() && !is_event
+    }
+
     /// The path of an object, or of all objects in a namespace if `name` is empty, or of all objects if both are empty.
     ///
     /// Namespace and name are escaped, to prevent path injection through user-supplied owner references.
@@ -128,5 +140,15 @@ mod tests {
         );
         assert_eq!(resource("", true).path("ns", ".."), "/api/v1/namespaces/ns/things/%2E%2E");
         assert_eq!(resource("", true).path("ns", "a?b#c"), "/api/v1/namespaces/ns/things/a%3Fb%23c");
+    }
+
+    #[test]
+    fn only_events_of_kubernetes_are_not_searched() {
+        for (group, is_searched) in [("", false), ("events.k8s.io", false), ("example.com", true)] {
+            let named = ApiResource::new(group, "v1", "events", "Event");
+            let resource = ApiResource { preferred: true, can_list: true, can_delete: true, ..named };
+            assert!(resource.is_deletable());
+            assert_eq!(resource.is_searched(), is_searched, "{group}");
+        }
     }
 }

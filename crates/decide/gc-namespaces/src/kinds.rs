@@ -36,7 +36,8 @@ impl NamespacedKinds {
             expected.observe(Defines::GroupVersions, name, "");
             expected.record_aggregated(name, *is_aggregated);
         }
-        let is_deletable = |it: &&ApiResource| it.namespaced && it.preferred && it.can_list && it.can_delete;
+        // Events have to go with their namespace too.
+        let is_deletable = |it: &&ApiResource| it.namespaced && it.is_deletable();
         let resources = discovery.resources.iter().filter(is_deletable).cloned().map(Arc::new).collect();
         let served: HashSet<(&str, &str)> =
             discovery.resources.iter().map(|it| (it.resource.as_str(), it.group.as_str())).collect();

@@ -292,7 +292,7 @@ impl<'a> Preparation<'a> {
     /// Where a deletion can wait for this restore.
     fn places(&self) -> Vec<(ApiResource, String)> {
         let mut resources = Vec::from_iter(self.resources);
-        resources.retain(|it| it.preferred && it.can_list && it.can_delete && it.resource != "events");
+        resources.retain(|it| it.is_searched());
         let mut places = self.result.restore.places_of_users(&resources);
         places.retain(|(resource, namespace)| !self.unused.contains(&resource.path(namespace, "")));
         for resource in resources {

@@ -27,7 +27,7 @@ impl Listing {
             Listing { broken: server.discovery.failed.iter().cloned().collect(), ..Listing::default() };
         let resources = server.discovery.resources.iter();
         for resource in
-            resources.filter(|it| it.preferred && it.can_list && it.can_delete && it.resource != "events")
+            resources.filter(|it| it.is_searched())
         {
             let Some(source) = listing.inventory.add_resource(resource) else { continue };
             let listed =

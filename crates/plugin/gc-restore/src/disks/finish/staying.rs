@@ -55,8 +55,7 @@ impl Facts {
 
 /// Whether the operator of a terminating object of this resource can delete a claim.
 pub fn can_have_operator(resource: &ApiResource) -> bool {
-    let is_listed = resource.preferred && resource.namespaced && resource.can_list && resource.can_delete;
-    is_listed && !is_built_in(&resource.group) && resource.group != GROUP
+    resource.namespaced && resource.is_searched() && !is_built_in(&resource.group) && resource.group != GROUP
 }
 
 /// `staying` has the UIDs of the owners that need no second read.
