@@ -2,15 +2,14 @@
 //! volume cannot finish terminating while it is in use.
 
 use std::collections::BTreeMap;
-use std::ops::ControlFlow;
 
 use gc_api::{CLAIM_FINALIZER, VOLUME_FINALIZER};
-use gc_client::{Error, Fields, ObjectMeta};
+use gc_client::Error;
 use gc_explain::Cause;
 use gc_graph::Uid;
 use gc_inventory::FoundCause;
 use gc_loss::volume::{ClaimRef, Volume};
-use gc_protection::pod;
+use gc_why_client::{ClaimUsers, users_of_claims};
 
 use crate::cluster::ClusterView;
 
@@ -40,24 +39,11 @@ pub(crate) fn find_users(cluster: &mut ClusterView, targets: &[Uid]) -> bool {
 fn find_pods(cluster: &mut ClusterView, namespace: &str, claims: &[(String, Uid)]) -> Option<()> {
     let pods = cluster.built_in("", "pods")?.clone();
     let resource = cluster.built_in("", "persistentvolumeclaims")?.clone();
-    let fields = Fields::new(pod::FIELDS.iter().map(|path| path.iter().copied())).ok()?;
-    let mut users: Vec<(ObjectMeta, pod::Use, Uid)> = Vec::new();
-    let listed = cluster.client.list_fields(&pods, namespace, Some(&fields), &mut |pod| {
-        for used in pod::uses(&pod).unwrap_or_default() {
-            let claim = claims.iter().find(|(name, _)| *name == used.claim);
-            users.extend(claim.map(|(_, uid)| (pod.to_owned(), used, uid.clone())));
-        }
-        ControlFlow::Continue(())
-    });
+    let ClaimUsers { users, listed } = users_of_claims(&cluster.client, &pods, &resource, namespace, claims);
     if let Err(error) = listed {
         cluster.gaps.add_unlisted(pods.to_string(), &error);
     }
-    // A claim that cannot be read counts as the pod's own, which it nearly always is.
-    users.retain(|(pod, used, _)| {
-        let claim = used.is_ephemeral.then(|| cluster.client.read(&resource, namespace, &used.claim));
-        claim.and_then(Result::ok).is_none_or(|claim| pod.lend(&[], |pod| used.applies(pod, &claim)))
-    });
-    for (pod, _, claim) in &users {
+    for (pod, claim) in &users {
         cluster.observe(&pods, pod);
         cluster.inventory.add_user(claim.clone(), Uid::new(&pod.uid));
     }

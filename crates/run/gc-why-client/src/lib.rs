@@ -4,7 +4,9 @@
 mod inventory;
 mod owners;
 mod requests;
+mod users;
 
 pub use inventory::{dependents, group, object_id};
 pub use owners::{OwnerState, owners, read_owner};
 pub use requests::{failed, get, list};
+pub use users::{ClaimUsers, users_of_claims};

@@ -1,22 +1,20 @@
 //! Lists the metadata of all objects, and finds those that hold a terminating object.
 
-use std::collections::BTreeMap;
-use std::ops::ControlFlow;
+use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectId;
-use gc_client::{ApiResource, Error, Fields};
+use gc_client::{ApiResource, Error};
 use gc_graph::Uid;
 use gc_inventory::Inventory;
-use gc_protection::pod;
 use gc_why::{Answer, Holders};
-use gc_why_client::{dependents, group, object_id};
+use gc_why_client::{ClaimUsers, dependents, group, object_id, users_of_claims};
 
 use super::requests::Server;
 
 #[derive(Default)]
 pub(super) struct Listing {
     inventory: Inventory,
-    forbidden: Vec<String>,
+    forbidden: BTreeSet<String>,
     /// The error of each API version and resource that cannot be listed for another reason.
     broken: BTreeMap<String, String>,
 }
@@ -26,9 +24,7 @@ impl Listing {
         let mut listing =
             Listing { broken: server.discovery.failed.iter().cloned().collect(), ..Listing::default() };
         let resources = server.discovery.resources.iter();
-        for resource in
-            resources.filter(|it| it.is_searched())
-        {
+        for resource in resources.filter(|it| it.is_searched()) {
             let Some(source) = listing.inventory.add_resource(resource) else { continue };
             let listed =
                 server.client.list(resource, "", &mut |meta| listing.inventory.observe(source, &meta));
@@ -44,7 +40,8 @@ impl Listing {
         let mut holders = Holders::default();
         holders.terminating = 1;
         holders.groups = causes.iter().map(|found| group(&self.inventory, found)).collect();
-        (holders.forbidden, holders.broken) = (self.forbidden.clone(), self.broken.clone());
+        holders.forbidden = self.forbidden.iter().cloned().collect();
+        holders.broken = self.broken.clone();
         Answer::Holders(holders)
     }
 
@@ -53,22 +50,20 @@ impl Listing {
     }
 
     fn add_users_of_claims(&mut self, server: &Server<'_>) {
-        let claims = self.terminating("PersistentVolumeClaim");
-        let fields = Fields::new(pod::FIELDS.iter().map(|path| path.iter().copied()));
-        let (Some(pods), Ok(fields), false) = (server.kinds.resolve("v1", "Pod"), fields, claims.is_empty())
-        else {
-            return;
-        };
-        let listed = server.client.list_fields(pods, "", Some(&fields), &mut |pod| {
-            for used in pod::uses(&pod).unwrap_or_default() {
-                for claim in claims.iter().filter(|it| it.namespace == pod.namespace && it.name == used.claim)
-                {
-                    self.inventory.add_user(Uid::new(&claim.uid), Uid::new(pod.uid));
-                }
+        let Some(pods) = server.kinds.resolve("v1", "Pod") else { return };
+        let Some(claims) = server.kinds.resolve("v1", "PersistentVolumeClaim") else { return };
+        let mut by_namespace: BTreeMap<String, Vec<(String, Uid)>> = BTreeMap::new();
+        for claim in self.terminating("PersistentVolumeClaim") {
+            by_namespace.entry(claim.namespace).or_default().push((claim.name, Uid::new(&claim.uid)));
+        }
+        for (namespace, wanted) in by_namespace {
+            let ClaimUsers { users, listed } =
+                users_of_claims(server.client, pods, claims, &namespace, &wanted);
+            for (pod, claim) in users {
+                self.inventory.add_user(claim, Uid::new(&pod.uid));
             }
-            ControlFlow::Continue(())
-        });
-        self.note_failure(pods, listed);
+            self.note_failure(pods, listed);
+        }
     }
 
     fn add_users_of_volumes(&mut self, server: &Server<'_>) {
@@ -92,7 +87,9 @@ impl Listing {
     fn note_failure(&mut self, resource: &ApiResource, listed: Result<(), Error>) {
         match listed {
             Ok(()) => {}
-            Err(Error::Status(status)) if status.code == 403 => self.forbidden.push(resource.to_string()),
+            Err(Error::Status(status)) if status.code == 403 => {
+                _ = self.forbidden.insert(resource.to_string())
+            }
             Err(error) => _ = self.broken.insert(resource.to_string(), error.to_string()),
         }
     }
