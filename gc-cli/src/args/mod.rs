@@ -10,8 +10,9 @@ use std::time::Duration;
 use clap::builder::{NonEmptyStringValueParser, PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args as ClapArgs, Subcommand, ValueEnum};
 use gc_api::Propagation;
+use gc_api::{FALSE_SPELLINGS, TRUE_SPELLINGS, parse_boolean};
 
-use self::values::{FALSE, OptionalValue, TRUE, parse_boolean, parse_timeout};
+use self::values::{OptionalValue, parse_timeout};
 
 /// The objects of a command, as kubectl selects them.
 #[derive(Debug, ClapArgs)]
@@ -161,9 +162,11 @@ pub(crate) struct UnusedDeleteFlags {
 
 pub(crate) fn cascade_parser() -> impl TypedValueParser<Value = Propagation> {
     PossibleValuesParser::new([
-        PossibleValue::new("background").help("Delete the dependents after their owner").aliases(TRUE),
+        PossibleValue::new("background")
+            .help("Delete the dependents after their owner")
+            .aliases(TRUE_SPELLINGS),
         PossibleValue::new("foreground").help("Delete the dependents before their owner"),
-        PossibleValue::new("orphan").help("Keep the dependents").aliases(FALSE),
+        PossibleValue::new("orphan").help("Keep the dependents").aliases(FALSE_SPELLINGS),
     ])
     .try_map(|name| {
         let name =

@@ -5,10 +5,6 @@ use std::time::Duration;
 use clap::{Arg, ArgAction};
 use gc_api::parse_duration;
 
-/// The spellings of booleans in Go.
-pub(crate) const TRUE: [&str; 6] = ["true", "True", "TRUE", "t", "T", "1"];
-pub(crate) const FALSE: [&str; 6] = ["false", "False", "FALSE", "f", "F", "0"];
-
 /// What a negative timeout means to `kubectl wait`.
 const WEEK: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
@@ -21,14 +17,6 @@ impl OptionalValue for Arg {
     fn optional_value(self, value: &'static str) -> Arg {
         let flag = self.action(ArgAction::Set).num_args(0..=1).require_equals(true).required(false);
         flag.default_missing_value(value).default_value("false").hide_default_value(true)
-    }
-}
-
-pub(crate) fn parse_boolean(text: &str) -> Result<bool, &'static str> {
-    if TRUE.contains(&text) || FALSE.contains(&text) {
-        Ok(TRUE.contains(&text))
-    } else {
-        Err("must be true or false")
     }
 }
 

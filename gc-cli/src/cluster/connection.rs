@@ -7,11 +7,12 @@ use std::time::Duration;
 
 use clap::Args;
 use clap::builder::{OsStringValueParser, TypedValueParser};
+use gc_api::parse_boolean;
 use gc_client::{Config, KubectlFlags};
 use gc_print::Renderer;
 use log::{Level, LevelFilter};
 
-use crate::args::values::{OptionalValue, parse_boolean, parse_timeout};
+use crate::args::values::{OptionalValue, parse_timeout};
 use crate::output::failure::Failure;
 use crate::output::text::printable;
 

@@ -34,10 +34,9 @@ pub(crate) fn contents_namespace(target: &Target) -> &str {
 }
 
 /// Joins the first `shown_max` names, as in "a, b and 5 more".
-pub(crate) fn shorten(mut names: Vec<&str>, shown_max: usize) -> String {
-    let hidden = names.len().saturating_sub(shown_max);
-    names.truncate(shown_max);
-    and_more(names.join(", "), hidden)
+pub(crate) fn shorten(names: Vec<&str>, shown_max: usize) -> String {
+    let count = names.len();
+    gc_api::list_names(names, count, shown_max)
 }
 
 /// Joins as many names as fit into `width` columns, but at least one, as in "a, b and 5 more".

@@ -102,15 +102,7 @@ fn summarize(text: &str) -> Cow<'_, str> {
 
 /// Returns one line of at most `MESSAGE_BYTES_MAX` bytes without control characters.
 pub(crate) fn shorten(text: &str) -> String {
-    let mut line = String::new();
-    for c in text.trim().chars() {
-        let c = if c.is_control() { ' ' } else { c };
-        if line.len() + c.len_utf8() > MESSAGE_BYTES_MAX {
-            break;
-        }
-        line.push(c);
-    }
-    line
+    gc_api::truncate(text.trim(), MESSAGE_BYTES_MAX).replace(char::is_control, " ")
 }
 
 #[cfg(test)]

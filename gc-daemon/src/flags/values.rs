@@ -221,13 +221,8 @@ pub(super) fn qps(text: &str) -> Result<f32, Invalid> {
     }
 }
 
-/// Accepts the same spellings as Go's flag package, so that manifests for kube-controller-manager continue to work.
 pub(super) fn boolean(text: &str) -> Result<bool, Invalid> {
-    match text {
-        "true" | "True" | "TRUE" | "t" | "T" | "1" => Ok(true),
-        "false" | "False" | "FALSE" | "f" | "F" | "0" => Ok(false),
-        _ => Err(Invalid::Rule("must be true or false")),
-    }
+    gc_api::parse_boolean(text).map_err(Invalid::Rule)
 }
 
 pub(super) fn log_format(text: &str) -> Result<LogFormat, Invalid> {

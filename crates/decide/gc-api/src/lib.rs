@@ -2,6 +2,7 @@
 #![doc = include_str!("../README.md")]
 
 mod batch;
+mod boolean;
 mod duration;
 mod error;
 mod event;
@@ -28,6 +29,7 @@ mod text;
 mod write;
 
 pub use batch::{MetaBatch, append};
+pub use boolean::{FALSE_SPELLINGS, TRUE_SPELLINGS, parse_boolean};
 pub use duration::parse_duration;
 pub use error::{Error, Status};
 pub use event::WatchEvent;
@@ -53,5 +55,5 @@ pub use request::{PatchedField, RETRY_AFTER_MAX, Reply, Request, Target};
 pub use resource::{ApiResource, Discovery, NAME_BYTES_MAX, escape_into};
 pub use step::Step;
 pub use terminating::Terminating;
-pub use text::and_more;
+pub use text::{and_more, list_names, shorten, truncate};
 pub use write::{PatchType, Propagation};

@@ -10,8 +10,7 @@ const TEXT_BYTES_MAX: usize = 253;
 
 /// Truncates untrusted text that is kept in memory.
 pub fn shorten(text: &str) -> Box<str> {
-    let end = (0..=TEXT_BYTES_MAX.min(text.len())).rfind(|end| text.is_char_boundary(*end));
-    text.get(..end.unwrap_or_default()).unwrap_or_default().into()
+    gc_api::truncate(text, TEXT_BYTES_MAX).into()
 }
 
 /// Shrinks a table, but keeps 25% spare capacity, so that rehashing is rare. Call this regularly: removed entries leave

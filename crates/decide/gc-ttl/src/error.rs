@@ -77,9 +77,6 @@ impl fmt::Display for FieldError<'_> {
 
 /// Shortens a long text for a message.
 fn shorten(text: &str) -> String {
-    const CHARS_MAX: usize = 80;
-    if text.chars().nth(CHARS_MAX).is_none() {
-        return text.into();
-    }
-    text.chars().take(CHARS_MAX).chain(['…']).collect()
+    const BYTES_MAX: usize = 80;
+    gc_api::shorten(text, BYTES_MAX)
 }

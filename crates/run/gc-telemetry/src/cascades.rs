@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::sync::Mutex;
 
+use gc_api::list_names;
 use gc_core::cascades::{
     CASCADE_LIMIT_MAX, CascadeCause, Cascades, DataAtStake, HeldCascade, HeldWithData, HoldOrder,
 };
@@ -10,7 +11,6 @@ use gc_graph::Coordinate;
 use gc_threads::lock;
 
 use crate::problems::{Hold, HoldFilter, Problem, Problems, current_time};
-use crate::text::list_names;
 
 /// The annotation of the leader election Lease in which a user can confirm held cascades without `kubectl gc`.
 pub const RELEASE_ANNOTATION: &str = HeldCascade::RELEASE_ANNOTATION;

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use gc_api::{OwnerReference, Reply, Request, Target};
+use gc_api::{OwnerReference, Reply, Request, Target, list_names};
 use gc_client::Terminating;
 use gc_core::Reason;
 use gc_journal::journal::PastCascade;
@@ -14,7 +14,6 @@ use gc_threads::lock;
 use log::{Level, debug, info, log_enabled};
 
 use crate::journal::SharedJournal;
-use crate::text::list_names;
 
 /// The number of deletions that are logged individually before the rate limit applies. Most cascades are smaller.
 const BURST: u32 = 200;

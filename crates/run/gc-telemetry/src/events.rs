@@ -11,6 +11,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, bounded, select_biased};
+use gc_api::shorten;
 use gc_client::{Error, Writer};
 use gc_graph::{Coordinate, InvalidOwnerReference, Uid};
 use gc_threads::ThreadError;
@@ -20,7 +21,7 @@ use prometheus_client::metrics::counter::Counter;
 use serde_json::{Value, json};
 
 use crate::metrics::Metrics;
-use crate::text::{is_dns_subdomain, shorten};
+use crate::text::is_dns_subdomain;
 
 /// The source of the garbage collector's events, as in kube-controller-manager.
 const COMPONENT: &str = "garbage-collector-controller";

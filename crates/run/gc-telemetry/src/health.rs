@@ -9,13 +9,13 @@ use std::fmt::Write as _;
 use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
+use gc_api::list_names;
 use gc_client::ApiResource;
 use gc_threads::lock;
 
 use crate::account::{Account, WriteAccess};
 use crate::cascades::WouldHold;
 use crate::problems::{Problem, Problems, current_time};
-use crate::text::list_names;
 use crate::volumes::VolumeReports;
 
 /// After this time without a heartbeat, the event loop is considered stuck, and `/livez` and `/readyz` fail. The loop

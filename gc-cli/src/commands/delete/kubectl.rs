@@ -1,6 +1,8 @@
 //! The flags of `kubectl delete` about grace periods and the question.
 
-use crate::args::values::{OptionalValue, parse_boolean};
+use gc_api::parse_boolean;
+
+use crate::args::values::OptionalValue;
 use crate::output::failure::Failure;
 
 #[derive(Debug, clap::Args)]

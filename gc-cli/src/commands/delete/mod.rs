@@ -23,13 +23,13 @@ mod waiting;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use gc_api::Propagation;
+use gc_api::{Propagation, parse_boolean};
 use serde_json::Value;
 
 use self::kubectl::KubectlFlags;
 use self::plan::Plan;
 use self::stages::End;
-use crate::args::values::{OptionalValue, parse_boolean, parse_timeout};
+use crate::args::values::{OptionalValue, parse_timeout};
 use crate::args::{Confirmation, DryRun, Format, HelmFlag, Objects, cascade_parser};
 use crate::cluster::connection::Connection;
 use crate::cluster::{ClusterView, Gap};

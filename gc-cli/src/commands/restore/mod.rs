@@ -33,7 +33,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use gc_api::{ObjectExt, Reference, shell_word};
+use gc_api::{ObjectExt, Reference, parse_boolean, shell_word};
 use gc_print::Command;
 use gc_restore::{Action, Options, Restore};
 use serde_json::Value;
@@ -45,7 +45,7 @@ use self::ending::Ending;
 pub(crate) use self::keep::advise_keeping;
 use self::plan::Plan;
 use crate::args::Confirmation;
-use crate::args::values::{OptionalValue, parse_boolean, parse_timeout};
+use crate::args::values::{OptionalValue, parse_timeout};
 use crate::cluster::{Cluster, ClusterView};
 use crate::driver::{Driver, show_warnings};
 use crate::output::failure::Failure;

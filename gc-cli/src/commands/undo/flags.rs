@@ -4,11 +4,12 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 use clap::builder::NonEmptyStringValueParser;
+use gc_api::parse_boolean;
 use gc_undo::Selection;
 
 use super::manifests;
 use crate::args::since::{Since, parse_since};
-use crate::args::values::{OptionalValue, is_uid, parse_boolean};
+use crate::args::values::{OptionalValue, is_uid};
 use crate::args::{Confirmation, DryRun, SelectorFlags, parse_dry_run};
 use crate::cluster::Cluster;
 use crate::commands::restore::Settings;

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use gc_api::ObjectId;
+use gc_api::list_names;
 use gc_print::Command;
 
 use super::command::{self, Style};
-use super::names::shorten;
 use super::row::{Label, Row};
 use crate::diagnosis::View;
 use crate::facts::{Collected, Ownership, WaitingOwner};
@@ -20,11 +20,12 @@ impl Collected {
     pub fn describe(&self, namespace: &str, is_wide: bool) -> String {
         let mut text = String::new();
         if !self.waiting.is_empty() {
-            let owners = self.waiting.iter().map(|owner| describe_wait(owner, namespace)).collect();
+            let owners = self.waiting.iter().map(|owner| describe_wait(owner, namespace));
             let shown_max = if is_wide { usize::MAX } else { NAMED_MAX };
-            text += &format!("{}; once their owner is gone, ", shorten(owners, 0, shown_max));
+            text +=
+                &format!("{}; once their owner is gone, ", list_names(owners, self.waiting.len(), shown_max));
         }
-        let unlisted = shorten(self.unlisted.clone(), 0, NAMED_MAX);
+        let unlisted = list_names(&self.unlisted, self.unlisted.len(), NAMED_MAX);
         if self.objects.is_empty() {
             return format!(
                 "{text}the garbage collector deletes any dependents among what cannot be listed: {unlisted}"

@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectId;
+use gc_api::list_names;
 use gc_loss::volume::Volume;
 use gc_print::Command;
 use serde_json::{Value, json};
 
 use super::command::{self, Style};
-use super::names::{reference_json, shorten};
+use super::names::reference_json;
 use super::row::{Label, Row};
 use crate::diagnosis::View;
 use crate::facts::{CLAIMS, Loss, Losses};
@@ -169,7 +170,7 @@ fn remedies(view: &View, losses: &[&Loss]) -> Vec<Row> {
 fn of_unlisted(unlisted: &[String]) -> String {
     let mut unlisted = unlisted.to_vec();
     unlisted.sort_by_key(|resource| resource != CLAIMS);
-    format!("perhaps the data of objects that cannot be listed: {}", shorten(unlisted, 0, 3))
+    format!("perhaps the data of objects that cannot be listed: {}", list_names(&unlisted, unlisted.len(), 3))
 }
 
 /// The same fields as in `kubectl gc preview delete`.

@@ -1,10 +1,11 @@
 //! The sentence for each kind of evidence.
 
 use gc_api::ObjectId;
+use gc_api::list_names;
 use gc_core::cascades::CASCADE_LIMIT_MAX;
 use gc_print::{Command, age};
 
-use super::names::{only, shorten};
+use super::names::only;
 use super::row::Label::{self, Controller, Reason};
 use super::row::Row;
 use super::{causes, collected, command, data, standing, steps};
@@ -123,7 +124,7 @@ pub(super) fn rows(view: &View, finding: &Finding, evidence: &Evidence) -> Vec<R
              namespace, run the patch, and only then start the controller",
         ),
         Evidence::UnlistedLeftovers(resources) => {
-            Reason.says(format!("objects may be left among what cannot be listed: {}", shorten(resources.clone(), 0, 3)))
+            Reason.says(format!("objects may be left among what cannot be listed: {}", list_names(resources, resources.len(), 3)))
         }
         Evidence::Repeats => Reason.says("the controller is active but reports nothing new, so it is unclear whether it makes progress"),
         Evidence::MayPass(since_s) => Reason.says(format!(

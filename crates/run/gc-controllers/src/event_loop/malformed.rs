@@ -1,7 +1,7 @@
 //! Reports the objects that cannot be read in full (S9).
 
+use gc_api::shorten;
 use gc_graph::{Coordinate, Node};
-use gc_telemetry::text::shorten;
 use log::{debug, warn};
 
 use crate::workers::Shared;

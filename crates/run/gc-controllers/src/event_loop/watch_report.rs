@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use gc_api::list_names;
 use gc_client::{ApiResource, Error};
 use gc_core::watches::{Monitor, Monitors};
 use gc_telemetry::health::Health;
 use gc_telemetry::metrics::Metrics;
-use gc_telemetry::text::list_names;
 use hashbrown::{HashMap, HashSet};
 use log::{debug, info, warn};
 

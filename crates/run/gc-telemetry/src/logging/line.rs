@@ -2,11 +2,9 @@
 
 use std::io::{self, IsTerminal};
 
-use gc_api::printable;
+use gc_api::{printable, truncate};
 use jiff::Timestamp;
 use log::Level;
-
-use crate::text::truncate;
 
 /// Messages are truncated to this size. A message about an object with a thousand owner references could otherwise take
 /// hundreds of kilobytes.
