@@ -18,4 +18,4 @@ mod unread;
 mod volumes;
 
 pub use output::progress::Progress;
-pub use run::{Terminal, run, run_with_width};
+pub use run::{Terminal, run};

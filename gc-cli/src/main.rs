@@ -14,9 +14,10 @@ fn main() -> ExitCode {
         input: io::stdin().is_terminal().then_some(&mut input as &mut dyn BufRead),
         progress: io::stderr().is_terminal().then_some(progress),
         has_color: io::stdout().is_terminal() && allows_color(),
+        columns: columns(),
     };
     let (out, err) = (&mut io::stdout().lock(), &mut io::stderr());
-    ExitCode::from(gc_cli::run_with_width(std::env::args_os(), terminal, columns(), out, err))
+    ExitCode::from(gc_cli::run(std::env::args_os(), terminal, out, err))
 }
 
 /// The width of the terminal, if the output goes to one.

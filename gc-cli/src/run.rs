@@ -32,6 +32,8 @@ pub struct Terminal<'a> {
     pub progress: Option<Progress>,
     /// Whether the output may have colors.
     pub has_color: bool,
+    /// The width at which prose is broken into lines. Commands stay whole.
+    pub columns: Option<usize>,
 }
 
 /// Runs one command and returns the exit status: 0 if there is nothing to do, 1 after an error or if the answer is
@@ -40,17 +42,6 @@ pub struct Terminal<'a> {
 pub fn run(
     args: impl IntoIterator<Item = OsString>,
     terminal: Terminal<'_>,
-    out: &mut dyn Write,
-    err: &mut dyn Write,
-) -> u8 {
-    run_with_width(args, terminal, None, out, err)
-}
-
-/// Like [`run`], but prose is broken into lines of this number of columns. Commands stay whole.
-pub fn run_with_width(
-    args: impl IntoIterator<Item = OsString>,
-    terminal: Terminal<'_>,
-    columns: Option<usize>,
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> u8 {
@@ -74,7 +65,7 @@ pub fn run_with_width(
         is_wide: args.output == Format::Wide,
         is_verbose: args.output == Format::Wide || Some(0) < args.connection.verbosity,
         has_color: terminal.has_color,
-        layout: Layout { columns: columns.filter(|_| wraps) },
+        layout: Layout { columns: terminal.columns.filter(|_| wraps) },
         renderer: args.connection.select_cluster(Renderer::new(&program)),
     };
     execute(&args, &style, terminal, out, err)

@@ -176,10 +176,9 @@ fn long_name_widens_only_its_own_row() {
     let config = crate::world::kubeconfig(&site.front);
     let line = format!("kubectl-gc deleted --kubeconfig {}", config.display());
     let mut out = Vec::new();
-    gc_cli::run_with_width(
+    gc_cli::run(
         line.split(' ').map(Into::into),
-        gc_cli::Terminal::default(),
-        Some(80),
+        gc_cli::Terminal { columns: Some(80), ..gc_cli::Terminal::default() },
         &mut out,
         &mut Vec::new(),
     );

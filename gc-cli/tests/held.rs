@@ -48,7 +48,7 @@ impl World {
         );
         let flags = Flags::from_args(flags.split(' ').map(OsString::from)).map_err(|exit| exit.text).unwrap();
         let (config, (stop, stopped)) = (Config::plain(&self.front.url()), crossbeam_channel::bounded(0));
-        let run = move || gc_daemon::daemon::daemon_with_config(&flags, &config, &stopped);
+        let run = move || gc_daemon::daemon::embedded(&flags, &config, &stopped, &drop);
         self.daemon = Some((stop, thread::Builder::new().name("event-loop".into()).spawn(run).unwrap()));
         self.url = format!("http://{address}");
         let client = Client::new(&Config::plain(&self.url), &Options::default()).unwrap();

@@ -265,10 +265,9 @@ fn x10_no_line_is_wider_than_the_terminal() {
     );
     for columns in [60, 80, 120] {
         let (mut out, mut err) = (Vec::new(), Vec::new());
-        gc_cli::run_with_width(
+        gc_cli::run(
             args.split(' ').map(Into::into),
-            Terminal::default(),
-            Some(columns),
+            Terminal { columns: Some(columns), ..Terminal::default() },
             &mut out,
             &mut err,
         );

@@ -120,10 +120,9 @@ fn check(site: &Site, name: &str, args: &str, user: impl Fn(&mut ApiServer, &str
         let command = scope.spawn(|| {
             let mut input = BufReader::new(&screen);
             let terminal = Terminal { input: Some(&mut input), ..Terminal::default() };
-            gc_cli::run_with_width(
+            gc_cli::run(
                 line.split(' ').map(Into::into),
-                terminal,
-                Some(80),
+                Terminal { columns: Some(80), ..terminal },
                 &mut &screen,
                 &mut &screen,
             )

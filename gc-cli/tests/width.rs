@@ -21,10 +21,9 @@ fn prose_wraps_and_commands_stay_whole() {
         let args = format!("kubectl-gc {command} --kubeconfig {}", file.display());
         let mut out = Vec::new();
         let mut err = Vec::new();
-        gc_cli::run_with_width(
+        gc_cli::run(
             args.split(' ').map(Into::into),
-            Terminal::default(),
-            columns,
+            Terminal { columns, ..Terminal::default() },
             &mut out,
             &mut err,
         );

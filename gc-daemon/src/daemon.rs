@@ -55,34 +55,72 @@ pub fn stop_timeout(flags: &Flags) -> Duration {
 /// A one-line message that says what to do: the configuration or the address is invalid, or a required thread could not
 /// be started or has ended. Temporary errors, such as an API server that is down, are logged and retried.
 pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
-    run_daemon(flags, None, stop, &drop).map_err(|error| error.to_string())
+    run_daemon(flags, Host::Daemon, stop, &drop).map_err(|error| error.to_string())
 }
 
-/// Like [`daemon`], but connects with `config` and ignores `--kubeconfig` and `--context`.
+/// Like [`daemon`], for a test: connects with `config`, and ignores `--kubeconfig` and `--context`. `on_start` receives
+/// the state behind `/readyz`, so that the caller can wait for readiness without an HTTP server.
 ///
 /// # Errors
 /// As [`daemon`].
-pub fn daemon_with_config(flags: &Flags, config: &Config, stop: &Receiver<()>) -> Result<(), String> {
-    daemon_with_health(flags, config, stop, &drop)
-}
-
-/// Like [`daemon_with_config`], and passes the state behind `/readyz` to `on_start`. With it, the caller can wait for
-/// readiness without an HTTP server.
-///
-/// # Errors
-/// As [`daemon`].
-pub fn daemon_with_health(
+pub fn embedded(
     flags: &Flags,
     config: &Config,
     stop: &Receiver<()>,
     on_start: &dyn Fn(Arc<Health>),
 ) -> Result<(), String> {
-    run_daemon(flags, Some(config.clone()), stop, on_start).map_err(|error| error.to_string())
+    run_daemon(flags, Host::Test(config), stop, on_start).map_err(|error| error.to_string())
+}
+
+/// The dry run behind `kubectl gc ui`. It runs only the garbage collector, and changes nothing.
+pub struct Observer {
+    /// The connection to the API server.
+    pub config: Config,
+    /// Where the pages are served.
+    pub address: SocketAddr,
+    /// Who may read them.
+    pub guard: Guard,
+    /// The resources that are not watched. Unlike `--gc-ignored-resources`, they may include definitions, which only a
+    /// collector that deletes needs.
+    pub ignored_resources: Vec<String>,
+}
+
+impl Observer {
+    /// Runs until `stop` receives a message or is disconnected.
+    ///
+    /// # Errors
+    /// As [`daemon`].
+    pub fn run(&self, stop: &Receiver<()>) -> Result<(), String> {
+        run_daemon(&self.flags()?, Host::Plugin(self), stop, &drop).map_err(|error| error.to_string())
+    }
+
+    fn flags(&self) -> Result<Flags, String> {
+        // Only the parser knows the defaults.
+        let mut flags = Flags::from_args(["gc-daemon"]).map_err(|exit| exit.text)?;
+        flags.dry_run = true;
+        flags.metrics_bind_address = Some(self.address);
+        flags.gc_ignored_resources.clone_from(&self.ignored_resources);
+        // The pages show these values.
+        flags.values.extend([
+            ("dry-run".into(), "true".into()),
+            ("metrics-bind-address".into(), self.address.to_string()),
+            ("gc-ignored-resources".into(), self.ignored_resources.join(",")),
+        ]);
+        Ok(flags)
+    }
+}
+
+/// The program in whose process the controllers run.
+#[derive(Clone, Copy)]
+enum Host<'a> {
+    Daemon,
+    Test(&'a Config),
+    Plugin(&'a Observer),
 }
 
 fn run_daemon(
     flags: &Flags,
-    config: Option<Config>,
+    host: Host<'_>,
     stop: &Receiver<()>,
     on_start: &dyn Fn(Arc<Health>),
 ) -> Result<(), Error> {
@@ -93,8 +131,12 @@ fn run_daemon(
     let watches_max =
         open_files::watches_max(open_files::limit(), options.max_in_flight + secure_connections)
             .map_err(Error::Controllers)?;
-    let load = || Config::load(flags.kubeconfig.as_deref(), flags.context.as_deref());
-    let config = config.map_or_else(load, Ok).map_err(Error::Client)?;
+    let config = match host {
+        Host::Daemon => {
+            Config::load(flags.kubeconfig.as_deref(), flags.context.as_deref()).map_err(Error::Client)?
+        }
+        Host::Test(config) | Host::Plugin(Observer { config, .. }) => config.clone(),
+    };
     let mut client = Client::new(&config, &options).map_err(Error::Client)?;
     if flags.dry_run {
         // The observer's role lacks the verb `get`, which for `*` would include pods/exec and nodes/proxy.
@@ -122,7 +164,7 @@ fn run_daemon(
         .with_trash(&client, flags.trash.trash_dir.clone());
     let (reloads, _stop_reloads) = reload::start(flags, pages.flags.clone(), metrics.clone())?;
     let secure_server = serve_securely(flags, &pages, &config, &options)?;
-    let server = serve(flags, pages)?;
+    let server = serve(flags, host, pages)?;
     let election = flags.lease().map(|lease| Election::start(&config, &options, lease, flags.timing()));
     let election = election.transpose().map_err(Error::Controllers)?;
     election.iter().for_each(|it| metrics.add_client(config.server(), it.request_counts.clone()));
@@ -235,13 +277,16 @@ fn serve_securely(
     Ok(Some(server))
 }
 
-fn serve(flags: &Flags, pages: Pages) -> Result<Option<Server>, Error> {
+fn serve(flags: &Flags, host: Host<'_>, pages: Pages) -> Result<Option<Server>, Error> {
     let Some(address) = flags.metrics_bind_address else {
         info!("--metrics-bind-address is off: no pages over plain HTTP");
         return Ok(None);
     };
     let failed = |error| Error::Listen { flag: format!("--metrics-bind-address {address}"), error };
-    let guard = flags.guard.clone().map_or_else(Guard::for_daemon, Ok).map_err(failed)?;
+    let (guard, pages) = match host {
+        Host::Plugin(observer) => (observer.guard.clone(), pages.in_plugin()),
+        Host::Daemon | Host::Test(_) => (Guard::for_daemon().map_err(failed)?, pages),
+    };
     let server = Server::start(address, pages, Port::Plain(guard.clone())).map_err(failed)?;
     info!("health, metrics and the debug graph are at http://{}", server.local_addr);
     // The log names objects too, so whoever can read it may have the token.
@@ -273,6 +318,24 @@ mod tests {
         assert_eq!(burst("--kube-api-qps=20"), 20);
         assert_eq!(burst("--kube-api-qps=0.5"), 1);
         assert_eq!(burst("--kube-api-qps=20 --kube-api-burst=50"), 50);
+    }
+
+    #[test]
+    fn x8_observer_is_a_dry_run_of_the_collector() {
+        let observer = Observer {
+            config: Config::plain("http://127.0.0.1:1"),
+            address: SocketAddr::from(([127, 0, 0, 1], 2)),
+            guard: Guard::for_daemon().unwrap(),
+            ignored_resources: vec!["nodes".into(), "secrets".into()],
+        };
+        let args = [
+            "gc-daemon",
+            "--dry-run",
+            "--controllers=garbage-collector-controller",
+            "--metrics-bind-address=127.0.0.1:2",
+            "--gc-ignored-resources=nodes,secrets",
+        ];
+        assert_eq!(observer.flags().unwrap(), Flags::from_args(args).unwrap());
     }
 
     #[test]

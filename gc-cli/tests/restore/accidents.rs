@@ -110,10 +110,9 @@ fn busy_list_fits_on_one_screen() {
     let mut answers = "all\ny\n".as_bytes();
     let terminal = Terminal { input: Some(&mut answers), ..Terminal::default() };
     let mut out = Vec::new();
-    let status = gc_cli::run_with_width(
+    let status = gc_cli::run(
         args.split(' ').map(Into::into),
-        terminal,
-        Some(92),
+        Terminal { columns: Some(92), ..terminal },
         &mut out,
         &mut Vec::new(),
     );

@@ -12,7 +12,6 @@ use gc_core::cascades::{CascadeLimit, lease};
 use gc_core::leader_election::Timing;
 use gc_graph::Coordinate;
 use gc_loss::scratch::ExemptOwner;
-use gc_serve::Guard;
 use gc_telemetry::logging::LogFormat;
 
 use super::controllers::{Controller, ControllerChoice};
@@ -387,10 +386,6 @@ pub struct Flags {
     /// All flags with their values, for the pages `/flagz` and `/configz`.
     #[arg(skip)]
     pub values: BTreeMap<String, String>,
-
-    /// Who may use the plain port, if a program that runs gc-daemon in its own process decides that.
-    #[arg(skip)]
-    pub guard: Option<Guard>,
 
     /// The original arguments, kept so that they still override the `--config` file after a reload. Empty without
     /// `--config`.

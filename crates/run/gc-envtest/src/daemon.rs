@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Sender, bounded};
 use gc_client::{Client, Config, Options, discover};
-use gc_daemon::daemon::daemon_with_health;
+use gc_daemon::daemon::embedded;
 use gc_daemon::flags::Flags;
 use gc_daemon::threads::cannot_start;
 use gc_telemetry::health::Health;
@@ -54,9 +54,7 @@ impl Daemon {
         let (stop, stopped) = bounded(0);
         let health = Arc::new(OnceLock::new());
         let (timeout, setup, shared) = (setup.ready_timeout, Arc::clone(setup), Arc::clone(&health));
-        let body = move || {
-            daemon_with_health(&setup.flags, &setup.config, &stopped, &|health| _ = shared.set(health))
-        };
+        let body = move || embedded(&setup.flags, &setup.config, &stopped, &|health| _ = shared.set(health));
         let thread = thread::Builder::new().name(THREAD.into()).spawn(body);
         let thread = thread.map_err(|error| Error::Thread(cannot_start(THREAD, &error)))?;
         let (daemon, start) = (Daemon { stop, thread }, Instant::now());

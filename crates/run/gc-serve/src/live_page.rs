@@ -166,7 +166,7 @@ impl View<'_> {
         let ignored = lock(&self.pages.flags).get("gc-ignored-resources").cloned().unwrap_or_default();
         status["ignoredKindCount"] = ignored.split_terminator(',').count().into();
         // `kubectl gc ui` sets this value for the dry run in its own process.
-        status["isInPlugin"] = lock(&self.pages.flags).contains_key("in-plugin").into();
+        status["isInPlugin"] = self.pages.is_in_plugin.into();
         status["cluster"] = self.pages.cluster.as_str().into();
         status
     }

@@ -37,6 +37,8 @@ pub struct Pages {
     pub(crate) to_config: ToConfig,
     /// True on the secure port. There the `Host` header is not checked.
     pub(crate) is_secure: bool,
+    /// True in the process of `kubectl gc ui`.
+    pub(crate) is_in_plugin: bool,
     /// The commit that `/statusz` names.
     pub(crate) commit: &'static str,
     /// The name of the cluster on the live page; empty if it is not known.
@@ -69,6 +71,7 @@ impl Pages {
             flags,
             to_config,
             is_secure: false,
+            is_in_plugin: false,
             commit: "unknown",
             cluster,
             watched_namespace: String::new(),
@@ -81,6 +84,12 @@ impl Pages {
     #[must_use]
     pub fn with_trash(self, client: &Client, directory: Option<PathBuf>) -> Pages {
         Pages { client: Some(client.clone()), trash: directory, ..self }
+    }
+
+    /// Makes the live page speak of `kubectl gc ui`, and not of a gc-daemon, which the cluster may not have.
+    #[must_use]
+    pub fn in_plugin(self) -> Pages {
+        Pages { is_in_plugin: true, ..self }
     }
 
     /// Makes `/statusz` name the commit that the program was built from.

@@ -4,7 +4,6 @@
 mod past;
 mod why;
 
-use std::ffi::OsString;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::process::{Command, Stdio};
 use std::sync::Arc;
@@ -14,7 +13,7 @@ use std::time::Duration;
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender};
 use gc_api::ObjectId;
 use gc_client::{Config, Error};
-use gc_daemon::flags::Flags;
+use gc_daemon::daemon::Observer;
 use gc_serve::{Guard, ReadPast, ReadWhy};
 use serde_json::Value;
 
@@ -228,20 +227,11 @@ fn in_process(
     stopped: Receiver<()>,
 ) -> Result<Backend, Failure> {
     let address = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()?;
-    let bind = format!("--metrics-bind-address={address}");
-    let flags = ["gc-daemon", "--dry-run", "--controllers=garbage-collector-controller", &bind];
-    let mut flags = Flags::from_args(flags.map(OsString::from)).map_err(|exit| Failure::new(exit.text))?;
-    flags.guard = Some(guard.clone());
-    // With this value, the page does not speak of a gc-daemon, which the cluster may not have.
-    flags.values.insert("in-plugin".into(), "true".into());
-    if !config.watched_namespace().is_empty() {
-        // The flag refuses definitions, which a collector needs in order to delete safely. This one deletes nothing.
-        flags.gc_ignored_resources = ignored(cluster);
-        flags.values.insert("gc-ignored-resources".into(), flags.gc_ignored_resources.join(","));
-    }
+    let ignored_resources = if config.watched_namespace().is_empty() { Vec::new() } else { ignored(cluster) };
+    let observer = Observer { config, address, guard: guard.clone(), ignored_resources };
     #[cfg(unix)]
     gc_controllers::open_files::raise_limit();
-    let run = move || gc_daemon::daemon::daemon_with_config(&flags, &config, &stopped).map_err(Failure::new);
+    let run = move || observer.run(&stopped).map_err(Failure::new);
     let thread = spawn("event-loop", run)?;
     while TcpStream::connect(address).is_err() {
         if thread.is_finished() {

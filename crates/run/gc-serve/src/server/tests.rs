@@ -34,6 +34,7 @@ pub(crate) fn pages() -> Pages {
         }),
         to_config: |values| values,
         is_secure: false,
+        is_in_plugin: false,
         commit: "unknown",
         cluster: "prod".into(),
     }
