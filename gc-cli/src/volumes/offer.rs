@@ -76,6 +76,7 @@ impl<'a> RetainOffers<'a> {
             volumes.into_iter().partition(|it| it.group() == GROUP);
         let (volumes, others): (Vec<_>, Vec<_>) = volumes.into_iter().partition(needs_offer);
         contents.retain(|content| !self.was_declined(content));
+        // Another content of a copy in a group is still offered, because its policy can destroy that copy.
         let in_groups =
             Vec::from_iter(contents.extract_if(.., |content| Snapshot::new(content).group().is_some()));
         self.declined.extend(in_groups.iter().map(|content| content.uid().to_owned()));

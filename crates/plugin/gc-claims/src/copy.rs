@@ -127,6 +127,11 @@ impl<'a> StoredCopy<'a> {
         self.contents.iter().find_map(|content| content.view().group())
     }
 
+    /// Whether the policy of `content` keeps this copy. No policy of a content keeps a copy that goes with a group.
+    pub fn is_kept_by(&self, content: &Content<'_>) -> bool {
+        content.view().is_retained() && self.group().is_none()
+    }
+
     /// When it was cut, if it is ready and its driver says so.
     pub fn cut_time(&self) -> Option<Timestamp> {
         self.contents.iter().filter_map(|content| content.view().cut_time()).min()

@@ -130,7 +130,7 @@ impl<'a> Storage<'a> {
             }
             let is_live = self.live.iter().any(|it| it.uid() == snapshot.uid() && !it.is_terminating());
             let is_saved = self.saved.iter().any(|it| it.uid() == snapshot.uid());
-            let is_available = is_live || is_saved && content.view().is_retained() && copy.group().is_none();
+            let is_available = is_live || is_saved && copy.is_kept_by(&content);
             // A later claim of the same name can have snapshots too, of a disk without the old data.
             let is_of_live_disk = disk.is_some() && self.live_volumes().any(|live| disk_of(live) == disk);
             if is_available && content.view().is_ready() && !is_of_live_disk {
@@ -152,11 +152,11 @@ impl<'a> Storage<'a> {
         let keeping = copy.contents.iter().filter(|content| {
             let is_live = self.live.iter().any(|it| it.uid() == content.object.uid() && !it.is_terminating());
             let is_safe_point = content.object.annotation(GUARDED_VOLUME).is_some();
-            is_live && !is_safe_point && content.view().is_retained() && content.view().is_ready()
+            is_live && !is_safe_point && copy.is_kept_by(content) && content.view().is_ready()
         });
         // Later runs have to choose the same one, and not the import of this run.
         let content = *keeping.min_by_key(|content| content.object.created_s())?;
-        copy.group().is_none().then(|| OwnCopy {
+        Some(OwnCopy {
             snapshot: None,
             content,
             cut: copy.cut_time(),
