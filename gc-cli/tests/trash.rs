@@ -123,7 +123,8 @@ fn x10_key_from_powershell_opens_the_trash() {
     let utf16: Vec<u8> = format!("\u{feff}{key}\r\n").encode_utf16().flat_map(u16::to_le_bytes).collect();
     let file = tempfile::NamedTempFile::new().unwrap();
     fs::write(&file, utf16).unwrap();
-    let output = lab.undo(&format!("secret/key -n later --trash {stored} --trash-key {}", file.path().display()));
+    let output =
+        lab.undo(&format!("secret/key -n later --trash {stored} --trash-key {}", file.path().display()));
     assert!(lab.front.with(|server| server.object("secrets", "later", "key")).is_some(), "{output}");
 }
 

@@ -80,9 +80,7 @@ impl Candidates {
         wanted: impl Fn(&ApiResource) -> bool,
     ) -> BTreeSet<String> {
         let resources = cluster.discovery.resources.iter();
-        let resources = resources.filter(|resource| {
-            resource.is_deletable() && wanted(resource)
-        });
+        let resources = resources.filter(|resource| resource.is_deletable() && wanted(resource));
         let resources: Vec<ApiResource> = resources.cloned().collect();
         let mut lists: Vec<(&ApiResource, &String)> = resources
             .iter()

@@ -210,7 +210,8 @@ pub(crate) fn save_copies(
 
 fn document(object: Value) -> Result<String, Failure> {
     let name = object.reference().type_and_name();
-    file::document(object).map_err(|error| Failure::new(format!("cannot write {name} as YAML")).because(error))
+    file::document(object)
+        .map_err(|error| Failure::new(format!("cannot write {name} as YAML")).because(error))
 }
 
 fn header(cluster: &Cluster, occasion: &str) -> String {

@@ -236,7 +236,8 @@ impl User {
         let command = self.restore_command();
         for file in command.split(' ').filter(|word| std::path::Path::new(word).is_file()) {
             let text = std::fs::read_to_string(file).unwrap();
-            std::fs::write(file, text.replace("deletionPolicy: 'Retain'", "deletionPolicy: 'Delete'")).unwrap();
+            std::fs::write(file, text.replace("deletionPolicy: 'Retain'", "deletionPolicy: 'Delete'"))
+                .unwrap();
         }
     }
 

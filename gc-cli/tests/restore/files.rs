@@ -173,7 +173,8 @@ fn any_value_survives_the_file() {
     let values = prop::strategy::ValueTree::current(&values);
     let widget =
         json!({"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": "a"}, "spec": values});
-    let restored = spec_from(&Lab::new("define Widget widgets.example.com"), "a", file::document(widget).unwrap());
+    let restored =
+        spec_from(&Lab::new("define Widget widgets.example.com"), "a", file::document(widget).unwrap());
     for (index, value) in values.iter().enumerate() {
         assert_eq!(&restored[index], value);
     }

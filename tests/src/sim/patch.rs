@@ -65,7 +65,8 @@ impl Patch {
             Patch::Json(operations) => {
                 let message = "the server rejected our request due to an error in our request";
                 let rejected = || ApiError::status(422, "Invalid", message, json!({}));
-                let patch: json_patch::Patch = serde_json::from_value(json!(operations)).map_err(|_| rejected())?;
+                let patch: json_patch::Patch =
+                    serde_json::from_value(json!(operations)).map_err(|_| rejected())?;
                 // Unlike in kube-apiserver, a `test` for null fails if the path is missing.
                 json_patch::patch(&mut new, &patch).map_err(|_| rejected())?;
             }

@@ -51,7 +51,10 @@ pub(crate) struct Target<'p> {
 
 /// Splits a path into its decoded segments.
 pub(crate) fn segments(path: &str) -> Vec<String> {
-    path.split('/').filter(|p| !p.is_empty()).map(|p| percent_encoding::percent_decode_str(p).decode_utf8_lossy().into_owned()).collect()
+    path.split('/')
+        .filter(|p| !p.is_empty())
+        .map(|p| percent_encoding::percent_decode_str(p).decode_utf8_lossy().into_owned())
+        .collect()
 }
 
 impl Route<'_> {

@@ -5,6 +5,8 @@ mod claim;
 mod copy;
 mod copy_fate;
 mod snapshot;
+#[cfg(test)]
+mod tests;
 
 pub use claim::{ClaimPhase, ClaimSource, VolumeClaim};
 pub use copy::{Content, Copies, StoredCopy};

@@ -113,8 +113,7 @@ pub(crate) fn read_saved(files: &[OsString], is_recursive: bool) -> Result<Vec<M
 
 /// The objects in a text that comes from `source`. `prepare` changes each document before a list is taken apart.
 pub(crate) fn read_text(source: &str, text: &str, prepare: fn(&mut Value)) -> Result<Vec<Manifest>, Failure> {
-    let objects =
-        parse::objects(text, prepare).map_err(|cause| error(source, &cause.to_string()))?;
+    let objects = parse::objects(text, prepare).map_err(|cause| error(source, &cause.to_string()))?;
     Ok(objects
         .into_iter()
         .map(|object| Manifest { source: source.to_owned(), object, is_saved: false, has_contents: false })

@@ -31,7 +31,8 @@ impl RunDir {
     /// contain tokens.
     pub fn new(name: &str) -> Result<RunDir> {
         let prefix = format!("{name}-");
-        let created = tempfile::Builder::new().prefix(&prefix).permissions(Permissions::from_mode(0o700)).tempdir();
+        let created =
+            tempfile::Builder::new().prefix(&prefix).permissions(Permissions::from_mode(0o700)).tempdir();
         created.map(RunDir).doing(|| "cannot create a temporary directory".into())
     }
 

@@ -1,7 +1,6 @@
 //! The model of a volume, one rule at a time. gc-retain and the plugin test the rules together.
 
 mod changes;
-mod copies;
 mod fates;
 mod words;
 

@@ -156,12 +156,7 @@ impl<'a> Storage<'a> {
         });
         // Later runs have to choose the same one, and not the import of this run.
         let content = *keeping.min_by_key(|content| content.object.created_s())?;
-        Some(OwnCopy {
-            snapshot: None,
-            content,
-            cut: copy.cut_time(),
-            is_of_old_disk: true,
-        })
+        Some(OwnCopy { snapshot: None, content, cut: copy.cut_time(), is_of_old_disk: true })
     }
 
     /// Whether the files have the volume of this name, and its disk has stayed.

@@ -1,9 +1,13 @@
 //! How a user's snapshot gets its copy back.
 
-use gc_loss::volume::{Blocker, Content, Copies, CopyFate, WantedSnapshot};
 use serde_json::{Value, json};
 
-use super::merged;
+use crate::{Blocker, Content, Copies, CopyFate, WantedSnapshot};
+
+fn merged(mut object: Value, patch: &Value) -> Value {
+    json_patch::merge(&mut object, patch);
+    object
+}
 
 /// The retained content of the snapshot `shop/nightly`.
 fn content() -> Value {
@@ -57,7 +61,8 @@ fn retained_copy_is_imported() {
     let saved = content();
     let from_file = WantedSnapshot { saved_content: Some(&saved), ..wanted() };
     assert_eq!(fate(&[], &from_file), "import from content, reusing None");
-    let names_copy = merged(content(), &json!({"spec": {"source": {"volumeHandle": null, "snapshotHandle": "copy"}}}));
+    let names_copy =
+        merged(content(), &json!({"spec": {"source": {"volumeHandle": null, "snapshotHandle": "copy"}}}));
     assert_eq!(fate(&[names_copy], &wanted()), r#"import from content, reusing Some("content")"#);
 }
 
@@ -78,7 +83,8 @@ fn content_without_a_handle_blocks_the_import() {
 #[test]
 fn only_the_same_snapshot_may_have_the_name() {
     for (uid, expected) in [("s", "Keep"), ("later", "Blocked(NameTaken)")] {
-        let present = json!({"metadata": {"uid": uid}, "spec": {"source": {"persistentVolumeClaimName": "data"}}});
+        let present =
+            json!({"metadata": {"uid": uid}, "spec": {"source": {"persistentVolumeClaimName": "data"}}});
         assert_eq!(fate(&[content()], &WantedSnapshot { present: Some(&present), ..wanted() }), expected);
     }
 }
@@ -94,9 +100,11 @@ fn manifest_changes_only_for_an_abandoned_content() {
 fn no_content_keeps_a_copy_in_a_group() {
     assert_eq!(fate(&[content(), sharer_in_group()], &wanted()), "Blocked(InGroup)");
     assert_eq!(fate(&[content()], &WantedSnapshot { is_in_group: true, ..wanted() }), "Blocked(InGroup)");
-    for (live, is_kept) in
-        [(vec![content()], true), (vec![with_policy_delete()], false), (vec![content(), sharer_in_group()], false)]
-    {
+    for (live, is_kept) in [
+        (vec![content()], true),
+        (vec![with_policy_delete()], false),
+        (vec![content(), sharer_in_group()], false),
+    ] {
         let copies = Copies::of(&live, []);
         assert_eq!(copies.copy_of("content").unwrap().is_kept_by(&Content::new(&live[0])), is_kept);
     }
