@@ -186,22 +186,13 @@ impl Graph {
     /// The restore may have undone a write before any watch reported it. The relist then returns the object unchanged,
     /// so no event would lead to a new decision.
     pub fn forget_proofs_and_versions(&mut self, group: Option<&str>, effects: &mut Vec<Effect>) {
-        self.forget_proofs(group, true, effects);
-    }
-
-    pub(crate) fn forget_proofs(
-        &mut self,
-        group: Option<&str>,
-        and_versions: bool,
-        effects: &mut Vec<Effect>,
-    ) {
         let indexes: Vec<u32> = self.store.indexes().collect();
         for &index in &indexes {
             let is_in_group = group.is_none_or(|it| group_of(&self.store.kind(index).api_version) == it);
             if is_in_group && self.store.is(index, VIRTUAL | ABSENT) {
                 self.store.set_proof_time(index, 0);
                 self.store.change_flags(index, ABSENT, VIRTUAL);
-            } else if is_in_group && and_versions {
+            } else if is_in_group {
                 self.store.clear_version(index);
             }
         }

@@ -113,7 +113,6 @@
 
 mod change;
 mod cycles;
-mod deprecated;
 mod dot;
 #[cfg(any(test, feature = "fixture"))]
 pub mod fixture;
@@ -135,13 +134,9 @@ pub use change::{
     Coordinate, Effect, InvalidOwnerReference, Observation, OwnerReference, OwnerReferenceRef, SourceId,
     Unobserved, group_of,
 };
-#[allow(deprecated)]
-#[doc(hidden)]
-pub use deprecated::ResourceVersion;
 pub use graph::Graph;
 pub use node::{Node, OwnerState};
 pub use query::{BLOCKING_CHAIN_LIMIT, BlockingChain, BlockingStep};
 #[cfg(any(test, feature = "fixture"))]
-#[doc(hidden)]
 pub use store::edges_read;
 pub use uid::Uid;

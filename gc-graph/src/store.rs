@@ -202,7 +202,6 @@ thread_local! {
 /// Number of owner references that this thread has read, in all graphs. Tests use this number to check the complexity
 /// of an operation without measuring time.
 #[cfg(any(test, feature = "fixture"))]
-#[doc(hidden)]
 pub fn edges_read() -> u64 {
     EDGES_READ.get()
 }

@@ -222,7 +222,6 @@
 //! - Requeue counts use bounded memory, even if the caller never forgets an item.
 #![forbid(unsafe_code)]
 
-mod deprecated;
 mod flows;
 mod metrics;
 mod queue;
@@ -232,9 +231,6 @@ mod time;
 mod timers;
 mod work_queue;
 
-#[allow(deprecated)]
-#[doc(hidden)]
-pub use deprecated::REMEMBERED_FOR;
 pub use metrics::{Histogram, Snapshot};
 pub use queue::{Clock, Config, Drain, Guard, Queue};
 pub use rate_limiter::{Limit, RateLimiter, TokenBucket};

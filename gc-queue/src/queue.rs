@@ -92,7 +92,7 @@ pub struct Guard<'queue, T: Eq + Hash + Clone> {
     slot: u32,
     item: T,
     /// What to do when the guard is dropped, before the item is marked as done.
-    pub(crate) last_step: LastStep,
+    last_step: LastStep,
 }
 
 /// How many times a thread retries a contended lock before it blocks. The number of yields between retries doubles
@@ -400,7 +400,7 @@ impl<T: Eq + Hash + Clone> Queue<T> {
             last_step,
             LastStep::AddAfter(_)
                 | LastStep::ForgetAndAddAfter(_)
-                | LastStep::AddRateLimited(_)
+                | LastStep::AddRateLimited
                 | LastStep::AddCapped(_)
         );
         let (mut state, now) = self.lock_at(needs_time);
@@ -542,7 +542,7 @@ impl<T: Eq + Hash + Clone> Guard<'_, T> {
 
     /// Ends the processing after a failure, and adds the item again with a rate limit.
     pub fn retry(mut self) {
-        self.last_step = LastStep::AddRateLimited(Duration::ZERO);
+        self.last_step = LastStep::AddRateLimited;
     }
 
     /// Like [`retry`](Self::retry), for an item whose back-off must not grow beyond `back_off_max`. The wait for a
@@ -617,7 +617,7 @@ impl<T: Eq + Hash + Clone> Deref for Guard<'_, T> {
 impl<T: Eq + Hash + Clone> Drop for Guard<'_, T> {
     fn drop(&mut self) {
         if matches!(self.last_step, LastStep::Nothing) && std::thread::panicking() {
-            self.last_step = LastStep::AddRateLimited(Duration::ZERO);
+            self.last_step = LastStep::AddRateLimited;
         }
         self.queue.finish(self.slot, self.last_step);
     }

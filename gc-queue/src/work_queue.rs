@@ -130,11 +130,9 @@ struct Processing {
 pub(crate) enum LastStep {
     Nothing,
     Forget,
-    Add,
     AddAfter(Duration),
     ForgetAndAddAfter(Duration),
-    /// With the minimum delay.
-    AddRateLimited(Duration),
+    AddRateLimited,
     /// Rate-limited, with the maximum of the back-off.
     AddCapped(Duration),
     /// Counts a requeue, and adds the item after this delay instead of that of the rate limiter.
@@ -233,7 +231,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     /// Like [`add_rate_limited`](Self::add_rate_limited), for an item of a flow; see
     /// [`add_to_flow`](Self::add_to_flow).
     pub fn add_rate_limited_to_flow(&mut self, now: Duration, item: T, flow: u64) -> bool {
-        self.rate_limit(now, item, flow, Duration::ZERO)
+        let hash = Hash32::of(&self.hasher, &item);
+        self.admit(now, item, hash, flow).is_some_and(|slot| self.rate_limit_slot(slot, Duration::MAX))
     }
 
     /// Like [`add_after`](Self::add_after), but always replaces the due time of a delayed item, even with a later time
@@ -425,12 +424,6 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         self.admit(now, item, hash, flow).is_some_and(|slot| self.make_pending(slot, self.now))
     }
 
-    pub(crate) fn rate_limit(&mut self, now: Duration, item: T, flow: u64, at_least: Duration) -> bool {
-        let hash = Hash32::of(&self.hasher, &item);
-        self.admit(now, item, hash, flow)
-            .is_some_and(|slot| self.rate_limit_slot(slot, at_least, Duration::MAX))
-    }
-
     /// Whether adding the item to `flow` would change nothing: the item is already pending, and would keep its flow.
     pub(crate) fn is_pending(&self, item: &T, hash: Hash32, flow: u64) -> bool {
         let entry = self.find_hashed(item, hash).map(|slot| &self.entries[slot as usize]);
@@ -470,13 +463,12 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
                     self.delay_slot(slot, delay);
                 }
             }
-            LastStep::Add if !self.shutting_down => _ = self.make_pending(slot, self.now),
             LastStep::AddAfter(delay) if !self.shutting_down => _ = self.delay_slot(slot, delay),
-            LastStep::AddRateLimited(at_least) if !self.shutting_down => {
-                _ = self.rate_limit_slot(slot, at_least, Duration::MAX);
+            LastStep::AddRateLimited if !self.shutting_down => {
+                _ = self.rate_limit_slot(slot, Duration::MAX);
             }
             LastStep::AddCapped(back_off_max) if !self.shutting_down => {
-                _ = self.rate_limit_slot(slot, Duration::ZERO, back_off_max);
+                _ = self.rate_limit_slot(slot, back_off_max);
             }
             LastStep::CountAndAddAfter(delay) if !self.shutting_down => {
                 let entry = &mut self.entries[slot as usize];
@@ -485,9 +477,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             }
             LastStep::Nothing
             | LastStep::CountAndAddAfter(_)
-            | LastStep::Add
             | LastStep::AddAfter(_)
-            | LastStep::AddRateLimited(_)
+            | LastStep::AddRateLimited
             | LastStep::AddCapped(_) => {}
         }
         let entry = &mut self.entries[slot as usize];
@@ -510,7 +501,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         }
     }
 
-    fn rate_limit_slot(&mut self, slot: u32, at_least: Duration, back_off_max: Duration) -> bool {
+    fn rate_limit_slot(&mut self, slot: u32, back_off_max: Duration) -> bool {
         self.counters.retries_total += 1;
         let entry = &mut self.entries[slot as usize];
         let (requeues, elapsed_delays, flow) = (entry.requeues, entry.elapsed_delays, entry.flow);
@@ -524,7 +515,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         let rate_limiter = self.ready.rate_limiter(flow);
         let counted = if rate_limiter.ignores_early_retries { elapsed_delays } else { requeues };
         let now = Duration::from_nanos(self.now);
-        let delay = rate_limiter.when_capped(now, u32::from(counted), back_off_max).max(at_least);
+        let delay = rate_limiter.when_capped(now, u32::from(counted), back_off_max);
         self.entries[slot as usize].is_capped = back_off_max < rate_limiter.back_off(u32::from(counted));
         if delay.is_zero() {
             self.entries[slot as usize].elapsed_delays = elapsed_delays.saturating_add(1);
