@@ -553,8 +553,7 @@ fn o3_list_is_complete_after_last_page() {
 
 #[test]
 fn repeated_continue_token_fails_the_list() {
-    let page =
-        r#"{"kind":"PodList","metadata":{"continue":"again"},"items":[{"metadata":{"name":"a","uid":"u"}}]}"#;
+    let page = r#"{"kind":"PodList","metadata":{"continue":"again","resourceVersion":"7"},"items":[{"metadata":{"name":"a","uid":"u"}}]}"#;
     let query = ListQuery { name: "a", labels: "app=web", fields: "b=c", ..ListQuery::default() };
     let server = scripted(Vec::from_iter((0..4).map(|_| json(200, "", page))));
     let whole = client(&server).list_selected(&pods(), query, &mut drop);
