@@ -237,11 +237,6 @@ impl WatchProgress {
         self.missing_kinds.is_empty() && self.watches.values().all(|watch| watch.caught_up_to.is_some())
     }
 
-    /// Whether a list of any resource has begun, but not ended.
-    pub fn is_listing(&self) -> bool {
-        self.watches.values().any(|watch| watch.list_began_at.is_some())
-    }
-
     /// Records that a resource was listed namespace by namespace (S11), and returns when that list began. Such a list
     /// does not make the watch caught up, but it can end the wait of an owner in foreground deletion.
     pub(crate) fn end_list_by_namespace(

@@ -90,7 +90,7 @@ fn folders_of_gc_restore_import_only_downwards() {
 
 #[test]
 fn circles_are_found_through_re_exports() {
-    let source = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("import-circles");
+    let source = Path::new(env!("CARGO_TARGET_TMPDIR")).join("import-circles");
     fs::create_dir_all(&source).unwrap();
     let text = "
         pub use a::A;

@@ -50,7 +50,7 @@ pub fn is_named_after_pod(claim: &str, pod: &str) -> bool {
 }
 
 /// The API groups and kinds of the objects that run once, like a Job.
-pub const RUNS: [(&str, &str); 4] =
+pub(crate) const RUNS: [(&str, &str); 4] =
     [("batch", "Job"), ("tekton.dev", "PipelineRun"), ("tekton.dev", "TaskRun"), ("argoproj.io", "Workflow")];
 
 /// The UID of the claim for which a volume was provisioned. Provisioners name a volume `PREFIX-UID`, usually with the

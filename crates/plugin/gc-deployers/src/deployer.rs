@@ -46,7 +46,7 @@ impl<'a> Deployer<'a> {
     }
 
     /// The entry of `object` in the list of a whole sync of Argo CD or Flux.
-    pub fn entry_for<'s>(sync: &'s Value, object: &Value) -> Option<&'s Value> {
+    pub(crate) fn entry_for<'s>(sync: &'s Value, object: &Value) -> Option<&'s Value> {
         let Reference { group, kind, namespace, name } = object.reference();
         let flux_id = format!("{namespace}_{}_{group}_{kind}", name.replace(':', "__"));
         let mut entries = sync.items("status.inventory.entries").iter().chain(sync.items("status.resources"));

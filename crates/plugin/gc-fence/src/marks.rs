@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use gc_api::ObjectExt;
-use gc_loss::volume::{Change, Reclaim, Volume, keys};
+use gc_loss::volume::keys;
 use serde_json::{Value, json};
 
 /// The ID of the mark of a rescue. Earlier builds take it for that of another deletion, and leave the volume retained.
@@ -89,14 +89,5 @@ impl<'a> Marks<'a> {
         let annotations = json!({keys::COMMANDS: self.to_value()});
         let metadata = json!({"uid": uid, "resourceVersion": version, "annotations": annotations});
         (*self != Marks::of(volume)).then(|| json!({ "metadata": metadata }))
-    }
-
-    /// The patch that leaves only these marks on a volume. Without any, it puts the earlier `policy` back.
-    pub fn leave_on(&self, volume: &Value, policy: Reclaim) -> Option<Value> {
-        if self.is_empty() {
-            Some(Volume::new(volume).patch(Change::PutBack(policy)))
-        } else {
-            self.patch(volume)
-        }
     }
 }

@@ -19,7 +19,7 @@ pub enum NoChoice {
 
 /// Sorts deletions that are given newest first. What is still missing comes first, and within that what a person has
 /// probably deleted.
-pub fn sort_by_importance(deletions: &mut [Deletion<'_>]) {
+pub(crate) fn sort_by_importance(deletions: &mut [Deletion<'_>]) {
     deletions.sort_by_cached_key(|deletion| {
         // A claim that exists again can have an empty disk.
         let is_settled = deletion.is_recreated() && Storage::among(&deletion.members).is_none();

@@ -39,7 +39,7 @@ impl Clock {
     }
 
     /// When a write after the version `after`, and up to the version `by`, was made.
-    pub fn between(&self, after: u64, by: u64, now_s: i64) -> Period {
+    pub(crate) fn between(&self, after: u64, by: u64, now_s: i64) -> Period {
         let earliest_s = self.0.range(..=after).next_back().map_or(0, |(_, time_s)| *time_s).min(now_s);
         // A Lease can be changed without being renewed, and then has an old time.
         let next = self.0.range(by..).map(|(_, time_s)| *time_s).find(|time_s| earliest_s <= *time_s);

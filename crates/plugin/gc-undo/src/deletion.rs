@@ -55,7 +55,7 @@ impl<'a> Deletion<'a> {
     }
 
     /// Whether it is probably the work of a program, such as a pod of a pipeline, or a namespace without contents.
-    pub fn is_incidental(&self) -> bool {
+    pub(crate) fn is_incidental(&self) -> bool {
         self.roots.iter().all(|root| root.is_incidental || was_empty_namespace(root, &self.members))
     }
 }

@@ -36,7 +36,7 @@ fn holds_data(record: &Record) -> bool {
 }
 
 /// Whether a live volume has to be retained before the user has said whether it is needed.
-pub fn needs_retain_before_choice(volume: &Volume<'_>, now_s: i64) -> bool {
+pub(crate) fn needs_retain_before_choice(volume: &Volume<'_>, now_s: i64) -> bool {
     volume.is_at_risk(now_s, CHOICE_S)
 }
 

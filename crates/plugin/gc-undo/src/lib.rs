@@ -29,7 +29,7 @@ mod suggest;
 mod surroundings;
 mod undo;
 
-pub use choice::{NoChoice, parse_choice, sort_by_importance};
+pub use choice::{NoChoice, parse_choice};
 pub use clock::{Clock, Period};
 pub use contents::Contents;
 pub use deletion::{Deletion, Intent, deletions};

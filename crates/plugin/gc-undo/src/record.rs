@@ -109,7 +109,7 @@ impl Record {
     }
 
     /// Adds what a trash knows about the same object. The API server knows better what has become of it.
-    pub fn merge_trashed(&mut self, trashed: Record) {
+    pub(crate) fn merge_trashed(&mut self, trashed: Record) {
         if !self.is_exact() && trashed.deleted_by < self.deleted_by {
             *self = Record { gone_by: self.gone_by, is_recreated: self.is_recreated, ..trashed };
         } else {

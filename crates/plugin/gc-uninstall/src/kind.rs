@@ -11,7 +11,7 @@ pub(crate) const ROUTINE: [&str; 5] =
     [FOREGROUND_FINALIZER, ORPHAN_FINALIZER, DEFINITION_FINALIZER, CLAIM_FINALIZER, VOLUME_FINALIZER];
 
 /// The finalizers of an object that wait for the work of a controller.
-pub fn controller_finalizers<'a>(
+pub(crate) fn controller_finalizers<'a>(
     inventory: &'a Inventory,
     uid: &Uid,
 ) -> impl Iterator<Item = &'a str> + use<'a> {

@@ -50,7 +50,7 @@ impl Need {
 
     /// Adds objects that the program may need, such as the Secrets that it mounts. They stay as long as the program,
     /// but deleting only them is not reported as stranding the clients.
-    pub fn add_used(&mut self, objects: impl IntoIterator<Item = Uid>) {
+    pub(crate) fn add_used(&mut self, objects: impl IntoIterator<Item = Uid>) {
         self.used.extend(objects);
     }
 

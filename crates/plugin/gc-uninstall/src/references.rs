@@ -23,7 +23,7 @@ pub fn webhook_services(configuration: &Value) -> Vec<Service> {
 }
 
 /// The Services of all webhooks of a webhook configuration, or that of an APIService. `None` if anything else serves it.
-pub fn called_services(registration: &Value) -> Option<Vec<Service>> {
+pub(crate) fn called_services(registration: &Value) -> Option<Vec<Service>> {
     if registration["kind"] == "APIService" {
         return service(&registration["spec"]["service"]).map(|service| vec![service]);
     }

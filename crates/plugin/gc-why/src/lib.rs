@@ -38,9 +38,6 @@ pub use history::{FieldManager, ObjectHistory};
 pub use marks::PROTECTION_LABEL;
 pub use price::Cost;
 pub use rules::is_refusal;
-pub use rules::protection::{
-    claims_of_protected_volumes, has_protection_label, is_protected, is_protection_installed,
-    protected_objects,
-};
+pub use rules::protection::{has_protection_label, is_protected, is_protection_installed, protected_objects};
 pub use snapshot::Snapshot;
 pub use wording::{Style, command_to_free_all};

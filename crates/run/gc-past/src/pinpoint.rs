@@ -10,7 +10,7 @@ use crate::server::{LISTS_MAX, Past, Place, in_parallel};
 impl Past {
     /// Finds the write that began the deletion of each record, and the object just before it. A record stays inexact if
     /// that has expired or cannot be read.
-    pub fn pinpoint(&self, records: Vec<&mut Record>) {
+    pub(crate) fn pinpoint(&self, records: Vec<&mut Record>) {
         in_parallel(records, LISTS_MAX, |record| {
             let original = record.clone();
             let Some(place) = self.place_of(&original) else { return };

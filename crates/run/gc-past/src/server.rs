@@ -170,12 +170,12 @@ impl Past {
     }
 
     /// Where the object of a record was.
-    pub fn place_of<'p>(&'p self, Record { id, .. }: &'p Record) -> Option<Place<'p>> {
+    pub(crate) fn place_of<'p>(&'p self, Record { id, .. }: &'p Record) -> Option<Place<'p>> {
         Some(Place::new(self.resource(&id.group, &id.kind)?, &id.namespace).named(&id.name))
     }
 
     /// The times at which the control plane has renewed its Leases. It is empty if they cannot be read.
-    pub fn lease_clock(&self) -> Clock {
+    pub(crate) fn lease_clock(&self) -> Clock {
         let Some(leases) = self.resource("coordination.k8s.io", "Lease") else { return Clock::default() };
         let place = Place::new(leases, "kube-system");
         let clock = Mutex::new(Clock::default());

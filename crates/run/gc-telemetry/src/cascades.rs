@@ -102,7 +102,7 @@ pub fn name(cascade: &HeldCascade) -> String {
 
 /// The command that saves the objects of a held cascade. `None` if it would contain characters that are unsafe in a
 /// shell.
-pub fn keep_command(cascade: &HeldCascade) -> Option<String> {
+pub(crate) fn keep_command(cascade: &HeldCascade) -> Option<String> {
     cascade.release().map(|_| format!("kubectl gc held keep {}", cascade.key))
 }
 

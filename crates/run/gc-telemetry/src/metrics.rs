@@ -224,7 +224,7 @@ impl Metrics {
     }
 
     /// Like [`Metrics::measure`], for a request that has waited for the rate limit since `began`.
-    pub fn measure_since<T>(
+    pub(crate) fn measure_since<T>(
         &self,
         began: Instant,
         verb: &'static str,

@@ -9,14 +9,14 @@ pub const PERIOD: &str = "gc-daemon/trash-period";
 /// The annotation of a volume in the trash; see [`Record`](super::Record).
 pub const RECORD: &str = "gc-daemon/trash-record";
 /// The start of the claim's name in a volume that is in the trash. No claim can have a colon in its name.
-pub const RESERVATION_PREFIX: &str = "deleted:";
+pub(crate) const RESERVATION_PREFIX: &str = "deleted:";
 
 /// The annotation of a volume that the plugin has retained. Its value is `POLICY,CLAIM-UID`.
 pub const EARLIER_POLICY: &str = "kubectl-gc/reclaim-policy";
 /// The annotation into which [`Advice::RetainForRescue`](super::Advice::RetainForRescue) copies the policy.
 pub const PATCHED_POLICY: &str = "kubectl-gc/patched-policy";
 /// The field manager of that patch. By its prefix, the Retain counts as that of a rescue, and not as a person's own.
-pub const ADMINISTRATOR_MANAGER: &str = "kubectl-gc-admin";
+pub(crate) const ADMINISTRATOR_MANAGER: &str = "kubectl-gc-admin";
 /// The annotation of a snapshot's content that the plugin has retained or imported. Its value is the earlier policy.
 pub const EARLIER_DELETION_POLICY: &str = "kubectl-gc/deletion-policy";
 /// The annotation of a content that the plugin has made for an existing copy: when that was cut, in RFC 3339. A driver

@@ -79,7 +79,7 @@ pub(crate) fn taken_for(claim: &Value, receiver_uid: &str) -> String {
 }
 
 /// Whether an interrupted run has taken this snapshot, and has given the whole `claim` to nobody since.
-pub fn can_continue(snapshot: &Value, claim: &Value, receiver_uid: &str) -> bool {
+pub(crate) fn can_continue(snapshot: &Value, claim: &Value, receiver_uid: &str) -> bool {
     !receiver_uid.is_empty()
         && snapshot.annotation(TAKEN_FOR) == Some(&taken_for(claim, receiver_uid))
         && receiver_of(claim).is_some()
@@ -111,7 +111,7 @@ pub fn retain_patch(content: &Value, volume: &str) -> Option<Value> {
 
 /// Like [`retain_patch`], and records for which deletion its whole `snapshot` was taken, and whether that is cut by now.
 /// Send it only while no application has the disk.
-pub fn content_patch(content: &Value, snapshot: &Value) -> Option<Value> {
+pub(crate) fn content_patch(content: &Value, snapshot: &Value) -> Option<Value> {
     let retaining = retain_patch(content, snapshot.annotation(GUARDED_VOLUME).unwrap_or_default());
     let confirming = (is_cut(snapshot) && !is_confirmed(content)).then(|| patch_for(content));
     let mut patch = retaining.or(confirming)?;
@@ -173,12 +173,12 @@ fn is_safe_point(object: &Value) -> bool {
 }
 
 /// The name of the volume, if this is the snapshot or the content of a safe point that has not been cleaned up.
-pub fn guarded_volume(object: &Value) -> Option<&str> {
+pub(crate) fn guarded_volume(object: &Value) -> Option<&str> {
     if is_safe_point(object) && !object.is_terminating() { object.annotation(GUARDED_VOLUME) } else { None }
 }
 
 /// Whether later writes to the disk no longer change a snapshot or its content.
-pub fn is_cut(snapshot: &Value) -> bool {
+pub(crate) fn is_cut(snapshot: &Value) -> bool {
     Snapshot::new(snapshot).is_ready()
 }
 

@@ -302,13 +302,13 @@ impl Restore {
     }
 
     /// The name of the volume that a claim of the files is to get, after [`Restore::match_volumes`].
-    pub fn volume_of(&self, claim: &Key) -> Option<String> {
+    pub(crate) fn volume_of(&self, claim: &Key) -> Option<String> {
         let item = self.archive.items.get(self.archive.find(claim)?)?;
         Some(volume_of(item)?.name)
     }
 
     /// The names of the volumes that saved claims are to get, in this run or in a later one.
-    pub fn needed_volumes(&self) -> BTreeSet<String> {
+    pub(crate) fn needed_volumes(&self) -> BTreeSet<String> {
         let view = self.view();
         let claims = self.archive.items.iter().filter(|item| view.lacks_disk(&item.key));
         claims.filter_map(volume_of).map(|volume| volume.name).collect()

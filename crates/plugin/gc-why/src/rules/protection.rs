@@ -64,7 +64,7 @@ pub fn is_protected(facts: &Facts, object: &Value) -> Option<bool> {
 
 /// The claims that the installed policy refuses to delete because of the label of their volume, each with that volume.
 /// Empty if the policy or the volumes cannot be read.
-pub fn claims_of_protected_volumes(facts: &Facts) -> Vec<(Uid, ObjectId)> {
+pub(crate) fn claims_of_protected_volumes(facts: &Facts) -> Vec<(Uid, ObjectId)> {
     if is_installed(facts, CLAIMS_POLICY) != Some(true) {
         return Vec::new();
     }

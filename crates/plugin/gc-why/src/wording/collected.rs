@@ -52,11 +52,6 @@ impl Collected {
     pub fn command_to_keep(&self) -> Option<Command> {
         self.keepable.as_deref().map(release)
     }
-
-    /// The same as a line for a shell.
-    pub fn keep_command(&self, style: Style<'_>) -> Option<String> {
-        self.command_to_keep().map(|command| style.line(&command))
-    }
 }
 
 /// The command is under `Keep`, because it has to run before the `Fix`.

@@ -79,7 +79,7 @@ impl Agreement {
 
 impl Facts {
     /// Whether ending `disk` now does nothing but what the user has seen: the disk `shown`, with the facts `before`.
-    pub fn is_as_shown(&self, disk: &Disk, before: &Facts, shown: &Disk) -> bool {
+    pub(crate) fn is_as_shown(&self, disk: &Disk, before: &Facts, shown: &Disk) -> bool {
         let verdict = self.verdict(disk);
         (verdict == Verdict::Safe || verdict == before.verdict(shown))
             && self.claim_state(disk) == before.claim_state(shown)

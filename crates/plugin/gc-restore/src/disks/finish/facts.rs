@@ -182,7 +182,7 @@ impl Facts {
 
 impl Disk {
     /// Whether `delete --keep-volumes` has retained it, because an operator may delete its claim.
-    pub fn was_kept_from_operator(&self) -> bool {
+    pub(crate) fn was_kept_from_operator(&self) -> bool {
         self.volume.as_ref().is_some_and(|volume| Marks::of(volume).has_deletion())
     }
 
