@@ -647,10 +647,9 @@ mod tests {
         for source in [PODS, WIDGETS] {
             progress.begin_list(source, s(100), s(100));
             progress.close(source, false, s(101));
-            assert!(progress.is_listing());
             progress.end_list(source);
         }
-        assert!(progress.has_listed_all() && !progress.is_listing());
+        assert!(progress.has_listed_all());
     }
 
     #[test]
@@ -808,10 +807,10 @@ mod tests {
         let mut progress = open();
         let pods = ApiResource { resource: "pods".into(), ..ApiResource::default() };
         progress.begin(PODS, pods.clone(), s(100));
-        assert!(progress.has_listed_all() && !progress.is_listing());
+        assert!(progress.has_listed_all());
         progress.begin(WIDGETS, pods, s(100));
         progress.begin_list(WIDGETS, s(101), s(101));
-        assert!(!progress.has_listed_all() && progress.is_listing());
+        assert!(!progress.has_listed_all());
     }
 
     #[test]

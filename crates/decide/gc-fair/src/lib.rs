@@ -14,7 +14,6 @@ mod write_places;
 pub use breaker::{Admission, CircuitBreaker, LATE_AFTER, RequestEnd};
 pub use failed_writes::{BACK_OFF_MAX, BACK_OFF_MIN, FailedWrites, WriteGroup};
 pub use limits::Class;
-pub use postponed::Postponed;
 pub use searches::{Search, SearchSchedule, SearchStatus};
 pub use shares::Shares;
 pub use slots::{Slot, Slots};

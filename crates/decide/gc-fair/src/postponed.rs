@@ -8,7 +8,7 @@ const DELAY_SPREAD: Duration = Duration::from_secs(10);
 /// Spreads out the times at which postponed items are retried. If a hundred thousand items were retried at the same
 /// time, they would keep a CPU busy only to be postponed again.
 #[derive(Clone, Debug, Default)]
-pub struct Postponed {
+pub(crate) struct Postponed {
     /// The retry time of the most recently postponed item.
     last: Duration,
 }

@@ -12,8 +12,8 @@ pub mod volume;
 
 pub use appliers::{has_manifest, managed_reason};
 pub use condition::{Condition, field};
-pub use metadata::{Stake, claim_uid_of_volume, is_ephemeral_claim, is_named_after_pod};
 pub(crate) use metadata::RUNS;
+pub use metadata::{Stake, claim_uid_of_volume, is_ephemeral_claim, is_named_after_pod};
 pub use pattern::matches;
 pub use rule::{Class, FINALIZERS, Rule};
 pub use storage::{BACKENDS, Backend};

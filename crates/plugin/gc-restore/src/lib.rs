@@ -13,7 +13,6 @@ mod saved;
 mod wording;
 
 pub use decide::Action;
-pub use decide::access::Grant;
 pub use decide::field_managers::{FIELD_MANAGER, PATCH_MANAGER};
 pub use decide::hold::{Hold, is_deletion_refused, waits_for_controller};
 pub use decide::replace::{Newcomer, Replacement};

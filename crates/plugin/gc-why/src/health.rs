@@ -34,7 +34,10 @@ pub enum Outlook {
 impl Outlook {
     /// The outlook of a whole deletion: the worst outlook among its causes. If no cause is stuck and a blocking object
     /// was removed recently (`last_gone_seconds` ago), the deletion counts as in progress instead.
-    pub(crate) fn of_deletion(causes: impl Iterator<Item = Outlook>, last_gone_seconds: Option<u64>) -> Outlook {
+    pub(crate) fn of_deletion(
+        causes: impl Iterator<Item = Outlook>,
+        last_gone_seconds: Option<u64>,
+    ) -> Outlook {
         match causes.max() {
             Some(Outlook::Stuck) => Outlook::Stuck,
             Some(_) if last_gone_seconds.is_some_and(|seconds| seconds <= PROGRESS_S) => Outlook::InProgress,

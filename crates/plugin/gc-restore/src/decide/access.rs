@@ -15,7 +15,7 @@ const RBAC: &str = "rbac.authorization.k8s.io";
 
 /// The permission of a returning controller to change some objects.
 #[derive(Clone, Debug)]
-pub struct Grant {
+pub(crate) struct Grant {
     /// The workload that is created, or the binding that gives a running one its permission back.
     pub(crate) controller: Key,
     /// Empty for all.

@@ -6,7 +6,7 @@ use gc_api::ObjectId;
 use gc_api::list_names;
 use gc_print::Command;
 
-use super::command::{self, Style};
+use super::command;
 use super::row::{Label, Row};
 use crate::diagnosis::View;
 use crate::facts::{Collected, Ownership, WaitingOwner};
