@@ -1,10 +1,15 @@
 //! Fair queuing of ready items. A flow is a FIFO sub-queue, for example for one tenant. The flow that occupies the
 //! fewest workers is served first. If several flows occupy equally few, they take turns.
+//!
+//! This rule applies within the highest priority that has a ready item. A flow has a [`Lane`] for each priority, but
+//! only one rate limiter and one count of workers.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use hashbrown::HashMap;
 
+use crate::lane::Lane;
+use crate::priorities::{self, Priorities};
 use crate::rate_limiter::RateLimiter;
 
 /// The flow of items that are added without a flow key.
@@ -23,10 +28,11 @@ pub(crate) struct Flows {
     flows: Vec<Flow>,
     free: Vec<u32>,
     by_key: HashMap<u64, u32>,
-    /// The flows with ready items, in round-robin order.
+    /// The flows with ready items of the default priority, in round-robin order.
     turns: VecDeque<u32>,
-    /// Lets `remove` find a ready item without a search. `positions[slot] - Flow::popped` is the item's index in
-    /// `Flow::ready`.
+    /// `None` while all items have the default priority.
+    priorities: Option<Box<Priorities>>,
+    /// Lets a [`Lane`] find a ready item without a search.
     positions: Vec<u32>,
     len: usize,
     /// The rate limiter that each new flow copies, so that the failures of one flow do not delay the retries of others.
@@ -36,15 +42,23 @@ pub(crate) struct Flows {
 #[derive(Debug)]
 struct Flow {
     key: u64,
-    /// The slots (indices into `WorkQueue::entries`) of the flow's ready items.
-    ready: VecDeque<u32>,
-    /// How many items were removed from the front of `ready`. The count wraps around on overflow.
-    popped: u32,
+    /// The flow's ready items of the default priority.
+    ready: Lane,
     /// Number of the flow's items in the queue, ready or not. Always 0 for the default flow, which is never removed.
     items: u32,
     /// Number of the flow's items that are being processed.
     processing: u32,
     rate_limiter: RateLimiter,
+}
+
+/// The item that [`Flows::next`] has chosen.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Turn {
+    pub(crate) slot: u32,
+    pub(crate) priority: i32,
+    flow: u32,
+    /// The place of `flow` in the round-robin order of `priority`.
+    index: usize,
 }
 
 impl Flows {
@@ -56,10 +70,12 @@ impl Flows {
 
     /// Increments the item count of the flow with this key, creating the flow if needed. Returns the flow's index. The
     /// items of the default flow are not counted.
+    #[inline]
     pub(crate) fn join(&mut self, key: u64) -> u32 {
-        if key == DEFAULT {
-            return 0;
-        }
+        if key == DEFAULT { 0 } else { self.join_counted(key) }
+    }
+
+    fn join_counted(&mut self, key: u64) -> u32 {
         let flow = self.by_key.get(&key).copied().unwrap_or_else(|| self.add_flow(key));
         self.flows[flow as usize].items += 1;
         flow
@@ -67,14 +83,18 @@ impl Flows {
 
     /// Decrements the flow's item count, and removes the flow when the count reaches zero. Does nothing for the default
     /// flow.
+    #[inline]
     pub(crate) fn leave(&mut self, flow: u32) {
-        if flow == 0 {
-            return;
+        if flow != 0 {
+            self.leave_counted(flow);
         }
+    }
+
+    fn leave_counted(&mut self, flow: u32) {
         let left = &mut self.flows[flow as usize];
         left.items -= 1;
         if left.items == 0 {
-            left.ready = VecDeque::new();
+            left.ready = Lane::default();
             self.by_key.remove(&left.key);
             self.free.push(flow);
             if self.by_key.is_empty() {
@@ -90,6 +110,10 @@ impl Flows {
         key == DEFAULT || self.flows[flow as usize].key == key
     }
 
+    pub(crate) fn key(&self, flow: u32) -> u64 {
+        self.flows[flow as usize].key
+    }
+
     pub(crate) fn rate_limiter(&mut self, flow: u32) -> &mut RateLimiter {
         &mut self.flows[flow as usize].rate_limiter
     }
@@ -102,75 +126,144 @@ impl Flows {
         self.len == 0
     }
 
+    /// The priority of a slot that is pending or delayed. Any other slot has the default.
+    #[inline]
+    pub(crate) fn priority(&self, slot: u32) -> i32 {
+        self.priorities.as_ref().map_or(priorities::DEFAULT, |priorities| priorities.of(slot))
+    }
+
+    /// Sets the priority of an item that is not ready.
+    pub(crate) fn set_priority(&mut self, slot: u32, priority: i32) {
+        if self.priority(slot) != priority {
+            self.priorities.get_or_insert_default().set(slot, priority);
+        }
+    }
+
+    /// Moves a ready item to the end of its flow in another priority. The other items keep their order.
+    pub(crate) fn move_to_priority(&mut self, flow: u32, slot: u32, priority: i32) {
+        self.remove_with(flow, slot, Lane::remove);
+        self.set_priority(slot, priority);
+        self.push(flow, slot);
+    }
+
     /// Appends an item to its flow.
+    #[inline]
     pub(crate) fn push(&mut self, flow: u32, slot: u32) {
-        let Flow { ready, popped, .. } = &mut self.flows[flow as usize];
-        if ready.is_empty() {
-            self.turns.push_back(flow);
-        }
-        if self.positions.len() <= slot as usize {
-            self.positions.resize(slot as usize + 1, 0);
-        }
-        self.positions[slot as usize] = popped.wrapping_add(ready.len() as u32);
-        ready.push_back(slot);
+        self.change(self.priority(slot), flow, move |lane, turns, positions| {
+            if lane.is_empty() {
+                turns.push_back(flow);
+            }
+            lane.push(slot, positions);
+        });
         self.len += 1;
     }
 
-    /// Removes a ready item from its flow, and moves the flow's last item into the gap.
-    pub(crate) fn remove(&mut self, flow: u32, slot: u32) {
-        let Flow { ready, popped, .. } = &mut self.flows[flow as usize];
-        let position = self.positions[slot as usize];
-        if let Some(&last) = ready.back() {
-            self.positions[last as usize] = position;
-        }
-        ready.swap_remove_back(position.wrapping_sub(*popped) as usize);
-        if ready.is_empty() {
-            self.turns.retain(|other| *other != flow);
-        }
+    /// Removes a ready item from its flow, and moves the flow's last item of the same priority into the gap.
+    pub(crate) fn swap_remove(&mut self, flow: u32, slot: u32) {
+        self.remove_with(flow, slot, |lane, slot, positions| lane.swap_remove(slot, positions));
+    }
+
+    fn remove_with(&mut self, flow: u32, slot: u32, remove: fn(&mut Lane, u32, &mut Vec<u32>)) {
+        self.change(self.priority(slot), flow, |lane, turns, positions| {
+            remove(lane, slot, positions);
+            if lane.is_empty() {
+                turns.retain(|other| *other != flow);
+            }
+        });
         self.len -= 1;
     }
 
-    /// Chooses the next item to process. Returns its flow's index in `turns` (for [`Flows::start`]) and its slot.
+    /// Calls `change` with a lane, the round-robin order of its priority, and `positions`.
+    #[inline(always)] // Otherwise the rare branch makes the default priority slower.
+    fn change(
+        &mut self,
+        priority: i32,
+        flow: u32,
+        change: impl FnOnce(&mut Lane, &mut VecDeque<u32>, &mut Vec<u32>),
+    ) {
+        let positions = &mut self.positions;
+        match &mut self.priorities {
+            Some(others) if priority != priorities::DEFAULT => {
+                others.change(priority, flow, move |lane, turns| change(lane, turns, positions));
+            }
+            _ => change(&mut self.flows[flow as usize].ready, &mut self.turns, positions),
+        }
+    }
+
+    /// Chooses the next item to process.
+    #[inline]
+    pub(crate) fn next(&self) -> Option<Turn> {
+        if let Some(others) = &self.priorities
+            && let Some((priority, turns)) = others.highest()
+            && (priority > priorities::DEFAULT || self.turns.is_empty())
+        {
+            let (index, flow) = self.least_busy(turns)?;
+            return Some(Turn { slot: others.lane(priority, flow)?.front()?, priority, flow, index });
+        }
+        let (index, flow) =
+            if self.turns.len() == 1 { (0, self.turns[0]) } else { self.least_busy(&self.turns)? };
+        let slot = self.flows[flow as usize].ready.front()?;
+        Some(Turn { slot, priority: priorities::DEFAULT, flow, index })
+    }
+
+    /// The first of the flows that occupy the fewest workers, after its index in `turns`.
     ///
     /// Plain round-robin order would be unfair, because a flow with slow items would soon occupy all workers.
-    pub(crate) fn next(&self) -> Option<(usize, u32)> {
-        if self.turns.len() == 1 {
-            return Some((0, *self.flows[self.turns[0] as usize].ready.front()?));
-        }
-        let mut best: Option<(usize, &Flow)> = None;
-        for (turn, flow) in self.turns.iter().take(FLOWS_COMPARED_MAX).enumerate() {
-            let flow = &self.flows[*flow as usize];
-            if best.is_none_or(|(_, best)| flow.processing < best.processing) {
-                best = Some((turn, flow));
+    fn least_busy(&self, turns: &VecDeque<u32>) -> Option<(usize, u32)> {
+        let mut best = None;
+        let mut fewest = u32::MAX;
+        for (index, &flow) in turns.iter().take(FLOWS_COMPARED_MAX).enumerate() {
+            let processing = self.flows[flow as usize].processing;
+            if processing < fewest {
+                best = Some((index, flow));
+                fewest = processing;
             }
-            if flow.processing == 0 {
+            if processing == 0 {
                 break;
             }
         }
-        best.and_then(|(turn, flow)| Some((turn, *flow.ready.front()?)))
+        best
     }
 
-    /// The first ready item of each flow.
+    /// The lanes that have ready items, with their priorities.
+    fn lanes(&self) -> impl Iterator<Item = (i32, &Lane)> {
+        let default = self.turns.iter().map(|flow| (priorities::DEFAULT, &self.flows[*flow as usize].ready));
+        default.chain(self.priorities.iter().flat_map(|others| others.lanes()))
+    }
+
+    /// The first ready item of each flow in each priority.
     pub(crate) fn fronts(&self) -> impl Iterator<Item = u32> {
-        self.turns.iter().filter_map(|flow| self.flows[*flow as usize].ready.front().copied())
+        self.lanes().filter_map(|(_, lane)| lane.front())
+    }
+
+    pub(crate) fn len_by_priority(&self) -> BTreeMap<i32, usize> {
+        let mut lens = BTreeMap::new();
+        for (priority, lane) in self.lanes() {
+            *lens.entry(priority).or_default() += lane.len();
+        }
+        lens
     }
 
     /// Removes the item that [`Flows::next`] returned, and counts it as being processed. Its flow moves to the back of
     /// the round-robin order.
-    pub(crate) fn start(&mut self, turn: usize) {
-        let flow = self.turns[turn];
-        let Flow { ready, popped, processing, .. } = &mut self.flows[flow as usize];
-        ready.pop_front();
-        *popped = popped.wrapping_add(1);
-        *processing += 1;
-        // If only one flow has ready items, avoid `VecDeque::remove`, the slowest step of this function.
-        match (self.turns.len(), ready.is_empty()) {
-            (1, true) => self.turns.clear(),
-            (1, false) => {}
-            (_, is_empty) => {
-                self.turns.remove(turn);
-                self.turns.extend((!is_empty).then_some(flow));
+    #[inline]
+    pub(crate) fn start(&mut self, turn: Turn) {
+        let Turn { slot, priority, flow, index } = turn;
+        self.flows[flow as usize].processing += 1;
+        self.change(priority, flow, move |lane, turns, _| {
+            lane.pop_front();
+            // If only one flow has ready items, avoid `VecDeque::remove`, the slowest step of this function.
+            match (turns.len(), lane.is_empty()) {
+                (1, true) => turns.clear(),
+                (1, false) => {}
+                (_, is_empty) => {
+                    turns.remove(index);
+                    turns.extend((!is_empty).then_some(flow));
+                }
             }
+        });
+        if priority != priorities::DEFAULT {
+            self.set_priority(slot, priorities::DEFAULT);
         }
         self.len -= 1;
     }
@@ -186,13 +279,28 @@ impl Flows {
         self.flows[to as usize].processing += 1;
     }
 
-    /// Replaces each ready slot with the result of `new_slot`, or drops it if the result is `None`. Keeps the order,
-    /// and frees unused memory.
+    /// Replaces each slot with the result of `new_slot`, or drops it if the result is `None`. Keeps the order, and
+    /// frees unused memory.
     pub(crate) fn rebuild(&mut self, new_slot: impl Fn(u32) -> Option<u32>) {
-        let ready: Vec<_> = self.flows.iter_mut().map(|flow| std::mem::take(&mut flow.ready)).collect();
-        (self.len, self.positions) = (0, Vec::new());
+        // The priorities come first, because `push` reads them.
+        let others = self.priorities.take().unwrap_or_default();
+        for (slot, priority) in others.slots() {
+            if let Some(slot) = new_slot(slot) {
+                self.set_priority(slot, priority);
+            }
+        }
+        let mut lanes = others.into_lanes();
         for flow in std::mem::take(&mut self.turns) {
-            for slot in ready[flow as usize].iter().copied().filter_map(&new_slot) {
+            lanes.push((flow, std::mem::take(&mut self.flows[flow as usize].ready)));
+        }
+        // The remaining lanes are empty, but can still hold memory.
+        for flow in &mut self.flows {
+            flow.ready = Lane::default();
+        }
+        self.len = 0;
+        self.positions = Vec::new();
+        for (flow, lane) in lanes {
+            for slot in lane.into_slots().filter_map(&new_slot) {
                 self.push(flow, slot);
             }
         }
@@ -217,7 +325,7 @@ impl Flows {
 
     fn new_flow(&self, key: u64) -> Flow {
         let rate_limiter = self.rate_limiter.clone();
-        Flow { key, ready: VecDeque::new(), popped: 0, items: 0, processing: 0, rate_limiter }
+        Flow { key, ready: Lane::default(), items: 0, processing: 0, rate_limiter }
     }
 }
 
@@ -226,9 +334,9 @@ mod tests {
     use super::*;
 
     fn pop(flows: &mut Flows) -> Option<u32> {
-        let (turn, slot) = flows.next()?;
+        let turn = flows.next()?;
         flows.start(turn);
-        Some(slot)
+        Some(turn.slot)
     }
 
     fn pop_all(flows: &mut Flows) -> Vec<u32> {
@@ -242,7 +350,7 @@ mod tests {
         (0..5).for_each(|slot| flows.push(many, slot));
         (10..12).for_each(|slot| flows.push(few, slot));
         flows.push(0, 20);
-        assert_eq!((flows.next(), flows.len()), (Some((0, 0)), 8));
+        assert_eq!(flows.len(), 8);
         assert_eq!(pop_all(&mut flows), [0, 10, 20, 1, 11, 2, 3, 4]);
     }
 
@@ -259,13 +367,25 @@ mod tests {
     #[test]
     fn f2_items_are_found_after_any_change() {
         let mut flows = Flows::new(RateLimiter::default());
-        flows.flows[0].popped = u32::MAX - 2;
         (0..10).for_each(|slot| flows.push(0, slot));
         assert_eq!([pop(&mut flows), pop(&mut flows)], [Some(0), Some(1)]);
-        [3, 9, 7].into_iter().for_each(|slot| flows.remove(0, slot));
+        [3, 9, 7].into_iter().for_each(|slot| flows.swap_remove(0, slot));
         flows.rebuild(|slot| (slot != 2).then_some(slot));
-        flows.remove(0, 4);
+        flows.swap_remove(0, 4);
         assert_eq!((flows.len(), pop_all(&mut flows)), (3, vec![8, 6, 5]));
+    }
+
+    #[test]
+    fn only_items_with_priorities_need_their_memory() {
+        let mut flows = Flows::new(RateLimiter::default());
+        flows.set_priority(0, priorities::DEFAULT);
+        flows.push(0, 0);
+        assert!(flows.priorities.is_none());
+        flows.move_to_priority(0, 0, 5);
+        assert_eq!(pop_all(&mut flows), [0]);
+        assert_eq!(flows.lanes().count(), 0);
+        flows.rebuild(Some);
+        assert!(flows.priorities.is_none());
     }
 
     #[test]

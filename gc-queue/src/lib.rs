@@ -1,4 +1,4 @@
-//! A work queue that behaves like client-go's: deduplication, delays, rate limits and draining.
+//! A work queue that behaves like client-go's, with priorities and fair flows.
 //!
 //! The queue holds *items that need to be processed*, not events about them. An item is a small key. The queue hands it
 //! out to a worker once, no matter how often it was added, and the worker processes the current state of the object
@@ -22,6 +22,7 @@
 //!
 //! - Items are handed out first in, first out, without duplicates. Items can belong to [flows](#flows), which take
 //!   turns. With flows, the order is kept within each flow, unless an item moves to another flow.
+//!   A higher [priority](#priorities) goes before both rules.
 //! - Two workers never process the same item at once. If an item is added while it is being processed, it is handed out
 //!   again after it is done.
 //! - An item is in the queue at most once, with the earliest due time that was requested. An immediate add cancels a
@@ -31,6 +32,22 @@
 //!
 //! If an item is added after it was handed out, it is handed out again, unless the queue is shut down or
 //! [`retain`](Queue::retain) drops the item. Do not rely on the exact number of times that an item is handed out.
+//!
+//! # Which method to use
+//!
+//! | You want to | Call | Failure count | The item comes back |
+//! |---|---|---|---|
+//! | end after a success | [`Guard::finish_ok`] | reset | no |
+//! | end after a success, and repeat the work | [`Guard::finish_ok_and_requeue_after`] | reset | after the given delay |
+//! | wait for something else | [`Guard::requeue_after`] | kept | after the given delay |
+//! | retry a failure | [`Guard::retry`] | increased | when the rate limiter allows it |
+//! | retry with a shorter back-off | [`Guard::retry_capped`] | increased | the same, with a cap on the back-off |
+//! | retry at a time that you choose, *without the rate limiter* | [`Guard::retry_without_limit`] | increased | once, after the given delay |
+//! | give up | [`Guard::finish_ok`], or drop the guard to keep the count | | no |
+//! | know whether a worker would get an item now | [`Queue::is_empty`] and [`Queue::len`], which count only ready items | | |
+//! | know whether any work is left | [`Queue::items_len`], which also counts delayed items and those in progress | | |
+//!
+//! No method limits the number of retries. Check [`Guard::num_requeues`] for that.
 //!
 //! # Delays
 //!
@@ -49,13 +66,6 @@
 //!
 //! [`Guard::retry`] adds the item again. The delay grows with each failure, until a success resets the
 //! failure count. The first retry is delayed too, by the base delay (kubernetes#108343). A plain add is never delayed.
-//!
-//! | The work | Call | Failure count | The item is added again |
-//! |---|---|---|---|
-//! | succeeded | [`Guard::finish_ok`] | reset | no |
-//! | succeeded, and is periodic | [`Guard::finish_ok_and_requeue_after`] | reset | after the given delay |
-//! | must wait | [`Guard::requeue_after`] | kept | after the given delay |
-//! | failed | [`Guard::retry`] | increased | after the back-off |
 //!
 //! If periodic work ends with `requeue_after`, its failures add up, however far apart they are. With the default
 //! limits, each retry after the 18th then waits 1,000 s.
@@ -84,6 +94,9 @@
 //! assert_eq!(queue.num_requeues(&"flaky"), 0);
 //! ```
 //!
+//! [`TokenBucket::every`] allows rates below one a second. With [`Queue::with_custom_limiter`], your own function chooses
+//! each delay.
+//!
 //! Failure counts (*requeue counts*) use bounded memory. If an item leaves the queue and its count was not reset, the
 //! queue keeps the count for at least an hour, unless it reaches [`MAX_REMEMBERED_ITEMS`].
 //!
@@ -107,10 +120,43 @@
 //! Each flow has its own copy of the rate limiter, so the failures of one tenant do not delay the retries of others. A
 //! token bucket therefore limits the retries of each flow, not of all flows together.
 //!
+//! # Priorities
+//!
+//! [`Queue::add_with`] takes a priority, which is any `i32`. Higher priorities go first, and the other methods add with
+//! priority 0.
+//!
+//! ```
+//! use gc_queue::{AddOptions, Queue};
+//!
+//! let queue = Queue::default();
+//! let resync = AddOptions { priority: -100, ..AddOptions::default() };
+//! for item in ["a", "b", "c"] {
+//!     queue.add_with(item, resync);
+//! }
+//! queue.add("c"); // It has changed, so it goes first.
+//! let order: Vec<&str> = std::iter::from_fn(|| queue.try_get().map(|guard| *guard)).collect();
+//! assert_eq!(order, ["c", "a", "b"]);
+//! ```
+//!
+//! - If an item is added several times before it is handed out, it gets the highest priority and the earliest due time
+//!   of these adds. A ready item whose priority rises becomes the last item of its flow in the new priority.
+//! - A priority does not shorten a delay, and does not interrupt a worker.
+//! - An add during the processing of an item has its own priority. A [`Guard`] adds the item again with the priority
+//!   that it was handed out with, unless you call [`Guard::set_priority`].
+//! - Flows share the workers within one priority. A flow has one rate limiter and one count of workers for all its
+//!   priorities.
+//! - **Priorities are strict.** While a higher priority has ready items, lower ones get no worker, whatever their flow.
+//!   [`Snapshot::longest_wait_seconds`] and [`Queue::len_by_priority`] show this.
+//!
+//! The first three rules are those of controller-runtime's priority queue. Its order differs in one respect: there, an
+//! item can keep the place of an add that was delayed, or that came during its processing. Here, an item always gets
+//! its place when it becomes ready.
+//!
 //! # Threads
 //!
 //! A [`Queue`] is a handle that can be cloned, or borrowed by scoped threads. Dropping a [`Guard`] always ends the
-//! processing of its item. If the thread panics, the item is retried.
+//! processing of its item. If the thread panics, the item is retried. [`Queue::get_owned`] returns a guard that can
+//! move into a spawned thread or an async task.
 //!
 //! ```
 //! use gc_queue::{Drain, Queue};
@@ -152,6 +198,7 @@
 //!
 //! A simulation in a single thread can use the inner [`WorkQueue`] instead. It is plain data, without locks, threads or
 //! a clock. The caller passes the time and asks when the next item is due, so runs are deterministic.
+//! [`WorkQueue::advance_to`] takes a point in time, while [`Queue::advance`] takes a duration.
 //!
 //! ```
 //! use gc_queue::WorkQueue;
@@ -209,7 +256,8 @@
 //!
 //! # Differences from client-go
 //!
-//! - Items can belong to flows that take turns. In client-go, all items share one order and one rate limiter.
+//! - Items can have priorities, and can belong to flows that take turns. In client-go, all items share one order
+//!   and one rate limiter.
 //! - An immediate add cancels the delay of the same item. In client-go, the item is handed out for both.
 //! - A rate-limit token is taken only if the item has to wait for it, and is returned if an immediate add or
 //!   `reschedule_after` cancels the delay. In client-go, each call takes a token, so a key that is added faster than
@@ -222,8 +270,12 @@
 //! - Requeue counts use bounded memory, even if the caller never forgets an item.
 #![forbid(unsafe_code)]
 
+mod add_options;
+mod custom_limiter;
 mod flows;
+mod lane;
 mod metrics;
+mod priorities;
 mod queue;
 mod rate_limiter;
 mod remembered;
@@ -231,8 +283,10 @@ mod time;
 mod timers;
 mod work_queue;
 
+pub use add_options::{AddOptions, Delay};
+pub use custom_limiter::Retry;
 pub use metrics::{Histogram, Snapshot};
-pub use queue::{Clock, Config, Drain, Guard, Queue};
+pub use queue::{Clock, Config, Drain, Guard, OwnedGuard, Queue};
 pub use rate_limiter::{Limit, RateLimiter, TokenBucket};
 pub use remembered::{MAX_REMEMBERED_ITEMS, REQUEUE_HISTORY_AGE};
 pub use work_queue::WorkQueue;

@@ -12,19 +12,25 @@
 //! item is ready, if the earliest due time is now sooner, or if items are delayed and there is no timekeeper. A getter
 //! that takes an item calls `wake` too. So each change wakes at most one thread, and that thread wakes the next one.
 
-use std::borrow::Borrow;
+mod guard;
+
+use std::borrow::{Borrow, Cow};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::hash::Hash;
-use std::ops::Deref;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, TryLockError};
 use std::time::{Duration, Instant};
 
 use hashbrown::DefaultHashBuilder;
 
+pub use self::guard::{Guard, OwnedGuard};
+use crate::add_options::{AddOptions, Delay};
+use crate::custom_limiter::Retry;
 use crate::flows;
 use crate::metrics::Snapshot;
+use crate::priorities;
 use crate::rate_limiter::RateLimiter;
-use crate::work_queue::{Hash32, LastStep, WorkQueue};
+use crate::work_queue::{Hash32, LastStep, Started, WorkQueue};
 
 /// The maximum time that the timekeeper sleeps before it checks the clock again. If the system's timers drift from its
 /// clock, this limits how late an item is handed out. client-go does the same.
@@ -82,19 +88,6 @@ pub enum Drain {
     },
 }
 
-/// An item that is being processed. No other worker gets the item until the guard is dropped.
-///
-/// Dropping the guard marks the item as done. If the thread panics, the item is also added again with a rate limit. A
-/// panic counts as a failed attempt; without a retry, the item would be lost.
-#[must_use = "dropping the guard ends the processing of its item"]
-pub struct Guard<'queue, T: Eq + Hash + Clone> {
-    queue: &'queue Queue<T>,
-    slot: u32,
-    item: T,
-    /// What to do when the guard is dropped, before the item is marked as done.
-    last_step: LastStep,
-}
-
 /// How many times a thread retries a contended lock before it blocks. The number of yields between retries doubles
 /// each time, because frequent lock handovers move cache lines between CPUs. With 20 threads on two CPUs, this is twice
 /// as fast as a constant back-off.
@@ -147,8 +140,47 @@ impl<T: Eq + Hash + Clone> Default for Queue<T> {
 impl<T: Eq + Hash + Clone> Queue<T> {
     /// An empty queue.
     pub fn new(config: Config) -> Self {
-        let queue = WorkQueue::new(config.rate_limiter);
-        let queue = if config.timing { queue } else { queue.without_timing() };
+        Self::around(WorkQueue::new(config.rate_limiter), config.clock, config.timing)
+    }
+
+    /// An empty queue in which `limiter` chooses the delay of each rate-limited add, such as [`Guard::retry`].
+    ///
+    /// The limiter gets the delay of `config.rate_limiter` as a suggestion, which it can extend, shorten or ignore. The
+    /// queue counts and forgets the failures of each item, so the limiter needs no map of items. It is not called for
+    /// an item that is already ready, or that will be when its worker is done.
+    ///
+    /// The limiter runs while the queue is locked, so it must be fast and must not call the queue. If it panics, the
+    /// suggested delay applies.
+    ///
+    /// ```
+    /// use gc_queue::{Clock, Config, Queue, Retry};
+    /// use std::time::Duration;
+    ///
+    /// let config = Config { clock: Clock::Manual, ..Config::default() };
+    /// let queue = Queue::with_custom_limiter(config, |retry: Retry<'_, &str>| {
+    ///     if retry.item.starts_with("batch/") {
+    ///         Duration::from_secs(60) * (retry.requeues + 1)
+    ///     } else {
+    ///         retry.suggested_delay
+    ///     }
+    /// });
+    /// queue.add_rate_limited("batch/report");
+    /// queue.add_rate_limited("shop/web");
+    /// queue.advance(Duration::from_secs(59));
+    /// assert_eq!(queue.len(), 1);
+    /// queue.advance(Duration::from_secs(1));
+    /// assert_eq!(queue.len(), 2);
+    /// ```
+    pub fn with_custom_limiter(
+        config: Config,
+        limiter: impl FnMut(Retry<'_, T>) -> Duration + Send + Sync + 'static,
+    ) -> Self {
+        let queue = WorkQueue::new(config.rate_limiter).with_custom_limiter(limiter);
+        Self::around(queue, config.clock, config.timing)
+    }
+
+    fn around(queue: WorkQueue<T>, clock: Clock, timing: bool) -> Self {
+        let queue = if timing { queue } else { queue.without_timing() };
         let hasher = queue.hasher();
         let state = State {
             queue,
@@ -165,8 +197,8 @@ impl<T: Eq + Hash + Clone> Queue<T> {
                 timekeeper: Condvar::new(),
                 drainers: Condvar::new(),
                 hasher,
-                clock: config.clock,
-                timing: config.timing,
+                clock,
+                timing,
                 start: Instant::now(),
             }),
         }
@@ -179,15 +211,31 @@ impl<T: Eq + Hash + Clone> Queue<T> {
 
     /// Like [`add`](Self::add), for an item of a flow. See [`WorkQueue::add_to_flow`].
     pub fn add_to_flow(&self, item: T, flow: u64) {
+        self.add_now(item, flow, priorities::DEFAULT);
+    }
+
+    /// Adds an item with any combination of a [priority](crate#priorities), a flow and a delay. The other methods add
+    /// with priority 0.
+    pub fn add_with(&self, item: T, options: AddOptions) {
+        match options.delay {
+            Delay::None => self.add_now(item, options.flow, options.priority),
+            Delay::For(_) | Delay::RateLimited => {
+                self.change(true, |queue, now| queue.add_with(now, item, options));
+            }
+        }
+    }
+
+    #[inline]
+    fn add_now(&self, item: T, flow: u64, priority: i32) {
         let hash = Hash32::of(&self.shared.hasher, &item);
         let mut state = self.lock();
         // Check for a duplicate before reading the clock. Under load, most adds are duplicates, and reading the clock
         // would double their cost.
-        if state.queue.is_pending(&item, hash, flow) {
+        if state.queue.is_pending(&item, hash, flow, priority) {
             return;
         }
         let now = self.now(&state, self.shared.timing);
-        state.queue.add_hashed(now, item, hash, flow);
+        state.queue.add_hashed(now, item, hash, flow, priority);
         self.unlock(state);
     }
 
@@ -248,11 +296,45 @@ impl<T: Eq + Hash + Clone> Queue<T> {
     /// }
     /// ```
     pub fn get(&self) -> Option<Guard<'_, T>> {
+        Some(Guard::new(Cow::Borrowed(self), self.wait_and_start()?))
+    }
+
+    /// Returns an item if one is ready, without waiting.
+    pub fn try_get(&self) -> Option<Guard<'_, T>> {
+        Some(Guard::new(Cow::Borrowed(self), self.try_start()?))
+    }
+
+    /// Like [`get`](Self::get), but the guard can move into a spawned thread or task.
+    ///
+    /// This call blocks, so async code must run it on a thread that may block. Take an item only when a worker is free:
+    /// priorities and flows order only the items that are still in the queue. If a task is cancelled, its guard is
+    /// dropped, and the item is not retried.
+    ///
+    /// ```
+    /// let queue = gc_queue::Queue::default();
+    /// queue.add("item");
+    /// let guard = queue.get_owned().expect("the queue is not shutting down");
+    /// std::thread::spawn(move || guard.finish_ok());
+    /// assert_eq!(queue.shut_down_with_drain(), gc_queue::Drain::Complete);
+    /// ```
+    pub fn get_owned(&self) -> Option<OwnedGuard<T>> {
+        let started = self.wait_and_start()?;
+        Some(Guard::new(Cow::Owned(self.clone()), started))
+    }
+
+    /// Like [`try_get`](Self::try_get), but the guard can move into a spawned thread or task.
+    pub fn try_get_owned(&self) -> Option<OwnedGuard<T>> {
+        let started = self.try_start()?;
+        Some(Guard::new(Cow::Owned(self.clone()), started))
+    }
+
+    #[inline]
+    fn wait_and_start(&self) -> Option<Started<T>> {
         let (mut state, mut now) = self.lock_at(false);
         loop {
-            if let Some((slot, item)) = state.queue.get_slot(now) {
+            if let Some(started) = state.queue.start_next(now) {
                 self.unlock(state);
-                return Some(Guard { queue: self, slot, item, last_step: LastStep::Nothing });
+                return Some(started);
             }
             if state.queue.is_shutting_down() {
                 return None;
@@ -262,22 +344,29 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         }
     }
 
-    /// Returns an item if one is ready, without waiting.
-    pub fn try_get(&self) -> Option<Guard<'_, T>> {
+    #[inline]
+    fn try_start(&self) -> Option<Started<T>> {
         let (mut state, now) = self.lock_at(false);
-        let (slot, item) = state.queue.get_slot(now)?;
+        let started = state.queue.start_next(now)?;
         self.unlock(state);
-        Some(Guard { queue: self, slot, item, last_step: LastStep::Nothing })
+        Some(started)
     }
 
     /// Number of ready items. Other threads may change the number before the caller can use it.
     pub fn len(&self) -> usize {
         let (mut state, now) = self.lock_at(false);
-        state.queue.advance(now);
+        state.queue.advance_to(now);
         state.queue.len()
     }
 
-    /// Whether no item is ready.
+    /// Number of ready items for each priority that has any.
+    pub fn len_by_priority(&self) -> BTreeMap<i32, usize> {
+        let (mut state, now) = self.lock_at(false);
+        state.queue.advance_to(now);
+        state.queue.len_by_priority()
+    }
+
+    /// Whether no item is ready. Items can still be delayed or being processed; see [`items_len`](Self::items_len).
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
@@ -300,13 +389,13 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         state.queue.metrics(now)
     }
 
-    /// Moves a [`Clock::Manual`] forward, and wakes getters if items are due. With the system's clock, this does
-    /// nothing and returns false.
+    /// Moves a [`Clock::Manual`] forward by this duration, and wakes getters if items are due. With the system's clock,
+    /// this does nothing and returns false.
     pub fn advance(&self, by: Duration) -> bool {
         if self.shared.clock != Clock::Manual {
             return false;
         }
-        self.change(false, |queue, now| queue.advance(now.saturating_add(by)));
+        self.change(false, |queue, now| queue.advance_to(now.saturating_add(by)));
         true
     }
 
@@ -386,7 +475,16 @@ impl<T: Eq + Hash + Clone> Queue<T> {
     }
 
     /// Unlocks the queue, then wakes a waiting getter if there is work for it.
-    fn unlock(&self, mut state: MutexGuard<'_, State<T>>) {
+    #[inline]
+    fn unlock(&self, state: MutexGuard<'_, State<T>>) {
+        // Under load, no getter sleeps. Skip the search for the earliest due time.
+        if state.sleeping_followers > 0 || state.timekeeper.is_some() {
+            self.unlock_and_wake(state);
+        }
+    }
+
+    #[inline(never)]
+    fn unlock_and_wake(&self, mut state: MutexGuard<'_, State<T>>) {
         let sleeper = state.wake(&self.shared);
         drop(state);
         if let Some(sleeper) = sleeper {
@@ -395,16 +493,9 @@ impl<T: Eq + Hash + Clone> Queue<T> {
     }
 
     /// Ends the processing of a guard's item.
-    fn finish(&self, slot: u32, last_step: LastStep) {
-        let needs_time = matches!(
-            last_step,
-            LastStep::AddAfter(_)
-                | LastStep::ForgetAndAddAfter(_)
-                | LastStep::AddRateLimited
-                | LastStep::AddCapped(_)
-        );
-        let (mut state, now) = self.lock_at(needs_time);
-        state.queue.done_slot(now, slot, last_step);
+    fn finish(&self, slot: u32, last_step: LastStep, priority: i32) {
+        let (mut state, now) = self.lock_at(last_step.adds_again());
+        state.queue.done_slot(now, slot, last_step, priority);
         let drained = state.drainers > 0 && state.queue.is_drained();
         self.unlock(state);
         if drained {
@@ -444,6 +535,7 @@ impl<T: Eq + Hash + Clone> Queue<T> {
 
     /// Locks the queue and returns the current time. If `needs_time` is set or timing metrics are on, the system clock
     /// is read before locking, so that the lock is held for less time.
+    #[inline(always)] // A call would return the lock and the time through memory.
     fn lock_at(&self, needs_time: bool) -> (MutexGuard<'_, State<T>>, Duration) {
         if self.shared.clock == Clock::System && (needs_time || self.shared.timing) {
             let now = self.shared.start.elapsed();
@@ -467,7 +559,7 @@ impl<T: Eq + Hash + Clone> Queue<T> {
     fn lock(&self) -> MutexGuard<'_, State<T>> {
         // A poisoned lock is safe to use. Workers run, and panic, outside the lock. The only caller-supplied code that
         // runs under the lock is the item's `Eq`, `Hash`, `Clone` and `Drop` and the predicate of `retain`, and these
-        // run while the queue is consistent.
+        // run while the queue is consistent. The panics of a custom limiter are caught.
         self.try_lock().unwrap_or_else(|| self.lock_contended())
     }
 
@@ -501,10 +593,6 @@ impl<T: Eq + Hash + Clone> Queue<T> {
 impl<T: Eq + Hash + Clone> State<T> {
     /// Chooses the getter to wake, if any, and marks it as woken. Returns the condition variable to notify.
     fn wake<'s>(&mut self, shared: &'s Shared<T>) -> Option<&'s Condvar> {
-        // Under load, no getter sleeps. Skip the search for the earliest due time.
-        if self.sleeping_followers == 0 && self.timekeeper.is_none() {
-            return None;
-        }
         let (is_ready, next) = (!self.queue.is_empty(), self.queue.next_waiting());
         let needs_timekeeper = next.is_some() && self.timekeeper.is_none();
         // Wake a follower rather than the timekeeper. If the timekeeper took a ready item, a second thread would have
@@ -528,101 +616,6 @@ fn wait<'s, S>(condvar: &Condvar, state: MutexGuard<'s, S>, timeout: Option<Dura
     }
 }
 
-impl<T: Eq + Hash + Clone> Guard<'_, T> {
-    /// Ends the processing after a success, and forgets earlier failures.
-    pub fn finish_ok(mut self) {
-        self.last_step = LastStep::Forget;
-    }
-
-    /// Ends the processing after a success, forgets earlier failures, and adds the item again after a delay, or at the
-    /// back of its flow if the delay is zero. Use this for periodic work.
-    pub fn finish_ok_and_requeue_after(mut self, delay: Duration) {
-        self.last_step = LastStep::ForgetAndAddAfter(delay);
-    }
-
-    /// Ends the processing after a failure, and adds the item again with a rate limit.
-    pub fn retry(mut self) {
-        self.last_step = LastStep::AddRateLimited;
-    }
-
-    /// Like [`retry`](Self::retry), for an item whose back-off must not grow beyond `back_off_max`. The wait for a
-    /// [`TokenBucket`](crate::TokenBucket) can still be longer, so many such items cannot exceed its rate.
-    ///
-    /// With [`ignoring_early_retries`](crate::RateLimiter::ignoring_early_retries), a delay that the cap has shortened
-    /// does not increase the back-off. A later retry without the cap continues from there.
-    ///
-    /// ```
-    /// use gc_queue::{Clock, Config, Limit, Queue, RateLimiter, TokenBucket};
-    /// use std::time::Duration;
-    ///
-    /// let [second, minute, hour] = [1, 60, 3_600].map(Duration::from_secs);
-    /// let back_off = Limit::Exponential { base: hour, max: hour };
-    /// let bucket = Limit::TokenBucket(TokenBucket::per_second(1, 1));
-    /// let rate_limiter = RateLimiter::new(Limit::MaxOf(vec![back_off, bucket]));
-    /// let queue = Queue::new(Config { rate_limiter, clock: Clock::Manual, ..Config::default() });
-    /// for item in 0..100 {
-    ///     queue.add(item);
-    ///     queue.get().unwrap().retry_capped(minute);
-    /// }
-    /// queue.advance(minute - second);
-    /// assert_eq!(queue.len(), 0);
-    /// queue.advance(second);
-    /// assert_eq!(queue.len(), 61, "the others wait for a token");
-    /// ```
-    pub fn retry_capped(mut self, back_off_max: Duration) {
-        self.last_step = LastStep::AddCapped(back_off_max);
-    }
-
-    /// Ends the processing after a failure, and adds the item again after this delay. The failure counts in
-    /// [`num_requeues`](Self::num_requeues), but takes no token, so use it only if something else limits the retries.
-    ///
-    /// ```
-    /// use gc_queue::{Clock, Config, Queue};
-    /// use std::time::Duration;
-    ///
-    /// let queue = Queue::new(Config { clock: Clock::Manual, ..Config::default() });
-    /// for item in 0..1_000 {
-    ///     queue.add(item);
-    ///     queue.get().unwrap().retry_without_limit(Duration::from_millis(5));
-    /// }
-    /// queue.advance(Duration::from_millis(5));
-    /// assert_eq!((queue.len(), queue.num_requeues(&999)), (1_000, 1));
-    /// ```
-    pub fn retry_without_limit(mut self, delay: Duration) {
-        self.last_step = LastStep::CountAndAddAfter(delay);
-    }
-
-    /// Ends the processing, and adds the item again after a delay, or at the back of its flow if the delay is zero.
-    ///
-    /// This is neither a failure nor a success: the count of failures stays, so the next [`retry`](Self::retry)
-    /// continues the back-off. After a success, call [`finish_ok_and_requeue_after`](Self::finish_ok_and_requeue_after).
-    pub fn requeue_after(mut self, delay: Duration) {
-        self.last_step = LastStep::AddAfter(delay);
-    }
-
-    /// Number of times that the item was added with a rate limit since it was last forgotten.
-    pub fn num_requeues(&self) -> u32 {
-        self.queue.num_requeues(&self.item)
-    }
-}
-
-impl<T: Eq + Hash + Clone> Deref for Guard<'_, T> {
-    type Target = T;
-
-    fn deref(&self) -> &T {
-        &self.item
-    }
-}
-
-impl<T: Eq + Hash + Clone> Drop for Guard<'_, T> {
-    fn drop(&mut self) {
-        if matches!(self.last_step, LastStep::Nothing) && std::thread::panicking() {
-            self.last_step = LastStep::AddRateLimited;
-        }
-        self.queue.finish(self.slot, self.last_step);
-    }
-}
-
 impl<T> Clone for Queue<T> {
     fn clone(&self) -> Self {
         Self { shared: Arc::clone(&self.shared) }
@@ -632,12 +625,6 @@ impl<T> Clone for Queue<T> {
 impl<T> fmt::Debug for Queue<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Queue").field("clock", &self.shared.clock).finish_non_exhaustive()
-    }
-}
-
-impl<T: Eq + Hash + Clone + fmt::Debug> fmt::Debug for Guard<'_, T> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("Guard").field(&self.item).finish()
     }
 }
 

@@ -4,7 +4,12 @@ use std::time::Duration;
 
 use crate::time::{Nanos, to_nanos};
 
-/// A rule that calculates a delay from the number of an item's requeues.
+/// The longest time in which an empty [`TokenBucket`] becomes full. A time near the end of [`Nanos`] would saturate,
+/// and so turn the limit off.
+const REFILL_TIME_MAX: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
+
+/// A rule that calculates a delay from the number of an item's requeues. For a rule of your own, see
+/// [`Queue::with_custom_limiter`](crate::Queue::with_custom_limiter).
 ///
 /// ```
 /// use gc_queue::{Limit, RateLimiter, TokenBucket};
@@ -231,10 +236,28 @@ fn exponential(base: Duration, max: Duration, requeues: u32) -> Duration {
 
 impl TokenBucket {
     /// Creates a full bucket of `burst` tokens (at least one), which refills at `tokens_per_second`. A rate of zero
-    /// means no limit.
+    /// means no limit, and `0.5 as u32` is zero: for less than one token a second, use [`every`](Self::every).
     pub fn per_second(tokens_per_second: u32, burst: u32) -> Self {
         let interval = Nanos::from(1_000_000_000_u32).checked_div(Nanos::from(tokens_per_second));
         Self { interval: interval.unwrap_or(0), burst: burst.max(1), full_at: 0 }
+    }
+
+    /// Creates a full bucket of `burst` tokens (at least one), which gets a new token after each `interval`. An
+    /// interval of zero means no limit. An empty bucket is full again after at most 100 years.
+    ///
+    /// ```
+    /// use gc_queue::{Limit, RateLimiter, TokenBucket};
+    /// use std::time::Duration;
+    ///
+    /// let two_a_minute = TokenBucket::every(Duration::from_secs(30), 1);
+    /// let mut limiter = RateLimiter::new(Limit::TokenBucket(two_a_minute));
+    /// assert_eq!(limiter.when(Duration::ZERO, 0), Duration::ZERO);
+    /// assert_eq!(limiter.when(Duration::ZERO, 0), Duration::from_secs(30));
+    /// ```
+    pub fn every(interval: Duration, burst: u32) -> Self {
+        let burst = burst.max(1);
+        let interval = to_nanos(interval.min(REFILL_TIME_MAX / burst));
+        Self { interval, burst, full_at: 0 }
     }
 
     /// Takes a token, or reserves a future token if the bucket is empty. Returns how long to wait for it.
@@ -375,6 +398,20 @@ mod tests {
         assert_eq!(delays(&mut limiter, [0, 0]), [ms(0), ms(100)]);
         limiter.give_back();
         assert_eq!(limiter.when(START, 0), ms(100));
+    }
+
+    #[test]
+    fn q2_rate_can_be_below_one_a_second() {
+        let mut limiter = RateLimiter::new(Limit::TokenBucket(TokenBucket::every(ms(2_500), 2)));
+        assert_eq!(delays(&mut limiter, [0; 4]), [ms(0), ms(0), ms(2_500), ms(5_000)]);
+    }
+
+    #[test]
+    fn q2_longest_interval_still_limits() {
+        let mut limiter = RateLimiter::new(Limit::TokenBucket(TokenBucket::every(Duration::MAX, 2)));
+        let all = delays(&mut limiter, [0; 50]);
+        assert_eq!(all[..2], [START; 2]);
+        assert!(all[2..].iter().all(|delay| *delay >= REFILL_TIME_MAX / 2));
     }
 
     #[test]

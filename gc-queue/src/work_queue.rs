@@ -1,13 +1,17 @@
 //! [`WorkQueue`], the single-threaded core of the queue. It reads no clock: the caller passes the current time.
 
 use std::borrow::Borrow;
+use std::collections::BTreeMap;
 use std::hash::{BuildHasher, Hash};
 use std::time::Duration;
 
 use hashbrown::{DefaultHashBuilder, HashTable, hash_table};
 
+use crate::add_options::{AddOptions, Delay};
+use crate::custom_limiter::{CustomLimiter, Retry};
 use crate::flows::{self, Flows};
 use crate::metrics::Snapshot;
+use crate::priorities;
 use crate::rate_limiter::RateLimiter;
 use crate::remembered::RequeueHistory;
 use crate::time::{Nanos, to_nanos, to_seconds};
@@ -60,6 +64,7 @@ pub struct WorkQueue<T> {
     free: Vec<u32>,
     ready: Flows,
     waiting: Timers,
+    custom_limiter: Option<CustomLimiter<T>>,
     /// The items that are being processed, in no particular order. `Entry::processing_at` is an index into this vector.
     processing: Vec<Processing>,
     pending_again: usize,
@@ -125,6 +130,13 @@ struct Processing {
     started_at: Nanos,
 }
 
+/// An item that was handed out.
+pub(crate) struct Started<T> {
+    pub(crate) item: T,
+    pub(crate) slot: u32,
+    pub(crate) priority: i32,
+}
+
 /// What to do with an item before it is marked as done.
 #[derive(Clone, Copy)]
 pub(crate) enum LastStep {
@@ -137,6 +149,12 @@ pub(crate) enum LastStep {
     AddCapped(Duration),
     /// Counts a requeue, and adds the item after this delay instead of that of the rate limiter.
     CountAndAddAfter(Duration),
+}
+
+impl LastStep {
+    pub(crate) fn adds_again(self) -> bool {
+        !matches!(self, LastStep::Nothing | LastStep::Forget)
+    }
 }
 
 const NOT_PROCESSING: u32 = u32::MAX;
@@ -161,6 +179,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             free: Vec::new(),
             ready: Flows::new(rate_limiter),
             waiting: Timers::default(),
+            custom_limiter: None,
             processing: Vec::new(),
             pending_again: 0,
             remembered: RequeueHistory::default(),
@@ -179,6 +198,17 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         self
     }
 
+    /// Lets `limiter` choose the delay of each rate-limited add. See
+    /// [`Queue::with_custom_limiter`](crate::Queue::with_custom_limiter).
+    #[must_use]
+    pub fn with_custom_limiter(
+        mut self,
+        limiter: impl FnMut(Retry<'_, T>) -> Duration + Send + Sync + 'static,
+    ) -> Self {
+        self.custom_limiter = Some(CustomLimiter::new(Box::new(limiter)));
+        self
+    }
+
     /// Adds an item, to be processed as soon as possible. It is handed out once, no matter how often it was added.
     ///
     /// If the item was delayed, the delay is cancelled, and its rate-limit token is given back. If the item is being
@@ -194,10 +224,26 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     ///
     /// Any number identifies a flow. Methods without a `flow` parameter add to flow 0. An item that is already in
     /// another flow moves to the end of `flow`, unless `flow` is 0. If the item was ready, the last item of its old
-    /// flow fills the gap.
+    /// flow and priority fills the gap.
     pub fn add_to_flow(&mut self, now: Duration, item: T, flow: u64) -> bool {
         let hash = Hash32::of(&self.hasher, &item);
-        self.add_hashed(now, item, hash, flow)
+        self.add_hashed(now, item, hash, flow, priorities::DEFAULT)
+    }
+
+    /// Adds an item with any combination of a [priority](crate#priorities), a flow and a delay. The other methods add
+    /// with priority 0.
+    ///
+    /// Returns whether this call has made the item ready.
+    #[inline]
+    pub fn add_with(&mut self, now: Duration, item: T, options: AddOptions) -> bool {
+        let hash = Hash32::of(&self.hasher, &item);
+        let Some(slot) = self.admit(now, item, hash, options.flow) else { return false };
+        self.request_priority(slot, options.priority);
+        match options.delay {
+            Delay::None => self.make_pending(slot, self.now),
+            Delay::For(delay) => self.delay_slot(slot, delay),
+            Delay::RateLimited => self.rate_limit_slot(slot, Duration::MAX),
+        }
     }
 
     /// Adds the item after a delay. If the item is already delayed, the earlier due time applies. If the item is ready,
@@ -211,8 +257,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
 
     /// Like [`add_after`](Self::add_after), for an item of a flow; see [`add_to_flow`](Self::add_to_flow).
     pub fn add_after_to_flow(&mut self, now: Duration, item: T, delay: Duration, flow: u64) -> bool {
-        let hash = Hash32::of(&self.hasher, &item);
-        self.admit(now, item, hash, flow).is_some_and(|slot| self.delay_slot(slot, delay))
+        self.add_with(now, item, AddOptions { flow, delay: Delay::For(delay), ..AddOptions::default() })
     }
 
     /// Adds the item after the delay that the rate limiter returns. This is for retries of a failed item, not for
@@ -231,13 +276,12 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     /// Like [`add_rate_limited`](Self::add_rate_limited), for an item of a flow; see
     /// [`add_to_flow`](Self::add_to_flow).
     pub fn add_rate_limited_to_flow(&mut self, now: Duration, item: T, flow: u64) -> bool {
-        let hash = Hash32::of(&self.hasher, &item);
-        self.admit(now, item, hash, flow).is_some_and(|slot| self.rate_limit_slot(slot, Duration::MAX))
+        self.add_with(now, item, AddOptions { flow, delay: Delay::RateLimited, ..AddOptions::default() })
     }
 
     /// Like [`add_after`](Self::add_after), but always replaces the due time of a delayed item, even with a later time
-    /// (client-go#1104). If the item is ready, or will be ready when its worker is done, nothing changes. The call is
-    /// ignored if the queue is shutting down.
+    /// (client-go#1104). If the item is ready, or will be ready when its worker is done, nothing changes. The item
+    /// keeps its flow and its priority. The call is ignored if the queue is shutting down.
     ///
     /// Returns whether this call has made the item ready.
     pub fn reschedule_after(&mut self, now: Duration, item: T, delay: Duration) -> bool {
@@ -245,11 +289,18 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         self.admit(now, item, hash, flows::DEFAULT).is_some_and(|slot| self.reschedule_slot(slot, delay))
     }
 
-    /// Returns the first ready item of the [flow](crate#flows) whose turn it is. The item is not handed out again
-    /// before [`done`](Self::done). Returns `None` if no item is ready. If [`is_shutting_down`](Self::is_shutting_down)
-    /// is also true, later calls can return only items that were re-added while being processed.
+    /// Returns the first ready item of the [flow](crate#flows) whose turn it is, in the highest priority. The item is
+    /// not handed out again before [`done`](Self::done). Returns `None` if no item is ready. If
+    /// [`is_shutting_down`](Self::is_shutting_down) is also true, later calls can return only items that were re-added
+    /// while being processed.
     pub fn get(&mut self, now: Duration) -> Option<T> {
-        self.get_slot(now).map(|(_, item)| item)
+        self.start_next(now).map(|started| started.item)
+    }
+
+    /// Like [`get`](Self::get), and also returns the item's priority. To retry the item with the same priority, pass it
+    /// to [`add_with`](Self::add_with).
+    pub fn get_with_priority(&mut self, now: Duration) -> Option<(T, i32)> {
+        self.start_next(now).map(|started| (started.item, started.priority))
     }
 
     /// Ends the processing of an item. If the item was added again while it was being processed, it is requeued at the
@@ -262,7 +313,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     {
         let slot = self.find(item).filter(|&slot| self.entries[slot as usize].is_processing());
         let Some(slot) = slot else { return false };
-        self.done_slot(now, slot, LastStep::Nothing);
+        self.done_slot(now, slot, LastStep::Nothing, priorities::DEFAULT);
         true
     }
 
@@ -321,12 +372,17 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         self.table.len()
     }
 
-    /// Number of ready items at the latest known time (see [`advance`](Self::advance)).
+    /// Number of ready items at the latest known time (see [`advance_to`](Self::advance_to)).
     pub fn len(&self) -> usize {
         self.ready.len()
     }
 
-    /// Whether no item is ready.
+    /// Number of ready items for each priority that has any.
+    pub fn len_by_priority(&self) -> BTreeMap<i32, usize> {
+        self.ready.len_by_priority()
+    }
+
+    /// Whether no item is ready. Items can still be delayed or being processed; see [`items_len`](Self::items_len).
     pub fn is_empty(&self) -> bool {
         self.ready.is_empty()
     }
@@ -348,8 +404,15 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
 
     /// Moves the queue's time forward to `now`, and makes due items ready. The other methods that take `now` do this
     /// too, unless they ignore the call.
-    pub fn advance(&mut self, now: Duration) {
+    #[inline]
+    pub fn advance_to(&mut self, now: Duration) {
         self.now = self.now.max(to_nanos(now));
+        if self.waiting.len() > 0 {
+            self.make_due_items_pending();
+        }
+    }
+
+    fn make_due_items_pending(&mut self) {
         while let Some((slot, at)) = self.waiting.pop_due(self.now) {
             let entry = &mut self.entries[slot as usize];
             if std::mem::take(&mut entry.holds_token) && !entry.is_capped {
@@ -362,7 +425,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     /// Returns when [`get`](Self::get) will next return an item: `now` if an item is ready, otherwise the earliest due
     /// time. Returns `None` if no item is ready or delayed. The caller needs only one timer, set to this time.
     pub fn next_ready(&mut self, now: Duration) -> Option<Duration> {
-        self.advance(now);
+        self.advance_to(now);
         if self.ready.is_empty() { self.next_waiting() } else { Some(self.now()) }
     }
 
@@ -378,6 +441,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             if !entry.pending && !entry.is_processing() {
                 // The item will not be retried, so its requeue count is not needed.
                 entry.requeues = 0;
+                self.ready.set_priority(slot, priorities::DEFAULT);
                 self.release(slot);
             }
         }
@@ -395,7 +459,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
 
     /// The metrics at the time `now`.
     pub fn metrics(&mut self, now: Duration) -> Snapshot {
-        self.advance(now);
+        self.advance_to(now);
         self.remembered.expire(self.now);
         let age_ns = |since: Nanos| if self.timing { u128::from(self.now - since) } else { 0 };
         let running_ns = self.processing.iter().map(|item| age_ns(item.started_at));
@@ -420,14 +484,25 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         self.hasher.clone()
     }
 
-    pub(crate) fn add_hashed(&mut self, now: Duration, item: T, hash: Hash32, flow: u64) -> bool {
-        self.admit(now, item, hash, flow).is_some_and(|slot| self.make_pending(slot, self.now))
+    pub(crate) fn add_hashed(
+        &mut self,
+        now: Duration,
+        item: T,
+        hash: Hash32,
+        flow: u64,
+        priority: i32,
+    ) -> bool {
+        let Some(slot) = self.admit(now, item, hash, flow) else { return false };
+        self.request_priority(slot, priority);
+        self.make_pending(slot, self.now)
     }
 
-    /// Whether adding the item to `flow` would change nothing: the item is already pending, and would keep its flow.
-    pub(crate) fn is_pending(&self, item: &T, hash: Hash32, flow: u64) -> bool {
-        let entry = self.find_hashed(item, hash).map(|slot| &self.entries[slot as usize]);
-        entry.is_some_and(|entry| entry.pending && self.ready.stays(entry.flow, flow))
+    /// Whether adding the item would change nothing: it is already pending, and would keep its flow and its priority.
+    #[inline]
+    pub(crate) fn is_pending(&self, item: &T, hash: Hash32, flow: u64, priority: i32) -> bool {
+        let Some(slot) = self.find_hashed(item, hash) else { return false };
+        let entry = &self.entries[slot as usize];
+        entry.pending && self.ready.stays(entry.flow, flow) && priority <= self.ready.priority(slot)
     }
 
     /// The earliest due time of a delayed item.
@@ -435,9 +510,10 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         self.waiting.first().map(Duration::from_nanos)
     }
 
-    pub(crate) fn get_slot(&mut self, now: Duration) -> Option<(u32, T)> {
-        self.advance(now);
-        let (turn, slot) = self.ready.next()?;
+    pub(crate) fn start_next(&mut self, now: Duration) -> Option<Started<T>> {
+        self.advance_to(now);
+        let turn = self.ready.next()?;
+        let slot = turn.slot;
         let entry = &mut self.entries[slot as usize];
         // Clone the item before anything else changes, so that a panic in `clone` leaves it in the queue. A ready entry
         // always has an item.
@@ -449,37 +525,18 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             self.counters.queue_duration_seconds.add(self.now - entry.added_at, 1);
         }
         self.processing.push(Processing { slot, started_at: self.now });
-        Some((slot, item))
+        Some(Started { item, slot, priority: turn.priority })
     }
 
-    /// Carries out `last_step`, and marks the item in this slot as done. The item must have been handed out.
-    pub(crate) fn done_slot(&mut self, now: Duration, slot: u32, last_step: LastStep) {
-        self.advance(now);
-        match last_step {
-            LastStep::Forget => self.entries[slot as usize].forget(),
-            LastStep::ForgetAndAddAfter(delay) => {
-                self.entries[slot as usize].forget();
-                if !self.shutting_down {
-                    self.delay_slot(slot, delay);
-                }
-            }
-            LastStep::AddAfter(delay) if !self.shutting_down => _ = self.delay_slot(slot, delay),
-            LastStep::AddRateLimited if !self.shutting_down => {
-                _ = self.rate_limit_slot(slot, Duration::MAX);
-            }
-            LastStep::AddCapped(back_off_max) if !self.shutting_down => {
-                _ = self.rate_limit_slot(slot, back_off_max);
-            }
-            LastStep::CountAndAddAfter(delay) if !self.shutting_down => {
-                let entry = &mut self.entries[slot as usize];
-                entry.requeues = entry.requeues.saturating_add(1);
-                self.delay_slot(slot, delay);
-            }
-            LastStep::Nothing
-            | LastStep::CountAndAddAfter(_)
-            | LastStep::AddAfter(_)
-            | LastStep::AddRateLimited
-            | LastStep::AddCapped(_) => {}
+    /// Carries out `last_step`, and marks the item in this slot as done. The item must have been handed out. `priority`
+    /// applies if `last_step` adds the item again.
+    pub(crate) fn done_slot(&mut self, now: Duration, slot: u32, last_step: LastStep, priority: i32) {
+        self.advance_to(now);
+        if matches!(last_step, LastStep::Forget | LastStep::ForgetAndAddAfter(_)) {
+            self.entries[slot as usize].forget();
+        }
+        if last_step.adds_again() && !self.shutting_down {
+            self.add_again(slot, last_step, priority);
         }
         let entry = &mut self.entries[slot as usize];
         let place = std::mem::replace(&mut entry.processing_at, NOT_PROCESSING);
@@ -501,6 +558,45 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         }
     }
 
+    fn add_again(&mut self, slot: u32, last_step: LastStep, priority: i32) {
+        self.request_priority(slot, priority);
+        match last_step {
+            LastStep::Nothing | LastStep::Forget => {}
+            LastStep::AddAfter(delay) | LastStep::ForgetAndAddAfter(delay) => {
+                _ = self.delay_slot(slot, delay);
+            }
+            LastStep::AddRateLimited => _ = self.rate_limit_slot(slot, Duration::MAX),
+            LastStep::AddCapped(back_off_max) => _ = self.rate_limit_slot(slot, back_off_max),
+            LastStep::CountAndAddAfter(delay) => {
+                let entry = &mut self.entries[slot as usize];
+                entry.requeues = entry.requeues.saturating_add(1);
+                self.delay_slot(slot, delay);
+            }
+        }
+    }
+
+    /// Applies the priority of an add. The caller must then make the item pending or delayed.
+    #[inline]
+    fn request_priority(&mut self, slot: u32, priority: i32) {
+        if priority != self.ready.priority(slot) {
+            self.request_other_priority(slot, priority);
+        }
+    }
+
+    #[inline(never)]
+    fn request_other_priority(&mut self, slot: u32, priority: i32) {
+        let entry = &self.entries[slot as usize];
+        let was_added = entry.pending || self.waiting.deadline(slot).is_some();
+        if was_added && priority < self.ready.priority(slot) {
+            return;
+        }
+        if entry.pending && !entry.is_processing() {
+            self.ready.move_to_priority(entry.flow, slot, priority);
+        } else {
+            self.ready.set_priority(slot, priority);
+        }
+    }
+
     fn rate_limit_slot(&mut self, slot: u32, back_off_max: Duration) -> bool {
         self.counters.retries_total += 1;
         let entry = &mut self.entries[slot as usize];
@@ -515,8 +611,15 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         let rate_limiter = self.ready.rate_limiter(flow);
         let counted = if rate_limiter.ignores_early_retries { elapsed_delays } else { requeues };
         let now = Duration::from_nanos(self.now);
-        let delay = rate_limiter.when_capped(now, u32::from(counted), back_off_max);
+        let mut delay = rate_limiter.when_capped(now, u32::from(counted), back_off_max);
         self.entries[slot as usize].is_capped = back_off_max < rate_limiter.back_off(u32::from(counted));
+        if let Some(limiter) = &mut self.custom_limiter
+            && let Some(item) = &self.entries[slot as usize].item
+        {
+            let flow = self.ready.key(flow);
+            delay =
+                limiter.when(Retry { item, flow, requeues: requeues.into(), now, suggested_delay: delay });
+        }
         if delay.is_zero() {
             self.entries[slot as usize].elapsed_delays = elapsed_delays.saturating_add(1);
             return self.make_pending(slot, self.now);
@@ -562,7 +665,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         if self.shutting_down {
             return None;
         }
-        self.advance(now);
+        self.advance_to(now);
         let entries = &self.entries;
         let place = self.table.entry(
             hash.spread(),
@@ -616,7 +719,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         if entry.is_processing() {
             self.ready.move_processing(from, to);
         } else if entry.pending {
-            self.ready.remove(from, slot);
+            self.ready.swap_remove(from, slot);
             self.ready.push(to, slot);
         }
         self.ready.leave(from);
@@ -728,151 +831,4 @@ fn index(len: usize) -> u32 {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    const START: Duration = Duration::ZERO;
-
-    fn work_off<T: Eq + Hash + Clone>(queue: &mut WorkQueue<T>, items: usize) {
-        for _ in 0..items {
-            let item = queue.get(START).unwrap();
-            queue.done(START, &item);
-        }
-    }
-
-    /// Items must be compared, not only their hashes. Otherwise an add could be ignored because of another item with
-    /// the same hash.
-    #[test]
-    fn pending_items_are_compared_by_value() {
-        let hash = Hash32(7);
-        let mut queue = WorkQueue::default();
-        assert!(!queue.is_pending(&"a", hash, 0), "the queue is empty");
-        queue.add_hashed(START, "a", hash, flows::DEFAULT);
-        assert!(queue.is_pending(&"a", hash, 0));
-        assert!(!queue.is_pending(&"b", hash, 0), "another item has this hash");
-        queue.add_hashed(START, "b", hash, flows::DEFAULT);
-        assert_eq!(queue.get(START), Some("a"));
-        assert!(!queue.is_pending(&"a", hash, 0), "a worker holds the item");
-        queue.add_hashed(START, "a", hash, flows::DEFAULT);
-        assert!(queue.is_pending(&"a", hash, 0), "the item was added again");
-    }
-
-    #[test]
-    fn f2_slow_flow_does_not_take_all_workers() {
-        let mut queue = WorkQueue::default();
-        for item in ["slow 1", "slow 2", "slow 3", "slow 4"] {
-            queue.add_to_flow(START, item, 1);
-        }
-        for item in ["fast 1", "fast 2", "fast 3"] {
-            queue.add_to_flow(START, item, 2);
-        }
-        assert_eq!(queue.get(START), Some("slow 1"));
-        for item in ["fast 1", "fast 2"] {
-            assert_eq!(queue.get(START), Some(item));
-            queue.done(START, &item);
-        }
-        assert_eq!([queue.get(START), queue.get(START)], [Some("fast 3"), Some("slow 2")]);
-    }
-
-    #[test]
-    fn f2_moved_item_counts_for_its_new_flow() {
-        let mut queue = WorkQueue::default();
-        queue.add_to_flow(START, "moves", 1);
-        assert_eq!(queue.get(START), Some("moves"));
-        queue.add_to_flow(START, "new flow", 2);
-        queue.add_to_flow(START, "old flow", 1);
-        queue.add_to_flow(START, "moves", 2);
-        assert_eq!([queue.get(START), queue.get(START)], [Some("old flow"), Some("new flow")]);
-    }
-
-    #[test]
-    fn f2_item_moves_to_its_new_flow() {
-        let mut queue = WorkQueue::default();
-        (0..4).for_each(|item| _ = queue.add_to_flow(START, item, 1));
-        queue.add_to_flow(START, 10, 3);
-        queue.add_to_flow(START, 3, 2);
-        queue.add_to_flow(START, 10, 2);
-        queue.add(START, 2);
-        assert_eq!(queue.len(), 5);
-        let order: Vec<u32> = std::iter::from_fn(|| queue.get(START)).collect();
-        assert_eq!(order, [0, 3, 1, 10, 2]);
-
-        (20..23).for_each(|item| _ = queue.add_to_flow(START, item, 1));
-        queue.add_to_flow(START, 0, 2);
-        queue.done(START, &0);
-        let order: Vec<u32> = std::iter::from_fn(|| queue.get(START)).collect();
-        assert_eq!(order, [20, 0, 21, 22], "an item that is being processed moves, too");
-    }
-
-    #[test]
-    fn kubernetes_138743_finished_items_use_no_memory() {
-        let mut queue = WorkQueue::default();
-        for item in 0..10_000 {
-            queue.add(START, item);
-            work_off(&mut queue, 1);
-        }
-        assert_eq!((queue.table.len(), queue.entries.len(), queue.free.len()), (0, 1, 1));
-    }
-
-    #[test]
-    fn f3_memory_is_freed_after_most_items_finish() {
-        let mut queue = WorkQueue::default();
-        (0..20_000).for_each(|item| _ = queue.add(START, item));
-        (20_000..20_010).for_each(|item| _ = queue.add_after(START, item, Duration::from_secs(item)));
-        work_off(&mut queue, 10_000);
-        assert!(queue.entries.capacity() >= 20_000);
-        work_off(&mut queue, 10_000);
-        assert!(queue.entries.capacity() <= ENTRIES_KEPT, "{} entries", queue.entries.capacity());
-        let end = Duration::from_secs(30_000);
-        let rest: Vec<u64> = std::iter::from_fn(|| queue.get(end)).collect();
-        assert_eq!(rest, (20_000..20_010).collect::<Vec<u64>>());
-        rest.iter().for_each(|item| _ = queue.done(end, item));
-        // A queue with a capacity of at most `ENTRIES_KEPT` must not shrink, even when it becomes empty.
-        (0..).take(ENTRIES_KEPT).for_each(|item| _ = queue.add(START, item));
-        queue.entries.shrink_to_fit();
-        assert_eq!(queue.entries.capacity(), ENTRIES_KEPT);
-        work_off(&mut queue, ENTRIES_KEPT);
-        assert_eq!(queue.entries.capacity(), ENTRIES_KEPT);
-    }
-
-    #[test]
-    fn f3_retain_frees_memory_below_a_quarter() {
-        let mut queue = WorkQueue::default();
-        (0..20_000).for_each(|item| _ = queue.add(START, item));
-        for (kept, entries_len) in [(5_000, 20_000), (100, 100)] {
-            queue.retain(|item| *item < kept);
-            assert_eq!(queue.entries.len(), entries_len);
-        }
-    }
-
-    #[test]
-    fn f3_retain_keeps_items_in_processing() {
-        let mut queue = WorkQueue::default();
-        let second = Duration::from_secs(1);
-        (0..10).for_each(|item| _ = queue.add(START, item));
-        (10..20).for_each(|item| _ = queue.add_after(START, item, second));
-        assert_eq!(queue.get(START), Some(0));
-        queue.retain(|item| item % 5 == 1);
-        assert_eq!((queue.items_len(), queue.len(), queue.waiting_len()), (5, 2, 2));
-        queue.done(START, &0);
-        let rest: Vec<u32> = std::iter::from_fn(|| queue.get(second)).collect();
-        assert_eq!(rest, [1, 6, 11, 16]);
-    }
-
-    /// All values have the same hash.
-    #[derive(Clone, Debug, PartialEq, Eq)]
-    struct EqualHash(u32);
-
-    impl Hash for EqualHash {
-        fn hash<H: std::hash::Hasher>(&self, _: &mut H) {}
-    }
-
-    #[test]
-    fn q1_items_with_equal_hashes_are_distinct() {
-        let mut queue = WorkQueue::default();
-        (0..100).for_each(|item| _ = queue.add(START, EqualHash(item)));
-        let handed_out: Vec<u32> = std::iter::from_fn(|| queue.get(START)).map(|item| item.0).collect();
-        assert_eq!(handed_out, (0..100).collect::<Vec<u32>>());
-        assert!(queue.done(START, &EqualHash(50)) && !queue.done(START, &EqualHash(50)));
-    }
-}
+mod tests;

@@ -3,15 +3,19 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use gc_queue::{Limit, RateLimiter, TokenBucket, WorkQueue};
+use gc_queue::{AddOptions, Delay, Limit, RateLimiter, TokenBucket, WorkQueue};
 use proptest::prelude::*;
+
+const ITEMS: u8 = 8;
 
 #[derive(Clone, Debug)]
 enum Step {
     Add(u8),
     AddAfter(u8, Duration),
     AddRateLimited(u8),
+    AddWith(u8, AddOptions),
     RescheduleAfter(u8, Duration),
+    Drop(u8),
     Get,
     Done(u8),
     Forget(u8),
@@ -19,14 +23,28 @@ enum Step {
     ShutDown,
 }
 
+fn options() -> impl Strategy<Value = AddOptions> {
+    let delay = prop_oneof![
+        3 => Just(Delay::None),
+        1 => (0u64..40).prop_map(|ms| Delay::For(Duration::from_millis(ms))),
+        1 => Just(Delay::RateLimited),
+    ];
+    (-2..=2, 0u64..3, delay).prop_map(|(priority, flow, delay)| AddOptions { priority, flow, delay })
+}
+
+fn step_with_options() -> impl Strategy<Value = Step> {
+    prop_oneof![step(), (0..ITEMS, options()).prop_map(|(item, options)| Step::AddWith(item, options))]
+}
+
 fn step() -> impl Strategy<Value = Step> {
-    let item = 0u8..6;
+    let item = 0..ITEMS;
     let delay = (0u64..40).prop_map(Duration::from_millis);
     prop_oneof![
         6 => item.clone().prop_map(Step::Add),
         4 => (item.clone(), delay.clone()).prop_map(|(item, delay)| Step::AddAfter(item, delay)),
         4 => item.clone().prop_map(Step::AddRateLimited),
         2 => (item.clone(), delay.clone()).prop_map(|(item, delay)| Step::RescheduleAfter(item, delay)),
+        1 => item.clone().prop_map(Step::Drop),
         10 => Just(Step::Get),
         9 => item.clone().prop_map(Step::Done),
         2 => item.prop_map(Step::Forget),
@@ -50,12 +68,29 @@ struct Item {
     /// whether the item holds a rate-limit token.
     waiting: Option<(Duration, usize, bool)>,
     requeues: u32,
+    priority: i32,
+    flow: u64,
 }
+
+impl Item {
+    fn is_added(&self) -> bool {
+        self.pending || self.waiting.is_some()
+    }
+
+    fn is_in_queue(&self) -> bool {
+        self.is_added() || self.processing
+    }
+}
+
+/// A priority and a flow.
+type Lane = (i32, u64);
 
 struct Model {
     items: BTreeMap<u8, Item>,
     ready: Vec<u8>,
-    limiter: RateLimiter,
+    /// The lanes with ready items, in round-robin order.
+    turns: Vec<Lane>,
+    limiters: BTreeMap<u64, RateLimiter>,
     now: Duration,
     calls: usize,
     adds: u64,
@@ -64,13 +99,115 @@ struct Model {
 
 impl Model {
     fn new() -> Self {
-        let items = (0..6).map(|item| (item, Item::default())).collect();
+        let items = (0..ITEMS).map(|item| (item, Item::default())).collect();
         let (ready, now) = (Vec::new(), Duration::ZERO);
-        Self { items, ready, limiter: limiter(), now, calls: 0, adds: 0, shut_down: false }
+        Self {
+            items,
+            ready,
+            turns: Vec::new(),
+            limiters: BTreeMap::new(),
+            now,
+            calls: 0,
+            adds: 0,
+            shut_down: false,
+        }
     }
 
     fn item(&mut self, item: u8) -> &mut Item {
         self.items.entry(item).or_default()
+    }
+
+    fn limiter(&mut self, item: u8) -> &mut RateLimiter {
+        self.limiters.entry(self.items[&item].flow).or_insert_with(limiter)
+    }
+
+    fn lane(&self, item: u8) -> Lane {
+        (self.items[&item].priority, self.items[&item].flow)
+    }
+
+    fn push(&mut self, item: u8) {
+        self.ready.push(item);
+        if !self.turns.contains(&self.lane(item)) {
+            self.turns.push(self.lane(item));
+        }
+    }
+
+    fn remove_ready(&mut self, item: u8) {
+        self.ready.retain(|other| *other != item);
+        let lane = self.lane(item);
+        if !self.ready.iter().any(|other| self.lane(*other) == lane) {
+            self.turns.retain(|other| *other != lane);
+        }
+    }
+
+    /// Resets the items and the flows that have left the queue.
+    fn clean_up(&mut self) {
+        for state in self.items.values_mut() {
+            if !state.is_added() {
+                state.priority = 0;
+            }
+            if !state.is_in_queue() {
+                state.flow = 0;
+            }
+        }
+        self.limiters.retain(|flow, _| *flow == 0 || self.items.values().any(|state| state.flow == *flow));
+    }
+
+    fn release_token(&mut self, item: u8) {
+        if let Some((.., token)) = &mut self.item(item).waiting
+            && std::mem::take(token)
+        {
+            self.limiter(item).give_back();
+        }
+    }
+
+    fn move_to_flow(&mut self, item: u8, flow: u64) {
+        self.release_token(item);
+        let Some(index) = self.ready.iter().position(|other| *other == item) else {
+            self.item(item).flow = flow;
+            return;
+        };
+        let last = self.ready.iter().rposition(|other| self.lane(*other) == self.lane(item));
+        self.ready.swap(index, last.unwrap_or(index));
+        self.remove_ready(item);
+        self.item(item).flow = flow;
+        self.push(item);
+    }
+
+    fn request_priority(&mut self, item: u8, priority: i32) {
+        if self.item(item).is_added() && priority <= self.item(item).priority {
+            return;
+        }
+        let is_ready = self.ready.contains(&item);
+        if is_ready {
+            self.remove_ready(item);
+        }
+        self.item(item).priority = priority;
+        if is_ready {
+            self.push(item);
+        }
+    }
+
+    fn add_with(&mut self, item: u8, options: AddOptions) -> bool {
+        self.admit(|model| {
+            if options.flow != 0 && options.flow != model.item(item).flow {
+                model.move_to_flow(item, options.flow);
+            }
+            model.request_priority(item, options.priority);
+            match options.delay {
+                Delay::None => model.add(item),
+                Delay::For(delay) => model.wait(item, delay, false, false),
+                Delay::RateLimited => model.add_rate_limited(item),
+            }
+        })
+    }
+
+    fn drop_item(&mut self, item: u8) {
+        if self.item(item).is_added() && !self.item(item).processing {
+            self.release_token(item);
+            self.remove_ready(item);
+            *self.item(item) = Item::default();
+        }
     }
 
     /// Calls `add` unless the queue is shut down. Returns whether an item has become ready.
@@ -84,13 +221,13 @@ impl Model {
 
     fn add(&mut self, item: u8) {
         if let Some((.., true)) = self.item(item).waiting.take() {
-            self.limiter.give_back();
+            self.limiter(item).give_back();
         }
         if !self.item(item).pending {
             self.item(item).pending = true;
             self.adds += 1;
             if !self.item(item).processing {
-                self.ready.push(item);
+                self.push(item);
             }
         }
     }
@@ -103,10 +240,10 @@ impl Model {
             self.add(item);
         } else if self.item(item).pending || (earlier && !replace) {
             if token {
-                self.limiter.give_back();
+                self.limiter(item).give_back();
             }
         } else if let Some((.., true)) = self.item(item).waiting.replace(moment) {
-            self.limiter.give_back();
+            self.limiter(item).give_back();
         }
     }
 
@@ -119,9 +256,10 @@ impl Model {
                 held = std::mem::take(token);
             }
             if held {
-                self.limiter.give_back();
+                self.limiter(item).give_back();
             }
-            let delay = self.limiter.when(self.now, requeues);
+            let now = self.now;
+            let delay = self.limiter(item).when(now, requeues);
             let at = self.now + delay;
             match self.item(item).waiting {
                 Some((moment, call, _)) if held && moment <= at => {
@@ -143,18 +281,23 @@ impl Model {
         }
     }
 
-    fn get(&mut self) -> Option<u8> {
-        let item = (!self.ready.is_empty()).then(|| self.ready.remove(0))?;
+    fn get(&mut self) -> Option<(u8, i32)> {
+        let workers = |flow| self.count(|state| state.processing && state.flow == flow);
+        let lane = *self.turns.iter().min_by_key(|(priority, flow)| (-priority, workers(*flow)))?;
+        let item = *self.ready.iter().find(|item| self.lane(**item) == lane)?;
+        self.turns.retain(|other| *other != lane);
+        self.turns.push(lane);
+        self.remove_ready(item);
         let state = self.item(item);
         assert!(!state.processing, "never with two workers");
         (state.pending, state.processing) = (false, true);
-        Some(item)
+        Some((item, lane.0))
     }
 
     fn done(&mut self, item: u8) -> bool {
         let was = std::mem::take(&mut self.item(item).processing);
         if was && self.item(item).pending {
-            self.ready.push(item);
+            self.push(item);
         }
         was
     }
@@ -183,20 +326,31 @@ impl Model {
 /// Applies the step to the queue and to the model, and compares their results.
 fn take(queue: &mut WorkQueue<u8>, model: &mut Model, step: &Step) -> Result<(), TestCaseError> {
     let now = model.now;
+    let plain = |delay| AddOptions { delay, ..AddOptions::default() };
     match *step {
-        Step::Add(item) => prop_assert_eq!(queue.add(now, item), model.admit(|it| it.add(item))),
+        Step::Add(item) => prop_assert_eq!(queue.add(now, item), model.add_with(item, plain(Delay::None))),
         Step::AddAfter(item, delay) => {
-            let expected = model.admit(|it| it.wait(item, delay, false, false));
+            let expected = model.add_with(item, plain(Delay::For(delay)));
             prop_assert_eq!(queue.add_after(now, item, delay), expected);
         }
         Step::AddRateLimited(item) => {
-            prop_assert_eq!(queue.add_rate_limited(now, item), model.admit(|it| it.add_rate_limited(item)));
+            prop_assert_eq!(
+                queue.add_rate_limited(now, item),
+                model.add_with(item, plain(Delay::RateLimited))
+            );
+        }
+        Step::AddWith(item, options) => {
+            prop_assert_eq!(queue.add_with(now, item, options), model.add_with(item, options));
+        }
+        Step::Drop(item) => {
+            queue.retain(|other| *other != item);
+            model.drop_item(item);
         }
         Step::RescheduleAfter(item, delay) => {
             let expected = model.admit(|it| it.wait(item, delay, true, false));
             prop_assert_eq!(queue.reschedule_after(now, item, delay), expected);
         }
-        Step::Get => prop_assert_eq!(queue.get(now), model.get()),
+        Step::Get => prop_assert_eq!(queue.get_with_priority(now), model.get()),
         Step::Done(item) => prop_assert_eq!(queue.done(now, &item), model.done(item)),
         Step::Forget(item) => {
             queue.forget(&item);
@@ -204,18 +358,24 @@ fn take(queue: &mut WorkQueue<u8>, model: &mut Model, step: &Step) -> Result<(),
         }
         Step::Pass(time) => {
             model.pass(time);
-            queue.advance(model.now);
+            queue.advance_to(model.now);
         }
         Step::ShutDown => {
             queue.shut_down();
             model.shut_down();
         }
     }
+    model.clean_up();
     Ok(())
 }
 
 fn compare(queue: &mut WorkQueue<u8>, model: &Model) -> Result<(), TestCaseError> {
     prop_assert_eq!((queue.len(), queue.is_empty()), (model.ready.len(), model.ready.is_empty()));
+    let mut by_priority = BTreeMap::new();
+    for item in &model.ready {
+        *by_priority.entry(model.items[item].priority).or_default() += 1;
+    }
+    prop_assert_eq!(queue.len_by_priority(), by_priority);
     prop_assert_eq!(queue.waiting_len(), model.count(|state| state.waiting.is_some()));
     prop_assert_eq!(queue.processing_len(), model.count(|state| state.processing));
     prop_assert_eq!(queue.next_ready(model.now), model.next_ready());
@@ -231,16 +391,27 @@ fn compare(queue: &mut WorkQueue<u8>, model: &Model) -> Result<(), TestCaseError
     Ok(())
 }
 
+/// After each operation, the queue and the model must have the same result, counts and metrics.
+fn run(steps: &[Step]) -> Result<(), TestCaseError> {
+    let mut queue = WorkQueue::new(limiter());
+    let mut model = Model::new();
+    for step in steps {
+        take(&mut queue, &mut model, step)?;
+        compare(&mut queue, &model)?;
+    }
+    Ok(())
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 600, failure_persistence: None, ..ProptestConfig::default() })]
 
-    /// After each random operation, the queue and the model must have the same result, counts and metrics.
     #[test]
     fn q1_the_queue_agrees_with_the_model(steps in prop::collection::vec(step(), 1..120)) {
-        let (mut queue, mut model) = (WorkQueue::new(limiter()), Model::new());
-        for step in &steps {
-            take(&mut queue, &mut model, step)?;
-            compare(&mut queue, &model)?;
-        }
+        run(&steps)?;
+    }
+
+    #[test]
+    fn priorities_and_flows_agree_with_the_model(steps in prop::collection::vec(step_with_options(), 1..120)) {
+        run(&steps)?;
     }
 }

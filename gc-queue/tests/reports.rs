@@ -326,7 +326,7 @@ fn controller_runtime_1594_item_due_earlier_takes_no_token() {
     queue.add_after(ms(0), "early", ms(10));
     queue.add_rate_limited(ms(0), "early");
     queue.add_rate_limited(ms(0), "other");
-    queue.advance(ms(20));
+    queue.advance_to(ms(20));
     assert_eq!(queue.len(), 2, "the one token was there for the other");
 }
 

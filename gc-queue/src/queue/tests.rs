@@ -32,6 +32,17 @@ fn sleeping_getters<T>(state: &State<T>) -> (usize, usize) {
     (state.sleeping_followers, usize::from(keeps_time))
 }
 
+/// Without timing metrics, the queue's time is stale until a call reads the clock.
+#[test]
+fn retry_without_limit_reads_the_clock() {
+    let queue = Queue::new(Config { timing: false, ..Config::default() });
+    queue.add("a");
+    let guard = queue.get().unwrap();
+    let before = queue.shared.start.elapsed();
+    guard.retry_without_limit(HOUR);
+    assert!(queue.lock().queue.next_waiting() >= Some(before + HOUR));
+}
+
 /// client-go: `TestBasic`, `TestAddWhileProcessing`. Many threads add and process items, and none is lost.
 ///
 /// Before each add, a producer increments the item's version. Workers record the version they see. In the end, a worker
