@@ -247,7 +247,8 @@ impl<'a> Observation<'a> {
 /// What the caller must do after a change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// Add the object to the attempt-to-delete queue.
+    /// Add the object to the attempt-to-delete queue. This means "check the object", not "delete it": the effect also
+    /// comes for live objects, such as one that has a second owner.
     AttemptToDelete(Uid),
     /// Add the object to the attempt-to-delete queue after a rate-limited delay. This happens if dependents refer to an
     /// unobserved owner by different coordinates, and the next one must be checked. It also happens if an owner

@@ -102,7 +102,8 @@
 //!
 //! `fixture` adds a text format for objects and changes, which the tests of other crates use. `serde` makes the
 //! identifiers and owner references serializable. `k8s-openapi-0_27`, `k8s-openapi-0_28` and `k8s-openapi-0_29` add
-//! `From` in both directions between [`OwnerReference`] and the type in that version of k8s-openapi.
+//! `From` in both directions between [`OwnerReference`] and the type in that version of k8s-openapi. They also
+//! implement [`Metadata`] for its `ObjectMeta`, which [`Graph::observe_metadata`] and [`Graph::delete_metadata`] take.
 //!
 //! # The code of the loop
 //!
@@ -119,6 +120,7 @@ pub mod fixture;
 mod graph;
 mod intern;
 mod k8s;
+mod metadata;
 mod node;
 mod pages;
 mod query;
@@ -135,6 +137,7 @@ pub use change::{
     Unobserved, group_of,
 };
 pub use graph::Graph;
+pub use metadata::Metadata;
 pub use node::{Node, OwnerState};
 pub use query::{BLOCKING_CHAIN_LIMIT, BlockingChain, BlockingStep};
 #[cfg(any(test, feature = "fixture"))]

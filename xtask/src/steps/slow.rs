@@ -49,8 +49,10 @@ pub(super) fn extra() -> Vec<Step> {
         // The same macros serve the other versions of k8s-openapi, each of which takes as long to build.
         Step::new(
             "k8s-openapi",
-            &["K8S_OPENAPI_ENABLED_VERSION=1.36 cargo test --package gc-api --package gc-owners --tests \
-               --features k8s-openapi-0_29 --locked --target-dir target/k8s-openapi converted"],
+            &[
+                "K8S_OPENAPI_ENABLED_VERSION=1.36 cargo test --package gc-api --package gc-graph --package gc-owners \
+               --tests --features k8s-openapi-0_29 --locked --target-dir target/k8s-openapi converted",
+            ],
         ),
         Step::new("kube-examples", &[".ci/kube-examples"]),
         Step::new("msrv", &[".ci/msrv"]),
