@@ -14,6 +14,8 @@ import (
 const (
 	adviceForDependents = "If a Delete of one of these dependents has failed with NotFound: they now go with their owner. " +
 		"Remove their clean-up, and call collector.DeleteAndWait(t, owner); or wrap the call in client.IgnoreNotFound."
+	adviceForCollectedOwner = "If a Get or a Delete of the owner has failed with NotFound, such as in an AfterEach: the owner is " +
+		"gone after AssertCollectedWith. Clean up with collector.DeleteAndWait(t, owner), which skips a missing object."
 	adviceForAbsentOwners = "If the test needs an object whose owner does not exist: create the owner first and use its UID, " +
 		"or call collector.PauseDuring(t). If the owner exists in another namespace, the reference is a bug."
 	adviceForReferences = "If the test expects one of these owner references: create the owner and do not delete it, " +

@@ -105,6 +105,8 @@ func (c *Collector) AssertNothingLeft(t TB, namespace string) {
 //
 // A wrong reference counts if it leads to one of these objects. With a mark, so does each new object that is collected for a
 // wrong reference or a made-up owner.
+//
+// envtest creates no claims from the volumeClaimTemplates of a StatefulSet, so a pass says nothing about such claims.
 func (c *Collector) AssertCollectedWith(t TB, owner Object) {
 	t.Helper()
 	c.assertions().AssertCollectedWith(t, owner)
@@ -164,6 +166,8 @@ func (a Assertions) AssertCollectedWith(t TB, owner Object) {
 	t.Helper()
 	if err := a.run(t, func(c *check) error { return c.collectedWith(owner) }); err != nil {
 		t.Errorf("gctest: %v", err)
+	} else if !t.Failed() {
+		a.collector.log.noteCollectedOwner(t)
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 const (
 	binaryVariable = "GC_DAEMON_BINARY"
 	assetsVariable = "KUBEBUILDER_ASSETS"
-	modulePath     = "gc-daemon/contrib/gctest"
+	modulePath     = "gc-daemon.invalid/gctest"
 
 	waysToInstall = "With the URL of gc-daemon's repository, either download a release:\n" +
 		"  gctest.Start(t, cfg, gctest.WithDownload(\"URL/releases/download\"))\n" +

@@ -112,7 +112,7 @@ func (c *check) collectedWith(given Object) error {
 	}
 	if c.mark.has(owner) {
 		return fmt.Errorf("the owner %s is older than the mark, so its leaks could be older too, and would not count. Call Mark "+
-			"before you create the owner.", t)
+			"before you create the owner, which may be in a BeforeEach.", t)
 	}
 	if c.mark != nil {
 		for _, namespace := range c.mark.namespaces {

@@ -94,6 +94,10 @@ func misfit(binary, problem string) error {
 	if copiedFrom != "" {
 		stamp += " (commit " + copiedFrom + ")"
 	}
+	if isDownloaded(binary) {
+		return fmt.Errorf("%s %s. This gctest is from gc-daemon %s. Check the address in WithDownload and remove a version "+
+			"at its end, or set %s to the path of another gc-daemon", binary, problem, stamp, binaryVariable)
+	}
 	message := fmt.Sprintf("%s %s. This gctest is from gc-daemon %s. %s\nIf the new program has another path, remove the old "+
 		"one or set %s", binary, problem, stamp, waysToInstall, binaryVariable)
 	if reflect.TypeOf(release{}).PkgPath() == modulePath {

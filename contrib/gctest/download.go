@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/http"
 	"net/url"
 	"os"
 	"path"
@@ -18,14 +17,14 @@ import (
 	"runtime"
 	"strings"
 	"syscall"
-	"time"
 )
 
 // This file downloads gc-daemon from a release into the user's cache.
 
 const (
-	checksumsFile   = "SHA256SUMS"
-	downloadTimeout = 5 * time.Minute
+	checksumsFile = "SHA256SUMS"
+	// A program in the cache has its checksum beside it, in a file with this suffix.
+	checksumSuffix = ".sha256"
 )
 
 var (
@@ -33,7 +32,7 @@ var (
 	daemonArchive = regexp.MustCompile(`^gc-daemon-(.+)\.tar\.gz$`)
 )
 
-// downloadedBinary returns the path of gc-daemon in the cache, and downloads it first if it is not there.
+// downloadedBinary returns the path of gc-daemon in the cache, and downloads it first if it is missing or damaged.
 func downloadedBinary(address string) (string, error) {
 	release, err := releaseURL(address)
 	if err != nil {
@@ -76,7 +75,7 @@ func fromCache(release *url.URL, platform string) (string, error) {
 	source := sha256.Sum256([]byte(release.Redacted()))
 	directory := filepath.Join(cache, "gctest", fmt.Sprintf("%s-%s-%x", path.Base(release.Path), platform, source[:6]))
 	binary := filepath.Join(directory, "gc-daemon")
-	if exists(binary) {
+	if isIntact(binary) {
 		return binary, nil
 	}
 
@@ -89,14 +88,40 @@ func fromCache(release *url.URL, platform string) (string, error) {
 		return "", err
 	}
 	defer unlock()
-	if exists(binary) {
+	if isIntact(binary) {
 		return binary, nil
 	}
+	fmt.Fprintf(os.Stderr, "gctest: downloading gc-daemon from %s\n", release.Redacted())
 	program, err := fetchProgram(release, platform)
+	if err != nil && exists(binary) {
+		return "", fmt.Errorf("%w; the earlier download %s is damaged", err, binary)
+	}
 	if err != nil {
 		return "", err
 	}
 	return binary, installProgram(program, binary)
+}
+
+func isIntact(binary string) bool {
+	expected, err := os.ReadFile(binary + checksumSuffix)
+	if err != nil {
+		return false
+	}
+	program, err := os.ReadFile(binary)
+	if err != nil || checksum(program) != string(expected) {
+		return false
+	}
+	// Some caches of CI systems lose the mode of a file.
+	info, err := os.Stat(binary)
+	return err == nil && info.Mode()&0o100 != 0
+}
+
+func isDownloaded(binary string) bool {
+	return exists(binary + checksumSuffix)
+}
+
+func checksum(content []byte) string {
+	return fmt.Sprintf("%x", sha256.Sum256(content))
 }
 
 func exists(file string) bool {
@@ -118,7 +143,7 @@ func fetchProgram(release *url.URL, platform string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if found := fmt.Sprintf("%x", sha256.Sum256(archive)); found != expected {
+	if found := checksum(archive); found != expected {
 		return nil, fmt.Errorf("%s has the checksum %s, but %s says %s", name, found, checksumsFile, expected)
 	}
 	program, err := unpackProgram(archive)
@@ -126,37 +151,6 @@ func fetchProgram(release *url.URL, platform string) ([]byte, error) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return program, nil
-}
-
-func fetch(release *url.URL, name string) ([]byte, error) {
-	client := http.Client{Timeout: downloadTimeout, CheckRedirect: checkRedirect}
-	response, err := client.Get(release.JoinPath(name).String())
-	if err != nil {
-		return nil, err
-	}
-	defer response.Body.Close()
-	if response.StatusCode == http.StatusNotFound {
-		return nil, fmt.Errorf("%s: %s; check the address, and that this version is released in public", name, response.Status)
-	}
-	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s: %s", name, response.Status)
-	}
-	content, err := io.ReadAll(response.Body)
-	if err != nil {
-		return nil, fmt.Errorf("the download of %s was cut after %d bytes: %w; run the test again", name, len(content), err)
-	}
-	return content, nil
-}
-
-func checkRedirect(next *http.Request, earlier []*http.Request) error {
-	const redirectsMax = 10
-	if !isProtected(next.URL) {
-		return errors.New("the redirect does not use https://")
-	}
-	if len(earlier) >= redirectsMax {
-		return errors.New("there are too many redirects")
-	}
-	return nil
 }
 
 // checksumOf reads the output of sha256sum.
@@ -216,6 +210,9 @@ func installProgram(program []byte, binary string) error {
 	defer os.Remove(file.Name())
 	_, err = file.Write(program)
 	if err := errors.Join(err, file.Chmod(0o755), file.Sync(), file.Close()); err != nil {
+		return err
+	}
+	if err := os.WriteFile(binary+checksumSuffix, []byte(checksum(program)), 0o644); err != nil {
 		return err
 	}
 	return os.Rename(file.Name(), binary)

@@ -16,6 +16,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 )
 
 const (
@@ -30,6 +31,14 @@ type fakeRelease struct {
 	files     map[string][]byte
 	isCut     bool
 	downloads atomic.Int32
+	// How many of the next requests get a 503.
+	refusals atomic.Int32
+}
+
+func setDuration(t *testing.T, variable *time.Duration, value time.Duration) {
+	earlier := *variable
+	*variable = value
+	t.Cleanup(func() { *variable = earlier })
 }
 
 func newRelease(t *testing.T) *fakeRelease {
@@ -37,6 +46,7 @@ func newRelease(t *testing.T) *fakeRelease {
 	t.Setenv("HOME", r.cache)
 	t.Setenv("XDG_CACHE_HOME", r.cache)
 	t.Setenv(binaryVariable, "")
+	setDuration(t, &firstRetryPause, 0)
 	r.pack("gc-daemon")
 	r.Server = httptest.NewServer(r)
 	t.Cleanup(r.Close)
@@ -58,6 +68,10 @@ func (r *fakeRelease) pack(name string) {
 }
 
 func (r *fakeRelease) ServeHTTP(w http.ResponseWriter, request *http.Request) {
+	if r.refusals.Add(-1) >= 0 {
+		w.WriteHeader(http.StatusServiceUnavailable)
+		return
+	}
 	name := strings.TrimPrefix(request.URL.Path, "/v"+version+"/")
 	content, ok := r.files[name]
 	if !ok {
@@ -133,5 +147,63 @@ func TestAddressOfAReleaseIsChecked(t *testing.T) {
 		if got := fmt.Sprint(release); got != want && !strings.HasPrefix(fmt.Sprint(err), want) {
 			t.Errorf("%q: got %s, %v", address, got, err)
 		}
+	}
+}
+
+func TestDamagedProgramIsDownloadedAgain(t *testing.T) {
+	r := newRelease(t)
+	for run := 1; run <= 2; run++ {
+		binary, err := downloadedBinary(r.URL)
+		if content, _ := os.ReadFile(binary); err != nil || string(content) != "gc-daemon" {
+			t.Fatalf("run %d: got %q, %v", run, content, err)
+		}
+		if err := os.Truncate(binary, 3); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r.Close()
+	if _, err := downloadedBinary(r.URL); err == nil || !strings.Contains(err.Error(), "is damaged") {
+		t.Errorf("without a server, got %v", err)
+	}
+}
+
+func TestUnavailableServerIsAskedAgain(t *testing.T) {
+	r := newRelease(t)
+	r.refusals.Store(attemptsMax)
+	if _, err := downloadedBinary(r.URL); err == nil || !strings.Contains(err.Error(), "503 Service Unavailable (4 attempts)") {
+		t.Errorf("got %v", err)
+	}
+	r.refusals.Store(attemptsMax - 1)
+	if _, err := downloadedBinary(r.URL); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestStalledDownloadEnds(t *testing.T) {
+	setDuration(t, &stallTimeout, 20*time.Millisecond)
+	for _, sendsHeader := range []bool{false, true} {
+		sendsHeader := sendsHeader
+		newRelease(t)
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+			if sendsHeader {
+				w.(http.Flusher).Flush()
+			}
+			<-request.Context().Done()
+		}))
+		t.Cleanup(server.Close)
+		if _, err := downloadedBinary(server.URL); err == nil || !strings.Contains(err.Error(), "received nothing for 20ms (4 attempts)") {
+			t.Errorf("got %v", err)
+		}
+	}
+}
+
+func TestUnusableDownloadDoesNotAdviseADownload(t *testing.T) {
+	binary, err := downloadedBinary(newRelease(t).URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := checkVersion(binary); err == nil || !strings.Contains(err.Error(), "Check the address in WithDownload") ||
+		strings.Contains(err.Error(), waysToInstall) {
+		t.Errorf("got %v", err)
 	}
 }

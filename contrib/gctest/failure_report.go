@@ -43,6 +43,8 @@ type testLog struct {
 	wasPaused bool
 	// Then the test expects a garbage collector, and the assertion has given its own advice.
 	hasFailedAssertion bool
+	// Then the owner is gone, which a clean-up may not expect.
+	hasCollectedOwner bool
 	// Zero if the beginning of the clean-up is unknown.
 	cleanUpAt time.Time
 }
@@ -121,6 +123,9 @@ func (l *testLog) report(sources reportSources) string {
 		parts = append(parts, "It was paused for all or part of the test. It catches up when it is resumed, which can be after the failure.")
 	} else if !l.hasFailedAssertion {
 		parts = append(parts, adviceFor(causes, sources.wasDeleted)...)
+		if l.hasCollectedOwner {
+			parts = append(parts, adviceForCollectedOwner)
+		}
 		// The clean-up itself can be what has failed.
 		if mayHaveDeletedTwice(append(causes, sorted.inCleanUp...), sources) {
 			parts = append(parts, adviceForDependents)

@@ -1,4 +1,4 @@
-module gc-daemon/contrib/gctest
+module gc-daemon.invalid/gctest
 
 go 1.20
 

@@ -55,6 +55,15 @@ func (l *daemonLog) noteFailedAssertion(t TB) {
 	}
 }
 
+// noteCollectedOwner is for an AssertCollectedWith that has passed before any failure of the test.
+func (l *daemonLog) noteCollectedOwner(t TB) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	for _, test := range l.logsOf(t) {
+		test.hasCollectedOwner = true
+	}
+}
+
 // noteCleanUp is for an assertion after a failure. Its changes cannot have caused the failure.
 func (l *daemonLog) noteCleanUp(t TB) {
 	l.mutex.Lock()

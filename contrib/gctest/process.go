@@ -65,6 +65,7 @@ func (l *launcher) start() (*process, error) {
 		ended:    make(chan struct{}),
 	}
 	p.command.Dir, p.command.Env, p.command.Stderr = l.directory, l.environment, l.log
+	p.command.SysProcAttr = ownProcessGroup()
 	stdout, err := p.spawn()
 	if err != nil {
 		kubeconfig.remove()

@@ -11,7 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"gc-daemon/contrib/gctest"
+	"gc-daemon.invalid/gctest"
 )
 
 // These tests check what a user sees: the real output of go test and of Ginkgo, from a child process.

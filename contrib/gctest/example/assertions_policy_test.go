@@ -10,7 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"gc-daemon/contrib/gctest"
+	"gc-daemon.invalid/gctest"
 )
 
 // These tests check that the assertions delete only what a garbage collector would delete.

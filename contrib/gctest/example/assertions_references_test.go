@@ -15,7 +15,7 @@ import (
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"gc-daemon/contrib/gctest"
+	"gc-daemon.invalid/gctest"
 )
 
 // These tests check that no object goes unnoticed for a wrong reference.

@@ -8,7 +8,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
-	"gc-daemon/contrib/gctest"
+	"gc-daemon.invalid/gctest"
 )
 
 func TestDependentsAreDeleted(t *testing.T) {

@@ -29,9 +29,9 @@ func TestCopyNeedsNoChangeOfGoMod(t *testing.T) {
 	for _, name := range []string{"go.mod", "go.sum", "operator.go", "cascade_test.go"} {
 		text, err := os.ReadFile(name)
 		must(t, err)
-		text = regexp.MustCompile(`(?m)^(\t|replace )gc-daemon/contrib/gctest .*\n`).ReplaceAll(text, nil)
-		text = bytes.ReplaceAll(text, []byte("gc-daemon/contrib/gctest/example"), []byte("example.com/operator"))
-		files[name] = bytes.ReplaceAll(text, []byte("gc-daemon/contrib/gctest"), []byte("example.com/operator/internal/gctest"))
+		text = regexp.MustCompile(`(?m)^(\t|replace )gc-daemon\.invalid/gctest .*\n`).ReplaceAll(text, nil)
+		text = bytes.ReplaceAll(text, []byte("gc-daemon.invalid/gctest/example"), []byte("example.com/operator"))
+		files[name] = bytes.ReplaceAll(text, []byte("gc-daemon.invalid/gctest"), []byte("example.com/operator/internal/gctest"))
 		must(t, os.WriteFile(filepath.Join(module, name), files[name], 0o600))
 	}
 	run := func(program string, args ...string) ([]byte, error) {

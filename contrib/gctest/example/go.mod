@@ -1,9 +1,9 @@
-module gc-daemon/contrib/gctest/example
+module gc-daemon.invalid/gctest/example
 
 go 1.26.0
 
 require (
-	gc-daemon/contrib/gctest v0.0.0
+	gc-daemon.invalid/gctest v0.0.0
 	github.com/onsi/ginkgo/v2 v2.28.1
 	github.com/onsi/gomega v1.39.1
 	k8s.io/api v0.36.3
@@ -69,4 +69,4 @@ require (
 	sigs.k8s.io/yaml v1.6.0 // indirect
 )
 
-replace gc-daemon/contrib/gctest => ../
+replace gc-daemon.invalid/gctest => ../

@@ -94,9 +94,9 @@ func TestNewModuleFollowsTheManual(t *testing.T) {
 
 	// An operator that has controller-runtime, and a test with envtest.
 	module := t.TempDir()
-	ownLines := regexp.MustCompile(`(?m)^(\t|replace )gc-daemon/contrib/gctest .*\n`)
-	manualsLines := strings.NewReplacer(`"gc-daemon/contrib/gctest"`, imported, "collector := gctest.Start(t, cfg)", call,
-		"gc-daemon/contrib/gctest/example", "example.com/operator")
+	ownLines := regexp.MustCompile(`(?m)^(\t|replace )gc-daemon\.invalid/gctest .*\n`)
+	manualsLines := strings.NewReplacer(`"gc-daemon.invalid/gctest"`, imported, "collector := gctest.Start(t, cfg)", call,
+		"gc-daemon.invalid/gctest/example", "example.com/operator")
 	for _, name := range []string{"go.mod", "go.sum", "operator.go", "cascade_test.go"} {
 		text := manualsLines.Replace(ownLines.ReplaceAllString(read(t, name), ""))
 		must(t, os.WriteFile(filepath.Join(module, name), []byte(text), 0o600))
@@ -108,6 +108,9 @@ func TestNewModuleFollowsTheManual(t *testing.T) {
 		t.Fatalf("the test has not run:\n%s", output)
 	}
 	t.Logf("from the first command until the test has passed: %v", time.Since(began))
+
+	// This fails for a module whose path has no dot.
+	shell(t, module, "go mod verify", variables...)
 
 	// Without the option, nothing is downloaded, and the error names both ways.
 	test := filepath.Join(module, "cascade_test.go")

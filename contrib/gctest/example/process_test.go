@@ -10,7 +10,7 @@ import (
 
 	"k8s.io/client-go/rest"
 
-	"gc-daemon/contrib/gctest"
+	"gc-daemon.invalid/gctest"
 )
 
 var address = regexp.MustCompile(`debug graph are at http://(\S+)`)

@@ -8,7 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"gc-daemon/contrib/gctest"
+	"gc-daemon.invalid/gctest"
 )
 
 // cascade deletes an owner with 20 dependents, and waits until gc-daemon has logged the last one.
@@ -47,6 +47,27 @@ func TestNeighborsDoNotHideTheCause(t *testing.T) {
 	lines := strings.Split(unlimited.log, "\n")
 	if len(lines) != 18 || !strings.Contains(lines[1], "mine/failing") || strings.Contains(unlimited.log, "NotFound") {
 		t.Errorf("got:\n%s", unlimited.log)
+	}
+}
+
+// laterFailure is a test that passes until hasFailed is set.
+type laterFailure struct {
+	*failedTest
+	hasFailed bool
+}
+
+func (l *laterFailure) Failed() bool { return l.hasFailed }
+
+func TestFailureAfterTheAssertionNamesTheMissingOwner(t *testing.T) {
+	collector := gctest.Start(t, sharedServer(t).Config)
+	w := newWorld(t, collector, "after-each")
+	test := &laterFailure{failedTest: &failedTest{TB: t}}
+	collector.LogOnFailure(test)
+	collector.AssertCollectedWith(test, w.configMap("owner"))
+	test.hasFailed = true
+	test.cleanup()
+	if !strings.Contains(test.log, "the owner is gone after AssertCollectedWith") {
+		t.Errorf("got:\n%s", test.log)
 	}
 }
 

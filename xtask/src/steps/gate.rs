@@ -133,9 +133,10 @@ fn playground() -> Step {
 fn gctest() -> Step {
     // With the flags that the rig is built with, Go reuses the packages that it has compiled for kube-apiserver.
     let envtest = format!("KUBEBUILDER_ASSETS=$({SUITES} rig) KUBEBUILDER_CONTROLPLANE_START_TIMEOUT=90s");
-    let vet = "CGO_ENABLED=0 go -C contrib/gctest/example vet -trimpath gc-daemon/contrib/gctest .";
+    let vet = "CGO_ENABLED=0 go -C contrib/gctest/example vet -trimpath gc-daemon.invalid/gctest .";
     let test = format!(
-        "{GO_MEMORY} {PROGRAMS} {envtest} CGO_ENABLED=0 go -C contrib/gctest/example test -trimpath -count=1 gc-daemon/contrib/gctest ."
+        "{GO_MEMORY} {PROGRAMS} {envtest} CGO_ENABLED=0 go -C contrib/gctest/example test -trimpath -count=1 gc-daemon.invalid/gctest ."
     );
-    Step::new("gctest", &[vet, &test]).needs(&["build"])
+    let verify = "go -C contrib/gctest/example mod verify";
+    Step::new("gctest", &[vet, verify, &test]).needs(&["build"])
 }
