@@ -11,6 +11,7 @@
 //! A thread that changes the queue calls [`State::wake`] once before unlocking. `wake` chooses a sleeping getter if an
 //! item is ready, if the earliest due time is now sooner, or if items are delayed and there is no timekeeper. A getter
 //! that takes an item calls `wake` too. So each change wakes at most one thread, and that thread wakes the next one.
+//! While a follower is waking up, no other getter is woken for a ready item.
 
 mod guard;
 
@@ -593,8 +594,12 @@ impl<T: Eq + Hash + Clone> Queue<T> {
 impl<T: Eq + Hash + Clone> State<T> {
     /// Chooses the getter to wake, if any, and marks it as woken. Returns the condition variable to notify.
     fn wake<'s>(&mut self, shared: &'s Shared<T>) -> Option<&'s Condvar> {
-        let (is_ready, next) = (!self.queue.is_empty(), self.queue.next_waiting());
-        let needs_timekeeper = next.is_some() && self.timekeeper.is_none();
+        // A follower that is waking up takes an item and wakes the next getter, or becomes the timekeeper. Waking more
+        // threads meanwhile would cost a system call for each add of a burst.
+        let is_waking = self.waking_followers > 0;
+        let is_ready = !is_waking && !self.queue.is_empty();
+        let next = self.queue.next_waiting();
+        let needs_timekeeper = !is_waking && next.is_some() && self.timekeeper.is_none();
         // Wake a follower rather than the timekeeper. If the timekeeper took a ready item, a second thread would have
         // to be woken to become the new timekeeper.
         if (is_ready || needs_timekeeper) && self.sleeping_followers > 0 {
@@ -603,7 +608,9 @@ impl<T: Eq + Hash + Clone> State<T> {
             return Some(&shared.followers);
         }
         let keeper = self.timekeeper.as_mut().filter(|keeper| !keeper.woken)?;
-        keeper.woken = is_ready || next.is_some_and(|next| next < keeper.until);
+        // With a manual clock, no timeout ends the sleep of the timekeeper.
+        let is_overdue = keeper.until <= self.queue.now();
+        keeper.woken = is_ready || is_overdue || next.is_some_and(|next| next < keeper.until);
         keeper.woken.then_some(&shared.timekeeper)
     }
 }

@@ -243,7 +243,7 @@ fn five_sleepers_are_woken(change: impl FnOnce(&Queue<u32>)) {
 }
 
 #[test]
-fn q1_each_add_wakes_one_getter() {
+fn q1_five_adds_wake_five_getters() {
     five_sleepers_are_woken(|queue| (0..5).for_each(|item| queue.add(item)));
 }
 
@@ -572,6 +572,26 @@ fn kubernetes_83895_no_getter_is_woken_without_work() {
     assert!(!wakes(None));
     queue.add_after("item", HOUR);
     assert!(!wakes(Some(Timekeeper { until: HOUR, woken: false })));
+}
+
+#[test]
+fn burst_wakes_one_follower_at_a_time() {
+    let queue = manual();
+    let mut state = queue.lock();
+    state.sleeping_followers = 2;
+    state.timekeeper = Some(Timekeeper { until: HOUR, woken: false });
+    for item in 0..3 {
+        state.queue.add(Duration::ZERO, item);
+        assert_eq!(state.wake(&queue.shared).is_some(), item == 0);
+    }
+    // The follower will not check the deadline of the timekeeper.
+    state.queue.add_after(Duration::ZERO, 3, HOUR / 2);
+    assert!(state.wake(&queue.shared).is_some());
+    assert_eq!(sleeping_getters(&state), (1, 0));
+    // The follower runs, and wakes the next one.
+    state.waking_followers = 0;
+    assert!(state.wake(&queue.shared).is_some());
+    assert_eq!(sleeping_getters(&state), (0, 0));
 }
 
 #[test]
