@@ -26,6 +26,10 @@ jobs:
           persist-credentials: false
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --no-self-update
       - run: cargo xtask release plan
+      - name: Check the tag of the Go module
+        run: xtask/scripts/release/module-tag
+        env:
+          GH_TOKEN: ${{ github.token }}
 
   ci:
     needs: plan
