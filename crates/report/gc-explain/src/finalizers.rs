@@ -36,7 +36,7 @@ impl KnownFinalizer {
     /// Looks up a finalizer. An exact name takes precedence over patterns, and a longer pattern over a shorter one.
     ///
     /// ```
-    /// use crate::KnownFinalizer;
+    /// use gc_explain::KnownFinalizer;
     /// let found = KnownFinalizer::find("external-attacher/ebs-csi-aws-com");
     /// assert_eq!(found.map(|it| it.pattern), Some("external-attacher/*"));
     /// ```
@@ -80,7 +80,7 @@ impl FinalizerEntry {
     /// it, which may point to a condition or to users that the object does not have.
     ///
     /// ```
-    /// use crate::FinalizerEntry;
+    /// use gc_explain::FinalizerEntry;
     ///
     /// let check = |finalizer| FinalizerEntry::find(finalizer, "")?.check();
     /// assert_eq!(check("finalizer.keda.sh"), Some("check that KEDA's webhook answers"));
