@@ -88,7 +88,7 @@ impl Listing {
         match listed {
             Ok(()) => {}
             Err(Error::Status(status)) if status.code == 403 => {
-                _ = self.forbidden.insert(resource.to_string())
+                _ = self.forbidden.insert(resource.to_string());
             }
             Err(error) => _ = self.broken.insert(resource.to_string(), error.to_string()),
         }
