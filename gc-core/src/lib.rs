@@ -26,8 +26,8 @@ pub use collect::{
 // What a program needs to run a collector, so that it need not depend on gc-api.
 #[doc(inline)]
 pub use gc_api::{
-    ApiResource, Discovery, Kinds, MetaBatch, MetaRef, ObjectMeta, Outcome, OwnerReference, Propagation,
-    Reply, Request, Step, WatchEvent, Why,
+    ApiResource, Discovery, Evidence, Finding, Kinds, MetaBatch, MetaRef, ObjectMeta, Outcome,
+    OwnerReference, PatchedField, Propagation, Reply, Request, Step, Target, WatchEvent, Why,
 };
 #[doc(inline)]
 pub use gc_election as leader_election;

@@ -118,7 +118,8 @@
 //! tenant that occupies fewer workers has a ready item.
 //!
 //! Each flow has its own copy of the rate limiter, so the failures of one tenant do not delay the retries of others. A
-//! token bucket therefore limits the retries of each flow, not of all flows together.
+//! token bucket therefore limits the retries of each flow, not of all flows together. A flow other than 0 is
+//! forgotten when it has no items, so its next item finds a full bucket.
 //!
 //! # Priorities
 //!
